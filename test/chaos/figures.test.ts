@@ -6,7 +6,7 @@ import { lastAfter, recovery, twice, worstSecond } from "./figures.ts";
 import type { Hit } from "./judge.ts";
 
 const RATE = 100;
-const SCHEDULE = { startMs: 0, rate: RATE };
+const SCHEDULE = { startMs: 0, rate: RATE, agents: 12 };
 const calm = () => 0;
 const stalled = (ms: number) => () => ms;
 
@@ -65,6 +65,13 @@ describe("recovery", () => {
   for (const { name, hits, stall, ms, lowest } of rows) {
     it(name, () => {
       assert.deepEqual(recovery(hits, 3000, 9000, SCHEDULE, stall), { ms, lowest });
+    });
+  }
+
+  for (const agents of [8, 12, 20, 40]) {
+    it(`never comes if nobody takes over from one of ${agents} agents, however long the others wait for a core`, () => {
+      const hits = log((k, atMs) => (atMs > 3000 && k % agents === 0 ? [] : [atMs]));
+      assert.equal(recovery(hits, 3000, 9000, { ...SCHEDULE, agents }, stalled(1000)).ms, null);
     });
   }
 });

@@ -11,8 +11,10 @@ export const WINDOW_MS = 1000;
 const FULL = 0.99;
 /** Later than this after it was due, a request is not what the plan asked for. */
 const ON_TIME_MS = 1000;
-/** Of a window: what the agents waited is mostly many short waits that cost nothing, and must not hide a crash. */
+/** Of a window: what the agents waited is mostly many short waits that cost nothing. */
 const MOST_EXCUSED_MS = 50;
+/** Nor may it hide a crash: a window that lacks more than this part of one agent's share is not excused. */
+const MOST_OF_A_SHARE = 0.75;
 
 /** What the machine took from everybody between two instants, milliseconds: its longest stall, or what all waited. */
 export type TakenMs = (fromMs: number, toMs: number) => number;
@@ -22,6 +24,8 @@ export interface Schedule {
   readonly startMs: number;
   /** Arrivals a second, of the whole swarm. */
   readonly rate: number;
+  /** Who share them, at most. */
+  readonly agents: number;
 }
 
 export interface Worst {
@@ -69,7 +73,7 @@ export function recovery(
   hits: readonly Hit[],
   fromMs: number,
   toMs: number,
-  { startMs, rate }: Schedule,
+  { startMs, rate, agents }: Schedule,
   taken: TakenMs,
 ): Recovery {
   const dueMs = (k: number): number => startMs + (k * 1000) / rate;
@@ -80,6 +84,7 @@ export function recovery(
     if (k >= from && k < to && atMs - dueMs(k) < ON_TIME_MS) kept[k - from] = 1;
   }
   const window = Math.round((rate * WINDOW_MS) / 1000);
+  const mostMs = Math.max(0, Math.min(MOST_EXCUSED_MS, (MOST_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
   let count = 0;
   let lowest = 1;
   let lastLow: number | null = null;
@@ -88,7 +93,7 @@ export function recovery(
     if (i < window - 1) continue;
     lowest = Math.min(lowest, count / window);
     const first = from + i - window + 1;
-    const takenMs = Math.min(MOST_EXCUSED_MS, taken(dueMs(first), dueMs(first) + WINDOW_MS));
+    const takenMs = Math.min(mostMs, taken(dueMs(first), dueMs(first) + WINDOW_MS));
     if (count + (takenMs * rate) / 1000 < FULL * window) lastLow = first;
   }
   if (lastLow === null) return { ms: 0, lowest };

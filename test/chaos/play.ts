@@ -178,9 +178,9 @@ class Player {
   }
 
   #measure(scenario: string, courses: readonly Course[], run: Run): Row[] {
-    const { judge, metronome, rate } = this.#place;
+    const { judge, metronome, rate, net } = this.#place;
     const hits = judge.hits(run.id);
-    const schedule = { startMs: run.startMs, rate };
+    const schedule = { startMs: run.startMs, rate, agents: net.hosts.length };
     const stall = (fromMs: number, toMs: number): number => longestStall(metronome, fromMs, toMs);
     const waited = (fromMs: number, toMs: number): number => this.#starvation.waitedMs(fromMs, toMs);
     const stop = this.#stop!;
@@ -209,11 +209,11 @@ class Player {
 }
 
 /** Resolves when the whole rate is offered. @throws if it never is */
-export async function untilFull({ judge, rate }: Pick<Place, "judge" | "rate">, run: Run): Promise<void> {
+export async function untilFull({ judge, rate, net }: Omit<Place, "metronome">, run: Run): Promise<void> {
   for (const untilMs = run.startMs + WARM_UP_MS; Date.now() < untilMs; await sleep(POLL_MS)) {
     const toMs = Date.now() - POLL_MS;
     if (toMs - WARM_MS < run.startMs) continue;
-    const { lowest } = recovery(judge.hits(run.id), toMs - WARM_MS, toMs, { startMs: run.startMs, rate }, () => 0);
+    const { lowest } = recovery(judge.hits(run.id), toMs - WARM_MS, toMs, { startMs: run.startMs, rate, agents: net.hosts.length }, () => 0);
     if (lowest === 1) return;
   }
   throw new Error("the whole rate was never offered");

@@ -138,7 +138,7 @@ async function upgrade(place: OpenPlace, older: string): Promise<Course> {
       last,
       worst: worstSecond(hits, fromMs, toMs, rate, (from, to) => longestStall(metronome, from, to)),
       twice: twice(hits, 0, Infinity),
-      kept: recovery(hits, fromMs, toMs, { startMs: run.startMs, rate }, waited),
+      kept: recovery(hits, fromMs, toMs, { startMs: run.startMs, rate, agents: AGENTS }, waited),
       usefulMs: longestUntilUseful(hits, fresh),
       stallMs: longestStall(metronome, fromMs, toMs),
     };
