@@ -1,12 +1,12 @@
 // What older code has played counts for newer code as well where the change does not show: found out by playing some of it again.
 
 import { lineOf, type Succession } from "./kept.ts";
-import { keyOf, type Result } from "./soak-table.ts";
+import { firstOf, keyOf, type Result } from "./soak-table.ts";
 
-/** So many runs of each scenario with each number of agents, their seeds far apart; sums of runs cannot be played again. */
+/** So many runs of each scenario with each number of agents, their seeds far apart; of a sum only the first can be compared. */
 export function sampleOf(results: readonly Result[], each: number): Result[] {
   const groups = new Map<string, Result[]>();
-  for (const result of results.filter(({ toSeed }) => toSeed === undefined)) {
+  for (const result of results.flatMap(firstRun)) {
     const key = keyOf({ ...result, seed: 0 });
     const group = groups.get(key) ?? [];
     groups.set(key, group);
@@ -16,6 +16,12 @@ export function sampleOf(results: readonly Result[], each: number): Result[] {
     const count = Math.min(each, group.length);
     return Array.from({ length: count }, (_, i) => group[Math.floor((i * group.length) / count)]!);
   });
+}
+
+function firstRun(result: Result): Result[] {
+  const { scenario, agents, seed, held, error } = result;
+  const findings = firstOf(result);
+  return findings === undefined ? [] : [{ scenario, agents, seed, held, findings, error }];
 }
 
 /**

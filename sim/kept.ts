@@ -8,7 +8,7 @@ import type { Finding } from "./judge.ts";
 import { promisesOf } from "./run.ts";
 import type { Scenario } from "./scenario.ts";
 import { SCENARIOS, scenarioNamed } from "./scenarios/all.ts";
-import { inOrder, keysOf, type Result, worseOf } from "./soak-table.ts";
+import { firstOf, inOrder, keysOf, type Result, worseOf } from "./soak-table.ts";
 
 /** From here on everything that decides how a run goes is imported, but for the scenario. */
 const ROOT = join(import.meta.dirname, "run.ts");
@@ -50,26 +50,29 @@ export function summed(results: readonly Result[]): Result[] {
     const isSame = last?.scenario === result.scenario && last.agents === result.agents && last.code === result.code;
     const follows = isSame && (last.toSeed ?? last.seed) + 1 === result.seed;
     if (last === undefined || !follows || !last.held || !result.held) sums.push(result);
-    else sums[sums.length - 1] = { ...last, toSeed: result.toSeed ?? result.seed, findings: worst(last.findings, result.findings) };
+    else sums[sums.length - 1] = sumOf(last, result);
   }
   return sums;
 }
 
-function worst(some: readonly Finding[], others: readonly Finding[]): Finding[] {
-  return some.map((finding, i) => worseOf(finding, others[i]!));
+function sumOf(earlier: Result, later: Result): Result {
+  const findings = earlier.findings.map((finding, i) => worseOf(finding, later.findings[i]!));
+  return { ...earlier, toSeed: later.toSeed ?? later.seed, findings, first: firstOf(earlier) };
 }
 
 /**
  * One line without its end: `worst` has, for each promise of the scenario in order, the value with its unit, "-" if there
- * was nothing to measure, and "!" behind it if the promise was broken.
+ * was nothing to measure, and "!" behind it if the promise was broken. `first` is the same of a sum's first seed.
  */
-export function lineOf(version: string, { scenario, agents, seed, toSeed, code = version, findings, error }: Result): string {
-  const values = findings.map(({ worst: value, unit, held }) => {
-    const text = value === null ? "-" : `${Number(value.toPrecision(DIGITS))}${unit}`;
-    return held ? text : `${text}!`;
-  });
+export function lineOf(version: string, { scenario, agents, seed, toSeed, code = version, findings, first, error }: Result): string {
+  const values = { worst: findings.map(textOf), first: first?.map(textOf) };
   const as = defined(scenarioNamed(scenario));
-  return JSON.stringify({ code, scenario, as, agents, seed, toSeed, worst: values, ...(error === null ? {} : { error }) });
+  return JSON.stringify({ code, scenario, as, agents, seed, toSeed, ...values, ...(error === null ? {} : { error }) });
+}
+
+function textOf({ worst, unit, held }: Finding): string {
+  const text = worst === null ? "-" : `${Number(worst.toPrecision(DIGITS))}${unit}`;
+  return held ? text : `${text}!`;
 }
 
 /**
@@ -161,14 +164,15 @@ function entryOf(line: string): Result | Succession | null {
   try {
     const entry = JSON.parse(line);
     if ("follows" in entry) return entry;
-    const { code, scenario: name, as, agents, seed, toSeed, worst: values, error = null } = entry;
+    const { code, scenario: name, as, agents, seed, toSeed, worst: values, first, error = null } = entry;
     const scenario = SCENARIOS.find((one) => one.name === name);
     if (scenario === undefined || as !== defined(scenario)) return null;
     const promises = promisesOf(scenario);
     if (error === null && values.length !== promises.length) return null;
-    const findings = (values as string[]).map((text, i) => findingOf(promises[i]!.promise, text));
+    const found = (text: string, i: number) => findingOf(promises[i]!.promise, text);
+    const findings = (values as string[]).map(found);
     const held = error === null && findings.every((finding) => finding.held);
-    const range = toSeed === undefined ? {} : { toSeed };
+    const range = toSeed === undefined ? {} : { toSeed, first: first?.map(found) };
     return { code, scenario: name, agents, seed, ...range, held, findings, error };
   } catch {
     return null;

@@ -13,6 +13,8 @@ export interface Job {
 export interface Result extends Job {
   /** Of all seeds from `seed` to this one, in a sum of runs: the worst values of any of them. */
   readonly toSeed?: number;
+  /** In a sum: what was found with `seed` alone, so that other code can be compared with it. */
+  readonly first?: readonly Finding[] | undefined;
   /** Of what is kept in a file: the code that played it. */
   readonly code?: string;
   readonly held: boolean;
@@ -29,6 +31,11 @@ export function keyOf({ scenario, agents, seed }: Job): string {
 /** The same of all runs that a result is of. */
 export function keysOf({ scenario, agents, seed, toSeed = seed }: Result): string[] {
   return Array.from({ length: 1 + toSeed - seed }, (_, i) => keyOf({ scenario, agents, seed: seed + i }));
+}
+
+/** What was found in the first run that a result is of; undefined if a sum does not tell. */
+export function firstOf({ toSeed, findings, first }: Result): readonly Finding[] | undefined {
+  return toSeed === undefined ? findings : first;
 }
 
 export const COLUMNS: readonly PromiseName[] = [

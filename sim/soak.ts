@@ -31,6 +31,7 @@ command that replays each failure. Exit code 1 if a promise was broken.
 --sum    Runs nothing: prints what files have of that code in few lines, one for all seeds in a row. They serve as such a file.
 --carry-over  After a change of the code that should not matter: plays K runs of each scenario of FILE again. Where they come out the same
          to the last digit, what FILE has of it counts for the new code as well. If a promise is broken, nothing does.
+         Of seeds that --sum has put in one line, the first is played.
 `;
 /** Room for old objects of each thread: a split of 1,500 agents needs more than 4 GB. */
 const OLD_MB = 8192;

@@ -117,6 +117,20 @@ describe("a soak that keeps its results", () => {
     assert.match(soak("--carry-over", file).err, /it is of this very code already/);
   });
 
+  it("keeps sums over a change of the code too, by the first run of each", () => {
+    const file = fresh();
+    const wanted = ["--scenario", "calm,join-one", "--agents", "2", "--keep", file];
+    for (const seeds of ["3", "4"]) {
+      soak(...wanted, "--seeds", seeds);
+      writeFileSync(file, soak("--sum", file).out);
+    }
+    const [calm, joined] = lines(file).map((line) => ({ ...line, code: "0123456789ab" }));
+    assert.notDeepEqual(joined.first, joined.worst, "else the worst of all would do as well");
+    writeFileSync(file, [{ ...calm, first: calm.first.with(0, "0.9x") }, joined].map((line) => `${JSON.stringify(line)}\n`).join(""));
+    assert.match(soak("--carry-over", file).err, /^2 runs were played again, and 1 came out the same.*\n.*, but for: calm$/m);
+    assert.match(soak("--table", file).out, /---\|\n\| join-one \| 2 \| 4 \| 0 \|[^\n]*\n$/);
+  });
+
   const useless: readonly [string, string[], RegExp][] = [
     ["files without results", ["--sum", join(folder, "none")], /there are no results in .*none\n {2}Name files/],
     ["two things at once", ["--sum", "a", "--table", "b"], /--table and --sum do not go together/],
