@@ -273,6 +273,9 @@ export class Gossip {
     for (const peer of this.#peers.values()) {
       const echo = this.#time.echo(peer.clock, localMs);
       const isSpare = this.#isSpare(peer);
+      // It stands in for a neighbour now, over a link that was there before.
+      if (!isSpare && peer.leftOutIn === standing.view && this.#membership.neighbours.includes(peer.id)) this.#tellUndecided(peer, localMs);
+      peer.leftOutIn = isSpare ? standing.view : 0;
       if (echo !== null) this.#out.send(peer.id, isSpare ? { standing, echo } : { ...frame, echo });
       else if (!isSpare) this.#out.send(peer.id, frame);
     }

@@ -212,7 +212,7 @@ export class Membership {
   /** There is no link to it, and dialling it was refused. */
   refused(peer: MemberId, nowMs: number): void {
     this.#agreement.refused(peer, nowMs);
-    if (this.#isMember(peer)) this.#neighbours.refused(peer);
+    if (this.#isMember(peer)) this.#neighbours.miss(peer);
   }
 
   /**
@@ -264,6 +264,7 @@ export class Membership {
   turn(dueMs: number, nowMs: number, isIdle: boolean, roundTripMs = 0, decides = true): boolean {
     const changed = this.#agreement.turn(dueMs, nowMs, roundTripMs, decides);
     for (const adopted of this.#agreement.takeAdopted()) this.#apply(adopted, nowMs);
+    if (decides) for (const id of this.#agreement.unheard(nowMs)) this.#neighbours.miss(id);
     this.#neighbours.turn(this.#agreement.view);
     if (nowMs >= this.#comeBackMs) this.#comeBack();
     if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs)) this.#majorityMs = nowMs;

@@ -11,8 +11,8 @@ export class Neighbours {
   readonly #members: Members;
   readonly #out: Outbox;
   #ids: readonly MemberId[] = [];
-  /** Members of the view whose hosts have refused a link since they were last heard. */
-  readonly #refusing = new Set<MemberId>();
+  /** Members of the view that have been out of reach since they were last heard. */
+  readonly #missed = new Set<MemberId>();
   #isStale = false;
 
   constructor(self: MemberId, members: Members, out: Outbox) {
@@ -31,16 +31,17 @@ export class Neighbours {
   }
 
   heard(id: MemberId): void {
-    if (this.#refusing.size > 0 && this.#refusing.delete(id)) this.#isStale = true;
+    if (this.#missed.size > 0 && this.#missed.delete(id)) this.#isStale = true;
   }
 
   /**
-   * Dialling it was refused. Until a view is agreed that tells it, there are links to those who will take its place:
-   * whoever has lost all its neighbours at once would not be heard in the vote on that view.
+   * Dialling it was refused, or it is silent. Until a view is agreed that tells it, there are links to those
+   * who will take its place: whoever has lost all its neighbours at once would not be heard in the vote on that view, which a bare
+   * majority cannot do without. They miss the same member from the other side, so both ends want the link.
    */
-  refused(id: MemberId): void {
-    if (this.#refusing.has(id)) return;
-    this.#refusing.add(id);
+  miss(id: MemberId): void {
+    if (this.#missed.has(id)) return;
+    this.#missed.add(id);
     this.#isStale = true;
   }
 
@@ -51,7 +52,7 @@ export class Neighbours {
 
   /** After a new view, too; whoever is not in it takes the place it would have there. */
   choose(view: AgreedView): void {
-    for (const id of this.#refusing) if (view.positionOf(id) < 0) this.#refusing.delete(id);
+    for (const id of this.#missed) if (view.positionOf(id) < 0) this.#missed.delete(id);
     const wanted = this.#inRings(view);
     const isSame = wanted.length === this.#ids.length && wanted.every((id) => this.#ids.includes(id));
     if (isSame && !this.#isStale) return;
@@ -64,9 +65,9 @@ export class Neighbours {
   #inRings(view: AgreedView): MemberId[] {
     const position = view.positionOf(this.#self);
     const among = (ids: readonly MemberId[]) => neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
-    // Those who refuse are dialled on: it may be a firewall that does, for all of them.
+    // Those who are missed are dialled on: it may be a firewall that is in the way, of all of them.
     const agreed = position < 0 ? among(view.ids) : view.neighboursOf(position).map((one) => view.members[one]!.id);
-    if (!agreed.some((id) => this.#refusing.has(id))) return agreed;
-    return [...new Set([...agreed, ...among(view.ids.filter((id) => !this.#refusing.has(id)))])];
+    if (!agreed.some((id) => this.#missed.has(id))) return agreed;
+    return [...new Set([...agreed, ...among(view.ids.filter((id) => !this.#missed.has(id)))])];
   }
 }

@@ -22,6 +22,8 @@ export interface Peer {
   differsMs: number;
   /** When the link was last of use. */
   usedMs: number;
+  /** The view in which it was last left out of the news, being no neighbour; 0 if it was told them. */
+  leftOutIn: number;
   /** The link is closing on purpose. */
   isLeaving: boolean;
   /** I have asked for that. */
@@ -39,6 +41,7 @@ export function newPeer(id: MemberId, clock: Neighbour, localMs: number): Peer {
     toldMs: LONG_AGO,
     differsMs: Number.POSITIVE_INFINITY,
     usedMs: localMs,
+    leftOutIn: 0,
     isLeaving: false,
     isUnlinked: false,
   };

@@ -44,7 +44,7 @@ describe("links", () => {
   it("go as well to those who will be neighbours when the refusing are gone", () => {
     const a = new One();
     const gone = AGREED.slice(0, 3);
-    for (const id of gone) a.neighbours.refused(id);
+    for (const id of gone) a.neighbours.miss(id);
     const later = neighbours("a", [...IDS].filter((id) => !gone.includes(id)));
     assert.deepEqual(a.held(), [...new Set([...AGREED, ...later])].sort());
     assert.ok(later.some((id) => !AGREED.includes(id)));
@@ -53,14 +53,14 @@ describe("links", () => {
   it("go to somebody who lives though everybody but one refuses", () => {
     const a = new One();
     const last = [...IDS].find((id) => id !== "a" && !AGREED.includes(id))!;
-    for (const id of IDS) if (id !== "a" && id !== last) a.neighbours.refused(id);
+    for (const id of IDS) if (id !== "a" && id !== last) a.neighbours.miss(id);
     assert.ok(a.held()!.includes(last));
   });
 
   it("go to the agreed ones alone once the refusing are heard again", () => {
     const a = new One();
     a.held();
-    a.neighbours.refused(AGREED[0]!);
+    a.neighbours.miss(AGREED[0]!);
     a.held();
     a.neighbours.heard(AGREED[0]!);
     assert.deepEqual(a.held(), [...AGREED].sort());
@@ -79,7 +79,7 @@ describe("links", () => {
 
   it("follow the view: what was refused by those who are no longer in it is forgotten", () => {
     const a = new One();
-    a.neighbours.refused(AGREED[0]!);
+    a.neighbours.miss(AGREED[0]!);
     a.held();
     const rest = IDS.replace(AGREED[0]!, "");
     a.neighbours.choose(viewOf(rest));
@@ -97,7 +97,7 @@ describe("links", () => {
     const view = viewOf(IDS.replace("a", ""));
     const a = new One();
     a.neighbours.choose(view);
-    for (const id of view.ids) a.neighbours.refused(id);
+    for (const id of view.ids) a.neighbours.miss(id);
     assert.deepEqual(a.held(view), [...AGREED].sort());
   });
 });

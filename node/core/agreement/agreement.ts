@@ -28,9 +28,9 @@ import { Watching } from "./watching.ts";
 export class Agreement {
   readonly lineage: Lineage;
   readonly rhythm: Rhythm;
+  readonly chain: Chain;
   readonly #self: MemberId;
   readonly #wishes: Wishes;
-  readonly #chain: Chain;
   readonly #acks: Acks;
   readonly #dropped: Dropped;
   readonly #rollCalls: RollCalls;
@@ -61,7 +61,7 @@ export class Agreement {
     this.rhythm = new Rhythm(nowMs);
     this.#self = self;
     this.#wishes = wishes;
-    this.#chain = chain;
+    this.chain = chain;
     this.#dropped = dropped;
     this.#rollCalls = new RollCalls(dropped);
     this.#acks = new Acks(chain);
@@ -79,11 +79,7 @@ export class Agreement {
   }
 
   get view(): AgreedView {
-    return this.#chain.current;
-  }
-
-  get chain(): Chain {
-    return this.#chain;
+    return this.chain.current;
   }
 
   isMember(): boolean {
@@ -142,6 +138,11 @@ export class Agreement {
     return position >= 0 && has(this.#accusations.excluded(), position);
   }
 
+  /** Those it watches and has not heard for too long, accused or not. */
+  unheard(nowMs: number): MemberId[] {
+    return this.#watching.unheard(nowMs);
+  }
+
   // --- what happens ---
 
   /** Any frame of this lineage came from a peer; `restsFrom` as in its Standing. */
@@ -166,7 +167,7 @@ export class Agreement {
     const window = windowOf(nowMs);
     for (const commit of frame.commits ?? NOTHING) if (commit.number > this.view.number) this.#adopt(commit, nowMs);
     for (const { view: number, members, byWindow = window } of frame.adoptions ?? NOTHING) {
-      const view = this.#chain.at(number);
+      const view = this.chain.at(number);
       if (view !== undefined && this.#acks.note(view, members, Math.min(window, byWindow))) this.#isStale = true;
     }
     if (this.#attendance.take(frame.rollCalls ?? NOTHING, window, this.#position)) this.#isStale = true;
@@ -204,7 +205,7 @@ export class Agreement {
     this.#decide(window, nowMs);
     // For the next window, at whose start shares may grow.
     this.#growth.observe(window + 1, nowMs);
-    const changed = this.#timeline.plan(this.#chain.all(), nowMs, (view, at) => this.#growth.isAllowed(view, at));
+    const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) => this.#growth.isAllowed(view, at));
     this.#nextTurnMs = Math.min(
       this.#opinion.dueMs(),
       this.rhythm.nextBeatMs(nowMs),
@@ -245,7 +246,7 @@ export class Agreement {
   /** Complete state, for those who know nothing. */
   state(): Frame {
     const agreed = { rollCalls: this.#rollCalls.all(), adoptions: this.#acks.all() };
-    return { chain: this.#chain.data(), ...parts({ ...agreed, ballots: this.#ballots.all(), accusations: this.#accusations.all() }) };
+    return { chain: this.chain.data(), ...parts({ ...agreed, ballots: this.#ballots.all(), accusations: this.#accusations.all() }) };
   }
 
   /** What is not decided yet, for a neighbour that may have missed some of it; empty in quiet times. */
@@ -320,7 +321,7 @@ export class Agreement {
 
   #adopt(commit: Commit, nowMs: number): boolean {
     const before = this.view;
-    if (!this.#chain.adopt(commit)) return false;
+    if (!this.chain.adopt(commit)) return false;
     const { view } = this;
     this.#commits.push(commit);
     this.#adopted.push({ view, before });

@@ -89,6 +89,14 @@ export class Watching {
     return found;
   }
 
+  /** Those who are silent, whoever is to blame for it. */
+  unheard(nowMs: number): MemberId[] {
+    const found: MemberId[] = [];
+    const sinceMs = nowMs - this.#patienceMs();
+    for (const [id, { heardMs }] of this.#watched) if (heardMs <= sinceMs) found.push(id);
+    return found;
+  }
+
   /** From when on somebody will not have been heard for a while, if nothing more is: perhaps the links are cut. */
   uneasyFromMs(): number {
     let heardMs = Number.POSITIVE_INFINITY;
