@@ -22,7 +22,7 @@ export const REJECTS: readonly Scenario[] = [
     least: 2,
     seconds: 42,
     timeline: [{ atS: [4, 5], fault: reject([50, 50]) }],
-    promises: [AFTER_HEAL],
+    promises: [takesOver("cut", SILENT_MS), AFTER_HEAL],
   },
   {
     name: "reject-one-side",

@@ -1,7 +1,7 @@
 // Partitions that nobody is told of: what crosses them is lost.
 
 import type { Fault, Scenario } from "../scenario.ts";
-import { AFTER_HEAL, SAME_SUMMARY, SILENT_MS, STOPS, takesOver } from "./bounds.ts";
+import { AFTER_HEAL, SAME_SUMMARY, SILENT_AT_WORST_MS, SILENT_MS, STOPS, takesOver } from "./bounds.ts";
 
 type Cut = Extract<Fault, { readonly kind: "cut" }>;
 
@@ -15,11 +15,12 @@ function split(name: string, says: string, parts: readonly number[], promises: S
 }
 
 const MAJORITY_GOES_ON = [takesOver("cut", SILENT_MS), AFTER_HEAL] as const;
+const ONE_SIDE_GOES_ON = [takesOver("cut", SILENT_AT_WORST_MS), AFTER_HEAL] as const;
 
 export const SPLITS: readonly Scenario[] = [
   { ...split("split-60-40", "60 | 40, silently, for 14-20 s", [60, 40], MAJORITY_GOES_ON), least: 3 },
   { ...split("split-90-10", "90 | 10, silently, for 14-20 s", [90, 10], MAJORITY_GOES_ON), least: 3 },
-  split("split-50-50", "50 | 50, silently: the half with the lowest id goes on", [50, 50], [AFTER_HEAL]),
+  split("split-50-50", "50 | 50, silently: the half with the lowest id goes on", [50, 50], ONE_SIDE_GOES_ON),
   split("split-three-ways", "40 | 30 | 30: nobody has a majority", [40, 30, 30], [AFTER_HEAL]),
   {
     name: "split-one-way",
@@ -27,7 +28,16 @@ export const SPLITS: readonly Scenario[] = [
     least: 3,
     seconds: 45,
     timeline: [{ atS: [4, 5], fault: silent([60, 40], [14, 20], { oneWay: true }) }],
+    // Not that anybody takes over meanwhile: docs/reliability.md, "Known limits".
     promises: [AFTER_HEAL],
+  },
+  {
+    name: "split-one-way-tcp",
+    says: "60 % are not heard by the others, who fall silent within a second: TCP sends nothing new without acknowledgements",
+    least: 3,
+    seconds: 45,
+    timeline: [{ atS: [4, 5], fault: silent([60, 40], [14, 20], { oneWay: true, bothWaysAfterS: [0.2, 0.7] }) }],
+    promises: ONE_SIDE_GOES_ON,
   },
   {
     name: "split-unheard",

@@ -105,13 +105,13 @@ export const FULL: readonly Scenario[] = [
       split("60/40, connections reset", { parts: [0.6, 0.4], style: "reject", forS: 20 }),
     ],
   },
-  { name: "partition", agents: all, phases: [split("50/50", { parts: [0.5, 0.5], forS: 20 }, healed)] },
+  { name: "partition", agents: all, phases: [split("50/50", { parts: [0.5, 0.5], forS: 20 })] },
   { name: "partition", agents: all, phases: [split("40/30/30", { parts: [0.4, 0.3, 0.3], forS: 20 }, healed)] },
   {
     name: "partition",
     agents: all,
     phases: [
-      split("60/40, one way", { parts: [0.6, 0.4], oneWay: true, forS: 20 }, healed),
+      split("60/40, one way", { parts: [0.6, 0.4], oneWay: true, forS: 20 }),
       split("50/50, flapping every 3 s", { parts: [0.5, 0.5], forS: 30, flapS: 3 }, healed),
     ],
   },

@@ -34,6 +34,11 @@ describe("200 agents", () => {
   });
 });
 
+describe("a bare majority goes on though one of it has lost all its neighbours in silence", () => {
+  const rows = [["silent-minority", 21, 110], ["silent-minority", 41, 13], ["split-50-50", 20, 53], ["split-50-50", 20, 213]] as const;
+  for (const [name, agents, seed] of rows) it(`${name}, ${agents} agents, seed ${seed}`, () => keepsAll(scenarioNamed(name), agents, seed));
+});
+
 function keepsAll(scenario: Scenario, agents: number, seed: number): void {
   const outcome = runScenario({ scenario, agents, seed });
   const judged = outcome.findings.map(({ promise }) => promise);
