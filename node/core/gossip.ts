@@ -115,7 +115,8 @@ export class Gossip {
       this.#membership.agreement.disturb(this.#time.swarmMs(localMs));
       return false;
     }
-    if (isFirst && !this.#isSpare(peer)) this.#tellUndecided(peer, localMs);
+    if (isFirst && this.#isSpare(peer)) peer.leftOutIn = standing.view;
+    else if (isFirst) this.#tellUndecided(peer, localMs);
     peer.clock.sentAtMs = standing.sentAtMs;
     peer.clock.receivedMs = localMs;
     // Whoever is still coming in has no share to keep in step with, and perhaps a clock that is hours off; of many that come in

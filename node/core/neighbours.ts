@@ -37,7 +37,7 @@ export class Neighbours {
   /**
    * Dialling it was refused, or it is silent. Until a view is agreed that tells it, there are links to those
    * who will take its place: whoever has lost all its neighbours at once would not be heard in the vote on that view, which a bare
-   * majority cannot do without. They miss the same member from the other side, so both ends want the link.
+   * majority cannot do without. If it is gone they miss it too, from the other side, so that both ends want the link.
    */
   miss(id: MemberId): void {
     if (this.#missed.has(id)) return;
@@ -67,7 +67,10 @@ export class Neighbours {
     const among = (ids: readonly MemberId[]) => neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
     // Those who are missed are dialled on: it may be a firewall that is in the way, of all of them.
     const agreed = position < 0 ? among(view.ids) : view.neighboursOf(position).map((one) => view.members[one]!.id);
-    if (!agreed.some((id) => this.#missed.has(id))) return agreed;
-    return [...new Set([...agreed, ...among(view.ids.filter((id) => !this.#missed.has(id)))])];
+    const isMissed = (id: MemberId) => this.#missed.has(id);
+    if (agreed.some(isMissed)) return [...new Set([...agreed, ...among(view.ids.filter((id) => !isMissed(id)))])];
+    // Others are not dialled: it would never be heard that they are back.
+    this.#missed.clear();
+    return agreed;
   }
 }

@@ -68,6 +68,16 @@ describe("links", () => {
     assert.equal(a.held(), null);
   });
 
+  it("go to a stand-in though that was out of reach itself long ago", () => {
+    const a = new One();
+    const gone = AGREED.slice(0, 3);
+    const standIn = neighbours("a", [...IDS].filter((id) => !gone.includes(id))).find((id) => !AGREED.includes(id))!;
+    a.neighbours.miss(standIn);
+    a.held();
+    for (const id of gone) a.neighbours.miss(id);
+    assert.ok(a.held()!.includes(standIn));
+  });
+
   it("are told again when a neighbour has moved, not when another member has", () => {
     const a = new One();
     a.held();
