@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Ballot } from "../../node/core/frame.ts";
 import { windowOf } from "../../node/core/limits.ts";
+import { neighbours } from "../../node/core/rings.ts";
 import { change, letters, set } from "./agreement/support.ts";
 import { One } from "./gossip-one.ts";
 import { NOW } from "./support.ts";
@@ -46,4 +47,23 @@ describe("what is not decided yet", () => {
     const told = (peer: string) => effects.some((one) => one.kind === "send" && one.to === peer && one.frame.ballots !== undefined);
     assert.deepEqual([told(near), told(far)], [true, false]);
   });
+
+  for (const [name, flushes] of [["is new", 0], ["has carried no news for a while", 2]] as const) {
+    it(`is told once to a member that comes to stand in for a neighbour, over a link that ${name}`, () => {
+      const ids = letters(26);
+      const a = undecided(ids.slice(1));
+      const gone = a.membership.neighbours;
+      const standIn = neighbours("a", [...ids].filter((id) => !gone.includes(id)))[0]!;
+      const ballotsTold = () => {
+        a.membership.agreement.takeNews();
+        a.gossip.tellNews(NOW);
+        return ballotsTo(a, standIn).length;
+      };
+      a.link(standIn).hear(standIn, { standing: a.standing() });
+      for (let i = 0; i < flushes; i++) assert.equal(ballotsTold(), 0);
+      for (const id of gone) a.membership.refused(id, NOW);
+      a.membership.turn(NOW, NOW, true);
+      assert.deepEqual([ballotsTold(), ballotsTold()], [1, 0]);
+    });
+  }
 });
