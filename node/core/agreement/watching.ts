@@ -17,6 +17,8 @@ export class Watching {
   #lagMs = 0;
   /** When this agent last heard hardly anybody. */
   #deafMs = Number.NEGATIVE_INFINITY;
+  /** When it last heard a majority. */
+  #majorityMs = Number.NEGATIVE_INFINITY;
   /** To the neighbours and back: what is lost on the way comes so much later. */
   #roundTripMs = 0;
 
@@ -79,7 +81,11 @@ export class Watching {
   silent(nowMs: number, hearsMajority = false): MemberId[] {
     const found: MemberId[] = [];
     const sinceMs = nowMs - this.#patienceMs();
-    if (!hearsMajority && this.#isDeaf(nowMs)) this.#deafMs = nowMs;
+    if (hearsMajority) {
+      // A bare majority is complete only late in each window: that was no deafness. After a longer one links need their time.
+      if (this.#majorityMs > sinceMs && this.#majorityMs <= this.#deafMs) this.#deafMs = Number.NEGATIVE_INFINITY;
+      this.#majorityMs = nowMs;
+    } else if (this.#isDeaf(nowMs)) this.#deafMs = nowMs;
     if (this.#deafMs > sinceMs) return found;
     for (const [id, watched] of this.#watched) {
       if (watched.said !== "none" || watched.heardMs > sinceMs) continue;

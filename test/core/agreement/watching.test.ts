@@ -137,6 +137,18 @@ describe("an agent that hears hardly anybody", () => {
     assert.deepEqual(one.silent(NOW + SILENT_MS, true), [..."cdefghi"]);
   });
 
+  const gaps = [["at once after a moment", SILENT_MS / 2, "cdefghi"], ["not yet after a long time", 2 * SILENT_MS, ""]] as const;
+  for (const [name, forMs, accused] of gaps) {
+    it(`accuses ${name} without a majority`, () => {
+      const one = watching(nine);
+      const againMs = NOW + SILENT_MS / 2 + forMs;
+      one.silent(againMs - forMs, true);
+      isHeard(one, "ab", againMs - 1);
+      assert.deepEqual(one.silent(againMs - 1), []);
+      for (const ms of [0, 1]) assert.deepEqual(one.silent(againMs + ms, true), ms === 0 ? [...accused] : []);
+    });
+  }
+
   it("accuses those who are silent when it hears a quarter", () => {
     const one = watching(nine);
     isHeard(one, "abc", NOW + SILENT_MS);
