@@ -95,6 +95,11 @@ export const PRESENCE_WINDOWS = 2;
  * and its share would be missing for good. No more than `ROLL_CALLS_KEPT`; fewer would hit those that are only late.
  */
 export const MUTE_WINDOWS = 20;
+/**
+ * Views that shrink within so many windows are taken for one loss, in which the observers of before it keep their say. With fewer, new
+ * observers must first wait for the silence of the last of the lost; with more, few who are left of old ones decide for longer.
+ */
+export const ONE_LOSS_WINDOWS = 4;
 /** How long a closed link counts as a hint that a process is gone. Shorter than trouble lasts. */
 export const CLOSED_HINT_MS = 4000;
 /**

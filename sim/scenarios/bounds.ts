@@ -8,7 +8,7 @@ export const CLOSED_MS = 3000;
 export const CLOSED_IN_CHURN_MS = 5500;
 /** P3: nothing closes. */
 export const SILENT_MS = 7000;
-/** P3's own figure: where a bare majority is left, which needs all of its members, or those cut off are heard for a moment still. */
+/** P3's own figure: of two agents each has more patience with the other, and behind a cut of one way silence begins later. */
 export const SILENT_AT_WORST_MS = 8000;
 /** A stopped process that goes on has its place again. */
 const RESUMED_MS = 3000;

@@ -1,7 +1,7 @@
 // Agents that are lost: killed, unplugged, restarted.
 
 import type { HowMany, Scenario } from "../scenario.ts";
-import { CLOSED_IN_CHURN_MS, CLOSED_MS, NEWCOMERS, SAME_SUMMARY, SILENT_AT_WORST_MS, SILENT_MS, takesOver } from "./bounds.ts";
+import { CLOSED_IN_CHURN_MS, CLOSED_MS, NEWCOMERS, SAME_SUMMARY, SILENT_MS, takesOver } from "./bounds.ts";
 
 const QUARTER: HowMany = { part: 0.25 };
 
@@ -33,7 +33,7 @@ export const LOSSES: readonly Scenario[] = [
   crash("crash-minority", "all but a bare majority", "minority"),
   unplug("silent-one", "one agent", { count: 1 }),
   unplug("silent-quarter", "a quarter", QUARTER),
-  { ...unplug("silent-minority", "all but a bare majority", "minority"), promises: [takesOver("unplug", SILENT_AT_WORST_MS), SAME_SUMMARY] },
+  unplug("silent-minority", "all but a bare majority", "minority"),
   {
     name: "crash-in-sequence",
     says: "one agent after another is killed, two seconds apart",

@@ -39,6 +39,10 @@ describe("a bare majority goes on though one of it has lost all its neighbours i
   for (const [name, agents, seed] of rows) it(`${name}, ${agents} agents, seed ${seed}`, () => keepsAll(scenarioNamed(name), agents, seed));
 });
 
+it("a loss that takes three views is made good within 7 s: it took 7.4 s while only the observers of the last two had a say", () => {
+  keepsAll(scenarioNamed("silent-minority"), 21, 221);
+});
+
 function keepsAll(scenario: Scenario, agents: number, seed: number): void {
   const outcome = runScenario({ scenario, agents, seed });
   const judged = outcome.findings.map(({ promise }) => promise);

@@ -23,7 +23,7 @@ interface Accused {
   position: number;
   /** Accuser -> the newest of it. */
   readonly entries: Map<MemberId, Entry>;
-  /** Who accuses it of those who observe it in the current view, and in the one before; null until that is asked for. */
+  /** Who accuses it of those who observe it in the current view, and in those just before; null until that is asked for. */
   tallies: readonly Tally[] | null;
   /** Whether it was excluded in the first pass over all: one more accuser changes nothing then. */
   isClear: boolean;
@@ -266,13 +266,14 @@ export class Accusations {
 
   /**
    * Whoever was in no roll call of late, and whose observers count no more than it does, is gone with them: nobody who is left
-   * could accuse it before a view without the others gives it new observers, to whom its silence is news; and then those of the view
-   * before are asked.
+   * could accuse it before a view without the others gives it new observers, to whom its silence is news; and then those of the views
+   * just before are asked.
    */
   #excludeUnheard(excluded: Uint32Array, counting: Positions): void {
     const { current } = this.#chain;
-    const previous = this.#chain.at(current.number - 1);
+    const views = [current, ...this.#chain.justBefore()];
     const isUnobserved = (view: AgreedView, position: number): boolean => {
+      if (position < 0) return false;
       const there = view.positionsIn(current);
       const observers = view.neighboursOf(position);
       // Whoever was alone had none to lose.
@@ -280,9 +281,7 @@ export class Accusations {
     };
     for (let position = 0; position < current.size; position++) {
       if (!this.#isAbsent(position) || has(excluded, position)) continue;
-      const before = previous?.positionOf(current.ids[position]!) ?? -1;
-      const isLeftAlone = isUnobserved(current, position) || (before >= 0 && isUnobserved(previous!, before));
-      if (isLeftAlone) insert(excluded, position);
+      if (views.some((view) => isUnobserved(view, view.positionOf(current.ids[position]!)))) insert(excluded, position);
     }
   }
 
@@ -300,10 +299,11 @@ export class Accusations {
     const member = current.members[position]!;
     const says = (accuser: MemberId) => accuses(entries.get(accuser), member);
     const found = [tally(current, position, current, says)];
-    const previous = this.#chain.at(current.number - 1);
-    const before = previous?.positionOf(member.id) ?? -1;
-    // Of two members one alone decides on the other, but not any more once there are others.
-    if (previous !== undefined && before >= 0 && previous.size > 2) found.push(tally(previous, before, current, says));
+    for (const view of this.#chain.justBefore()) {
+      const before = view.positionOf(member.id);
+      // Of two members one alone decides on the other, but not any more once there are others.
+      if (before >= 0 && view.size > 2) found.push(tally(view, before, current, says));
+    }
     return found;
   }
 

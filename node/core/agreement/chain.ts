@@ -2,7 +2,7 @@
 
 import type { MemberId } from "../events.ts";
 import type { Chain as ChainData, Commit } from "../frame.ts";
-import { CHAIN_KEPT } from "../limits.ts";
+import { CHAIN_KEPT, ONE_LOSS_WINDOWS } from "../limits.ts";
 import { fits } from "./positions.ts";
 import { AgreedView } from "./view.ts";
 
@@ -41,6 +41,18 @@ export class Chain {
   /** What followed a view that is remembered; undefined if it is the newest. */
   commitAfter(view: AgreedView): Commit | undefined {
     return this.#commits[view.number - this.oldest.number];
+  }
+
+  /** The view before the current one, and where one loss has taken several views, those back to before it; the newest first. */
+  justBefore(): AgreedView[] {
+    const { current } = this;
+    const found: AgreedView[] = [];
+    for (let view = this.at(current.number - 1); view !== undefined; view = this.at(view.number - 1)) {
+      const next = found.at(-1);
+      if (next !== undefined && (next.size >= view.size || next.fromWindow < current.fromWindow - ONE_LOSS_WINDOWS)) break;
+      found.push(view);
+    }
+    return found;
   }
 
   /** The newest of the views remembered that holds it. */
