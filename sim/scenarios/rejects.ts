@@ -1,7 +1,7 @@
 // Partitions by a firewall that answers: links are reset though the processes behind them live.
 
 import type { Fault, Scenario } from "../scenario.ts";
-import { AFTER_HEAL, SILENT_MS, takesOver } from "./bounds.ts";
+import { AFTER_HEAL, SILENT_AT_WORST_MS, SILENT_MS, takesOver } from "./bounds.ts";
 
 function reject(parts: readonly number[], more: Partial<Extract<Fault, { readonly kind: "cut" }>> = {}): Fault {
   return { kind: "cut", parts, style: "reject", forS: [12, 18], ...more };
@@ -30,7 +30,7 @@ export const REJECTS: readonly Scenario[] = [
     least: 2,
     seconds: 42,
     timeline: [{ atS: [4, 5], fault: reject([60, 40], { oneWay: true }) }],
-    promises: [AFTER_HEAL],
+    promises: [takesOver("cut", SILENT_AT_WORST_MS), AFTER_HEAL],
   },
   {
     name: "reject-other-side",
@@ -38,7 +38,7 @@ export const REJECTS: readonly Scenario[] = [
     least: 2,
     seconds: 42,
     timeline: [{ atS: [4, 5], fault: reject([40, 60], { oneWay: true }) }],
-    promises: [AFTER_HEAL],
+    promises: [takesOver("cut", SILENT_AT_WORST_MS), AFTER_HEAL],
   },
   {
     name: "reject-flapping",
