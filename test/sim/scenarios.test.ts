@@ -43,6 +43,16 @@ it("a loss that takes three views is made good within 7 s: it took 7.4 s while o
   keepsAll(scenarioNamed("silent-minority"), 21, 221);
 });
 
+it("nobody is lost for having had observers who left long ago", () => {
+  const timeline: Scenario["timeline"] = [
+    { atS: 2, fault: { kind: "leave", who: { part: 0.8 } } },
+    { atS: 3, fault: { kind: "join", who: { part: 0.8 } } },
+    { atS: 14, fault: { kind: "network", change: { lossRate: 0.1 }, forS: 25 } },
+  ];
+  const says = "most agents are replaced, and later a tenth of all packets is lost";
+  keepsAll({ name: "replaced-then-lossy", says, least: 3, seconds: 45, timeline, promises: [{ promise: "no false losses" }] }, 80, 2);
+});
+
 function keepsAll(scenario: Scenario, agents: number, seed: number): void {
   const outcome = runScenario({ scenario, agents, seed });
   const judged = outcome.findings.map(({ promise }) => promise);

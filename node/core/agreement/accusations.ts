@@ -5,8 +5,8 @@ import type { Accusation, Positions, ViewMember } from "../frame.ts";
 import { CLOSED_HINT_MS, FRAME_LISTS, WITHDRAWAL_TOLD_MS } from "../limits.ts";
 import { remove } from "../subsets.ts";
 import type { Chain } from "./chain.ts";
-import { emptyPositions, has, insert, insertAll, isEmpty, isSame, NOBODY } from "./positions.ts";
-import { areTooFew, isOutvoted, note, type Tally, tally } from "./tally.ts";
+import { count, emptyPositions, has, insert, insertAll, isEmpty, isSame, NOBODY } from "./positions.ts";
+import { areTooFew, isOutvoted, isUnobserved, note, type Tally, tally } from "./tally.ts";
 import { Versions } from "./versions.ts";
 import type { AgreedView } from "./view.ts";
 
@@ -52,6 +52,8 @@ export class Accusations {
   #present: Positions | null = null;
   /** Members of the current view that have not been heard of for very long. */
   #mute: Positions = NOBODY;
+  /** Once, in the current view: who is missed after that was not lost with those of the views before. */
+  #wereAllThere = false;
   #excluded: Positions | null = null;
   /** Members of the current view that somebody has accused, the last first; null until they are asked for. */
   #inOrder: Accused[] | null = null;
@@ -177,6 +179,7 @@ export class Accusations {
     if (isKnown && isSame(mute, this.#mute)) return;
     this.#present = present;
     this.#mute = mute;
+    this.#wereAllThere ||= present !== null && count(present) === this.#chain.current.size;
     this.#excluded = null;
   }
 
@@ -212,6 +215,7 @@ export class Accusations {
     this.#excluded = null;
     this.#present = null;
     this.#mute = NOBODY;
+    this.#wereAllThere = false;
     this.#inOrder = null;
     this.#versions.forgetOlder(this.#chain);
     this.#told = null;
@@ -267,21 +271,14 @@ export class Accusations {
   /**
    * Whoever was in no roll call of late, and whose observers count no more than it does, is gone with them: nobody who is left
    * could accuse it before a view without the others gives it new observers, to whom its silence is news; and then those of the views
-   * just before are asked.
+   * just before are asked, until the loss is over.
    */
   #excludeUnheard(excluded: Uint32Array, counting: Positions): void {
     const { current } = this.#chain;
-    const views = [current, ...this.#chain.justBefore()];
-    const isUnobserved = (view: AgreedView, position: number): boolean => {
-      if (position < 0) return false;
-      const there = view.positionsIn(current);
-      const observers = view.neighboursOf(position);
-      // Whoever was alone had none to lose.
-      return observers.length > 0 && observers.every((one) => there[one]! < 0 || !has(counting, there[one]!));
-    };
+    const views = this.#wereAllThere ? [current] : [current, ...this.#chain.justBefore()];
     for (let position = 0; position < current.size; position++) {
       if (!this.#isAbsent(position) || has(excluded, position)) continue;
-      if (views.some((view) => isUnobserved(view, view.positionOf(current.ids[position]!)))) insert(excluded, position);
+      if (views.some((view) => isUnobserved(view, view.positionOf(current.ids[position]!), current, counting))) insert(excluded, position);
     }
   }
 

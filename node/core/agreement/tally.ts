@@ -35,6 +35,14 @@ export function note(counted: Tally, observer: number, says: boolean): boolean {
   return true;
 }
 
+/** None counts of the observers that the member at `position` has in `view`. Whoever was not in it (-1), or alone, had none to lose. */
+export function isUnobserved(view: AgreedView, position: number, current: AgreedView, counting: Positions): boolean {
+  if (position < 0) return false;
+  const there = view.positionsIn(current);
+  const observers = view.neighboursOf(position);
+  return observers.length > 0 && observers.every((one) => there[one]! < 0 || !has(counting, there[one]!));
+}
+
 /** So few that they never suffice, whoever counts. */
 export function areTooFew({ positions, saying }: Tally, isAbsent = false): boolean {
   return bitsOf(saying) < (isAbsent ? 1 : Math.min(2, positions.length));

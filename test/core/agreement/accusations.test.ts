@@ -289,6 +289,27 @@ describe("a member that was in no roll call of late, like all who observe it, an
   }
 });
 
+describe("a member that was in no roll call of late, and whose observers have all gone with the last view", () => {
+  const before = viewOf(letters(26));
+  const rows = [["is lost with them", false, "k"], ["is not once all have been there", true, ""]] as const;
+  for (const [name, wereAllThere, excluded] of rows) {
+    it(name, () => {
+      const chain = chainOf(before);
+      const accusations = new Accusations(chain);
+      accusations.presence(set(before, letters(26)));
+      assert.equal(chain.adopt(commitOf(before, change(before, observersOf(before, "k"), ""))), true);
+      accusations.viewChanged();
+      const { current } = chain;
+      const all = current.ids.join("");
+      const others = all.replace("k", "");
+      accusations.take(accusation(current, others[0]!, observersOf(current, others[0]!)[0]!), NOW);
+      if (wereAllThere) accusations.presence(set(current, all));
+      accusations.presence(set(current, others));
+      assert.equal(excludedIn(chain, accusations), excluded);
+    });
+  }
+});
+
 describe("the founder of a swarm", () => {
   it("had nobody to observe it before the others came, and is not taken for left alone if it was in no roll call of late", () => {
     const chain = chainOf(viewOf("a"), ["", letters(26).slice(1), 4]);
