@@ -5,7 +5,7 @@ import type { Accusation, Positions, ViewMember } from "../frame.ts";
 import { CLOSED_HINT_MS, FRAME_LISTS, WITHDRAWAL_TOLD_MS } from "../limits.ts";
 import { remove } from "../subsets.ts";
 import type { Chain } from "./chain.ts";
-import { count, emptyPositions, has, insert, insertAll, isEmpty, isSame, NOBODY } from "./positions.ts";
+import { emptyPositions, has, insert, insertAll, isEmpty, isSame, NOBODY } from "./positions.ts";
 import { areTooFew, isOutvoted, isUnobserved, note, type Tally, tally } from "./tally.ts";
 import { Versions } from "./versions.ts";
 import type { AgreedView } from "./view.ts";
@@ -52,8 +52,8 @@ export class Accusations {
   #present: Positions | null = null;
   /** Members of the current view that have not been heard of for very long. */
   #mute: Positions = NOBODY;
-  /** Once, in the current view: who is missed after that was not lost with those of the views before. */
-  #wereAllThere = false;
+  /** Who is missed in a view that has long been in effect was not lost with those of the views before. */
+  #isViewOld = false;
   #excluded: Positions | null = null;
   /** Members of the current view that somebody has accused, the last first; null until they are asked for. */
   #inOrder: Accused[] | null = null;
@@ -174,12 +174,12 @@ export class Accusations {
    * Who was present in the roll calls of late. Observers that were not do not count: where a network breaks, those on the
    * far side can accuse nobody here, and nobody here hears them. Those who are mute nobody need accuse.
    */
-  presence(present: Positions | null, mute: Positions = NOBODY): void {
+  presence(present: Positions | null, mute: Positions = NOBODY, isViewOld = false): void {
     const isKnown = present === this.#present || (present !== null && this.#present !== null && isSame(present, this.#present));
-    if (isKnown && isSame(mute, this.#mute)) return;
+    if (isKnown && isSame(mute, this.#mute) && isViewOld === this.#isViewOld) return;
     this.#present = present;
     this.#mute = mute;
-    this.#wereAllThere ||= present !== null && count(present) === this.#chain.current.size;
+    this.#isViewOld = isViewOld;
     this.#excluded = null;
   }
 
@@ -215,7 +215,7 @@ export class Accusations {
     this.#excluded = null;
     this.#present = null;
     this.#mute = NOBODY;
-    this.#wereAllThere = false;
+    this.#isViewOld = false;
     this.#inOrder = null;
     this.#versions.forgetOlder(this.#chain);
     this.#told = null;
@@ -271,11 +271,11 @@ export class Accusations {
   /**
    * Whoever was in no roll call of late, and whose observers count no more than it does, is gone with them: nobody who is left
    * could accuse it before a view without the others gives it new observers, to whom its silence is news; and then those of the views
-   * just before are asked, until the loss is over.
+   * just before are asked, while it is new.
    */
   #excludeUnheard(excluded: Uint32Array, counting: Positions): void {
     const { current } = this.#chain;
-    const views = this.#wereAllThere ? [current] : [current, ...this.#chain.justBefore()];
+    const views = this.#isViewOld ? [current] : [current, ...this.#chain.justBefore()];
     for (let position = 0; position < current.size; position++) {
       if (!this.#isAbsent(position) || has(excluded, position)) continue;
       if (views.some((view) => isUnobserved(view, view.positionOf(current.ids[position]!), current, counting))) insert(excluded, position);

@@ -5,7 +5,7 @@ import type { Segment } from "../../plan/schedule.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { MemberId } from "../events.ts";
 import type { Accusation, Commit, Frame, Lineage, ViewChange } from "../frame.ts";
-import { windowOf } from "../limits.ts";
+import { MUTE_WINDOWS, windowOf } from "../limits.ts";
 import { Accusations } from "./accusations.ts";
 import { Acks } from "./acks.ts";
 import { Attendance } from "./attendance.ts";
@@ -289,8 +289,8 @@ export class Agreement {
     if (window >= this.rhythm.restsFrom) return this.#accusations.presence(null, NOBODY);
     const sinceWindow = Math.max(this.#hearsSinceWindow, this.rhythm.wokenWindow);
     const present = this.#attendance.presentOfLate(window, sinceWindow);
-    const areAllThere = present !== null && count(present) === this.view.size;
-    this.#accusations.presence(present, areAllThere ? NOBODY : this.#attendance.mute(window, sinceWindow));
+    const mute = present !== null && count(present) === this.view.size ? NOBODY : this.#attendance.mute(window, sinceWindow);
+    this.#accusations.presence(present, mute, window >= this.view.fromWindow + MUTE_WINDOWS);
   }
 
   #answerRollCall(): void {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Accusations } from "../../../node/core/agreement/accusations.ts";
-import { listed } from "../../../node/core/agreement/positions.ts";
+import { listed, NOBODY } from "../../../node/core/agreement/positions.ts";
 import type { AgreedView } from "../../../node/core/agreement/view.ts";
 import type { Accusation } from "../../../node/core/frame.ts";
 import { CLOSED_HINT_MS } from "../../../node/core/limits.ts";
@@ -291,20 +291,21 @@ describe("a member that was in no roll call of late, like all who observe it, an
 
 describe("a member that was in no roll call of late, and whose observers have all gone with the last view", () => {
   const before = viewOf(letters(26));
-  const rows = [["is lost with them", false, "k"], ["is not once all have been there", true, ""]] as const;
-  for (const [name, wereAllThere, excluded] of rows) {
+  const rows = [["is lost with them", false, "k"], ["is not if that was long ago", true, ""]] as const;
+  for (const [name, isViewOld, excluded] of rows) {
     it(name, () => {
       const chain = chainOf(before);
       const accusations = new Accusations(chain);
-      accusations.presence(set(before, letters(26)));
+      accusations.presence(set(before, letters(26)), NOBODY, true);
       assert.equal(chain.adopt(commitOf(before, change(before, observersOf(before, "k"), ""))), true);
       accusations.viewChanged();
       const { current } = chain;
       const all = current.ids.join("");
       const others = all.replace("k", "");
       accusations.take(accusation(current, others[0]!, observersOf(current, others[0]!)[0]!), NOW);
-      if (wereAllThere) accusations.presence(set(current, all));
-      accusations.presence(set(current, others));
+      // At first the roll calls from before the loss are still those of late.
+      accusations.presence(set(current, all));
+      accusations.presence(set(current, others), NOBODY, isViewOld);
       assert.equal(excludedIn(chain, accusations), excluded);
     });
   }
