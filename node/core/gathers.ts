@@ -120,6 +120,7 @@ export class Gathers {
       if (!isOver && (nowMs < this.#patientUntilMs(gathering) || this.#asksAgain(gathering, nowMs))) continue;
       this.#open.delete(gathering);
       this.#errands.end(gathering.errand);
+      gathering.errand.collected.settle();
       finished.push(gathering);
     }
     return finished;
@@ -178,6 +179,7 @@ export class Gathers {
     const { errand, wanted, lineage, dialled, redialled, observed, observers } = gathering;
     this.#errands.close(errand);
     const { view, collected } = errand;
+    collected.keepApart();
     const missing = copyOf(wanted, view.size);
     removeAll(missing, collected.heard);
     const silent = copyOf(missing, view.size);
@@ -199,7 +201,8 @@ export class Gathers {
     const ask = copyOf(missing, view.size);
     removeAll(ask, already);
     const avoid = isSecond ? NOBODY : copyOf(collected.failed, view.size);
-    const fanOut = FAN_OUT + Math.floor(this.#farMs(FAN_OUT_PER_MS));
+    // Where few did not do, packets are being lost, and at each hop some more.
+    const fanOut = (isEmpty(dialled) ? 1 : 2) * FAN_OUT + Math.floor(this.#farMs(FAN_OUT_PER_MS));
     insertAll(already, this.#delegating.directly(errand, lineage, { ask, avoid, silent: NOBODY, patienceMs }, fanOut, nowMs));
     return errand.open > 0;
   }

@@ -250,8 +250,8 @@ export const DRAIN_MS = 5000;
 /** They are ended after this, so that what they came to is reported and handed over before it goes. */
 export const DRAIN_GRACE_MS = 4000;
 
-/** A gather answers with what it has after this. */
-export const GATHER_TIMEOUT_MS = 1500;
+/** A gather answers with what it has after this: time to ask the missing twice in full, and for an answer within 2 s. */
+export const GATHER_TIMEOUT_MS = 1700;
 /** Everybody has so long to answer at first. What then is missing is asked for otherwise, which takes the rest. */
 export const GATHER_PATIENCE_MS = 800;
 /**
@@ -275,7 +275,7 @@ export const PART_AFTER = 0.25;
 export const PART_EVERY_MS = 100;
 /** Who is missing has so long when asked again. */
 export const ASK_AGAIN_PATIENCE_MS = 400;
-/** Members asked again at once without a way over the links, each for its share of the missing. Every one is a dial. */
+/** Members asked again at once without a way over the links, each for its share of the missing. Every one is a dial; later twice as many. */
 export const FAN_OUT = 16;
 /** And so many more for each millisecond of a round trip: where members are far from each other, hops cost more than dials do. */
 export const FAN_OUT_PER_MS = 1 / 3;

@@ -82,7 +82,7 @@ export const REST: readonly Scenario[] = [
     [SEAMLESS, NEWCOMERS, NO_FALSE_STOPS, NO_FALSE_LOSSES],
   ),
   {
-    // Lost three times in a row, as one frame of a thousand is, it takes TCP 1.4 s: of thousands of agents some answer too late, 9 of 1,500.
+    // Each loss costs TCP 0.2 s, at any of ten hops, and a dial a second: of thousands of agents some answer too late, 9 of 1,500.
     ...atRest("loss-10", "10 % of all packets are lost all the time", 2, 20, [], [
       NO_FALSE_STOPS,
       NO_FALSE_LOSSES,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { NOBODY, positionsOf } from "../../node/core/agreement/positions.ts";
-import { Collected } from "../../node/core/collected.ts";
+import { Collected, MOST_APART } from "../../node/core/collected.ts";
 import type { Part } from "../../node/core/frame.ts";
 import { point, scenarioTotals, totals } from "./support.ts";
 
@@ -62,4 +62,51 @@ describe("a part", () => {
       assert.deepEqual(one, collected());
     });
   }
+});
+
+describe("of members that are asked twice", () => {
+  /** Each has started as many as its bit is worth: a sum tells who is in it. */
+  const startedBy = (members: readonly number[]) => members.reduce((sum, one) => sum + 2 ** one, 0);
+  const partOf = (members: readonly number[]): Part => {
+    const all = set(...members);
+    return part({ heard: all, reported: all, done: all, totals: totals({ scenarios: [scenarioTotals({ started: startedBy(members) })] }) });
+  };
+  const rows: readonly [string, number[][], number[]][] = [
+    ["a larger part replaces smaller ones", [[2], [3], [9], [2, 3, 4]], [2, 3, 4, 9]],
+    ["who was only in a replaced one is missing again", [[2, 9], [2, 3, 4]], [2, 3, 4]],
+    ["and is taken when it comes once more", [[2, 9], [2, 3, 4], [9]], [2, 3, 4, 9]],
+    ["a part replaces none that together are as large", [[2, 9], [3], [2, 3, 4]], [2, 3, 9]],
+    ["nor any if it has somebody who is added up already", [[2], [1, 2, 3, 4]], [2]],
+  ];
+  for (const [name, parts, kept] of rows) {
+    it(name, () => {
+      const one = collected();
+      one.keepApart();
+      for (const members of parts) one.add(partOf(members), set(...members));
+      one.settle();
+      for (const members of [one.heard, one.reported, one.done]) assert.deepEqual(members, set(1, ...kept));
+      assert.equal(one.totals.scenarios[0]!.started, 5 + startedBy(kept));
+    });
+  }
+
+  it("who was replaced is not heard by an answer without its results", () => {
+    const one = collected();
+    one.keepApart();
+    for (const members of [[2, 9], [2, 3, 4]]) one.add(partOf(members), set(...members));
+    one.add(part({ heard: set(9), reported: NOBODY, done: NOBODY }), set(9));
+    assert.deepEqual(one.heard, set(1, 2, 3, 4));
+  });
+
+  it("only so many parts are kept apart", () => {
+    const size = MOST_APART + 1;
+    const one = new Collected(size);
+    one.keepApart();
+    for (let position = 0; position < size; position++) {
+      const heard = positionsOf([position], size);
+      one.add(part({ heard, reported: heard, done: NOBODY }), heard);
+    }
+    assert.equal(one.totals.scenarios[0]!.started, 20);
+    one.settle();
+    assert.equal(one.totals.scenarios[0]!.started, 20 * size);
+  });
 });

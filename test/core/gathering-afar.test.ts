@@ -49,3 +49,18 @@ it("of those behind a neighbour that hangs a few are dialled nearby, and many fr
   });
   assert.ok(dials[0]! <= 20 && dials[1]! >= 60, `${dials.join(" and ")} dials`);
 });
+
+it("late sums are not lost for the few in them who have answered a second time, and nobody is counted twice", () => {
+  const [size, seeds] = [1000, 8];
+  let missing = 0;
+  forSeeds(seeds, (random, seed) => {
+    const net = new GatherNet(size, seed);
+    reported(net, () => 1);
+    Object.assign(net, { losses: 0.2, lossMs: 300 });
+    const { agents, iterations } = net.gather(random.pick(net.ids)).summary;
+    assert.equal(iterations.started, agents.reported);
+    missing += size - agents.reported;
+  });
+  // It were 11 % while the earlier of two sums was kept.
+  assert.ok(missing <= 0.02 * size * seeds, `${missing / seeds} are missing, on average`);
+});
