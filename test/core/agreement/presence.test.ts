@@ -79,7 +79,7 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
       hears(one, view, view.ids, W, from);
       hears(one, view, heard, from, from + windows - 1);
       const lost = view.ids.findLast((id) => id !== far && !heard.includes(id))!;
-      one.take({ commits: [commitOf(view, change(view, lost))] }, startOf(from + windows - 1) + 2);
+      one.take({ commits: [commitOf(view, change(view, lost, "", { fromWindow: from + windows }))] }, startOf(from + windows - 1) + 2);
       assert.deepEqual([one.view.size, one.isExcluded(far)], [size - 1, false]);
       // None of those who observe it now has had the time to accuse it.
       assert.ok(one.view.neighboursOf(one.view.positionOf(far)).some((position) => heard.includes(one.view.ids[position]!)));
@@ -90,7 +90,7 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
     it(`are not gone for one of ${size} who has only just come in`, () => {
       const one = agent("Z");
       const inWindow = W + 4 * windows;
-      one.take({ commits: [commitOf(view, change(view, "", "Z"))] }, startOf(inWindow));
+      one.take({ commits: [commitOf(view, change(view, "", "Z", { fromWindow: inWindow }))] }, startOf(inWindow));
       hears(one, one.view, heard, inWindow, inWindow + 2 * windows);
       assert.equal(one.isExcluded(far), false);
       hears(one, one.view, heard, inWindow + 2 * windows, inWindow + 2 * windows + 1);
