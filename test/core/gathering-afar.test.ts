@@ -61,6 +61,6 @@ it("late sums are not lost for the few in them who have answered a second time, 
     assert.equal(iterations.started, agents.reported);
     missing += size - agents.reported;
   });
-  // It were 11 % while the earlier of two sums was kept.
+  // If the earlier of two sums is kept, 6 % are.
   assert.ok(missing <= 0.02 * size * seeds, `${missing / seeds} are missing, on average`);
 });
