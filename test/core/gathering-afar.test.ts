@@ -50,17 +50,26 @@ it("of those behind a neighbour that hangs a few are dialled nearby, and many fr
   assert.ok(dials[0]! <= 20 && dials[1]! >= 60, `${dials.join(" and ")} dials`);
 });
 
-it("late sums are not lost for the few in them who have answered a second time, and nobody is counted twice", () => {
-  const [size, seeds] = [1000, 8];
-  let missing = 0;
-  forSeeds(seeds, (random, seed) => {
-    const net = new GatherNet(size, seed);
-    reported(net, () => 1);
-    Object.assign(net, { losses: 0.2, lossMs: 300 });
-    const { agents, iterations } = net.gather(random.pick(net.ids)).summary;
-    assert.equal(iterations.started, agents.reported);
-    missing += size - agents.reported;
+const LOSSY = [
+  // If the earlier of two sums is kept, 6 % are missing.
+  { name: "late sums are not lost for the few in them who have answered a second time", size: 1000, losses: 0.2, lossMs: 300, most: 0.02 },
+  // With 0.2 s less 6 % are, and 3.8 % if later askings dial no more than the first.
+  { name: "who is still missing after being dialled is asked once more, in full and by more dials", size: 500, losses: 0.1, lossMs: 700, most: 0.025 },
+];
+
+for (const { name, size, losses, lossMs, most } of LOSSY) {
+  it(`${name}; nobody is counted twice, and it takes less than 2 s`, () => {
+    const asked = 8000;
+    let missing = 0;
+    forSeeds(asked / size, (random, seed) => {
+      const net = new GatherNet(size, seed);
+      reported(net, () => 1);
+      Object.assign(net, { losses, lossMs });
+      const { summary, tookMs } = net.gather(random.pick(net.ids));
+      assert.equal(summary.iterations.started, summary.agents.reported);
+      assert.ok(tookMs < 2000, `${tookMs} ms`);
+      missing += size - summary.agents.reported;
+    });
+    assert.ok(missing <= most * asked, `${missing} of ${asked} are missing`);
   });
-  // If the earlier of two sums is kept, 6 % are.
-  assert.ok(missing <= 0.02 * size * seeds, `${missing / seeds} are missing, on average`);
-});
+}
