@@ -77,6 +77,7 @@ class Run {
   readonly #falselyLost = new Set<string>();
   /** Arrivals per second. */
   readonly #rate: number;
+  readonly #hasArrivals: boolean;
   #stopAtMs: number | null = null;
   #factors: readonly Factor[] = [];
   #fromMs = 0;
@@ -86,12 +87,13 @@ class Run {
   constructor(options: RunOptions) {
     const { scenario, seed, agents, make } = options;
     this.#options = options;
-    this.#rate = agents <= MOST_WITH_ARRIVALS ? RATE : RATE_PER_AGENT * agents;
+    this.#hasArrivals = agents <= MOST_WITH_ARRIVALS && scenario.ratePerAgent === undefined;
+    this.#rate = this.#hasArrivals ? RATE : (scenario.ratePerAgent ?? RATE_PER_AGENT) * agents;
     this.#random = new Random(seed ^ 0xa77ac);
     this.#world = new World(seed, {
       ...scenario.clocks,
       ...(make === undefined ? {} : { make }),
-      fidelity: agents <= MOST_WITH_ARRIVALS ? "arrivals" : "shares",
+      fidelity: this.#hasArrivals ? "arrivals" : "shares",
       age: older,
       event: (agent, event) => {
         if (event.type === "joined" && event.member === agent.id) for (const then of this.#onAdmission.splice(0)) then();
@@ -229,7 +231,6 @@ class Run {
 
   /** The load is over: what do they say of it? */
   #conclude(attack: Attack): Seen {
-    const { agents } = this.#options;
     this.#watch(this.#world.elapsedMs + AFTER_MS);
     const told = askAgents(this.#world, this.#world.running(), this.#runs[0] ?? "");
     return {
@@ -237,7 +238,7 @@ class Run {
       meter: this.#meter,
       loads: this.#loads,
       rate: this.#rate * Math.max(1, ...this.#factors.map(({ factor }) => factor)),
-      target: agents <= MOST_WITH_ARRIVALS ? this.#world.target : null,
+      target: this.#hasArrivals ? this.#world.target : null,
       planned: this.#planned(),
       views: this.#views,
       marks: attack.marks,

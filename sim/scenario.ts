@@ -112,6 +112,8 @@ export interface Scenario {
   readonly most?: number;
   /** How long the load lasts, seconds; what follows the last change must leave time for one view. */
   readonly seconds: number;
+  /** Arrivals per second for each agent, where that matters: then only shares are simulated, however few the agents. */
+  readonly ratePerAgent?: number;
   readonly clocks?: { readonly skewMs?: number; readonly driftPpm?: number };
   /** From the very beginning. */
   readonly network?: Partial<Conditions>;

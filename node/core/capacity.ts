@@ -7,7 +7,7 @@ import { DROP_REASONS, type Snapshot } from "../metrics/results.ts";
 import type { Plan } from "../plan/types.ts";
 import type { AgreedView } from "./agreement/view.ts";
 import type { MemberId, RunId } from "./events.ts";
-import { CAPACITY } from "./limits.ts";
+import { CAPACITY } from "./weight-limits.ts";
 
 const LATE = DROP_REASONS.indexOf("late");
 

@@ -1,4 +1,4 @@
-// Every bound and delay of the swarm machine, with the consequence of changing it.
+// Every bound and delay of the swarm machine, with the consequence of changing it. Those of weights: weight-limits.ts.
 
 /** Swarm time is cut into windows of this length; shares change on their boundaries only. */
 export const WINDOW_MS = 500;
@@ -200,32 +200,6 @@ export const SPARE_LINK_MS = 10_000;
 
 /** A neighbour's link over which nothing has come for so long is closed, so that it can be dialled anew. */
 export const ZOMBIE_LINK_MS = 6000;
-
-/** When an agent gives part of its share away, and takes it back. */
-export const CAPACITY = {
-  /** Fewer arrivals say nothing: reports are added up until there are as many … */
-  leastArrivals: 20,
-  /** … for so long at most. An agent that has fewer in that time is never found to be too slow. */
-  addUpMs: 5000,
-  /** Part of the arrivals that come too late; the verdict `bottleneck` comes at a twentieth of it. */
-  badRate: 0.02,
-  /** Reports in a row, a second each: a single hiccup moves nothing. */
-  badReports: 2,
-  /** Between two steps: the last one must have taken effect, and been seen. */
-  pauseMs: 5000,
-  /** Least step down, and every step up. */
-  step: 0.1,
-  /** What is left after a step down should be well within what was managed. */
-  margin: 0.95,
-  /** Least part of its full weight that an agent keeps. */
-  least: 0.05,
-  /** Nothing late for so long before a step up. */
-  goodMs: 10_000,
-  /** How long a weight that was too much is not tried again. */
-  retryMs: 60_000,
-  /** A step down that left more than this part of the share was in vain: everybody is saturated. */
-  futile: 0.97,
-} as const;
 
 /** How long an agent that is lost again and again keeps away. */
 export const DAMPING = {

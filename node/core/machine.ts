@@ -3,7 +3,6 @@
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/stripe.ts";
 import type { AgreedView } from "./agreement/view.ts";
-import { Capacity } from "./capacity.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberId, RunId, Seat, SelfDescription } from "./events.ts";
 import type { Frame, LineageId } from "./frame.ts";
@@ -22,6 +21,7 @@ import { RunStates } from "./run-states.ts";
 import { isActive } from "./run-record.ts";
 import { Runs } from "./runs.ts";
 import { TimeSync } from "./time-sync.ts";
+import { Weighing } from "./weighing.ts";
 import { Work } from "./work.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -43,7 +43,7 @@ export class SwarmMachine {
   readonly #runStates: RunStates;
   readonly #leaving: Leaving;
   readonly #work: Work;
-  readonly #capacity: Capacity;
+  readonly #weighing: Weighing;
   #nowMs: number;
   #wakeAtMs = NEVER;
   /** When something other than the swarm's own affairs is due. */
@@ -56,7 +56,6 @@ export class SwarmMachine {
     const { startLeadMs, ...description } = self;
     this.self = self.id;
     this.#nowMs = this.#time.swarmMs(localMs);
-    this.#capacity = new Capacity(self.id, self.weight);
     const record = { ...description, incarnation: 0, state: "alive", view: 0, fromMs: NEVER, untilMs: NEVER } as const;
     this.#membership = new Membership(record, this.#out, this.#nowMs, tables);
     this.members = this.#membership.members;
@@ -66,13 +65,14 @@ export class SwarmMachine {
       this.#results.forget(run);
       this.#runStates.forget(run);
       this.#judging.forget(run);
-      this.#capacity.forget(run);
+      this.#weighing.forget(run);
     }, this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#runStates = new RunStates(this.runs);
     this.#publishing = new Publishing(self.id, startLeadMs, this.runs, this.#membership);
     this.#judging = new Judging(self.id, this.runs, this.#membership);
     this.#leaving = new Leaving(this.#membership, this.runs, this.#results);
+    this.#weighing = new Weighing(self.id, self.weight, this.#membership, this.runs);
     this.#work = new Work(this.#out, this.runs, this.#membership, this.#leaving);
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
       rank: () => this.runs.rank(this.#nowMs),
@@ -182,9 +182,7 @@ export class SwarmMachine {
     // It may have been the last one that had anything to do, before the planned end.
     const isLooking = snapshot.done && isActive(run, this.#nowMs) && this.#judging.isJudge(run.spec.id);
     if (isLooking) this.#results.gather(run, false, this.#nowMs).forJudge = true;
-    const { agreement } = this.#membership;
-    const weight = this.#capacity.report(snapshot, run.spec.plan, agreement.widthAt(this.#nowMs) / CIRCLE, agreement.view, this.#nowMs);
-    if (weight !== null) this.#membership.reweigh(weight);
+    this.#weighing.report(snapshot, run.spec.plan, this.#nowMs);
   }
 
   #linkDown(peer: MemberId): void {
@@ -251,6 +249,7 @@ export class SwarmMachine {
     if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides)) this.#sharesChanged();
     if (!this.#membership.isKnocking && this.#time.isSure(localMs)) {
       this.#followTime(true, localMs);
+      this.#weighing.beforeKnocking(this.#nowMs);
       this.#membership.knock();
     }
     for (const gone of this.#membership.takeGone()) this.#results.linkDown(gone);
@@ -267,6 +266,7 @@ export class SwarmMachine {
     this.#window = window;
     if (window % FOLLOW_WINDOWS === 0) this.#roundTripMs = Math.min(this.#time.roundTripMs(), LONGEST_ROUND_TRIP_MS);
     this.#tellResplit();
+    this.#weighing.beginWindow(this.#nowMs);
     if (this.#time.isFarOff(localMs)) this.#membership.isKnocking = false;
     // Until its share begins, or it may offer it again, nothing hangs on its time.
     const isFree = !this.#membership.isKnocking || this.#membership.agreement.widthAt(this.#nowMs) === 0;

@@ -7,6 +7,7 @@ import { ADMISSIONS } from "./admissions.ts";
 import { LOSSES } from "./losses.ts";
 import { MIXTURES } from "./mixtures.ts";
 import { NETWORK } from "./network.ts";
+import { RAMP_INS } from "./ramp-ins.ts";
 import { REJECTS } from "./rejects.ts";
 import { REST } from "./rest.ts";
 import { SCALING } from "./scaling.ts";
@@ -14,7 +15,7 @@ import { SPLITS } from "./splits.ts";
 import { STALLS } from "./stalls.ts";
 
 export const SCENARIOS: readonly Scenario[] = [
-  ...SCALING, ...ADMISSIONS, ...LOSSES, ...SPLITS, ...REJECTS, ...STALLS, ...NETWORK, ...REST, ...MIXTURES,
+  ...SCALING, ...ADMISSIONS, ...RAMP_INS, ...LOSSES, ...SPLITS, ...REJECTS, ...STALLS, ...NETWORK, ...REST, ...MIXTURES,
 ];
 
 /** @throws LoadswarmError USAGE, naming what comes near. */

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Capacity } from "../../node/core/capacity.ts";
-import { CAPACITY } from "../../node/core/limits.ts";
+import { CAPACITY } from "../../node/core/weight-limits.ts";
 import { DROP_REASONS, type DropReason, type ScenarioTotals } from "../../node/metrics/results.ts";
 import type { Scenario } from "../../node/plan/types.ts";
 import { viewMember, viewOf } from "./agreement/support.ts";

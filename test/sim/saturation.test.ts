@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { CAPACITY, WEIGHT_UNITS } from "../../node/core/limits.ts";
+import { WEIGHT_UNITS } from "../../node/core/limits.ts";
+import { CAPACITY } from "../../node/core/weight-limits.ts";
 import { constantRate } from "../../sim/plan.ts";
 import { World } from "../../sim/world.ts";
 

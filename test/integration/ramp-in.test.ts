@@ -1,0 +1,38 @@
+// A real agent that comes while another carries much takes its share in steps; nginx's log says that none of them sends anything twice.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { AgentProcesses } from "../../node/cli/spawn-agents.ts";
+import { RAMP_IN } from "../../node/core/weight-limits.ts";
+import { Nginx, nginxMissing } from "../support/nginx.ts";
+
+const RATE = 2 * RAMP_IN.fromPerSecond;
+const SECONDS = 60;
+
+const skip = process.env["CI"] === undefined && nginxMissing !== null ? nginxMissing : false;
+
+it("a newcomer begins with a quarter of its weight, and goes on to more than half", { skip }, async (t) => {
+  assert.equal(nginxMissing, null, "CI must have nginx");
+  const [processes, nginx] = [new AgentProcesses(), await Nginx.start()];
+  t.after(() => Promise.all([processes.killAll(), nginx.stop()]));
+  const start = (name: string, join: string[]) => processes.start({ env: process.env, name, join, flags: ["--workers", "1"] });
+  const first = await start("first", []);
+  const hits = { executor: "constant-arrival-rate", rate: RATE, duration: `${SECONDS}s`, flow: [{ get: "/{{ iterationInTest }}" }] };
+  await fetch(`${first.apiUrl}/api/v1/runs`, { method: "POST", body: JSON.stringify({ name: "much", target: nginx.url, scenarios: { hits } }) });
+  await first.said(/"state":"running"/);
+  await start("newcomer", [first.listen]);
+
+  // Not "all of it": on a busy machine it may find that it can carry less.
+  const weights = new Set<number>();
+  for (const endMs = performance.now() + 1000 * SECONDS; Math.max(...weights) <= 0.5; await sleep(100)) {
+    assert.ok(performance.now() < endMs, `weights so far: ${[...weights].join(", ")}`);
+    const { members } = (await (await fetch(`${first.apiUrl}/api/v1/members`)).json()) as { members: { name: string; weight: number }[] };
+    for (const { name, weight } of members) if (name === "newcomer") weights.add(weight);
+  }
+  await processes.killAll();
+  assert.equal([...weights][0], RAMP_IN.first);
+  const came = nginx.log().map(({ uri }) => Number(uri.slice(1)));
+  t.diagnostic(`weights ${[...weights].join(", ")}; ${came.length} of the first ${came.reduce((a, b) => Math.max(a, b)) + 1} arrivals came`);
+  assert.equal(new Set(came).size, came.length);
+});
