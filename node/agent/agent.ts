@@ -17,13 +17,14 @@ import { LoadswarmError } from "../plan/errors.ts";
 import { notRunnable } from "../plan/runnable.ts";
 import { timeText } from "../plan/time-text.ts";
 import type { Fault, Plan } from "../plan/types.ts";
-import { Operators, swarmName } from "../wire/permit.ts";
+import type { Operators } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
 import { AgentMetrics } from "./agent-metrics.ts";
 import type { CheckedConfig } from "./config.ts";
+import { LeaseAlarm } from "./lease-alarm.ts";
 import { createLog, type Logger } from "./log.ts";
-import { checkFactor, checkWish, keyHash } from "./permission.ts";
-import { keyAtStart } from "./publish-at-start.ts";
+import { operatorsOf } from "./operators.ts";
+import { checkFactor, checkWish } from "./permission.ts";
 import { type Push, startPushes } from "./push.ts";
 import { readPlan } from "./read-plan.ts";
 import { cutOff, KEY_REUSED, KEY_SPENT, notScaled, TOO_MANY_RUNS, unexpected, unknownRun } from "./refusals.ts";
@@ -89,6 +90,7 @@ export class Agent {
     this.#network = network;
     this.#clock = new SwarmClock();
     this.#guard = new TargetGuard(config.guard);
+    const alarm = new LeaseAlarm(log, this.#clock);
     this.#engine = new LoadEngine({
       member,
       workers: config.workers,
@@ -97,6 +99,7 @@ export class Agent {
       onSnapshot: (snapshot) => {
         this.#unmet.take(snapshot);
         this.#shell.input({ kind: "report", snapshot });
+        alarm.look(snapshot.run, this.#shell.machine);
       },
       onFinished: (measured) => this.#finished(measured),
       onFault: (error) => log.error({ err: error }, "load worker failed; replaced"),
@@ -115,7 +118,10 @@ export class Agent {
       network,
       log,
       assign: (assignment) => this.#engine.assign(assignment),
-      lease: (untilMs) => this.#engine.setLease(untilMs),
+      lease: (untilMs) => {
+        this.#engine.setLease(untilMs);
+        alarm.leased(untilMs);
+      },
       clockOffset: (offsetMs) => {
         this.#clock.setOffset(offsetMs);
         this.#engine.setClockOffset(offsetMs);
@@ -336,10 +342,4 @@ export class Agent {
   #unknownRun(run: string): LoadswarmError {
     return unknownRun(run, this.runs().map((one) => one.run));
   }
-}
-
-function operatorsOf({ operators, swarmKey, planAtStart }: CheckedConfig, log: Logger): Operators {
-  const own = planAtStart === null ? null : { planHash: planHash(planAtStart), keyHash: keyHash(keyAtStart(planAtStart)) };
-  const tell = (run: string, why: string) => log.warn({ run }, `what others said of a run was refused: ${why}`);
-  return new Operators(operators, swarmName(swarmKey), own, tell);
 }

@@ -27,7 +27,8 @@ test("that the rate was not met is said where the exit code says so: by those wh
   agent.summaryOf = () => fullSummary({ thresholds: [], iterations });
   const [shown, followed] = [await runCli(["report", "r1", "--to", agent.url]), await runCli(["watch", "r1", "--to", agent.url])];
   assert.deepEqual([shown.code, followed.code], [0, 111]);
-  assert.ok(followed.out.endsWith(`${shown.out}rate not met: 50 of 100 iterations (50.00%) were dropped or lost by the generator\n`), followed.out);
+  const why = "lost is the share of agents that died or heard no majority of the swarm: see the agents' logs";
+  assert.ok(followed.out.endsWith(`${shown.out}rate not met: 50 of 100 iterations (50.00%) were dropped or lost by the generator; ${why}\n`), followed.out);
 });
 
 test("as a page in a file, and as one on stdout with the text elsewhere", async () => {

@@ -1,4 +1,4 @@
-// Agents whose own process fails: a fault nobody caught, and a log that cannot be written.
+// Agents whose own process fails: a fault nobody caught, a log that cannot be written, a majority that is gone.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -64,6 +64,23 @@ describe("an agent", () => {
     stays.child.kill("SIGKILL");
   });
 
+  it("that hears no majority during a run says so once, and that it goes on when they are back", async () => {
+    const left = await agent("pipe");
+    let log = "";
+    left.child.stderr!.on("data", (chunk) => (log += String(chunk)));
+    const others = [await agent("pipe", [left.listen]), await agent("pipe", [left.listen])];
+    await until("all are in one swarm", async () => (await statesOf(left.api)).length === 3);
+    await fetch(`${left.api}/api/v1/runs`, { method: "POST", body: plan("alarm", 3, "60s") });
+    await until("the run is on", async () => log.includes('"state":"running"'));
+    assert.doesNotMatch(log, /no majority/);
+    for (const { child } of others) child.kill("SIGSTOP");
+    await until("it warns", async () => log.includes("hears no majority"));
+    for (const { child } of others) child.kill("SIGCONT");
+    await until("it goes on", async () => log.includes("may offer load again"));
+    assert.equal(log.match(/"level":40[^\n]*hears no majority/g)?.length, 1);
+    for (const { child } of [left, ...others]) child.kill("SIGKILL");
+  });
+
   it("whose log has no room on its disk goes on", async () => {
     const full = openSync("/dev/full", "w");
     const { child, api } = await agent(full);
@@ -84,9 +101,9 @@ describe("an agent", () => {
   });
 });
 
-const plan = (name: string) => `name: ${name}
+const plan = (name: string, minAgents = 9, duration = "1s") => `name: ${name}
 target: http://127.0.0.1:9
-start: { minAgents: 9 }
+start: { minAgents: ${minAgents} }
 scenarios:
-  hits: { executor: constant-arrival-rate, rate: 1, duration: 1s, flow: [{ get: / }] }
+  hits: { executor: constant-arrival-rate, rate: 1, duration: ${duration}, flow: [{ get: / }] }
 `;
