@@ -1,6 +1,7 @@
 // The simulator's front door: `npm run sim`, which is `loadswarm sim`.
 
 import { LoadswarmError } from "../node/plan/errors.ts";
+import { expand } from "./expand.ts";
 import { outcomeJson, outcomePage, outcomeText, replay } from "./report.ts";
 import { type Outcome, runScenario } from "./run.ts";
 import { SCENARIOS, scenarioNamed, whyNot } from "./scenarios/all.ts";
@@ -31,6 +32,11 @@ export function simulate({ scenario: name, agents, seed, without }: SimulationRe
   const reason = whyNot(scenario, agents);
   if (reason !== null) {
     throw new LoadswarmError("USAGE", `${name} ${reason}`, "Choose another number with --agents.");
+  }
+  const faults = expand(scenario, seed, new Set()).map(({ number }) => number);
+  const unknown = without.find((number) => !faults.includes(number));
+  if (unknown !== undefined) {
+    throw new LoadswarmError("USAGE", `--without: ${name} has no fault ${unknown}`, `With this seed it has: ${faults.join(", ") || "none"}.`);
   }
   const options = { scenario, agents, seed, without: new Set(without) };
   const outcome = runScenario(options);

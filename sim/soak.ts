@@ -1,6 +1,6 @@
 // `npm run sim:soak`: many seeds of many scenarios on all cores, and a table of the worst there was.
 
-import { appendFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
@@ -8,6 +8,7 @@ import { parseArgs, type ParseArgsOptionsConfig } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { isMainThread, parentPort, Worker } from "node:worker_threads";
 import { EXIT, LoadswarmError } from "../node/plan/errors.ts";
+import { fileReason } from "../node/plan/file-reason.ts";
 import { differing, sampleOf, successionOf } from "./carry-over.ts";
 import { codeVersion, type Kept, Keeper, lineOf, readKept, summed } from "./kept.ts";
 import { runScenario } from "./run.ts";
@@ -33,6 +34,7 @@ command that replays each failure. Exit code 1 if a promise was broken.
          to the last digit, what FILE has of it counts for the new code as well. If a promise is broken, nothing does.
          Of seeds that --sum has put in one line, the first is played.
 `;
+const WHICH_FILES = "Name files that --keep has written.";
 /** Room for old objects of each thread: a split of 1,500 agents needs more than 4 GB. */
 const OLD_MB = 8192;
 /**
@@ -43,6 +45,8 @@ const YOUNG_MB = { few: 48, many: 1536 } as const;
 const FEW_AGENTS = 60;
 /** Octets outside of the heap, as sets of members are, count as part of it: else 64 MB more of them cost a full collection. */
 const COUNT_ALL_OCTETS = "--external-memory-accounted-in-global-limit";
+/** Seeds have 32 bits: larger ones would play smaller ones again. */
+const LAST_SEED = 2 ** 32 - 1;
 /** How often it is told how far it is. */
 const SHOW_EVERY_MS = 10_000;
 
@@ -79,6 +83,7 @@ function wishes(argv: readonly string[]): Wishes | null {
   if (values.help === true) return null;
   const scenarios = values.scenario?.split(",").map(scenarioNamed) ?? SCENARIOS;
   const [seeds, from] = [whole("seeds", values.seeds, 1), whole("from", values.from, 0)];
+  if (from + seeds - 1 > LAST_SEED) throw new LoadswarmError("USAGE", `--from and --seeds: the last seed there is is ${LAST_SEED}`, USAGE);
   const jobs: Job[] = [];
   const skipped: string[] = [];
   for (const agents of values.agents.split(",").map((text) => whole("agents", text, 1))) {
@@ -115,17 +120,18 @@ function run({ scenario, agents, seed }: Job): Result {
 }
 
 function soak({ jobs, skipped, threads, keep }: Wishes): void {
+  if (jobs.length === 0) throw new LoadswarmError("USAGE", `nothing to play: ${skipped.join("; ")}`, "Choose another number with --agents.");
   setFlagsFromString(COUNT_ALL_OCTETS);
   const version = codeVersion();
+  const keeper = keep === null ? null : writing(keep, () => new Keeper(keep, version));
   const kept = keep === null ? [] : readKept([keep], version).results;
-  const keeper = keep === null ? null : keeperOf(keep, version);
   const known = new Set(kept.flatMap(keysOf));
   const open = jobs.filter((job) => !known.has(keyOf(job)));
   const results = [...kept];
   if (known.size > 0) say(`${known.size} results are in ${keep} already; ${open.length} of ${jobs.length} runs are to be played`);
   const progress = new Progress(open.length);
   play(open, threads, (result) => {
-    keeper?.add(result);
+    if (keep !== null) writing(keep, () => keeper?.add(result));
     results.push(result);
     progress.add(result);
   }, () => finish(results, skipped));
@@ -146,18 +152,18 @@ function carryOver({ file, each }: NonNullable<Wishes["carryOver"]>, threads: nu
     if (again.some(({ held }) => !held)) return void (process.exitCode = EXIT.internal);
     const succession = successionOf(version, before, results, again, differing(sample, again));
     // Ends a line that was torn.
-    keeperOf(file, version);
+    writing(file, () => new Keeper(file, version));
     appendFileSync(file, `${JSON.stringify(succession)}\n`);
     say(`${succession.because}\nwhat ${file} has of code ${before} counts for ${version}, but for: ${succession.except.join(", ") || "nothing"}`);
   });
 }
 
-function keeperOf(file: string, version: string): Keeper {
+function writing<T>(file: string, write: () => T): T {
   try {
-    return new Keeper(file, version);
+    return write();
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new LoadswarmError("USAGE", `--keep: ${why}`, "Name a file in a folder that exists and can be written.", cause);
+    throw new LoadswarmError("USAGE", `--keep: ${why}`, `${file} has to be a file in a folder that exists, can be written and has room; what it holds is not played again.`, cause);
   }
 }
 
@@ -233,10 +239,17 @@ function sum(files: readonly string[]): void {
 }
 
 function read(files: readonly string[]): Kept {
+  for (const file of files) {
+    try {
+      readFileSync(file);
+    } catch (cause) {
+      throw new LoadswarmError("USAGE", `there are no results in ${file}: ${fileReason(cause, "read")}`, WHICH_FILES, cause);
+    }
+  }
   const kept = readKept(files);
   const { results, version, torn, others } = kept;
   const runs = new Set(results.flatMap(keysOf)).size;
-  if (runs === 0) throw new LoadswarmError("USAGE", `there are no results in ${files.join(", ")}`, "Name files that --keep has written.");
+  if (runs === 0) throw new LoadswarmError("USAGE", `there are no results in ${files.join(", ")}`, WHICH_FILES);
   say(`code ${version || "unknown"}: ${runs} results; ${others} lines of other code, and ${torn} torn or of other scenarios, left out`);
   return kept;
 }
@@ -246,20 +259,19 @@ function say(text: string): void {
 }
 
 function main(): void {
-  try {
-    const wanted = wishes(process.argv.slice(2));
-    if (wanted === null) process.stdout.write(USAGE);
-    else if (wanted.table.length > 0) table(wanted.table, true);
-    else if (wanted.worst.length > 0) table(wanted.worst, false);
-    else if (wanted.sum.length > 0) sum(wanted.sum);
-    else if (wanted.carryOver !== null) carryOver(wanted.carryOver, wanted.threads);
-    else soak(wanted);
-  } catch (error) {
-    const isUsage = error instanceof TypeError || error instanceof LoadswarmError;
-    if (!isUsage) throw error;
-    process.stderr.write(`${error.message}\n  ${error instanceof LoadswarmError ? error.hint : USAGE}\n`);
-    process.exitCode = EXIT.invalid;
-  }
+  // Also of what happens while threads play: a full disk must not look like a broken promise.
+  process.on("uncaughtException", (error) => {
+    const isUsage = error instanceof LoadswarmError || (error as NodeJS.ErrnoException).code?.startsWith("ERR_PARSE_ARGS") === true;
+    say(isUsage ? `${error.message}\n  ${error instanceof LoadswarmError ? error.hint : USAGE}` : (error.stack ?? error.message));
+    process.exit(isUsage ? EXIT.invalid : EXIT.internal);
+  });
+  const wanted = wishes(process.argv.slice(2));
+  if (wanted === null) process.stdout.write(USAGE);
+  else if (wanted.table.length > 0) table(wanted.table, true);
+  else if (wanted.worst.length > 0) table(wanted.worst, false);
+  else if (wanted.sum.length > 0) sum(wanted.sum);
+  else if (wanted.carryOver !== null) carryOver(wanted.carryOver, wanted.threads);
+  else soak(wanted);
 }
 
 if (isMainThread) main();

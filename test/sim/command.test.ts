@@ -53,6 +53,7 @@ describe("loadswarm sim", () => {
     ["a scenario that there is not", ["--scenario", "crash-won"], /there is no scenario crash-won\n +Did you mean: crash-one/],
     ["too few agents", ["--scenario", "split-60-40", "--agents", "2"], /split-60-40 needs 3 agents/],
     ["no agents", ["--agents", "0"], /--agents/],
+    ["a fault that there is not", ["--scenario", "crash-one", "--without", "99"], /crash-one has no fault 99/],
     ["a fault that has no number", ["--without", "first"], /first is not the number of a fault/],
     ["something it does not know", ["--scenari", "calm"], /did you mean|Did you mean/],
   ];

@@ -132,7 +132,13 @@ describe("a soak that keeps its results", () => {
   });
 
   const useless: readonly [string, string[], RegExp][] = [
-    ["files without results", ["--sum", join(folder, "none")], /there are no results in .*none\n {2}Name files/],
+    ["files without results", ["--sum", join(folder, "none")], /there are no results in .*none: .*\n {2}Name files/],
+    ["a file that is not there beside one that is", ["--table", "docs/soak.jsonl", "--table", "none"], /no results in none: /],
+    ["a folder to read", ["--table", "sim"], /no results in sim: /],
+    ["a folder to keep results in", ["--scenario", "calm", "--keep", "sim"], /--keep: EISDIR/],
+    ["to play nothing", ["--scenario", "crash-one", "--agents", "1"], /nothing to play: crash-one with 1 agents: needs 3/],
+    ["seeds that would play others again", ["--from", "4294967295", "--seeds", "2"], /the last seed there is is 4294967295/],
+    ["a flag that there is not", ["--sed", "1"], /Unknown option '--sed'/],
     ["two things at once", ["--sum", "a", "--table", "b"], /--table and --sum do not go together/],
   ];
   for (const [what, argv, expected] of useless) {
@@ -142,6 +148,13 @@ describe("a soak that keeps its results", () => {
       assert.match(err, expected);
     });
   }
+
+  it("tells a file that cannot grow any more from a broken promise", () => {
+    const line = `trap '' XFSZ; ulimit -f 1; exec "$0" sim/soak.ts --jobs 1 --scenario calm --agents 1 --seeds 20 --keep "$1"`;
+    const { status, stderr } = spawnSync("sh", ["-c", line, process.execPath, fresh()], { encoding: "utf8" });
+    assert.equal(status, 104);
+    assert.match(stderr, /--keep: EFBIG.*\n.* has room/);
+  });
 
   it("says what to do when the file cannot be written", () => {
     const { code, err } = soak("--scenario", "calm", "--keep", join(folder, "nowhere", "x"));
