@@ -23,14 +23,14 @@ async function byStrangers(arena: Arena, frames: number, make: (peer: HostilePee
   let sent = 0;
   for (let batch = 0; sent < frames; batch++) {
     const peer = await arena.peer(batch % arena.swarm.agents.length);
-    for (let i = 0; i < BATCH && sent < frames; i += 100, sent += 100) {
+    for (let i = 0; i < BATCH && sent < frames; i += 100) {
       const some = Array.from({ length: 100 }, () => make(peer)).flatMap((bytes) => [varint(bytes.length), bytes]);
       if (!(await peer.sendRaw(Buffer.concat(some)))) break;
+      sent += 100;
     }
     // What is not read when a connection breaks is not read at all.
     await sleep(READ_MS);
     await peer.stop();
-    sent = Math.max(sent, (batch + 1) * BATCH);
   }
   return sent;
 }
