@@ -59,8 +59,7 @@ export class Weighing {
   }
 
   beginWindow(nowMs: number): void {
-    // Who keeps away for a while can ask for nothing.
-    if (this.#part === 1 || this.#membership.own().state !== "alive") return;
+    if (this.#part === 1) return;
     // The next run finds all alike.
     if (this.#runs.active(nowMs).length === 0) return this.#ask(1);
     const seat = this.#membership.agreement.followed(nowMs)?.memberOf(this.#self);
@@ -69,6 +68,8 @@ export class Weighing {
   }
 
   #ask(part: number): void {
+    // Who keeps away for a while comes back with the weight that it had.
+    if (this.#membership.own().state !== "alive") return;
     this.#part = part;
     this.#carriesSinceMs = null;
     this.#membership.reweigh(this.#canCarry * part);
