@@ -153,7 +153,7 @@ function carryOver({ file, each }: NonNullable<Wishes["carryOver"]>, threads: nu
     const succession = successionOf(version, before, results, again, differing(sample, again));
     // Ends a line that was torn.
     writing(file, () => new Keeper(file, version));
-    appendFileSync(file, `${JSON.stringify(succession)}\n`);
+    writing(file, () => appendFileSync(file, `${JSON.stringify(succession)}\n`));
     say(`${succession.because}\nwhat ${file} has of code ${before} counts for ${version}, but for: ${succession.except.join(", ") || "nothing"}`);
   });
 }
