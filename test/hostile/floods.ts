@@ -1,5 +1,6 @@
 // Floods and nonsense. Each attack takes how many frames it is to be about, and returns how many it has sent.
 
+import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Frame } from "../../node/core/frame.ts";
 import { FRAME_LISTS } from "../../node/core/limits.ts";
@@ -22,6 +23,7 @@ const valid = Object.values(SAMPLES).map((frame) => encodeFrame(frame));
 async function byStrangers(arena: Arena, frames: number, make: (peer: HostilePeer) => Uint8Array): Promise<number> {
   let sent = 0;
   for (let batch = 0; sent < frames; batch++) {
+    assert.ok(batch <= frames / 100, `only ${sent} of ${frames} frames went out`);
     const peer = await arena.peer(batch % arena.swarm.agents.length);
     for (let i = 0; i < BATCH && sent < frames; i += 100) {
       const some = Array.from({ length: 100 }, () => make(peer)).flatMap((bytes) => [varint(bytes.length), bytes]);

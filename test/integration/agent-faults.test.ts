@@ -75,6 +75,8 @@ describe("an agent", () => {
     assert.doesNotMatch(log, /no majority/);
     for (const { child } of others) child.kill("SIGSTOP");
     await until("it warns", async () => log.includes("hears no majority"));
+    // Two more reports of its load threads, each of which could be another warning.
+    await sleep(2500);
     for (const { child } of others) child.kill("SIGCONT");
     await until("it goes on", async () => log.includes("may offer load again"));
     assert.equal(log.match(/"level":40[^\n]*hears no majority/g)?.length, 1);

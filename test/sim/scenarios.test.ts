@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { crc32 } from "node:zlib";
 import { productionCore } from "../../sim/inspect.ts";
 import { SAMPLE_MS } from "../../sim/meter.ts";
 import { Random } from "../../sim/random.ts";
@@ -61,12 +62,14 @@ describe("agents of 1 to 64 threads keep every promise", () => {
   const THREADS = [1, 1, 2, 4, 15, 64];
   // Who outweighs all others together needs several steps to shed half of its share: docs/reliability.md, "Known limits".
   const scenarios = SCENARIOS.filter((one) => whyNot(one, 5) === null && !LEFT_TO_SOAK.has(one.name) && one.name !== "saturated");
-  scenarios.forEach((scenario, seed) => {
+  for (const scenario of scenarios) {
     it(scenario.name, () => {
+      // Other weights for each, and the same whatever scenarios are added.
+      const seed = crc32(scenario.name);
       const random = new Random(seed);
       keepsAll(scenario, 5, seed, (self, localMs, tables) => productionCore({ ...self, weight: random.pick(THREADS) }, localMs, tables));
     });
-  });
+  }
 });
 
 // "takes over" is timed from the last change before the rate is back; here a later change does not begin the count anew.
