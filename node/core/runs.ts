@@ -177,7 +177,8 @@ export class Runs {
     this.#digests = null;
     this.#runs.set(news.spec.id, news);
     this.forgetOldest(nowMs);
-    return news;
+    // What is forgotten at once is no news: it would be again whenever it came back, and go round for ever.
+    return this.#runs.has(news.spec.id) ? news : null;
   }
 
   #merged(known: RunRecord, news: RunRecord, nowMs: number): RunRecord {
@@ -274,7 +275,8 @@ export class Runs {
     this.#runs.delete(id);
     this.#ceded.delete(id);
     this.#digests = null;
-    this.#forgotten.set(id, endAtMs(run));
+    // One that says it ended before it was published must not pass for a later run of the same id.
+    this.#forgotten.set(id, Math.max(endAtMs(run), run.spec.publishedAtMs));
     if (this.#forgotten.size > FORGOTTEN_KEPT) this.#forgotten.delete(this.#forgotten.keys().next().value!);
     this.#dropped.runs++;
     this.#onForget(id);
