@@ -116,7 +116,7 @@ export function readKept(files: readonly string[], version?: string): Kept {
   for (const one of counting) for (const key of keysOf(one)) results.set(key, one);
   return {
     results: [...new Set(results.values())],
-    successions: codes.flatMap(({ code }) => successions.filter((one) => one.code === code)),
+    successions: codes.flatMap(({ code }) => successions.findLast((one) => one.code === code) ?? []),
     version: wanted,
     torn: read.filter((one) => one === null).length,
     others: played.length - counting.length,

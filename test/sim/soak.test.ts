@@ -218,6 +218,7 @@ describe("kept results", () => {
     assert.deepEqual(counted(file, "a"), ["a1", "a2"]);
     writeFileSync(sum, soak("--sum", file).out);
     assert.deepEqual(counted(sum).sort(), ["a2", "c4"], "sums tell what played them");
+    assert.equal(soak("--sum", file, "--sum", file).out, soak("--sum", file).out, "what two files both say is said once");
   });
 
   it("are summed by their worst values; those that broke a promise stand alone", () => {
