@@ -37,6 +37,8 @@ export const SCALING: readonly Scenario[] = [
   joins("join-quarter", "a quarter more starts", { part: 0.25 }),
   joins("join-double", "as many again start", { part: 1 }),
   { ...joins("join-200", "200 agents start at once", { count: 200 }), most: 200 },
+  // Costs minutes however few were there before: only at the size of which few seeds are played.
+  { ...joins("join-3000", "3,000 agents start at once", { count: 3000 }), least: 1000 },
   {
     name: "join-stream",
     says: "100 agents start every second, for 5 s",
