@@ -1,43 +1,15 @@
 // What observers say of those they watch, and who is excluded because enough of them say so.
 
 import type { MemberId } from "../events.ts";
-import type { Accusation, Positions, ViewMember } from "../frame.ts";
-import { CLOSED_HINT_MS, FRAME_LISTS, WITHDRAWAL_TOLD_MS } from "../limits.ts";
+import type { Accusation, Positions } from "../frame.ts";
+import { CLOSED_HINT_MS, FRAME_LISTS } from "../limits.ts";
 import { remove } from "../subsets.ts";
+import { type Accused, accuses, type Entry, type Told, toldOf, toldUntilMs } from "./accused.ts";
 import type { Chain } from "./chain.ts";
 import { emptyPositions, has, insert, insertAll, isEmpty, isSame, NOBODY } from "./positions.ts";
 import { areTooFew, isOutvoted, isUnobserved, note, type Tally, tally } from "./tally.ts";
 import { Versions } from "./versions.ts";
 import type { AgreedView } from "./view.ts";
-
-interface Entry {
-  readonly accusation: Accusation;
-  /** Of the target, when it was accused: a newer one voids it. */
-  readonly incarnation: number;
-  readonly heardMs: number;
-}
-
-/** A member that somebody has accused. */
-interface Accused {
-  /** In the current view; -1 if it is in it no longer. */
-  position: number;
-  /** Accuser -> the newest of it. */
-  readonly entries: Map<MemberId, Entry>;
-  /** Who accuses it of those who observe it in the current view, and in those just before; null until that is asked for. */
-  tallies: readonly Tally[] | null;
-  /** Whether it was excluded in the first pass over all: one more accuser changes nothing then. */
-  isClear: boolean;
-  /** Whether it is closed, and how long that is so if nothing more is heard; null until that is asked for. */
-  closed: { readonly is: boolean; readonly untilMs: number } | null;
-  /** What new neighbours are told of it; null until that is asked for. */
-  told: Told | null;
-}
-
-interface Told {
-  readonly list: readonly Accusation[];
-  /** Then something of it need not be told any more. */
-  readonly untilMs: number;
-}
 
 export class Accusations {
   readonly #chain: Chain;
@@ -316,27 +288,6 @@ export class Accusations {
     const is = view !== undefined && isOutvoted(tally(view, view.positionOf(id), this.#chain.current, says), null);
     return { is, untilMs };
   }
-}
-
-function accuses(entry: Entry | undefined, target: ViewMember | undefined): boolean {
-  return entry !== undefined && entry.accusation.kind !== "none" && entry.incarnation >= (target?.incarnation ?? 0);
-}
-
-/** Until when new neighbours are told of it: of what was taken back not for ever. */
-function toldUntilMs({ accusation, heardMs }: Entry): number {
-  return accusation.kind === "none" ? heardMs + WITHDRAWAL_TOLD_MS : Number.POSITIVE_INFINITY;
-}
-
-function toldOf({ entries }: Accused, nowMs: number): Told {
-  const list: Accusation[] = [];
-  let untilMs = Number.POSITIVE_INFINITY;
-  for (const entry of entries.values()) {
-    const until = toldUntilMs(entry);
-    if (nowMs >= until) continue;
-    list.push(entry.accusation);
-    untilMs = Math.min(untilMs, until);
-  }
-  return { list, untilMs };
 }
 
 /** As many as fit into a frame. */
