@@ -65,6 +65,8 @@ export class Attack {
         return this.#slow(fault, random);
       case "cut":
         return this.#cut(fault, random);
+      case "sever":
+        return this.#sever(fault, random);
       case "network":
         return this.#network(fault);
       case "age":
@@ -185,6 +187,20 @@ export class Attack {
       this.#world.heal(cut);
       this.#cutOff.delete(cut);
       this.#note("heal", "the cut is healed");
+    });
+  }
+
+  #sever({ style, peers, eachS }: Of<"sever">, random: Random): void {
+    const agent = random.pick(this.#world.running());
+    random.shuffled([...agent.links.keys()]).slice(0, peers).forEach((peer, i) => {
+      this.#after(2 * i * eachS, () => {
+        const cut = this.#world.cut({ parts: [], style, oneWay: false }, [[agent.id], [peer]]);
+        this.#note("cut", `the path between two agents is cut, ${style}`);
+        this.#after(eachS, () => {
+          this.#world.heal(cut);
+          this.#note("heal", "the path is healed");
+        });
+      });
     });
   }
 

@@ -18,7 +18,7 @@ export interface CutOptions {
    * and is refused, the other sides see silence.
    */
   readonly oneWay: boolean;
-  /** Parts of all agents on each side; they decide where those go that start while the cut lasts. */
+  /** Parts of all agents on each side; they decide where those go that start while the cut lasts. None: only those named are on any side. */
   readonly parts: readonly number[];
 }
 
@@ -44,6 +44,7 @@ export class Cut {
   }
 
   path(from: number, to: number): Path {
+    if (this.options.parts.length === 0 && !(this.#sides.has(from) && this.#sides.has(to))) return "open";
     const side = this.sideOf(from);
     if (side === this.sideOf(to)) return "open";
     const { style, oneWay } = this.options;

@@ -1,5 +1,6 @@
-// Bad networks without a cut, swarms that meet, and plans published twice.
+// Bad networks without a partition, swarms that meet, and plans published twice.
 
+import type { CutStyle } from "../cuts.ts";
 import type { Scenario } from "../scenario.ts";
 import { NO_FALSE_LOSSES, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS, STOPS, takesOver } from "./bounds.ts";
 
@@ -16,12 +17,25 @@ function loss(percent: number): Scenario {
   };
 }
 
+function brokenPaths(style: CutStyle): Scenario {
+  return {
+    name: `paths-${style}`,
+    says: `one agent is cut from three of its neighbours, from one at a time for 4 s: ${style === "reject" ? "links are reset" : "silently"}`,
+    least: 3,
+    seconds: 30,
+    timeline: [{ atS: [3, 4], fault: { kind: "sever", style, peers: 3, eachS: 4 } }],
+    promises: UNMOVED,
+  };
+}
+
 const FAR = { baseMs: 50, tailMs: 50, lossRate: 0.05 };
 
 export const NETWORK: readonly Scenario[] = [
   loss(5),
   loss(10),
   loss(20),
+  brokenPaths("silent"),
+  brokenPaths("reject"),
   {
     name: "far-and-lossy",
     says: "100 ± 50 ms and 5 % loss from the start",
