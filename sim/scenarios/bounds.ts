@@ -1,5 +1,6 @@
 // The promises' figures (DESIGN, section 1), and those derived from them, in one place.
 
+import { ZOMBIE_LINK_MS } from "../../node/core/limits.ts";
 import type { MarkKind, Promised } from "../scenario.ts";
 
 /** P3: the others see connections close. */
@@ -10,6 +11,8 @@ export const CLOSED_IN_CHURN_MS = 5500;
 export const SILENT_MS = 7000;
 /** P3's own figure: of two agents each has more patience with the other, and behind a cut of one way silence begins later. */
 export const SILENT_AT_WORST_MS = 8000;
+/** Those who hear nothing, and are heard all the same, fall silent only when they give up their links. */
+export const DEAF_MS = ZOMBIE_LINK_MS + SILENT_AT_WORST_MS;
 /** A stopped process that goes on has its place again. */
 const RESUMED_MS = 3000;
 /** TCP comes back to a healed link only at its next retransmission, as long after the heal as the cut lasted. */

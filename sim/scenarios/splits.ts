@@ -1,7 +1,7 @@
 // Partitions that nobody is told of: what crosses them is lost.
 
 import type { Fault, Scenario } from "../scenario.ts";
-import { AFTER_HEAL, SAME_SUMMARY, SILENT_AT_WORST_MS, SILENT_MS, STOPS, takesOver } from "./bounds.ts";
+import { AFTER_HEAL, DEAF_MS, SAME_SUMMARY, SILENT_AT_WORST_MS, SILENT_MS, STOPS, takesOver } from "./bounds.ts";
 
 type Cut = Extract<Fault, { readonly kind: "cut" }>;
 
@@ -27,16 +27,15 @@ export const SPLITS: readonly Scenario[] = [
     says: "60 % are not heard by the others, but hear them",
     least: 3,
     seconds: 45,
-    timeline: [{ atS: [4, 5], fault: silent([60, 40], [14, 20], { oneWay: true }) }],
-    // Not that anybody takes over meanwhile: docs/reliability.md, "Known limits".
-    promises: [AFTER_HEAL],
+    timeline: [{ atS: [4, 5], fault: silent([60, 40], [15, 20], { oneWay: true }) }],
+    promises: [takesOver("cut", DEAF_MS), AFTER_HEAL],
   },
   {
     name: "split-one-way-tcp",
-    says: "60 % are not heard by the others, who fall silent within a second: TCP sends nothing new without acknowledgements",
+    says: "60 % are not heard by the others, who fall silent within 1.2 s: TCP sends nothing new without acknowledgements",
     least: 3,
     seconds: 45,
-    timeline: [{ atS: [4, 5], fault: silent([60, 40], [14, 20], { oneWay: true, bothWaysAfterS: [0.2, 0.7] }) }],
+    timeline: [{ atS: [4, 5], fault: silent([60, 40], [14, 20], { oneWay: true, bothWaysAfterS: [0.2, 1.2] }) }],
     promises: ONE_SIDE_GOES_ON,
   },
   {

@@ -41,7 +41,7 @@ const MUTATIONS: readonly Mutation[] = [
     to: "return sayers >= Math.min(1, half);",
     // And the same said sooner.
     also: ["(isAbsent ? 1 : Math.min(2, positions.length));\n}", "1;\n}"],
-    scenario: "loss-20",
+    scenario: "paths-reject",
     breaks: /no false losses/,
   },
   {
@@ -49,9 +49,18 @@ const MUTATIONS: readonly Mutation[] = [
     file: "own-word.ts",
     from: "this.#accused.delete(target) ?",
     to: "false ?",
-    scenario: "loss-20",
+    scenario: "paths-reject",
     agents: 3,
     breaks: /no false losses/,
+  },
+  {
+    name: "answers refute no accusation",
+    file: "accusations.ts",
+    from: "if (before === 0) return false;",
+    to: "return false;",
+    scenario: "split-one-way-tcp",
+    agents: 12,
+    breaks: /takes over/,
   },
   {
     name: "a lease lasts one window longer than the others think",

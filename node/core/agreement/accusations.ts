@@ -4,7 +4,7 @@ import type { MemberId } from "../events.ts";
 import type { Accusation, Positions } from "../frame.ts";
 import { CLOSED_HINT_MS, FRAME_LISTS } from "../limits.ts";
 import { remove } from "../subsets.ts";
-import { type Accused, accuses, type Entry, type Told, toldOf, toldUntilMs } from "./accused.ts";
+import { type Accused, accuses, type Entry, isSaidClosed, type Told, toldOf, toldUntilMs } from "./accused.ts";
 import type { Chain } from "./chain.ts";
 import { emptyPositions, has, insert, insertAll, isEmpty, isSame, NOBODY } from "./positions.ts";
 import { areTooFew, isOutvoted, isUnobserved, note, type Tally, tally } from "./tally.ts";
@@ -17,6 +17,8 @@ export class Accusations {
   readonly #versions = new Versions();
   /** When somebody was last said to be closed. */
   readonly #closedMs = new Map<MemberId, number>();
+  /** Those who have answered no roll call since they were accused last. */
+  readonly #unrefuted = new Set<Accused>();
   #news: Accusation[] = [];
   /** What a new neighbour is told of all members. */
   #told: Told | null = null;
@@ -58,6 +60,7 @@ export class Accusations {
     this.#enter(accused, accuser.id, entry);
     if (accusation.kind === "closed") this.#closedMs.set(target.id, nowMs);
     if (accusation.kind === "none") this.#versions.noteInOlder(accusation, view);
+    else this.#awaitRefutation(accused);
     this.#count(accused, accuser.id, entry);
     return true;
   }
@@ -66,6 +69,13 @@ export class Accusations {
     accused.entries.set(accuser, entry);
     accused.told = this.#told = null;
     this.#news.push(entry.accusation);
+  }
+
+  /** What was said of it before counts again as well. */
+  #awaitRefutation(accused: Accused): void {
+    if (accused.position < 0 || this.#unrefuted.has(accused)) return;
+    this.#unrefuted.add(accused);
+    this.#excluded = null;
   }
 
   /** Whoever is no member, or has come back since, has heard nothing of the others meanwhile: what it said before is void. */
@@ -136,7 +146,7 @@ export class Accusations {
     return this.#told.list;
   }
 
-  /** Members of the current view who are mute, or whom half of their observers accuse, those excluded themselves not counted. */
+  /** Members of the current view who are mute, or whom half of their observers accuse unrefuted, those excluded themselves not counted. */
   excluded(): Positions {
     this.#excluded ??= this.#accused.size === 0 && isEmpty(this.#mute) ? NOBODY : this.#fixpoint();
     return this.#excluded;
@@ -155,10 +165,27 @@ export class Accusations {
     this.#excluded = null;
   }
 
-  /** True if at least one observer accuses it now. */
+  /**
+   * Who answers roll calls is not silent, whoever says so: its accusers are deaf. Else a majority that hears the others and is not heard by
+   * them takes their word, and votes itself out. Closed links are not refuted so: the last answer of one that crashed is as new as any.
+   * Returns whether anybody was refuted.
+   */
+  refute(answering: () => Positions): boolean {
+    const before = this.#unrefuted.size;
+    if (before === 0) return false;
+    const answers = answering();
+    for (const accused of this.#unrefuted) if (has(answers, accused.position) && !isSaidClosed(accused)) this.#unrefuted.delete(accused);
+    if (this.#unrefuted.size === before) return false;
+    this.#excluded = null;
+    return true;
+  }
+
+  /** True if at least one observer accuses it now, and it has not refuted that. */
   isAccused(id: MemberId): boolean {
     const { current } = this.#chain;
-    for (const [accuser, entry] of this.#accused.get(id)?.entries ?? []) {
+    const accused = this.#accused.get(id);
+    if (accused === undefined || this.#isRefuted(accused)) return false;
+    for (const [accuser, entry] of accused.entries) {
       if (current.positionOf(accuser) >= 0 && accuses(entry, current.memberOf(id))) return true;
     }
     return false;
@@ -194,6 +221,7 @@ export class Accusations {
     const { current } = this.#chain;
     for (const [id, accused] of this.#accused) {
       accused.position = current.positionOf(id);
+      if (accused.position < 0) this.#unrefuted.delete(accused);
       accused.tallies = null;
       accused.closed = null;
       accused.told = null;
@@ -227,7 +255,7 @@ export class Accusations {
         const { position } = accused;
         accused.tallies ??= this.#tallies(accused);
         const isAbsent = this.#isAbsent(position);
-        const isOut = accused.tallies.some((one) => isOutvoted(one, counting, isAbsent));
+        const isOut = !this.#isRefuted(accused) && accused.tallies.some((one) => isOutvoted(one, counting, isAbsent));
         accused.isClear = isFirst && isOut;
         if (!isOut) return true;
         insert(excluded, position);
@@ -252,6 +280,11 @@ export class Accusations {
       if (!this.#isAbsent(position) || has(excluded, position)) continue;
       if (views.some((view) => isUnobserved(view, view.positionOf(current.ids[position]!), current, counting))) insert(excluded, position);
     }
+  }
+
+  /** For as long as it is there: in a large swarm its answers come late again once all is quiet. */
+  #isRefuted(accused: Accused): boolean {
+    return accused.position >= 0 && !this.#unrefuted.has(accused) && !this.#isAbsent(accused.position);
   }
 
   /** True if it is known to have been in no roll call of late. */

@@ -38,6 +38,12 @@ export function accuses(entry: Entry | undefined, target: ViewMember | undefined
   return entry !== undefined && entry.accusation.kind !== "none" && entry.incarnation >= (target?.incarnation ?? 0);
 }
 
+/** By anybody who has not taken it back. */
+export function isSaidClosed({ entries }: Accused): boolean {
+  for (const { accusation } of entries.values()) if (accusation.kind === "closed") return true;
+  return false;
+}
+
 /** Until when new neighbours are told of it: of what was taken back not for ever. */
 export function toldUntilMs({ accusation, heardMs }: Entry): number {
   return accusation.kind === "none" ? heardMs + WITHDRAWAL_TOLD_MS : Number.POSITIVE_INFINITY;

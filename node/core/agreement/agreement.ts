@@ -198,6 +198,7 @@ export class Agreement {
     const window = windowOf(nowMs);
     if (this.#watching.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#watching.uneasyFromMs()) this.#lease.trouble(window);
     for (const id of this.#watching.silent(nowMs, this.#lease.majorityWindow >= window - 1)) this.#takeAccusation(this.#ownWord.accuse(id, "silent"), nowMs);
+    if (this.#accusations.refute(() => this.#attendance.answering(window))) this.#proposer.review();
     if (this.#isDisturbed(window, nowMs)) this.disturb(nowMs);
     if (window > this.#window) this.#beginWindow(window);
     if (nowMs >= this.#opinion.dueMs()) this.#answerRollCall();

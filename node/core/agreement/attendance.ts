@@ -75,6 +75,11 @@ export class Attendance {
     return this.#chain.current.isQuorum(present) ? present : null;
   }
 
+  /** Members whose answer in this window or the last is known: nobody who hears them has had time to find them silent. */
+  answering(window: number): Positions {
+    return this.#rollCalls.presentIn(this.#chain.current, window - 1, window + 1);
+  }
+
   /** Members who have answered in none of very many. Whoever sees no majority cannot tell: it may be itself that is not heard. */
   mute(window: number, sinceWindow: number): Positions {
     const { size } = this.#chain.current;
