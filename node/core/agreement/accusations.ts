@@ -174,7 +174,10 @@ export class Accusations {
     const before = this.#unrefuted.size;
     if (before === 0) return false;
     const answers = answering();
-    for (const accused of this.#unrefuted) if (has(answers, accused.position) && !isSaidClosed(accused)) this.#unrefuted.delete(accused);
+    const { members } = this.#chain.current;
+    for (const accused of this.#unrefuted) {
+      if (has(answers, accused.position) && !isSaidClosed(accused, members[accused.position]!)) this.#unrefuted.delete(accused);
+    }
     if (this.#unrefuted.size === before) return false;
     this.#excluded = null;
     return true;
@@ -221,7 +224,6 @@ export class Accusations {
     const { current } = this.#chain;
     for (const [id, accused] of this.#accused) {
       accused.position = current.positionOf(id);
-      if (accused.position < 0) this.#unrefuted.delete(accused);
       accused.tallies = null;
       accused.closed = null;
       accused.told = null;
@@ -229,6 +231,7 @@ export class Accusations {
         const isOver = accused.position < 0 && accusation.kind !== "closed";
         if (isOver || current.positionOf(accuser) < 0) accused.entries.delete(accuser);
       }
+      if (accused.position < 0 || accused.entries.size === 0) this.#unrefuted.delete(accused);
       if (accused.entries.size > 0 && this.#chain.remembers(id)) continue;
       this.#closedMs.delete(id);
       this.#forget(id);

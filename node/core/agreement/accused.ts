@@ -38,9 +38,9 @@ export function accuses(entry: Entry | undefined, target: ViewMember | undefined
   return entry !== undefined && entry.accusation.kind !== "none" && entry.incarnation >= (target?.incarnation ?? 0);
 }
 
-/** By anybody who has not taken it back. */
-export function isSaidClosed({ entries }: Accused): boolean {
-  for (const { accusation } of entries.values()) if (accusation.kind === "closed") return true;
+/** By anybody who has not taken it back, and since it last came in. */
+export function isSaidClosed({ entries }: Accused, member: ViewMember): boolean {
+  for (const entry of entries.values()) if (entry.accusation.kind === "closed" && accuses(entry, member)) return true;
   return false;
 }
 

@@ -7,7 +7,7 @@ import type { Chain } from "../../../node/core/agreement/chain.ts";
 import { startOf } from "../../../node/core/limits.ts";
 import { NOW } from "../support.ts";
 import { agreementOf, W } from "./room.ts";
-import { accusation, accusing, chainOf, change, commitOf, excludedIn, type Kind, set, viewOf } from "./support.ts";
+import { accusation, accusing, chainOf, change, commitOf, excludedIn, type Kind, set, viewMember, viewOf } from "./support.ts";
 
 type Step = (accusations: Accusations, chain: Chain) => unknown;
 
@@ -43,6 +43,19 @@ describe("a member that two of its three observers accuse of silence", () => {
       assert.deepEqual([excludedIn(chain, accusations), accusations.isAccused("a")], [isOut ? "a" : "", isOut]);
     });
   }
+});
+
+it("that its links closed before it came back keeps no member from refuting", () => {
+  const chain = chainOf(viewOf("abcd"));
+  const accusations = accusing(chain, "a", "d", "closed");
+  for (const [removed, added] of [["a", []], ["", [viewMember("a", { incarnation: 9 })]]] as const) {
+    assert.equal(chain.adopt(commitOf(chain.current, change(chain.current, removed, "", { added }))), true);
+    accusations.viewChanged();
+  }
+  for (const accuser of "bc") says(accuser, "silent")(accusations, chain);
+  assert.equal(excludedIn(chain, accusations), "a");
+  answer("a")(accusations, chain);
+  assert.equal(excludedIn(chain, accusations), "");
 });
 
 describe("the answer that refutes is", () => {
