@@ -36,7 +36,7 @@ export type Fault =
       /** Cut, heal, cut again …: each phase as long as this. */
       readonly flappingS?: readonly [number, number];
     }
-  /** One agent is cut from one after the other of those it has links to, from so many; between two of them all is well for as long. */
+  /** One agent is cut from `peers` of those it has links to, in turn: from each for `eachS`, with as long a pause between. */
   | { readonly kind: "sever"; readonly style: CutStyle; readonly peers: number; readonly eachS: number }
   | { readonly kind: "network"; readonly change: Partial<Conditions>; readonly forS: number }
   /** They speak an older version from now on. */

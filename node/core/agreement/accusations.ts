@@ -17,7 +17,7 @@ export class Accusations {
   readonly #versions = new Versions();
   /** When somebody was last said to be closed. */
   readonly #closedMs = new Map<MemberId, number>();
-  /** Those who have answered no roll call since they were accused last. */
+  /** Members whose latest accusation stands unrefuted; apart from the others, who may be thousands, as every turn looks at them. */
   readonly #unrefuted = new Set<Accused>();
   #news: Accusation[] = [];
   /** What a new neighbour is told of all members. */
@@ -167,8 +167,8 @@ export class Accusations {
 
   /**
    * Who answers roll calls is not silent, whoever says so: its accusers are deaf. Else a majority that hears the others and is not heard by
-   * them takes their word, and votes itself out. Closed links are not refuted so: the last answer of one that crashed is as new as any.
-   * Returns whether anybody was refuted.
+   * them takes their word, and votes itself out. Not so if even one observer says that its link closed: the last answer of one that crashed is
+   * as new as any. Returns whether anybody was refuted.
    */
   refute(answering: () => Positions): boolean {
     const before = this.#unrefuted.size;
@@ -285,7 +285,7 @@ export class Accusations {
     }
   }
 
-  /** For as long as it is there: in a large swarm its answers come late again once all is quiet. */
+  /** That lasts until it is absent, and need not be renewed in each window: in a large swarm answers come late once all is quiet. */
   #isRefuted(accused: Accused): boolean {
     return accused.position >= 0 && !this.#unrefuted.has(accused) && !this.#isAbsent(accused.position);
   }

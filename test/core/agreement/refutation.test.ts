@@ -25,6 +25,7 @@ describe("a member that two of its three observers accuse of silence", () => {
     ["goes while only others answer", [answer("bcd")], true],
     ["stays when its next answers are late", [answer("a"), answer("")], false],
     ["stays in the next view", [answer("a"), joins], false],
+    ["goes in the next view if it has not answered", [joins], true],
     ["stays if it answers only in the next view", [joins, answer("a")], false],
     ["goes when it is accused anew, by the words of before too", [answer("a"), says("b", "silent")], true],
     ["stays when one more takes a word back", [answer("a"), says("d", "none")], false],
@@ -43,6 +44,12 @@ describe("a member that two of its three observers accuse of silence", () => {
       assert.deepEqual([excludedIn(chain, accusations), accusations.isAccused("a")], [isOut ? "a" : "", isOut]);
     });
   }
+});
+
+it("a refutation is news once", () => {
+  const chain = chainOf(viewOf("abcd"));
+  const accusations = accusing(chain, "a", "bc");
+  assert.deepEqual(["b", "a", "a"].map((ids) => answer(ids)(accusations, chain)), [false, true, false]);
 });
 
 it("that its links closed before it came back keeps no member from refuting", () => {
