@@ -67,6 +67,8 @@ const USEFUL_S = 5;
 /** P3, and how soon a swarm that was torn is whole again. */
 const CRASH_S = 3;
 const SILENT_S = 8;
+/** Behind a cut of one way silence begins late: most links carry the other way for up to 0.8 s more, a few were seen to for 2.6 s. */
+const ONE_WAY_S = SILENT_S + 2;
 const HEALED_S = 10;
 const ONE_VIEW_S = 15;
 const seamless: Promised = { fullS: SEAMLESS, oneViewS: USEFUL_S };
@@ -111,7 +113,7 @@ export const FULL: readonly Scenario[] = [
     name: "partition",
     agents: all,
     phases: [
-      split("60/40, one way", { parts: [0.6, 0.4], oneWay: true, forS: 20 }),
+      split("60/40, one way", { parts: [0.6, 0.4], oneWay: true, forS: 20 }, { ...healed, fullS: ONE_WAY_S }),
       split("50/50, flapping every 3 s", { parts: [0.5, 0.5], forS: 30, flapS: 3 }, healed),
     ],
   },
