@@ -15,7 +15,10 @@ import { parse, queriesOf, resolve } from "../dashboards/queries.ts";
 import { VictoriaMetrics, victoriaMetricsMissing } from "../support/victoria-metrics.ts";
 
 const RATE = 100;
-const SECONDS = 5;
+/** Subqueries are evaluated at multiples of their step since the epoch. A step is no shorter than the 5 s at which the
+ * dashboards sample within it, and the run holds two, so that a whole one lies in it whenever it begins. */
+const STEP_S = 5;
+const SECONDS = 2 * STEP_S + 1;
 const HISTOGRAMS = new Set<string>(METERS.filter(({ type }) => type === "histogram").map(({ name }) => name));
 
 const skip = process.env["CI"] === undefined && victoriaMetricsMissing !== null ? victoriaMetricsMissing : false;
@@ -104,7 +107,8 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
   });
 
   it("every query of every panel that asks for no histogram has finite values", async () => {
-    const variables = { run_id: summary.run, base: summary.run, shift: "1", window: "4s", step: "2s", __rate_interval: "4s", __range: "1m" };
+    const spans = { window: `${2 * STEP_S}s`, step: `${STEP_S}s`, __rate_interval: "4s", __range: "1m" };
+    const variables = { run_id: summary.run, base: summary.run, shift: "1", ...spans };
     // Nothing of these kinds happens here.
     const absent = /cpu_throttled|threshold_ok|iterations_dropped|errors_total/;
     for (const [name, build] of Object.entries(DASHBOARDS)) {
