@@ -11,12 +11,6 @@ export interface Job {
 }
 
 export interface Result extends Job {
-  /** Of all seeds from `seed` to this one, in a sum of runs: the worst values of any of them. */
-  readonly toSeed?: number;
-  /** In a sum: what was found with `seed` alone, so that other code can be compared with it. */
-  readonly first?: readonly Finding[] | undefined;
-  /** Of what is kept in a file: the code that played it. */
-  readonly code?: string;
   readonly held: boolean;
   readonly findings: readonly Finding[];
   /** Of a run that did not come to its end. */
@@ -26,16 +20,6 @@ export interface Result extends Job {
 /** By what a result is found again. */
 export function keyOf({ scenario, agents, seed }: Job): string {
   return `${scenario}/${agents}/${seed}`;
-}
-
-/** The same of all runs that a result is of. */
-export function keysOf({ scenario, agents, seed, toSeed = seed }: Result): string[] {
-  return Array.from({ length: 1 + toSeed - seed }, (_, i) => keyOf({ scenario, agents, seed: seed + i }));
-}
-
-/** What was found in the first run that a result is of; undefined if a sum does not tell. */
-export function firstOf({ toSeed, findings, first }: Result): readonly Finding[] | undefined {
-  return toSeed === undefined ? findings : first;
 }
 
 export const COLUMNS: readonly PromiseName[] = [
@@ -71,9 +55,8 @@ export function soakTable(results: readonly Result[], skipped: readonly string[]
   const columns = COLUMNS.filter((promise) => results.some(({ findings }) => findings.some((one) => one.promise === promise)));
   const rows = [...groups.values()].map((group) => {
     const failed = group.filter(({ held }) => !held).length;
-    const runs = new Set(group.flatMap(keysOf)).size;
     const sizes = [...new Set(group.map(({ agents }) => agents))].join(", ");
-    return `| ${[group[0]!.scenario, sizes, runs, failed === 0 ? "0" : `**${failed}**`, ...columns.map((promise) => cell(group, promise))].join(" | ")} |`;
+    return `| ${[group[0]!.scenario, sizes, group.length, failed === 0 ? "0" : `**${failed}**`, ...columns.map((promise) => cell(group, promise))].join(" | ")} |`;
   });
   const head = ["scenario", "agents", bySize ? "seeds" : "runs", "failed", ...columns];
   const lines = [`| ${head.join(" | ")} |`, `|${head.map(() => "---").join("|")}|`, ...rows];
@@ -116,6 +99,6 @@ function failuresOf(group: readonly Result[]): string[] {
 }
 
 /** By size, scenario and seed. */
-export function inOrder(a: Job, b: Job): number {
+function inOrder(a: Job, b: Job): number {
   return a.agents - b.agents || (a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed);
 }

@@ -1,6 +1,5 @@
 // `npm run sim:soak`: many seeds of many scenarios on all cores, and a table of the worst there was.
 
-import { appendFileSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
@@ -8,33 +7,24 @@ import { parseArgs, type ParseArgsOptionsConfig } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { isMainThread, parentPort, Worker } from "node:worker_threads";
 import { EXIT, LoadswarmError } from "../node/plan/errors.ts";
-import { fileReason } from "../node/plan/file-reason.ts";
-import { differing, sampleOf, successionOf } from "./carry-over.ts";
-import { codeVersion, type Kept, Keeper, lineOf, readKept, summed } from "./kept.ts";
+import { appendResult, readResults, resumeFrom } from "./resume-file.ts";
 import { runScenario } from "./run.ts";
 import { SCENARIOS, scenarioNamed, whyNot } from "./scenarios/all.ts";
-import { failure, type Job, keyOf, keysOf, type Result, soakTable } from "./soak-table.ts";
+import { failure, type Job, keyOf, type Result, soakTable } from "./soak-table.ts";
 
-const USAGE = `npm run -s sim:soak -- [--seeds K] [--from SEED] [--agents 20,40] [--scenario NAME,…] [--jobs J] [--keep FILE]
+const USAGE = `npm run -s sim:soak -- [--seeds K] [--from SEED] [--agents 20,40] [--scenario NAME,…] [--jobs J] [--resume FILE]
 npm run -s sim:soak -- --table FILE [--table FILE]…
 npm run -s sim:soak -- --worst FILE [--worst FILE]…
-npm run -s sim:soak -- --sum FILE [--sum FILE]…
-npm run -s sim:soak -- --carry-over FILE [--seeds K] [--jobs J]
 
 Runs K seeds of every scenario (or those named) with each number of agents, prints a table of the worst values and the
 command that replays each failure. Exit code 1 if a promise was broken.
 
---keep   Appends each result to FILE, and does not run again what is in it already, run by the very same code with
-         the scenario as it is. May be killed at any moment and started again. The table is then of everything that FILE
-         has of this code.
---table  Runs nothing: prints the table of files, for the code that their last line comes from.
---worst  The same with one row for each scenario: the worst with any number of agents.
---sum    Runs nothing: prints what files have of that code in few lines, one for all seeds in a row. They serve as such a file.
---carry-over  After a change of the code that should not matter: plays K runs of each scenario of FILE again. Where they come out the same
-         to the last digit, what FILE has of it counts for the new code as well. If a promise is broken, nothing does.
-         Of seeds that --sum has put in one line, the first is played.
+--resume  Appends each finished run to FILE as one JSON line and skips the runs that FILE already has, so the soak can be
+          interrupted and started again. The table covers everything in FILE. Use a new file after changing the code.
+--keep    Is another name for --resume.
+--table   Prints the table of existing resume files without running anything.
+--worst   Does the same with one row per scenario, which shows the worst values over all numbers of agents.
 `;
-const WHICH_FILES = "Name files that --keep has written.";
 /** Room for old objects of each thread: a split of 1,500 agents needs more than 4 GB. */
 const OLD_MB = 8192;
 /**
@@ -54,14 +44,11 @@ interface Wishes {
   readonly jobs: readonly Job[];
   readonly skipped: readonly string[];
   readonly threads: number;
-  readonly keep: string | null;
+  readonly resume: string | null;
   /** Files to print the table of; then nothing is run. */
   readonly table: readonly string[];
   /** The same, a row for each scenario. */
   readonly worst: readonly string[];
-  /** Files to print the sum of; the same. */
-  readonly sum: readonly string[];
-  readonly carryOver: { readonly file: string; readonly each: number } | null;
 }
 
 const OPTIONS = {
@@ -70,11 +57,10 @@ const OPTIONS = {
   agents: { type: "string", default: "20" },
   scenario: { type: "string" },
   jobs: { type: "string", default: String(availableParallelism()) },
+  resume: { type: "string" },
   keep: { type: "string" },
   table: { type: "string", multiple: true, default: [] },
   worst: { type: "string", multiple: true, default: [] },
-  sum: { type: "string", multiple: true, default: [] },
-  "carry-over": { type: "string" },
   help: { type: "boolean", short: "h" },
 } satisfies ParseArgsOptionsConfig;
 
@@ -96,11 +82,9 @@ function wishes(argv: readonly string[]): Wishes | null {
     for (let i = 0; i < seeds; i++) for (const { name } of sensible) jobs.push({ scenario: name, agents, seed: from + i });
   }
   const threads = whole("jobs", values.jobs, 1);
-  const file = values["carry-over"];
-  const carryOver = file === undefined ? null : { file, each: seeds };
-  const ways = ["keep", "table", "worst", "sum", "carry-over"].filter((way) => (values[way as "keep"]?.length ?? 0) > 0);
+  const ways = (["resume", "keep", "table", "worst"] as const).filter((way) => (values[way]?.length ?? 0) > 0);
   if (ways.length > 1) throw new LoadswarmError("USAGE", `--${ways.join(" and --")} do not go together`, USAGE);
-  return { jobs, skipped, threads, keep: values.keep ?? null, table: values.table, worst: values.worst, sum: values.sum, carryOver };
+  return { jobs, skipped, threads, resume: values.resume ?? values.keep ?? null, table: values.table, worst: values.worst };
 }
 
 function whole(flag: string, text: string, least: number): number {
@@ -119,56 +103,28 @@ function run({ scenario, agents, seed }: Job): Result {
   }
 }
 
-function soak({ jobs, skipped, threads, keep }: Wishes): void {
+function soak({ jobs, skipped, threads, resume }: Wishes): void {
   if (jobs.length === 0) throw new LoadswarmError("USAGE", `nothing to play: ${skipped.join("; ")}`, "Choose another number with --agents.");
   setFlagsFromString(COUNT_ALL_OCTETS);
-  const version = codeVersion();
-  const keeper = keep === null ? null : writing(keep, () => new Keeper(keep, version));
-  const kept = keep === null ? [] : readKept([keep], version).results;
-  const known = new Set(kept.flatMap(keysOf));
+  const results = resume === null ? [] : distinct(resumeFrom(resume));
+  const known = new Set(results.map(keyOf));
   const open = jobs.filter((job) => !known.has(keyOf(job)));
-  const results = [...kept];
-  if (known.size > 0) say(`${known.size} results are in ${keep} already; ${open.length} of ${jobs.length} runs are to be played`);
+  if (known.size > 0) say(`${known.size} results are in ${resume} already; ${open.length} of ${jobs.length} runs are to be played`);
   const progress = new Progress(open.length);
   play(open, threads, (result) => {
-    if (keep !== null) writing(keep, () => keeper?.add(result));
+    if (resume !== null) appendResult(resume, result);
     results.push(result);
     progress.add(result);
   }, () => finish(results, skipped));
 }
 
-function carryOver({ file, each }: NonNullable<Wishes["carryOver"]>, threads: number): void {
-  const version = codeVersion();
-  const { results, version: before } = read([file]);
-  if (before === version) return say("it is of this very code already");
-  const sample = sampleOf(results, each);
-  const again: Result[] = [];
-  const progress = new Progress(sample.length);
-  play(sample, threads, (result) => {
-    again.push(result);
-    progress.add(result);
-  }, () => {
-    // What was broken before as well is told by the table.
-    if (again.some(({ held }) => !held)) return void (process.exitCode = EXIT.internal);
-    const succession = successionOf(version, before, results, again, differing(sample, again));
-    // Ends a line that was torn.
-    writing(file, () => new Keeper(file, version));
-    writing(file, () => appendFileSync(file, `${JSON.stringify(succession)}\n`));
-    say(`${succession.because}\nwhat ${file} has of code ${before} counts for ${version}, but for: ${succession.except.join(", ") || "nothing"}`);
-  });
-}
-
-function writing<T>(file: string, write: () => T): T {
-  try {
-    return write();
-  } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw new LoadswarmError("USAGE", `--keep: ${why}`, `${file} has to be a file in a folder that exists, can be written and has room; what it holds is not played again.`, cause);
-  }
+/** Counts each run once. If a run was recorded several times, the last result is used. */
+function distinct(results: readonly Result[]): Result[] {
+  return [...new Map(results.map((result) => [keyOf(result), result])).values()];
 }
 
 function finish(results: readonly Result[], skipped: readonly string[], bySize = true): void {
-  process.stdout.write(soakTable(results, skipped, bySize));
+  process.stdout.write(soakTable(distinct(results), skipped, bySize));
   process.exitCode = results.every(({ held }) => held) ? EXIT.pass : EXIT.internal;
 }
 
@@ -228,30 +184,9 @@ class Progress {
 }
 
 function table(files: readonly string[], bySize: boolean): void {
-  finish(read(files).results, [], bySize);
-}
-
-function sum(files: readonly string[]): void {
-  const { results, version, successions } = read(files);
-  // What the last line is of counts.
-  const lines = [...summed(results).map((one) => lineOf(version, one)), ...successions.map((one) => JSON.stringify(one))];
-  process.stdout.write(`${lines.join("\n")}\n`);
-}
-
-function read(files: readonly string[]): Kept {
-  for (const file of files) {
-    try {
-      readFileSync(file);
-    } catch (cause) {
-      throw new LoadswarmError("USAGE", `there are no results in ${file}: ${fileReason(cause, "read")}`, WHICH_FILES, cause);
-    }
-  }
-  const kept = readKept(files);
-  const { results, version, torn, others } = kept;
-  const runs = new Set(results.flatMap(keysOf)).size;
-  if (runs === 0) throw new LoadswarmError("USAGE", `there are no results in ${files.join(", ")}`, WHICH_FILES);
-  say(`code ${version || "unknown"}: ${runs} results; ${others} lines of other code, and ${torn} torn or of other scenarios, left out`);
-  return kept;
+  const results = distinct(files.flatMap(readResults));
+  if (results.length === 0) throw new LoadswarmError("USAGE", `There are no results in ${files.join(", ")}.`, "Name files that --resume has written.");
+  finish(results, [], bySize);
 }
 
 function say(text: string): void {
@@ -269,8 +204,6 @@ function main(): void {
   if (wanted === null) process.stdout.write(USAGE);
   else if (wanted.table.length > 0) table(wanted.table, true);
   else if (wanted.worst.length > 0) table(wanted.worst, false);
-  else if (wanted.sum.length > 0) sum(wanted.sum);
-  else if (wanted.carryOver !== null) carryOver(wanted.carryOver, wanted.threads);
   else soak(wanted);
 }
 

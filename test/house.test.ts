@@ -35,7 +35,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
 const FRONT_DOORS: readonly string[] = ["examples/target", "sim"];
 
 /** Commands of their own, with what they keep: they need arguments, threads and files; what they run does not. */
-const COMMANDS: readonly string[] = ["sim/soak.ts", "sim/kept.ts", "sim/histories/main.ts"];
+const COMMANDS: readonly string[] = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/main.ts"];
 
 const MAX_LINES = 350;
 
