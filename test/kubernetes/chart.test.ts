@@ -1,12 +1,11 @@
 // The Helm chart: by default it renders what Kustomize renders, object by object; values change what they say they do.
-// Rendered in each way that there is here; in CI, where helm would take too long to be built, by its engine alone.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { newOperator } from "../../node/wire/permit.ts";
-import { type Fields, find, K8S, kustomized, kustomizeMissing, type Manifest, nameOf, podsOf, templated as render, templates } from "./manifest.ts";
+import { type Fields, find, helm, helmMissing, K8S, kustomized, kustomizeMissing, type Manifest, nameOf, podsOf, templated } from "./manifest.ts";
 import { refusalsOf } from "./restricted.ts";
 import { faultsOf } from "./validate.ts";
 
@@ -22,15 +21,10 @@ function byName(objects: readonly Manifest[]): Fields {
 const agentOf = (objects: readonly Manifest[]): Fields => podsOf(objects)[0]!.spec["containers"][0];
 const configOf = (objects: readonly Manifest[]): Fields => find(objects, "ConfigMap/loadswarm")["data"];
 
-const ways = templates();
-const missing = kustomizeMissing ?? (ways.size === 0 ? "there is neither helm nor go: test/kubernetes/tools.sh builds helm" : null);
+// In CI a missing tool fails the tests instead of skipping them.
+const skip = process.env["CI"] === undefined ? (helmMissing ?? kustomizeMissing ?? false) : false;
 
-it("there is something to render the chart with", { skip: process.env["CI"] === undefined && missing !== null ? missing : false }, () => {
-  assert.equal(missing, null, "CI must have kubectl or kustomize, and go");
-});
-
-for (const [way, template] of missing === null ? ways : []) describe(`the chart, rendered by ${way}`, () => {
-  const templated = (values: Fields = {}): Manifest[] => render(template, values);
+describe("the Helm chart", { skip }, () => {
   const same: readonly [string, Fields][] = [
     ["daemonset", {}],
     ["deployment", { "agents.mode": "deployment" }],
@@ -62,6 +56,12 @@ for (const [way, template] of missing === null ? ways : []) describe(`the chart,
     priorityClass: true,
     "demo.enabled": true,
   };
+
+  it("passes helm lint --strict with the defaults, as a deployment and with every value set", () => {
+    for (const values of [{}, { "agents.mode": "deployment" }, everything]) {
+      assert.match(helm(["lint", "--strict"], values), /1 chart\(s\) linted, 0 chart\(s\) failed/);
+    }
+  });
 
   it("with every value set, renders objects that the API server and the restricted profile take", () => {
     const objects = templated(everything);

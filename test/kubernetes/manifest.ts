@@ -1,14 +1,13 @@
-// What Kubernetes objects look like to the tests, and how the folder k8s/ becomes objects: by the tools that users have. The
-// chart has a second way, for where there is no helm, as it takes minutes to be built.
+// What Kubernetes objects look like to the tests, and how the folder k8s/ becomes objects: by the tools that users have.
 
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
 
 export const K8S = fileURLToPath(new URL("../../k8s", import.meta.url));
-/** Where test/kubernetes/tools.sh puts what it builds. */
+/** Where test/kubernetes/tools.sh puts what it builds (bin/), and .ci/run what it installs (conda/bin/). */
 export const TOOLS = process.env["LOADSWARM_KUBERNETES_TOOLS"] ?? join(process.env["HOME"] ?? "/root", ".cache/loadswarm-kubernetes");
 
 // An object's fields are what the tests are about.
@@ -22,16 +21,14 @@ export interface Manifest extends Fields {
 
 /** A tool's path; null if it is neither built nor installed. */
 export function tool(name: string): string | null {
-  const folders = [join(TOOLS, "bin"), ...(process.env["PATH"] ?? "").split(delimiter), "/usr/local/go/bin"];
+  const folders = [join(TOOLS, "bin"), ...(process.env["PATH"] ?? "").split(delimiter), join(TOOLS, "conda/bin")];
   return folders.map((folder) => join(folder, name)).find((file) => existsSync(file)) ?? null;
 }
 
-/** Go compiles its own library first. */
-const NEVER_LONGER_MS = 300_000;
+const TIMEOUT_MS = 60_000;
 
-function run(file: string, args: readonly string[], cwd?: string): string {
-  const options = { timeout: NEVER_LONGER_MS, ...(cwd === undefined ? {} : { cwd }) };
-  return execFileSync(file, args, { ...options, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
+function run(file: string, args: readonly string[]): string {
+  return execFileSync(file, args, { timeout: TIMEOUT_MS, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 }
 
 /** Why nothing can be rendered; null if it can. */
@@ -45,36 +42,19 @@ export function kustomized(folder: string): Manifest[] {
   return objectsOf(kustomize === null ? run(tool("kubectl")!, ["kustomize", folder]) : run(kustomize, ["build", folder]));
 }
 
-/** Renders a chart with `key=JSON` values for a namespace. @throws with what it said */
-export type Template = (chart: string, namespace: string, values: readonly string[]) => string;
+/** The reason why the chart cannot be rendered, or null if it can. */
+export const helmMissing = tool("helm") === null ? "Helm is not installed. Install it, or build it with test/kubernetes/tools.sh." : null;
 
-/** The ways to render a chart that there are here: helm's own, and the one of chart-renderer/. */
-export function templates(): ReadonlyMap<string, Template> {
-  const [helm, go] = [tool("helm"), tool("go")];
-  const ways = new Map<string, Template>();
-  if (helm !== null) {
-    ways.set("helm", (chart, namespace, values) =>
-      run(helm, ["template", "loadswarm", chart, "--namespace", namespace, ...values.flatMap((value) => ["--set-json", value])]),
-    );
-  }
-  if (go !== null) ways.set("chart-renderer", (chart, namespace, values) => run(built(go), [chart, namespace, ...values]));
-  return ways;
-}
-
-const RENDERER = fileURLToPath(new URL("chart-renderer", import.meta.url));
-
-/** Go does nothing where it is built already. */
-function built(go: string): string {
-  const folder = join(K8S, "../node_modules/.cache");
-  mkdirSync(folder, { recursive: true });
-  run(go, ["build", "-buildvcs=false", "-o", join(folder, "chart-renderer"), "."], RENDERER);
-  return join(folder, "chart-renderer");
+/** Runs a Helm command on the chart with the given values. It throws Helm's error output if the command fails. */
+export function helm(command: readonly string[], values: Fields = {}): string {
+  if (helmMissing !== null) throw new Error(helmMissing);
+  const sets = Object.entries(values).flatMap(([key, value]) => ["--set-json", `${key}=${JSON.stringify(value)}`]);
+  return run(tool("helm")!, [...command, join(K8S, "chart"), "--namespace", "loadswarm", ...sets]);
 }
 
 /** The objects of our chart. @throws with what is wrong with the values */
-export function templated(template: Template, values: Fields = {}): Manifest[] {
-  const sets = Object.entries(values).map(([key, value]) => `${key}=${JSON.stringify(value)}`);
-  return objectsOf(template(join(K8S, "chart"), "loadswarm", sets));
+export function templated(values: Fields = {}): Manifest[] {
+  return objectsOf(helm(["template", "loadswarm"], values));
 }
 
 /** Of a stream of YAML documents, as Kubernetes reads them. */

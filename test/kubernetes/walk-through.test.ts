@@ -11,7 +11,7 @@ describe("a real API server with 200 nodes", { skip: unasked ?? clusterMissing()
   it("does everything that docs/kubernetes.md says, and refuses what it says is refused", async () => {
     const cluster = await Cluster.start();
     try {
-      await new WalkThrough(cluster, () => {}).walk();
+      await new WalkThrough(cluster).walk();
     } finally {
       await cluster.stop();
     }

@@ -1,5 +1,4 @@
-// docs/kubernetes.md walked through on a real API server with 200 nodes that KWOK plays. Prints what was typed and what came.
-// test/kubernetes/tools.sh && node test/kubernetes/walk-through.ts > test/kubernetes/walk-through.txt
+// docs/kubernetes.md walked through on a real API server with 200 nodes that KWOK plays.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -11,17 +10,12 @@ import { type Fields, K8S } from "./manifest.ts";
 
 const NODES = 200;
 const SETTLE_MS = 240_000;
-/** Lines of one command's output that are shown, and such as tell nothing. */
-const SHOWN = 14;
-const UNSHOWN = /symbolic link|^LAST DEPLOYED|^TEST SUITE|^\s*$/;
 
 export class WalkThrough {
   readonly #cluster: Cluster;
-  readonly #print: (line: string) => void;
 
-  constructor(cluster: Cluster, print: (line: string) => void) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
-    this.#print = print;
   }
 
   async walk(): Promise<void> {
@@ -35,26 +29,12 @@ export class WalkThrough {
     await this.#deployment();
   }
 
-  #title(text: string): void {
-    this.#print(`\n# ${text}`);
-  }
-
-  /** Types a command, shows what it says, and expects it to succeed or to be refused. */
+  /** Runs a command and expects it to succeed or to be refused. */
   #type(line: string, expected: "done" | "refused" = "done"): Said {
     const [program, ...args] = line.split(" ") as ["kubectl" | "helm", ...string[]];
-    this.#print(`$ ${line.replaceAll(`${K8S}/`, "k8s/").replaceAll(K8S, "k8s").replaceAll(this.#cluster.folder, "~")}`);
     const said = this.#cluster[program](...args);
-    const text = said.text.trimEnd().replaceAll(this.#cluster.folder, "~");
-    const lines = text.split("\n").filter((each) => !UNSHOWN.test(each));
-    for (const each of lines.slice(0, SHOWN)) this.#print(each);
-    if (lines.length > SHOWN) this.#print(`(and ${lines.length - SHOWN} lines more)`);
-    if (said.code !== 0) this.#print(`exit code ${said.code}`);
     assert.equal(said.code === 0 ? "done" : "refused", expected, `${line}: ${said.text}`);
     return said;
-  }
-
-  #fact(text: string): void {
-    this.#print(`-> ${text}`);
   }
 
   async #until(what: string, look: () => boolean): Promise<void> {
@@ -63,7 +43,6 @@ export class WalkThrough {
       assert.ok(performance.now() - sinceMs < SETTLE_MS, `never: ${what}`);
       await sleep(500);
     }
-    this.#fact(`${what} (after ${((performance.now() - sinceMs) / 1000).toFixed(0)} s)`);
   }
 
   #pods(selector = "app.kubernetes.io/name=loadswarm", namespace = "loadswarm"): Fields[] {
@@ -76,8 +55,8 @@ export class WalkThrough {
     return this.#pods(selector, namespace).filter(isReady).length;
   }
 
+  /** The pool has nodes of 16 cores in three zones. Three more nodes are outside the pool. */
   async #nodes(): Promise<void> {
-    this.#title(`${NODES} nodes of 16 cores in three zones, and three for other things`);
     const nodes = Array.from({ length: NODES + 3 }, (_, i) => ({
       apiVersion: "v1",
       kind: "Node",
@@ -93,7 +72,6 @@ export class WalkThrough {
     }));
     const file = join(this.#cluster.folder, "nodes.json");
     writeFileSync(file, JSON.stringify({ apiVersion: "v1", kind: "List", items: nodes }));
-    this.#type("kubectl version");
     assert.equal(this.#cluster.kubectl("create", "-f", file).code, 0);
     await this.#until(`${NODES + 3} nodes are ready`, () => {
       const { items } = this.#cluster.get("nodes") as { items: Fields[] };
@@ -101,32 +79,28 @@ export class WalkThrough {
     });
   }
 
+  /** The key, and everything else. */
   async #install(): Promise<void> {
-    this.#title("The key, and everything else");
     const key = join(this.#cluster.folder, "swarm.key");
     await loadswarm("keygen", "--out", key);
     this.#type(`kubectl apply --server-side --validate=strict -f ${K8S}/base/namespace.yaml`);
     this.#type(`kubectl -n loadswarm create secret generic loadswarm-swarm-key --from-file=swarm.key=${key}`);
     const said = this.#type(`kubectl apply --server-side --validate=strict -k ${K8S}`);
     assert.doesNotMatch(said.text, /warn/i);
-    this.#fact("no warning: Pod Security admits every template");
     for (const overlay of ["deployment", "dev"]) {
       this.#type(`kubectl apply --server-side --validate=strict --dry-run=server -k ${K8S}/overlays/${overlay}`);
     }
   }
 
+  /** One agent per node of the pool. */
   async #placement(): Promise<void> {
-    this.#title("One agent per node of the pool");
     await this.#until(`${NODES} agents are ready`, () => this.#ready() === NODES);
     this.#type("kubectl -n loadswarm get daemonset,deployment,poddisruptionbudget");
     const pods = this.#pods();
     assert.equal(pods.length, NODES);
     assert.equal(new Set(pods.map(({ spec }) => spec.nodeName)).size, NODES);
     assert.ok(pods.every(({ spec }) => spec.nodeName.startsWith("pool-")));
-    this.#fact(`${pods.length} pods on ${NODES} different nodes of the pool, none elsewhere`);
     assert.ok(pods.every(({ status }) => status.qosClass === "Guaranteed"));
-    const zones = Map.groupBy(pods, ({ metadata }) => metadata.labels["topology.kubernetes.io/zone"] as string);
-    this.#fact(`all Guaranteed; by zone: ${[...zones].map(([zone, all]) => `${zone} ${all.length}`).sort().join(", ")}`);
     await this.#until(`the headless Service has ${NODES} addresses`, () => this.#addresses() === NODES);
   }
 
@@ -135,8 +109,8 @@ export class WalkThrough {
     return items.flatMap((slice) => slice["endpoints"] as Fields[]).length;
   }
 
+  /** More agents, in both ways. */
   async #scaling(): Promise<void> {
-    this.#title("More agents, in both ways");
     this.#type("kubectl -n loadswarm scale deployment/loadswarm-extra --replicas=50");
     await this.#until("50 more agents are ready", () => this.#ready("app.kubernetes.io/component=extra") === 50);
     await this.#until(`the headless Service has ${NODES + 50} addresses`, () => this.#addresses() === NODES + 50);
@@ -147,8 +121,8 @@ export class WalkThrough {
     await this.#until(`${NODES} again`, () => this.#pods("app.kubernetes.io/component=agent").length === NODES);
   }
 
+  /** What is refused. */
   #refusals(): void {
-    this.#title("What is refused");
     const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "rogue", namespace: "loadswarm" }, spec: { hostNetwork: true, containers: [{ name: "rogue", image: "rogue" }] } };
     this.#file("rogue.json", pod);
     const { text } = this.#type(`kubectl apply -f ${this.#cluster.folder}/rogue.json`, "refused");
@@ -165,8 +139,8 @@ export class WalkThrough {
     writeFileSync(join(this.#cluster.folder, name), JSON.stringify(object));
   }
 
+  /** A node is drained: the DaemonSet's pod stays, the extra one moves. */
   async #draining(): Promise<void> {
-    this.#title("A node is drained: the DaemonSet's pod stays, the extra one moves");
     const { spec } = this.#pods("app.kubernetes.io/component=extra")[0] as Fields;
     const node = spec["nodeName"] as string;
     this.#type(`kubectl drain ${node} --ignore-daemonsets --delete-emptydir-data --timeout=120s`);
@@ -177,8 +151,8 @@ export class WalkThrough {
     this.#type(`kubectl uncordon ${node}`);
   }
 
+  /** Helm: the same in a namespace of its own, as a Deployment. */
   async #helm(): Promise<void> {
-    this.#title("Helm: the same in a namespace of its own, as a Deployment");
     const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "second", labels: { "pod-security.kubernetes.io/enforce": "restricted" } } };
     this.#file("second.json", namespace);
     this.#type(`kubectl apply -f ${this.#cluster.folder}/second.json`);
@@ -190,23 +164,22 @@ export class WalkThrough {
     this.#type("kubectl delete namespace second --timeout=120s");
   }
 
+  /** Clean-up, and the overlay without a DaemonSet. */
   async #deployment(): Promise<void> {
-    this.#title("Clean-up, and the overlay without a DaemonSet");
     this.#type(`kubectl delete -k ${K8S} --timeout=240s`);
     this.#type(`kubectl apply --server-side --validate=strict -k ${K8S}/overlays/deployment`);
     await this.#until("3 agents are ready", () => this.#ready() === 3);
     this.#type("kubectl -n loadswarm scale deployment/loadswarm --replicas=30");
     await this.#until("30 agents are ready", () => this.#ready() === 30);
     const nodes = new Set(this.#pods().map(({ spec }) => spec.nodeName));
-    this.#fact(`on ${nodes.size} different nodes`);
     assert.equal(nodes.size, 30);
     await this.#upgrade();
     this.#type(`kubectl delete -k ${K8S}/overlays/deployment --timeout=240s`);
     this.#type("kubectl get all --all-namespaces -l app.kubernetes.io/part-of=loadswarm");
   }
 
+  /** A rolling upgrade: a tenth of the agents at a time. */
   async #upgrade(): Promise<void> {
-    this.#title("A rolling upgrade: a tenth of the agents at a time");
     this.#type("kubectl -n loadswarm set image deployment/loadswarm agent=loadswarm:0.1.1");
     const isNew = ({ spec }: Fields) => spec.containers[0].image === "loadswarm:0.1.1";
     let fewest = Number.POSITIVE_INFINITY;
@@ -215,18 +188,8 @@ export class WalkThrough {
       fewest = Math.min(fewest, this.#ready());
       return pods.length === 30 && pods.every(isNew);
     });
-    this.#fact(`never fewer than ${fewest} of them ready`);
     assert.ok(fewest >= 27);
   }
 }
 
 const SIZE = { cpu: "16", memory: "64Gi", pods: "110" };
-
-if (import.meta.main) {
-  const cluster = await Cluster.start();
-  try {
-    await new WalkThrough(cluster, (line) => process.stdout.write(`${line}\n`)).walk();
-  } finally {
-    await cluster.stop();
-  }
-}
