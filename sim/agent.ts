@@ -61,8 +61,6 @@ export class Agent {
   isStalled = false;
   isFrozen = false;
   readonly inbox: Waiting[] = [];
-  /** Speaks an older version of the protocol. */
-  isOld = false;
 
   constructor(parts: AgentParts) {
     this.index = parts.index;

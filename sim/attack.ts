@@ -69,8 +69,6 @@ export class Attack {
         return this.#sever(fault, random);
       case "network":
         return this.#network(fault);
-      case "age":
-        return this.#age(fault, random);
       case "saturate":
         return this.#saturate(fault, random);
       case "stop": {
@@ -217,12 +215,6 @@ export class Attack {
       become();
       this.#note("network", "the network is calm again");
     });
-  }
-
-  #age({ who }: Of<"age">, random: Random): void {
-    const chosen = this.#choose(who, random);
-    for (const agent of chosen) this.#world.age(agent.id);
-    this.#say(`${people(chosen.length)} speak an older version`);
   }
 
   #saturate({ who, to, forS }: Of<"saturate">, random: Random): void {

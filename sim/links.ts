@@ -24,8 +24,6 @@ const CLOSE: Frame = Object.freeze({});
 
 export interface LinksHost {
   input(agent: Agent, input: In): void;
-  /** What an agent that speaks an older version makes of a frame. */
-  age(frame: Frame): Frame;
 }
 
 export class Links {
@@ -35,12 +33,9 @@ export class Links {
   readonly #host: LinksHost;
   /** Frames sent. */
   frames = 0;
-  /** Some agents speak an older version: their frames have to be looked at. */
-  someAreOld = false;
   /** When the last frame on each wire arrives, since links keep order. In one place: a field would be boxed anew each time. */
   #lastArrivalMs = new Float64Array(1024);
   #wires = 0;
-  #aged: { readonly from: Frame; readonly to: Frame } | null = null;
 
   constructor(queue: EventQueue, network: Network, cuts: Cuts, host: LinksHost) {
     this.#queue = queue;
@@ -71,7 +66,7 @@ export class Links {
       if (count > FRAME_LISTS[list]) throw new Error(`${wire.from.id} tells ${count} ${list} in a frame`);
     }
     this.frames++;
-    this.#transmit(wire, this.someAreOld && (wire.from.isOld || wire.to.isOld) ? this.#age(frame) : frame);
+    this.#transmit(wire, frame);
   }
 
   /** What was sent before still gets across. */
@@ -194,12 +189,5 @@ export class Links {
     wire.held = [];
     if (from.links.get(to.id) === wire) from.links.delete(to.id);
     this.#host.input(from, { kind: "linkDown", peer: to.id });
-  }
-
-  /** The same frame goes to many: it is made older once. */
-  #age(frame: Frame): Frame {
-    if (frame === CLOSE) return frame;
-    if (this.#aged?.from !== frame) this.#aged = { from: frame, to: this.#host.age(frame) };
-    return this.#aged.to;
   }
 }

@@ -11,7 +11,6 @@ import type { MakeMachine } from "./inspect.ts";
 import { type Finding, judge, type Load, type Seen } from "./judge.ts";
 import { Meter, SAMPLE_MS } from "./meter.ts";
 import { observedRate, observedViews } from "./observed.ts";
-import { older } from "./older.ts";
 import { constantRate } from "./plan.ts";
 import { Random } from "./random.ts";
 import type { Mark, Promised, Scenario } from "./scenario.ts";
@@ -94,7 +93,6 @@ class Run {
       ...scenario.clocks,
       ...(make === undefined ? {} : { make }),
       fidelity: this.#hasArrivals ? "arrivals" : "shares",
-      age: older,
       event: (agent, event) => {
         if (event.type === "joined" && event.member === agent.id) for (const then of this.#onAdmission.splice(0)) then();
         if (event.type === "lost" && this.#isWell(event.member)) this.#falselyLost.add(event.member);

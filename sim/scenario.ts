@@ -39,8 +39,6 @@ export type Fault =
   /** One agent is cut from `peers` of those it has links to, in turn: from each for `eachS`, with as long a pause between. */
   | { readonly kind: "sever"; readonly style: CutStyle; readonly peers: number; readonly eachS: number }
   | { readonly kind: "network"; readonly change: Partial<Conditions>; readonly forS: number }
-  /** They speak an older version from now on. */
-  | { readonly kind: "age"; readonly who: HowMany }
   /** They can send only this part of what is theirs. */
   | { readonly kind: "saturate"; readonly who: HowMany; readonly to: number; readonly forS: number }
   | { readonly kind: "stop" }

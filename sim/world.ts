@@ -1,7 +1,6 @@
 // A seeded world in virtual time: agents that run the production core, a network between them, and what befalls both.
 
 import type { Answer, In, SwarmEvent } from "../node/core/events.ts";
-import type { Frame } from "../node/core/frame.ts";
 import type { SwarmMachine } from "../node/core/machine.ts";
 import type { Plan } from "../node/plan/types.ts";
 import { Agent } from "./agent.ts";
@@ -31,8 +30,6 @@ export interface WorldOptions {
   /** Clocks are wrong by up to this when agents start, and fast or slow by up to that. */
   readonly skewMs: number;
   readonly driftPpm: number;
-  /** What an agent that speaks an older version makes of a frame. */
-  age(frame: Frame): Frame;
   event(agent: Agent, event: SwarmEvent): void;
 }
 
@@ -41,7 +38,6 @@ const DEFAULTS: WorldOptions = {
   fidelity: "arrivals",
   skewMs: 0,
   driftPpm: 0,
-  age: (frame) => frame,
   event: () => {},
 };
 
@@ -64,10 +60,10 @@ export class World {
     this.#options = { ...DEFAULTS, ...options };
     this.#random = new Random(seed);
     this.network = new Network(this.#random);
-    const { age, event } = this.#options;
+    const { event } = this.#options;
     const input = (agent: Agent, what: In): void => this.#processes.input(agent, what);
     const parts = { queue: this.#queue, network: this.network, cuts: this.#cuts, directory: this.#directory };
-    this.#links = new Links(this.#queue, this.network, this.#cuts, { input, age });
+    this.#links = new Links(this.#queue, this.network, this.#cuts, { input });
     this.#dialer = new Dialer({ ...parts, links: this.#links, input });
     this.#processes = new Processes({ ...parts, links: this.#links, dialer: this.#dialer, event });
   }
@@ -183,12 +179,6 @@ export class World {
       this.at(nextMs, turn);
     };
     turn();
-  }
-
-  /** It speaks an older version from now on. */
-  age(id: string): void {
-    this.#get(id).isOld = true;
-    this.#links.someAreOld = true;
   }
 
   /** It can send only this part of what is its share. */

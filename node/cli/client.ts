@@ -44,8 +44,8 @@ export interface RunEntry {
   readonly state: Summary["state"];
   /** RFC 3339; null while the run waits for its minimum of agents. */
   readonly startsAt: string | null;
-  /** Times what its plan says; agents of older versions do not tell. */
-  readonly factor?: number;
+  /** Times what its plan says. */
+  readonly factor: number;
 }
 
 const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {

@@ -143,7 +143,7 @@ export class Answering {
     return members.flatMap((member) => this.#reports.after(gather.run, member, known.get(member) ?? 0) ?? []);
   }
 
-  /** For an asker of an older version or of another view: my own report, and what I hold of members that are gone. */
+  /** A gather without a scope, or one that I cannot pass on, gets my own report and what I hold of members that are gone. */
   #answerAlone(from: MemberId, gather: Gather, isTagged: boolean): void {
     const { members } = this.#membership;
     const known = gather.have.find(({ member }) => member === this.#self)?.sequence ?? 0;

@@ -5,7 +5,7 @@ import type { RunControl, RunRecord } from "./events.ts";
 
 type Scaling = RunControl["scaling"];
 
-/** The later order, which may not know of the other one; a version that knows of none lets none be forgotten. */
+/** The later order, which may not know of the other one. Any order wins over none. */
 export function laterScaling(a: Scaling, b: Scaling): Scaling {
   if (a === undefined || b === undefined) return a ?? b;
   if (a.orderedAtMs !== b.orderedAtMs) return a.orderedAtMs > b.orderedAtMs ? a : b;

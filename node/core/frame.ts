@@ -20,18 +20,18 @@ export interface Standing {
   readonly lineage: LineageId;
   /** When it was founded, by the founder's clock: of two equals the older one is followed. */
   readonly bornMs: number;
-  /** 0 idle, 1 a run waits for agents, which counts only for older versions, 2 a run is scheduled or on: a busy lineage never yields. */
-  readonly rank: 0 | 1 | 2;
+  /** It is 2 while a run is scheduled or on, and 0 otherwise. A busy lineage never yields. */
+  readonly rank: 0 | 2;
   /** Number of the newest view the sender has adopted. */
   readonly view: number;
   /** Of the members and runs it knows: where it stays different, something was missed. 32 bits. */
   readonly digest: number;
-  /** Of who has started and stopped which run, and when. Absent: an older version, to which that makes no difference. */
+  /** Of who has started and stopped which run, and when. It is 0 if the sender knows no run, and 0 is decoded as absent. */
   readonly runs?: number;
   /** Swarm time at which the frame was sent. */
   readonly sentAtMs: number;
-  /** First window in which the sender rests, unless it hears that something goes on. Absent: it never does. */
-  readonly restsFrom?: number;
+  /** First window in which the sender rests, unless it hears that something goes on. */
+  readonly restsFrom: number;
 }
 
 export interface ViewMember {
@@ -91,8 +91,8 @@ export interface RollCall {
 export interface Adoption {
   readonly view: number;
   readonly members: Positions;
-  /** By the end of this window all of them had answered a roll call under it. Absent: by now, for all that is known. */
-  readonly byWindow?: number;
+  /** By the end of this window all of them had answered a roll call under it. */
+  readonly byWindow: number;
 }
 
 /** A proposal for the view after `view`, and how far it has come. */
@@ -144,7 +144,7 @@ export interface Scope {
   readonly patienceMs: number;
 }
 
-/** Asks for the results of a run. Without a scope: of the asked member itself, as an older version does. */
+/** Asks for the results of a run. Without a scope it asks only for the reports that the receiver holds (see handing.ts). */
 export interface Gather {
   readonly id: number;
   readonly run: RunId;

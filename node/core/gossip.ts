@@ -14,9 +14,9 @@ import type { TimeSync } from "./time-sync.ts";
 /** What `Gossip` has to know of the rest of the machine. */
 export interface Surroundings {
   rank(): Standing["rank"];
-  /** Digest of the runs known, and as older versions reckon it. */
+  /** These are the digests of all known runs and of the runs of this lineage. */
   runsDigest(): number;
-  olderRunsDigest(): number;
+  lineageRunsDigest(): number;
   /** Sends a peer everything there is to know. */
   tellAll(peer: MemberId): void;
 }
@@ -244,7 +244,7 @@ export class Gossip {
   }
 
   #digest(): number {
-    return (this.#membership.members.digest ^ this.#surroundings.olderRunsDigest()) >>> 0;
+    return (this.#membership.members.digest ^ this.#surroundings.lineageRunsDigest()) >>> 0;
   }
 
   #isMine(standing: Standing): boolean {

@@ -77,7 +77,7 @@ export class SwarmMachine {
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
       rank: () => this.runs.rank(this.#nowMs),
       runsDigest: () => this.runs.digest(),
-      olderRunsDigest: () => this.runs.olderDigest(),
+      lineageRunsDigest: () => this.runs.lineageDigest(),
       tellAll: (peer) => this.#tellAll(peer),
     });
   }
@@ -198,8 +198,8 @@ export class SwarmMachine {
     // Gossipsub's messages have no link of their own.
     const peer = this.#gossip.peer(from);
     const isOurs = peer !== undefined && (this.#gossip.received(peer, frame, localMs) || this.#follows(peer, frame, localMs));
-    if (isOurs) {
-      this.#membership.heard(from, this.#nowMs, frame.standing?.restsFrom);
+    if (isOurs && frame.standing !== undefined) {
+      this.#membership.heard(from, this.#nowMs, frame.standing.restsFrom);
       if (!this.#membership.hear(frame, from, this.#nowMs)) this.unheard++;
     }
     this.#work.take(frame, from, this.#nowMs);

@@ -204,7 +204,7 @@ export class Membership {
   }
 
   /** A frame of my lineage came from it; `restsFrom` as in its Standing. */
-  heard(peer: MemberId, nowMs: number, restsFrom?: number): void {
+  heard(peer: MemberId, nowMs: number, restsFrom: number): void {
     this.#agreement.heard(peer, nowMs, restsFrom);
     this.#neighbours.heard(peer);
   }

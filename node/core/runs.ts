@@ -26,7 +26,7 @@ export class Runs {
   readonly #ceded = new Set<RunId>();
   /** Records that were not taken: there is no room for another run, or its times are impossible. */
   refused = 0;
-  /** The second one is that of versions that know only whether a run was stopped. */
+  /** This caches `digest` and `lineageDigest`. */
   #digests: readonly [number, number] | null = [0, 0];
 
   /** `onForget` hears of runs dropped because newer ones need the room. */
@@ -66,13 +66,8 @@ export class Runs {
    * with that run, so that a share of it would not be offered.
    */
   rank(nowMs: number): Standing["rank"] {
-    let rank: Standing["rank"] = 0;
-    for (const run of this.#runs.values()) {
-      if (!this.#isConcern(run) || !isActive(run, nowMs)) continue;
-      if (run.control.startAtMs !== null) return 2;
-      rank = 1;
-    }
-    return rank;
+    for (const run of this.#runs.values()) if (this.#isConcern(run) && isActive(run, nowMs) && run.control.startAtMs !== null) return 2;
+    return 0;
   }
 
   /** Whether there may be load, now or later, or iterations that are still ending. */
@@ -98,20 +93,20 @@ export class Runs {
     return this.#digestsNow()[0];
   }
 
-  /** The same as older versions reckon it: of the runs of this lineage. */
-  olderDigest(): number {
+  /** This covers the runs of this lineage. Peers compare it as part of `Standing.digest`, so its formula is part of the protocol. */
+  lineageDigest(): number {
     return this.#digestsNow()[1];
   }
 
   #digestsNow(): readonly [number, number] {
     if (this.#digests !== null) return this.#digests;
-    let [digest, older] = [0, 0];
+    let [digest, ours] = [0, 0];
     for (const run of this.#runs.values()) {
       const { sequence, author, stopAtMs, stopReason } = run.control;
       digest ^= hash32(`${run.spec.id} ${author} ${stopAtMs} ${stopReason}`, sequence);
-      if (this.isOurs(run)) older ^= hash32(run.spec.id, sequence * 2 + (stopAtMs === null ? 0 : 1));
+      if (this.isOurs(run)) ours ^= hash32(run.spec.id, sequence * 2 + (stopAtMs === null ? 0 : 1));
     }
-    return (this.#digests = [digest >>> 0, older]);
+    return (this.#digests = [digest >>> 0, ours]);
   }
 
   #isConcern(run: RunRecord): boolean {

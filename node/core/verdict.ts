@@ -102,7 +102,7 @@ export const TRENDS: Readonly<Record<string, (merged: Merged) => SketchData>> = 
   pacing_error: (m) => mergeAll(m.scenarios.map((scenario) => scenario.totals.pacing)),
 };
 
-/** Reports of older versions have none. */
+/** A list of phases from the wire may be shorter than PHASES. */
 function phaseOf({ scenarios }: Merged, index: number): SketchData {
   return mergeAll(scenarios.flatMap(({ totals }) => totals.phases[index] ?? []));
 }

@@ -14,7 +14,7 @@ export function gatherToWire({ scope, ...gather }: Gather): Loose {
   return { ...gather, scope: scope && scopeToWire(scope) };
 }
 
-/** What an older version does not say is absent. */
+/** A gather without a scope asks for no series, so `fromPoint` and `sinceMs` stay absent. */
 export function gatherFromWire(wire: Loose): Gather {
   const gather: Draft<Gather> = {
     id: count(wire, "id"),

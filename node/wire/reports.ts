@@ -134,7 +134,7 @@ function sketchFromWire(wire: Loose | null): SketchData {
   return {
     index,
     count: times,
-    // An older version knows of no grid.
+    // Sums add up exactly only on the grid, whatever a peer sends.
     sum: onGrid(number(wire, "sum", 0, MAX_SUM_MS)),
     min: number(wire, "min", 0, MAX_SUM_MS),
     max: number(wire, "max", 0, MAX_SUM_MS),

@@ -37,7 +37,8 @@ const BASE_MS = 500;
 const MAX_WINDOW = 2 ** 40;
 /** In hundredths of a worker; a billionfold share is an attack or a mistake. */
 const MAX_WEIGHT = 100 * MAX_WORKERS;
-const RANKS = [0, 1, 2] as const;
+/** The first release sends 1 while a run waits for agents, and treats it as 0. */
+const RANKS = [0, 0, 2] as const;
 const KINDS = ["none", "silent", "closed"] as const;
 
 /** The window from which those of a frame are counted. */
@@ -46,7 +47,6 @@ export function baseOf(standing: Frame["standing"]): number {
 }
 
 export function standingFromWire(wire: Loose): Standing {
-  const restsFrom = count(wire, "restsFrom");
   const runs = count(wire, "runs");
   return {
     lineage: identifier(wire, "lineage"),
@@ -56,7 +56,7 @@ export function standingFromWire(wire: Loose): Standing {
     digest: count(wire, "digest"),
     ...(runs === 0 ? {} : { runs }),
     sentAtMs: number(wire, "sentAtMs", 0, MAX_TIME_MS),
-    ...(restsFrom === 0 ? {} : { restsFrom }),
+    restsFrom: count(wire, "restsFrom"),
   };
 }
 
@@ -88,9 +88,8 @@ export function adoptionToWire({ view, members, byWindow }: Adoption): Loose {
 }
 
 export function adoptionFromWire(wire: Loose): Adoption {
-  const byWindow = count(wire, "byWindow");
   const members = positionsFromWire(wire, "members", "membersGaps");
-  return { view: count(wire, "view"), members, ...(byWindow === 0 ? {} : { byWindow }) };
+  return { view: count(wire, "view"), members, byWindow: count(wire, "byWindow") };
 }
 
 export function ballotToWire({ view, ballot, change, votes, locks }: Ballot, base: number): Loose {

@@ -1,7 +1,7 @@
 // What befalls a swarm at rest just before a load is published, when nobody has been listening closely.
 
 import type { Fault, HowMany, Planned, Scenario } from "../scenario.ts";
-import { AFTER_HEAL, AFTER_RESUME, CLOSED_MS, NEWCOMERS, NO_FALSE_LOSSES, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS, SILENT_MS, takesOver } from "./bounds.ts";
+import { AFTER_HEAL, AFTER_RESUME, CLOSED_MS, NO_FALSE_LOSSES, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS, SILENT_MS, takesOver } from "./bounds.ts";
 
 /** Long enough to come to rest, and to stay so for a while. */
 const REST_S = 24;
@@ -70,17 +70,6 @@ export const REST: readonly Scenario[] = [
     },
   },
   atRest("sigstop", "up to 40 % stand still for 6 s", 3, 30, [just({ kind: "pause", who: { part: 0.4 }, forS: 6 })], [AFTER_RESUME]),
-  atRest(
-    "mixed-versions",
-    "half never rest, and a quarter more starts",
-    2,
-    24,
-    [
-      { atS: -25, fault: { kind: "age", who: { part: 0.5 } } },
-      { atS: 6, fault: { kind: "join", who: QUARTER } },
-    ],
-    [SEAMLESS, NEWCOMERS, NO_FALSE_STOPS, NO_FALSE_LOSSES],
-  ),
   {
     // Each loss costs TCP 0.2 s, at any of ten hops, and a dial a second: of thousands of agents some answer too late, 9 of 1,500.
     ...atRest("loss-10", "10 % of all packets are lost all the time", 2, 20, [], [

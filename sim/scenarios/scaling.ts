@@ -99,16 +99,4 @@ export const SCALING: readonly Scenario[] = [
     ],
     promises: [...GRACEFUL, SAME_SUMMARY],
   },
-  {
-    name: "mixed-versions",
-    says: "half speak an older version, while agents start and leave",
-    least: 2,
-    seconds: 30,
-    timeline: [
-      { atS: 1, fault: { kind: "age", who: { part: 0.5 } } },
-      { atS: 5, fault: { kind: "join", who: { part: 0.25 } } },
-      { atS: 10, fault: { kind: "leave", who: { part: 0.25 } } },
-    ],
-    promises: GRACEFUL,
-  },
 ];

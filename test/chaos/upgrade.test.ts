@@ -45,7 +45,8 @@ interface Course {
 }
 
 const missing = chaosMissing();
-const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
+const noRelease = hasOlderCommit() ? false : "the commit of the last release is not in this clone";
+const skip = process.env["CI"] === undefined && missing !== null ? missing : noRelease;
 
 describe("a rolling upgrade mid-run", { skip }, () => {
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-upgrade-"));
@@ -56,8 +57,6 @@ describe("a rolling upgrade mid-run", { skip }, () => {
     assert.equal(missing, null, "CI must have namespaces, nftables and nginx");
     place = await openPlace(AGENTS);
     const older = checkOutOlder(join(folder, "older"));
-    const instead = "today's program without what it had no words for: its commit is not in this clone";
-    console.log(`# the version before is ${hasOlderCommit() ? "its commit" : instead}`);
     for (let attempt = 1; ; attempt++) {
       course = await upgrade(place, older);
       const { kept, worst, stallMs } = course;

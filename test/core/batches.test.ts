@@ -38,7 +38,7 @@ describe("complete state that was asked for", () => {
   it("comes in several frames if need be, the one that says so last", () => {
     const a = machine("a");
     a.handle({ kind: "linkUp", peer: "b" }, NOW);
-    const standing = { lineage: "other", bornMs: NOW, rank: 0, view: 1, digest: 0, sentAtMs: NOW } as const;
+    const standing = { lineage: "other", bornMs: NOW, rank: 0, view: 1, digest: 0, sentAtMs: NOW, restsFrom: Infinity } as const;
     a.handle({ kind: "frame", from: "b", frame: { runs: runsOf(0.6, 0.6, 0.6) } }, NOW);
     const effects = a.handle({ kind: "frame", from: "b", frame: { standing, pull: true } }, NOW);
     const told = effects.flatMap((one) => (one.kind === "send" && one.frame.runs !== undefined ? [one.frame] : []));

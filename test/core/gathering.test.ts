@@ -211,12 +211,12 @@ describe("a run of a lineage that was left for another", () => {
   });
 });
 
-describe("a question of an older version", () => {
+describe("a question without a scope", () => {
   it("is answered as it expects: with reports of their own, and then the end", () => {
     const net = new GatherNet(5, 7);
     reported(net);
     const node = net.of(net.ids[2]!);
-    node.results.hear("old", { gather: { id: 9, run: RUN.spec.id, have: [] } }, net.nowMs);
+    node.results.hear("asker", { gather: { id: 9, run: RUN.spec.id, have: [] } }, net.nowMs);
     const frames = node.out.take().flatMap((effect) => (effect.kind === "send" ? [effect.frame] : []));
     assert.deepEqual(frames.at(-1), { gathered: { id: 9 } });
     assert.deepEqual(frames.slice(0, -1).map(({ reports, gathered }) => [reports?.[0]?.snapshot.member, gathered]), [[node.id, undefined]]);

@@ -30,7 +30,7 @@ export class One {
     this.gossip = new Gossip(this.out, this.membership, this.time, {
       rank: () => this.rank,
       runsDigest: () => this.runsDigest,
-      olderRunsDigest: () => this.runsDigest,
+      lineageRunsDigest: () => this.runsDigest,
       tellAll: (peer) => this.told.push(peer),
     });
     this.membership.turn(NOW, NOW, true);

@@ -20,12 +20,12 @@ describe("a link that is new", () => {
 
   it("tells lineage, age, rank, view, digest and time", () => {
     const a = new One("b");
-    a.rank = 1;
+    a.rank = 2;
     a.time.adopt(NOW + 5000, NOW);
     const { id, bornMs } = a.membership.agreement.lineage;
     const digest = a.membership.members.digest;
     const restsFrom = windowOf(NOW) + AWAKE_WINDOWS;
-    assert.deepEqual(a.standing(), { lineage: id, bornMs, rank: 1, view: 2, digest, runs: 0, sentAtMs: NOW + 5000, restsFrom });
+    assert.deepEqual(a.standing(), { lineage: id, bornMs, rank: 2, view: 2, digest, runs: 0, sentAtMs: NOW + 5000, restsFrom });
     a.runsDigest = -1;
     assert.equal(a.standing().digest, ~digest >>> 0, "32 bits, without a sign");
   });

@@ -26,14 +26,11 @@ describe("whom one follows", () => {
     ["the older one, idle both", {}, 0, true],
     ["not the younger one, idle both", { bornMs: NOW + 1 }, 0, false],
     ["the busier one, however young", { bornMs: NOW + 1, rank: 2 }, 0, true],
-    ["not the younger one, though a run waits there", { bornMs: NOW + 1, rank: 1 }, 0, false],
-    ["the older one, though a run waits here", {}, 1, true],
-    ["the older one where runs wait in both", { rank: 1 }, 1, true],
     ["nobody while a run is on here, however old and busy", { rank: 2, bornMs: 0 }, 2, false],
     ["of two as old that with the lower name", { bornMs: NOW, lineage: "0000000000000000" }, 0, true],
     ["of two as old not that with the higher name", { bornMs: NOW, lineage: "ffffffffffffffff" }, 0, false],
   ];
-  const theirs: Standing = { lineage: "0", bornMs: NOW - 1, rank: 0, view: 1, digest: 0, sentAtMs: NOW };
+  const theirs: Standing = { lineage: "0", bornMs: NOW - 1, rank: 0, view: 1, digest: 0, sentAtMs: NOW, restsFrom: Infinity };
   for (const [name, part, rank, expected] of rows) {
     it(name, () => assert.equal(new One("a").membership.yieldsTo({ ...theirs, ...part }, rank), expected));
   }
@@ -41,8 +38,8 @@ describe("whom one follows", () => {
   it("of two exactly one follows the other, unless both are busy", () => {
     const [a, b] = [new One("a").membership, new One("b").membership];
     const standing = (of: Membership, rank: Standing["rank"]) => ({ ...theirs, lineage: of.agreement.lineage.id, bornMs: of.agreement.lineage.bornMs, rank });
-    for (const mine of [0, 1, 2] as const) {
-      for (const yours of [0, 1, 2] as const) {
+    for (const mine of [0, 2] as const) {
+      for (const yours of [0, 2] as const) {
         const yielding = Number(a.yieldsTo(standing(b, yours), mine)) + Number(b.yieldsTo(standing(a, mine), yours));
         assert.equal(yielding, mine === 2 && yours === 2 ? 0 : 1, `${mine} and ${yours}`);
       }
@@ -114,13 +111,6 @@ describe("following another lineage", () => {
     assert.equal(x.membership.follow(lineage, { ...told(data, "ac", W - 3), adoptions, accusations }, "y", NOW), true);
     assert.deepEqual(x.membership.agreement.state().adoptions, adoptions);
     assert.equal(x.membership.agreement.hasNews(), false);
-  });
-
-  it("holds what an older version tells to have been adopted by now", () => {
-    const x = new One("x");
-    const { lineage, data } = others("abc");
-    x.membership.follow(lineage, { ...told(data), adoptions: [{ view: 1, members: set(viewOf("abc"), "ac") }] }, "a", NOW);
-    assert.deepEqual(x.membership.agreement.state().adoptions?.map(({ byWindow }) => byWindow), [W]);
   });
 
   const refused: readonly [string, () => ChainData][] = [

@@ -120,7 +120,7 @@ describe("a run that waits for agents", () => {
   it("gets none for a moment by who is about to go over to another swarm: the others may have gone already", () => {
     const a = machine("a");
     a.handle({ kind: "linkUp", peer: "x" }, NOW);
-    const standing = { lineage: "other", bornMs: 0, rank: 2, view: 1, digest: 0, sentAtMs: NOW } as const;
+    const standing = { lineage: "other", bornMs: 0, rank: 2, view: 1, digest: 0, sentAtMs: NOW, restsFrom: Infinity } as const;
     const hear = (nowMs: number) => a.handle({ kind: "frame", from: "x", frame: { standing } }, nowMs);
     hear(NOW);
     const { id } = published(publish(a, plan(10, 10))).run.spec;

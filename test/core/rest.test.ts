@@ -20,7 +20,7 @@ describe("an agent at rest speaks", () => {
   function spoken(a: One, forMs: number, says: (a: One) => Frame = (one) => ({ standing: one.standing() })): number[] {
     const times: number[] = [];
     for (let ms = 0; ms < forMs; ms += STEP_MS) {
-      a.membership.heard("b", a.nowMs, says(a).standing?.restsFrom);
+      a.membership.heard("b", a.nowMs, says(a).standing!.restsFrom);
       a.hear("b", says(a));
       // As `b` does: otherwise there is no majority.
       const { agreement } = a.membership;
@@ -51,7 +51,6 @@ describe("an agent at rest speaks", () => {
   });
 
   const wakers: readonly [string, (a: One) => Frame][] = [
-    ["is of an older version, which says nothing of rest", (a) => ({ standing: { ...a.standing({}), restsFrom: undefined } as never })],
     ["is in another lineage", (a) => ({ standing: a.standing({ lineage: "other", bornMs: NOW + 1 }) })],
   ];
   for (const [name, says] of wakers) {

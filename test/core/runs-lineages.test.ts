@@ -63,7 +63,7 @@ describe("runs and lineages", () => {
     const ours = { ...of("mine"), control: { ...of("mine").control, startAtMs: NOW } };
     runs.merge(ours, NOW);
     runs.merge({ ...ours, control: { ...ours.control, lineage: "theirs", startAtMs: NOW - 1000 } }, NOW);
-    const standing = { lineage: "theirs", bornMs: 0, rank: 2, view: 1, digest: 0, sentAtMs: NOW } as const;
+    const standing = { lineage: "theirs", bornMs: 0, rank: 2, view: 1, digest: 0, sentAtMs: NOW, restsFrom: Infinity } as const;
     const kept = (lineage: string, sentAtMs: number) => runs.hasCeded({ ...standing, lineage, sentAtMs });
     assert.deepEqual([kept("theirs", NOW), kept("theirs", NOW + 8999), kept("theirs", NOW + 9000), kept("other", NOW)], [true, true, false, false]);
     assert.equal(inLineage("mine").hasCeded(standing), false);

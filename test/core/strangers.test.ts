@@ -22,7 +22,7 @@ const WORDS: Readonly<Record<string, (view: AgreedView, c: One) => Frame>> = {
   },
   "a chain that leaves out views": (_view, c) => ({ chain: later(c.membership.agreement.chain, "", "").data() }),
   rollCalls: (view) => ({ rollCalls: [{ view: 2, window: W, present: set(view, "ab"), excluded: set(view, "") }] }),
-  adoptions: (view) => ({ adoptions: [{ view: 2, members: set(view, "ab") }] }),
+  adoptions: (view) => ({ adoptions: [{ view: 2, members: set(view, "ab"), byWindow: Infinity }] }),
   ballots: (view) => {
     const all = set(view, "abc");
     return { ballots: [{ view: 2, ballot: W, change: change(view, "b", "", { fromWindow: W + 2 }), votes: all, locks: all }] };

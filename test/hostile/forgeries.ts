@@ -87,14 +87,14 @@ export function farFuture(standing: Standing): Frame[] {
     { standing, ballots: [{ view: standing.view + 7, ballot: window, change, votes: everybody, locks: everybody }] },
     { standing, accusations: [{ view: standing.view + 7, target: 0, accuser: 1, version: 2 ** 50, kind: "silent" }] },
     { standing, accusations: [{ view: standing.view, target: 9, accuser: 8, version: 2 ** 50, kind: "closed" }] },
-    { standing, adoptions: [{ view: 2 ** 50, members: everybody }] },
+    { standing, adoptions: [{ view: 2 ** 50, members: everybody, byWindow: 2 ** 40 }] },
     { standing, commits: [{ number: standing.view + 7, ballot: window, change, locks: everybody }] },
   ];
 }
 
 /** A lineage that claims to be older than theirs and as busy, in which the peer is alone. */
 export function foreignLineage(peer: HostilePeer, rank: Standing["rank"]): Frame {
-  const standing = { lineage: "0000000000000000", bornMs: 1, rank, view: 9, digest: 1, sentAtMs: peer.standing!.sentAtMs };
+  const standing = { lineage: "0000000000000000", bornMs: 1, rank, view: 9, digest: 1, sentAtMs: peer.standing!.sentAtMs, restsFrom: 2 ** 40 };
   const fromWindow = Math.floor(standing.sentAtMs / 500) - 100;
   const base: View = { number: 9, fromWindow, members: [{ id: peer.id, incarnation: 1, weight: 100, fromWindow }] };
   return { hello: true, standing, chain: { base, commits: [] }, members: [] };
@@ -122,7 +122,7 @@ export function forgedViews(peer: HostilePeer): Frame[] {
     { standing, commits: [commit] },
     { standing, hello: true, chain: { base: peer.chain!.base, commits: [...peer.chain!.commits, commit] } },
     { standing: { ...standing, view: newer.number }, hello: true, chain: { base: newer, commits: [] } },
-    { standing, adoptions: [{ view: view.number, members: nobody }] },
+    { standing, adoptions: [{ view: view.number, members: nobody, byWindow: 2 ** 40 }] },
   ];
 }
 

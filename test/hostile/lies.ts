@@ -64,7 +64,7 @@ export const views: Attack = (arena) =>
 
 export const lineages: Attack = (arena) =>
   byStranger(arena, async (peer) => {
-    for (const rank of [2, 1, 0] as const) await peer.send(foreignLineage(peer, rank));
+    for (const rank of [2, 0] as const) await peer.send(foreignLineage(peer, rank));
   });
 
 /** That living members are gone, or had shares at other times. */

@@ -215,7 +215,7 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
       { view: 41, window: WINDOW - 12, excluded: positions(3, 199), present: everybody(3) },
       { view: 40, window: WINDOW + 1, excluded: positions(), present: positions(31, 32, 8191) },
     ],
-    adoptions: [{ view: 41, members: everybody(3000), byWindow: WINDOW - 7 }, { view: 40, members: positions(7) }],
+    adoptions: [{ view: 41, members: everybody(3000), byWindow: WINDOW - 7 }, { view: 40, members: positions(7), byWindow: 1 }],
     ballots: [BALLOT, { ...BALLOT, ballot: WINDOW - 3, locks: positions(5) }],
     accusations: [
       { view: 41, target: 3, accuser: 5, version: 1, kind: "silent" },

@@ -26,6 +26,11 @@ describe("sizes", () => {
   });
 });
 
+it("rank 1, which the first release sends while a run waits for agents, is read as 0", () => {
+  const bytes = encodeFrame({ standing: { ...STANDING, rank: 1 as never } });
+  assert.equal(decodeFrame(bytes).standing?.rank, 0);
+});
+
 describe("what is impossible about views is refused", () => {
   const [rollCall] = FRAMES["agreement"]!.rollCalls!;
   const [ballot] = FRAMES["agreement"]!.ballots!;

@@ -146,7 +146,7 @@ export class Agreement {
   // --- what happens ---
 
   /** Any frame of this lineage came from a peer; `restsFrom` as in its Standing. */
-  heard(peer: MemberId, nowMs: number, restsFrom?: number): void {
+  heard(peer: MemberId, nowMs: number, restsFrom: number): void {
     if (this.rhythm.hear(restsFrom, nowMs)) this.#wake(nowMs);
     this.#watching.heard(peer, nowMs, slackOf(restsFrom, nowMs));
     this.#takeAccusation(this.#ownWord.withdraw(peer), nowMs);
@@ -166,7 +166,7 @@ export class Agreement {
   take(frame: Frame, nowMs: number): void {
     const window = windowOf(nowMs);
     for (const commit of frame.commits ?? NOTHING) if (commit.number > this.view.number) this.#adopt(commit, nowMs);
-    for (const { view: number, members, byWindow = window } of frame.adoptions ?? NOTHING) {
+    for (const { view: number, members, byWindow } of frame.adoptions ?? NOTHING) {
       const view = this.chain.at(number);
       if (view !== undefined && this.#acks.note(view, members, Math.min(window, byWindow))) this.#isStale = true;
     }

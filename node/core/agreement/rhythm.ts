@@ -1,7 +1,7 @@
 // How often agents speak and answer roll calls: in every window while anything goes on in the swarm, seldom while it rests.
 //
 // Each tells from which window on it would rest, and the latest of these counts for all: the news that something goes on spreads
-// as fast as any other, and wakes everybody. Whoever does not tell is of an older version that never rests, nor may those around it.
+// as fast as any other, and wakes everybody.
 
 import { AWAKE_WINDOWS, REST_WINDOWS, startOf, SURE_MS, WAKING_WINDOWS, WINDOW_MS, windowOf } from "../limits.ts";
 
@@ -40,13 +40,13 @@ export class Rhythm {
 
   /** Something goes on. Returns whether that wakes this agent. */
   disturb(nowMs: number): boolean {
-    return this.hear(undefined, nowMs);
+    return this.hear(Number.POSITIVE_INFINITY, nowMs);
   }
 
-  /** What another agent tells; undefined if it does not. Returns whether that wakes this one. */
-  hear(restsFrom: number | undefined, nowMs: number): boolean {
+  /** What another agent tells. Returns whether that wakes this one. */
+  hear(restsFrom: number, nowMs: number): boolean {
     const window = windowOf(nowMs);
-    const until = Math.min(restsFrom ?? Number.POSITIVE_INFINITY, window + AWAKE_WINDOWS);
+    const until = Math.min(restsFrom, window + AWAKE_WINDOWS);
     if (until <= this.#restsFrom) return false;
     const wakes = this.isResting(nowMs) && until > window;
     this.#restsFrom = until;
@@ -73,6 +73,6 @@ export class Rhythm {
 }
 
 /** How much later than usual the next word of an agent may come that told this in a frame of now. */
-export function slackOf(restsFrom: number | undefined, nowMs: number): number {
-  return restsFrom !== undefined && windowOf(nowMs + EARLY_MS) + 1 >= restsFrom ? REST_SLACK_MS : 0;
+export function slackOf(restsFrom: number, nowMs: number): number {
+  return windowOf(nowMs + EARLY_MS) + 1 >= restsFrom ? REST_SLACK_MS : 0;
 }

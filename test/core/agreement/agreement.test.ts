@@ -146,7 +146,7 @@ describe("trouble", () => {
       a.take(present(view, "bc"), nowMs);
       sign(a, nowMs);
       const laterMs = startOf(W + SHORT_LEASE_WINDOWS + 1);
-      for (const id of "bc") a.heard(id, laterMs);
+      for (const id of "bc") a.heard(id, laterMs, Infinity);
       assert.equal(a.leaseUntilMs(laterMs), expected ? -Infinity : laterMs + LEASE_RENEWAL_MS);
     });
   }
@@ -297,7 +297,7 @@ describe("accusing", () => {
 describe("complete state", () => {
   it("says who has adopted which view, also long ago: a newcomer need not wait for their leases to end", () => {
     const chain = chainOf(viewOf("abcd", { fromWindow: W - 50 }), ["", "x", W + 1]);
-    const all = { view: 2, members: set(chain.current, "abcd") };
+    const all = { view: 2, members: set(chain.current, "abcd"), byWindow: W };
     for (const [adoptions, expected] of [[[all], 2], [[{ ...all, view: 1 }], 1], [[], 1]] as const) {
       const x = new Agreement("x", LINEAGE, Chain.of(chain.data())!, wishesOf({ joining: "", leaving: "" }), startOf(W));
       x.take({ adoptions }, startOf(W));
@@ -309,7 +309,7 @@ describe("complete state", () => {
   it("tells of an adoption that it is certain now, not since when", () => {
     const chain = chainOf(viewOf("abcde", { fromWindow: W - 50 }), ["e", "", W]);
     const a = new Agreement("a", LINEAGE, Chain.of(chain.data())!, wishesOf({ joining: "", leaving: "" }), startOf(W));
-    a.take({ adoptions: [{ view: 2, members: set(chain.current, "bcd") }] }, startOf(W));
+    a.take({ adoptions: [{ view: 2, members: set(chain.current, "bcd"), byWindow: W }] }, startOf(W));
     const grows: number[] = [];
     for (let window = W; window < W + 20; window++) {
       a.turn(startOf(window), startOf(window));

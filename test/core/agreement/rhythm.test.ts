@@ -23,11 +23,10 @@ describe("an agent rests", () => {
     assert.equal(one.restsFrom, LATER + 7);
   });
 
-  const heard: readonly [string, number | undefined, number][] = [
+  const heard: readonly [string, number, number][] = [
     ["as late as anybody says", LATER + 3, LATER + 3],
     ["no sooner than it knows itself", LATER - 3, LATER],
     ["no later than if something went on now, whatever is said", Infinity, LATER + 5],
-    ["not while one speaks that never rests", undefined, LATER + 5],
   ];
   for (const [name, told, expected] of heard) {
     it(name, () => {
@@ -44,7 +43,6 @@ describe("an agent at rest", () => {
   it("wakes when something goes on, here or elsewhere", () => {
     assert.equal(resting().disturb(at(LATER)), true);
     assert.equal(resting().hear(LATER + 1, at(LATER)), true);
-    assert.equal(resting().hear(undefined, at(LATER)), true);
   });
 
   it("sleeps on when another one says what is over, or nothing new", () => {
@@ -79,11 +77,10 @@ describe("an agent at rest", () => {
 });
 
 describe("the next word of another agent", () => {
-  const rows: readonly [string, number | undefined, number][] = [
+  const rows: readonly [string, number, number][] = [
     ["comes in time if it is awake", W + 4, 0],
     ["may come later if it rests soon, and clocks differ", W + 3, (REST_WINDOWS - 1) * WINDOW_MS],
     ["may come later if it rests", W - 10, (REST_WINDOWS - 1) * WINDOW_MS],
-    ["comes in time if it never rests", undefined, 0],
   ];
   for (const [name, told, slackMs] of rows) it(name, () => assert.equal(slackOf(told, at(W)), slackMs));
 });

@@ -49,7 +49,7 @@ export class Room {
   /** Everybody says what is new until nothing is. */
   talk(): void {
     const awake = [...this.all].filter(([id]) => !this.silent.has(id));
-    for (const [from] of awake) for (const [id, to] of awake) if (id !== from) to.heard(from, this.nowMs);
+    for (const [from] of awake) for (const [id, to] of awake) if (id !== from) to.heard(from, this.nowMs, Infinity);
     for (let isQuiet = false; !isQuiet; ) {
       isQuiet = true;
       for (const [from, one] of awake) {

@@ -47,7 +47,7 @@ function agreedAfterMs(seed: number): number {
       const frame = agreement.takeNews();
       for (const other of all) {
         if (other === one) continue;
-        const hear = () => (other.agreement.heard(one.id, nowMs), other.agreement.take(frame, nowMs));
+        const hear = () => (other.agreement.heard(one.id, nowMs, Infinity), other.agreement.take(frame, nowMs));
         other.hears.push({ atMs: ms + random.integer(0, HEARSAY_MS), hear });
       }
     }
