@@ -42,7 +42,18 @@ export async function measureIdle(): Promise<IdleCost> {
 }
 
 async function startAgent(flags: string[]): Promise<{ pid: number; listen: string; stop: () => void }> {
-  const args = [MAIN, "agent", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--json", "--log-level", "warn", ...flags];
+  const args = [
+    MAIN,
+    "agent",
+    "--listen",
+    "127.0.0.1:0",
+    "--api",
+    "127.0.0.1:0",
+    "--json",
+    "--log-level",
+    "warn",
+    ...flags,
+  ];
   const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"], env: ENVIRONMENT });
   const [line] = (await once(child.stdout!, "data")) as [Buffer];
   const { listen } = JSON.parse(String(line)) as { listen: string };

@@ -16,7 +16,10 @@ export async function runGarbage(flags: SteadyFlags): Promise<boolean> {
     const load = { url: target.urls.plain, ...steadyOf(flags, SECONDS) };
     const onText = (more: string) => void (text += more);
     const { summary, cost } = await runOurs(load, { target, pin: pins.generator, nodeFlags: ["--trace-gc"], onText });
-    const pausesMs = Array.from(text.matchAll(/ ms: (?:Scavenge|Mark-Compact|Minor).*?, ([\d.]+) \/ [\d.]+ ms/g), ([, ms]) => Number(ms));
+    const pausesMs = Array.from(
+      text.matchAll(/ ms: (?:Scavenge|Mark-Compact|Minor).*?, ([\d.]+) \/ [\d.]+ ms/g),
+      ([, ms]) => Number(ms),
+    );
     // None at all at such rates: V8 words it otherwise now.
     if (pausesMs.length === 0) throw new Error("nothing that --trace-gc prints could be read");
     const sumMs = pausesMs.reduce((sum, ms) => sum + ms, 0);

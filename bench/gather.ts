@@ -59,12 +59,28 @@ class Swarm {
     this.#view = AgreedView.of({ number: 1, fromWindow: 0, members: ids.map(member) });
     const members = new Members();
     for (const id of ids) members.merge(recordOf(id));
-    const agreement = { lineage: { id: "bench", bornMs: 0 }, view: this.#view, chain: new Chain(this.#view), isExcluded: () => false };
+    const agreement = {
+      lineage: { id: "bench", bornMs: 0 },
+      view: this.#view,
+      chain: new Chain(this.#view),
+      isExcluded: () => false,
+    };
     ids.forEach((id, position) => {
       const neighbours = this.#view.neighboursOf(position).map((one) => ids[one]!);
       const out = new Outbox();
       for (const peer of neighbours) out.links.add(peer);
-      this.#nodes.set(id, { id, out, results: new Results(id, { agreement, members, neighbours }, out, () => true, () => 0), isUp: true });
+      this.#nodes.set(id, {
+        id,
+        out,
+        results: new Results(
+          id,
+          { agreement, members, neighbours },
+          out,
+          () => true,
+          () => 0,
+        ),
+        isUp: true,
+      });
     });
   }
 
@@ -141,7 +157,19 @@ class Swarm {
 
 function recordOf(id: string): MemberRecord {
   const [fromMs, untilMs] = [STARTED_MS - 60_000, Number.POSITIVE_INFINITY];
-  return { id, incarnation: 1, state: "alive", name: id, zone: "", addresses: [], api: "", weight: 1, view: 1, fromMs, untilMs };
+  return {
+    id,
+    incarnation: 1,
+    state: "alive",
+    name: id,
+    zone: "",
+    addresses: [],
+    api: "",
+    weight: 1,
+    view: 1,
+    fromMs,
+    untilMs,
+  };
 }
 
 /** As much as an agent has to tell after a minute: a latency of every size, and a point for every second. */

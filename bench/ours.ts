@@ -38,10 +38,19 @@ export function steadyOf({ rate, seconds, precision }: SteadyFlags, usualSeconds
 }
 
 /** One worker, a constant rate. */
-export async function runOurs(load: Steady, options: OursOptions): Promise<{ readonly summary: Summary; readonly cost: Cost }> {
+export async function runOurs(
+  load: Steady,
+  options: OursOptions,
+): Promise<{ readonly summary: Summary; readonly cost: Cost }> {
   const { folder } = options.target;
   const { url, rate, seconds, precision } = load;
-  const scenario = { executor: "constant-arrival-rate", rate, duration: `${seconds}s`, gracefulStop: "5s", flow: [{ get: "/" }] };
+  const scenario = {
+    executor: "constant-arrival-rate",
+    rate,
+    duration: `${seconds}s`,
+    gracefulStop: "5s",
+    flow: [{ get: "/" }],
+  };
   const plan = { name: "steady", target: url, precision, scenarios: { steady: scenario } };
   writeFileSync(join(folder, "plan.json"), JSON.stringify(plan));
   const json = join(folder, "summary.json");

@@ -23,17 +23,26 @@ const READY_TRIES = 200;
 /** Of the kernel's clock, per second. */
 const TICKS = 100;
 
-const BINARY = [process.env["PROMETHEUS"] ?? "", "/usr/bin/prometheus", "/usr/local/bin/prometheus"].find((path) => existsSync(path));
+const BINARY = [process.env["PROMETHEUS"] ?? "", "/usr/bin/prometheus", "/usr/local/bin/prometheus"].find((path) =>
+  existsSync(path),
+);
 
 async function startPrometheus(folder: string): Promise<{ url: string; child: ChildProcess }> {
   const port = await freePort();
   writeFileSync(join(folder, "prometheus.yml"), "global: {}\n");
-  const flags = [`--config.file=${folder}/prometheus.yml`, `--storage.tsdb.path=${folder}/data`, `--web.listen-address=127.0.0.1:${port}`];
+  const flags = [
+    `--config.file=${folder}/prometheus.yml`,
+    `--storage.tsdb.path=${folder}/data`,
+    `--web.listen-address=127.0.0.1:${port}`,
+  ];
   const features = ["--web.enable-remote-write-receiver", "--enable-feature=native-histograms", "--log.level=error"];
   const child = spawn(BINARY!, [...flags, ...features], { stdio: "ignore" });
   const url = `http://127.0.0.1:${port}`;
   for (let tries = 0; ; tries++) {
-    const ready = await fetch(`${url}/-/ready`).then(({ ok }) => ok, () => false);
+    const ready = await fetch(`${url}/-/ready`).then(
+      ({ ok }) => ok,
+      () => false,
+    );
     if (ready) return { url, child };
     if (tries === READY_TRIES || child.exitCode !== null) throw new Error("Prometheus does not come up");
     await sleep(50);
@@ -43,7 +52,9 @@ async function startPrometheus(folder: string): Promise<{ url: string; child: Ch
 /** Seconds of CPU so far, and resident megabytes (10^6). */
 function costOf(pid: number): { cpuS: number; residentMB: number } {
   // The name in brackets may hold blanks.
-  const fields = readFileSync(`/proc/${pid}/stat`, "utf8").replace(/^.*\) /, "").split(" ");
+  const fields = readFileSync(`/proc/${pid}/stat`, "utf8")
+    .replace(/^.*\) /, "")
+    .split(" ");
   const pages = Number(readFileSync(`/proc/${pid}/statm`, "utf8").split(" ")[1]);
   return { cpuS: (Number(fields[11]) + Number(fields[12])) / TICKS, residentMB: (pages * 4096) / 1e6 };
 }
@@ -54,10 +65,21 @@ class SimulatedAgent {
   readonly #table: SeriesTable;
 
   constructor(url: string, number: number) {
-    const settings = { headers: {}, authorization: null, ca: null, cert: null, key: null, insecure: false, userAgent: "loadswarm/bench" };
+    const settings = {
+      headers: {},
+      authorization: null,
+      ca: null,
+      cert: null,
+      key: null,
+      insecure: false,
+      userAgent: "loadswarm/bench",
+    };
     this.#http = createHttpPost({ ...settings, url: `${url}/api/v1/write` });
     this.sender = new RemoteWriteSender({ post: this.#http.post, protocol: "auto", onNews() {} });
-    this.#table = new SeriesTable(["loadswarm", `loadswarm-${number}`, `node-${number % 50}`, `zone-${number % 3}`], "native");
+    this.#table = new SeriesTable(
+      ["loadswarm", `loadswarm-${number}`, `node-${number % 50}`, `zone-${number % 3}`],
+      "native",
+    );
   }
 
   push(readings: ReturnType<typeof read>): void {
@@ -78,7 +100,8 @@ async function measure(url: string, pid: number): Promise<void> {
   const startMs = Date.now();
   for (let round = 0; round < WARM_UP_ROUNDS + ROUNDS; round++) {
     if (round === WARM_UP_ROUNDS) before = { receiver: costOf(pid), own: process.cpuUsage(), atMs: performance.now() };
-    for (const [i, sketch] of sketches.entries()) for (let n = 0; n < OBSERVATIONS; n++) sketch.record(Math.exp(1 + (i % 3) + 3 * ((n * 0.618) % 1)));
+    for (const [i, sketch] of sketches.entries())
+      for (let n = 0; n < OBSERVATIONS; n++) sketch.record(Math.exp(1 + (i % 3) + 3 * ((n * 0.618) % 1)));
     for (const [i, agent] of agents.entries()) {
       await sleep(Math.max(0, sinceMs + INTERVAL_MS * (round + i / AGENTS) - performance.now()));
       agent.push(read(sketches, round, startMs));
@@ -93,8 +116,12 @@ async function measure(url: string, pid: number): Promise<void> {
   const lost = counts.reduce((sum, one) => sum + one.rejected + one.expired, 0);
   const series = AGENTS * (COUNTERS + HISTOGRAMS);
   const ownPercent = (100 * (own.user + own.system)) / 1e6 / seconds;
-  console.log(`${AGENTS} agents, ${series} series (${AGENTS * HISTOGRAMS} native histograms), every ${INTERVAL_MS / 1000} s; ${sent} points sent, ${lost} lost`);
-  console.log(`the receiver  ${((100 * (receiver.cpuS - before.receiver.cpuS)) / seconds).toFixed(1)} % of a core, ${receiver.residentMB.toFixed(0)} MB resident`);
+  console.log(
+    `${AGENTS} agents, ${series} series (${AGENTS * HISTOGRAMS} native histograms), every ${INTERVAL_MS / 1000} s; ${sent} points sent, ${lost} lost`,
+  );
+  console.log(
+    `the receiver  ${((100 * (receiver.cpuS - before.receiver.cpuS)) / seconds).toFixed(1)} % of a core, ${receiver.residentMB.toFixed(0)} MB resident`,
+  );
   console.log(`each sender   ${(ownPercent / AGENTS).toFixed(3)} % of a core`);
 }
 

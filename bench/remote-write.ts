@@ -94,7 +94,9 @@ export function measureReading(): { readonly cpuMs: number; readonly series: num
   const { plan } = parsed;
   const report = new RunReport("shop-1f2e3d", "me", plan, 1);
   for (let thread = 0; thread < THREADS; thread++) fill(report.addArena().arena, thread);
-  const steps = plan.scenarios[0]!.flow.flatMap((step) => (step.kind === "http" ? [{ scenario: 0, name: step.name }] : []));
+  const steps = plan.scenarios[0]!.flow.flatMap((step) =>
+    step.kind === "http" ? [{ scenario: 0, name: step.name }] : [],
+  );
   const names = { run: "shop-1f2e3d", plan: "bench", scenarios: ["browse"], steps, checks: [] };
   const assignment = { run: names.run, plan, startAtMs: 1, endAtMs: 600_001, segments: [] };
   const costs: number[] = [];

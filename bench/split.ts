@@ -32,7 +32,10 @@ function walkSteps(stripe: { low: number; width: number }): () => void {
 }
 
 function scheduleSteps(stripe: { low: number; width: number }): () => void {
-  const curve = new RateCurve({ startPerSecond: 0, stages: [{ durationMs: 3_600_000_000, targetPerSecond: 10_000_000 }] });
+  const curve = new RateCurve({
+    startPerSecond: 0,
+    stages: [{ durationMs: 3_600_000_000, targetPerSecond: 10_000_000 }],
+  });
   const arrivals = new OwnArrivals(curve, 0, [{ fromMs: 0, stripe }], 0);
   return () => {
     arrivals.peek();

@@ -36,7 +36,9 @@ pacing error      p(99) ${pacing["p(99)"].toFixed(3)} ms (limit ${limitMs}), med
 late by the log   p(50) ${byLog?.p50Ms.toFixed(2)} ms, p(99) ${byLog?.p99Ms.toFixed(2)} ms, most ${byLog?.maxMs.toFixed(2)} ms
 cost              ${(times.length / (cost.userSeconds + cost.systemSeconds)).toFixed(0)} requests/CPU-s, ${cost.peakMB.toFixed(0)} MB at most; verdict ${summary.generator.verdict}
 stolen            ${stolen} of the generator's core by the hypervisor: in that time nothing can be sent`);
-    const isExact = scheduled === rate * seconds && [started, summary.requests.total, times.length].every((count) => count === scheduled);
+    const isExact =
+      scheduled === rate * seconds &&
+      [started, summary.requests.total, times.length].every((count) => count === scheduled);
     console.log(isExact ? "all counts are the same" : "THE COUNTS DIFFER");
     return isExact && pacing["p(99)"] <= limitMs;
   } finally {

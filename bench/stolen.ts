@@ -11,7 +11,9 @@ const TICKS_PER_SECOND = 100;
 export function stolenSeconds(pin: Pin): number | null {
   try {
     const name = pin === null ? "cpu" : `cpu${pin}`;
-    const line = readFileSync("/proc/stat", "utf8").split("\n").find((each) => each.startsWith(`${name} `));
+    const line = readFileSync("/proc/stat", "utf8")
+      .split("\n")
+      .find((each) => each.startsWith(`${name} `));
     const ticks = Number(line?.trim().split(/\s+/).slice(1)[STEAL]);
     return Number.isFinite(ticks) ? ticks / TICKS_PER_SECOND : null;
   } catch {

@@ -67,7 +67,8 @@ const OFFERED: Row = {
     number(
       {
         title: "Short steps",
-        description: "Whole steps in which less than 98 % of the wanted iterations were offered, in the time that is shown.",
+        description:
+          "Whole steps in which less than 98 % of the wanted iterations were offered, in the time that is shown.",
         unit: "short",
         width: 6,
         height: 8,

@@ -54,7 +54,12 @@ const ANYBODY = (event: string): string => `max by(event) (${event}) > 0`;
 const HALF = (event: string): string => `quantile by(event) (0.5, ${event}) >= 1`;
 
 /** Marks on every graph. */
-const ANNOTATIONS: readonly (readonly [name: string, colour: string, events: string, heard: (event: string) => string])[] = [
+const ANNOTATIONS: readonly (readonly [
+  name: string,
+  colour: string,
+  events: string,
+  heard: (event: string) => string,
+])[] = [
   ["Published", "blue", "run_scheduled", HALF],
   ["Started and ended", "purple", "run_running|run_finished", HALF],
   ["Stopped", "red", "run_stopped|run_aborted", HALF],

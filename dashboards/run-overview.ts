@@ -112,7 +112,8 @@ const LOAD: Row = {
     line(
       {
         title: "The generator's own verdict",
-        description: "0: well. 1: strained. 2: the generator limits the test, and what you see is its speed, not the target's.",
+        description:
+          "0: well. 1: strained. 2: the generator limits the test, and what you see is its speed, not the target's.",
         unit: "short",
         max: 2,
         limits: [
@@ -138,7 +139,8 @@ const LOAD: Row = {
     line(
       {
         title: "Connections",
-        description: "Open ones, requests that wait on them, and new ones per second. As many new ones as requests: the target closes each after one answer.",
+        description:
+          "Open ones, requests that wait on them, and new ones per second. As many new ones as requests: the target closes each after one answer.",
         unit: "short",
       },
       { expr: `sum(${latest("loadswarm_connections_open")})`, legend: "open" },

@@ -108,7 +108,8 @@ const ONE_SWARM: Row = {
     line(
       {
         title: "How long news of runs took (p99)",
-        description: "From the publishing of a run until an agent heard of it, over the last five minutes; nothing is drawn where no run was published.",
+        description:
+          "From the publishing of a run until an agent heard of it, over the last five minutes; nothing is drawn where no run was published.",
         unit: "s",
         limits: [[1, "red"]],
       },
@@ -117,7 +118,8 @@ const ONE_SWARM: Row = {
     line(
       {
         title: "Different words on one run",
-        description: "1: all agents have heard the latest word on each run. More for longer than a second or two: a start or a stop has not reached everybody.",
+        description:
+          "1: all agents have heard the latest word on each run. More for longer than a second or two: a start or a stop has not reached everybody.",
         unit: "short",
         limits: [[2, "orange"]],
       },
@@ -253,7 +255,8 @@ const PUSH: Row = {
     line(
       {
         title: "What waits, and what has no room",
-        description: "Samples are kept for twelve minutes while the receiver is away. Series beyond 1,000 of an agent are counted together as __other__.",
+        description:
+          "Samples are kept for twelve minutes while the receiver is away. Series beyond 1,000 of an agent are counted together as __other__.",
         unit: "short",
       },
       { expr: `sum(${latest("loadswarm_remote_write_queue_samples")})`, legend: "samples that wait" },

@@ -99,13 +99,16 @@ export class Attack {
   /** On the side of the majority while the network is cut. */
   #oneOfMost(random: Random): Agent {
     const cutOff = [...this.#cutOff.values()];
-    const well = this.#world.running().filter((agent) => !agent.isFrozen && cutOff.every((some) => !some.has(agent.index)));
+    const well = this.#world
+      .running()
+      .filter((agent) => !agent.isFrozen && cutOff.every((some) => !some.has(agent.index)));
     return random.pick(well.length > 0 ? well : this.#world.running());
   }
 
   #end({ kind, who, oldestFirst }: Of<"crash" | "unplug" | "leave">, random: Random): void {
     const there = this.#world.running();
-    const chosen = oldestFirst === true ? there.slice(0, howMany(who, this.#agents, there.length)) : this.#choose(who, random);
+    const chosen =
+      oldestFirst === true ? there.slice(0, howMany(who, this.#agents, there.length)) : this.#choose(who, random);
     for (const agent of chosen) this.#world[kind](agent.id);
     this.#note(kind, `${{ crash: "kill -9", unplug: "power lost", leave: "SIGTERM" }[kind]}: ${people(chosen.length)}`);
   }
@@ -116,7 +119,10 @@ export class Attack {
       if (overS === 0) this.#world.join();
       else this.#after(random.between(0, overS), () => void this.#world.join());
     }
-    this.#note("join", `${people(count)} ${count === 1 ? "starts" : "start"}${overS === 0 ? "" : ` within ${overS} s`}`);
+    this.#note(
+      "join",
+      `${people(count)} ${count === 1 ? "starts" : "start"}${overS === 0 ? "" : ` within ${overS} s`}`,
+    );
     if (overS > 0) this.#after(overS, () => this.#mark("join"));
   }
 
@@ -136,15 +142,23 @@ export class Attack {
     const chosen = this.#choose(who, random);
     const seconds = draw(forS, random);
     for (const agent of chosen) this.#world.pause(agent.id, seconds * 1000, clockToo);
-    this.#note("pause", `${clockToo ? "machines stand still" : "SIGSTOP"} for ${seconds.toFixed(1)} s: ${people(chosen.length)}`);
-    this.#after(seconds, () => this.#note("resume", `${clockToo ? "they go on" : "SIGCONT"}: ${people(chosen.length)}`));
+    this.#note(
+      "pause",
+      `${clockToo ? "machines stand still" : "SIGSTOP"} for ${seconds.toFixed(1)} s: ${people(chosen.length)}`,
+    );
+    this.#after(seconds, () =>
+      this.#note("resume", `${clockToo ? "they go on" : "SIGCONT"}: ${people(chosen.length)}`),
+    );
   }
 
   #slow({ who, byMs, forS }: Of<"slow">, random: Random): void {
     const chosen = this.#choose(who, random);
     const seconds = draw(forS, random);
     for (const agent of chosen) this.#world.slow(agent.id, byMs, seconds * 1000);
-    this.#note("pause", `main thread late by ${byMs.join("-")} ms for ${seconds.toFixed(1)} s: ${people(chosen.length)}`);
+    this.#note(
+      "pause",
+      `main thread late by ${byMs.join("-")} ms for ${seconds.toFixed(1)} s: ${people(chosen.length)}`,
+    );
     this.#after(seconds, () => this.#note("resume", "main threads are well again"));
   }
 
@@ -166,11 +180,22 @@ export class Attack {
     const sizes = sides(parts, agents.length);
     const groups = sizes.map((size) => agents.splice(0, size));
     const cutNow = (isOneWay: boolean) =>
-      this.#world.cut({ parts, style, oneWay: isOneWay }, groups.map((group) => group.map((agent) => agent.id)));
+      this.#world.cut(
+        { parts, style, oneWay: isOneWay },
+        groups.map((group) => group.map((agent) => agent.id)),
+      );
     const cut = cutNow(oneWay);
     const most = Math.max(...sizes);
     const isLost = (size: number, side: number): boolean => side !== sizes.indexOf(most) || 2 * size <= this.#agents;
-    this.#cutOff.set(cut, new Set(groups.filter((group, side) => isLost(group.length, side)).flat().map((agent) => agent.index)));
+    this.#cutOff.set(
+      cut,
+      new Set(
+        groups
+          .filter((group, side) => isLost(group.length, side))
+          .flat()
+          .map((agent) => agent.index),
+      ),
+    );
     const how = `${style}${oneWay ? ", one way" : ""}`;
     this.#note("cut", `the network is cut, ${how}: ${sizes.join(" | ")}`);
     if (bothWaysAfterS !== undefined) {
@@ -190,16 +215,19 @@ export class Attack {
 
   #sever({ style, peers, eachS }: Of<"sever">, random: Random): void {
     const agent = random.pick(this.#world.running());
-    random.shuffled([...agent.links.keys()]).slice(0, peers).forEach((peer, i) => {
-      this.#after(2 * i * eachS, () => {
-        const cut = this.#world.cut({ parts: [], style, oneWay: false }, [[agent.id], [peer]]);
-        this.#note("cut", `the path between two agents is cut, ${style}`);
-        this.#after(eachS, () => {
-          this.#world.heal(cut);
-          this.#note("heal", "the path is healed");
+    random
+      .shuffled([...agent.links.keys()])
+      .slice(0, peers)
+      .forEach((peer, i) => {
+        this.#after(2 * i * eachS, () => {
+          const cut = this.#world.cut({ parts: [], style, oneWay: false }, [[agent.id], [peer]]);
+          this.#note("cut", `the path between two agents is cut, ${style}`);
+          this.#after(eachS, () => {
+            this.#world.heal(cut);
+            this.#note("heal", "the path is healed");
+          });
         });
       });
-    });
   }
 
   #network({ change, forS }: Of<"network">): void {
@@ -223,7 +251,10 @@ export class Attack {
       for (const agent of chosen) this.#world.saturate(agent.id, capacity);
     };
     become(to);
-    this.#note("saturate", `${people(chosen.length)} can send ${Math.round(100 * to)} % of what is theirs for ${forS} s`);
+    this.#note(
+      "saturate",
+      `${people(chosen.length)} can send ${Math.round(100 * to)} % of what is theirs for ${forS} s`,
+    );
     this.#after(forS, () => become(1));
   }
 

@@ -38,7 +38,8 @@ export function terminalChart(samples: readonly number[], sampleMs: number): str
   const top = scaleFor(samples);
   const cells = Array.from({ length: ROWS }, () => new Array<number>(COLUMNS).fill(0));
   const height = ROWS * DOWN;
-  const rowOf = (value: number): number => Math.min(height - 1, Math.max(0, Math.round((1 - value / top) * (height - 1))));
+  const rowOf = (value: number): number =>
+    Math.min(height - 1, Math.max(0, Math.round((1 - value / top) * (height - 1))));
   const dot = (x: number, y: number): void => {
     cells[Math.floor(y / DOWN)]![Math.floor(x / ACROSS)]! |= DOTS[y % DOWN]![x % ACROSS]!;
   };
@@ -65,7 +66,11 @@ const LEFT = 48;
 const BOTTOM = 24;
 
 /** `marks`: seconds and what to write at them. */
-export function svgChart(samples: readonly number[], sampleMs: number, marks: readonly { atS: number; text: string }[]): string {
+export function svgChart(
+  samples: readonly number[],
+  sampleMs: number,
+  marks: readonly { atS: number; text: string }[],
+): string {
   const top = scaleFor(samples);
   const lengthS = (samples.length * sampleMs) / 1000;
   const x = (seconds: number): string => (LEFT + (seconds / lengthS) * (WIDTH - LEFT)).toFixed(1);
@@ -78,8 +83,13 @@ export function svgChart(samples: readonly number[], sampleMs: number, marks: re
   const ticks = Array.from({ length: Math.floor(lengthS / 5) + 1 }, (_, i) => 5 * i);
   return [
     `<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="offered rate over time">`,
-    ...marks.map(({ atS, text }) => `<line class="mark" x1="${x(atS)}" x2="${x(atS)}" y1="4" y2="${y(0)}"><title>${escaped(text)}</title></line>`),
-    ...[0, 0.5, 1, ...(top > 1.3 ? [top] : [])].map((value) => `<text x="4" y="${y(value)}" dy="4">${value.toFixed(2)}</text>`),
+    ...marks.map(
+      ({ atS, text }) =>
+        `<line class="mark" x1="${x(atS)}" x2="${x(atS)}" y1="4" y2="${y(0)}"><title>${escaped(text)}</title></line>`,
+    ),
+    ...[0, 0.5, 1, ...(top > 1.3 ? [top] : [])].map(
+      (value) => `<text x="4" y="${y(value)}" dy="4">${value.toFixed(2)}</text>`,
+    ),
     ...ticks.map((tick) => `<text x="${x(tick)}" y="${HEIGHT - 6}">${tick} s</text>`),
     `<line class="target" x1="${LEFT}" x2="${WIDTH}" y1="${y(1)}" y2="${y(1)}"/>`,
     `<polygon class="offered" points="${band.join(" ")}"/>`,

@@ -86,7 +86,11 @@ export class Dialer {
     const path = other === undefined ? "open" : cuts.path(agent.index, other.index);
     if (path === "reject") return this.#refused(agent, to, dial);
     if (queue.nowMs >= dial.deadlineMs) return void agent.dialling.delete(to);
-    if (other?.state === "unplugged" || path === "silent" || (other && cuts.path(other.index, agent.index) !== "open")) {
+    if (
+      other?.state === "unplugged" ||
+      path === "silent" ||
+      (other && cuts.path(other.index, agent.index) !== "open")
+    ) {
       return this.#ask(agent, to, dial, ASK_AGAIN_MS);
     }
     if (other === undefined || !other.isRunning) return this.#refused(agent, to, dial);

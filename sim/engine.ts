@@ -87,7 +87,9 @@ export class SimulatedEngine {
     const isRenewal = localMs <= Math.min(before.untilMs, untilMs) && this.#ceiling === Number.POSITIVE_INFINITY;
     if (!isRenewal) this.run(localMs);
     const hadLapsed = localMs > before.untilMs && untilMs > localMs;
-    const gap = hadLapsed ? { generation: before.generation + 1, lapsedAtMs: before.untilMs, renewedAtMs: localMs } : null;
+    const gap = hadLapsed
+      ? { generation: before.generation + 1, lapsedAtMs: before.untilMs, renewedAtMs: localMs }
+      : null;
     this.#lease = { ...before, ...gap, untilMs };
   }
 
@@ -154,7 +156,9 @@ export class SimulatedEngine {
       work.sequence++;
       const { sequence, done } = work;
       const [started, late] = [Math.round(work.started), Math.round(work.late)];
-      reports.push(snapshotOf({ run: assignment.run, member: this.#options.member, sequence, atMs: nowMs, done, started, late }));
+      reports.push(
+        snapshotOf({ run: assignment.run, member: this.#options.member, sequence, atMs: nowMs, done, started, late }),
+      );
     }
     for (const [run, work] of this.#dealt) {
       const { started, left } = work;
@@ -162,7 +166,9 @@ export class SimulatedEngine {
       if (nowMs < work.assignment.startAtMs || work.isTold) continue;
       work.isTold = done;
       const sequence = ++work.sequence;
-      reports.push(snapshotOf({ run, member: this.#options.member, sequence, atMs: nowMs, done, started, late: 0, stopped: left }));
+      reports.push(
+        snapshotOf({ run, member: this.#options.member, sequence, atMs: nowMs, done, started, late: 0, stopped: left }),
+      );
     }
     return reports;
   }
@@ -193,7 +199,14 @@ export class SimulatedEngine {
     const { startAtMs, segments } = assignment;
     const curve = curveUnder(assignment);
     const arrivals = this.#options.target === null ? null : new OwnArrivals(curve, startAtMs, segments, nowMs);
-    const counts = { started: 0, late: 0, countedMs: Math.max(nowMs, startAtMs), sequence: 0, done: false, isOver: false };
+    const counts = {
+      started: 0,
+      late: 0,
+      countedMs: Math.max(nowMs, startAtMs),
+      sequence: 0,
+      done: false,
+      isOver: false,
+    };
     return { assignment, curve, arrivals, ...counts, width: 0, changesAtMs: Number.NEGATIVE_INFINITY };
   }
 
@@ -202,7 +215,8 @@ export class SimulatedEngine {
     const { curve, assignment, countedMs } = work;
     if (localMs >= work.changesAtMs) this.#measure(work, localMs);
     const untilMs = Math.max(countedMs, Math.min(localMs + this.#offsetMs, assignment.endAtMs));
-    const due = curve.firstAtOrAfter(untilMs - assignment.startAtMs) - curve.firstAtOrAfter(countedMs - assignment.startAtMs);
+    const due =
+      curve.firstAtOrAfter(untilMs - assignment.startAtMs) - curve.firstAtOrAfter(countedMs - assignment.startAtMs);
     const offered = this.#offered(work, localMs);
     work.countedMs = untilMs;
     work.started += due * offered;

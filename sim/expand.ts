@@ -42,10 +42,13 @@ function mixed({ mixture }: Scenario, random: Random): Planned[] {
 /** `agents`: as many as the scenario is run with; `there`: as many as there are to choose from. */
 export function howMany(who: HowMany, agents: number, there = Number.POSITIVE_INFINITY): number {
   const wanted =
-    who === "all" ? there
-    : who === "minority" ? Math.ceil(agents / 2) - 1
-    : "count" in who ? who.count
-    : Math.max(1, Math.round(who.part * agents));
+    who === "all"
+      ? there
+      : who === "minority"
+        ? Math.ceil(agents / 2) - 1
+        : "count" in who
+          ? who.count
+          : Math.max(1, Math.round(who.part * agents));
   return Math.min(wanted, there);
 }
 

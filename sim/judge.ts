@@ -59,7 +59,10 @@ export interface Seen {
   readonly runs: readonly string[];
 }
 
-type Judge<P extends PromiseName> = (promised: Extract<Promised, { readonly promise: P }>, seen: Seen) => Omit<Finding, "promise">;
+type Judge<P extends PromiseName> = (
+  promised: Extract<Promised, { readonly promise: P }>,
+  seen: Seen,
+) => Omit<Finding, "promise">;
 
 const JUDGES: { readonly [P in PromiseName]: Judge<P> } = {
   "never more": neverMore,
@@ -73,10 +76,15 @@ const JUDGES: { readonly [P in PromiseName]: Judge<P> } = {
   "same summary": sameSummary,
   answers,
   "one view": oneView,
-  "no forks": (_, { views }) => none(views.forks.length, "forks", views.forks[0] && `view ${views.forks[0].number} twice`),
+  "no forks": (_, { views }) =>
+    none(views.forks.length, "forks", views.forks[0] && `view ${views.forks[0].number} twice`),
   "no false stops": falseStops,
   "no false losses": (_, { falseLosses }) => none(falseLosses, "agents that run were said to be lost"),
-  "one run": (_, { runs }) => ({ ...none(new Set(runs).size, `runs: ${runs.join(" ")}`), held: new Set(runs).size === 1, bound: 1 }),
+  "one run": (_, { runs }) => ({
+    ...none(new Set(runs).size, `runs: ${runs.join(" ")}`),
+    held: new Set(runs).size === 1,
+    bound: 1,
+  }),
 };
 
 export function judge(promises: readonly Promised[], seen: Seen): Finding[] {
@@ -87,7 +95,13 @@ export function judge(promises: readonly Promised[], seen: Seen): Finding[] {
 }
 
 function none(count: number, what: string, example = ""): Omit<Finding, "promise"> {
-  return { held: count === 0, worst: count, bound: 0, unit: "", detail: count === 0 ? "" : `${what} ${example}`.trim() };
+  return {
+    held: count === 0,
+    worst: count,
+    bound: 0,
+    unit: "",
+    detail: count === 0 ? "" : `${what} ${example}`.trim(),
+  };
 }
 
 function neverMore({ atMost }: Extract<Promised, { promise: "never more" }>, seen: Seen): Omit<Finding, "promise"> {
@@ -107,7 +121,10 @@ function neverMore({ atMost }: Extract<Promised, { promise: "never more" }>, see
   return { held: worst <= atMost + ROUNDING, worst, bound: atMost, unit: "x", detail };
 }
 
-function onceAgain({ after, withinMs }: Extract<Promised, { promise: "once again" }>, { loads, marks }: Seen): Omit<Finding, "promise"> {
+function onceAgain(
+  { after, withinMs }: Extract<Promised, { promise: "once again" }>,
+  { loads, marks }: Seen,
+): Omit<Finding, "promise"> {
   let worst: number | null = null;
   for (const { series, untilMs } of loads) {
     for (const { kind, atMs } of marks) {
@@ -136,7 +153,10 @@ function recoveryMs({ series, untilMs: toMs }: Load, markMs: number, untilMs: nu
   return lastBad === end - 1 ? Number.POSITIVE_INFINITY : series.timeOf(lastBad + 1) - markMs;
 }
 
-function takesOver({ after, withinMs }: Extract<Promised, { promise: "takes over" }>, seen: Seen): Omit<Finding, "promise"> {
+function takesOver(
+  { after, withinMs }: Extract<Promised, { promise: "takes over" }>,
+  seen: Seen,
+): Omit<Finding, "promise"> {
   let worst = -1;
   let at = 0;
   for (const load of seen.loads) {
@@ -154,7 +174,10 @@ function takesOver({ after, withinMs }: Extract<Promised, { promise: "takes over
   return { held: worst <= withinMs, worst: worst < 0 ? null : worst, bound: withinMs, unit: "ms", detail };
 }
 
-function recovers({ withinMs }: Extract<Promised, { promise: "recovers" }>, { loads, marks }: Seen): Omit<Finding, "promise"> {
+function recovers(
+  { withinMs }: Extract<Promised, { promise: "recovers" }>,
+  { loads, marks }: Seen,
+): Omit<Finding, "promise"> {
   const lastMs = Math.max(...marks.map(({ atMs }) => atMs));
   const worst = Math.max(...loads.map((load) => recoveryMs(load, Math.max(lastMs, load.fromMs), load.untilMs)));
   return { held: worst <= withinMs, worst, bound: withinMs, unit: "ms", detail: "" };
@@ -186,7 +209,13 @@ function newcomers({ withinMs }: Extract<Promised, { promise: "newcomers" }>, se
     if (tookMs === Number.POSITIVE_INFINITY) idle++;
     worst = Math.max(worst ?? 0, tookMs);
   }
-  return { held: (worst ?? 0) <= withinMs, worst, bound: withinMs, unit: "ms", detail: idle === 0 ? "" : `${idle} never did` };
+  return {
+    held: (worst ?? 0) <= withinMs,
+    worst,
+    bound: withinMs,
+    unit: "ms",
+    detail: idle === 0 ? "" : `${idle} never did`,
+  };
 }
 
 function stops(promised: Extract<Promised, { promise: "stops" }>, seen: Seen): Omit<Finding, "promise"> {
@@ -201,10 +230,22 @@ function stops(promised: Extract<Promised, { promise: "stops" }>, seen: Seen): O
     else isolated = Math.max(isolated, tookMs);
   }
   const held = connected <= withinMs && isolated <= isolatedMs;
-  return { held, worst: connected, bound, unit: "ms", detail: `isolated ${Math.max(0, isolated)} ms, bound ${isolatedMs}` };
+  return {
+    held,
+    worst: connected,
+    bound,
+    unit: "ms",
+    detail: `isolated ${Math.max(0, isolated)} ms, bound ${isolatedMs}`,
+  };
 }
 
-const NOT_ASKED = { held: true, worst: null, bound: 0, unit: "", detail: "not counted in a swarm of this size" } as const;
+const NOT_ASKED = {
+  held: true,
+  worst: null,
+  bound: 0,
+  unit: "",
+  detail: "not counted in a swarm of this size",
+} as const;
 
 function conserves(_: unknown, { target, planned, told, runs }: Seen): Omit<Finding, "promise"> {
   if (target === null) return NOT_ASKED;
@@ -227,13 +268,19 @@ function answers(promised: Extract<Promised, { promise: "answers" }>, { told, wo
   const { withinMs, without = 0, withoutPart = 0 } = promised;
   const crashed = world.agents.filter(({ state }) => state === "crashed" || state === "unplugged").length;
   const worst = Math.max(0, ...told.map(({ tookMs }) => tookMs));
-  const missing = Math.max(0, ...told.map(({ summary }) => (summary === null ? 0 : summary.agents.planned - summary.agents.reported)));
+  const missing = Math.max(
+    0,
+    ...told.map(({ summary }) => (summary === null ? 0 : summary.agents.planned - summary.agents.reported)),
+  );
   const detail = missing > 0 ? `without the results of ${missing}, ${crashed} crashed` : `asked: ${told.length}`;
   const most = crashed + Math.max(without, withoutPart * world.agents.length);
   return { held: worst <= withinMs && missing <= most, worst, bound: withinMs, unit: "ms", detail };
 }
 
-function oneView({ withinMs }: Extract<Promised, { promise: "one view" }>, { views, marks }: Seen): Omit<Finding, "promise"> {
+function oneView(
+  { withinMs }: Extract<Promised, { promise: "one view" }>,
+  { views, marks }: Seen,
+): Omit<Finding, "promise"> {
   const last = Math.max(0, ...marks.map((mark) => mark.atMs));
   const worst = views.settledAfterMs(last);
   const detail = worst === Number.POSITIVE_INFINITY ? "not yet at the end" : (views.turns.at(-1)?.text ?? "");

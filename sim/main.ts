@@ -36,7 +36,11 @@ export function simulate({ scenario: name, agents, seed, without }: SimulationRe
   const faults = expand(scenario, seed, new Set()).map(({ number }) => number);
   const unknown = without.find((number) => !faults.includes(number));
   if (unknown !== undefined) {
-    throw new LoadswarmError("USAGE", `--without: ${name} has no fault ${unknown}`, `With this seed it has: ${faults.join(", ") || "none"}.`);
+    throw new LoadswarmError(
+      "USAGE",
+      `--without: ${name} has no fault ${unknown}`,
+      `With this seed it has: ${faults.join(", ") || "none"}.`,
+    );
   }
   const options = { scenario, agents, seed, without: new Set(without) };
   const outcome = runScenario(options);

@@ -122,6 +122,9 @@ export function worstAverage(samples: readonly number[], widthMs: number): { val
 
 /** The lowest one. */
 export function leastAverage(samples: readonly number[], widthMs: number): { value: number; index: number } {
-  const { value, index } = worstAverage(samples.map((sample) => 1e6 - sample), widthMs);
+  const { value, index } = worstAverage(
+    samples.map((sample) => 1e6 - sample),
+    widthMs,
+  );
   return { value: 1e6 - value, index };
 }

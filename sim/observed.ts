@@ -25,7 +25,10 @@ export function observedRate({ series, fromMs, untilMs }: Load): Line[] {
     const atMs = series.timeOf(i);
     const value = series.offered[i]!.toFixed(2);
     const after = `after ${((atMs - sinceMs) / 1000).toFixed(2)} s`;
-    lines.push({ atMs, text: now === "right" ? `the rate is right again ${after}` : `${now} is offered: ${value} of the rate` });
+    lines.push({
+      atMs,
+      text: now === "right" ? `the rate is right again ${after}` : `${now} is offered: ${value} of the rate`,
+    });
     level = now;
     sinceMs = atMs;
   }

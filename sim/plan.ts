@@ -3,7 +3,10 @@
 import type { Plan } from "../node/plan/types.ts";
 
 export function constantRate(name: string, ratePerSecond: number, seconds: number): Plan {
-  const curve = { startPerSecond: ratePerSecond, stages: [{ durationMs: seconds * 1000, targetPerSecond: ratePerSecond }] };
+  const curve = {
+    startPerSecond: ratePerSecond,
+    stages: [{ durationMs: seconds * 1000, targetPerSecond: ratePerSecond }],
+  };
   const executor = { kind: "constant-arrival-rate", curve, maxVUs: null } as const;
   const request = { kind: "http", name: "hit", method: "GET", url: "/", headers: {}, body: null } as const;
   const step = { ...request, timeoutMs: 1000, checks: [], captures: [] };

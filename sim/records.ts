@@ -67,7 +67,8 @@ export class CompactRecords implements Records {
 
   values(): readonly MemberRecord[] {
     const all: MemberRecord[] = [];
-    for (const chunk of this.#chunks) if (chunk !== undefined) for (const one of chunk) if (one !== undefined) all.push(one);
+    for (const chunk of this.#chunks)
+      if (chunk !== undefined) for (const one of chunk) if (one !== undefined) all.push(one);
     return all;
   }
 }
@@ -114,7 +115,8 @@ export class CompactIds implements Ids {
   values(): readonly MemberId[] {
     const found: MemberId[] = [];
     this.#words.forEach((word, index) => {
-      for (let rest = word; rest !== 0; rest &= rest - 1) found.push(this.#shared.idOf(32 * index + 31 - Math.clz32(rest & -rest)));
+      for (let rest = word; rest !== 0; rest &= rest - 1)
+        found.push(this.#shared.idOf(32 * index + 31 - Math.clz32(rest & -rest)));
     });
     return found;
   }

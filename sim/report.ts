@@ -39,7 +39,9 @@ export function outcomeText(outcome: Outcome): string {
   for (const finding of findings) {
     const { promise, worst, unit, detail } = finding;
     const worstText = value(worst, unit).padStart(9);
-    lines.push(`${finding.held ? "✔" : "✘"} ${promise.padEnd(16)} ${worstText}   ${bound(finding).padEnd(10)} ${detail}`.trimEnd());
+    lines.push(
+      `${finding.held ? "✔" : "✘"} ${promise.padEnd(16)} ${worstText}   ${bound(finding).padEnd(10)} ${detail}`.trimEnd(),
+    );
   }
   for (const { name, samples } of samplesOf(outcome)) {
     lines.push("", `offered, as part of the rate of ${name}`, ...terminalChart(samples, SAMPLE_MS));
@@ -77,7 +79,9 @@ td,th{border-color:#333}.mark{stroke:#444}.offered{fill:#6ea8e8;stroke:#6ea8e8}.
 export function outcomePage(outcome: Outcome): string {
   const { scenario, agents, seed, findings, timeline, eventHash, fromMs, held } = outcome;
   const marks = timeline.map(({ atMs, text }) => ({ atS: (atMs - fromMs) / 1000, text })).filter(({ atS }) => atS >= 0);
-  const charts = samplesOf(outcome).map(({ name, samples }) => `<h2>${escaped(name)}</h2>${svgChart(samples, SAMPLE_MS, marks)}`);
+  const charts = samplesOf(outcome).map(
+    ({ name, samples }) => `<h2>${escaped(name)}</h2>${svgChart(samples, SAMPLE_MS, marks)}`,
+  );
   const rows = findings.map(
     (one) =>
       `<tr><td${one.held ? "" : ' class="no"'}>${one.held ? "held" : "broken"}</td><td>${one.promise}</td>` +

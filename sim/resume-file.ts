@@ -59,7 +59,8 @@ function parseLine(line: string): Result | null {
     ) as Result;
     const { scenario, agents, seed, held, findings, error } = result;
     const hasJob = typeof scenario === "string" && Number.isInteger(agents) && Number.isInteger(seed);
-    const hasOutcome = typeof held === "boolean" && findings.every(isFinding) && (error === null || typeof error === "string");
+    const hasOutcome =
+      typeof held === "boolean" && findings.every(isFinding) && (error === null || typeof error === "string");
     return hasJob && hasOutcome ? result : null;
   } catch {
     return null;
@@ -67,14 +68,24 @@ function parseLine(line: string): Result | null {
 }
 
 function isFinding({ promise, held, worst, unit }: Finding): boolean {
-  return COLUMNS.includes(promise) && typeof held === "boolean" && (worst === null || typeof worst === "number") && typeof unit === "string";
+  return (
+    COLUMNS.includes(promise) &&
+    typeof held === "boolean" &&
+    (worst === null || typeof worst === "number") &&
+    typeof unit === "string"
+  );
 }
 
 function readText(file: string): string {
   try {
     return readFileSync(file, "utf8");
   } catch (cause) {
-    throw new LoadswarmError("USAGE", `Cannot read ${file}: ${fileReason(cause, "read")}`, "Name a file that --resume has written.", cause);
+    throw new LoadswarmError(
+      "USAGE",
+      `Cannot read ${file}: ${fileReason(cause, "read")}`,
+      "Name a file that --resume has written.",
+      cause,
+    );
   }
 }
 

@@ -94,7 +94,8 @@ class Run {
       ...(make === undefined ? {} : { make }),
       fidelity: this.#hasArrivals ? "arrivals" : "shares",
       event: (agent, event) => {
-        if (event.type === "joined" && event.member === agent.id) for (const then of this.#onAdmission.splice(0)) then();
+        if (event.type === "joined" && event.member === agent.id)
+          for (const then of this.#onAdmission.splice(0)) then();
         if (event.type === "lost" && this.#isWell(event.member)) this.#falselyLost.add(event.member);
       },
     });
@@ -117,7 +118,8 @@ class Run {
     for (const fault of faults) {
       const { afterAdmissionMs } = fault;
       const apply = () => attack.apply(fault);
-      const applyLater = () => this.#onAdmission.push(() => this.#world.at(this.#world.elapsedMs + afterAdmissionMs!, apply));
+      const applyLater = () =>
+        this.#onAdmission.push(() => this.#world.at(this.#world.elapsedMs + afterAdmissionMs!, apply));
       this.#world.at(this.#fromMs + fault.atMs, afterAdmissionMs === null ? apply : applyLater);
     }
     this.#watch(this.#fromMs + 1000 * scenario.seconds);
@@ -160,7 +162,9 @@ class Run {
   #publishLater(waitMs: number): void {
     const { seconds } = this.#options.scenario;
     this.#fromMs = this.#world.elapsedMs + waitMs + LEAD_MS;
-    this.#world.at(this.#fromMs - LEAD_MS, () => this.#publish(this.#random.pick(this.#world.running()), seconds, true));
+    this.#world.at(this.#fromMs - LEAD_MS, () =>
+      this.#publish(this.#random.pick(this.#world.running()), seconds, true),
+    );
   }
 
   /** Indices of its agents. */

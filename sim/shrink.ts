@@ -16,7 +16,7 @@ export function shrink(options: RunOptions, failed: Outcome): Shrunk {
   const broken = new Set(failed.findings.filter((finding) => !finding.held).map((finding) => finding.promise));
   let best: Shrunk = { without: [...(options.without ?? [])], outcome: failed };
   let runs = 0;
-  for (let again = true; again; ) {
+  for (let again = true; again;) {
     again = false;
     for (const { number } of best.outcome.faults) {
       if (runs++ >= MOST_RUNS) return best;

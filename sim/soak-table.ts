@@ -52,7 +52,9 @@ export function soakTable(results: readonly Result[], skipped: readonly string[]
     group.push(result);
     groups.set(key, group);
   }
-  const columns = COLUMNS.filter((promise) => results.some(({ findings }) => findings.some((one) => one.promise === promise)));
+  const columns = COLUMNS.filter((promise) =>
+    results.some(({ findings }) => findings.some((one) => one.promise === promise)),
+  );
   const rows = [...groups.values()].map((group) => {
     const failed = group.filter(({ held }) => !held).length;
     const sizes = [...new Set(group.map(({ agents }) => agents))].join(", ");
@@ -85,7 +87,9 @@ export function worseOf(a: Finding, b: Finding): Finding {
 
 /** The command that replays a run that failed, and what was broken. */
 export function failure({ scenario, agents, seed, findings, error }: Result): string {
-  const broken = findings.filter(({ held }) => !held).map(({ promise, worst, unit }) => `${promise} ${value(worst, unit)}`);
+  const broken = findings
+    .filter(({ held }) => !held)
+    .map(({ promise, worst, unit }) => `${promise} ${value(worst, unit)}`);
   const what = error === null ? broken.join(", ") : error.split("\n").slice(0, 3).join(" ");
   return `\`npm run -s sim -- --agents ${agents} --scenario ${scenario} --seed ${seed}\`: ${what}`;
 }
@@ -94,7 +98,13 @@ function failuresOf(group: readonly Result[]): string[] {
   const failed = group.filter(({ held }) => !held);
   const lines = failed.slice(0, MOST_LISTED).map((result) => `- ${failure(result)}`);
   const more = failed.length - MOST_LISTED;
-  if (more > 0) lines.push(`- and ${more} more: seeds ${failed.slice(MOST_LISTED).map(({ seed }) => seed).join(" ")}`);
+  if (more > 0)
+    lines.push(
+      `- and ${more} more: seeds ${failed
+        .slice(MOST_LISTED)
+        .map(({ seed }) => seed)
+        .join(" ")}`,
+    );
   return lines;
 }
 

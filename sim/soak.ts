@@ -69,7 +69,8 @@ function wishes(argv: readonly string[]): Wishes | null {
   if (values.help === true) return null;
   const scenarios = values.scenario?.split(",").map(scenarioNamed) ?? SCENARIOS;
   const [seeds, from] = [whole("seeds", values.seeds, 1), whole("from", values.from, 0)];
-  if (from + seeds - 1 > LAST_SEED) throw new LoadswarmError("USAGE", `--from and --seeds: the last seed there is is ${LAST_SEED}`, USAGE);
+  if (from + seeds - 1 > LAST_SEED)
+    throw new LoadswarmError("USAGE", `--from and --seeds: the last seed there is is ${LAST_SEED}`, USAGE);
   const jobs: Job[] = [];
   const skipped: string[] = [];
   for (const agents of values.agents.split(",").map((text) => whole("agents", text, 1))) {
@@ -79,12 +80,20 @@ function wishes(argv: readonly string[]): Wishes | null {
       if (reason !== null) skipped.push(`${scenario.name} with ${agents} agents: ${reason}`);
     }
     // Seed by seed, so that every scenario has been seen soon.
-    for (let i = 0; i < seeds; i++) for (const { name } of sensible) jobs.push({ scenario: name, agents, seed: from + i });
+    for (let i = 0; i < seeds; i++)
+      for (const { name } of sensible) jobs.push({ scenario: name, agents, seed: from + i });
   }
   const threads = whole("jobs", values.jobs, 1);
   const ways = (["resume", "keep", "table", "worst"] as const).filter((way) => (values[way]?.length ?? 0) > 0);
   if (ways.length > 1) throw new LoadswarmError("USAGE", `--${ways.join(" and --")} do not go together`, USAGE);
-  return { jobs, skipped, threads, resume: values.resume ?? values.keep ?? null, table: values.table, worst: values.worst };
+  return {
+    jobs,
+    skipped,
+    threads,
+    resume: values.resume ?? values.keep ?? null,
+    table: values.table,
+    worst: values.worst,
+  };
 }
 
 function whole(flag: string, text: string, least: number): number {
@@ -104,18 +113,25 @@ function run({ scenario, agents, seed }: Job): Result {
 }
 
 function soak({ jobs, skipped, threads, resume }: Wishes): void {
-  if (jobs.length === 0) throw new LoadswarmError("USAGE", `nothing to play: ${skipped.join("; ")}`, "Choose another number with --agents.");
+  if (jobs.length === 0)
+    throw new LoadswarmError("USAGE", `nothing to play: ${skipped.join("; ")}`, "Choose another number with --agents.");
   setFlagsFromString(COUNT_ALL_OCTETS);
   const results = resume === null ? [] : distinct(resumeFrom(resume));
   const known = new Set(results.map(keyOf));
   const open = jobs.filter((job) => !known.has(keyOf(job)));
-  if (known.size > 0) say(`${known.size} results are in ${resume} already; ${open.length} of ${jobs.length} runs are to be played`);
+  if (known.size > 0)
+    say(`${known.size} results are in ${resume} already; ${open.length} of ${jobs.length} runs are to be played`);
   const progress = new Progress(open.length);
-  play(open, threads, (result) => {
-    if (resume !== null) appendResult(resume, result);
-    results.push(result);
-    progress.add(result);
-  }, () => finish(results, skipped));
+  play(
+    open,
+    threads,
+    (result) => {
+      if (resume !== null) appendResult(resume, result);
+      results.push(result);
+      progress.add(result);
+    },
+    () => finish(results, skipped),
+  );
 }
 
 /** Counts each run once. If a run was recorded several times, the last result is used. */
@@ -185,7 +201,12 @@ class Progress {
 
 function table(files: readonly string[], bySize: boolean): void {
   const results = distinct(files.flatMap(readResults));
-  if (results.length === 0) throw new LoadswarmError("USAGE", `There are no results in ${files.join(", ")}.`, "Name files that --resume has written.");
+  if (results.length === 0)
+    throw new LoadswarmError(
+      "USAGE",
+      `There are no results in ${files.join(", ")}.`,
+      "Name files that --resume has written.",
+    );
   finish(results, [], bySize);
 }
 
@@ -196,8 +217,13 @@ function say(text: string): void {
 function main(): void {
   // Also of what happens while threads play: a full disk must not look like a broken promise.
   process.on("uncaughtException", (error) => {
-    const isUsage = error instanceof LoadswarmError || (error as NodeJS.ErrnoException).code?.startsWith("ERR_PARSE_ARGS") === true;
-    say(isUsage ? `${error.message}\n  ${error instanceof LoadswarmError ? error.hint : USAGE}` : (error.stack ?? error.message));
+    const isUsage =
+      error instanceof LoadswarmError || (error as NodeJS.ErrnoException).code?.startsWith("ERR_PARSE_ARGS") === true;
+    say(
+      isUsage
+        ? `${error.message}\n  ${error instanceof LoadswarmError ? error.hint : USAGE}`
+        : (error.stack ?? error.message),
+    );
     process.exit(isUsage ? EXIT.invalid : EXIT.internal);
   });
   const wanted = wishes(process.argv.slice(2));

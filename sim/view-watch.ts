@@ -72,7 +72,12 @@ export class ViewWatch {
     const view = viewOf(agent.machine, localMs + agent.engine.offsetMs);
     if (view === null) return;
     const before = this.#seen[agent.index];
-    if (before?.view.members === view.members && before.view.number === view.number && before.view.lineage === view.lineage) return;
+    if (
+      before?.view.members === view.members &&
+      before.view.number === view.number &&
+      before.view.lineage === view.lineage
+    )
+      return;
     const membersHash = before?.view.members === view.members ? before.membersHash : hash32(view.members.join(" "), 0);
     this.#seen[agent.index] = { view, membersHash };
     if (view.number >= 0) this.#compare(agent, view, membersHash);

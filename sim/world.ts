@@ -204,7 +204,14 @@ export class World {
   publish(id: string, plan: Plan, then: (answer: Answer) => void = () => {}, keyHash: string | null = null): void {
     const token = this.#nextToken++;
     this.#processes.answers.set(token, then);
-    this.#processes.input(this.#get(id), { kind: "publish", token, plan, document: "", planHash: "simulated", keyHash });
+    this.#processes.input(this.#get(id), {
+      kind: "publish",
+      token,
+      plan,
+      document: "",
+      planHash: "simulated",
+      keyHash,
+    });
   }
 
   stop(id: string, run: string): void {

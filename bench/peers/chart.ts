@@ -14,8 +14,13 @@ const TITLE = 34;
 const LEAST = 1000;
 
 export function chart(comparison: Comparison): string {
-  const groups = COLUMNS.map((column) => ({ column, figures: figuresOf(comparison, column) })).filter(({ figures }) => figures.length > 0);
-  const most = Math.max(LEAST * 10, ...groups.flatMap(({ figures }) => figures.map(({ perCpuSecond }) => perCpuSecond)));
+  const groups = COLUMNS.map((column) => ({ column, figures: figuresOf(comparison, column) })).filter(
+    ({ figures }) => figures.length > 0,
+  );
+  const most = Math.max(
+    LEAST * 10,
+    ...groups.flatMap(({ figures }) => figures.map(({ perCpuSecond }) => perCpuSecond)),
+  );
   const length = (value: number) =>
     Math.max(2, ((WIDTH - LEFT - RIGHT) * Math.log(Math.max(value, LEAST) / LEAST)) / Math.log(most / LEAST));
   let y = 0;

@@ -57,7 +57,7 @@ function among<T extends string>(list: string, known: readonly T[], flag: string
 
 export function positive(text: string, flag: string): number {
   const value = Number(text);
-  if (!Number.isInteger(value) || value < 1) throw new Error(`${flag} must be a whole number of at least 1, is ${text}`);
+  if (!Number.isInteger(value) || value < 1)
+    throw new Error(`${flag} must be a whole number of at least 1, is ${text}`);
   return value;
 }
-

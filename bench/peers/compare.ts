@@ -6,7 +6,17 @@ import { pacingOf } from "./pacing.ts";
 import { cores, keepAway, type Pin, pinned } from "./pin.ts";
 import { type Comparison, perCpuSecond, type Sample } from "./results.ts";
 import { Target } from "./target.ts";
-import { type Column, COLUMNS, commandOf, CONNECTIONS, findTool, type Task, type Tool, TOOLS, versionOf } from "./tools.ts";
+import {
+  type Column,
+  COLUMNS,
+  commandOf,
+  CONNECTIONS,
+  findTool,
+  type Task,
+  type Tool,
+  TOOLS,
+  versionOf,
+} from "./tools.ts";
 
 export interface Choice {
   readonly columns: readonly Column[];
@@ -44,7 +54,9 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
   try {
     const jobs = planned(choice, candidates);
     await warmUp(candidates, target);
-    note(`${jobs.length} runs of ${choice.seconds} s, about ${Math.ceil((jobs.length * (choice.seconds + AROUND_SECONDS)) / 60)} minutes`);
+    note(
+      `${jobs.length} runs of ${choice.seconds} s, about ${Math.ceil((jobs.length * (choice.seconds + AROUND_SECONDS)) / 60)} minutes`,
+    );
     for (const [done, { round, column, candidate }] of jobs.entries()) {
       const sample = await once(candidate, { round, column, seconds: choice.seconds }, target, pins.generator, note);
       if (sample === null) continue;
@@ -115,13 +127,26 @@ async function once(
   const requests = (await target.counted()) - before - 1;
   const times = target.takeLog();
   if (cost.exitCode === null || requests < seconds || Number.isNaN(cost.userSeconds)) {
-    note(`${tool.name}, ${column}: of no use (exit code ${cost.exitCode}, ${requests} requests): ${lastOf(cost.said, 3)}`);
+    note(
+      `${tool.name}, ${column}: of no use (exit code ${cost.exitCode}, ${requests} requests): ${lastOf(cost.said, 3)}`,
+    );
     return null;
   }
   if (cost.exitCode !== 0) note(`${tool.name}, ${column}: exit code ${cost.exitCode}: ${lastOf(cost.said, 1)}`);
   const { userSeconds, systemSeconds, peakMB, exitCode } = cost;
   const pacing = column === "open" && task.rate > 0 ? pacingOf(times, task.rate) : null;
-  return { round, column, tool: tool.name, requests, wallSeconds, userSeconds, systemSeconds, peakMB, exitCode, pacing };
+  return {
+    round,
+    column,
+    tool: tool.name,
+    requests,
+    wallSeconds,
+    userSeconds,
+    systemSeconds,
+    peakMB,
+    exitCode,
+    pacing,
+  };
 }
 
 function lastOf(said: string, lines: number): string {

@@ -62,7 +62,13 @@ export async function measure(command: Command, timeoutMs: number, { onMemory, o
   clearTimeout(late);
   const [, user, system] = /cpu ([\d.]+) ([\d.]+)/.exec(times) ?? [];
   const peakKB = [...peaks.values()].reduce((sum, peak) => sum + peak, 0);
-  return { userSeconds: Number(user ?? NaN), systemSeconds: Number(system ?? NaN), peakMB: peakKB / 1024, exitCode, said };
+  return {
+    userSeconds: Number(user ?? NaN),
+    systemSeconds: Number(system ?? NaN),
+    peakMB: peakKB / 1024,
+    exitCode,
+    said,
+  };
 }
 
 /** Every process below this one; not itself, which is only the shell that measures. Returns what is resident in all, kB. */
@@ -78,7 +84,10 @@ function look(parent: number, peaks: Map<number, number>): number {
 }
 
 function childrenOf(pid: number): number[] {
-  return readIf(`/proc/${pid}/task/${pid}/children`).split(" ").filter((text) => text !== "").map(Number);
+  return readIf(`/proc/${pid}/task/${pid}/children`)
+    .split(" ")
+    .filter((text) => text !== "")
+    .map(Number);
 }
 
 /** Empty if the process has gone. */

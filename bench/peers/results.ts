@@ -33,7 +33,12 @@ export interface Comparison {
     readonly loadBefore: number;
   };
   readonly settings: { readonly rounds: number; readonly seconds: number; readonly connections: number };
-  readonly tools: readonly { readonly name: string; readonly version: string; readonly rate: number | null; readonly without: string }[];
+  readonly tools: readonly {
+    readonly name: string;
+    readonly version: string;
+    readonly rate: number | null;
+    readonly without: string;
+  }[];
   readonly missing: readonly string[];
   readonly samples: readonly Sample[];
 }

@@ -29,7 +29,11 @@ export function ourPlan(task: Task, connections: number): string {
   const get = asked(task, "{{ iterationInTest }}").slice(url.length);
   const step = column === "open" ? { get, expect: { status: 200, body: { contains: NEEDLE } } } : { get };
   const http = column === "h2" ? { http: { version: 2, streams: connections / H2_CONNECTIONS } } : {};
-  return JSON.stringify({ name: column, target: url, scenarios: { [column]: { ...executor, ...http, gracefulStop: "1s", flow: [step] } } });
+  return JSON.stringify({
+    name: column,
+    target: url,
+    scenarios: { [column]: { ...executor, ...http, gracefulStop: "1s", flow: [step] } },
+  });
 }
 
 export function k6Script(task: Task, connections: number): string {
@@ -76,10 +80,15 @@ ${once}
 export function artilleryScript(task: Task, connections: number): string {
   const { column, url, seconds, rate } = task;
   const open = column === "open";
-  const phase = open ? { duration: seconds, arrivalRate: rate } : { duration: seconds, arrivalRate: 30, maxVusers: connections };
+  const phase = open
+    ? { duration: seconds, arrivalRate: rate }
+    : { duration: seconds, arrivalRate: 30, maxVusers: connections };
   const get = { url: asked(task, "{{ $randomNumber(1, 1000000) }}").slice(url.length) };
   const expect = [{ statusCode: 200 }, { hasProperty: "title" }];
   const flow = open ? [{ get: { ...get, expect } }] : [{ loop: [{ get }], count: 50 }];
   const plugins = open ? { plugins: { expect: { outputFormat: "silent" } } } : {};
-  return JSON.stringify({ config: { target: url, http: { pool: connections }, phases: [phase], ...plugins }, scenarios: [{ flow }] });
+  return JSON.stringify({
+    config: { target: url, http: { pool: connections }, phases: [phase], ...plugins },
+    scenarios: [{ flow }],
+  });
 }

@@ -12,10 +12,24 @@ export const TITLES: Readonly<Record<Column, string>> = {
 };
 
 export function textTable(column: Column, figures: readonly Figure[]): string {
-  const header = ["", "requests/CPU-s", "ours is", "(least–most)", "goal", "user us", "sys us", "requests/s", "MB", "late p50/p99 ms", "CV of 10 ms"];
+  const header = [
+    "",
+    "requests/CPU-s",
+    "ours is",
+    "(least–most)",
+    "goal",
+    "user us",
+    "sys us",
+    "requests/s",
+    "MB",
+    "late p50/p99 ms",
+    "CV of 10 ms",
+  ];
   const rows = [header, ...figures.map((figure) => cells(column, figure))];
   const widths = header.map((_, i) => Math.max(...rows.map((row) => row[i]!.length)));
-  const lines = rows.map((row) => row.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join("  "));
+  const lines = rows.map((row) =>
+    row.map((cell, i) => (i === 0 ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join("  "),
+  );
   return `\n${TITLES[column]}\n${lines.join("\n")}`;
 }
 
@@ -109,10 +123,23 @@ function section(comparison: Comparison, column: Column): string {
   const head = ["", "requests/CPU-s", "ours is", "least–most", "goal", "user µs", "system µs", "requests/s", "memory"];
   const rows = figures.map((figure) => {
     const [tool, perCpu, ours, range, wanted, user, system, perSecond, memory, late, variation] = cells(column, figure);
-    return [tool, perCpu, ours, range!.replace(/[()]/g, ""), wanted, user, system, perSecond, `${memory} MB`, ...(paced ? [late, variation] : [])];
+    return [
+      tool,
+      perCpu,
+      ours,
+      range!.replace(/[()]/g, ""),
+      wanted,
+      user,
+      system,
+      perSecond,
+      `${memory} MB`,
+      ...(paced ? [late, variation] : []),
+    ];
   });
   const header = paced ? [...head, "late p50 / p99", "CV"] : head;
-  const lines = [header, header.map((_, i) => (i === 0 ? "---" : "---:")), ...rows].map((row) => `| ${row.join(" | ")} |`);
+  const lines = [header, header.map((_, i) => (i === 0 ? "---" : "---:")), ...rows].map(
+    (row) => `| ${row.join(" | ")} |`,
+  );
   return `## ${TITLES[column][0]!.toUpperCase()}${TITLES[column].slice(1)}\n\n${lines.join("\n")}\n${paced ? openNote(comparison) : ""}`;
 }
 
@@ -125,7 +152,9 @@ function goal(column: Column, { tool, ratio }: Figure): string {
 
 /** Not everybody can do what is asked for. */
 function openNote({ tools }: Comparison): string {
-  const paced = tools.filter(({ rate }) => rate !== null && rate > 0).map(({ name, rate }) => `${name} ${whole(rate!)}`);
+  const paced = tools
+    .filter(({ rate }) => rate !== null && rate > 0)
+    .map(({ name, rate }) => `${name} ${whole(rate!)}`);
   const less = tools.filter(({ without }) => without !== "").map(({ name, without }) => `${name}: ${without}`);
   return `\nRequests per second asked for: ${paced.join(", ")}. ${less.length > 0 ? `Some do less than ours here. ${less.join("; ")}.` : ""}\n`;
 }

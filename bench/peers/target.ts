@@ -43,7 +43,15 @@ export class Target {
     const ports = [await freePort(), await freePort(), await freePort(), await freePort()] as const;
     const [plain, logged, tls, h2] = ports;
     writeFileSync(join(folder, "nginx.conf"), configuration(folder, ports));
-    const [command, ...args] = pinned(pin, [BINARY, "-c", join(folder, "nginx.conf"), "-p", folder, "-g", "daemon off;"]);
+    const [command, ...args] = pinned(pin, [
+      BINARY,
+      "-c",
+      join(folder, "nginx.conf"),
+      "-p",
+      folder,
+      "-g",
+      "daemon off;",
+    ]);
     const child = spawn(command!, args, { stdio: "ignore" });
     const at = (scheme: string, port: number) => `${scheme}://127.0.0.1:${port}`;
     const urls = { plain: at("http", plain), logged: at("http", logged), tls: at("https", tls), h2: at("https", h2) };
@@ -126,12 +134,35 @@ function configuration(folder: string, [plain, logged, tls, h2]: readonly [numbe
 
 /** An authority of this run alone, and a certificate of it for 127.0.0.1. */
 function makeCertificates(folder: string): void {
-  const openssl = (...args: string[]) => execFileSync("openssl", args, { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
+  const openssl = (...args: string[]) =>
+    execFileSync("openssl", args, { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
   const key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"];
-  openssl("req", "-x509", ...key, "-keyout", "authority.key", "-out", "authority.pem", "-days", "2", "-subj", "/CN=bench");
+  openssl(
+    "req",
+    "-x509",
+    ...key,
+    "-keyout",
+    "authority.key",
+    "-out",
+    "authority.pem",
+    "-days",
+    "2",
+    "-subj",
+    "/CN=bench",
+  );
   openssl("req", ...key, "-keyout", "server.key", "-out", "server.csr", "-subj", "/CN=127.0.0.1");
   writeFileSync(join(folder, "names"), "subjectAltName=IP:127.0.0.1,DNS:localhost\n");
-  const signed = ["-CA", "authority.pem", "-CAkey", "authority.key", "-CAcreateserial", "-days", "2", "-extfile", "names"];
+  const signed = [
+    "-CA",
+    "authority.pem",
+    "-CAkey",
+    "authority.key",
+    "-CAcreateserial",
+    "-days",
+    "2",
+    "-extfile",
+    "names",
+  ];
   openssl("x509", "-req", "-in", "server.csr", ...signed, "-out", "server.pem");
 }
 

@@ -179,7 +179,8 @@ export function findTool({ binary }: Tool): string | null {
 
 /** As it says itself, or as it was asked for where it says nothing. */
 export function versionOf(tool: Tool, path: string): string {
-  if (tool.versionArgs === undefined) return new RegExp(` ${tool.binary} \\S+ v(\\S+)`).exec(readFileSync(INSTALL, "utf8"))?.[1] ?? "";
+  if (tool.versionArgs === undefined)
+    return new RegExp(` ${tool.binary} \\S+ v(\\S+)`).exec(readFileSync(INSTALL, "utf8"))?.[1] ?? "";
   const { stdout, stderr } = spawnSync(path, tool.versionArgs, { encoding: "utf8", timeout: 30_000 });
   return /\d+\.\d+[\w.-]*/.exec(`${stdout}\n${stderr}`)?.[0] ?? "";
 }

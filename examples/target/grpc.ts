@@ -27,7 +27,9 @@ export class GrpcPredictions {
   calls = 0;
   readonly #trouble: Trouble;
   readonly #sessions = new Set<ServerHttp2Session>();
-  readonly #types = protobuf.parse(readFileSync(new URL("prediction.proto", import.meta.url), "utf8"), { keepCase: true }).root;
+  readonly #types = protobuf.parse(readFileSync(new URL("prediction.proto", import.meta.url), "utf8"), {
+    keepCase: true,
+  }).root;
   #server: Http2Server | null = null;
 
   constructor(trouble: Trouble) {
@@ -101,7 +103,10 @@ async function readMessage(stream: ServerHttp2Stream): Promise<Buffer | number> 
 function end(stream: ServerHttp2Stream, code: number, reason: string, message?: Uint8Array): void {
   if (stream.destroyed) return;
   const head = { ":status": 200, "content-type": "application/grpc" };
-  const result = { "grpc-status": String(code), ...(reason === "" ? {} : { "grpc-message": encodeURIComponent(reason) }) };
+  const result = {
+    "grpc-status": String(code),
+    ...(reason === "" ? {} : { "grpc-message": encodeURIComponent(reason) }),
+  };
   if (message === undefined) return void stream.respond({ ...head, ...result }, { endStream: true });
   stream.once("wantTrailers", () => stream.sendTrailers(result));
   stream.respond(head, { waitForTrailers: true });

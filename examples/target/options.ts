@@ -72,7 +72,8 @@ export function parseOptions(argv: string[], env: Readonly<Record<string, string
   if (!(errorRate >= 0 && errorRate <= 1)) throw new Error("--error-rate: expected a number from 0 to 1");
   const port = (name: "sink-port" | "grpc-port"): number | null => {
     const text = values[name];
-    if (text !== undefined && !(/^\d{1,5}$/.test(text) && Number(text) <= 65_535)) throw new Error(`--${name}: expected a port number`);
+    if (text !== undefined && !(/^\d{1,5}$/.test(text) && Number(text) <= 65_535))
+      throw new Error(`--${name}: expected a port number`);
     return text === undefined ? null : Number(text);
   };
   return {

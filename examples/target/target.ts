@@ -121,7 +121,10 @@ class Target {
       case "GET /stats": {
         const stats = this.#hits.stats();
         if (this.#redis !== null) stats.total_hits = await this.#redis.total();
-        return { status: 200, body: { ...stats, sinks: this.sinks.stats(), grpc: { calls: this.#predictions?.calls ?? 0 } } };
+        return {
+          status: 200,
+          body: { ...stats, sinks: this.sinks.stats(), grpc: { calls: this.#predictions?.calls ?? 0 } },
+        };
       }
       case "POST /reset":
         this.#hits.reset();

@@ -27,7 +27,9 @@ interface Locked {
 
 /** Folders of the packages that the lock says are needed to run. */
 function packages(): string[] {
-  const lock = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as { packages: Record<string, Locked> };
+  const lock = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as {
+    packages: Record<string, Locked>;
+  };
   return Object.entries(lock.packages)
     .filter(([path, { dev, optional, devOptional, peer }]) => path !== "" && !dev && !optional && !devOptional && !peer)
     .map(([path]) => path);
@@ -46,19 +48,28 @@ function copyPackage(path: string, to: string): void {
 function billOfMaterials(): string {
   const omit = ["dev", "optional", "peer"].flatMap((kind) => ["--omit", kind]);
   const args = ["sbom", "--package-lock-only", "--sbom-format", "cyclonedx", ...omit];
-  return execFileSync("npm", args, { cwd: ROOT, encoding: "utf8", stdio: ["ignore", "pipe", "ignore"], maxBuffer: 64 << 20 });
+  return execFileSync("npm", args, {
+    cwd: ROOT,
+    encoding: "utf8",
+    stdio: ["ignore", "pipe", "ignore"],
+    maxBuffer: 64 << 20,
+  });
 }
 
 /** Runs an agent in the folder until it is up, so that what it has loaded is compiled there. */
 async function compile(to: string): Promise<void> {
   const places = ["listen", "api", "health"].flatMap((option) => [`--${option}`, "127.0.0.1:0"]);
-  const child = spawn(process.execPath, ["node/main.ts", "agent", ...places, "--workers", "1", "--log-level", "error", "--json"], {
-    cwd: to,
-    // Portable: the cache names files relative to itself, so that it may be used where the image has it.
-    env: { PATH: process.env["PATH"], NODE_COMPILE_CACHE: join(to, CACHE), NODE_COMPILE_CACHE_PORTABLE: "1" },
-    stdio: ["ignore", "pipe", "inherit"],
-    timeout: READY_MS,
-  });
+  const child = spawn(
+    process.execPath,
+    ["node/main.ts", "agent", ...places, "--workers", "1", "--log-level", "error", "--json"],
+    {
+      cwd: to,
+      // Portable: the cache names files relative to itself, so that it may be used where the image has it.
+      env: { PATH: process.env["PATH"], NODE_COMPILE_CACHE: join(to, CACHE), NODE_COMPILE_CACHE_PORTABLE: "1" },
+      stdio: ["ignore", "pipe", "inherit"],
+      timeout: READY_MS,
+    },
+  );
   const gone = once(child, "exit");
   const ready = once(createInterface(child.stdout), "line") as Promise<[string]>;
   const [line] = await Promise.race([ready, gone.then(() => Promise.reject(new Error("the agent did not start")))]);

@@ -5,7 +5,19 @@
 // here of the packages that Node links to: the image has no shell and no package manager, and is otherwise used alike.
 
 import { execFileSync } from "node:child_process";
-import { chmodSync, copyFileSync, cpSync, existsSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -50,7 +62,10 @@ function base(root: string, work: string): void {
   }
   mkdirSync(join(root, "etc"), { recursive: true });
   const nobody = "/nonexistent:/usr/sbin/nologin";
-  writeFileSync(join(root, "etc/passwd"), `root:x:0:0:root:${nobody}\nloadswarm:x:${USER}:${USER}:loadswarm:${nobody}\n`);
+  writeFileSync(
+    join(root, "etc/passwd"),
+    `root:x:0:0:root:${nobody}\nloadswarm:x:${USER}:${USER}:loadswarm:${nobody}\n`,
+  );
   writeFileSync(join(root, "etc/group"), `root:x:0:\nloadswarm:x:${USER}:\n`);
   writeFileSync(join(root, "etc/nsswitch.conf"), "passwd: files\ngroup: files\nhosts: files dns\n");
   for (const place of ["dev", "proc", "sys", "tmp"]) mkdirSync(join(root, place), { recursive: true });
@@ -103,7 +118,10 @@ export async function build(archive: string, name: string): Promise<string> {
 }
 
 if (import.meta.main) {
-  const options = { out: { type: "string", default: "loadswarm.tar" }, name: { type: "string", default: "loadswarm:0.1.0" } } as const;
+  const options = {
+    out: { type: "string", default: "loadswarm.tar" },
+    name: { type: "string", default: "loadswarm:0.1.0" },
+  } as const;
   const { values } = parseArgs({ options });
   process.stdout.write(`${values.out}: ${values.name} ${await build(values.out, values.name)}\n`);
 }

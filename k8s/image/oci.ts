@@ -92,7 +92,8 @@ export function unpackImage(archive: string, work: string, rootfs: string): Imag
   mkdirSync(work, { recursive: true });
   mkdirSync(rootfs, { recursive: true });
   execFileSync("tar", ["-C", work, "-xf", archive]);
-  const read = (digest: string): any => JSON.parse(readFileSync(join(work, "blobs/sha256", digest.replace("sha256:", "")), "utf8"));
+  const read = (digest: string): any =>
+    JSON.parse(readFileSync(join(work, "blobs/sha256", digest.replace("sha256:", "")), "utf8"));
   const { manifests } = JSON.parse(readFileSync(join(work, "index.json"), "utf8")) as { manifests: Descriptor[] };
   const manifest = read(manifests[0]!.digest) as { config: Descriptor; layers: Descriptor[] };
   for (const { digest } of manifest.layers) {

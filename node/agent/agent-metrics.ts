@@ -147,20 +147,14 @@ export class AgentMetrics {
 
   #versionOf(run: string, startMs: number): Reading[] {
     const record = this.#sources.record(run);
-    return record === null ? [] : [{ meter: RUN_METERS.planVersion, labels: [run], value: record.control.sequence, startMs }];
+    return record === null
+      ? []
+      : [{ meter: RUN_METERS.planVersion, labels: [run], value: record.control.sequence, startMs }];
   }
 
   #ofSwarm(seats: readonly Seat[], share: number): Reading[] {
-    const {
-      version,
-      clockOffsetMs,
-      viewNumber,
-      network,
-      unmetPerSecond,
-      dropped,
-      framesUnheard,
-      runsRefused,
-    } = this.#sources;
+    const { version, clockOffsetMs, viewNumber, network, unmetPerSecond, dropped, framesUnheard, runsRefused } =
+      this.#sources;
     const counters = network();
     const connections = this.#sources.openCounts();
     const states = new Map<string, number>();
@@ -214,7 +208,8 @@ function targetRates(
     if (!("curve" in executor)) return [];
     const isOn = nowMs >= startAtMs && nowMs < endAtMs;
     const { connections } = executor;
-    const part = connections === undefined ? share : usersOf(stripeAt(segments, nowMs), connections).length / connections;
+    const part =
+      connections === undefined ? share : usersOf(stripeAt(segments, nowMs), connections).length / connections;
     const value = isOn ? part * curveOf(executor).rateAt(nowMs - startAtMs - startTimeMs) : 0;
     return [{ meter: RUN_METERS.targetRate, labels: [run, labelValue(name)], value, startMs: startAtMs }];
   });

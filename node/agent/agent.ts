@@ -184,7 +184,12 @@ export class Agent {
     if (faults.length > 0) return { ok: false, faults };
     const hash = planHash(parsed.document);
     const nowMs = this.#clock.nowMs();
-    const hashOfKey = checkWish({ plan: parsed.plan, planHash: hash, key, permit }, this.#operators, nowMs, this.#startLeadMs);
+    const hashOfKey = checkWish(
+      { plan: parsed.plan, planHash: hash, key, permit },
+      this.#operators,
+      nowMs,
+      this.#startLeadMs,
+    );
     // Each permit is for a run of its own; without a key, a plan is one run until that has ended.
     const isSame = ({ spec }: RunRecord) => key === null && permit !== null && spec.planHash === hash;
     const on = this.#shell.machine.runs.active(nowMs).find(isSame);
@@ -247,7 +252,17 @@ export class Agent {
   /** Those in the agreed view, with the share each carries now. */
   members(): MemberView[] {
     const { machine } = this.#shell;
-    return machine.seats().map(({ member: { id, name, zone, state, weight, api }, share }) => ({ id, name, zone, state, weight, share, api }));
+    return machine
+      .seats()
+      .map(({ member: { id, name, zone, state, weight, api }, share }) => ({
+        id,
+        name,
+        zone,
+        state,
+        weight,
+        share,
+        api,
+      }));
   }
 
   /** Latest first. */
@@ -324,7 +339,8 @@ export class Agent {
 
   #event(event: SwarmEvent): void {
     this.#metrics.event(event);
-    if (event.type === "apart") this.log.warn(event, "another swarm has runs on too: both go on apart, and become one when one has none");
+    if (event.type === "apart")
+      this.log.warn(event, "another swarm has runs on too: both go on apart, and become one when one has none");
     else this.log.info(event, event.type);
     for (const listener of this.#listeners) listener(event);
   }
@@ -340,6 +356,9 @@ export class Agent {
   }
 
   #unknownRun(run: string): LoadswarmError {
-    return unknownRun(run, this.runs().map((one) => one.run));
+    return unknownRun(
+      run,
+      this.runs().map((one) => one.run),
+    );
   }
 }

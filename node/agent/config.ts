@@ -10,7 +10,13 @@ import { fileReason } from "../plan/file-reason.ts";
 import { isOperator } from "../wire/permit.ts";
 import { usableCores } from "./cores.ts";
 import { type CheckedOtlp, checkOtlp, type OtlpConfig } from "./otlp-config.ts";
-import { checkDetail, type CheckedRemoteWrite, checkRemoteWrite, REMOTE_WRITE_DEFAULTS, type RemoteWriteConfig } from "./remote-write-config.ts";
+import {
+  checkDetail,
+  type CheckedRemoteWrite,
+  checkRemoteWrite,
+  REMOTE_WRITE_DEFAULTS,
+  type RemoteWriteConfig,
+} from "./remote-write-config.ts";
 
 export interface AgentConfig {
   /** Where other agents connect, `H:P`; null = solo: no mesh, libp2p is never loaded. */
@@ -109,7 +115,11 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
 /** Others refuse longer texts, and with them everything this agent would say. */
 function checkLength(text: string, flag: string): void {
   if (text.length <= MAX_NAME_LENGTH) return;
-  throw new LoadswarmError("CONFIG_INVALID", `${flag} has ${text.length} characters`, `shorten it to ${MAX_NAME_LENGTH}`);
+  throw new LoadswarmError(
+    "CONFIG_INVALID",
+    `${flag} has ${text.length} characters`,
+    `shorten it to ${MAX_NAME_LENGTH}`,
+  );
 }
 
 export function isLoopback(host: string): boolean {
@@ -186,7 +196,12 @@ function readSwarmKey(file: string): Uint8Array {
     key = readFileSync(file, "utf8");
   } catch (cause) {
     const hint = "give the file that `loadswarm keygen --out FILE` made, readable for this user";
-    throw new LoadswarmError("CONFIG_INVALID", `the swarm key ${file} cannot be read: ${fileReason(cause, "read")}`, hint, cause);
+    throw new LoadswarmError(
+      "CONFIG_INVALID",
+      `the swarm key ${file} cannot be read: ${fileReason(cause, "read")}`,
+      hint,
+      cause,
+    );
   }
   if (!/^\/key\/swarm\/psk\/1\.0\.0\/\r?\n\/base16\/\r?\n[0-9a-f]{64}\s*$/i.test(key)) {
     throw new LoadswarmError("CONFIG_INVALID", `${file} is not a swarm key`, make);

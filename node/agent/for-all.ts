@@ -91,7 +91,12 @@ function requests(run: string, { steps }: Gathered, counts: Known["counts"], sta
       { meter: M.swarmRequests, labels: [run, request, "ok"], value: ok, startMs },
       { meter: M.swarmRequests, labels: [run, request, "fail"], value: fail, startMs },
       ...(step.duration.count === 0 ? [] : QUANTILES).map(([quantile, name]) => {
-        return { meter: M.swarmRequestDuration, labels: [run, request, quantile], value: step.duration[name] / 1000, startMs };
+        return {
+          meter: M.swarmRequestDuration,
+          labels: [run, request, quantile],
+          value: step.duration[name] / 1000,
+          startMs,
+        };
       }),
     ];
   });

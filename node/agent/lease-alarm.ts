@@ -7,7 +7,8 @@ import type { Logger } from "./log.ts";
 
 /** A lease may end a moment before it is renewed, as after a crash of others: that is not worth a warning. */
 const QUIET_MS = 1000;
-const LOST = "this agent hears no majority of the swarm and offers no load until it does; a plan with `onMinority: hold` would go on";
+const LOST =
+  "this agent hears no majority of the swarm and offers no load until it does; a plan with `onMinority: hold` would go on";
 
 export class LeaseAlarm {
   readonly #log: Logger;
@@ -34,7 +35,12 @@ export class LeaseAlarm {
   look(run: string, machine: SwarmMachine): void {
     if (this.#isRaised || this.#clock.localMs() < this.#untilMs + QUIET_MS) return;
     const record = machine.runs.get(run);
-    if (record === undefined || record.spec.plan.onMinority === "hold" || runStateAt(record, this.#clock.nowMs()) !== "running") return;
+    if (
+      record === undefined ||
+      record.spec.plan.onMinority === "hold" ||
+      runStateAt(record, this.#clock.nowMs()) !== "running"
+    )
+      return;
     // Who waits to be let in has no lease either.
     if (!machine.seats().some(({ member, share }) => member.id === machine.self && share > 0)) return;
     this.#isRaised = true;

@@ -9,7 +9,8 @@ import { keyAtStart } from "./publish-at-start.ts";
 
 /** What they refuse of other agents' words is told in `log`. */
 export function operatorsOf({ operators, swarmKey, planAtStart }: CheckedConfig, log: Logger): Operators {
-  const own = planAtStart === null ? null : { planHash: planHash(planAtStart), keyHash: keyHash(keyAtStart(planAtStart)) };
+  const own =
+    planAtStart === null ? null : { planHash: planHash(planAtStart), keyHash: keyHash(keyAtStart(planAtStart)) };
   const tell = (run: string, why: string) => log.warn({ run }, `what others said of a run was refused: ${why}`);
   return new Operators(operators, swarmName(swarmKey), own, tell);
 }

@@ -45,11 +45,18 @@ export function checkWish(wish: Wish, operators: Operators, nowMs: number, leadM
 
 /** Throws USAGE, RUN_FIXED, or KEY_MISSING: an operator has signed the plan's rate, and nobody else may have more. */
 export function checkFactor({ spec }: RunRecord, factor: number, operators: Operators): void {
-  if (!(factor >= 0 && factor <= LARGEST_FACTOR)) throw new LoadswarmError("USAGE", `${factor} is no factor`, `choose one from 0 to ${LARGEST_FACTOR}`);
+  if (!(factor >= 0 && factor <= LARGEST_FACTOR))
+    throw new LoadswarmError("USAGE", `${factor} is no factor`, `choose one from 0 to ${LARGEST_FACTOR}`);
   const why = whyNotScaled(spec.plan, factor);
-  if (why !== null) throw new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled by ${factor}: ${why}`, "publish another plan");
+  if (why !== null)
+    throw new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled by ${factor}: ${why}`, "publish another plan");
   const refusal = operators.refusalOfFactor(factor);
   if (refusal === null) return;
-  const hint = "publish a plan with the highest rate you may want, signed by an operator, and scale that down: this needs no key";
-  throw new LoadswarmError("KEY_MISSING", `this agent runs what an operator has signed, and nothing else: ${refusal}`, hint);
+  const hint =
+    "publish a plan with the highest rate you may want, signed by an operator, and scale that down: this needs no key";
+  throw new LoadswarmError(
+    "KEY_MISSING",
+    `this agent runs what an operator has signed, and nothing else: ${refusal}`,
+    hint,
+  );
 }

@@ -109,6 +109,7 @@ function tell(news: SenderNews, log: Logger): void {
 }
 
 function tellOfOtlp(news: OtlpNews, log: Logger): void {
-  if (news.kind === "failing") log.warn(news, "the export by OTLP fails; counts are cumulative, the next one that is taken has them all");
+  if (news.kind === "failing")
+    log.warn(news, "the export by OTLP fails; counts are cumulative, the next one that is taken has them all");
   else log.info(news, "the export by OTLP works again");
 }

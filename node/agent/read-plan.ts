@@ -33,7 +33,14 @@ function readInThread(text: string): Promise<FromPlanThread> {
   thread.on("exit", (code) => {
     if (read !== null) return resolve(read);
     const message = `the thread that read the plan died: ${fault === null ? `exit code ${code}` : String(fault)}`;
-    reject(new LoadswarmError("INTERNAL", message, "use `loadswarm publish`, which reads the plan where it is called", fault ?? undefined));
+    reject(
+      new LoadswarmError(
+        "INTERNAL",
+        message,
+        "use `loadswarm publish`, which reads the plan where it is called",
+        fault ?? undefined,
+      ),
+    );
   });
   return promise;
 }

@@ -21,7 +21,11 @@ function ofAll(message: string): Fault {
 export function unknownRun(run: string, known: readonly string[]): LoadswarmError {
   if (known.includes(run)) {
     const hint = "ask one of its agents, or wait: the two become one swarm when either has no runs on";
-    return new LoadswarmError("RUN_UNKNOWN", `"${run}" is a run of another swarm, whose results are not known here yet`, hint);
+    return new LoadswarmError(
+      "RUN_UNKNOWN",
+      `"${run}" is a run of another swarm, whose results are not known here yet`,
+      hint,
+    );
   }
   const hint = known.length === 0 ? "no run was published here yet" : `known runs: ${known.slice(0, 5).join(", ")}`;
   return new LoadswarmError("RUN_UNKNOWN", `there is no run called "${run}"`, hint);
@@ -30,9 +34,17 @@ export function unknownRun(run: string, known: readonly string[]): LoadswarmErro
 export function notScaled(run: string, because: Extract<Answer, { kind: "notScaled" }>["because"]): LoadswarmError {
   switch (because) {
     case "over":
-      return new LoadswarmError("RUN_FIXED", `"${run}" is over, or will be before this could count`, "publish its plan again");
+      return new LoadswarmError(
+        "RUN_FIXED",
+        `"${run}" is over, or will be before this could count`,
+        "publish its plan again",
+      );
     case "tooOften":
-      return new LoadswarmError("RUN_FIXED", `the rate of "${run}" was changed ${MOST_FACTORS} times already`, "stop it and publish a plan with stages");
+      return new LoadswarmError(
+        "RUN_FIXED",
+        `the rate of "${run}" was changed ${MOST_FACTORS} times already`,
+        "stop it and publish a plan with stages",
+      );
   }
 }
 
@@ -41,5 +53,9 @@ export function cutOff(): LoadswarmError {
 }
 
 export function unexpected(answer: Answer): LoadswarmError {
-  return new LoadswarmError("INTERNAL", `the swarm answered "${answer.kind}" to another question`, "please report this");
+  return new LoadswarmError(
+    "INTERNAL",
+    `the swarm answered "${answer.kind}" to another question`,
+    "please report this",
+  );
 }

@@ -126,7 +126,11 @@ function bearer(text: string, file: string): string {
 }
 
 /** Tried at the start: with a file that is none, every push would fail, or trust nobody. */
-function certificatesOf({ caFile, certFile, keyFile }: RemoteWriteConfig): Pick<ReceiverSettings, "ca" | "cert" | "key"> {
+function certificatesOf({
+  caFile,
+  certFile,
+  keyFile,
+}: RemoteWriteConfig): Pick<ReceiverSettings, "ca" | "cert" | "key"> {
   const ca = caFile === null ? null : readSecret(caFile, "--remote-write-ca");
   const cert = certFile === null ? null : readSecret(certFile, "--remote-write-cert");
   const key = keyFile === null ? null : readSecret(keyFile, "--remote-write-key");

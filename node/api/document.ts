@@ -12,13 +12,24 @@ const shape = (description: string, properties: object) => ({ type: "object", de
 const list = (items: object) => ({ type: "array", items });
 
 const FAULT = shape("Where in the plan, and what", { path: TEXT, line: NUMBER, column: NUMBER, message: TEXT });
-const REFUSED = shape("What is wrong, and what to do about it", { error: TEXT, code: TEXT, hint: TEXT, faults: list(FAULT) });
+const REFUSED = shape("What is wrong, and what to do about it", {
+  error: TEXT,
+  code: TEXT,
+  hint: TEXT,
+  faults: list(FAULT),
+});
 const STOPPED = { 200: shape("Ids of the runs that this stopped", { stopped: list(TEXT) }) };
 const READY = { 200: shape("It does", { ok: { type: "boolean" }, member: TEXT }) };
-const HITS = Object.fromEntries(Object.entries(HITS_DEFAULTS).map(([name, value]) => [name, { ...NUMBER, default: value }]));
+const HITS = Object.fromEntries(
+  Object.entries(HITS_DEFAULTS).map(([name, value]) => [name, { ...NUMBER, default: value }]),
+);
 const RUN = { run: TEXT, plan: TEXT, startsAt: TIME };
 const MEMBER = { id: TEXT, name: TEXT, zone: TEXT, state: TEXT, weight: NUMBER, share: NUMBER, api: TEXT };
-const SWARM = shape("The swarm", { self: TEXT, view: shape("As agreed", { members: NUMBER }), members: list(shape("An agent", MEMBER)) });
+const SWARM = shape("The swarm", {
+  self: TEXT,
+  view: shape("As agreed", { members: NUMBER }),
+  members: list(shape("An agent", MEMBER)),
+});
 
 interface Said {
   readonly consumes?: string[];
@@ -33,9 +44,16 @@ const SAID: Readonly<Record<string, Said>> = {
     body: { type: "object", description: "A plan; its grammar is docs/plan.schema.json" },
     response: { 201: shape("The run", { ...RUN, members: NUMBER, acceptedBy: TEXT }) },
   },
-  "GET /api/v1/runs": { response: { 200: shape("The runs", { runs: list(shape("A run", { ...RUN, state: TEXT, factor: NUMBER })) }) } },
-  "GET /api/v1/runs/:run": { response: { 200: shape("What `loadswarm watch --json FILE` writes", { schema: { const: "loadswarm.summary/1" } }) } },
-  "GET /api/v1/runs/:run/report.html": { produces: ["text/html"], response: { 200: { ...TEXT, description: "For people" } } },
+  "GET /api/v1/runs": {
+    response: { 200: shape("The runs", { runs: list(shape("A run", { ...RUN, state: TEXT, factor: NUMBER })) }) },
+  },
+  "GET /api/v1/runs/:run": {
+    response: { 200: shape("What `loadswarm watch --json FILE` writes", { schema: { const: "loadswarm.summary/1" } }) },
+  },
+  "GET /api/v1/runs/:run/report.html": {
+    produces: ["text/html"],
+    response: { 200: { ...TEXT, description: "For people" } },
+  },
   "PATCH /api/v1/runs/:run": {
     body: shape("1: what the plan says; 0: nothing for now", { factor: NUMBER }),
     response: { 200: shape("From when on", { run: TEXT, factor: NUMBER, from: TIME }) },
@@ -44,16 +62,24 @@ const SAID: Readonly<Record<string, Said>> = {
   "POST /api/v1/stop": { response: STOPPED },
   "GET /api/v1/members": { response: { 200: SWARM } },
   "GET /api/v1/swarm": { response: { 200: shape("The swarm", { swarm: TEXT, asksOperators: { type: "boolean" } }) } },
-  "GET /api/v1/events": { produces: ["text/event-stream"], response: { 200: { ...TEXT, description: "Events, for as long as one listens" } } },
+  "GET /api/v1/events": {
+    produces: ["text/event-stream"],
+    response: { 200: { ...TEXT, description: "Events, for as long as one listens" } },
+  },
   "GET /api/v1/openapi.json": { response: { 200: shape("OpenAPI 3.1", {}) } },
   "POST /tests": {
     body: shape("Each may be left out", HITS),
-    response: { 202: shape("The test, which is a run", { test_id: TEXT, message: TEXT, parameters: shape("As taken", HITS) }) },
+    response: {
+      202: shape("The test, which is a run", { test_id: TEXT, message: TEXT, parameters: shape("As taken", HITS) }),
+    },
   },
   "GET /livez": { response: READY },
   "GET /readyz": { response: READY },
   "GET /healthz": { response: READY },
-  "GET /metrics": { produces: ["application/openmetrics-text"], response: { 200: { ...TEXT, description: "OpenMetrics" } } },
+  "GET /metrics": {
+    produces: ["application/openmetrics-text"],
+    response: { 200: { ...TEXT, description: "OpenMetrics" } },
+  },
   "GET /": { produces: ["text/plain", "text/html"], response: { 200: { ...TEXT, description: "For people" } } },
 };
 

@@ -15,7 +15,11 @@ export const HITS_DEFAULTS: HitsParameters = { hits_per_sec: 10, duration_sec: 1
 export function hitsPlan(body: string, targetUrl: string | null): { plan: string; parameters: HitsParameters } {
   if (targetUrl === null) {
     const message = "no target is configured for /tests";
-    throw new LoadswarmError("USAGE", message, "start the agent with --target-url http://host:port/path, or LOADSWARM_TARGET_URL");
+    throw new LoadswarmError(
+      "USAGE",
+      message,
+      "start the agent with --target-url http://host:port/path, or LOADSWARM_TARGET_URL",
+    );
   }
   const parameters = { ...HITS_DEFAULTS, ...readBody(body) };
   const url = new URL(targetUrl);

@@ -20,26 +20,48 @@ export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
   const summary = "Who this is, its swarm and its runs: plain text, or a page for browsers";
   server.get("/", { schema: { summary } }, async ({ headers }, reply) => {
     if (headers.accept?.includes("text/html")) return reply.type(HTML).send(frontPage(agent()));
-    const names = agent().members().map((member) => member.name);
-    return reply.type("text/plain").send(`loadswarm agent ${agent().member}\nswarm of ${names.length}: ${names.join(", ")}\n\nAPI: /api/v1/openapi.json\n`);
+    const names = agent()
+      .members()
+      .map((member) => member.name);
+    return reply
+      .type("text/plain")
+      .send(
+        `loadswarm agent ${agent().member}\nswarm of ${names.length}: ${names.join(", ")}\n\nAPI: /api/v1/openapi.json\n`,
+      );
   });
 
   const report = "The summary of a run as a page for browsers, which looks again while the run lasts";
-  server.get<{ Params: { run: string } }>("/api/v1/runs/:run/report.html", { schema: { summary: report, params: RUN_PARAMS } }, async ({ params }, reply) => {
-    return reply.type(HTML).send(summaryPage(await agent().summary(params.run), REFRESH_S));
-  });
+  server.get<{ Params: { run: string } }>(
+    "/api/v1/runs/:run/report.html",
+    { schema: { summary: report, params: RUN_PARAMS } },
+    async ({ params }, reply) => {
+      return reply.type(HTML).send(summaryPage(await agent().summary(params.run), REFRESH_S));
+    },
+  );
 }
 
 function frontPage(agent: Agent): string {
   const members = agent.members();
   const runs = agent.runs();
   const self = members.find(({ id }) => id === agent.member)?.name ?? agent.member;
-  const runRows = runs.slice(0, MOST_ROWS).map(({ run, plan, state, startsAt }) => [html`<a href="/api/v1/runs/${encodeURIComponent(run)}/report.html">${run}</a>`, plan, state, startsAt ?? "-"]);
-  const memberRows = members.slice(0, MOST_ROWS).map(({ name, zone, state, share }) => [name, zone || "-", state, percent(share)]);
+  const runRows = runs
+    .slice(0, MOST_ROWS)
+    .map(({ run, plan, state, startsAt }) => [
+      html`<a href="/api/v1/runs/${encodeURIComponent(run)}/report.html">${run}</a>`,
+      plan,
+      state,
+      startsAt ?? "-",
+    ]);
+  const memberRows = members
+    .slice(0, MOST_ROWS)
+    .map(({ name, zone, state, share }) => [name, zone || "-", state, percent(share)]);
   const hidden = members.length - memberRows.length;
   return pageOf(`loadswarm: ${self}`, REFRESH_S, [
-    html`<h1>loadswarm</h1><p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
-    ...(runs.length === 0 ? [html`<p>Nothing runs yet. Publish a plan: <code>loadswarm publish PLAN --to URL</code></p>`] : []),
+    html`<h1>loadswarm</h1>
+      <p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
+    ...(runs.length === 0
+      ? [html`<p>Nothing runs yet. Publish a plan: <code>loadswarm publish PLAN --to URL</code></p>`]
+      : []),
     ...table("Runs", ["run", "plan", "state", "starts"], runRows),
     ...table("Agents", ["name", "zone", "state", "share of the rate"], memberRows),
     ...(hidden > 0 ? [html`<p class="run">and ${hidden} more</p>`] : []),

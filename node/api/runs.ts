@@ -27,7 +27,8 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     },
     async (request, reply) => {
       const text = typeof request.body === "string" ? request.body : "";
-      if (text.trim() === "") throw new LoadswarmError("USAGE", "the request has no plan in its body", "send YAML or JSON");
+      if (text.trim() === "")
+        throw new LoadswarmError("USAGE", "the request has no plan in its body", "send YAML or JSON");
       if (Buffer.byteLength(text) > MAX_PLAN_BYTES) {
         throw new LoadswarmError("PLAN_TOO_LARGE", "a plan may have 1 MiB at most", "shorten its data");
       }
@@ -36,7 +37,9 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
       if (!published.ok) {
         // What `curl -d @plan.yaml` makes of a file. A plan that is meant to be one line begins with a brace.
         const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
-        const error = isJoined ? "the plan is one line: send files with curl --data-binary, not -d" : "the plan has faults";
+        const error = isJoined
+          ? "the plan is one line: send files with curl --data-binary, not -d"
+          : "the plan has faults";
         return reply.code(422).send({ error, faults: published.faults });
       }
       return reply.code(201).send(publishedBody(agent(), published));
@@ -55,10 +58,14 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
 
   changeRoutes(server, agent);
 
-  server.get("/api/v1/members", { schema: { summary: "Who is in the swarm, and what share each carries" } }, async () => {
-    const members = agent().members();
-    return { self: agent().member, view: { members: members.length }, members };
-  });
+  server.get(
+    "/api/v1/members",
+    { schema: { summary: "Who is in the swarm, and what share each carries" } },
+    async () => {
+      const members = agent().members();
+      return { self: agent().member, view: { members: members.length }, members };
+    },
+  );
 
   const swarm = "What permits call this swarm, and whether this agent asks for them";
   server.get("/api/v1/swarm", { schema: { summary: swarm } }, async () => ({
@@ -66,13 +73,17 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     asksOperators: agent().asksOperators,
   }));
 
-  server.post("/tests", { schema: { summary: "So many hits per second against the agent's --target-url" } }, async (request, reply) => {
-    const { plan, parameters } = hitsPlan(String(request.body ?? ""), targetUrl);
-    const published = await agent().publish(plan, null);
-    if (!published.ok) return reply.code(422).send({ error: "the parameters have faults", faults: published.faults });
-    const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
-    return reply.code(202).send({ test_id: published.run.spec.id, message, parameters });
-  });
+  server.post(
+    "/tests",
+    { schema: { summary: "So many hits per second against the agent's --target-url" } },
+    async (request, reply) => {
+      const { plan, parameters } = hitsPlan(String(request.body ?? ""), targetUrl);
+      const published = await agent().publish(plan, null);
+      if (!published.ok) return reply.code(422).send({ error: "the parameters have faults", faults: published.faults });
+      const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
+      return reply.code(202).send({ test_id: published.run.spec.id, message, parameters });
+    },
+  );
 }
 
 /** What may be done to a run that is on. */
@@ -107,7 +118,11 @@ function factorIn(body: string): number {
   } catch {
     // Said below.
   }
-  throw new LoadswarmError("USAGE", "the body says something else than by what to multiply the plan's rate", 'send {"factor": 2}; 1 is the plan\'s own rate, 0 pauses');
+  throw new LoadswarmError(
+    "USAGE",
+    "the body says something else than by what to multiply the plan's rate",
+    'send {"factor": 2}; 1 is the plan\'s own rate, 0 pauses',
+  );
 }
 
 function publishedBody(agent: Agent, { run }: Extract<Published, { ok: true }>): object {

@@ -21,7 +21,14 @@ export type AgentSource = () => Agent | null;
 /** Room for a plan in JSON whose every character is escaped. */
 const BODY_LIMIT_BYTES = 2 * MAX_PLAN_BYTES;
 
-const STATUS_OF: Readonly<Record<string, number>> = { RUN_UNKNOWN: 404, RUN_FIXED: 409, PLAN_INVALID: 422, PLAN_TOO_LARGE: 413, USAGE: 400, KEY_MISSING: 403 };
+const STATUS_OF: Readonly<Record<string, number>> = {
+  RUN_UNKNOWN: 404,
+  RUN_FIXED: 409,
+  PLAN_INVALID: 422,
+  PLAN_TOO_LARGE: 413,
+  USAGE: 400,
+  KEY_MISSING: 403,
+};
 
 /** Listens; returns the server and its origin as bound. `targetUrl` is for POST /tests. Throws ADDRESS_IN_USE. */
 export async function serveApi(
@@ -71,7 +78,9 @@ function newServer(): FastifyInstance {
     void reply.code(status).send(body);
   });
   server.setNotFoundHandler((request, reply) => {
-    void reply.code(404).send({ error: `there is nothing at ${request.method} ${request.url}; see /api/v1/openapi.json` });
+    void reply
+      .code(404)
+      .send({ error: `there is nothing at ${request.method} ${request.url}; see /api/v1/openapi.json` });
   });
   return server;
 }
@@ -87,7 +96,12 @@ async function listen(server: FastifyInstance, at: HostPort, what: string, flag:
     await server.listen({ host: at.host, port: at.port });
   } catch (cause) {
     const hint = `choose another one with ${flag} HOST:PORT, or port 0 for any that is free`;
-    throw new LoadswarmError("ADDRESS_IN_USE", `cannot serve ${what} on ${at.host}:${at.port}: ${reasonOf(cause)}`, hint, cause);
+    throw new LoadswarmError(
+      "ADDRESS_IN_USE",
+      `cannot serve ${what} on ${at.host}:${at.port}: ${reasonOf(cause)}`,
+      hint,
+      cause,
+    );
   }
 }
 

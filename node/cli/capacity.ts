@@ -39,7 +39,11 @@ export interface Capacity {
     readonly memoryMiB: number;
     readonly megabitsPerSecond: number;
   };
-  readonly metrics: { readonly seriesPerAgent: number; readonly samplesPerSecond: number; readonly bytesPerSecond: number };
+  readonly metrics: {
+    readonly seriesPerAgent: number;
+    readonly samplesPerSecond: number;
+    readonly bytesPerSecond: number;
+  };
   /** The fullest first. */
   readonly limits: readonly Limit[];
 }
@@ -112,14 +116,45 @@ function limitsOf(demand: Demand, machines: Machines, workers: number, agents: n
   const share = (whole: number): number => whole / agents;
   const connections = share(demand.connections);
   const closed = share(demand.closedPerSecond);
-  const limit = (name: string, need: number, limit: number, origin: string): Limit => ({ name, need, limit, used: need / limit, origin });
+  const limit = (name: string, need: number, limit: number, origin: string): Limit => ({
+    name,
+    need,
+    limit,
+    used: need / limit,
+    origin,
+  });
   return [
-    limit("requests per second of the load threads", share(demand.requestsPerSecond), workers * requestsPerCore, "measured: --requests-per-core"),
-    limit("iterations in flight of the load threads", share(demand.iterationsInFlight), workers * IN_FLIGHT_PER_WORKER, "set: node/load/limits.ts"),
-    limit("local ports per target address", (connections + closed * TIME_WAIT_S) / targetAddresses, ports, "computed: 60 s of TIME_WAIT"),
-    limit("conntrack entries of a node", connections + closed * CONNTRACK_TIME_WAIT_S, conntrack, "computed: 120 s of TIME_WAIT"),
+    limit(
+      "requests per second of the load threads",
+      share(demand.requestsPerSecond),
+      workers * requestsPerCore,
+      "measured: --requests-per-core",
+    ),
+    limit(
+      "iterations in flight of the load threads",
+      share(demand.iterationsInFlight),
+      workers * IN_FLIGHT_PER_WORKER,
+      "set: node/load/limits.ts",
+    ),
+    limit(
+      "local ports per target address",
+      (connections + closed * TIME_WAIT_S) / targetAddresses,
+      ports,
+      "computed: 60 s of TIME_WAIT",
+    ),
+    limit(
+      "conntrack entries of a node",
+      connections + closed * CONNTRACK_TIME_WAIT_S,
+      conntrack,
+      "computed: 120 s of TIME_WAIT",
+    ),
     limit("open files of an agent", connections + OWN_FILES, FILES, "computed: containerd's default"),
-    limit("megabits per second of a node", share(megabits(demand, machines)), nodeGbps * 1000, "computed: --exchange-bytes"),
+    limit(
+      "megabits per second of a node",
+      share(megabits(demand, machines)),
+      nodeGbps * 1000,
+      "computed: --exchange-bytes",
+    ),
     limit(MEMBERS, agents, MOST_AGENTS, "simulated"),
   ];
 }

@@ -85,10 +85,15 @@ export interface Call {
  * Asks the agent at the origin `base`.
  * @throws LoadswarmError UNREACHABLE when nobody answers, or not as an agent would; RefusedError for 4xx.
  */
-export async function call(base: string, { method, path, body, headers, isGathered }: Call): Promise<Record<string, unknown>> {
+export async function call(
+  base: string,
+  { method, path, body, headers, isGathered }: Call,
+): Promise<Record<string, unknown>> {
   let status: number;
   let text: string;
-  const patience = isGathered ? whileAlive(base, TIMEOUT_MS) : { signal: AbortSignal.timeout(TIMEOUT_MS), end: () => undefined };
+  const patience = isGathered
+    ? whileAlive(base, TIMEOUT_MS)
+    : { signal: AbortSignal.timeout(TIMEOUT_MS), end: () => undefined };
   try {
     const response = await fetch(base + path, {
       method,
@@ -110,7 +115,11 @@ export async function call(base: string, { method, path, body, headers, isGather
     throw new RefusedError(base, status, answer["error"], answer["hint"], faultsOf(answer["faults"]));
   }
   if (answer?.["code"] === "UNREACHABLE") {
-    throw new LoadswarmError("UNREACHABLE", `${base}: ${printable(String(answer["error"]))}`, printable(String(answer["hint"])));
+    throw new LoadswarmError(
+      "UNREACHABLE",
+      `${base}: ${printable(String(answer["error"]))}`,
+      printable(String(answer["hint"])),
+    );
   }
   const said = typeof answer?.["error"] === "string" ? `: ${answer["error"]}` : "";
   throw unreachable(

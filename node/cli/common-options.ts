@@ -35,7 +35,13 @@ export const OUTPUTS = [
     value: "FILE",
     help: "write thresholds and checks as JUnit XML (- = stdout)",
   },
-  { name: "html", type: "string", default: null, value: "FILE", help: "write the summary as a page with charts (- = stdout)" },
+  {
+    name: "html",
+    type: "string",
+    default: null,
+    value: "FILE",
+    help: "write the summary as a page with charts (- = stdout)",
+  },
 ] as const satisfies readonly OptionSpec[];
 export const ENGINE = [
   {

@@ -42,7 +42,11 @@ export function parseCsv(text: string): CsvResult {
   const fields = header.values.map((name) => name.trim());
   const unfit = fields.map(readIdentifier).find((name) => !name.ok);
   if (unfit !== undefined) {
-    return { ok: false, line: header.line, message: `has a column whose name ${unfit.message}; columns are separated by commas` };
+    return {
+      ok: false,
+      line: header.line,
+      message: `has a column whose name ${unfit.message}; columns are separated by commas`,
+    };
   }
   const uneven = rows.find((row) => row.values.length !== fields.length);
   if (uneven !== undefined) {

@@ -19,14 +19,23 @@ export interface Demand {
   readonly atMs: number;
 }
 
-const NONE: Demand = { iterationsPerSecond: 0, iterationsInFlight: 0, requestsPerSecond: 0, connections: 0, closedPerSecond: 0, atMs: 0 };
+const NONE: Demand = {
+  iterationsPerSecond: 0,
+  iterationsInFlight: 0,
+  requestsPerSecond: 0,
+  connections: 0,
+  closedPerSecond: 0,
+  atMs: 0,
+};
 /** Just before a scenario's end it is still on. */
 const JUST_BEFORE_MS = 1e-3;
 
 /** `latencyMs` is what each answer is assumed to take. */
 export function peakDemand(plan: Plan, latencyMs: number): Demand {
   const moments = plan.scenarios.flatMap((scenario) => momentsOf(scenario)).sort((a, b) => a - b);
-  const demands = moments.map((atMs) => plan.scenarios.map((one) => demandAt(one, atMs, latencyMs)).reduce(sum, { ...NONE, atMs }));
+  const demands = moments.map((atMs) =>
+    plan.scenarios.map((one) => demandAt(one, atMs, latencyMs)).reduce(sum, { ...NONE, atMs }),
+  );
   return demands.reduce(most, NONE);
 }
 
@@ -64,7 +73,10 @@ function sum(a: Demand, b: Demand): Demand {
 
 function demandAt(scenario: Scenario, atMs: number, latencyMs: number): Demand {
   const requests = scenario.flow.filter((step) => step.kind === "http").length;
-  const thinkMs = scenario.flow.reduce((total, step) => total + (step.kind === "think" ? (step.minMs + step.maxMs) / 2 : 0), 0);
+  const thinkMs = scenario.flow.reduce(
+    (total, step) => total + (step.kind === "think" ? (step.minMs + step.maxMs) / 2 : 0),
+    0,
+  );
   const iterationMs = Math.max(requests * latencyMs + thinkMs, 1);
   const elapsedMs = atMs - scenario.startTimeMs;
   const iterationsPerSecond = iterationRate(scenario.executor, elapsedMs, iterationMs);

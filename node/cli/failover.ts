@@ -85,7 +85,8 @@ export class FailoverClient {
         if (!(error instanceof LoadswarmError)) throw error;
         // An agent that has just joined may not know yet what the one before knew: not its word for it. It may also
         // answer at the same address, behind a port that is forwarded.
-        const unknownYet = error instanceof RefusedError && error.status === 404 && (origin !== before || this.#answered);
+        const unknownYet =
+          error instanceof RefusedError && error.status === 404 && (origin !== before || this.#answered);
         if (error instanceof RefusedError && !unknownYet) throw error;
         first ??= error;
       }

@@ -21,7 +21,12 @@ export function readKeyFile(file: string): KeyObject {
   try {
     pem = readFileSync(file, "utf8");
   } catch (cause) {
-    throw new LoadswarmError("KEY_MISSING", `the operator's key ${file} cannot be read: ${fileReason(cause, "read")}`, make, cause);
+    throw new LoadswarmError(
+      "KEY_MISSING",
+      `the operator's key ${file} cannot be read: ${fileReason(cause, "read")}`,
+      make,
+      cause,
+    );
   }
   try {
     return readOperatorKey(pem);

@@ -30,7 +30,12 @@ export interface LoadedPlan {
  * @throws FaultsError with every fault; LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
 export function loadPlan(file: string, defaultTarget: string | null): LoadedPlan {
-  const text = readText(file, LIMITS.textBytes, "Give the path of a plan file in YAML or JSON, or - for stdin.", `plan ${file}`);
+  const text = readText(
+    file,
+    LIMITS.textBytes,
+    "Give the path of a plan file in YAML or JSON, or - for stdin.",
+    `plan ${file}`,
+  );
   const loaded = parseOrThrow(text, file, defaultTarget);
   const document = withFiles(loaded.document, file);
   if (document === loaded.document) return loaded;
@@ -47,13 +52,19 @@ export function loadPlan(file: string, defaultTarget: string | null): LoadedPlan
 function withFiles(document: string, file: string): string {
   const folder = dirname(file);
   const references = csvReferences(document);
-  const tables = references.map(({ table, csv }) => [table, readCsv(resolve(folder, csv), `${file}: data.${table}`)] as const);
+  const tables = references.map(
+    ({ table, csv }) => [table, readCsv(resolve(folder, csv), `${file}: data.${table}`)] as const,
+  );
   const withRows = references.length === 0 ? document : withTables(document, Object.fromEntries(tables));
   const paths = protoPaths(document);
   if (paths.length === 0) return withRows;
-  const read = (path: string): string => readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`);
+  const read = (path: string): string =>
+    readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`);
   const find = (path: string): string | null => (existsSync(path) ? realpathSync(path) : null);
-  return withProtos(withRows, descriptorOf(readProtos(paths, resolve(folder), { read, find }), methodsCalled(document)));
+  return withProtos(
+    withRows,
+    descriptorOf(readProtos(paths, resolve(folder), { read, find }), methodsCalled(document)),
+  );
 }
 
 /** Faults of a document that was made of this text, at the places where the user can mend them, and in their order. */
@@ -66,7 +77,9 @@ function placedIn(text: string, faults: readonly Fault[]): Fault[] {
 
 /** `scenarios.browse.flow[1].headers["x y"]`, taken apart. */
 function partsOf(path: string): (string | number)[] {
-  return Array.from(path.matchAll(/\[(\d+|"(?:[^"\\]|\\.)*")\]|[\w-]+/g), ([word, bracketed]) => (bracketed === undefined ? word : JSON.parse(bracketed)));
+  return Array.from(path.matchAll(/\[(\d+|"(?:[^"\\]|\\.)*")\]|[\w-]+/g), ([word, bracketed]) =>
+    bracketed === undefined ? word : JSON.parse(bracketed),
+  );
 }
 
 /** @throws FaultsError */

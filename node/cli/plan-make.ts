@@ -27,7 +27,11 @@ export function planOfUrl(url: URL, overrides: Overrides): string {
   }
   if (url.username !== "" || url.password !== "") {
     // As in a plan, and without repeating the URL: what is printed may end up in a log.
-    throw new LoadswarmError("USAGE", "the URL must not carry credentials", "Send them as a header of the step, in a plan.");
+    throw new LoadswarmError(
+      "USAGE",
+      "the URL must not carry credentials",
+      "Send them as a header of the step, in a plan.",
+    );
   }
   const duration = formatDuration(overrides.durationMs ?? DEFAULT_DURATION_MS);
   const path = url.pathname + url.search;

@@ -59,7 +59,8 @@ class BarProgress implements Progress {
 
   update(summary: Summary): void {
     const names = Object.keys(summary.scenarios);
-    if (this.#byScenario.size === 0 && names.length > (this.#stream.rows ?? names.length)) return this.#lines.update(summary);
+    if (this.#byScenario.size === 0 && names.length > (this.#stream.rows ?? names.length))
+      return this.#lines.update(summary);
     const width = Math.max(...names.map((name) => name.length));
     for (const [name, scenario] of Object.entries(summary.scenarios)) {
       const payload = { scenario: name.padEnd(width), detail: detailOf(summary, name) };

@@ -21,7 +21,9 @@ export function descriptorOf(root: Root, methods: readonly string[]): Descriptor
     for (const type of [resolvedRequestType!, resolvedResponseType!]) need(type, needed);
   }
   const partsOf = (space: NamespaceBase): Json =>
-    Object.fromEntries(space.nestedArray.map((each) => [each.name, partOf(each)] as const).filter(([, part]) => part !== null));
+    Object.fromEntries(
+      space.nestedArray.map((each) => [each.name, partOf(each)] as const).filter(([, part]) => part !== null),
+    );
   const partOf = (each: ReflectionObject): Json | null => {
     if (each instanceof Service) return servicePart(each, methods);
     const nested = "nestedArray" in each ? partsOf(each as NamespaceBase) : {};
@@ -29,21 +31,34 @@ export function descriptorOf(root: Root, methods: readonly string[]): Descriptor
     return { ...typePart(each as Type | Enum), ...(Object.keys(nested).length === 0 ? {} : { nested }) };
   };
   const nested = partsOf(root);
-  return known.length === methods.length ? { nested } : { nested, others: all.filter((each) => !methods.includes(each)).slice(0, LIMITS.protos) };
+  return known.length === methods.length
+    ? { nested }
+    : { nested, others: all.filter((each) => !methods.includes(each)).slice(0, LIMITS.protos) };
 }
 
 function need(type: Type | Enum, needed: Set<ReflectionObject>): void {
   if (needed.has(type)) return;
   needed.add(type);
-  if ("fieldsArray" in type) for (const { resolvedType } of type.fieldsArray) if (resolvedType !== null) need(resolvedType, needed);
+  if ("fieldsArray" in type)
+    for (const { resolvedType } of type.fieldsArray) if (resolvedType !== null) need(resolvedType, needed);
 }
 
 function servicePart(service: import("protobufjs").Service, methods: readonly string[]): Json | null {
   const called = service.methodsArray.filter(({ name }) => methods.includes(`${service.fullName.slice(1)}/${name}`));
   if (called.length === 0) return null;
   const parts = called.map((method) => {
-    const streams = { ...(method.requestStream === true ? { requestStream: true } : {}), ...(method.responseStream === true ? { responseStream: true } : {}) };
-    return [method.name, { requestType: method.resolvedRequestType!.fullName, responseType: method.resolvedResponseType!.fullName, ...streams }];
+    const streams = {
+      ...(method.requestStream === true ? { requestStream: true } : {}),
+      ...(method.responseStream === true ? { responseStream: true } : {}),
+    };
+    return [
+      method.name,
+      {
+        requestType: method.resolvedRequestType!.fullName,
+        responseType: method.resolvedResponseType!.fullName,
+        ...streams,
+      },
+    ];
   });
   return { methods: Object.fromEntries(parts) };
 }
@@ -55,7 +70,11 @@ function typePart(type: Type | Enum): Json {
   if (!("fieldsArray" in type)) return { edition: EDITION, values: { ...type.values } };
   const own = type.fieldsArray.filter(({ extend }) => extend === undefined);
   const oneofs = type.oneofsArray.map(({ name, oneof }) => [name, { oneof }] as const);
-  return { edition: EDITION, fields: Object.fromEntries(own.map((field) => [field.name, fieldPart(field)])), oneofs: Object.fromEntries(oneofs) };
+  return {
+    edition: EDITION,
+    fields: Object.fromEntries(own.map((field) => [field.name, fieldPart(field)])),
+    oneofs: Object.fromEntries(oneofs),
+  };
 }
 
 function fieldPart(field: Field): Json {
@@ -66,7 +85,10 @@ function fieldPart(field: Field): Json {
     ...(repeated && !field.packed ? { repeated_field_encoding: "EXPANDED" } : {}),
     ...(field.delimited ? { message_encoding: "DELIMITED" } : {}),
   };
-  const kept = { ...(options?.["default"] === undefined ? {} : { default: options["default"] }), ...(Object.keys(features).length === 0 ? {} : { features }) };
+  const kept = {
+    ...(options?.["default"] === undefined ? {} : { default: options["default"] }),
+    ...(Object.keys(features).length === 0 ? {} : { features }),
+  };
   return {
     id,
     type: resolvedType?.fullName ?? type,

@@ -63,7 +63,11 @@ function addBundled(root: Root, name: string, from: string, folder: string): voi
   const protobuf = require("protobufjs") as typeof import("protobufjs");
   const common = name.startsWith("google/protobuf/") ? protobuf.common.get(name) : null;
   const json = common ?? lessCommon(name);
-  if (json === null) throw invalid(`${from} imports ${name}, which is nowhere`, `It is looked for in ${folder}, beside the file, and in the folders above.`);
+  if (json === null)
+    throw invalid(
+      `${from} imports ${name}, which is nowhere`,
+      `It is looked for in ${folder}, beside the file, and in the folders above.`,
+    );
   root.addJSON(json.nested!);
 }
 

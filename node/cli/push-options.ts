@@ -115,6 +115,7 @@ export function pushConfig(values: PushValues): {
 
 /** The same for the environment of agents in processes of their own: everybody may read arguments, and headers hold keys. */
 export function pushEnvironment(values: PushValues): Record<string, string> {
-  const text = ({ name, type }: (typeof PUSH)[number]) => `${String(values[name] ?? "")}${type === "duration" ? "ms" : ""}`;
+  const text = ({ name, type }: (typeof PUSH)[number]) =>
+    `${String(values[name] ?? "")}${type === "duration" ? "ms" : ""}`;
   return Object.fromEntries(PUSH.map((spec) => [variableOf(spec.name), text(spec)]));
 }

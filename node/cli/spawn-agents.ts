@@ -25,7 +25,9 @@ export interface SpawnOptions {
 
 /** The environment without what it tells agents: meant for another, it would set the children of a command against each other. */
 export function withoutSettings(env: SpawnOptions["env"]): SpawnOptions["env"] {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("LOADSWARM_") || name === "LOADSWARM_DEBUG"));
+  return Object.fromEntries(
+    Object.entries(env).filter(([name]) => !name.startsWith("LOADSWARM_") || name === "LOADSWARM_DEBUG"),
+  );
 }
 
 /** A child process that is a ready agent. */
@@ -95,7 +97,8 @@ export class AgentProcesses {
   async start({ env, name, join, flags }: SpawnOptions): Promise<AgentProcess> {
     const args = ["agent", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--name", name, "--json", ...flags];
     if (join.length > 0) args.push("--join", join.join(","));
-    if (this.#isEnding) throw new LoadswarmError("INTERNAL", `${name} is not started any more`, "The command was ended.");
+    if (this.#isEnding)
+      throw new LoadswarmError("INTERNAL", `${name} is not started any more`, "The command was ended.");
     // Its own process group: Ctrl-C is for the parent, which then ends its children in order. The fourth channel
     // carries nothing: it breaks when the parent is gone, however it went, and then the child leaves.
     const child = spawn(process.execPath, [MAIN, ...args], {

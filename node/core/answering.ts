@@ -63,7 +63,8 @@ export class Answering {
 
   nextMs(): number {
     let next = NEVER;
-    for (const service of this.#services) next = Math.min(next, service.overMs, hasPart(service) ? service.nextPartMs : NEVER);
+    for (const service of this.#services)
+      next = Math.min(next, service.overMs, hasPart(service) ? service.nextPartMs : NEVER);
     return next;
   }
 
@@ -102,7 +103,8 @@ export class Answering {
     service.overMs = this.#errands.isComplete(errand) ? nowMs : nowMs + scope.patienceMs;
     for (const report of this.#reportsFor(service)) errand.hold(report);
     // One frame each: together those of many dead members might be too much for one.
-    for (const report of errand.held.values()) this.#out.send(from, { reports: [report], gathered: { id: gather.id, more: true } });
+    for (const report of errand.held.values())
+      this.#out.send(from, { reports: [report], gathered: { id: gather.id, more: true } });
     this.#out.send(from, { gathered: { id: gather.id, part: errand.takePart() } });
   }
 

@@ -20,7 +20,9 @@ export function withScaling(control: RunControl, scaling: Scaling): RunControl {
 
 /** Equal orders, equal texts; "" if there is none. */
 export function scalingText(scaling: Scaling): string {
-  return scaling === undefined ? "" : `${scaling.orderedAtMs}${scaling.factors.map(({ fromMs, factor }) => ` ${fromMs}:${factor}`).join("")}`;
+  return scaling === undefined
+    ? ""
+    : `${scaling.orderedAtMs}${scaling.factors.map(({ fromMs, factor }) => ` ${fromMs}:${factor}`).join("")}`;
 }
 
 /** `factor` from an instant on, and until then what will have begun by `begunMs`: what was to begin later never does. */

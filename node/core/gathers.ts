@@ -65,7 +65,13 @@ export class Gathers {
   readonly #roundTripMs: () => number;
   readonly #open = new Set<Gathering>();
 
-  constructor(self: MemberId, membership: Surroundings, errands: Errands, delegating: Delegating, roundTripMs: () => number) {
+  constructor(
+    self: MemberId,
+    membership: Surroundings,
+    errands: Errands,
+    delegating: Delegating,
+    roundTripMs: () => number,
+  ) {
     this.#self = self;
     this.#membership = membership;
     this.#errands = errands;
@@ -203,7 +209,10 @@ export class Gathers {
     const avoid = isSecond ? NOBODY : copyOf(collected.failed, view.size);
     // Where few did not do, packets are being lost, and at each hop some more.
     const fanOut = (isEmpty(dialled) ? 1 : 2) * FAN_OUT + Math.floor(this.#farMs(FAN_OUT_PER_MS));
-    insertAll(already, this.#delegating.directly(errand, lineage, { ask, avoid, silent: NOBODY, patienceMs }, fanOut, nowMs));
+    insertAll(
+      already,
+      this.#delegating.directly(errand, lineage, { ask, avoid, silent: NOBODY, patienceMs }, fanOut, nowMs),
+    );
     return errand.open > 0;
   }
 }

@@ -3,8 +3,17 @@
 import type { MemberId } from "./events.ts";
 import type { Frame, LineageId, Standing } from "./frame.ts";
 import {
-  APART_KEPT, FLUSH_LATE_FACTOR, FLUSH_MS, FLUSH_SOON_MS, PULL_APART_EVERY_MS, PULL_EVERY_MS, QUIET_FLUSH_MS,
-  SPARE_LINK_MS, WINDOW_MS, windowOf, ZOMBIE_LINK_MS,
+  APART_KEPT,
+  FLUSH_LATE_FACTOR,
+  FLUSH_MS,
+  FLUSH_SOON_MS,
+  PULL_APART_EVERY_MS,
+  PULL_EVERY_MS,
+  QUIET_FLUSH_MS,
+  SPARE_LINK_MS,
+  WINDOW_MS,
+  windowOf,
+  ZOMBIE_LINK_MS,
 } from "./limits.ts";
 import type { Membership } from "./membership.ts";
 import type { Outbox } from "./outbox.ts";
@@ -101,7 +110,8 @@ export class Gossip {
   received(peer: Peer, frame: Frame, localMs: number): boolean {
     peer.heardMs = localMs;
     if (frame.goodbye === true) peer.isLeaving = true;
-    if (frame.gather !== undefined || frame.gathered !== undefined || frame.reports !== undefined) peer.usedMs = localMs;
+    if (frame.gather !== undefined || frame.gathered !== undefined || frame.reports !== undefined)
+      peer.usedMs = localMs;
     if (frame.pull === true && localMs >= peer.toldMs + PULL_EVERY_MS / 2) {
       peer.toldMs = localMs;
       this.#surroundings.tellAll(peer.id);
@@ -132,7 +142,10 @@ export class Gossip {
   isChangingOver(localMs: number): boolean {
     const rank = this.#surroundings.rank();
     const isAsked = ({ standing, inVain, pulledMs }: Peer) =>
-      inVain === 1 && localMs < pulledMs + PULL_EVERY_MS && standing !== null && this.#membership.yieldsTo(standing, rank);
+      inVain === 1 &&
+      localMs < pulledMs + PULL_EVERY_MS &&
+      standing !== null &&
+      this.#membership.yieldsTo(standing, rank);
     return [...this.#peers.values()].some(isAsked);
   }
 
@@ -157,7 +170,10 @@ export class Gossip {
     const isSame = standing.view < mine || (standing.digest === this.#digest() && (standing.runs ?? runs) === runs);
     if (isSame) peer.differsMs = Number.POSITIVE_INFINITY;
     else if (peer.differsMs === Number.POSITIVE_INFINITY) peer.differsMs = localMs;
-    else if (localMs >= Math.max(peer.differsMs, this.#newsMs, this.#comparedMs) + PULL_EVERY_MS && !this.#isBeforeItsTurn(peer)) {
+    else if (
+      localMs >= Math.max(peer.differsMs, this.#newsMs, this.#comparedMs) + PULL_EVERY_MS &&
+      !this.#isBeforeItsTurn(peer)
+    ) {
       this.#comparedMs = localMs;
       this.#pull(peer, localMs);
     }
@@ -177,7 +193,8 @@ export class Gossip {
    * would be asked for ever, also if it knows no more than I.
    */
   #isBeforeItsTurn({ pulledMs }: Peer): boolean {
-    const isNext = (one: Peer) => one.differsMs < Number.POSITIVE_INFINITY && one.pulledMs < pulledMs && one.heardMs >= this.#comparedMs;
+    const isNext = (one: Peer) =>
+      one.differsMs < Number.POSITIVE_INFINITY && one.pulledMs < pulledMs && one.heardMs >= this.#comparedMs;
     return [...this.#peers.values()].some(isNext);
   }
 
@@ -193,7 +210,9 @@ export class Gossip {
 
   /** The neighbours are about to be told: what was heard until now has to be thought about before. */
   isDue(localMs: number): boolean {
-    return this.#isResting || this.#peers.size === 0 || localMs >= this.#flushAtMs || localMs >= this.#flushedMs + WINDOW_MS;
+    return (
+      this.#isResting || this.#peers.size === 0 || localMs >= this.#flushAtMs || localMs >= this.#flushedMs + WINDOW_MS
+    );
   }
 
   /** Time passes, and this turn came so late: what is news is told, links that are of no use are closed. */
@@ -222,7 +241,10 @@ export class Gossip {
     const everyMs = isUrgent ? this.#gatherMs : QUIET_FLUSH_MS;
     if (hasNews) this.#flushAtMs = Math.min(this.#flushAtMs, Math.max(this.#flushedMs + everyMs, soonMs));
     if (!this.#membership.agreement.isUndecided()) return;
-    this.#flushAtMs = Math.min(this.#flushAtMs, Math.max(Math.max(this.#flushedMs, this.#lookedMs) + this.#gatherMs, soonMs));
+    this.#flushAtMs = Math.min(
+      this.#flushAtMs,
+      Math.max(Math.max(this.#flushedMs, this.#lookedMs) + this.#gatherMs, soonMs),
+    );
   }
 
   /** At once, whatever the rhythm. */
@@ -275,7 +297,8 @@ export class Gossip {
       const echo = this.#time.echo(peer.clock, localMs);
       const isSpare = this.#isSpare(peer);
       // It stands in for a neighbour now, over a link that was there before.
-      if (!isSpare && peer.leftOutIn === standing.view && this.#membership.neighbours.includes(peer.id)) this.#tellUndecided(peer, localMs);
+      if (!isSpare && peer.leftOutIn === standing.view && this.#membership.neighbours.includes(peer.id))
+        this.#tellUndecided(peer, localMs);
       peer.leftOutIn = isSpare ? standing.view : 0;
       if (echo !== null) this.#out.send(peer.id, isSpare ? { standing, echo } : { ...frame, echo });
       else if (!isSpare) this.#out.send(peer.id, frame);

@@ -72,7 +72,10 @@ export class Handing {
     const { members } = this.#membership;
     const gone = this.#reports.all().filter(({ snapshot }) => members.get(snapshot.member)?.state !== "alive");
     const lastMs = new Map<RunId, number>();
-    for (const { snapshot: { run, atMs } } of gone) lastMs.set(run, Math.max(atMs, lastMs.get(run) ?? 0));
+    for (const {
+      snapshot: { run, atMs },
+    } of gone)
+      lastMs.set(run, Math.max(atMs, lastMs.get(run) ?? 0));
     gone.sort((a, b) => lastMs.get(b.snapshot.run)! - lastMs.get(a.snapshot.run)!);
     let room = HANDED_AT_ONCE;
     const reports = gone.filter(({ snapshot }) => (room -= numbersIn(snapshot)) >= 0);
@@ -136,7 +139,9 @@ export class Handing {
   /** Everything it has of itself since what is held here, as an asker of one agent alone gets it. */
   #askForAll(run: RunId, peer: MemberId): void {
     if (!this.#out.links.has(peer)) return;
-    const have = this.#reports.members(run).map((member) => ({ member, sequence: this.#reports.sequence(run, member) }));
+    const have = this.#reports
+      .members(run)
+      .map((member) => ({ member, sequence: this.#reports.sequence(run, member) }));
     this.#out.send(peer, { gather: { id: NO_ERRAND, run, have } });
   }
 
@@ -157,7 +162,8 @@ function isTooSoon(snapshot: Snapshot, last: Handed): boolean {
 /** Nearly all there are: two for each bucket of a sketch. */
 function numbersIn({ totals, points }: Snapshot): number {
   let buckets = 0;
-  for (const { duration, latency, waiting } of totals.steps) buckets += duration.index.length + latency.index.length + waiting.index.length;
+  for (const { duration, latency, waiting } of totals.steps)
+    buckets += duration.index.length + latency.index.length + waiting.index.length;
   for (const { duration } of points) buckets += duration.index.length;
   return 2 * buckets;
 }

@@ -66,9 +66,7 @@ export class Judging {
   }
 
   #judged(nowMs: number): RunRecord[] {
-    return this.#runs
-      .active(nowMs)
-      .filter(({ control, spec }) => control.startAtMs !== null && mayEndEarly(spec.plan));
+    return this.#runs.active(nowMs).filter(({ control, spec }) => control.startAtMs !== null && mayEndEarly(spec.plan));
   }
 
   /** Whether this agent is one of those who look. */

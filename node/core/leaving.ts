@@ -72,7 +72,8 @@ export class Leaving {
     if (nowMs >= this.#atMs + DRAIN_MS) return true;
     const { id, fromMs } = this.#membership.own();
     // Also if it was stopped before the first report.
-    const tookPart = (run: RunRecord): boolean => this.#runs.isOurs(run) && endAtMs(run) > Math.max(fromMs, run.control.startAtMs!);
+    const tookPart = (run: RunRecord): boolean =>
+      this.#runs.isOurs(run) && endAtMs(run) > Math.max(fromMs, run.control.startAtMs!);
     return this.#runs
       .all()
       .filter(({ control }) => control.startAtMs !== null && control.startAtMs < this.#atMs)

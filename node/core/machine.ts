@@ -152,7 +152,11 @@ export class SwarmMachine {
     const { token } = input;
     switch (input.kind) {
       case "publish": {
-        const published = this.#publishing.publish(input, this.#nowMs, !this.#gossip.isChangingOver(this.#time.localMs(this.#nowMs)));
+        const published = this.#publishing.publish(
+          input,
+          this.#nowMs,
+          !this.#gossip.isChangingOver(this.#time.localMs(this.#nowMs)),
+        );
         if (published.kind === "published" && published.created) this.#work.announce([published.run]);
         return this.#out.answer(token, published);
       }
@@ -197,7 +201,8 @@ export class SwarmMachine {
   #frame(from: MemberId, frame: Frame, localMs: number): boolean {
     // Gossipsub's messages have no link of their own.
     const peer = this.#gossip.peer(from);
-    const isOurs = peer !== undefined && (this.#gossip.received(peer, frame, localMs) || this.#follows(peer, frame, localMs));
+    const isOurs =
+      peer !== undefined && (this.#gossip.received(peer, frame, localMs) || this.#follows(peer, frame, localMs));
     if (isOurs && frame.standing !== undefined) {
       this.#membership.heard(from, this.#nowMs, frame.standing.restsFrom);
       if (!this.#membership.hear(frame, from, this.#nowMs)) this.unheard++;
@@ -246,7 +251,8 @@ export class SwarmMachine {
     const idle = this.runs.rank(this.#nowMs) !== 2;
     if (this.runs.isOn(this.#nowMs)) this.#membership.agreement.disturb(this.#nowMs);
     const decides = this.#gossip.isDue(localMs);
-    if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides)) this.#sharesChanged();
+    if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides))
+      this.#sharesChanged();
     if (!this.#membership.isKnocking && this.#time.isSure(localMs)) {
       this.#followTime(true, localMs);
       this.#weighing.beforeKnocking(this.#nowMs);
@@ -325,13 +331,15 @@ export class SwarmMachine {
       const summary = run && this.#results.summary(gathering, run, this.#nowMs);
       if (summary === null) continue;
       // Forgotten meanwhile; or it goes on among agents of whom none is here yet.
-      const isUnknown = run === undefined || summary === undefined || (!this.runs.isOurs(run) && summary.agents.reported === 0);
+      const isUnknown =
+        run === undefined || summary === undefined || (!this.runs.isOurs(run) && summary.agents.reported === 0);
       const answer = isUnknown ? ({ kind: "unknownRun" } as const) : ({ kind: "summary", summary } as const);
       for (const token of gathering.tokens) this.#out.answer(token, answer);
       // A few that are cut off may end a run only where they go on with it.
       const mayEnd = run?.spec.plan.onMinority === "hold" || this.#results.isOfMajority(gathering);
       // Whoever is told that it is finished may publish its plan again at once, and means another run.
-      if (!isUnknown && mayEnd && (gathering.forJudge || summary.state === "finished")) this.#work.change(this.#judging.verdict(run, summary, this.#nowMs), this.#nowMs);
+      if (!isUnknown && mayEnd && (gathering.forJudge || summary.state === "finished"))
+        this.#work.change(this.#judging.verdict(run, summary, this.#nowMs), this.#nowMs);
     }
   }
 

@@ -30,10 +30,16 @@ export function merged(a: MemberRecord, b: MemberRecord): MemberRecord {
  * The same words with another state and other times. Everybody who hears of a view makes the same of the same record, and in
  * the simulator thousands do: they get the same object, or none would fit into memory.
  */
-export function revised(record: MemberRecord, state: MemberRecord["state"], fromMs: number, untilMs: number): MemberRecord {
+export function revised(
+  record: MemberRecord,
+  state: MemberRecord["state"],
+  fromMs: number,
+  untilMs: number,
+): MemberRecord {
   if (record.state === state && record.fromMs === fromMs && record.untilMs === untilMs) return record;
   const known = revisions.get(record);
-  if (known !== undefined && known.state === state && known.fromMs === fromMs && known.untilMs === untilMs) return known;
+  if (known !== undefined && known.state === state && known.fromMs === fromMs && known.untilMs === untilMs)
+    return known;
   const made = { ...record, state, fromMs, untilMs };
   revisions.set(record, made);
   return made;
@@ -142,7 +148,9 @@ export class Members {
       const next = views[last + 1];
       if (next === undefined) this.replace(asAgreed(record, views[last]!.memberOf(record.id)));
       else if (record.untilMs === NEVER && !this.beginsAnew(record, next.number, startOf(next.fromWindow))) {
-        this.replace(revised(record, record.state === "left" ? "left" : "lost", record.fromMs, startOf(next.fromWindow)));
+        this.replace(
+          revised(record, record.state === "left" ? "left" : "lost", record.fromMs, startOf(next.fromWindow)),
+        );
       }
     }
   }
@@ -224,7 +232,16 @@ export function unknown(member: ViewMember): MemberRecord {
   const known = nobodies.get(member);
   if (known !== undefined) return known;
   const nothing = { name: "", zone: "", addresses: [], api: "" };
-  const made = { id: member.id, incarnation: 0, state: "alive", ...nothing, weight: 1, view: 0, fromMs: NEVER, untilMs: NEVER } as const;
+  const made = {
+    id: member.id,
+    incarnation: 0,
+    state: "alive",
+    ...nothing,
+    weight: 1,
+    view: 0,
+    fromMs: NEVER,
+    untilMs: NEVER,
+  } as const;
   nobodies.set(member, made);
   return made;
 }

@@ -81,7 +81,13 @@ export class Membership {
       // In a flood every record comes over every link.
       if (this.members.get(told.id) === told) continue;
       const seat = this.#agreement.view.memberOf(told.id);
-      if (seat === undefined && !isMember && told.id !== from && !(wasMember && this.#agreement.chain.remembers(told.id))) continue;
+      if (
+        seat === undefined &&
+        !isMember &&
+        told.id !== from &&
+        !(wasMember && this.#agreement.chain.remembers(told.id))
+      )
+        continue;
       if (seat !== undefined && wasLostElsewhere(told, this.#agreement.view.number)) continue;
       const record = asAgreed(told, seat);
       if (record.id === this.#self) {
@@ -92,7 +98,9 @@ export class Membership {
       const admitted = this.#admitted.get(record.id);
       const isAwaited = admitted !== undefined && record.incarnation >= admitted.incarnation;
       if (isAwaited) this.#admitted.delete(record.id);
-      const known = this.members.merge(isAwaited ? revised(record, record.state, admitted.fromMs, record.untilMs) : record);
+      const known = this.members.merge(
+        isAwaited ? revised(record, record.state, admitted.fromMs, record.untilMs) : record,
+      );
       if (known === null) continue;
       this.#news.add(record.id);
       this.#wishes.review(known);
@@ -133,7 +141,9 @@ export class Membership {
 
   /** Nobody stays who could take over. */
   isLastToGo(): boolean {
-    return this.members.all().every(({ id, state, untilMs }) => id === this.#self || state !== "alive" || untilMs !== NEVER);
+    return this.members
+      .all()
+      .every(({ id, state, untilMs }) => id === this.#self || state !== "alive" || untilMs !== NEVER);
   }
 
   /** Whether a peer's lineage is to be followed instead of mine; `rank` as in Standing. A run that waits is everybody's, and counts for neither. */
@@ -178,7 +188,11 @@ export class Membership {
     left.cut(from, nowMs);
     left.turn(left.nextMs(), nowMs);
     this.take(records, nowMs);
-    this.#renew({ view: left.view.number, fromMs: startOf(left.view.memberOf(this.#self)?.fromWindow ?? NEVER), untilMs: NEVER });
+    this.#renew({
+      view: left.view.number,
+      fromMs: startOf(left.view.memberOf(this.#self)?.fromWindow ?? NEVER),
+      untilMs: NEVER,
+    });
     this.#neighbours.choose(left.view);
     return true;
   }
@@ -237,7 +251,12 @@ export class Membership {
     if (isBelieved) agreement.take({ commits: data.commits }, nowMs);
     if (isBelieved && data.base.number <= agreement.view.number) return;
     const chain = agreement.seesMajority(nowMs) ? null : Chain.of(data);
-    if (chain === null || chain.current.number <= agreement.view.number || !(isBelieved || this.#isRescue(chain, from, nowMs))) return;
+    if (
+      chain === null ||
+      chain.current.number <= agreement.view.number ||
+      !(isBelieved || this.#isRescue(chain, from, nowMs))
+    )
+      return;
     if (!isBelieved) agreement.take({ commits: data.commits }, nowMs);
     if (agreement.view.number >= chain.current.number) return;
     this.#agreement = new Agreement(this.#self, agreement.lineage, chain, this.#wishes, nowMs, this.#out.dropped);
@@ -267,7 +286,8 @@ export class Membership {
     if (decides) for (const id of this.#agreement.unheard(nowMs)) this.#neighbours.miss(id);
     this.#neighbours.turn(this.#agreement.view);
     if (nowMs >= this.#comeBackMs) this.#comeBack();
-    if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs)) this.#majorityMs = nowMs;
+    if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs))
+      this.#majorityMs = nowMs;
     // Whoever has never been let in owes nothing to a run that is on; and who is outside, but hears a majority, may soon be let in.
     const isBound = !isIdle && this.#agreement.chain.remembers(this.#self);
     const mayComeIn = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
@@ -284,7 +304,12 @@ export class Membership {
   #found(nowMs: number): Agreement {
     const window = windowOf(nowMs);
     this.#renew({ view: 1, fromMs: startOf(window), untilMs: NEVER });
-    const member = { id: this.#self, incarnation: this.own().incarnation, weight: weightOf(this.own()), fromWindow: window };
+    const member = {
+      id: this.#self,
+      incarnation: this.own().incarnation,
+      weight: weightOf(this.own()),
+      fromWindow: window,
+    };
     const lineage = newLineage(this.#self, ++this.#foundings, nowMs);
     const chain = new Chain(AgreedView.of({ number: 1, fromWindow: window, members: [member] }));
     this.#wishes.follow(chain);
@@ -305,7 +330,8 @@ export class Membership {
       const record = this.members.get(member.id) ?? unknown(member);
       this.#out.emit({ type: "joined", member: member.id, name: record.name, atMs: nowMs });
       // Its words may come after the view: then its time waits for them.
-      if (record.incarnation >= member.incarnation || record.untilMs === NEVER) this.members.merge(revised(record, record.state, atMs, record.untilMs));
+      if (record.incarnation >= member.incarnation || record.untilMs === NEVER)
+        this.members.merge(revised(record, record.state, atMs, record.untilMs));
       else this.#admitted.set(member.id, { incarnation: member.incarnation, fromMs: atMs });
     }
     for (const { id } of before.members) {

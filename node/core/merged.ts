@@ -1,7 +1,15 @@
 // All agents' reports on one run as one: totals added, series added by interval. Percentiles come from merged sketches.
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../metrics/merge.ts";
-import type { CheckTotals, Interval, ScenarioTotals, SketchData, Snapshot, StepTotals, Totals } from "../metrics/results.ts";
+import type {
+  CheckTotals,
+  Interval,
+  ScenarioTotals,
+  SketchData,
+  Snapshot,
+  StepTotals,
+  Totals,
+} from "../metrics/results.ts";
 import { EMPTY_SKETCH, mergeSketch } from "../metrics/sketch.ts";
 import type { MemberId } from "./events.ts";
 import type { Check, RequestStep, Plan, Scenario } from "../plan/types.ts";
@@ -35,7 +43,13 @@ export interface AddedUp {
   readonly atMs: number;
 }
 
-export const NOTHING_ADDED_UP: AddedUp = { totals: NO_TOTALS, intervals: [], reported: new Set(), done: new Set(), atMs: 0 };
+export const NOTHING_ADDED_UP: AddedUp = {
+  totals: NO_TOTALS,
+  intervals: [],
+  reported: new Set(),
+  done: new Set(),
+  atMs: 0,
+};
 
 /** The whole swarm's results on a run, with the plan's names put back to the indices that travel. */
 export interface Merged {
@@ -54,7 +68,10 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
   );
   const judged = flow.flatMap(({ scenario, step }) => step.checks.map((check) => ({ scenario, step, check })));
   const nothing = emptyTotals({ scenarios: plan.scenarios.length, steps: flow.length, checks: judged.length });
-  const totals = snapshots.reduce<Totals>((sum, snapshot) => mergeTotals(sum, snapshot.totals), mergeTotals(nothing, rest.totals));
+  const totals = snapshots.reduce<Totals>(
+    (sum, snapshot) => mergeTotals(sum, snapshot.totals),
+    mergeTotals(nothing, rest.totals),
+  );
   return {
     scenarios: plan.scenarios.map((scenario, index) => ({ scenario, totals: totals.scenarios[index]! })),
     steps: flow.map((entry, index) => ({ ...entry, totals: totals.steps[index]! })),

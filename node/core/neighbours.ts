@@ -64,7 +64,8 @@ export class Neighbours {
 
   #inRings(view: AgreedView): MemberId[] {
     const position = view.positionOf(this.#self);
-    const among = (ids: readonly MemberId[]) => neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
+    const among = (ids: readonly MemberId[]) =>
+      neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
     // Those who are missed are dialled on: it may be a firewall that is in the way, of all of them.
     const agreed = position < 0 ? among(view.ids) : view.neighboursOf(position).map((one) => view.members[one]!.id);
     const isMissed = (id: MemberId) => this.#missed.has(id);

@@ -28,7 +28,11 @@ export class Publishing {
    * The run that publishing this plan means: a new one, or the one that is on already; or why there is none. `stays`: this agent is not
    * about to follow another lineage, for then the others of this one are too, and a run that was given its start here would be offered by nobody.
    */
-  publish(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean): Extract<Answer, { kind: "published" | "tooManyRuns" | "keySpent" }> {
+  publish(
+    input: Extract<In, { kind: "publish" }>,
+    nowMs: number,
+    stays: boolean,
+  ): Extract<Answer, { kind: "published" | "tooManyRuns" | "keySpent" }> {
     const { plan, document, planHash, keyHash, permit } = input;
     const startAtMs = nowMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
     const id = this.#runs.idFor(plan.name, planHash, keyHash, nowMs);
@@ -48,9 +52,13 @@ export class Publishing {
         ...(permit === undefined ? {} : { permit }),
       },
       // Who has never been let in cannot tell whether anybody stays in the lineage: a member that sees a majority gives the run its start.
-      control: stays && this.#membership.agreement.chain.remembers(this.#self) && nowMs >= this.#mayStartMs() && this.#hasEnoughAgents(plan)
-        ? firstControl(this.#self, startAtMs, this.#lineage())
-        : firstControl(this.#self, null, null),
+      control:
+        stays &&
+        this.#membership.agreement.chain.remembers(this.#self) &&
+        nowMs >= this.#mayStartMs() &&
+        this.#hasEnoughAgents(plan)
+          ? firstControl(this.#self, startAtMs, this.#lineage())
+          : firstControl(this.#self, null, null),
     };
     this.#runs.merge(record, nowMs);
     return { kind: "published", run: record, created: true };
@@ -63,11 +71,17 @@ export class Publishing {
     const found = run === undefined ? this.#runs.all() : [run];
     // The time of another swarm may be behind or ahead: its run ends when it hears of that (`stoppedByNow`).
     const atMs = (one: RunRecord) => (this.#runs.isOurs(one) ? nowMs : endAtMs(one) - 1);
-    return found.filter((one) => isActive(one, nowMs)).map((one) => this.#amend(one, { stopAtMs: atMs(one), stopReason: "stopped" }, nowMs));
+    return found
+      .filter((one) => isActive(one, nowMs))
+      .map((one) => this.#amend(one, { stopAtMs: atMs(one), stopReason: "stopped" }, nowMs));
   }
 
   /** From the moment on by which all have heard of it the run is to do so many times what its plan says. */
-  scale(which: RunId, factor: number, nowMs: number): Extract<Answer, { kind: "scaled" | "notScaled" | "cutOff" | "unknownRun" }> {
+  scale(
+    which: RunId,
+    factor: number,
+    nowMs: number,
+  ): Extract<Answer, { kind: "scaled" | "notScaled" | "cutOff" | "unknownRun" }> {
     const run = this.#runs.get(which);
     if (run === undefined || !this.#runs.isOurs(run)) return { kind: "unknownRun" };
     const { scaling, startAtMs } = run.control;
@@ -78,7 +92,12 @@ export class Publishing {
     if (!this.#membership.agreement.seesMajority(nowMs)) return { kind: "cutOff" };
     const sinceMs = (atMs: number | null) => (startAtMs === null || atMs === null ? 0 : Math.ceil(atMs - startAtMs));
     // What begins until half of them have heard of this has to be left.
-    const factors = changedFrom(scaling?.factors ?? [], sinceMs(fromMs), factor, sinceMs(nowMs + this.#startLeadMs / 4));
+    const factors = changedFrom(
+      scaling?.factors ?? [],
+      sinceMs(fromMs),
+      factor,
+      sinceMs(nowMs + this.#startLeadMs / 4),
+    );
     if (factors.length > MOST_FACTORS) return { kind: "notScaled", because: "tooOften" };
     const orderedAtMs = Math.max(nowMs, (scaling?.orderedAtMs ?? 0) + 1);
     return { kind: "scaled", run: this.#amend(run, { scaling: { orderedAtMs, factors } }, nowMs), fromMs };
@@ -99,11 +118,15 @@ export class Publishing {
   }
 
   #changeOf(run: RunRecord, nowMs: number): Partial<RunControl> | null {
-    const { spec: { plan, notAfterMs }, control: { startAtMs } } = run;
+    const {
+      spec: { plan, notAfterMs },
+      control: { startAtMs },
+    } = run;
     const isWaiting = startAtMs === null;
     // Before it begins everybody who knows both withdraws it (`Work`).
     if (isWaiting ? !this.#hasEnoughAgents(plan) : nowMs < startAtMs) return null;
-    if (this.#runs.surplusTwin(run, nowMs) === run) return isWaiting ? withdrawn(run).control : { stopAtMs: nowMs, stopReason: "stopped" };
+    if (this.#runs.surplusTwin(run, nowMs) === run)
+      return isWaiting ? withdrawn(run).control : { stopAtMs: nowMs, stopReason: "stopped" };
     const nextStartMs = nowMs + this.#leadMs(plan);
     const hasTime = nextStartMs + durationMs(plan) <= notAfterMs;
     return isWaiting && hasTime ? { startAtMs: nextStartMs, lineage: this.#lineage() } : null;

@@ -33,7 +33,8 @@ export class Reports {
     const known = held?.latest.sequence ?? 0;
     if (snapshot.sequence <= known || since > known) return false;
     const points = held?.points ?? new Map();
-    for (const point of snapshot.points) points.set(point.index, { point, sequence: snapshot.sequence, atMs: snapshot.atMs });
+    for (const point of snapshot.points)
+      points.set(point.index, { point, sequence: snapshot.sequence, atMs: snapshot.atMs });
     if (held === undefined) members.set(snapshot.member, { latest: snapshot, points });
     else held.latest = snapshot;
     this.#runs.set(snapshot.run, members);

@@ -60,7 +60,10 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
 export function endAtMs(run: RunRecord): number {
   const { control, spec } = run;
   const { plan } = spec;
-  const planned = control.startAtMs === null ? spec.notAfterMs - durationMs(plan) - plan.start.delayMs : control.startAtMs + durationMs(plan);
+  const planned =
+    control.startAtMs === null
+      ? spec.notAfterMs - durationMs(plan) - plan.start.delayMs
+      : control.startAtMs + durationMs(plan);
   return Math.min(planned, control.stopAtMs ?? Number.POSITIVE_INFINITY, spec.notAfterMs);
 }
 
@@ -85,7 +88,11 @@ export function isFarAhead({ spec, control }: RunRecord, nowMs: number): boolean
   const latestMs = nowMs + CLOCKS_APART_MS;
   if ((control.scaling?.orderedAtMs ?? 0) > latestMs) return true;
   const startsBy = latestMs + spec.plan.start.delayMs;
-  return spec.publishedAtMs > latestMs || (control.startAtMs ?? 0) > startsBy || spec.notAfterMs > notAfterOf(spec.plan, startsBy);
+  return (
+    spec.publishedAtMs > latestMs ||
+    (control.startAtMs ?? 0) > startsBy ||
+    spec.notAfterMs > notAfterOf(spec.plan, startsBy)
+  );
 }
 
 /** By the clock alone: once load has ended, iterations may still be in flight. */
@@ -108,7 +115,9 @@ export function withdrawn({ spec, control }: RunRecord): RunRecord {
 /** Whoever stops a run of another swarm may have a time that is ahead: the run ends when its own swarm hears of it. */
 export function stoppedByNow(run: RunRecord, nowMs: number): RunRecord {
   const { stopAtMs } = run.control;
-  return stopAtMs === null || stopAtMs <= nowMs + SURE_MS ? run : { ...run, control: { ...run.control, stopAtMs: nowMs } };
+  return stopAtMs === null || stopAtMs <= nowMs + SURE_MS
+    ? run
+    : { ...run, control: { ...run.control, stopAtMs: nowMs } };
 }
 
 /** The register of a run just published. */

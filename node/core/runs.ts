@@ -4,9 +4,27 @@ import { type Dropped, nothingDropped } from "./dropped.ts";
 import type { RunId, RunRecord } from "./events.ts";
 import { withScaling } from "./factors.ts";
 import type { ForgottenRun, LineageId, Standing } from "./frame.ts";
-import { ACTIVE_RUNS, ENDED_RUNS, FORGET_AFTER_MS, FORGOTTEN_KEPT, PLAN_CHARACTERS, ROOM_FOR_OTHERS, RUNS_KEPT } from "./limits.ts";
+import {
+  ACTIVE_RUNS,
+  ENDED_RUNS,
+  FORGET_AFTER_MS,
+  FORGOTTEN_KEPT,
+  PLAN_CHARACTERS,
+  ROOM_FOR_OTHERS,
+  RUNS_KEPT,
+} from "./limits.ts";
 import { hash32 } from "./rings.ts";
-import { endAtMs, isActive, isEnding, isFarAhead, mergeControl, mergeRivals, mergeSpec, sameControl, withdrawn } from "./run-record.ts";
+import {
+  endAtMs,
+  isActive,
+  isEnding,
+  isFarAhead,
+  mergeControl,
+  mergeRivals,
+  mergeSpec,
+  sameControl,
+  withdrawn,
+} from "./run-record.ts";
 
 const suffixOf = (keyHash: string): string => `-${keyHash.slice(0, 10)}`;
 
@@ -66,7 +84,8 @@ export class Runs {
    * with that run, so that a share of it would not be offered.
    */
   rank(nowMs: number): Standing["rank"] {
-    for (const run of this.#runs.values()) if (this.#isConcern(run) && isActive(run, nowMs) && run.control.startAtMs !== null) return 2;
+    for (const run of this.#runs.values())
+      if (this.#isConcern(run) && isActive(run, nowMs) && run.control.startAtMs !== null) return 2;
     return 0;
   }
 
@@ -167,7 +186,9 @@ export class Runs {
 
   #take(news: RunRecord, nowMs: number): RunRecord | null {
     // More than can be published, or not what anybody would publish: somebody floods the swarm.
-    const hasRoom = isActive(news, nowMs) ? this.hasRoomFor(news.spec.document, nowMs, ROOM_FOR_OTHERS) : this.#isWorthKeeping(news, nowMs);
+    const hasRoom = isActive(news, nowMs)
+      ? this.hasRoomFor(news.spec.document, nowMs, ROOM_FOR_OTHERS)
+      : this.#isWorthKeeping(news, nowMs);
     if (!hasRoom || isFarAhead(news, nowMs)) return this.#refuse();
     this.#digests = null;
     this.#runs.set(news.spec.id, news);
@@ -183,7 +204,10 @@ export class Runs {
       const merged = mergeRivals(known, news);
       // Another plan under the same key comes too late for one that is on.
       if (!isStarted || nowMs < startAtMs) return merged;
-      return { spec: known.spec, control: withScaling({ ...merged.control, startAtMs, lineage }, known.control.scaling) };
+      return {
+        spec: known.spec,
+        control: withScaling({ ...merged.control, startAtMs, lineage }, known.control.scaling),
+      };
     }
     const control = mergeControl(known.control, news.control);
     // Two swarms that had not met have both begun it: it goes on in one of them.
@@ -242,7 +266,9 @@ export class Runs {
   /** History: that of the last minute and of the runs before. */
   #isWorthKeeping(news: RunRecord, nowMs: number): boolean {
     const ended = this.#ended(nowMs);
-    return ended.length < ENDED_RUNS && characters(ended) + news.spec.document.length <= ROOM_FOR_OTHERS * PLAN_CHARACTERS;
+    return (
+      ended.length < ENDED_RUNS && characters(ended) + news.spec.document.length <= ROOM_FOR_OTHERS * PLAN_CHARACTERS
+    );
   }
 
   #ended(nowMs: number): RunRecord[] {

@@ -61,7 +61,14 @@ export interface Summary {
   agents: { planned: number; reported: number; lost: number; coverage: number };
   iterations: IterationCounts;
   /** Unanswered ones are not in the total: their iterations were interrupted before they ended. */
-  requests: { total: number; failed: number; unanswered: number; rate: number; bytesSent: number; bytesReceived: number };
+  requests: {
+    total: number;
+    failed: number;
+    unanswered: number;
+    rate: number;
+    bytesSent: number;
+    bytesReceived: number;
+  };
   metrics: Record<string, Trend>;
   scenarios: Record<
     string,

@@ -1,6 +1,13 @@
 // The summary of a run: a pure function of the run, the members and the reports gathered.
 
-import { DROP_REASONS, ERROR_KINDS, intervalMs, type ScenarioTotals, type SketchData, type Snapshot } from "../metrics/results.ts";
+import {
+  DROP_REASONS,
+  ERROR_KINDS,
+  intervalMs,
+  type ScenarioTotals,
+  type SketchData,
+  type Snapshot,
+} from "../metrics/results.ts";
 import { type GeneratorVerdict, isTooMuch, worstVerdict } from "../metrics/self-diagnosis.ts";
 import { quantile } from "../metrics/sketch.ts";
 import { unmetOf } from "../metrics/unmet.ts";
@@ -63,7 +70,9 @@ export function summarise(
   const told = isFinal(clock) ? 1 : toldOf(clock, agents, nowMs - askedAtMs);
   const thresholds = plan.thresholds.map((threshold) => judge(threshold, { merged, seconds, told }));
   const scenarios = scenariosOf(merged, clock);
-  const iterations = Object.values(scenarios).map((entry) => entry.iterations).reduce(addCounts, noCounts());
+  const iterations = Object.values(scenarios)
+    .map((entry) => entry.iterations)
+    .reduce(addCounts, noCounts());
   return {
     schema: "loadswarm.summary/1",
     run: run.spec.id,
@@ -137,13 +146,26 @@ function stepsOf(merged: Merged): Summary["steps"] {
 }
 
 /** `toldAtMs`: of the newest report. A run that was over before its planned end ended then, whoever asks and whenever. */
-function clockOf(run: RunRecord, members: Members, done: ReadonlySet<MemberId>, toldAtMs: number, nowMs: number): Clock {
+function clockOf(
+  run: RunRecord,
+  members: Members,
+  done: ReadonlySet<MemberId>,
+  toldAtMs: number,
+  nowMs: number,
+): Clock {
   const startAtMs = run.control.startAtMs ?? Number.POSITIVE_INFINITY;
   const taking = members.during(startAtMs, Math.min(nowMs, endAtMs(run)));
   const isWaiting = taking.some((member) => !done.has(member.id) && mayReport(member, nowMs));
-  const state = stateOf(run, taking.some((member) => member.state === "alive"), isWaiting, nowMs);
+  const state = stateOf(
+    run,
+    taking.some((member) => member.state === "alive"),
+    isWaiting,
+    nowMs,
+  );
   const isAllTold = state === "finished" && !isWaiting && toldAtMs > 0;
-  const doneAtMs = isAllTold ? Math.max(toldAtMs, startAtMs + leastDurationMs(run.spec.plan)) : Number.POSITIVE_INFINITY;
+  const doneAtMs = isAllTold
+    ? Math.max(toldAtMs, startAtMs + leastDurationMs(run.spec.plan))
+    : Number.POSITIVE_INFINITY;
   const end = Math.min(doneAtMs, endAtMs(run));
   const elapsedMs = Math.max(0, Math.min(nowMs, end) - startAtMs);
   return { startAtMs, endAtMs: end, elapsedMs, state };
@@ -162,7 +184,8 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
   const { control, spec } = run;
   const end = endAtMs(run);
   const ended = control.stopReason ?? "finished";
-  if (control.startAtMs === null || nowMs < control.startAtMs || end <= control.startAtMs) return nowMs < end ? "scheduled" : ended;
+  if (control.startAtMs === null || nowMs < control.startAtMs || end <= control.startAtMs)
+    return nowMs < end ? "scheduled" : ended;
   const mayBeOver = isTaken && nowMs >= control.startAtMs + leastDurationMs(spec.plan);
   if (nowMs < end) return mayBeOver && !isWaiting ? "finished" : "running";
   return isWaiting && nowMs < closedAtMs(run) ? "running" : ended;
@@ -172,7 +195,9 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
 function closedAtMs(run: RunRecord): number {
   const end = endAtMs(run);
   const elapsedMs = end - (run.control.startAtMs ?? end);
-  const graces = run.spec.plan.scenarios.map((one) => Math.min(0, one.startTimeMs + executorDurationMs(one.executor) - elapsedMs) + one.gracefulStopMs);
+  const graces = run.spec.plan.scenarios.map(
+    (one) => Math.min(0, one.startTimeMs + executorDurationMs(one.executor) - elapsedMs) + one.gracefulStopMs,
+  );
   return end + Math.max(0, ...graces) + CLOSING_GRACE_MS;
 }
 
@@ -181,7 +206,11 @@ function closedAtMs(run: RunRecord): number {
  * reports is known.
  */
 function agentsOf(
-  members: Members, reported: ReadonlySet<MemberId>, done: ReadonlySet<MemberId>, clock: Clock, isClosed: boolean,
+  members: Members,
+  reported: ReadonlySet<MemberId>,
+  done: ReadonlySet<MemberId>,
+  clock: Clock,
+  isClosed: boolean,
 ): Summary["agents"] {
   const taking = clock.elapsedMs > 0 ? members.during(clock.startAtMs, clock.startAtMs + clock.elapsedMs) : [];
   const planned = new Set([...taking.map((member) => member.id), ...reported]);

@@ -5,7 +5,16 @@
 
 import type { Echo } from "./frame.ts";
 import {
-  BEHIND_MS, CATCH_UP_MS, CAUGHT_UP_MS, DRIFT, ECHO_EVERY_MS, FIRST_ECHOES, FIRST_ECHO_EVERY_MS, SAMPLES_KEPT, SLEW_MS, STAMPS_KEPT,
+  BEHIND_MS,
+  CATCH_UP_MS,
+  CAUGHT_UP_MS,
+  DRIFT,
+  ECHO_EVERY_MS,
+  FIRST_ECHOES,
+  FIRST_ECHO_EVERY_MS,
+  SAMPLES_KEPT,
+  SLEW_MS,
+  STAMPS_KEPT,
   SURE_MS,
 } from "./limits.ts";
 
@@ -70,7 +79,15 @@ export class TimeSync {
 
   linkUp(localMs: number): Neighbour {
     const never = Number.NEGATIVE_INFINITY;
-    const neighbour = { sentAtMs: 0, receivedMs: localMs, echoedMs: never, echoes: 0, samples: [], leastOffsetMs: never, notedMs: never };
+    const neighbour = {
+      sentAtMs: 0,
+      receivedMs: localMs,
+      echoedMs: never,
+      echoes: 0,
+      samples: [],
+      leastOffsetMs: never,
+      notedMs: never,
+    };
     this.#neighbours.add(neighbour);
     return neighbour;
   }
@@ -90,13 +107,17 @@ export class TimeSync {
     const aheadMs = sentAtMs - this.swarmMs(localMs);
     if (aheadMs <= (isKnown ? CAUGHT_UP_MS : BEHIND_MS)) return 0;
     // A time that is known badly is no clock that stood still.
-    if (!isKnown && sentAtMs - localMs <= (this.#truth(localMs)?.high ?? this.#offsetMs + SURE_MS) + BEHIND_MS) return 0;
+    if (!isKnown && sentAtMs - localMs <= (this.#truth(localMs)?.high ?? this.#offsetMs + SURE_MS) + BEHIND_MS)
+      return 0;
     if (isKnown && aheadMs > BEHIND_MS) this.#caughtUpMs = localMs + CATCH_UP_MS;
     neighbour.leastOffsetMs = sentAtMs - localMs;
     neighbour.notedMs = localMs;
     // What was noted when it stood still before says nothing of now: clocks have drifted since.
-    const noted = (one: Neighbour) => (localMs < one.notedMs + ECHO_EVERY_MS ? one.leastOffsetMs : Number.NEGATIVE_INFINITY);
-    const offsets = often().map(noted).sort((a, b) => b - a);
+    const noted = (one: Neighbour) =>
+      localMs < one.notedMs + ECHO_EVERY_MS ? one.leastOffsetMs : Number.NEGATIVE_INFINITY;
+    const offsets = often()
+      .map(noted)
+      .sort((a, b) => b - a);
     const missedMs = (offsets[offsets.length >> 1] ?? Number.NEGATIVE_INFINITY) - this.#offsetMs;
     if (missedMs <= (isKnown ? CAUGHT_UP_MS : BEHIND_MS)) return 0;
     this.#offsetMs += missedMs;
@@ -217,7 +238,8 @@ export class TimeSync {
     this.#offsetMs = sentAtMs - localMs;
     this.#knownToMs = Number.POSITIVE_INFINITY;
     const leastOffsetMs = Number.NEGATIVE_INFINITY;
-    for (const neighbour of this.#neighbours) Object.assign(neighbour, { sentAtMs: 0, echoes: 0, samples: [], leastOffsetMs });
+    for (const neighbour of this.#neighbours)
+      Object.assign(neighbour, { sentAtMs: 0, echoes: 0, samples: [], leastOffsetMs });
   }
 }
 

@@ -79,6 +79,8 @@ export class Weighing {
 /** Of the whole swarm, at an instant. Scenarios of virtual users have no rate: they warm up as they go. */
 function iterationsPerSecond(run: RunRecord, nowMs: number): number {
   const elapsedMs = nowMs - (run.control.startAtMs ?? Number.POSITIVE_INFINITY);
-  const rates = run.spec.plan.scenarios.map(({ executor, startTimeMs }) => ("curve" in executor ? curveOf(executor).rateAt(elapsedMs - startTimeMs) : 0));
+  const rates = run.spec.plan.scenarios.map(({ executor, startTimeMs }) =>
+    "curve" in executor ? curveOf(executor).rateAt(elapsedMs - startTimeMs) : 0,
+  );
   return factorNow(run, nowMs) * rates.reduce((sum, rate) => sum + rate, 0);
 }

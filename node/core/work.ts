@@ -36,7 +36,8 @@ export class Work {
       if (merged === null) continue;
       news.push(merged);
       // It did not know of the stop, or not when that was, and is left out below.
-      if (merged.control.stopAtMs !== null && told.control.stopAtMs !== merged.control.stopAtMs) this.#out.send(from, { runs: [merged] });
+      if (merged.control.stopAtMs !== null && told.control.stopAtMs !== merged.control.stopAtMs)
+        this.#out.send(from, { runs: [merged] });
       // It goes on in another swarm.
       if (known !== undefined && !this.#runs.isOurs(merged)) this.#assign(known, nowMs);
       // A run that ended before I heard of it is history: there is nothing to do for it.
@@ -73,7 +74,8 @@ export class Work {
   /** My shares have changed, or it is known when I leave: then iterations that are still ending have less time, too. */
   assignAll(nowMs: number): void {
     const isLeaving = this.#leaving.atMs() !== Number.POSITIVE_INFINITY;
-    for (const run of this.#runs.all()) if (isActive(run, nowMs) || (isLeaving && isEnding(run, nowMs))) this.#assign(run);
+    for (const run of this.#runs.all())
+      if (isActive(run, nowMs) || (isLeaving && isEnding(run, nowMs))) this.#assign(run);
   }
 
   /** To a member of the swarm that mine becomes part of: which runs there were here. If they are news it tells the others. */
@@ -90,7 +92,9 @@ export class Work {
   renewLease(time: TimeSync, nowMs: number): void {
     const { agreement, isKnocking } = this.#membership;
     const knowsTime = isKnocking && !time.isCatchingUp(time.localMs(nowMs));
-    const until = knowsTime ? Math.max(agreement.leaseUntilMs(nowMs), this.#leaving.drainsUntilMs(nowMs)) : Number.NEGATIVE_INFINITY;
+    const until = knowsTime
+      ? Math.max(agreement.leaseUntilMs(nowMs), this.#leaving.drainsUntilMs(nowMs))
+      : Number.NEGATIVE_INFINITY;
     const untilMs = Number.isFinite(until) ? time.localMs(until) : until;
     if (untilMs === this.#leaseMs || (untilMs > this.#leaseMs && untilMs < this.#leaseMs + LEASE_STEP_MS)) return;
     this.#leaseMs = untilMs;

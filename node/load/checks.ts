@@ -106,7 +106,10 @@ export function compileEvaluation(step: RequestStep, scope: Scope): Evaluation {
       needsBody ||
       step.checks.some((check) => check.kind === "header") ||
       step.captures.some((capture) => capture.source.kind === "header"),
-    isExpected: statuses.length === 0 ? ({ status }) => status < 400 : (exchange) => statuses.every((isRight) => isRight(exchange)),
+    isExpected:
+      statuses.length === 0
+        ? ({ status }) => status < 400
+        : (exchange) => statuses.every((isRight) => isRight(exchange)),
     evaluate(exchange, found) {
       if (judges.length === 0 && takes.length === 0) return;
       const answer = new Answer(exchange);
@@ -119,7 +122,8 @@ export function compileEvaluation(step: RequestStep, scope: Scope): Evaluation {
 
 function statusJudge({ anyOf, grpc }: Extract<Check, { kind: "status" }>): (exchange: Exchange) => boolean {
   if (grpc === undefined) return ({ status }) => anyOf.includes(status);
-  return (exchange) => anyOf.includes(exchange.status) && grpc.includes(Number(exchange.header("grpc-status") ?? Number.NaN));
+  return (exchange) =>
+    anyOf.includes(exchange.status) && grpc.includes(Number(exchange.header("grpc-status") ?? Number.NaN));
 }
 
 function judgeOf(check: Check): Judge {

@@ -134,7 +134,8 @@ export class ClosedLoad implements ScenarioLoad {
   #miss(waiting: number, nowMs: number): void {
     const { arena, scenario, intervalAt, inFlight, worker } = this.#options;
     const before = Math.min(waiting, this.#waiting);
-    const turns = inFlight.size > 0 ? this.#starts / inFlight.size : (worker.starts - this.#seen) / Math.max(1, worker.inFlight);
+    const turns =
+      inFlight.size > 0 ? this.#starts / inFlight.size : (worker.starts - this.#seen) / Math.max(1, worker.inFlight);
     if (waiting > 0) this.#missed += waiting - before + before * turns;
     this.#seen = worker.starts;
     this.#waiting = waiting;
@@ -151,13 +152,17 @@ export class ClosedLoad implements ScenarioLoad {
     const moved = stripe.low !== this.#stripe.low || stripe.width !== this.#stripe.width;
     if (moved || vus !== this.#vus) {
       const walk = new StripeWalk(stripe);
-      for (let v = walk.seek(moved ? 0 : Math.min(vus, this.#vus)); v < vus; v = walk.next()) this.#come(this.#userOf(v));
+      for (let v = walk.seek(moved ? 0 : Math.min(vus, this.#vus)); v < vus; v = walk.next())
+        this.#come(this.#userOf(v));
       this.#stripe = stripe;
       this.#vus = vus;
       for (const user of this.#ready) user.isReady = this.#isMine(user.v);
       this.#ready = this.#ready.filter(({ isReady }) => isReady);
       this.#letGo(nowMs);
-      if (moved) this.#options.inFlight.forget([...this.#users.values()].flatMap(({ v, isBusy }) => (isBusy || this.#isMine(v) ? [] : [v])));
+      if (moved)
+        this.#options.inFlight.forget(
+          [...this.#users.values()].flatMap(({ v, isBusy }) => (isBusy || this.#isMine(v) ? [] : [v])),
+        );
     }
     this.#interruptLeaving(nowMs);
   }
@@ -208,7 +213,9 @@ export class ClosedLoad implements ScenarioLoad {
     if (this.#leaving.length === 0) return;
     const due = new Set(this.#leaving.filter(({ leavesAtMs }) => leavesAtMs <= nowMs).map(({ v }) => v));
     // Also without those that have ended meanwhile, or are to stay after all.
-    this.#leaving = this.#leaving.filter(({ leavesAtMs }) => leavesAtMs > nowMs && leavesAtMs < Number.POSITIVE_INFINITY);
+    this.#leaving = this.#leaving.filter(
+      ({ leavesAtMs }) => leavesAtMs > nowMs && leavesAtMs < Number.POSITIVE_INFINITY,
+    );
     if (due.size > 0) this.#options.inFlight.interrupt((iteration) => due.has(iteration.vu));
   }
 

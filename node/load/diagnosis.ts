@@ -9,7 +9,9 @@ import type { Arena, Ledger } from "./arena.ts";
 
 /** A load thread as far as it shows how busy it is. */
 export interface Busy {
-  readonly performance: { eventLoopUtilization(now?: EventLoopUtilization, before?: EventLoopUtilization): EventLoopUtilization };
+  readonly performance: {
+    eventLoopUtilization(now?: EventLoopUtilization, before?: EventLoopUtilization): EventLoopUtilization;
+  };
 }
 
 /** A load thread in the last second. */

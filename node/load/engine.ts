@@ -128,7 +128,14 @@ export class LoadEngine {
     run.shares = remembered(run.shares, a.segments);
     run.parts.forEach(({ finished }, index) => {
       if (finished) return;
-      this.#threads.post(index, { kind: "retarget", run: a.run, endAtMs, graceMs, factors, ...this.#sharesOf(index, run) });
+      this.#threads.post(index, {
+        kind: "retarget",
+        run: a.run,
+        endAtMs,
+        graceMs,
+        factors,
+        ...this.#sharesOf(index, run),
+      });
     });
   }
 
@@ -145,7 +152,8 @@ export class LoadEngine {
   setClockOffset(offsetMs: number): void {
     this.#clock.setOffset(offsetMs);
     // They sleep until what is due next, by the time as it was.
-    if (this.#runs.size > 0) for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
+    if (this.#runs.size > 0)
+      for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
   }
 
   /** Of every run that is on or about to begin, as of now. */
@@ -176,7 +184,14 @@ export class LoadEngine {
   #begin(assignment: Assignment): void {
     const { run: id, plan, startAtMs } = assignment;
     const report = new RunReport(id, this.#options.member, plan, startAtMs);
-    const run: Run = { assignment, shares: assignment.segments, report, parts: [], timer: null, diagnosedAtMs: startAtMs };
+    const run: Run = {
+      assignment,
+      shares: assignment.segments,
+      report,
+      parts: [],
+      timer: null,
+      diagnosedAtMs: startAtMs,
+    };
     this.#runs.set(id, run);
     if (!this.#isExecutable(plan)) {
       this.#finish(run);

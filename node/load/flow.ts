@@ -80,7 +80,12 @@ function httpOptionsOf(settings: HttpSettings | undefined, targets: readonly str
 }
 
 /** Null for HTTP. */
-function protocolOf({ grpc, message }: RequestStep, { http }: Scenario, scope: Scope, protos: Protos | null): Rendering<OfProtocol> | null {
+function protocolOf(
+  { grpc, message }: RequestStep,
+  { http }: Scenario,
+  scope: Scope,
+  protos: Protos | null,
+): Rendering<OfProtocol> | null {
   if (grpc !== undefined) return always({ rpc: valid(protos!.find(grpc)), http: callOptionsOf(http) });
   return message === undefined ? null : compileMessage(message, scope);
 }
@@ -119,14 +124,34 @@ function compileRequest(
   const { method, timeoutMs } = source;
   const evaluation = compileEvaluation(source, scope);
   // A message goes to a target as a whole.
-  const destination = source.message === undefined ? compileDestination(source.url, scope, plan.targets) : always({ origin: source.url, path: "" });
+  const destination =
+    source.message === undefined
+      ? compileDestination(source.url, scope, plan.targets)
+      : always({ origin: source.url, path: "" });
   const headers = compileHeaders(source.headers, scope);
   const body = source.body === null ? null : compileTemplate(source.body, scope, inBody(source.bodyFormat ?? "text"));
-  const request = { kind: "http" as const, step, firstCheck, method, timeoutMs, evaluation, destination, headers, body, protocol };
+  const request = {
+    kind: "http" as const,
+    step,
+    firstCheck,
+    method,
+    timeoutMs,
+    evaluation,
+    destination,
+    headers,
+    body,
+    protocol,
+  };
   const isConstant =
-    destination.constant !== null && headers.constant !== null && (body === null || body.constant !== null) && protocol?.constant !== null;
+    destination.constant !== null &&
+    headers.constant !== null &&
+    (body === null || body.constant !== null) &&
+    protocol?.constant !== null;
   const settings = protocol?.constant ?? (http === null ? null : { http });
-  return { ...request, constant: isConstant ? constantOf(request, destination.constant, headers.constant, settings) : null };
+  return {
+    ...request,
+    constant: isConstant ? constantOf(request, destination.constant, headers.constant, settings) : null,
+  };
 }
 
 function constantOf(

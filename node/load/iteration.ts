@@ -174,7 +174,8 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
   #send(request: CompiledRequest, nowMs: number): void {
     const { driver, gate, counts } = this.#context;
     if (this.#next > 1 && !gate.isOpen(nowMs)) return this.#wait();
-    const prepared = request.constant !== null && !this.#context.flow.keepsCookies ? request.constant : this.#prepare(request, nowMs);
+    const prepared =
+      request.constant !== null && !this.#context.flow.keepsCookies ? request.constant : this.#prepare(request, nowMs);
     if (prepared === null) return;
     this.#request = request;
     counts.send();

@@ -48,7 +48,8 @@ export class OpenLoad implements ScenarioLoad, Due {
     const { executor, factors, span, segments, fromMs } = options;
     this.#options = options;
     const { connections } = executor;
-    this.#vus = connections === undefined ? new VuNumbers() : new VuTurns(connections, (vus) => options.inFlight.forget(vus));
+    this.#vus =
+      connections === undefined ? new VuNumbers() : new VuTurns(connections, (vus) => options.inFlight.forget(vus));
     this.#segments = segments;
     this.#endMs = span.endMs;
     const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new TurnWalk(stripe, connections);
@@ -68,7 +69,10 @@ export class OpenLoad implements ScenarioLoad, Due {
 
   nextAtMs(): number {
     // Connections that are another worker's are to be closed also where no arrival comes any more.
-    return Math.min(this.#pacer.nextAtMs(), this.#vus instanceof VuTurns ? this.#stripeUntilMs : Number.POSITIVE_INFINITY);
+    return Math.min(
+      this.#pacer.nextAtMs(),
+      this.#vus instanceof VuTurns ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
+    );
   }
 
   isOver(nowMs: number): boolean {

@@ -13,39 +13,41 @@ export class RequestError extends Error {
   }
 }
 
-const KIND_OF_CODE: ReadonlyMap<string, ErrorKind> = new Map(Object.entries<ErrorKind>({
-  ETIMEDOUT: "timeout",
-  UND_ERR_CONNECT_TIMEOUT: "timeout",
-  UND_ERR_HEADERS_TIMEOUT: "timeout",
-  UND_ERR_BODY_TIMEOUT: "timeout",
-  ECONNREFUSED: "refused",
-  // No route to the target is as final as a refusal, and as little the generator's fault.
-  EHOSTUNREACH: "refused",
-  ENETUNREACH: "refused",
-  ECONNRESET: "reset",
-  ECONNABORTED: "reset",
-  EPIPE: "reset",
-  UND_ERR_SOCKET: "reset",
-  ENOTFOUND: "dns",
-  ENODATA: "dns",
-  ESERVFAIL: "dns",
-  EPROTO: "tls",
-  ERR_TLS_CERT_ALTNAME_INVALID: "tls",
-  DEPTH_ZERO_SELF_SIGNED_CERT: "tls",
-  SELF_SIGNED_CERT_IN_CHAIN: "tls",
-  HOSTNAME_MISMATCH: "tls",
-  INVALID_CA: "tls",
-  UND_ERR_HEADERS_OVERFLOW: "protocol",
-  UND_ERR_RES_CONTENT_LENGTH_MISMATCH: "protocol",
-  UND_ERR_RES_EXCEEDED_MAX_SIZE: "too_large",
-  // Out of ports, descriptors or memory: the generator's own limits, never the target's fault.
-  EADDRNOTAVAIL: "generator",
-  EADDRINUSE: "generator",
-  EMFILE: "generator",
-  ENFILE: "generator",
-  ENOBUFS: "generator",
-  ENOMEM: "generator",
-}));
+const KIND_OF_CODE: ReadonlyMap<string, ErrorKind> = new Map(
+  Object.entries<ErrorKind>({
+    ETIMEDOUT: "timeout",
+    UND_ERR_CONNECT_TIMEOUT: "timeout",
+    UND_ERR_HEADERS_TIMEOUT: "timeout",
+    UND_ERR_BODY_TIMEOUT: "timeout",
+    ECONNREFUSED: "refused",
+    // No route to the target is as final as a refusal, and as little the generator's fault.
+    EHOSTUNREACH: "refused",
+    ENETUNREACH: "refused",
+    ECONNRESET: "reset",
+    ECONNABORTED: "reset",
+    EPIPE: "reset",
+    UND_ERR_SOCKET: "reset",
+    ENOTFOUND: "dns",
+    ENODATA: "dns",
+    ESERVFAIL: "dns",
+    EPROTO: "tls",
+    ERR_TLS_CERT_ALTNAME_INVALID: "tls",
+    DEPTH_ZERO_SELF_SIGNED_CERT: "tls",
+    SELF_SIGNED_CERT_IN_CHAIN: "tls",
+    HOSTNAME_MISMATCH: "tls",
+    INVALID_CA: "tls",
+    UND_ERR_HEADERS_OVERFLOW: "protocol",
+    UND_ERR_RES_CONTENT_LENGTH_MISMATCH: "protocol",
+    UND_ERR_RES_EXCEEDED_MAX_SIZE: "too_large",
+    // Out of ports, descriptors or memory: the generator's own limits, never the target's fault.
+    EADDRNOTAVAIL: "generator",
+    EADDRINUSE: "generator",
+    EMFILE: "generator",
+    ENFILE: "generator",
+    ENOBUFS: "generator",
+    ENOMEM: "generator",
+  }),
+);
 
 /** Families of codes, for those with many members. */
 const KIND_OF_PREFIX: readonly (readonly [string, ErrorKind])[] = [

@@ -26,7 +26,8 @@ export async function ownTarget(): Promise<OwnTarget | null> {
     const answer = ANSWERS[nth++ % ANSWERS.length]!;
     sockets.add(socket);
     socket.on("data", (bytes: Buffer) => {
-      for (let at = bytes.indexOf(REQUEST); at >= 0; at = bytes.indexOf(REQUEST, at + REQUEST.length)) socket.write(answer);
+      for (let at = bytes.indexOf(REQUEST); at >= 0; at = bytes.indexOf(REQUEST, at + REQUEST.length))
+        socket.write(answer);
     });
     socket.on("error", () => {});
     socket.on("close", () => sockets.delete(socket));

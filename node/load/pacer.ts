@@ -34,7 +34,7 @@ export class Pacer {
   /** Deals with what is due at `nowMs`, starting at most `limit`. True if more is due: call again soon. */
   turn(nowMs: number, limit: number, due: Due): boolean {
     let starts = 0;
-    for (let drops = 0; drops < DROPS_PER_TURN; ) {
+    for (let drops = 0; drops < DROPS_PER_TURN;) {
       const arrival = this.#backlog[0] ?? this.#next();
       if (arrival === null || arrival.atMs > nowMs) return false;
       const late = nowMs - arrival.atMs > LATE_LIMIT_MS;

@@ -39,7 +39,9 @@ export class Precision {
     thread.on("error", (error) => {
       if (this.#thread === thread) this.#thread = null;
       const message = `the pacer thread crashed, so iterations start to about a millisecond: ${String(error)}`;
-      this.#onFault(new LoadswarmError("INTERNAL", message, "The pacing error of the summary tells how exact they were.", error));
+      this.#onFault(
+        new LoadswarmError("INTERNAL", message, "The pacing error of the summary tells how exact they were.", error),
+      );
     });
     return thread;
   }

@@ -43,7 +43,12 @@ export function rehearsalOf(plan: Plan, share: number, origin: string): Plan {
     const stages = [{ durationMs: ACT_MS, targetPerSecond: perSecond }];
     const curve = { startPerSecond: FIRST_PART * perSecond, stages };
     const { connections } = scenario.executor as ArrivalRateExecutor;
-    const executor: ArrivalRateExecutor = { kind: "ramping-arrival-rate", curve, maxVUs: null, ...(connections === undefined ? {} : { connections }) };
+    const executor: ArrivalRateExecutor = {
+      kind: "ramping-arrival-rate",
+      curve,
+      maxVUs: null,
+      ...(connections === undefined ? {} : { connections }),
+    };
     // Without what makes it wait.
     if (!flow.some(isPlayed)) return [];
     const steps = flow.filter((step) => step.kind === "http").map((step) => played(step, plan.targets, origin));
@@ -66,7 +71,8 @@ function isPlayed(step: Step): step is RequestStep {
 
 /** A message is read there, but not answered. What cannot be played becomes a request, so that others may use what it captures. */
 function played({ grpc, message, ...step }: RequestStep, targets: readonly string[], origin: string): RequestStep {
-  if (grpc !== undefined || message?.mqtt !== undefined) return { ...step, method: "GET", url: "/", headers: {}, body: null };
+  if (grpc !== undefined || message?.mqtt !== undefined)
+    return { ...step, method: "GET", url: "/", headers: {}, body: null };
   if (message === undefined) return { ...step, url: moved(step, targets, origin) };
   return { ...step, url: origin.replace("http:", "tcp:"), message: { isAnswered: false } };
 }

@@ -60,11 +60,14 @@ export class Rehearsal {
 
   #await(start: StartMessage): void {
     const waitMs = start.startAtMs - REHEARSAL_LEAD_MS - this.#stage.clock.nowMs();
-    setTimeout(() => {
-      if (waitMs > LONGEST_WAIT_MS) this.#await(start);
-      // What goes wrong here will go wrong once more where it is told; all that is missing is warmth.
-      else this.#play(start).catch(() => {});
-    }, Math.min(LONGEST_WAIT_MS, Math.max(0, waitMs)));
+    setTimeout(
+      () => {
+        if (waitMs > LONGEST_WAIT_MS) this.#await(start);
+        // What goes wrong here will go wrong once more where it is told; all that is missing is warmth.
+        else this.#play(start).catch(() => {});
+      },
+      Math.min(LONGEST_WAIT_MS, Math.max(0, waitMs)),
+    );
   }
 
   async #play(start: StartMessage): Promise<void> {

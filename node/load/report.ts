@@ -1,7 +1,14 @@
 // What one agent reports on one run: its workers' arenas as one.
 
 import { emptyTotals, mergeDetails, mergeTotals } from "../metrics/merge.ts";
-import { intervalMs, type Point, type SketchData, type Snapshot, type StepDetail, type Totals } from "../metrics/results.ts";
+import {
+  intervalMs,
+  type Point,
+  type SketchData,
+  type Snapshot,
+  type StepDetail,
+  type Totals,
+} from "../metrics/results.ts";
 import { GENERATOR_VERDICTS, worstVerdict } from "../metrics/self-diagnosis.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch } from "../metrics/sketch.ts";
 import { durationMs } from "../plan/duration.ts";
@@ -98,7 +105,12 @@ export class RunReport {
   /** Everything counted so far. */
   measure(assignment: Assignment): Measured {
     const details = this.#arenas.map((arena) => arena.details());
-    return { assignment, totals: this.#totals(details), details: details.reduce(mergeDetails, []), threads: this.#threads };
+    return {
+      assignment,
+      totals: this.#totals(details),
+      details: details.reduce(mergeDetails, []),
+      threads: this.#threads,
+    };
   }
 
   #intervalAt(atMs: number): number {

@@ -60,7 +60,12 @@ export interface Span {
 }
 
 /** `graceMs`: as in an assignment. */
-export function spanOf(scenario: Scenario, runStartAtMs: number, runEndAtMs: number, graceMs = Number.POSITIVE_INFINITY): Span {
+export function spanOf(
+  scenario: Scenario,
+  runStartAtMs: number,
+  runEndAtMs: number,
+  graceMs = Number.POSITIVE_INFINITY,
+): Span {
   const startMs = runStartAtMs + scenario.startTimeMs;
   const endMs = Math.min(startMs + executorDurationMs(scenario.executor), runEndAtMs);
   return { startMs, endMs, hardEndMs: Math.min(endMs + scenario.gracefulStopMs, runEndAtMs + graceMs) };
@@ -93,7 +98,14 @@ export class InFlight {
   }
 
   /** `onOver` is called when it has ended, perhaps before this returns. `startMs` is now, on the monotonic clock. */
-  start(k: number, vu: number, intendedMs: number | null, onOver: (iteration: Iteration, endMs: number) => void, startMs: number, row = k): void {
+  start(
+    k: number,
+    vu: number,
+    intendedMs: number | null,
+    onOver: (iteration: Iteration, endMs: number) => void,
+    startMs: number,
+    row = k,
+  ): void {
     const iteration = new Iteration(this.#context, k, vu, intendedMs, this.#ended, startMs, row);
     iteration.onOver = onOver;
     this.#active.add(iteration);

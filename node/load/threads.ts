@@ -95,8 +95,13 @@ export class LoadThreads {
 
   /** Connections that are open, how many were made since the start, and requests that wait for their answers. */
   openCounts(): OpenCounts {
-    const sum = (of: (count: OpenCount) => number) => this.#slots.reduce((total, slot) => total + of(slot.connections), 0);
-    return { open: sum((count) => count.open), made: sum((count) => count.made), requests: sum((count) => count.requests) };
+    const sum = (of: (count: OpenCount) => number) =>
+      this.#slots.reduce((total, slot) => total + of(slot.connections), 0);
+    return {
+      open: sum((count) => count.open),
+      made: sum((count) => count.made),
+      requests: sum((count) => count.requests),
+    };
   }
 
   async close(): Promise<void> {
@@ -108,7 +113,15 @@ export class LoadThreads {
   }
 
   #slot(index: number): Slot {
-    const slot: Slot = { index, worker: null, spawnedAtMs: 0, respawn: null, ready: Promise.withResolvers(), crashes: 0, connections: new OpenCount() };
+    const slot: Slot = {
+      index,
+      worker: null,
+      spawnedAtMs: 0,
+      respawn: null,
+      ready: Promise.withResolvers(),
+      crashes: 0,
+      connections: new OpenCount(),
+    };
     // Whoever does not wait for it hears of the crashes by onFault.
     slot.ready.promise.catch(() => {});
     this.#populate(slot);

@@ -21,5 +21,7 @@ export async function warmUp(driver: Driver): Promise<void> {
 
 function once(driver: Driver, origin: string): Promise<void> {
   const request = { origin, path: "/", method: "GET", headers: [], body: null, timeoutMs: TIMEOUT_MS, keepBody: false };
-  return new Promise((resolve) => driver.send(request, { onSettled: () => resolve(), mayBegin: () => true, onHeld: resolve }));
+  return new Promise((resolve) =>
+    driver.send(request, { onSettled: () => resolve(), mayBegin: () => true, onHeld: resolve }),
+  );
 }

@@ -139,7 +139,11 @@ export class Dialer {
     const chosen = new Set(sample(strangers, KNOCKS));
     if (now >= this.#nextRecheckMs) {
       this.#nextRecheckMs = now + (alone ? RECHECK_ALONE_MS : RECHECK_MS) * (0.5 + Math.random());
-      for (const address of sample(addresses.filter((one) => this.#isShared(one)), 1)) chosen.add(address);
+      for (const address of sample(
+        addresses.filter((one) => this.#isShared(one)),
+        1,
+      ))
+        chosen.add(address);
     }
     await Promise.all(Array.from(chosen, (address) => this.#knock(address)));
     if (this.#links.count() > 0 || now < this.#nextComplaintMs) return;
@@ -183,7 +187,8 @@ export class Dialer {
 
   /** Who answered there does not listen at that very address: something between us chose it, and may choose another one. */
   #isShared(address: string): boolean {
-    if (this.#own.has(address)) return !this.#host.getMultiaddrs().some((own) => `${own.toString()}/`.startsWith(`${address}/`));
+    if (this.#own.has(address))
+      return !this.#host.getMultiaddrs().some((own) => `${own.toString()}/`.startsWith(`${address}/`));
     const peer = this.#found.get(address);
     return peer !== undefined && !this.#options.isAt(peer, address);
   }

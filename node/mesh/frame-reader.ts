@@ -62,7 +62,9 @@ async function readLarge(
     resume(stream);
     const signal = AbortSignal.timeout(LARGE_FRAME_MS);
     const read = incoming.read({ bytes: sizeBytes, signal }).catch((cause: unknown) => {
-      throw signal.aborted ? new MalformedStream(`a frame of ${sizeBytes} bytes did not come within ${LARGE_FRAME_MS} ms`) : cause;
+      throw signal.aborted
+        ? new MalformedStream(`a frame of ${sizeBytes} bytes did not come within ${LARGE_FRAME_MS} ms`)
+        : cause;
     });
     await deal(stream, await read, sink);
   } finally {

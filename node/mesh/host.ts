@@ -78,7 +78,13 @@ export interface HostOptions {
 export async function createHost(
   listen: readonly string[],
   key: Uint8Array | null,
-  { privateKey, isRefused = () => false, mayConnect = async () => true, hasRoom = () => true, forgetMs = FORGET_MS }: HostOptions = {},
+  {
+    privateKey,
+    isRefused = () => false,
+    mayConnect = async () => true,
+    hasRoom = () => true,
+    forgetMs = FORGET_MS,
+  }: HostOptions = {},
 ): Promise<Host> {
   const isTooMany = (peer: PeerId) => node.getConnections(peer).length >= MAX_CONNECTIONS_PER_PEER;
   const datastore = new PeerRecords();

@@ -59,7 +59,13 @@ export class Mesh implements Network {
   #droppedMessages = 0;
   #repeatedMessages = 0;
 
-  private constructor(host: Host, key: Ed25519PrivateKey, limits: PeerLimits, strangers: Strangers, options: MeshOptions) {
+  private constructor(
+    host: Host,
+    key: Ed25519PrivateKey,
+    limits: PeerLimits,
+    strangers: Strangers,
+    options: MeshOptions,
+  ) {
     this.#host = host;
     this.#options = options;
     this.#limits = limits;
@@ -87,17 +93,26 @@ export class Mesh implements Network {
       const strangers = new Strangers();
       // libp2p takes `::` for IPv6 only. Port 0 would be another one for each.
       const ips = ip === "::" && port !== 0 ? [ip, "0.0.0.0"] : [ip];
-      const libp2p = await createHost(ips.map((one) => multiaddrOf(one, port)), options.swarmKey, {
-        privateKey: key,
-        isRefused: (peer) => limits.isRefused(peer, performance.now()),
-        mayConnect: (from) => inTurn(strangers.connects(from, performance.now())),
-        hasRoom: (peer) => mesh.#hasRoom(peer),
-      });
+      const libp2p = await createHost(
+        ips.map((one) => multiaddrOf(one, port)),
+        options.swarmKey,
+        {
+          privateKey: key,
+          isRefused: (peer) => limits.isRefused(peer, performance.now()),
+          mayConnect: (from) => inTurn(strangers.connects(from, performance.now())),
+          hasRoom: (peer) => mesh.#hasRoom(peer),
+        },
+      );
       const mesh: Mesh = new Mesh(libp2p, key, limits, strangers, options);
       return mesh;
     } catch (cause) {
       const hint = "choose another one with --listen HOST:PORT, or port 0 for any that is free";
-      throw new LoadswarmError("ADDRESS_IN_USE", `cannot listen for agents on ${host}:${port}: ${reason(cause)}`, hint, cause);
+      throw new LoadswarmError(
+        "ADDRESS_IN_USE",
+        `cannot listen for agents on ${host}:${port}: ${reason(cause)}`,
+        hint,
+        cause,
+      );
     }
   }
 
@@ -287,6 +302,11 @@ async function inTurn(waitMs: number | null): Promise<boolean> {
 }
 
 function reason(cause: unknown): string {
-  const text = cause instanceof Error ? `${cause.message} ${String((cause as { errors?: unknown }).errors ?? "")}` : String(cause);
-  return /EADDRINUSE/.test(text) ? "the address is in use" : /EADDRNOTAVAIL/.test(text) ? "no such local address" : text.trim();
+  const text =
+    cause instanceof Error ? `${cause.message} ${String((cause as { errors?: unknown }).errors ?? "")}` : String(cause);
+  return /EADDRINUSE/.test(text)
+    ? "the address is in use"
+    : /EADDRNOTAVAIL/.test(text)
+      ? "no such local address"
+      : text.trim();
 }

@@ -75,7 +75,16 @@ export const SOLO: Network = {
   unlink() {},
   counters: () => {
     const gossip = { duplicates: 0, listeners: 0, mesh: 0 };
-    return { framesDropped: 0, framesRefused: 0, membersRefused: 0, peersRefused: 0, connectionsRefused: 0, links: 0, traffic: [], gossip };
+    return {
+      framesDropped: 0,
+      framesRefused: 0,
+      membersRefused: 0,
+      peersRefused: 0,
+      connectionsRefused: 0,
+      links: 0,
+      traffic: [],
+      gossip,
+    };
   },
   stop: () => Promise.resolve(),
 };

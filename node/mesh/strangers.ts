@@ -35,7 +35,8 @@ export class Strangers {
       bucket = new TokenBucket(CONNECTIONS.perSecond, CONNECTIONS.burst, nowMs);
       this.#addresses.set(network, bucket);
     }
-    if (this.#handshakes.take(0, nowMs) <= MAX_WAIT_MS && bucket.takeIfAny(1, nowMs)) return this.#handshakes.take(1, nowMs);
+    if (this.#handshakes.take(0, nowMs) <= MAX_WAIT_MS && bucket.takeIfAny(1, nowMs))
+      return this.#handshakes.take(1, nowMs);
     this.refused++;
     return null;
   }
@@ -66,5 +67,8 @@ function networkOf(ip: string): string {
   const first = head === "" ? [] : head.split(":");
   const last = tail === undefined || tail === "" ? [] : tail.split(":");
   const zeros = new Array<string>(tail === undefined ? 0 : 8 - first.length - last.length).fill("0");
-  return [...first, ...zeros, ...last].slice(0, 4).map((group) => parseInt(group, 16)).join(":");
+  return [...first, ...zeros, ...last]
+    .slice(0, 4)
+    .map((group) => parseInt(group, 16))
+    .join(":");
 }

@@ -37,7 +37,12 @@ export function peersOfTopic(pubsub: GossipSub): { readonly listeners: number; r
   return { listeners: pubsub.getSubscribers(TOPIC).length, mesh };
 }
 
-export function listenToTopic(pubsub: GossipSub, limits: PeerLimits, operators: Operators | null, events: TopicEvents): void {
+export function listenToTopic(
+  pubsub: GossipSub,
+  limits: PeerLimits,
+  operators: Operators | null,
+  events: TopicEvents,
+): void {
   const receiver = pubsub as unknown as Receiver;
   const receive = receiver.handleReceivedRpc.bind(pubsub);
   receiver.handleReceivedRpc = async (from, rpc) => {
@@ -79,6 +84,7 @@ function decodeRuns(bytes: Uint8Array, operators: Operators | null): Frame {
   const refused = operators?.refused;
   const frame = decodeFrame(bytes, null, operators);
   const isRefused = operators?.refused !== refused && Object.keys(frame).length === 0;
-  if (!isRefused && Object.keys(frame).join() !== "runs") throw invalid("a gossip message has more than runs, or nothing");
+  if (!isRefused && Object.keys(frame).join() !== "runs")
+    throw invalid("a gossip message has more than runs, or nothing");
   return frame;
 }

@@ -17,7 +17,9 @@ const RESERVED = 200;
 /** Labels whose values a plan chooses freely. */
 const OPEN_LABELS: readonly string[] = ["request", "check", "scenario"];
 /** Meters that have one of them. */
-const OPEN_METERS: ReadonlySet<Meter> = new Set(METERS.filter(({ labels }) => labels.some((name) => OPEN_LABELS.includes(name))));
+const OPEN_METERS: ReadonlySet<Meter> = new Set(
+  METERS.filter(({ labels }) => labels.some((name) => OPEN_LABELS.includes(name))),
+);
 
 /** Decides once for every series and keeps to it, so that counters never go back. */
 export class Cardinality {
@@ -96,13 +98,16 @@ export class Cardinality {
     const together = this.#together(readings);
     let excess = weight(together) - this.#most;
     // Gauges of a run are not missed in any total. Those of the latest runs go first: the others keep what they have.
-    return together.reverse().filter((one) => {
-      const goes = excess > 0 && one.meter.type === "gauge" && one.meter.labels.includes("run_id");
-      if (!goes) return true;
-      excess -= weightOf(one);
-      this.#leftOut++;
-      return false;
-    }).reverse();
+    return together
+      .reverse()
+      .filter((one) => {
+        const goes = excess > 0 && one.meter.type === "gauge" && one.meter.labels.includes("run_id");
+        if (!goes) return true;
+        excess -= weightOf(one);
+        this.#leftOut++;
+        return false;
+      })
+      .reverse();
   }
 
   /** What is counted for all runs goes on counting those that are over: counters must not go back. */

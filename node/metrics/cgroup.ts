@@ -35,9 +35,19 @@ export function quotaCores(quota: string, period: string): number {
  * whatever /proc says, the root is what counts.
  */
 export function cpuQuota(read: ReadText = readText): CpuQuota {
-  const lines = read("/proc/self/cgroup").split("\n").map((line) => line.split(":"));
-  const v2 = lines.find(([, controllers]) => controllers === "")?.slice(2).join(":") ?? "/";
-  const v1 = lines.find(([, controllers = ""]) => controllers.split(",").includes("cpu"))?.slice(2).join(":") ?? "/";
+  const lines = read("/proc/self/cgroup")
+    .split("\n")
+    .map((line) => line.split(":"));
+  const v2 =
+    lines
+      .find(([, controllers]) => controllers === "")
+      ?.slice(2)
+      .join(":") ?? "/";
+  const v1 =
+    lines
+      .find(([, controllers = ""]) => controllers.split(",").includes("cpu"))
+      ?.slice(2)
+      .join(":") ?? "/";
   const quotas = [
     ...foldersOf(V2_ROOT, v2).map((folder) => quotaOfV2(folder, read)),
     ...V1_ROOTS.flatMap((root) => foldersOf(root, v1)).map((folder) => quotaOfV1(folder, read)),
@@ -59,7 +69,10 @@ export function throttling({ stat }: CpuQuota, read: ReadText = readText): Throt
 
 /** The cgroup's folder and those of all around it. A path that leads outside of what is mounted here is not followed. */
 function foldersOf(root: string, path: string): string[] {
-  const names = path.trim().split("/").filter((name) => name !== "");
+  const names = path
+    .trim()
+    .split("/")
+    .filter((name) => name !== "");
   if (names.includes("..")) return [root];
   return Array.from({ length: names.length + 1 }, (_, i) => [root, ...names.slice(0, names.length - i)].join("/"));
 }

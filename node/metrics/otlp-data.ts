@@ -35,7 +35,8 @@ function metricOf(meter: Meter, readings: readonly Reading[], atMs: number): Met
     });
   const number = ({ value }: Reading) => value as number;
   if (type === "gauge") return { ...base, dataPointType: DataPointType.GAUGE, dataPoints: points(number) };
-  if (type === "counter") return { ...base, dataPointType: DataPointType.SUM, isMonotonic: true, dataPoints: points(number) };
+  if (type === "counter")
+    return { ...base, dataPointType: DataPointType.SUM, isMonotonic: true, dataPoints: points(number) };
   const histogram = ({ value }: Reading) => {
     const { offset, counts, ...rest } = exponentialHistogram(value as SketchData);
     return { ...rest, positive: { offset, bucketCounts: counts }, negative: { offset: 0, bucketCounts: [] } };

@@ -46,7 +46,11 @@ export class OtlpExport {
   constructor(options: OtlpOptions) {
     this.#options = options;
     this.#startMs = options.now();
-    this.#exporter = new OTLPMetricExporter({ url: options.url, timeoutMillis: TIMEOUT_MS, concurrencyLimit: MOST_AT_ONCE });
+    this.#exporter = new OTLPMetricExporter({
+      url: options.url,
+      timeoutMillis: TIMEOUT_MS,
+      concurrencyLimit: MOST_AT_ONCE,
+    });
     const named = Object.entries(options.resource).filter(([, value]) => value !== "");
     this.#resource = resourceFromAttributes(Object.fromEntries(named));
     this.#schedule();
@@ -63,7 +67,8 @@ export class OtlpExport {
   async leave(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     const isLate = new Promise<true>((resolve) => setTimeout(resolve, DRAIN_MS, true).unref());
-    if (await Promise.race([this.#export(), isLate])) this.#ended(`the collector has not answered within ${DRAIN_MS} ms`);
+    if (await Promise.race([this.#export(), isLate]))
+      this.#ended(`the collector has not answered within ${DRAIN_MS} ms`);
     void this.#exporter.shutdown().catch(() => {});
   }
 
@@ -90,7 +95,9 @@ export class OtlpExport {
     this.#counts[hasFailed ? "failed" : "taken"]++;
     if (hasFailed === this.#isFailing) return;
     this.#isFailing = hasFailed;
-    this.#options.onNews(hasFailed ? { kind: "failing", reason: reason.slice(0, REASON_LENGTH) } : { kind: "recovered" });
+    this.#options.onNews(
+      hasFailed ? { kind: "failing", reason: reason.slice(0, REASON_LENGTH) } : { kind: "recovered" },
+    );
   }
 
   #schedule(): void {

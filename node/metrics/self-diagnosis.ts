@@ -31,7 +31,8 @@ const BOTTLENECK_MISSED = 0.001;
 
 export function verdictOf(signs: Signs): GeneratorVerdict {
   const { utilization, started, pacingP99Ms, scheduled, missed, throttled } = signs;
-  if (utilization > BOTTLENECK_UTILIZATION || throttled > 0 || missed > BOTTLENECK_MISSED * scheduled) return "bottleneck";
+  if (utilization > BOTTLENECK_UTILIZATION || throttled > 0 || missed > BOTTLENECK_MISSED * scheduled)
+    return "bottleneck";
   const isLate = started >= LEAST_STARTS && pacingP99Ms > STRAINED_PACING_MS;
   return isLate || utilization > STRAINED_UTILIZATION ? "strained" : "ok";
 }

@@ -87,7 +87,8 @@ export class SeriesTable {
       const { meter, labels, value } = reading;
       const key = readingKey(meter, labels);
       if (typeof value === "number") this.#add(entries, atMs, key, reading, meter.name, null, value);
-      else if (this.#mode === "native") this.#add(entries, atMs, key, reading, meter.name, null, nativeHistogram(value));
+      else if (this.#mode === "native")
+        this.#add(entries, atMs, key, reading, meter.name, null, nativeHistogram(value));
       else
         for (const { suffix, le, value: number } of classicHistogram(value))
           this.#add(entries, atMs, `${key}\u0000${suffix}${le ?? ""}`, reading, meter.name + suffix, le, number);
@@ -107,7 +108,15 @@ export class SeriesTable {
     return { atMs, entries, samples, histograms };
   }
 
-  #add(entries: Entry[], atMs: number, key: string, reading: Reading, name: string, le: string | null, value: Point["value"]): void {
+  #add(
+    entries: Entry[],
+    atMs: number,
+    key: string,
+    reading: Reading,
+    name: string,
+    le: string | null,
+    value: Point["value"],
+  ): void {
     const known = this.#known.get(key);
     const point = { atMs, value };
     if (known !== undefined) {

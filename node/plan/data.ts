@@ -8,7 +8,8 @@ import type { DataTable } from "./types.ts";
 
 /** What a plan says under `data` for one table. */
 export type TableDocument =
-  { readonly csv: string } | { readonly fields: readonly string[]; readonly rows: readonly unknown[] };
+  | { readonly csv: string }
+  | { readonly fields: readonly string[]; readonly rows: readonly unknown[] };
 
 /** A table whose rows are in a file: `table` is its name in the plan, `csv` the path as written. */
 export interface CsvReference {

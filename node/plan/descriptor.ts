@@ -18,13 +18,24 @@ const isFlag: Judge = (value) => typeof value === "boolean";
 const isType: Judge = (value) => typeof value === "string" && value.length <= LIMITS.keyLength && TYPE.test(value);
 const isName: Judge = (value) => typeof value === "string" && NAME.test(value);
 const isText: Judge = (value) => typeof value === "string" && value.length <= LIMITS.keyLength;
-const isWithin = (least: number, most: number): Judge => (value) => Number.isInteger(value) && (value as number) >= least && (value as number) <= most;
-const isEach = (judge: Judge): Judge => (value) => isMap(value) && Object.entries(value).every(([name, each]) => isName(name) && judge(each));
-const isLike = (judges: Readonly<Record<string, Judge>>): Judge => (value) =>
-  isMap(value) && Object.entries(value).every(([key, each]) => Object.hasOwn(judges, key) && judges[key]!(each));
+const isWithin =
+  (least: number, most: number): Judge =>
+  (value) =>
+    Number.isInteger(value) && (value as number) >= least && (value as number) <= most;
+const isEach =
+  (judge: Judge): Judge =>
+  (value) =>
+    isMap(value) && Object.entries(value).every(([name, each]) => isName(name) && judge(each));
+const isLike =
+  (judges: Readonly<Record<string, Judge>>): Judge =>
+  (value) =>
+    isMap(value) && Object.entries(value).every(([key, each]) => Object.hasOwn(judges, key) && judges[key]!(each));
 
 const isFeatures = isEach(isName);
-const OPTIONS = isLike({ default: (value) => ["string", "number", "boolean"].includes(typeof value), features: isFeatures });
+const OPTIONS = isLike({
+  default: (value) => ["string", "number", "boolean"].includes(typeof value),
+  features: isFeatures,
+});
 const FIELD = isLike({
   id: isWithin(1, MOST_NUMBER),
   type: isType,
@@ -63,10 +74,12 @@ export function readDescriptor(input: unknown): Read<unknown> {
     return null;
   };
   const { nested, others = [] } = input as Values;
-  if (!Array.isArray(others) || others.length > LIMITS.protos || !others.every(isText)) return bad("must have a short list of others");
+  if (!Array.isArray(others) || others.length > LIMITS.protos || !others.every(isText))
+    return bad("must have a short list of others");
   const fault = faultIn(nested, "");
   if (fault !== null) return bad(fault);
-  if (entries > LIMITS.protoFieldsInAll) return bad(`has ${entries} fields in all that its calls need, more than ${LIMITS.protoFieldsInAll}`);
+  if (entries > LIMITS.protoFieldsInAll)
+    return bad(`has ${entries} fields in all that its calls need, more than ${LIMITS.protoFieldsInAll}`);
   return good(input);
 }
 

@@ -43,7 +43,12 @@ export function call(step: CallOptions, name: string, path: Path, context: CallC
     name,
     method: "POST",
     url: urlOf(step.grpc === method ? `/${method}` : step.grpc, targets, [...path, "grpc"], problems),
-    headers: { "content-type": "application/grpc", te: "trailers", "grpc-timeout": timeoutText(timeoutMs), ...headersOf({ headers: step.metadata ?? {} }, path, problems, "metadata") },
+    headers: {
+      "content-type": "application/grpc",
+      te: "trailers",
+      "grpc-timeout": timeoutText(timeoutMs),
+      ...headersOf({ headers: step.metadata ?? {} }, path, problems, "metadata"),
+    },
     body: type?.templateOf(message) ?? JSON.stringify(message),
     bodyFormat: "json",
     grpc: method,
@@ -71,5 +76,8 @@ function callChecksOf(step: string, { status, ...others }: NonNullable<CallOptio
   if (status === undefined) return checks;
   const codes = [...new Set([status].flat())];
   const anyOf = [...new Set(codes.map((code) => statusOfCode(numberOfCode(code))))];
-  return [{ name: `${step}: status is ${codes.join(" or ")}`, kind: "status", anyOf, grpc: codes.map(numberOfCode) }, ...checks];
+  return [
+    { name: `${step}: status is ${codes.join(" or ")}`, kind: "status", anyOf, grpc: codes.map(numberOfCode) },
+    ...checks,
+  ];
 }

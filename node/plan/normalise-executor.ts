@@ -79,7 +79,10 @@ function checkVUs({ preAllocatedVUs, maxVUs }: ScenarioOptions, report: Report):
   report(["preAllocatedVUs"], `must be at most maxVUs (${maxVUs}), is ${preAllocatedVUs}`);
 }
 
-function vusOf({ maxVUs, connections }: ScenarioOptions, report: Report): { maxVUs: number | null; connections?: number } {
+function vusOf(
+  { maxVUs, connections }: ScenarioOptions,
+  report: Report,
+): { maxVUs: number | null; connections?: number } {
   if (connections === undefined) return { maxVUs: maxVUs ?? null };
   if (maxVUs !== undefined) report(["maxVUs"], "is what connections says already; leave one of them out");
   return { maxVUs: connections, connections };

@@ -49,7 +49,10 @@ export interface FlowContext {
 export function normaliseFlow(flow: readonly unknown[], path: Path, context: FlowContext): Step[] {
   const steps: Step[] = [];
   const captured = new Set<string>();
-  const mqttTexts = Object.entries(context.mqtt).map(([key, text]): [Path, string] => [[...path.slice(0, -1), "mqtt", key], text]);
+  const mqttTexts = Object.entries(context.mqtt).map(([key, text]): [Path, string] => [
+    [...path.slice(0, -1), "mqtt", key],
+    text,
+  ]);
   checkVariables(mqttTexts, captured, context);
   for (const [i, written] of flow.entries()) {
     if (!isMap(written)) continue;
@@ -140,7 +143,8 @@ function* templates(step: StepOptions & Record<string, unknown>, path: Path): Ge
   if (step.json !== undefined) yield [[...path, "json"], JSON.stringify(step.json)];
   if (step.message !== undefined) yield [[...path, "message"], JSON.stringify(step.message)];
   for (const key of ["headers", "form", "metadata"] as const) {
-    for (const [name, value] of Object.entries(step[key] ?? {})) yield [[...path, key, name], `${name}=${String(value)}`];
+    for (const [name, value] of Object.entries(step[key] ?? {}))
+      yield [[...path, key, name], `${name}=${String(value)}`];
   }
 }
 

@@ -42,14 +42,34 @@ export function messageName(step: MessageOptions, { targets }: MessageContext): 
 export function message(step: MessageOptions, name: string, path: Path, context: MessageContext): RequestStep {
   const { targets, problems, mqtt } = context;
   const target = targetOf(step, targets ?? []);
-  if (target === null && targets !== null) problems.push({ path: step.to === undefined ? path : [...path, "to"], message: misses(step, targets) });
-  const common = { kind: "http" as const, name, url: target ?? "", headers: {}, timeoutMs: ms(step.timeout, DEFAULTS.timeoutMs), checks: checksOf(name, step.expect ?? {}) };
+  if (target === null && targets !== null)
+    problems.push({ path: step.to === undefined ? path : [...path, "to"], message: misses(step, targets) });
+  const common = {
+    kind: "http" as const,
+    name,
+    url: target ?? "",
+    headers: {},
+    timeoutMs: ms(step.timeout, DEFAULTS.timeoutMs),
+    checks: checksOf(name, step.expect ?? {}),
+  };
   if ("publish" in step) {
     const { publish: topic, qos = 0, retain = false, message: body = "" } = step;
-    return { ...common, method: "PUBLISH", body, captures: [], message: { isAnswered: qos > 0, mqtt: { topic, qos, retain, ...mqtt } } };
+    return {
+      ...common,
+      method: "PUBLISH",
+      body,
+      captures: [],
+      message: { isAnswered: qos > 0, mqtt: { topic, qos, retain, ...mqtt } },
+    };
   }
   const isAnswered = step.expect !== undefined || step.capture !== undefined;
-  return { ...common, method: "SEND", body: step.send, captures: capturesOf(step.capture ?? {}), message: { isAnswered } };
+  return {
+    ...common,
+    method: "SEND",
+    body: step.send,
+    captures: capturesOf(step.capture ?? {}),
+    message: { isAnswered },
+  };
 }
 
 function schemesOf(step: MessageOptions): readonly string[] {
@@ -65,7 +85,9 @@ function targetOf(step: MessageOptions, targets: readonly string[]): string | nu
 }
 
 function misses(step: MessageOptions, targets: readonly string[]): string {
-  const schemes = schemesOf(step).map((scheme) => `${scheme}//`).join(" or ");
+  const schemes = schemesOf(step)
+    .map((scheme) => `${scheme}//`)
+    .join(" or ");
   if (step.to === undefined) return `has nowhere to go: the plan has no target that begins with ${schemes}`;
   return `must be a target of the plan that begins with ${schemes}; there are ${targets.join(", ")}`;
 }

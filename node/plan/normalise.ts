@@ -55,7 +55,9 @@ export function normalise(document: Values, sound: (path: Path) => boolean): { p
     ...(document["precision"] === "high" ? { precision: "high" } : {}),
     scenarios,
     data,
-    ...(document["protos"] === undefined ? {} : { protos: isMap(document["protos"]) ? (document["protos"] as unknown as Descriptor) : { nested: {} } }),
+    ...(document["protos"] === undefined
+      ? {}
+      : { protos: isMap(document["protos"]) ? (document["protos"] as unknown as Descriptor) : { nested: {} } }),
     thresholds: readThresholds(document["thresholds"], known, problems, sound),
   };
   checkRequests(scenarios, problems);
@@ -134,7 +136,8 @@ function flowOf(name: string, written: unknown, context: FlowContext): Step[] {
   const flow = isMap(written) ? written["flow"] : null;
   if (!Array.isArray(flow)) return [];
   const path = ["scenarios", name];
-  const mqtt = isMap(written) && isMap(written["mqtt"]) && context.sound([...path, "mqtt"]) ? (written["mqtt"] as MqttLogin) : {};
+  const mqtt =
+    isMap(written) && isMap(written["mqtt"]) && context.sound([...path, "mqtt"]) ? (written["mqtt"] as MqttLogin) : {};
   return normaliseFlow(flow, [...path, "flow"], { ...context, mqtt });
 }
 
@@ -148,11 +151,25 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   const executor = normaliseExecutor(options, path, context.problems);
   if (executor === null) return [];
   const isKnown = context.sound([...path, "flow"]);
-  if (isKnown && "connections" in executor && !flow.some((step) => step.kind === "http" && step.message !== undefined)) {
-    context.problems.push({ path: [...path, "connections"], message: "is for messages, of which the flow has none; requests have maxVUs and http" });
+  if (
+    isKnown &&
+    "connections" in executor &&
+    !flow.some((step) => step.kind === "http" && step.message !== undefined)
+  ) {
+    context.problems.push({
+      path: [...path, "connections"],
+      message: "is for messages, of which the flow has none; requests have maxVUs and http",
+    });
   }
-  if (isKnown && written["mqtt"] !== undefined && !flow.some((step) => step.kind === "http" && step.message?.mqtt !== undefined)) {
-    context.problems.push({ path: [...path, "mqtt"], message: "is for a flow that publishes, which this one does not" });
+  if (
+    isKnown &&
+    written["mqtt"] !== undefined &&
+    !flow.some((step) => step.kind === "http" && step.message?.mqtt !== undefined)
+  ) {
+    context.problems.push({
+      path: [...path, "mqtt"],
+      message: "is for a flow that publishes, which this one does not",
+    });
   }
   const startTimeMs = ms(options.startTime, 0);
   if (startTimeMs + executorDurationMs(executor) > LIMITS.durationMs) {
@@ -161,7 +178,9 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   }
   const gracefulStopMs = ms(options.gracefulStop, DEFAULTS.gracefulStopMs);
   const http = written["http"];
-  return [{ name, executor, startTimeMs, gracefulStopMs, flow, ...(isMap(http) ? { http: http as HttpSettings } : {}) }];
+  return [
+    { name, executor, startTimeMs, gracefulStopMs, flow, ...(isMap(http) ? { http: http as HttpSettings } : {}) },
+  ];
 }
 
 /** True if the schema reports a key that is not there. */

@@ -41,7 +41,10 @@ export function messageType(type: Type): MessageType {
       const whole = withDefaults(type, toJson(type, type.decode(octets)), values);
       return values.left < 0 ? null : JSON.stringify(whole);
     },
-    templateOf: (message) => JSON.stringify(changed(type, message, unquoted)).replaceAll("\\u0000", "\u0000").replace(UNQUOTED, ""),
+    templateOf: (message) =>
+      JSON.stringify(changed(type, message, unquoted))
+        .replaceAll("\\u0000", "\u0000")
+        .replace(UNQUOTED, ""),
     faultOf(message) {
       try {
         fromJson(type, changed(type, message, sampleOf));
@@ -125,7 +128,8 @@ function valueOf(field: Field, value: unknown, values: { left: number }): unknow
 }
 
 function defaultOf({ type, typeDefault, resolvedType }: Field): unknown {
-  if (resolvedType !== null && !isMessage(resolvedType)) return resolvedType.valuesById[Number(typeDefault)] ?? Number(typeDefault);
+  if (resolvedType !== null && !isMessage(resolvedType))
+    return resolvedType.valuesById[Number(typeDefault)] ?? Number(typeDefault);
   if (type === "bytes") return Buffer.from((typeDefault as Uint8Array | string | null) ?? "").toString("base64");
   return type.endsWith("64") ? String(typeDefault) : typeDefault;
 }

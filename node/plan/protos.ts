@@ -29,7 +29,9 @@ export function protoPaths(document: string): string[] {
 /** Methods of the calls in such a document. */
 export function methodsCalled(document: string): string[] {
   const { scenarios } = JSON.parse(document) as { scenarios: Record<string, { flow: { grpc?: string }[] }> };
-  const called = Object.values(scenarios).flatMap(({ flow }) => flow.flatMap(({ grpc }) => (grpc === undefined ? [] : [methodCalled(grpc)])));
+  const called = Object.values(scenarios).flatMap(({ flow }) =>
+    flow.flatMap(({ grpc }) => (grpc === undefined ? [] : [methodCalled(grpc)])),
+  );
   return [...new Set(called)];
 }
 
@@ -77,7 +79,10 @@ export class Protos {
     if (method.requestStream === true || method.responseStream === true) {
       return bad(`is the method ${name}, which streams: only those with one message each way can be called`);
     }
-    return good({ request: messageType(method.resolvedRequestType!), answer: messageType(method.resolvedResponseType!) });
+    return good({
+      request: messageType(method.resolvedRequestType!),
+      answer: messageType(method.resolvedResponseType!),
+    });
   }
 
   #misses(name: string): Read<never> {
@@ -96,6 +101,7 @@ export function methodIn(root: Root, name: string): Method {
 /** All methods below a namespace, as `package.Service/Method`. */
 export function methodsOf(space: NamespaceBase): string[] {
   const { Namespace, Service } = protobuf();
-  const own = space instanceof Service ? Object.keys(space.methods).map((method) => `${space.fullName.slice(1)}/${method}`) : [];
+  const own =
+    space instanceof Service ? Object.keys(space.methods).map((method) => `${space.fullName.slice(1)}/${method}`) : [];
   return [...own, ...space.nestedArray.flatMap((each) => (each instanceof Namespace ? methodsOf(each) : []))];
 }

@@ -34,7 +34,12 @@ export function urlOf(text: string, targets: readonly string[] | null, path: Pat
 }
 
 /** Headers as written below `key`, and the content type that the body implies where none is. */
-export function headersOf(step: RequestOptions, path: Path, problems: Problem[], key = "headers"): Record<string, string> {
+export function headersOf(
+  step: RequestOptions,
+  path: Path,
+  problems: Problem[],
+  key = "headers",
+): Record<string, string> {
   const headers: Record<string, string> = {};
   const seen = new Set<string>();
   for (const [name, value] of Object.entries(step.headers ?? {})) {

@@ -49,7 +49,12 @@ function demandOf(executor: Executor): number | null {
   switch (executor.kind) {
     case "constant-arrival-rate":
     case "ramping-arrival-rate":
-      return executor.curve.stages.reduce((most, stage) => Math.max(most, stage.targetPerSecond), executor.curve.startPerSecond) / LIMITS.ratePerSecond;
+      return (
+        executor.curve.stages.reduce(
+          (most, stage) => Math.max(most, stage.targetPerSecond),
+          executor.curve.startPerSecond,
+        ) / LIMITS.ratePerSecond
+      );
     case "constant-vus":
       return executor.vus / LIMITS.vus;
     case "ramping-vus":
@@ -71,7 +76,10 @@ function times({ startPerSecond, stages }: RateCurveSpec, factors: readonly Fact
     let lastMs = beginMs;
     for (let change = changes[next]; change !== undefined && change.fromMs < endMs; change = changes[++next]) {
       const rate = from + ((targetPerSecond - from) * (change.fromMs - beginMs)) / durationMs;
-      cut.push({ durationMs: change.fromMs - lastMs, targetPerSecond: rate * factor }, { durationMs: 0, targetPerSecond: rate * change.factor });
+      cut.push(
+        { durationMs: change.fromMs - lastMs, targetPerSecond: rate * factor },
+        { durationMs: 0, targetPerSecond: rate * change.factor },
+      );
       [lastMs, factor] = [change.fromMs, change.factor];
     }
     cut.push({ durationMs: endMs - lastMs, targetPerSecond: targetPerSecond * factor });

@@ -68,7 +68,11 @@ export class OwnArrivals {
 
   /** Arrivals due before swarm time `nowMs` are passed over: whoever owned them then has dealt with them. */
   constructor(
-    curve: RateCurve, startAtMs: number, segments: readonly Segment[], nowMs: number, walkOf = (stripe: Stripe): Walk => new StripeWalk(stripe),
+    curve: RateCurve,
+    startAtMs: number,
+    segments: readonly Segment[],
+    nowMs: number,
+    walkOf = (stripe: Stripe): Walk => new StripeWalk(stripe),
   ) {
     this.#curve = curve;
     this.#startAtMs = startAtMs;

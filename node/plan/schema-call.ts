@@ -26,8 +26,10 @@ function readMetadataName(input: unknown): Read<unknown> {
 
 const code = leaf(readCode, { enum: NAMES }, "a code of gRPC");
 const codes = list("codes", code, 1, NAMES.length);
-const status: Schema = choice("code of gRPC, such as OK, or a list of codes of which it must be one", [code, codes], (input) =>
-  Array.isArray(input) ? codes : code,
+const status: Schema = choice(
+  "code of gRPC, such as OK, or a list of codes of which it must be one",
+  [code, codes],
+  (input) => (Array.isArray(input) ? codes : code),
 );
 
 export const CALL = struct("a gRPC call with one message each way, always over HTTP/2 and with our own client", {

@@ -41,7 +41,8 @@ function contradictions(input: Readonly<Record<string, unknown>>): string[] {
 const ENTRIES = {
   version: optional(
     leaf(
-      (input) => (VERSIONS.includes(input as never) ? good(input) : bad(`must be 1.1 or 2 or auto, is ${shown(input)}`)),
+      (input) =>
+        VERSIONS.includes(input as never) ? good(input) : bad(`must be 1.1 or 2 or auto, is ${shown(input)}`),
       { enum: VERSIONS },
       "1.1 (default); 2, by ALPN where there is TLS and without asking elsewhere; auto, what the target prefers where there is TLS",
     ),

@@ -81,7 +81,11 @@ const METHOD_ENTRIES = Object.fromEntries(
 
 export function nameOfStep(otherwise: string): Schema {
   const json = { type: "string", minLength: 1, maxLength: LIMITS.nameLength };
-  return leaf(readText(LIMITS.nameLength), json, `what summaries call the request, unique in the plan; default: ${otherwise}`);
+  return leaf(
+    readText(LIMITS.nameLength),
+    json,
+    `what summaries call the request, unique in the plan; default: ${otherwise}`,
+  );
 }
 
 export const TIMEOUT = positiveDuration("longest time from the start of the request to the last byte; default 30s");

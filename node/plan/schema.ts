@@ -70,10 +70,18 @@ const ARRIVAL_VUS = {
     integer("accepted for k6's sake: virtual users are made as they are needed; must not exceed maxVUs", 0, LIMITS.vus),
   ),
   maxVUs: optional(
-    integer("most iterations in flight in the whole swarm, but at least one for each load thread; default: as many as the agents can hold", 1, LIMITS.vus),
+    integer(
+      "most iterations in flight in the whole swarm, but at least one for each load thread; default: as many as the agents can hold",
+      1,
+      LIMITS.vus,
+    ),
   ),
   connections: optional(
-    integer("for messages: connections of the whole swarm, which take turns, so that each has the same rate; instead of maxVUs", 1, LIMITS.vus),
+    integer(
+      "for messages: connections of the whole swarm, which take turns, so that each has the same rate; instead of maxVUs",
+      1,
+      LIMITS.vus,
+    ),
   ),
 };
 
@@ -182,7 +190,11 @@ const SCENARIO = choice("what one kind of user does, and how often", Object.valu
   return (typeof name === "string" && Object.hasOwn(EXECUTORS, name) ? EXECUTORS[name] : null) ?? ANY_SCENARIO;
 });
 
-const TARGET = leaf(readOrigin, { type: "string", format: "uri" }, "an origin such as http://127.0.0.1:8080, or with tcp, tls, udp, mqtt or mqtts");
+const TARGET = leaf(
+  readOrigin,
+  { type: "string", format: "uri" },
+  "an origin such as http://127.0.0.1:8080, or with tcp, tls, udp, mqtt or mqtts",
+);
 const TARGETS = list("origins; relative URLs resolve against the first", TARGET, 1, LIMITS.targets);
 
 const FIELD = leaf(readIdentifier, { type: "string" }, "name of a column; templates use it as {{ name }}");
@@ -205,7 +217,11 @@ const INLINE = struct("a table written in the plan", {
 
 const PROTO = leaf(readText(1_000), { type: "string", minLength: 1 }, "path of a .proto file, relative to the plan");
 const PROTO_PATHS = list("paths of .proto files, relative to the plan", PROTO, 1, LIMITS.protos);
-const DESCRIPTOR = leaf(readDescriptor, { type: "object", required: ["nested"] }, "what the files tell, as `loadswarm publish` puts it into the plan");
+const DESCRIPTOR = leaf(
+  readDescriptor,
+  { type: "object", required: ["nested"] },
+  "what the files tell, as `loadswarm publish` puts it into the plan",
+);
 
 const EXPRESSION = leaf(readText(200), { type: "string" }, "an expression as in k6, such as p(95)<200");
 const ABORTING = struct("an expression and what its failure does", {
@@ -285,5 +301,7 @@ export const PLAN: Schema = struct("A load test as loadswarm runs it.", {
       { most: LIMITS.thresholds },
     ),
   ),
-  $schema: optional(leaf(readText(1_000), { type: "string" }, "where an editor finds this schema; says nothing of the test")),
+  $schema: optional(
+    leaf(readText(1_000), { type: "string" }, "where an editor finds this schema; says nothing of the test"),
+  ),
 });

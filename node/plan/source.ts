@@ -95,7 +95,8 @@ class YamlReader {
     const first = errors[0];
     if (first === undefined) return;
     const line = text.split("\n")[this.#position(first.pos[0]).line - 1] ?? "";
-    if (line.replaceAll(QUOTED, "").includes("{{")) this.#add([], first.pos[0], `is not valid YAML: ${first.message}; ${IN_QUOTES}`);
+    if (line.replaceAll(QUOTED, "").includes("{{"))
+      this.#add([], first.pos[0], `is not valid YAML: ${first.message}; ${IN_QUOTES}`);
     else for (const { message, pos } of errors) this.#add([], pos[0], `is not valid YAML: ${message}`);
   }
 
@@ -160,7 +161,11 @@ class YamlReader {
     }
     const name = String(value);
     if (name === "<<" && this.#yaml.isScalar(key) && key.type === "PLAIN")
-      this.#add([...path, name], at, "is no merge in YAML 1.2; write the keys out, or put it in quotes if it is a name");
+      this.#add(
+        [...path, name],
+        at,
+        "is no merge in YAML 1.2; write the keys out, or put it in quotes if it is a name",
+      );
     else if (FORBIDDEN_KEYS.includes(name)) this.#add(path, at, `must not have the key ${name}`);
     else if (name.length > LIMITS.keyLength)
       this.#add(path, at, `has a key of more than ${LIMITS.keyLength} characters`);

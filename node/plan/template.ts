@@ -4,7 +4,8 @@ import { type Read, bad, good } from "./read.ts";
 
 /** Variables that every template knows, and what they stand for. */
 export const BUILTINS = {
-  iterationInTest: "number of the iteration in the whole swarm, from 0; with constant-vus and ramping-vus unique, but with gaps",
+  iterationInTest:
+    "number of the iteration in the whole swarm, from 0; with constant-vus and ramping-vus unique, but with gaps",
   vu: "number of the virtual user that runs the iteration, from 0",
   run: "id of the run",
   uuid: "a new random UUID at every use",

@@ -144,14 +144,15 @@ export interface ThinkStep {
 }
 
 /** What a response must be. A failed `status` check also makes the request count as failed (k6's expected statuses). */
-export type Check = { readonly name: string } & (
+export type Check = { readonly name: string } &
   /** `grpc`: codes of gRPC, of which several count as the same status. */
-  | { readonly kind: "status"; readonly anyOf: readonly number[]; readonly grpc?: readonly number[] }
-  | { readonly kind: "json"; readonly path: string; readonly equals: string | number | boolean | null }
-  | { readonly kind: "body"; readonly contains: string }
-  | { readonly kind: "header"; readonly header: string; readonly equals: string }
-  | { readonly kind: "maxDuration"; readonly maxMs: number }
-);
+  (
+    | { readonly kind: "status"; readonly anyOf: readonly number[]; readonly grpc?: readonly number[] }
+    | { readonly kind: "json"; readonly path: string; readonly equals: string | number | boolean | null }
+    | { readonly kind: "body"; readonly contains: string }
+    | { readonly kind: "header"; readonly header: string; readonly equals: string }
+    | { readonly kind: "maxDuration"; readonly maxMs: number }
+  );
 
 export interface Capture {
   readonly variable: string;

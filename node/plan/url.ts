@@ -6,7 +6,13 @@ import { type TemplatePart, mapLiterals } from "./template.ts";
 
 const SCHEMES = ["http:", "https:"];
 /** Of targets that are sent messages; those without a port of their own have to name it. */
-const MESSAGE_PORTS: Readonly<Record<string, string>> = { "tcp:": "", "tls:": "", "udp:": "", "mqtt:": "1883", "mqtts:": "8883" };
+const MESSAGE_PORTS: Readonly<Record<string, string>> = {
+  "tcp:": "",
+  "tls:": "",
+  "udp:": "",
+  "mqtt:": "1883",
+  "mqtts:": "8883",
+};
 export const MESSAGE_SCHEMES = { send: ["tcp:", "tls:", "udp:"], publish: ["mqtt:", "mqtts:"] } as const;
 const SCHEME = /^([A-Za-z][A-Za-z0-9+.-]*):/;
 
@@ -18,13 +24,19 @@ export function readOrigin(input: unknown): Read<string> {
   if (url === null) return bad(help);
   const usualPort = MESSAGE_PORTS[url.protocol];
   if (!SCHEMES.includes(url.protocol) && usualPort === undefined) {
-    return bad(`must begin with http://, https://, ${Object.keys(MESSAGE_PORTS).map((scheme) => `${scheme}//`).join(", ")}, is ${shown(input)}`);
+    return bad(
+      `must begin with http://, https://, ${Object.keys(MESSAGE_PORTS)
+        .map((scheme) => `${scheme}//`)
+        .join(", ")}, is ${shown(input)}`,
+    );
   }
   if (url.username !== "" || url.password !== "") {
     return bad("must not carry credentials: send them as a header of the step instead");
   }
   if (!["", "/"].includes(url.pathname) || url.search !== "" || url.hash !== "") {
-    return bad(`must end after the port (${url.protocol}//${url.host}); the path belongs into the steps, is ${shown(input)}`);
+    return bad(
+      `must end after the port (${url.protocol}//${url.host}); the path belongs into the steps, is ${shown(input)}`,
+    );
   }
   return usualPort === undefined ? good(url.origin) : readMessageTarget(url, usualPort);
 }
@@ -38,7 +50,8 @@ function readMessageTarget({ protocol, host, port }: URL, usualPort: string): Re
   // The standard normalises hosts only where it knows the scheme.
   const hostname = URL.parse(`http://${host}`)?.hostname ?? "";
   if (hostname === "") return bad(`must name a host, such as ${protocol}//127.0.0.1:18000`);
-  if (port === "0" || (port === "" && usualPort === "")) return bad(`must name its port, such as ${protocol}//${hostname}:18000`);
+  if (port === "0" || (port === "" && usualPort === ""))
+    return bad(`must name its port, such as ${protocol}//${hostname}:18000`);
   return good(`${protocol}//${hostname}:${port || usualPort}`);
 }
 

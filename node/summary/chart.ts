@@ -47,33 +47,60 @@ export function lineChart({ title, atS, lines, shown, marks, isWhole }: Chart): 
   const timeStep = TIME_STEPS_S.find((each) => endS / each <= MOST_TIMES) ?? endS;
   const values = multiples(step, top).map((value) => {
     const text = html`<text class="value" x="${LEFT - 8}" y="${y(value) + 4}">${shown(value)}</text>`;
-    return html`<path class="grid" d="M${LEFT} ${y(value)}H${WIDTH - RIGHT}"/>${text}`;
+    return html`<path class="grid" d="M${LEFT} ${y(value)}H${WIDTH - RIGHT}" />${text}`;
   });
-  const times = multiples(timeStep, endS).map((time) => html`<text class="time" x="${x(time)}" y="${HEIGHT - 6}">${formatDuration(time * 1000)}</text>`);
-  const paths = lines.map(({ look, values }) => html`<path class="${look}" d="${pathOf(values, atS, widthS, x, y)}"/>`);
+  const times = multiples(timeStep, endS).map(
+    (time) => html`<text class="time" x="${x(time)}" y="${HEIGHT - 6}">${formatDuration(time * 1000)}</text>`,
+  );
+  const paths = lines.map(
+    ({ look, values }) => html`<path class="${look}" d="${pathOf(values, atS, widthS, x, y)}" />`,
+  );
   const intervals = atS.map((from, i) => {
     const told = lines.map(({ name, values }) => `${name} ${values[i] === null ? "-" : shown(values[i]!)}`).join(", ");
-    const box = html`<rect x="${x(from)}" width="${rounded(x(from + widthS) - x(from))}" y="${TOP}" height="${y(0) - TOP}"/>`;
+    const box = html`<rect
+      x="${x(from)}"
+      width="${rounded(x(from + widthS) - x(from))}"
+      y="${TOP}"
+      height="${y(0) - TOP}"
+    />`;
     const mark = marks[i] ?? null;
     const note = mark === null ? "" : `, generator ${mark}`;
-    return html`<g class="interval ${mark ?? ""}"><title>${formatDuration(from * 1000)}: ${told}${note}</title>${box}</g>`;
+    return html`<g class="interval ${mark ?? ""}"
+      ><title>${formatDuration(from * 1000)}: ${told}${note}</title>${box}</g
+    >`;
   });
   const legend = [
-    ...lines.map(({ name, look }) => html`<span><svg viewBox="0 0 20 8"><path class="${look}" d="M1 4H19"/></svg> ${name}</span>`),
-    ...[...new Set(marks)].flatMap((mark) => (mark === null ? [] : [html`<span class="${mark}"><svg viewBox="0 0 20 8"><rect width="20" height="8"/></svg> generator ${mark}</span>`])),
+    ...lines.map(
+      ({ name, look }) =>
+        html`<span
+          ><svg viewBox="0 0 20 8"><path class="${look}" d="M1 4H19" /></svg> ${name}</span
+        >`,
+    ),
+    ...[...new Set(marks)].flatMap((mark) =>
+      mark === null
+        ? []
+        : [
+            html`<span class="${mark}"
+              ><svg viewBox="0 0 20 8"><rect width="20" height="8" /></svg> generator ${mark}</span
+            >`,
+          ],
+    ),
   ];
-  return html`<figure><figcaption><b>${title}</b> ${legend}</figcaption>
-<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title} over time">
-${values}
-${times}
-${paths}
-${intervals}
-</svg></figure>`;
+  return html`<figure>
+    <figcaption><b>${title}</b> ${legend}</figcaption>
+    <svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title} over time">
+      ${values} ${times} ${paths} ${intervals}
+    </svg>
+  </figure>`;
 }
 
 /** Where intervals are missing, or had nothing to measure, the line is broken. */
 function pathOf(
-  values: Line["values"], atS: Chart["atS"], widthS: number, x: (seconds: number) => number, y: (value: number) => number,
+  values: Line["values"],
+  atS: Chart["atS"],
+  widthS: number,
+  x: (seconds: number) => number,
+  y: (value: number) => number,
 ): string {
   const points = values.map((value, i) => {
     if (value === null) return "";
@@ -87,7 +114,10 @@ function pathOf(
 
 /** How long an interval is; what is missing among them does not count. */
 export function intervalS(atS: readonly number[]): number {
-  return atS.reduce((least, at, i) => (i === 0 ? least : Math.min(least, at - atS[i - 1]!)), atS.length > 1 ? Number.POSITIVE_INFINITY : 1);
+  return atS.reduce(
+    (least, at, i) => (i === 0 ? least : Math.min(least, at - atS[i - 1]!)),
+    atS.length > 1 ? Number.POSITIVE_INFINITY : 1,
+  );
 }
 
 /** 1, 2 or 5 times a power of ten. */

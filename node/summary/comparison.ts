@@ -30,11 +30,16 @@ export const LEAST_INTERVALS = 2 * PARTS;
 /** Student's t for as many parts, two-sided: one of a hundred changes that are none is taken for one. */
 const T_99 = 3.25;
 
-const QUANTILES = [["med", "p50"], ["p(95)", "p95"], ["p(99)", "p99"]] as const;
+const QUANTILES = [
+  ["med", "p50"],
+  ["p(95)", "p95"],
+  ["p(99)", "p99"],
+] as const;
 
 /** Durations are compared where both runs had answers. */
 export function compare(before: Summary, after: Summary): Change[] {
-  const durationOf = (summary: Summary, name: (typeof QUANTILES)[number][0]): number => summary.metrics["http_req_duration"]?.[name] ?? 0;
+  const durationOf = (summary: Summary, name: (typeof QUANTILES)[number][0]): number =>
+    summary.metrics["http_req_duration"]?.[name] ?? 0;
   const durations = QUANTILES.map(([name, inSeries]) => {
     const [from, to] = [durationOf(before, name), durationOf(after, name)];
     return changeOf("http_req_duration", name, from, to, "less", noiseOf(before, after, inSeries, to / from));
@@ -42,7 +47,9 @@ export function compare(before: Summary, after: Summary): Change[] {
   const [a, b] = [before.requests.rate, after.requests.rate];
   const rate = changeOf("http_reqs", "rate", a, b, "more", noiseOf(before, after, "started", b / a));
   const all = [rate, failures(before, after), ...durations, ...steps(before, after)];
-  return all.filter(({ metric, before, after }) => !metric.startsWith("http_req_duration") || (before > 0 && after > 0));
+  return all.filter(
+    ({ metric, before, after }) => !metric.startsWith("http_req_duration") || (before > 0 && after > 0),
+  );
 }
 
 /** Of single requests no series is kept; they only show where a change comes from. */
@@ -50,14 +57,32 @@ function steps(before: Summary, after: Summary): Change[] {
   const names = Object.keys(before.steps).filter((name) => Object.hasOwn(after.steps, name));
   if (names.length < 2) return [];
   const p95 = ({ steps }: Summary, name: string): number => steps[name]!.duration["p(95)"];
-  return names.map((name) => changeOf(`http_req_duration{name:${name}}`, "p(95)", p95(before, name), p95(after, name), "less", null));
+  return names.map((name) =>
+    changeOf(`http_req_duration{name:${name}}`, "p(95)", p95(before, name), p95(after, name), "less", null),
+  );
 }
 
-function changeOf(metric: string, statistic: string, before: number, after: number, good: "less" | "more", noise: number | null): Change {
+function changeOf(
+  metric: string,
+  statistic: string,
+  before: number,
+  after: number,
+  good: "less" | "more",
+  noise: number | null,
+): Change {
   const change = before === 0 ? null : after / before - 1;
   // By the logarithm, so that twice as much is as far away as half.
   const isChance = change === null || noise === null ? null : Math.abs(Math.log1p(change)) <= Math.log1p(noise);
-  return { metric, statistic, before, after, change, noise, isWorse: good === "less" ? after > before : after < before, isChance };
+  return {
+    metric,
+    statistic,
+    before,
+    after,
+    change,
+    noise,
+    isWorse: good === "less" ? after > before : after < before,
+    isChance,
+  };
 }
 
 /**
@@ -79,7 +104,11 @@ function noiseOf(before: Summary, after: Summary, of: "started" | "p50" | "p95" 
 /** Two shares of many, and how far they may be from each other if there is no reason for it. */
 function failures(before: Summary, after: Summary): Change {
   const [a, b] = [before.requests, after.requests];
-  const [from, to, both] = [share(a.failed, a.total), share(b.failed, b.total), share(a.failed + b.failed, a.total + b.total)];
+  const [from, to, both] = [
+    share(a.failed, a.total),
+    share(b.failed, b.total),
+    share(a.failed + b.failed, a.total + b.total),
+  ];
   const variance = both * (1 - both) * (share(burstsOf(before), a.total) + share(burstsOf(after), b.total));
   const likely = T_99 * Math.sqrt(variance);
   const row = changeOf("http_req_failed", "rate", from, to, "less", from === 0 ? null : likely / from);

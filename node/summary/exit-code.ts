@@ -26,10 +26,13 @@ export function rateFault(summary: Summary): string | null {
   if (summary.startedAt === null) return "the run never started: too few agents came";
   const dropped = droppedByOwnFault(summary);
   const { scheduled, lost } = summary.iterations;
-  const isBottleneck = summary.generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, TOLERATED_OF_BOTTLENECK);
+  const isBottleneck =
+    summary.generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, TOLERATED_OF_BOTTLENECK);
   if (!isBottleneck && !isTooMuch(dropped + lost, scheduled, TOLERATED)) return null;
   const fault = `${dropped + lost} of ${scheduled} iterations (${percent((dropped + lost) / scheduled)}) were dropped or lost by the generator`;
-  return lost > dropped ? `${fault}; lost is the share of agents that died or heard no majority of the swarm: see the agents' logs` : fault;
+  return lost > dropped
+    ? `${fault}; lost is the share of agents that died or heard no majority of the swarm: see the agents' logs`
+    : fault;
 }
 
 export function isOver({ state }: Summary): boolean {

@@ -28,7 +28,9 @@ export function junit(summary: Summary): string {
   const checks = Object.entries(summary.checks).map(([name, { passes, fails }]): Case => {
     const failed = fails === 0 ? null : `${fails} of ${passes + fails} failed`;
     if (passes + fails === 0) return { name, failure: null, skipped: "never ran" };
-    return areJudged ? { name, failure: failed } : { name, failure: null, skipped: failed && `${failed}, which no threshold forbids` };
+    return areJudged
+      ? { name, failure: failed }
+      : { name, failure: null, skipped: failed && `${failed}, which no threshold forbids` };
   });
   const suites = [suite("thresholds", thresholds, summary), suite("checks", checks, summary)].join("");
   const cases = [...thresholds, ...checks];

@@ -13,7 +13,15 @@ import { adviceFor, thresholdValue } from "./text.ts";
 export function summaryPage(summary: Summary, refreshS: number | null = null): string {
   const { text, look } = outcome(summary);
   const title = html`${summary.plan} <span class="outcome ${look}">${text}</span>`;
-  const sections = [head(summary, title), thresholds(summary), charts(summary), requests(summary), checks(summary), times(summary), ledger(summary)];
+  const sections = [
+    head(summary, title),
+    thresholds(summary),
+    charts(summary),
+    requests(summary),
+    checks(summary),
+    times(summary),
+    ledger(summary),
+  ];
   return pageOf(`${summary.plan}: ${text}`, isOver(summary) ? null : refreshS, sections.flat());
 }
 
@@ -45,8 +53,18 @@ function head(summary: Summary, title: Markup): Markup {
     ["agents", agentsText(agents)],
     ["generator", generator.verdict],
   ];
-  return html`<h1>${title}</h1><p class="run">run ${summary.run}</p>
-<dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>${fault === null ? "" : html`<p class="bad">Rate not met: ${fault}.</p>`}`;
+  return html`<h1>${title}</h1>
+    <p class="run">run ${summary.run}</p>
+    <dl>
+      ${facts.map(
+        ([name, value]) =>
+          html`<div>
+            <dt>${name}</dt>
+            <dd>${value}</dd>
+          </div>`,
+      )}
+    </dl>
+    ${fault === null ? "" : html`<p class="bad">Rate not met: ${fault}.</p>`}`;
 }
 
 function agentsText({ planned, reported, lost, coverage }: Summary["agents"]): Markup {
@@ -80,16 +98,40 @@ function wholePart(summary: Summary): SeriesPoint[] {
 function charts(summary: Summary): Markup[] {
   const series = wholePart(summary);
   if (series.length === 0) return [];
-  const line = (name: string, look: "target" | "started" | "failed" | "agents") => ({ name, look, values: series.map((point) => point[look]) });
+  const line = (name: string, look: "target" | "started" | "failed" | "agents") => ({
+    name,
+    look,
+    values: series.map((point) => point[look]),
+  });
   // Without an answer there is no duration; it is told as 0.
-  const quantile = (look: "p50" | "p95" | "p99") => ({ name: look, look, values: series.map((point) => (point.p99 === 0 ? null : point[look])) });
+  const quantile = (look: "p50" | "p95" | "p99") => ({
+    name: look,
+    look,
+    values: series.map((point) => (point.p99 === 0 ? null : point[look])),
+  });
   const rates = [line("target", "target"), line("started", "started"), line("failed requests", "failed")];
   // Virtual users have no rate to reach.
   const hasTarget = series.some(({ target }) => target > 0);
   const atS = series.map(({ t }) => t);
   const marks = series.map(({ generator = "ok" }) => (generator === "ok" ? null : generator));
-  const all = [lineChart({ title: "Iterations per second", lines: hasTarget ? rates : rates.slice(1), shown: (value) => `${trim(value)}/s`, atS, marks })];
-  all.push(lineChart({ title: "Request duration", lines: [quantile("p50"), quantile("p95"), quantile("p99")], shown: duration, atS, marks }));
+  const all = [
+    lineChart({
+      title: "Iterations per second",
+      lines: hasTarget ? rates : rates.slice(1),
+      shown: (value) => `${trim(value)}/s`,
+      atS,
+      marks,
+    }),
+  ];
+  all.push(
+    lineChart({
+      title: "Request duration",
+      lines: [quantile("p50"), quantile("p95"), quantile("p99")],
+      shown: duration,
+      atS,
+      marks,
+    }),
+  );
   if (series.some(({ agents }) => agents !== series[0]!.agents)) {
     all.push(lineChart({ title: "Agents", lines: [line("agents", "agents")], shown: trim, atS, marks, isWhole: true }));
   }
@@ -101,7 +143,9 @@ const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)", "p(99
 function requests({ steps, durationSeconds }: Summary): Markup[] {
   const rows = Object.entries(steps).map(([name, { requests, failed, duration: trend, latency }]) => {
     const share = failed === 0 ? "-" : bad(failureShare(failed, requests));
-    const told = [trend.med, trend["p(95)"], trend["p(99)"], trend.max, latency["p(99)"]].map((ms) => (trend.count === 0 ? "-" : duration(ms)));
+    const told = [trend.med, trend["p(95)"], trend["p(99)"], trend.max, latency["p(99)"]].map((ms) =>
+      trend.count === 0 ? "-" : duration(ms),
+    );
     return [name, String(requests), perSecond(requests, durationSeconds), share, ...told];
   });
   return table("Requests", ["name", "count", "rate", "failed", "med", "p(95)", "p(99)", "max", "latency p(99)"], rows);
@@ -118,8 +162,16 @@ function checks({ checks }: Summary): Markup[] {
 function times({ metrics, scenarios }: Summary): Markup[] {
   const trends: [string, Trend][] = Object.entries(metrics);
   const each = Object.entries(scenarios);
-  if (each.length > 1) trends.push(...each.map(([name, scenario]): [string, Trend] => [`iteration_duration{scenario:${name}}`, scenario.iteration_duration]));
-  const rows = trends.filter(([, trend]) => trend.count > 0).map(([name, trend]) => [name, ...STATISTICS.map((one) => duration(trend[one]))]);
+  if (each.length > 1)
+    trends.push(
+      ...each.map(([name, scenario]): [string, Trend] => [
+        `iteration_duration{scenario:${name}}`,
+        scenario.iteration_duration,
+      ]),
+    );
+  const rows = trends
+    .filter(([, trend]) => trend.count > 0)
+    .map(([name, trend]) => [name, ...STATISTICS.map((one) => duration(trend[one]))]);
   return table("Times", ["metric", ...STATISTICS], rows);
 }
 
@@ -139,5 +191,9 @@ function ledger({ iterations, status, errors, requests }: Summary): Markup[] {
     ["received", bytes(requests.bytesReceived)],
     ["sent", bytes(requests.bytesSent)],
   ];
-  return table("Counts", ["", ""], rows.map(([name, count]) => [name, String(count)]));
+  return table(
+    "Counts",
+    ["", ""],
+    rows.map(([name, count]) => [name, String(count)]),
+  );
 }

@@ -5,7 +5,13 @@ import type { Summary } from "../core/summary-type.ts";
 import { LoadswarmError } from "../plan/errors.ts";
 
 const counts = v.record(v.string(), v.number());
-const iterations = v.object({ scheduled: v.number(), started: v.number(), completed: v.number(), dropped: counts, lost: v.number() });
+const iterations = v.object({
+  scheduled: v.number(),
+  started: v.number(),
+  completed: v.number(),
+  dropped: counts,
+  lost: v.number(),
+});
 const verdict = v.picklist(["ok", "strained", "bottleneck"]);
 const trend = v.object({
   count: v.number(),
@@ -50,7 +56,9 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   checks: v.record(v.string(), v.object({ passes: v.number(), fails: v.number() })),
   status: counts,
   errors: v.array(v.object({ kind: v.string(), count: v.number() })),
-  thresholds: v.array(v.object({ metric: v.string(), expression: v.string(), ok: v.boolean(), value: v.nullable(v.number()) })),
+  thresholds: v.array(
+    v.object({ metric: v.string(), expression: v.string(), ok: v.boolean(), value: v.nullable(v.number()) }),
+  ),
   generator: v.object({ verdict, unmet: v.exactOptional(v.number()) }),
   series: v.array(
     v.object({
@@ -83,5 +91,10 @@ export function readSummary(text: string, file: string): Summary {
 }
 
 function invalid(file: string, why: string, cause?: unknown): LoadswarmError {
-  return new LoadswarmError("SUMMARY_INVALID", `${file} is no summary of a run: ${why}`, "Give a file that --json FILE wrote.", cause);
+  return new LoadswarmError(
+    "SUMMARY_INVALID",
+    `${file} is no summary of a run: ${why}`,
+    "Give a file that --json FILE wrote.",
+    cause,
+  );
 }

@@ -35,7 +35,10 @@ export function summaryText(summary: Summary, colour: boolean): string {
 
 /** Names may come from anywhere, and none is to command the terminal; colours may stay. */
 function harmless(text: string): string {
-  return text.split(/(\u001b\[\d+m)/).map((part, i) => (i % 2 === 1 ? part : printable(part))).join("");
+  return text
+    .split(/(\u001b\[\d+m)/)
+    .map((part, i) => (i % 2 === 1 ? part : printable(part)))
+    .join("");
 }
 
 function header(summary: Summary, paint: Paint): string[] {
@@ -173,7 +176,9 @@ export function adviceFor(kind: string): string {
 function errors(summary: Summary, paint: Paint): string[] {
   if (summary.errors.length === 0) return [];
   const all = summary.errors.toSorted((a, b) => b.count - a.count).map(({ kind, count }) => `${kind}: ${count}`);
-  const advice = summary.errors.flatMap(({ kind }) => (Object.hasOwn(ADVICE, kind) ? [`          ${kind}: ${ADVICE[kind]}`] : []));
+  const advice = summary.errors.flatMap(({ kind }) =>
+    Object.hasOwn(ADVICE, kind) ? [`          ${kind}: ${ADVICE[kind]}`] : [],
+  );
   return [`  ${paint.bad("errors")}  ${all.join("   ")}`, ...advice];
 }
 

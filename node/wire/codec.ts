@@ -66,7 +66,11 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
  * member records that their members have not signed are dropped, with operators runs that none of them permits or whose plan
  * this version does not know; each counts its own.
  */
-export function decodeFrame(bytes: Uint8Array, authority: Authority | null = null, operators: Operators | null = null): Frame {
+export function decodeFrame(
+  bytes: Uint8Array,
+  authority: Authority | null = null,
+  operators: Operators | null = null,
+): Frame {
   const decoding = decodeInSlices(bytes, authority, operators);
   for (;;) {
     const { done, value } = decoding.next();

@@ -25,7 +25,10 @@ export function memberToWire(member: MemberRecord, authority: Authority | null):
  * Without an authority all records are taken, with one those that their members signed. Yields now and then: thousands of
  * signatures take half a second.
  */
-export function* membersFromWire(wires: readonly Loose[], authority: Authority | null): Generator<void, MemberRecord[]> {
+export function* membersFromWire(
+  wires: readonly Loose[],
+  authority: Authority | null,
+): Generator<void, MemberRecord[]> {
   const members: MemberRecord[] = [];
   let forged = 0;
   for (const [i, wire] of wires.entries()) {

@@ -1,7 +1,15 @@
 // Permits: an operator has signed that a plan may be run once, in one swarm, until an instant. Whoever has the swarm's key may
 // carry a permit; nobody but an operator can make one. Ed25519, RFC 8032.
 
-import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from "node:crypto";
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  type KeyObject,
+  sign,
+  verify,
+} from "node:crypto";
 import type { RunRecord, RunSpec } from "../core/events.ts";
 import { withScaling } from "../core/factors.ts";
 import { keyedId } from "../core/runs.ts";
@@ -112,7 +120,8 @@ export class Operators {
     const key = this.#keys.get(operator);
     if (key === undefined) return `${operator} is none of the operators`;
     const words = wordsOf({ swarm: this.swarm, planHash, keyHash, notAfterMs: Number(until) });
-    if (!verify(null, words, key, Buffer.from(signature!, "base64url"))) return "its permit is for another plan or swarm, or forged";
+    if (!verify(null, words, key, Buffer.from(signature!, "base64url")))
+      return "its permit is for another plan or swarm, or forged";
     if (this.#good.size >= REMEMBERED) this.#good.delete(this.#good.values().next().value!);
     this.#good.add(known);
     return null;

@@ -1,7 +1,15 @@
 // Reports of results to and from their wire form.
 
 import type { Report } from "../core/frame.ts";
-import type { CheckTotals, Interval, Point, ScenarioTotals, SketchData, StepTotals, Totals } from "../metrics/results.ts";
+import type {
+  CheckTotals,
+  Interval,
+  Point,
+  ScenarioTotals,
+  SketchData,
+  StepTotals,
+  Totals,
+} from "../metrics/results.ts";
 import { BUCKETS, onGrid } from "../metrics/sketch.ts";
 import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
 

@@ -6,7 +6,19 @@ import { LoadswarmError } from "../plan/errors.ts";
 import { parseCanonical } from "../plan/parse.ts";
 import { LARGEST_FACTOR, whyNotScaled } from "../plan/scaling.ts";
 import type { Plan } from "../plan/types.ts";
-import { choice, count, identifier, invalid, type Loose, MAX_TIME_MS, message, messages, number, required, text } from "./check.ts";
+import {
+  choice,
+  count,
+  identifier,
+  invalid,
+  type Loose,
+  MAX_TIME_MS,
+  message,
+  messages,
+  number,
+  required,
+  text,
+} from "./check.ts";
 import { MAX_PLAN_BYTES, planHash } from "./plan-hash.ts";
 
 const STOP_REASONS = [null, "stopped", "aborted", "finished"] as const;
@@ -70,7 +82,8 @@ function scalingFromWire(wire: Loose): NonNullable<RunControl["scaling"]> {
     fromMs: number(one, "fromMs", 0, MAX_TIME_MS),
     factor: number(one, "factor", 0, LARGEST_FACTOR),
   }));
-  if (factors.some(({ fromMs }, i) => fromMs < (factors[i - 1]?.fromMs ?? 0))) throw invalid("changes of a rate are not in order");
+  if (factors.some(({ fromMs }, i) => fromMs < (factors[i - 1]?.fromMs ?? 0)))
+    throw invalid("changes of a rate are not in order");
   return { orderedAtMs: number(wire, "orderedAtMs", 0, MAX_TIME_MS), factors };
 }
 

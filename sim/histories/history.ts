@@ -10,7 +10,12 @@ export type Kind = (typeof KINDS)[number];
 
 export type Deed =
   /** `key`: of idempotency, or null. On the newest agent: it may not know yet what is on. On a leaver: it has other things to do. */
-  | { readonly kind: "publish"; readonly drawn: Drawn; readonly key: string | null; readonly on: "any" | "newest" | "leaver" }
+  | {
+      readonly kind: "publish";
+      readonly drawn: Drawn;
+      readonly key: string | null;
+      readonly on: "any" | "newest" | "leaver";
+    }
   /** `which`: a number as `pick`, for one of the runs there have been by then. */
   | { readonly kind: "stop"; readonly which: number | "all" }
   | { readonly kind: "ask"; readonly which: number }
@@ -18,7 +23,13 @@ export type Deed =
   | { readonly kind: "pause"; readonly forMs: number; readonly clockToo: boolean }
   | { readonly kind: "slow"; readonly forMs: number }
   /** `part`: of all agents, which are cut off from the others; `seed`: chooses them. */
-  | { readonly kind: "cut"; readonly forMs: number; readonly part: number; readonly style: CutStyle; readonly seed: number };
+  | {
+      readonly kind: "cut";
+      readonly forMs: number;
+      readonly part: number;
+      readonly style: CutStyle;
+      readonly seed: number;
+    };
 
 export interface Timed {
   /** From 1, in order of time: how it is left out. */
@@ -105,7 +116,9 @@ function drawFault(fault: Fault, random: Random): Unnumbered[] {
       return [timed({ kind: "cut", forMs, part: random.between(0.1, 0.6), style, seed: random.seed() }, random)];
     }
     case "pause":
-      return [timed({ kind: "pause", forMs: Math.round(random.between(300, 14_000)), clockToo: random.next() < 0.2 }, random)];
+      return [
+        timed({ kind: "pause", forMs: Math.round(random.between(300, 14_000)), clockToo: random.next() < 0.2 }, random),
+      ];
     case "slow":
       return [timed({ kind: "slow", forMs: Math.round(random.between(1000, 8000)) }, random)];
     default:

@@ -50,7 +50,8 @@ const MOST_TOLD = 300;
 /** What is promised of the swarm. */
 const OF_ALL: Readonly<Record<string, (played: Played) => Verdict>> = {
   "one view": ({ views }) => (views.agreed ? null : `not in the end: ${views.turns.at(-1)?.text}`),
-  "no forks": ({ views: { forks } }) => (forks[0] === undefined ? null : `view ${forks[0].number} of ${forks[0].lineage} twice`),
+  "no forks": ({ views: { forks } }) =>
+    forks[0] === undefined ? null : `view ${forks[0].number} of ${forks[0].lineage} twice`,
   "takes plans": ({ refusals }) => (refusals.length === 0 ? null : refusals.join(" ")),
   ends: ({ isOver }) => (isOver ? null : "a run is still on after two minutes"),
 };
@@ -65,7 +66,9 @@ const OF_RUNS: Readonly<Record<string, (run: Run, summary: Summary, played: Play
   begins: ({ record }, { state }, { world }) => {
     const { minAgents } = record.spec.plan.start;
     const agents = world.running().length;
-    return state !== "scheduled" || agents < minAgents ? null : `waits for ${minAgents} agents, and there are ${agents}`;
+    return state !== "scheduled" || agents < minAgents
+      ? null
+      : `waits for ${minAgents} agents, and there are ${agents}`;
   },
   "no false ends": falseEnds,
   "no false losses": (_, { agents }, played) => {
@@ -134,14 +137,22 @@ function sameSummary({ told }: Run, summary: Summary): Verdict {
   const keys = Object.keys(summary) as (keyof Summary)[];
   const pairs = keys.map((key) => [key, JSON.stringify(summary[key]), JSON.stringify(other.summary![key])] as const);
   const differing = pairs.filter(([, one, another]) => one !== another);
-  return differing.map(([key, one, another]) => `${key} ${one} and ${another}`).join(", ").slice(0, MOST_TOLD);
+  return differing
+    .map(([key, one, another]) => `${key} ${one} and ${another}`)
+    .join(", ")
+    .slice(0, MOST_TOLD);
 }
 
 /** Thresholds hold unless something came twice, where it may; and of two runs of one plan published at once, one is ended. */
 function falseEnds(run: Run, { state }: Summary, played: Played): Verdict {
-  const hasTwin = played.runs.some(({ id, record }) => id !== run.id && record.spec.planHash === run.record.spec.planHash);
+  const hasTwin = played.runs.some(
+    ({ id, record }) => id !== run.id && record.spec.planHash === run.record.spec.planHash,
+  );
   const cameTwice = wasSplit(played) && played.arrivals.distinct(run.id) < played.arrivals.count(run.id);
-  const isFalse = state === "aborted" ? !cameTwice && !mayBeMore(run, played) : state === "stopped" && run.stopsMs.length === 0 && !hasTwin;
+  const isFalse =
+    state === "aborted"
+      ? !cameTwice && !mayBeMore(run, played)
+      : state === "stopped" && run.stopsMs.length === 0 && !hasTwin;
   return isFalse ? `${state} by nobody` : null;
 }
 
@@ -151,12 +162,16 @@ function reports(run: Run, { iterations, agents }: Summary, played: Played): Ver
   const came = played.arrivals.count(id);
   const missing = came - iterations.started;
   if (missing === 0) return null;
-  const gone = played.world.agents.filter(({ state }) => state !== "running" && (state !== "left" || wasInParts(played))).length;
+  const gone = played.world.agents.filter(
+    ({ state }) => state !== "running" && (state !== "left" || wasInParts(played)),
+  ).length;
   // What was sent by several parts hides what is missing.
   const isSaid = agents.lost > 0 || agents.coverage < 1 || iterations.lost > 0 || mayBeMore(run, played);
   const isLittle = wasInParts(played) || missing <= UNREPORTED_S * drawn.perSecond * gone;
   const isExplained = missing > 0 && gone > 0 && isSaid && isLittle;
-  return isExplained || iterations.scheduled === 0 ? null : `${iterations.started} reported, ${came} came; ${JSON.stringify(agents)}`;
+  return isExplained || iterations.scheduled === 0
+    ? null
+    : `${iterations.started} reported, ${came} came; ${JSON.stringify(agents)}`;
 }
 
 function sentOnce(run: Run, _: Summary, played: Played): Verdict {
@@ -185,7 +200,8 @@ function inFull(run: Run, summary: Summary, played: Played): Verdict {
   const record = recordOf(run, played);
   if (state !== "finished" || record === undefined || mayBeMore(run, played)) return null;
   const [fromMs, untilMs] = [record.control.startAtMs! - EPOCH_MS, endAtMs(record) - EPOCH_MS];
-  if (disturbances.some((one) => one.fromMs <= untilMs + CLOCKS_MS && fromMs <= one.untilMs + AFTERMATH_MS)) return null;
+  if (disturbances.some((one) => one.fromMs <= untilMs + CLOCKS_MS && fromMs <= one.untilMs + AFTERMATH_MS))
+    return null;
   const came = arrivals.distinct(run.id);
   const left = isIterations(run) ? (iterations.dropped["stopped"] ?? 0) : 0;
   return Math.abs(came + left - run.drawn.planned) < 1 ? null : `${came} of ${run.drawn.planned} came`;

@@ -65,7 +65,9 @@ function playAll(trials: readonly Trial[]): void {
       process.stdout.write(`${trial.kind} ${trial.seed}: ${promise}: ${detail}${again}\n`);
     }
   }
-  process.stdout.write(`${trials.length} histories with ${runs} runs and ${arrivals} arrivals: ${found || "no"} broken promises\n`);
+  process.stdout.write(
+    `${trials.length} histories with ${runs} runs and ${arrivals} arrivals: ${found || "no"} broken promises\n`,
+  );
   process.exitCode = found === 0 ? EXIT.pass : EXIT.internal;
 }
 

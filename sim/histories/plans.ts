@@ -73,8 +73,22 @@ function drawIterations(seconds: number, random: Random): Load {
 /** Some that hold if nothing is counted twice: a run that they end was judged wrongly. */
 function drawThresholds(planned: number, random: Random): Threshold[] {
   const common = { tags: {}, abortOnFail: true, delayAbortEvalMs: 0 } as const;
-  const failed = { ...common, metric: "http_req_failed", expression: "rate<0.1", aggregator: "rate", comparison: "<", bound: 0.1 } as const;
+  const failed = {
+    ...common,
+    metric: "http_req_failed",
+    expression: "rate<0.1",
+    aggregator: "rate",
+    comparison: "<",
+    bound: 0.1,
+  } as const;
   const expression = `count<=${planned}`;
-  const counted = { ...common, metric: "http_reqs", expression, aggregator: "count", comparison: "<=", bound: planned } as const;
+  const counted = {
+    ...common,
+    metric: "http_reqs",
+    expression,
+    aggregator: "count",
+    comparison: "<=",
+    bound: planned,
+  } as const;
   return [failed, counted].filter(() => random.next() < 0.3);
 }

@@ -140,7 +140,10 @@ class Play {
   #isOn(): boolean {
     return this.#world.running().some(({ id, clock, engine }) => {
       const nowMs = clock.at(this.#world.elapsedMs) + engine.offsetMs;
-      return this.#world.agent(id).runs.all().some((run) => run.control.startAtMs !== null && isActive(run, nowMs));
+      return this.#world
+        .agent(id)
+        .runs.all()
+        .some((run) => run.control.startAtMs !== null && isActive(run, nowMs));
     });
   }
 
@@ -174,7 +177,9 @@ class Play {
       case "slow":
         this.#disturb(deed.kind, deed.forMs);
         this.#say(`${deed.kind}: agent ${on.index} for ${deed.forMs} ms`);
-        return deed.kind === "pause" ? this.#world.pause(on.id, deed.forMs, deed.clockToo) : this.#world.slow(on.id, [20, 400], deed.forMs);
+        return deed.kind === "pause"
+          ? this.#world.pause(on.id, deed.forMs, deed.clockToo)
+          : this.#world.slow(on.id, [20, 400], deed.forMs);
     }
   }
 
@@ -190,7 +195,8 @@ class Play {
       this.#say(`${drawn.plan.name} is published on ${where}: ${created ? "new" : "known"} run ${id}`);
       const { lineage } = this.#world.agent(on.id).view();
       const known = this.#runs.get(id);
-      if (known === undefined) this.#runs.set(id, { id, drawn, record, lineages: new Set([lineage]), stopsMs: [], told: [] });
+      if (known === undefined)
+        this.#runs.set(id, { id, drawn, record, lineages: new Set([lineage]), stopsMs: [], told: [] });
       else if (created) known.lineages.add(lineage);
     });
   }
@@ -209,8 +215,13 @@ class Play {
     const count = Math.max(1, Math.round(part * all.length));
     const sides = [all.slice(count), all.slice(0, count)];
     this.#disturb("cut", forMs);
-    this.#say(`cut (${style}) for ${forMs} ms: ${sides.map((side) => side.map(({ index }) => index).join(" ")).join(" | ")}`);
-    const cut = this.#world.cut({ style, oneWay: false, parts: [1 - part, part] }, sides.map((side) => side.map(({ id }) => id)));
+    this.#say(
+      `cut (${style}) for ${forMs} ms: ${sides.map((side) => side.map(({ index }) => index).join(" ")).join(" | ")}`,
+    );
+    const cut = this.#world.cut(
+      { style, oneWay: false, parts: [1 - part, part] },
+      sides.map((side) => side.map(({ id }) => id)),
+    );
     this.#world.at(this.#world.elapsedMs + forMs, () => this.#world.heal(cut));
   }
 

@@ -10,7 +10,7 @@ const MOST_TRIALS = 100;
 export function shrink(failed: Trial, promise: string): Trial {
   let best = failed;
   let trials = 0;
-  for (let again = true; again; ) {
+  for (let again = true; again;) {
     again = false;
     for (const { number } of drawHistory(best.kind, best.seed, new Set(best.without)).deeds) {
       if (trials++ >= MOST_TRIALS) return best;

@@ -23,7 +23,10 @@ export function tryHistory({ kind, seed, without }: Trial): Tried {
     const played = play(drawHistory(kind, seed, new Set(without)));
     return { findings: judge(played), played };
   } catch (cause) {
-    return { findings: [{ promise: "no errors", detail: cause instanceof Error ? cause.message : String(cause) }], played: null };
+    return {
+      findings: [{ promise: "no errors", detail: cause instanceof Error ? cause.message : String(cause) }],
+      played: null,
+    };
   }
 }
 

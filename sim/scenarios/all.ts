@@ -15,7 +15,16 @@ import { SPLITS } from "./splits.ts";
 import { STALLS } from "./stalls.ts";
 
 export const SCENARIOS: readonly Scenario[] = [
-  ...SCALING, ...ADMISSIONS, ...RAMP_INS, ...LOSSES, ...SPLITS, ...REJECTS, ...STALLS, ...NETWORK, ...REST, ...MIXTURES,
+  ...SCALING,
+  ...ADMISSIONS,
+  ...RAMP_INS,
+  ...LOSSES,
+  ...SPLITS,
+  ...REJECTS,
+  ...STALLS,
+  ...NETWORK,
+  ...REST,
+  ...MIXTURES,
 ];
 
 /** @throws LoadswarmError USAGE, naming what comes near. */
@@ -26,7 +35,10 @@ export function scenarioNamed(name: string): Scenario {
   const near = nearest(name, names);
   const related = names.filter((one) => one !== near && name.length > 2 && one.includes(name.split("-")[0]!));
   const meant = [...(near === null ? [] : [near]), ...related];
-  const hint = meant.length > 0 ? `Did you mean: ${meant.join(", ")}? All of them: loadswarm sim --list` : "All of them: loadswarm sim --list";
+  const hint =
+    meant.length > 0
+      ? `Did you mean: ${meant.join(", ")}? All of them: loadswarm sim --list`
+      : "All of them: loadswarm sim --list";
   throw new LoadswarmError("USAGE", `there is no scenario ${name}`, hint);
 }
 

@@ -66,7 +66,10 @@ export const LOSSES: readonly Scenario[] = [
     says: "all but a bare majority is killed and started again, four times: soon nearly nobody is left who was there before",
     least: 20,
     seconds: 44,
-    timeline: [4, 9, 14, 19].map((atS) => ({ atS, fault: { kind: "restart", who: "minority", afterS: [0.2, 1] } as const })),
+    timeline: [4, 9, 14, 19].map((atS) => ({
+      atS,
+      fault: { kind: "restart", who: "minority", afterS: [0.2, 1] } as const,
+    })),
     promises: [takesOver("join", CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
   },
 ];

@@ -1,7 +1,15 @@
 // Agents that come and go by intention, while the load is on.
 
 import type { HowMany, Planned, Scenario } from "../scenario.ts";
-import { CLOSED_IN_CHURN_MS, CONSERVES, NEWCOMERS, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS, takesOver } from "./bounds.ts";
+import {
+  CLOSED_IN_CHURN_MS,
+  CONSERVES,
+  NEWCOMERS,
+  NO_FALSE_STOPS,
+  SAME_SUMMARY,
+  SEAMLESS,
+  takesOver,
+} from "./bounds.ts";
 
 const GRACEFUL = [SEAMLESS, NEWCOMERS, CONSERVES, NO_FALSE_STOPS] as const;
 

@@ -34,7 +34,11 @@ const seat = (id: string): Seat => ({ member: { id, state: "alive" }, share: 0.2
 const record = (author: string, publishedAtMs: number, sequence: number): RunRecord =>
   ({ spec: { author, publishedAtMs }, control: { sequence } }) as unknown as RunRecord;
 const stepOf = (requests: number, failed: number): Gathered["steps"][string] =>
-  ({ requests, failed, duration: { count: requests, med: 5, "p(95)": 20, "p(99)": 50 } }) as unknown as Gathered["steps"][string];
+  ({
+    requests,
+    failed,
+    duration: { count: requests, med: 5, "p(95)": 20, "p(99)": 50 },
+  }) as unknown as Gathered["steps"][string];
 
 function measured(run: string): Measured {
   const report = new RunReport(run, "me", plan, START);
@@ -102,11 +106,17 @@ it("tells how the swarm is", () => {
   assert.deepEqual(values("loadswarm_unmet_rate"), [[6]]);
   assert.deepEqual(values("loadswarm_gossip_messages_total"), [["frames", "out", 13]]);
   assert.deepEqual(values("loadswarm_gossip_bytes_total"), [["frames", "out", 1400]]);
-  assert.deepEqual([values("loadswarm_connections_open"), values("loadswarm_connections_opened_total")], [[[11]], [[12]]]);
+  assert.deepEqual(
+    [values("loadswarm_connections_open"), values("loadswarm_connections_opened_total")],
+    [[[11]], [[12]]],
+  );
   assert.deepEqual(values("loadswarm_requests_in_flight"), [[17]]);
   assert.deepEqual(values("loadswarm_agent_info"), [["1.2.3", 1]]);
   assert.deepEqual(values("loadswarm_gossip_duplicates_total"), [[14]]);
-  assert.deepEqual(values("loadswarm_gossip_peers"), [["topic", 15], ["mesh", 16]]);
+  assert.deepEqual(values("loadswarm_gossip_peers"), [
+    ["topic", 15],
+    ["mesh", 16],
+  ]);
 });
 
 it("how long news of a run took: of runs that others published since this agent is up", () => {
@@ -275,8 +285,14 @@ it("of a hundred agents one asks", () => {
 });
 
 it("an agent in the middle of a run of 20 requests, a quarter of which also fail, keeps to 250 series", () => {
-  const flow = (of: number, count: number) => Array.from({ length: count }, (_, i) => step(`/${of}/${i}`, { checks: [{ name: "up", kind: "status", anyOf: [200] }] }));
-  const scenarios = [7, 7, 6].map((count, of) => ({ ...scenario(rate(10, 10, 20_000), flow(of, count)), name: `s${of}` }));
+  const flow = (of: number, count: number) =>
+    Array.from({ length: count }, (_, i) =>
+      step(`/${of}/${i}`, { checks: [{ name: "up", kind: "status", anyOf: [200] }] }),
+    );
+  const scenarios = [7, 7, 6].map((count, of) => ({
+    ...scenario(rate(10, 10, 20_000), flow(of, count)),
+    name: `s${of}`,
+  }));
   const large = planOf("http://127.0.0.1", ...scenarios);
   const report = new RunReport("large", "me", large, START);
   const { arena } = report.addArena();
@@ -295,11 +311,16 @@ it("an agent in the middle of a run of 20 requests, a quarter of which also fail
     arena.check(i, false);
   }
   const busy = report.measure({ run: "large", plan: large, startAtMs: START, endAtMs: START + 20_000, segments: [] });
-  const threads = Array.from({ length: 4 }, () => ({ verdict: "ok", utilization: 0.1 })) as unknown as Measured["threads"];
+  const threads = Array.from({ length: 4 }, () => ({
+    verdict: "ok",
+    utilization: 0.1,
+  })) as unknown as Measured["threads"];
   running = [{ ...busy, threads }];
   records.set("large", record("m1", START, 2));
-  for (const type of ["joined", "left", "lost"] as const) metrics.event({ type, atMs: START, member: "m9", name: "nine" });
-  for (const state of ["scheduled", "running", "finished"] as const) metrics.event({ type: "run", atMs: START, run: "large", state });
+  for (const type of ["joined", "left", "lost"] as const)
+    metrics.event({ type, atMs: START, member: "m9", name: "nine" });
+  for (const state of ["scheduled", "running", "finished"] as const)
+    metrics.event({ type: "run", atMs: START, run: "large", state });
   // And what the push counts of itself: samples by three results, answers by two codes, and five more.
   const series = metrics.read().length + 10;
   assert.ok(series > 130 && series <= 250, `${series} series`);

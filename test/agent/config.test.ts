@@ -35,31 +35,93 @@ const GARBAGE: Readonly<Record<string, string>> = {
 describe("refused", () => {
   const open = { listen: "0.0.0.0:7700" };
   const cases: readonly [string, Partial<AgentConfig>, string, RegExp, RegExp][] = [
-    ["listening beyond loopback without a key", open, "KEY_MISSING", /loopback only, not on 0\.0\.0\.0/, /keygen --out swarm\.key.*--swarm-key/],
+    [
+      "listening beyond loopback without a key",
+      open,
+      "KEY_MISSING",
+      /loopback only, not on 0\.0\.0\.0/,
+      /keygen --out swarm\.key.*--swarm-key/,
+    ],
     ["listening beyond loopback on IPv6 without a key", { listen: "[::]:7700" }, "KEY_MISSING", /not on ::/, /keygen/],
     ["listening on a name without a key", { listen: "127.0.0.1.evil.example:1" }, "KEY_MISSING", /evil/, /keygen/],
-    ["a key file that does not exist", { swarmKeyFile: join(folder, "none") }, "KEY_MISSING", /no swarm key at .*none/, /keygen/],
+    [
+      "a key file that does not exist",
+      { swarmKeyFile: join(folder, "none") },
+      "KEY_MISSING",
+      /no swarm key at .*none/,
+      /keygen/,
+    ],
     ["a key file that is a folder", { swarmKeyFile: folder }, "CONFIG_INVALID", /cannot be read/, /read/],
-    ["an API beyond loopback", { api: "0.0.0.0:7600" }, "CONFIG_INVALID", /loopback only, not on 0\.0\.0\.0/, /port-forward/],
-    ["an API beyond loopback, even with a key", { api: "10.0.0.1:7600", swarmKeyFile: KEY }, "CONFIG_INVALID", /10\.0\.0\.1/, /127\.0\.0\.1/],
-    ["a listening place without a port", { listen: "127.0.0.1" }, "CONFIG_INVALID", /^--listen: "127\.0\.0\.1"/, /--listen/],
+    [
+      "an API beyond loopback",
+      { api: "0.0.0.0:7600" },
+      "CONFIG_INVALID",
+      /loopback only, not on 0\.0\.0\.0/,
+      /port-forward/,
+    ],
+    [
+      "an API beyond loopback, even with a key",
+      { api: "10.0.0.1:7600", swarmKeyFile: KEY },
+      "CONFIG_INVALID",
+      /10\.0\.0\.1/,
+      /127\.0\.0\.1/,
+    ],
+    [
+      "a listening place without a port",
+      { listen: "127.0.0.1" },
+      "CONFIG_INVALID",
+      /^--listen: "127\.0\.0\.1"/,
+      /--listen/,
+    ],
     ["an API without a host", { api: ":7600" }, "CONFIG_INVALID", /^--api:/, /--api/],
     ["probes without a port", { health: "0.0.0.0" }, "CONFIG_INVALID", /^--health: "0\.0\.0\.0"/, /--health/],
-    ["a place to join with an impossible port", { join: ["a:1", "b:70000"] }, "CONFIG_INVALID", /^--join: "b:70000"/, /--join/],
+    [
+      "a place to join with an impossible port",
+      { join: ["a:1", "b:70000"] },
+      "CONFIG_INVALID",
+      /^--join: "b:70000"/,
+      /--join/,
+    ],
     ["a name to join without a port", { joinDns: ["swarm"] }, "CONFIG_INVALID", /^--join-dns: "swarm"/, /--join-dns/],
     ["a name that others would refuse", { name: "n".repeat(101) }, "CONFIG_INVALID", /^--name has 101/, /to 100/],
     ["a zone that others would refuse", { zone: "z".repeat(101) }, "CONFIG_INVALID", /^--zone has 101/, /to 100/],
-    ["a target for /tests without http://", { targetUrl: "localhost:8080" }, "CONFIG_INVALID", /"localhost:8080" is no http URL/, /http:\/\/host/],
-    ["a target for /tests that is no URL", { targetUrl: "shop" }, "CONFIG_INVALID", /"shop" is no http URL/, /http:\/\/host/],
+    [
+      "a target for /tests without http://",
+      { targetUrl: "localhost:8080" },
+      "CONFIG_INVALID",
+      /"localhost:8080" is no http URL/,
+      /http:\/\/host/,
+    ],
+    [
+      "a target for /tests that is no URL",
+      { targetUrl: "shop" },
+      "CONFIG_INVALID",
+      /"shop" is no http URL/,
+      /http:\/\/host/,
+    ],
     ["no workers", { workers: 0 }, "CONFIG_INVALID", /--workers 0 /, /1 to 1024/],
     ["half a worker", { workers: 1.5 }, "CONFIG_INVALID", /--workers 1\.5 /, /1 to 1024/],
     ["too many workers", { workers: 1025 }, "CONFIG_INVALID", /--workers 1025 /, /1 to 1024/],
     ["workers that are no number", { workers: NaN }, "CONFIG_INVALID", /--workers NaN /, /1 to 1024/],
-    ["a swarm beyond this machine that may aim at anything", { ...open, swarmKeyFile: KEY }, "CONFIG_INVALID", /which targets/, /--allow-target/],
-    ...Object.entries(GARBAGE).map(
-      ([what, content]) =>
-        [`a key file ${what}`, { swarmKeyFile: file(what, content) }, "CONFIG_INVALID", /is not a swarm key/, /keygen/] as const,
-    ).map((row) => [...row] as [string, Partial<AgentConfig>, string, RegExp, RegExp]),
+    [
+      "a swarm beyond this machine that may aim at anything",
+      { ...open, swarmKeyFile: KEY },
+      "CONFIG_INVALID",
+      /which targets/,
+      /--allow-target/,
+    ],
+    ...Object.entries(GARBAGE)
+      .map(
+        ([what, content]) =>
+          [
+            `a key file ${what}`,
+            { swarmKeyFile: file(what, content) },
+            "CONFIG_INVALID",
+            /is not a swarm key/,
+            /keygen/,
+          ] as const,
+      )
+      .map((row) => [...row] as [string, Partial<AgentConfig>, string, RegExp, RegExp]),
   ];
   for (const [name, more, code, message, hint] of cases) {
     it(name, () => {
@@ -135,15 +197,26 @@ describe("accepted", () => {
 
   it("places to join, in order", () => {
     const { join: places, joinNames } = checkConfig(configOf({ join: ["a:1", "[::1]:2"], joinDns: ["swarm:3"] }));
-    assert.deepEqual(places, [{ host: "a", port: 1 }, { host: "::1", port: 2 }]);
+    assert.deepEqual(places, [
+      { host: "a", port: 1 },
+      { host: "::1", port: 2 },
+    ]);
     assert.deepEqual(joinNames, [{ host: "swarm", port: 3 }]);
   });
 });
 
 describe("loopback", () => {
   const cases: readonly [string, boolean][] = [
-    ["127.0.0.1", true], ["127.8.9.10", true], ["localhost", true], ["::1", true],
-    ["0.0.0.0", false], ["::", false], ["128.0.0.1", false], ["127.0.0.1.nip.io", false], ["localhost.example", false], ["", false],
+    ["127.0.0.1", true],
+    ["127.8.9.10", true],
+    ["localhost", true],
+    ["::1", true],
+    ["0.0.0.0", false],
+    ["::", false],
+    ["128.0.0.1", false],
+    ["127.0.0.1.nip.io", false],
+    ["localhost.example", false],
+    ["", false],
   ];
   for (const [host, is] of cases) it(`"${host}" is ${is ? "" : "not "}`, () => assert.equal(isLoopback(host), is));
 });

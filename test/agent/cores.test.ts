@@ -18,7 +18,10 @@ const cases: readonly (readonly [name: string, machine: number, cpuMax: string, 
 describe("usableCores", () => {
   for (const [name, machine, cpuMax, cores] of cases) {
     it(`${name}: ${cores}`, () => {
-      assert.equal(usableCores((path) => (path === "/sys/fs/cgroup/cpu.max" ? cpuMax : ""), machine), cores);
+      assert.equal(
+        usableCores((path) => (path === "/sys/fs/cgroup/cpu.max" ? cpuMax : ""), machine),
+        cores,
+      );
     });
   }
 

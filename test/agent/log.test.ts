@@ -47,8 +47,15 @@ it("a log that could not be written is written again once there is room, and so 
     t.mock.timers.tick(TRY_AGAIN_MS);
     more = pipe.read();
   }
-  const kept = text.split("\n").slice(0, -1).map((line) => (JSON.parse(line) as { i: number }).i);
-  assert.deepEqual(kept, kept.map((_, i) => i), "whole lines, in order");
+  const kept = text
+    .split("\n")
+    .slice(0, -1)
+    .map((line) => (JSON.parse(line) as { i: number }).i);
+  assert.deepEqual(
+    kept,
+    kept.map((_, i) => i),
+    "whole lines, in order",
+  );
   assert.ok(kept.length * LINE_BYTES > 256 * 1024 && kept.length * LINE_BYTES < TOO_MANY_BYTES, `${kept.length} lines`);
 
   log.info("last");

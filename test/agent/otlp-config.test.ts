@@ -8,7 +8,8 @@ const check = (url: string | null, intervalMs = 5000) => checkOtlp({ url, interv
 
 describe("the export by OTLP", () => {
   it("without a URL there is none", () => {
-    for (const none of [null, { url: null, intervalMs: 5000 }, { url: "", intervalMs: 5000 }]) assert.equal(checkOtlp(none), null);
+    for (const none of [null, { url: null, intervalMs: 5000 }, { url: "", intervalMs: 5000 }])
+      assert.equal(checkOtlp(none), null);
   });
 
   for (const [given, used] of [

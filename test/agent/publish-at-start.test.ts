@@ -69,14 +69,20 @@ describe("a plan that is to be published at the start", () => {
   });
 
   it("is the next one's to publish when the first has gone", async () => {
-    const { agent, published } = agentThatSees([["her", "me", "you"], ["me", "you"]]);
+    const { agent, published } = agentThatSees([
+      ["her", "me", "you"],
+      ["me", "you"],
+    ]);
     await publishAtStart(agent, planOf(2), new AbortController().signal);
     assert.equal(published.length, 1);
   });
 
   it("does not end the agent when the swarm refuses it, and is no error when its run was over so long ago that it was forgotten", async () => {
     const other: Fault = { ...KEY_SPENT, message: "too many runs" };
-    for (const [fault, told] of [[other, 1], [KEY_SPENT, 0]] as const) {
+    for (const [fault, told] of [
+      [other, 1],
+      [KEY_SPENT, 0],
+    ] as const) {
       const { agent, errors } = agentThatSees([["me", "you"]], [fault]);
       assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), null);
       assert.equal(errors.length, told);

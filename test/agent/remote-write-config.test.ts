@@ -58,7 +58,10 @@ describe("remote write", () => {
     for (const none of ["", "two\nlines", "caf\u00e9", "a\u0000b"]) {
       writeFileSync(SECRET, none);
       await assert.rejects(bearer(), /holds no token/);
-      assert.throws(() => checkRemoteWrite(config({ tokenFile: SECRET })), { code: "CONFIG_INVALID", hint: /one line/ });
+      assert.throws(() => checkRemoteWrite(config({ tokenFile: SECRET })), {
+        code: "CONFIG_INVALID",
+        hint: /one line/,
+      });
     }
     writeFileSync(SECRET, "hunter2\n");
     assert.equal(await bearer(), "Bearer hunter2");
@@ -75,33 +78,51 @@ describe("remote write", () => {
     ["a URL that is none", { url: "prometheus:9090" }, /is no http URL/, /api\/v1\/write/],
     ["another scheme", { url: "ftp://prometheus/" }, /is no http URL/, /http:/],
     ["a password in the URL", { url: "http://me:secret@prometheus/" }, /process lists/, /password-file/],
-    ["a password in a faulty URL", { url: "http://me:secret@prometheus:99999/" }, /"http:\/\/…@prometheus:99999/, /http:/],
+    [
+      "a password in a faulty URL",
+      { url: "http://me:secret@prometheus:99999/" },
+      /"http:\/\/…@prometheus:99999/,
+      /http:/,
+    ],
     ["a password with an @ in it", { url: "ftp://me:a@secret@prometheus/" }, /"ftp:\/\/…@prometheus/, /http:/],
     ["an interval below a second", { intervalMs: 999 }, /below a second/, /1s/],
     ["an unknown version", { protocol: "3.0" }, /"3.0" does not exist/, /auto, 1.0, 2.0/],
     ["unknown histograms", { histograms: "sparse" }, /does not exist/, /native, classic/],
     ["a header without a value", { headers: ["X-Scope-OrgID"] }, /is no header/, /NAME=VALUE/],
     ["a header with a line break", { headers: ["a=b\nc: d"] }, /is no header/, /NAME=VALUE/],
-    ["a header whose value nobody should read", { headers: ["X-Token: secret@"] }, /"X-Token" is no header/, /NAME=VALUE/],
+    [
+      "a header whose value nobody should read",
+      { headers: ["X-Token: secret@"] },
+      /"X-Token" is no header/,
+      /NAME=VALUE/,
+    ],
     ["a header of the protocol", { headers: ["Content-Encoding=gzip"] }, /belongs to the protocol/, /leave it out/],
     ["a user without a password", { user: "me" }, /go together/, /both/],
     ["two ways to authorize", { user: "me", passwordFile: SECRET, tokenFile: SECRET }, /both/, /one/],
     ["a token that is not there", { tokenFile: missing }, /cannot be read/, /path/],
     ["a certificate without its key", { certFile: SECRET }, /go together/, /both/],
-    ["a certificate that is none", { certFile: SECRET, keyFile: KEY_FILE }, /tls\.key are no certificate and its key/, /PEM/],
+    [
+      "a certificate that is none",
+      { certFile: SECRET, keyFile: KEY_FILE },
+      /tls\.key are no certificate and its key/,
+      /PEM/,
+    ],
     ["a key that is none", { certFile: CERT_FILE, keyFile: SECRET }, /are no certificate and its key/, /PEM/],
     ["an authority that is none", { caFile: SECRET }, /holds no certificate/, /BEGIN CERTIFICATE/],
     ["an authority that is not there", { caFile: missing }, /--remote-write-ca .* cannot be read/, /path/],
   ];
   for (const [what, more, message, hint] of refused) {
     it(`${what} is refused`, () => {
-      assert.throws(() => checkRemoteWrite(config(more)), (error: Error & { code: string; hint: string }) => {
-        assert.equal(error.code, "CONFIG_INVALID");
-        assert.match(error.message, message);
-        assert.match(error.hint, hint);
-        assert.ok(!error.message.includes("secret@"));
-        return true;
-      });
+      assert.throws(
+        () => checkRemoteWrite(config(more)),
+        (error: Error & { code: string; hint: string }) => {
+          assert.equal(error.code, "CONFIG_INVALID");
+          assert.match(error.message, message);
+          assert.match(error.hint, hint);
+          assert.ok(!error.message.includes("secret@"));
+          return true;
+        },
+      );
     });
   }
 });

@@ -70,7 +70,13 @@ describe("publishing", () => {
     const { status, json } = await publish(waiting("contract"));
     assert.equal(status, 201);
     assert.match(json.run, /^contract-[0-9a-f]{8}-[0-9a-z]+$/);
-    assert.deepEqual(json, { run: json.run, plan: "contract", startsAt: null, members: 1, acceptedBy: served.agent.member });
+    assert.deepEqual(json, {
+      run: json.run,
+      plan: "contract",
+      startsAt: null,
+      members: 1,
+      acceptedBy: served.agent.member,
+    });
   });
 
   it("YAML is taken as well as JSON, whatever the content type says", async () => {
@@ -88,7 +94,9 @@ describe("publishing", () => {
     ["per-vu-iterations", { vus: 1, iterations: 1 }],
   ] as const) {
     it(`${executor} is taken`, async () => {
-      const { status, json } = await publish(waiting(executor, { executor, rate: undefined, duration: undefined, ...options }));
+      const { status, json } = await publish(
+        waiting(executor, { executor, rate: undefined, duration: undefined, ...options }),
+      );
       assert.deepEqual([status, json.plan], [201, executor]);
     });
   }
@@ -115,11 +123,31 @@ describe("publishing", () => {
     ["broken YAML", () => "name: [x\n", "", /./],
     ["an unknown key", scenario({ rats: 5 }), "scenarios.hits.rats", /rate/],
     ["a negative rate", scenario({ rate: -1 }), "scenarios.hits.rate", /./],
-    ["no stages", scenario({ executor: "ramping-arrival-rate", rate: undefined, duration: undefined, stages: [] }), "scenarios.hits.stages", /./],
-    ["an unknown executor", scenario({ executor: "constant-rate" }), "scenarios.hits.executor", /constant-arrival-rate/],
+    [
+      "no stages",
+      scenario({ executor: "ramping-arrival-rate", rate: undefined, duration: undefined, stages: [] }),
+      "scenarios.hits.stages",
+      /./,
+    ],
+    [
+      "an unknown executor",
+      scenario({ executor: "constant-rate" }),
+      "scenarios.hits.executor",
+      /constant-arrival-rate/,
+    ],
     ["a target that is no URL", () => waiting("bad", {}, { target: "nowhere" }), "target", /http/],
-    ["a target that is not allowed", () => waiting("bad", {}, { target: "http://192.0.2.1:80" }), "target", /--allow-target/],
-    ["a table whose rows nobody has read", () => waiting("bad", {}, { data: { t: { csv: "t.csv" } } }), "data.t", /loadswarm publish/],
+    [
+      "a target that is not allowed",
+      () => waiting("bad", {}, { target: "http://192.0.2.1:80" }),
+      "target",
+      /--allow-target/,
+    ],
+    [
+      "a table whose rows nobody has read",
+      () => waiting("bad", {}, { data: { t: { csv: "t.csv" } } }),
+      "data.t",
+      /loadswarm publish/,
+    ],
   ];
   for (const [name, plan, path, message] of faulty) {
     it(`${name}: 422 with path, line, column and message of each fault`, async () => {
@@ -189,7 +217,8 @@ describe("runs", () => {
       assert.deepEqual([status, json.code], [400, "USAGE"], body);
       assert.match(json.hint, /\{"factor": 2\}/);
     }
-    for (const factor of [-1, 1001]) assert.match((await scale(JSON.stringify({ factor }))).json.hint, /from 0 to 1000/);
+    for (const factor of [-1, 1001])
+      assert.match((await scale(JSON.stringify({ factor }))).json.hint, /from 0 to 1000/);
     assert.equal((await scale('{"factor": 1}', "nope")).status, 404);
     await ask("POST", `/api/v1/runs/${run}/stop`);
     assert.match((await scale('{"factor": 1}')).json.error, /is over/);
@@ -202,7 +231,10 @@ describe("runs", () => {
     assert.deepEqual((await ask("POST", "/api/v1/stop")).json, { stopped: [] });
   });
 
-  for (const [method, path] of [["GET", "/api/v1/runs/nope"], ["POST", "/api/v1/runs/nope/stop"]] as const) {
+  for (const [method, path] of [
+    ["GET", "/api/v1/runs/nope"],
+    ["POST", "/api/v1/runs/nope/stop"],
+  ] as const) {
     it(`${method} ${path}: 404 that names the runs there are`, async () => {
       const { run } = (await publish(waiting("known"))).json;
       const { status, json } = await ask(method, path);
@@ -260,8 +292,13 @@ describe("everything else", () => {
     assert.match((await ask("GET", "/")).text, /swarm of 1: one/);
     const { run } = (await publish(waiting("seen"))).json;
     const page = await (await fetch(`${served.apiUrl}/`, { headers: { accept: "text/html,*/*" } })).text();
-    assert.match(page, /a swarm of 1, as one sees it[^]*<td>one<\/td>\n<td>-<\/td>\n<td>alive<\/td>\n<td>100.00%<\/td>/);
-    assert.ok(page.includes(`<a href="/api/v1/runs/${run}/report.html">${run}</a></td>\n<td>seen</td>\n<td>scheduled</td>`));
+    assert.match(
+      page,
+      /a swarm of 1, as one sees it[^]*<td>one<\/td>\n<td>-<\/td>\n<td>alive<\/td>\n<td>100.00%<\/td>/,
+    );
+    assert.ok(
+      page.includes(`<a href="/api/v1/runs/${run}/report.html">${run}</a></td>\n<td>seen</td>\n<td>scheduled</td>`),
+    );
   });
 
   it("metrics are OpenMetrics: of the agent, its swarm and its process", async () => {
@@ -276,7 +313,11 @@ describe("everything else", () => {
     assert.ok(series.length <= 10, `${series.length} series of the process`);
   });
 
-  for (const [method, path] of [["GET", "/nothing"], ["DELETE", "/api/v1/runs"], ["POST", "/livez"]] as const) {
+  for (const [method, path] of [
+    ["GET", "/nothing"],
+    ["DELETE", "/api/v1/runs"],
+    ["POST", "/livez"],
+  ] as const) {
     it(`${method} ${path}: 404 that points to the document`, async () => {
       const { status, json } = await ask(method, path);
       assert.equal(status, 404);

@@ -38,7 +38,9 @@ async function ask(method: string, path: string, body?: string): Promise<object>
 const namesIn = (content: Content) => Object.keys(content["application/json"]!.schema.properties);
 
 it("lists every route", () => {
-  const routes = Object.entries(paths).flatMap(([path, item]) => Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`));
+  const routes = Object.entries(paths).flatMap(([path, item]) =>
+    Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`),
+  );
   assert.deepEqual(routes.sort(), [
     "GET /",
     "GET /api/v1/events",
@@ -81,7 +83,10 @@ for (const [method, path, status, body] of [
 }
 
 it("says what bodies have", async () => {
-  assert.deepEqual(Object.keys(paths["/api/v1/runs"]!["post"]!.requestBody.content), ["application/yaml", "application/json"]);
+  assert.deepEqual(Object.keys(paths["/api/v1/runs"]!["post"]!.requestBody.content), [
+    "application/yaml",
+    "application/json",
+  ]);
   const { parameters } = (await ask("POST", "/tests", "{}")) as { parameters: object };
   assert.deepEqual(namesIn(paths["/tests"]!["post"]!.requestBody.content), Object.keys(parameters));
 });

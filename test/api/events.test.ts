@@ -31,7 +31,8 @@ const MEMBERS = 3000;
 /** The largest swarm there is, in one turn. */
 function joinAll(): void {
   for (let i = 1; i <= MEMBERS; i++) {
-    for (const listener of listeners) listener({ type: "joined", member: `member-${i}`, name: `loadswarm-${i}`, atMs: Date.now() });
+    for (const listener of listeners)
+      listener({ type: "joined", member: `member-${i}`, name: `loadswarm-${i}`, atMs: Date.now() });
   }
 }
 

@@ -47,7 +47,8 @@ async function publish(agent: ServedAgent, name: string, ...more: string[]) {
 
 const runsOf = ({ agent }: ServedAgent): string[] => agent.runs().map((each) => each.run);
 
-const refusedBy = ({ agent }: ServedAgent) => Number(agent.readings().find(({ meter }) => meter === SWARM_METERS.runsRefused)!.value);
+const refusedBy = ({ agent }: ServedAgent) =>
+  Number(agent.readings().find(({ meter }) => meter === SWARM_METERS.runsRefused)!.value);
 
 async function untilKnown(agent: ServedAgent, id: string): Promise<void> {
   for (let tries = 0; tries < 600 && !runsOf(agent).includes(id); tries++) await sleep(25);
@@ -58,7 +59,9 @@ before(async () => {
   const made = await run("keygen", "--operator", "--out", keyFile);
   const [operator] = /ed25519:[\w-]{43}/.exec(made.out)!;
   assert.ok(readFileSync(keyFile, "utf8").includes(operator));
-  asking = await startAgent(configOf({ name: "asking", listen: "127.0.0.1:0", operators: [operator], planAtStart: atStart.document }));
+  asking = await startAgent(
+    configOf({ name: "asking", listen: "127.0.0.1:0", operators: [operator], planAtStart: atStart.document }),
+  );
   const [, , host, , port] = asking.agent.addresses[0]!.split("/");
   trusting = await startAgent(configOf({ name: "trusting", listen: "127.0.0.1:0", join: [`${host}:${port}`] }));
   for (let tries = 0; tries < 600 && asking.agent.members().length < 2; tries++) await sleep(25);
@@ -76,7 +79,10 @@ describe("an agent with operators", () => {
     assert.equal(code, 104);
     assert.match(err, /no operator has signed it/);
     assert.match(err, /--operator-key/);
-    assert.equal((await fetch(`${asking.apiUrl}/api/v1/runs`, { method: "POST", body: planOf("unsigned") })).status, 403);
+    assert.equal(
+      (await fetch(`${asking.apiUrl}/api/v1/runs`, { method: "POST", body: planOf("unsigned") })).status,
+      403,
+    );
   });
 
   it("never hears of what another agent took unsigned, and hears of what comes after it", async () => {
@@ -107,7 +113,8 @@ describe("an agent with operators", () => {
   it("lets nobody raise the rate above what was signed, by itself or through others", async () => {
     const signed = (await publish(asking, "scaled", "--operator-key", keyFile)).out;
     await untilKnown(trusting, signed);
-    const scale = (agent: ServedAgent, factor: string) => run("scale", signed, "--factor", factor, "--to", agent.apiUrl!);
+    const scale = (agent: ServedAgent, factor: string) =>
+      run("scale", signed, "--factor", factor, "--to", agent.apiUrl!);
     const raised = await scale(asking, "2");
     assert.equal(raised.code, 104);
     assert.match(raised.err, /higher than what was signed\n {2}publish a plan with the highest rate/);
@@ -133,7 +140,11 @@ describe("an agent with operators", () => {
 
   it("publishes the plan that its own configuration names", async () => {
     const { signal } = new AbortController();
-    const published = await publishAtStart({ ...view(asking), publish: asking.agent.publish.bind(asking.agent) }, atStart, signal);
+    const published = await publishAtStart(
+      { ...view(asking), publish: asking.agent.publish.bind(asking.agent) },
+      atStart,
+      signal,
+    );
     assert.ok(runsOf(asking).includes(published!));
   });
 });
@@ -141,5 +152,9 @@ describe("an agent with operators", () => {
 /** As the first of two, whichever it is. */
 function view({ agent }: ServedAgent) {
   const { member, log } = agent;
-  return { member, log, members: () => agent.members().sort((a, b) => Number(b.id === member) - Number(a.id === member)) };
+  return {
+    member,
+    log,
+    members: () => agent.members().sort((a, b) => Number(b.id === member) - Number(a.id === member)),
+  };
 }

@@ -51,7 +51,10 @@ it("a failure is told to all who wait for it, and to nobody else", async () => {
   const { state, ask } = setUp();
   state.fails = true;
   const failed = await Promise.allSettled([ask(), ask()]);
-  assert.deepEqual(failed.map(({ status }) => status), ["rejected", "rejected"]);
+  assert.deepEqual(
+    failed.map(({ status }) => status),
+    ["rejected", "rejected"],
+  );
   state.fails = false;
   assert.equal(await ask(), 2);
 });

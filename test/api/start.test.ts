@@ -13,7 +13,8 @@ async function get(url: string | null): Promise<any> {
 async function untilTwo(agent: ServedAgent): Promise<any> {
   for (let tries = 0; tries < 1000; tries++) {
     const answer = await get(`${agent.apiUrl}/api/v1/members`);
-    if (answer.members.length === 2 && answer.members.every((member: { share: number }) => member.share === 0.5)) return answer;
+    if (answer.members.length === 2 && answer.members.every((member: { share: number }) => member.share === 0.5))
+      return answer;
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   throw new Error("the agents did not find each other");
@@ -25,7 +26,9 @@ describe("two agents", () => {
   before(async () => {
     agents.push(await startAgent(configOf({ name: "one", listen: "127.0.0.1:0" })));
     const [, , host, , port] = agents[0]!.agent.addresses[0]!.split("/");
-    agents.push(await startAgent(configOf({ name: "two", zone: "z", listen: "127.0.0.1:0", join: [`${host}:${port}`] })));
+    agents.push(
+      await startAgent(configOf({ name: "two", zone: "z", listen: "127.0.0.1:0", join: [`${host}:${port}`] })),
+    );
   });
 
   after(() => Promise.all(agents.map((agent) => agent.leave())));
@@ -35,12 +38,25 @@ describe("two agents", () => {
     assert.deepEqual(a.members, b.members);
     assert.notEqual(a.self, b.self);
     const two = a.members.find((member: { name: string }) => member.name === "two");
-    assert.deepEqual(two, { id: b.self, name: "two", zone: "z", state: "alive", weight: 1, share: 0.5, api: agents[1]!.apiUrl });
+    assert.deepEqual(two, {
+      id: b.self,
+      name: "two",
+      zone: "z",
+      state: "alive",
+      weight: 1,
+      share: 0.5,
+      api: agents[1]!.apiUrl,
+    });
   });
 
   it("a run published to one is known to the other, which can stop it", async () => {
     const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/" }] };
-    const plan = JSON.stringify({ name: "p", target: "http://127.0.0.1:9", start: { minAgents: 3 }, scenarios: { hits } });
+    const plan = JSON.stringify({
+      name: "p",
+      target: "http://127.0.0.1:9",
+      start: { minAgents: 3 },
+      scenarios: { hits },
+    });
     const published = await fetch(`${agents[0]!.apiUrl}/api/v1/runs`, { method: "POST", body: plan });
     const { run, members } = (await published.json()) as { run: string; members: number };
     assert.equal(members, 2);
@@ -104,8 +120,12 @@ describe("probes on a port of their own", () => {
   it("answer for the agent, and take no command", async () => {
     const served = await startAgent(configOf({ health: "127.0.0.1:0" }));
     try {
-      for (const path of ["/livez", "/readyz", "/healthz"]) assert.equal((await get(`${served.healthUrl}${path}`)).ok, true, path);
-      assert.match(await (await fetch(`${served.healthUrl}/metrics`)).text(), /^loadswarm_swarm_members\{state="alive"\} 1$/m);
+      for (const path of ["/livez", "/readyz", "/healthz"])
+        assert.equal((await get(`${served.healthUrl}${path}`)).ok, true, path);
+      assert.match(
+        await (await fetch(`${served.healthUrl}/metrics`)).text(),
+        /^loadswarm_swarm_members\{state="alive"\} 1$/m,
+      );
       const { paths } = await get(`${served.apiUrl}/api/v1/openapi.json`);
       const others = Object.keys(paths).filter((path) => !["/livez", "/readyz", "/healthz", "/metrics"].includes(path));
       assert.ok(others.length >= 8);

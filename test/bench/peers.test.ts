@@ -58,7 +58,13 @@ const comparison: Comparison = {
   tools: [{ name: "wrk", version: "4.1.0", rate: 0, without: "closed loop" }],
   missing: ["oha"],
   // The machine was half as fast in the second round; of the third, ours is missing.
-  samples: [sample(1, "wrk", 100), sample(1, "loadswarm", 90), sample(2, "loadswarm", 45), sample(2, "wrk", 50), sample(3, "wrk", 1)],
+  samples: [
+    sample(1, "wrk", 100),
+    sample(1, "loadswarm", 90),
+    sample(2, "loadswarm", 45),
+    sample(2, "wrk", 50),
+    sample(3, "wrk", 1),
+  ],
 };
 
 describe("a comparison", () => {
@@ -74,7 +80,14 @@ describe("a comparison", () => {
 
   it("as a page names what was measured, on what, and who was missing; as a chart has a bar for each", () => {
     const page = documentOf(comparison);
-    for (const said of ["2026-01-02", "| wrk | 50 | 0.90x | 0.90x–0.90x | 0.95 missed |", "oha", "wrk 4.1.0", "Loopback"]) assert.ok(page.includes(said), said);
+    for (const said of [
+      "2026-01-02",
+      "| wrk | 50 | 0.90x | 0.90x–0.90x | 0.95 missed |",
+      "oha",
+      "wrk 4.1.0",
+      "Loopback",
+    ])
+      assert.ok(page.includes(said), said);
     assert.equal(chart(comparison).match(/class="(ours|peer)"/g)!.length, 2);
   });
 });

@@ -36,11 +36,15 @@ describe("how much slower time is to pass", () => {
     it(name, () => assert.deepEqual([mustSlowDown(environment), slower(environment)], [must, factor]));
   }
   for (const text of ["0.5", "-3", "much", "1000", ""]) {
-    it(`is refused: "${text}"`, () => assert.throws(() => mustSlowDown({ CHAOS_SLOWER: text }), /a number from 1 to 100/));
+    it(`is refused: "${text}"`, () =>
+      assert.throws(() => mustSlowDown({ CHAOS_SLOWER: text }), /a number from 1 to 100/));
   }
 
   it("is passed on to children, and nothing else is", () => {
-    assert.deepEqual(sameTime({ FAKETIME: "+0 x0.5", LD_PRELOAD: "lib", HOME: "/root" }), { LD_PRELOAD: "lib", FAKETIME: "+0 x0.5" });
+    assert.deepEqual(sameTime({ FAKETIME: "+0 x0.5", LD_PRELOAD: "lib", HOME: "/root" }), {
+      LD_PRELOAD: "lib",
+      FAKETIME: "+0 x0.5",
+    });
   });
 });
 
@@ -48,7 +52,10 @@ describe("a program in slow time", { skip }, () => {
   it("sleeps so many times longer, and has the same clock as its children", () => {
     assert.equal(missing, null, "CI must have faketime");
     const environment = { ...process.env, CHAOS_SLOWER: String(FACTOR) };
-    const text = execFileSync(process.execPath, ["--input-type=module", "-e", PROGRAM], { env: environment, encoding: "utf8" });
+    const text = execFileSync(process.execPath, ["--input-type=module", "-e", PROGRAM], {
+      env: environment,
+      encoding: "utf8",
+    });
     const { factor, sleptMs, sleptKernelMs, before, child, after } = JSON.parse(text);
     assert.equal(factor, FACTOR);
     // Timers may come a millisecond early; the kernel counts in hundredths of a second here.

@@ -46,7 +46,11 @@ async function measure(place: Place, agents: number): Promise<Cost> {
     const seconds = (performance.now() - fromMs) / 1000;
     const spent = swarm.agents.map((agent, i) => less(read(agent), before[i]!));
     const perSecond = (of: keyof Reading) => spent.reduce((sum, one) => sum + one[of], 0) / agents / seconds;
-    return { cpuPercent: 100 * perSecond("cpuSeconds"), sentBytes: perSecond("sentBytes"), receivedBytes: perSecond("receivedBytes") };
+    return {
+      cpuPercent: 100 * perSecond("cpuSeconds"),
+      sentBytes: perSecond("sentBytes"),
+      receivedBytes: perSecond("receivedBytes"),
+    };
   } finally {
     await swarm.end();
   }
@@ -54,9 +58,15 @@ async function measure(place: Place, agents: number): Promise<Cost> {
 
 function read({ pid }: AgentProcess): Reading {
   const stat = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
-  const line = /^\s*(?!lo:)\w[^:]*:(.*)$/m.exec(readFileSync(`/proc/${pid}/net/dev`, "utf8").split("\n").slice(2).join("\n"));
+  const line = /^\s*(?!lo:)\w[^:]*:(.*)$/m.exec(
+    readFileSync(`/proc/${pid}/net/dev`, "utf8").split("\n").slice(2).join("\n"),
+  );
   const device = line![1]!.trim().split(/\s+/).map(Number);
-  return { cpuSeconds: (Number(stat[11]) + Number(stat[12])) / USER_HZ, receivedBytes: device[0]!, sentBytes: device[8]! };
+  return {
+    cpuSeconds: (Number(stat[11]) + Number(stat[12])) / USER_HZ,
+    receivedBytes: device[0]!,
+    sentBytes: device[8]!,
+  };
 }
 
 function less(after: Reading, before: Reading): Reading {
@@ -109,7 +119,9 @@ async function main(): Promise<number> {
 function print(what: string, frames: number, { cpuPercent, sentBytes, receivedBytes }: Cost): void {
   const kilobytes = (bytes: number) => `${(bytes / 1000).toFixed(1)} kB/s`;
   const traffic = `${kilobytes(sentBytes)} out, ${kilobytes(receivedBytes)} in`;
-  console.log(`${what}: ${cpuPercent.toFixed(2)} % of a core, ${traffic}, ${frames.toFixed(1)} frames/s out (simulated)`);
+  console.log(
+    `${what}: ${cpuPercent.toFixed(2)} % of a core, ${traffic}, ${frames.toFixed(1)} frames/s out (simulated)`,
+  );
 }
 
 process.exitCode = await main();

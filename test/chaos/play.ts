@@ -213,7 +213,13 @@ export async function untilFull({ judge, rate, net }: Omit<Place, "metronome">, 
   for (const untilMs = run.startMs + WARM_UP_MS; Date.now() < untilMs; await sleep(POLL_MS)) {
     const toMs = Date.now() - POLL_MS;
     if (toMs - WARM_MS < run.startMs) continue;
-    const { lowest } = recovery(judge.hits(run.id), toMs - WARM_MS, toMs, { startMs: run.startMs, rate, agents: net.hosts.length }, () => 0);
+    const { lowest } = recovery(
+      judge.hits(run.id),
+      toMs - WARM_MS,
+      toMs,
+      { startMs: run.startMs, rate, agents: net.hosts.length },
+      () => 0,
+    );
     if (lowest === 1) return;
   }
   throw new Error("the whole rate was never offered");

@@ -144,9 +144,7 @@ export const FULL: readonly Scenario[] = [
   {
     name: "restart",
     agents: all,
-    phases: [
-      { name: "of each, one by one", fault: { kind: "restartEach" }, settleS: 10, promised: grown },
-    ],
+    phases: [{ name: "of each, one by one", fault: { kind: "restartEach" }, settleS: 10, promised: grown }],
   },
 ];
 

@@ -77,7 +77,9 @@ describe("a rolling upgrade mid-run", { skip }, () => {
 
   it("keeps the rate in every second, neither more nor less, and nothing is asked twice", (t) => {
     const { kept, worst } = course;
-    t.diagnostic(`emptiest second ${kept.lowest.toFixed(3)}, fullest ${worst.ratio.toFixed(3)} of the rate, twice ${course.twice}`);
+    t.diagnostic(
+      `emptiest second ${kept.lowest.toFixed(3)}, fullest ${worst.ratio.toFixed(3)} of the rate, twice ${course.twice}`,
+    );
     assert.equal(kept.ms, 0, `${kept.lowest} of the rate in the emptiest second`);
     assert.ok(worst.excused <= MOST, `${worst.excused} of the rate in the fullest second`);
     assert.equal(course.twice, 0);
@@ -89,7 +91,8 @@ describe("a rolling upgrade mid-run", { skip }, () => {
 
   it("while there are both, an agent of either version answers for both", () => {
     assert.equal(course.mixed.length, 2);
-    for (const { agents, state } of course.mixed) assert.deepEqual([agents.coverage, agents.lost, state], [1, 0, "running"]);
+    for (const { agents, state } of course.mixed)
+      assert.deepEqual([agents.coverage, agents.lost, state], [1, 0, "running"]);
   });
 
   it("in the end the target has counted what was reported, by whomever it is asked", () => {
@@ -120,7 +123,8 @@ async function upgrade(place: OpenPlace, older: string): Promise<Course> {
       await swarm.restart(agent);
       // As minReadySeconds has a DaemonSet wait: it is ready before it has met the others.
       await swarm.untilOneView(JOIN_MS);
-      if (i === 0) mixed.push(...(await Promise.all([swarm.agents[0]!, swarm.agents.at(-1)!].map((each) => summary(each, run)))));
+      if (i === 0)
+        mixed.push(...(await Promise.all([swarm.agents[0]!, swarm.agents.at(-1)!].map((each) => summary(each, run)))));
     }
     await sleep(SETTLE_MS);
     const toMs = Date.now();
@@ -157,6 +161,8 @@ async function settled(agents: readonly AgentProcess[], run: Run): Promise<Summa
     const all = await Promise.all(agents.map((agent) => summary(agent, run)));
     if (all.every(({ state, agents: { coverage } }) => state === "stopped" && coverage === 1)) return all;
     if (performance.now() - sinceMs < DONE_MS) continue;
-    throw new Error(`the run is never over: ${JSON.stringify(all.map(({ state, agents, iterations }) => ({ state, agents, iterations })))}`);
+    throw new Error(
+      `the run is never over: ${JSON.stringify(all.map(({ state, agents, iterations }) => ({ state, agents, iterations })))}`,
+    );
   }
 }

@@ -120,8 +120,18 @@ const BAD: [name: string, argv: string[], code: number, err: RegExp][] = [
     112,
     /^loadswarm: no agent answers at http:\/\/127\.0\.0\.1:65533 \(connection refused\)\n {2}Is an agent running/,
   ],
-  ["a key that no header can hold", ["publish", plan, "--key", "nacht–lauf", "--to", DEAD], 104, /--key "nacht–lauf" cannot be sent/],
-  ["a key that would arrive shorter", ["publish", plan, "--key", "nightly ", "--to", DEAD], 104, /--key "nightly " cannot be sent/],
+  [
+    "a key that no header can hold",
+    ["publish", plan, "--key", "nacht–lauf", "--to", DEAD],
+    104,
+    /--key "nacht–lauf" cannot be sent/,
+  ],
+  [
+    "a key that would arrive shorter",
+    ["publish", plan, "--key", "nightly ", "--to", DEAD],
+    104,
+    /--key "nightly " cannot be sent/,
+  ],
   ["watching nobody", ["watch", "--to", DEAD], 112, /no agent answers at/],
   ["status of nobody", ["status", "--to", DEAD], 112, /no agent answers at/],
   ["stopping at nobody", ["stop", "--all", "--to", DEAD], 112, /no agent answers at/],
@@ -184,7 +194,10 @@ test("validate says what a plan will do", async () => {
 });
 
 test("validate shows a slow rate as it is, not as none", async () => {
-  const slow = file("slow.yaml", PLAN.replace(/rate: [^,\n]+/, "rate: 1/h").replace(/duration: [^,\n]+/, "duration: 2h"));
+  const slow = file(
+    "slow.yaml",
+    PLAN.replace(/rate: [^,\n]+/, "rate: 1/h").replace(/duration: [^,\n]+/, "duration: 2h"),
+  );
   assert.match((await runCli(["validate", slow])).out, /: 0\.00028\/s for 2h, 2 iterations\n/);
 });
 
@@ -207,7 +220,14 @@ test("a plan without a target takes LOADSWARM_TARGET_URL, without its path", asy
 test("publish carries CSV files in the plan, with an idempotency key", async (t) => {
   const agent = await new FakeAgent().start(t);
   agent.summaryOf = fine;
-  const { code, out, err } = await runCli(["publish", file("c.yaml", withCsv("titles.csv")), "--to", agent.url, "--key", "mine"]);
+  const { code, out, err } = await runCli([
+    "publish",
+    file("c.yaml", withCsv("titles.csv")),
+    "--to",
+    agent.url,
+    "--key",
+    "mine",
+  ]);
   assert.equal(code, 0);
   assert.match(err, /run r1: 2 agents, starts 2026/);
   assert.match(out, /█ TOTAL RESULTS/);

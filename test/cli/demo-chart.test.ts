@@ -34,7 +34,9 @@ test("a span holds if its mean does", () => {
 test("a span also holds if what it lacks was dropped as late, each once, and is not too much", () => {
   const spans = [0, 1, 2].map((from) => ({ name: "", from, to: from + 1 }));
   const judged = (hits: number[], late: number) =>
-    judgeSpans(hits, 100, spans, 0.03, { late, mostLate: 0.1 }).map(({ held, tooBusyFor }) => (held ? tooBusyFor : null));
+    judgeSpans(hits, 100, spans, 0.03, { late, mostLate: 0.1 }).map(({ held, tooBusyFor }) =>
+      held ? tooBusyFor : null,
+    );
   for (const [hits, late, expected] of [
     [[100, 95, 92], 13, [0, 5, 8]],
     [[100, 95, 92], 12, [0, 5, null]],

@@ -7,7 +7,11 @@ import { newOperator } from "../../node/wire/permit.ts";
 import { FakeIo, runCli } from "./fake-io.ts";
 
 test("the demo begins whatever the environment tells agents", async () => {
-  const io = new FakeIo({ ...process.env, LOADSWARM_OPERATORS: newOperator().operator, LOADSWARM_ALLOW_TARGET: "192.0.2.0/24" });
+  const io = new FakeIo({
+    ...process.env,
+    LOADSWARM_OPERATORS: newOperator().operator,
+    LOADSWARM_ALLOW_TARGET: "192.0.2.0/24",
+  });
   const playing = runCli(["demo"], io);
   const hasEnded = playing.then(() => true);
   while (!io.stdout.text.includes("published to") && !(await Promise.race([hasEnded, sleep(50, false)])));

@@ -69,11 +69,17 @@ export class FakeAgent {
       case "GET /livez":
         return { status: 200, body: { ok: true } };
       case "GET /api/v1/runs":
-        return { status: 200, body: { runs: [{ run: "r1", plan: "movies", state: "running", startsAt: null, factor: 0.5 }] } };
+        return {
+          status: 200,
+          body: { runs: [{ run: "r1", plan: "movies", state: "running", startsAt: null, factor: 0.5 }] },
+        };
       case "GET /api/v1/runs/r1":
         return { status: 200, body: this.summaryOf(this.#asked++) };
       case "PATCH /api/v1/runs/r1":
-        return { status: 200, body: { run: "r1", from: "2026-01-01T00:00:01.000Z", ...JSON.parse(this.received.at(-1)!.body) } };
+        return {
+          status: 200,
+          body: { run: "r1", from: "2026-01-01T00:00:01.000Z", ...JSON.parse(this.received.at(-1)!.body) },
+        };
       case "POST /api/v1/runs/r1/stop":
         this.stopped = true;
         return { status: 200, body: { stopped: ["r1"] } };

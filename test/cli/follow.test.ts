@@ -14,7 +14,8 @@ function source(lastLook: number, ending?: Promise<void>) {
   let isOver = false;
   void ending?.then(() => (isOver = true));
   const counted = { looks: 0 };
-  const summary = async (): Promise<Summary> => fullSummary({ state: ++counted.looks >= lastLook || isOver ? "finished" : "running" });
+  const summary = async (): Promise<Summary> =>
+    fullSummary({ state: ++counted.looks >= lastLook || isOver ? "finished" : "running" });
   const followed: RunSource = { run: "r1", summary, stop: async () => {}, ...(ending === undefined ? {} : { ending }) };
   return { ...followed, counted };
 }
@@ -99,5 +100,8 @@ it("that lost more than is tolerated is told so, with the exit code that says it
   const { finish } = await follower(OPTIONS, io);
   const code = await finish({ ...source(1), summary: async () => fullSummary({ iterations, thresholds: [] }) });
   assert.equal(code, 111);
-  assert.match(io.stdout.text, /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost by the generator; lost is the share of agents that died or heard no majority.*\n$/);
+  assert.match(
+    io.stdout.text,
+    /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost by the generator; lost is the share of agents that died or heard no majority.*\n$/,
+  );
 });

@@ -26,18 +26,22 @@ test("a signal that comes twice at once is one, and its echo does no harm even w
   assert.equal(heard, 2);
 });
 
-test("`npm run -s loadswarm` hands a SIGTERM on, and ends with the code of the command", { timeout: 60_000 }, async (t) => {
-  const args = ["run", "-s", "loadswarm", "--", "target", "--listen", "127.0.0.1:0"];
-  const npm = spawn("npm", args, { cwd: ROOT, stdio: ["ignore", "pipe", "inherit"], detached: true });
-  t.after(() => {
-    try {
-      process.kill(-npm.pid!, "SIGKILL");
-    } catch {
-      // Nobody of them is left, as it should be.
-    }
-  });
-  await once(npm.stdout, "data");
-  npm.kill("SIGTERM");
-  // Its output ends with the last process that may write to it.
-  assert.deepEqual(await once(npm, "close"), [0, null]);
-});
+test(
+  "`npm run -s loadswarm` hands a SIGTERM on, and ends with the code of the command",
+  { timeout: 60_000 },
+  async (t) => {
+    const args = ["run", "-s", "loadswarm", "--", "target", "--listen", "127.0.0.1:0"];
+    const npm = spawn("npm", args, { cwd: ROOT, stdio: ["ignore", "pipe", "inherit"], detached: true });
+    t.after(() => {
+      try {
+        process.kill(-npm.pid!, "SIGKILL");
+      } catch {
+        // Nobody of them is left, as it should be.
+      }
+    });
+    await once(npm.stdout, "data");
+    npm.kill("SIGTERM");
+    // Its output ends with the last process that may write to it.
+    assert.deepEqual(await once(npm, "close"), [0, null]);
+  },
+);

@@ -42,13 +42,19 @@ describe("before a run", () => {
   ];
   for (const [what, file, message] of rows) {
     it(`${what} is refused`, () => {
-      const flags = [[{ json: file, junit: null, html: null }, /--json -/], [{ json: null, junit: file, html: null }, /--junit -/]] as const;
+      const flags = [
+        [{ json: file, junit: null, html: null }, /--json -/],
+        [{ json: null, junit: file, html: null }, /--junit -/],
+      ] as const;
       for (const [options, hint] of flags) {
-        assert.throws(() => checkOutputs(options), (error: Error & { code?: string; hint?: string }) => {
-          assert.match(error.message, message);
-          assert.match(error.hint!, hint);
-          return error.code === "OUTPUT_FAILED";
-        });
+        assert.throws(
+          () => checkOutputs(options),
+          (error: Error & { code?: string; hint?: string }) => {
+            assert.match(error.message, message);
+            assert.match(error.hint!, hint);
+            return error.code === "OUTPUT_FAILED";
+          },
+        );
       }
     });
   }

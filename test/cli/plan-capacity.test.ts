@@ -24,27 +24,81 @@ function planOf(scenarios: object): Plan {
 }
 
 describe("demand at the peak", () => {
-  const constant = (rate: number, more: object = {}) => ({ executor: "constant-arrival-rate", rate, duration: "10s", flow: [get], ...more });
+  const constant = (rate: number, more: object = {}) => ({
+    executor: "constant-arrival-rate",
+    rate,
+    duration: "10s",
+    flow: [get],
+    ...more,
+  });
   const cases: readonly [string, object, Partial<Demand>][] = [
     ["of a constant rate", { a: constant(50) }, { iterationsPerSecond: 50, requestsPerSecond: 50, connections: 5 }],
-    ["with several requests an iteration", { a: constant(50, { flow: [get, { think: "1s" }, { get: "/2" }] }) }, { iterationsPerSecond: 50, requestsPerSecond: 100 }],
-    ["of scenarios that overlap", { a: constant(50), b: constant(30, { startTime: "5s" }) }, { requestsPerSecond: 80, atMs: 5000 }],
-    ["of scenarios that follow each other", { a: constant(50), b: constant(30, { startTime: "10s" }) }, { requestsPerSecond: 50, atMs: 0 }],
+    [
+      "with several requests an iteration",
+      { a: constant(50, { flow: [get, { think: "1s" }, { get: "/2" }] }) },
+      { iterationsPerSecond: 50, requestsPerSecond: 100 },
+    ],
+    [
+      "of scenarios that overlap",
+      { a: constant(50), b: constant(30, { startTime: "5s" }) },
+      { requestsPerSecond: 80, atMs: 5000 },
+    ],
+    [
+      "of scenarios that follow each other",
+      { a: constant(50), b: constant(30, { startTime: "10s" }) },
+      { requestsPerSecond: 50, atMs: 0 },
+    ],
     [
       "of a ramp that goes up and down",
-      { a: { executor: "ramping-arrival-rate", startRate: 0, stages: [{ duration: "10s", target: 400 }, { duration: "10s", target: 0 }], flow: [get] } },
+      {
+        a: {
+          executor: "ramping-arrival-rate",
+          startRate: 0,
+          stages: [
+            { duration: "10s", target: 400 },
+            { duration: "10s", target: 0 },
+          ],
+          flow: [get],
+        },
+      },
       { requestsPerSecond: 400, atMs: 10_000 },
     ],
-    ["of virtual users, who wait for answers and think", { a: { executor: "constant-vus", vus: 20, duration: "1m", flow: [get, { think: "900ms" }] } }, { requestsPerSecond: 20, connections: 2 }],
-    ["of a ramp of virtual users", { a: { executor: "ramping-vus", startVUs: 0, stages: [{ duration: "10s", target: 40 }], flow: [get, { think: "900ms" }] } }, { requestsPerSecond: 40 }],
-    ["of iterations that think: they are in flight, and have no connection", { a: constant(50, { flow: [get, { think: "60s" }] }) }, { iterationsInFlight: 3005, connections: 5 }],
+    [
+      "of virtual users, who wait for answers and think",
+      { a: { executor: "constant-vus", vus: 20, duration: "1m", flow: [get, { think: "900ms" }] } },
+      { requestsPerSecond: 20, connections: 2 },
+    ],
+    [
+      "of a ramp of virtual users",
+      {
+        a: {
+          executor: "ramping-vus",
+          startVUs: 0,
+          stages: [{ duration: "10s", target: 40 }],
+          flow: [get, { think: "900ms" }],
+        },
+      },
+      { requestsPerSecond: 40 },
+    ],
+    [
+      "of iterations that think: they are in flight, and have no connection",
+      { a: constant(50, { flow: [get, { think: "60s" }] }) },
+      { iterationsInFlight: 3005, connections: 5 },
+    ],
     [
       "of each thing when most of it is needed",
-      { a: constant(50), b: constant(40, { startTime: "10s", http: { close: "close" }, flow: [get, { think: "1s" }] }) },
+      {
+        a: constant(50),
+        b: constant(40, { startTime: "10s", http: { close: "close" }, flow: [get, { think: "1s" }] }),
+      },
       { requestsPerSecond: 50, atMs: 0, closedPerSecond: 40, iterationsInFlight: 44 },
     ],
     ["of connections that are closed", { a: constant(50, { http: { close: "close" } }) }, { closedPerSecond: 50 }],
-    ["of connections that are reset: they leave no port behind", { a: constant(50, { http: { close: "rst" } }) }, { closedPerSecond: 0 }],
+    [
+      "of connections that are reset: they leave no port behind",
+      { a: constant(50, { http: { close: "rst" } }) },
+      { closedPerSecond: 0 },
+    ],
   ];
   for (const [name, scenarios, expected] of cases) {
     it(name, () => {
@@ -59,13 +113,30 @@ describe("demand at the peak", () => {
 
 describe("capacity", () => {
   const machines: Machines = {
-    nodeCores: 16, nodes: null, requestsPerCore: 10_000, targetAddresses: 1, exchangeBytes: 1000, nodeGbps: 10, ports: 64_512, conntrack: 262_144,
+    nodeCores: 16,
+    nodes: null,
+    requestsPerCore: 10_000,
+    targetAddresses: 1,
+    exchangeBytes: 1000,
+    nodeGbps: 10,
+    ports: 64_512,
+    conntrack: 262_144,
   };
-  const demand: Demand = { iterationsPerSecond: 6e6, iterationsInFlight: 120_000, requestsPerSecond: 6e6, connections: 120_000, closedPerSecond: 0, atMs: 0 };
+  const demand: Demand = {
+    iterationsPerSecond: 6e6,
+    iterationsInFlight: 120_000,
+    requestsPerSecond: 6e6,
+    connections: 120_000,
+    closedPerSecond: 0,
+    atMs: 0,
+  };
 
   it("six million requests per second on 200 nodes are a fifth of what their load threads can do", () => {
     const { agents, workers, perAgent, fits, limits } = capacityFor(demand, { ...machines, nodes: 200 });
-    assert.deepEqual([agents, workers, perAgent.requestsPerSecond, perAgent.connections, fits], [200, 15, 30_000, 600, true]);
+    assert.deepEqual(
+      [agents, workers, perAgent.requestsPerSecond, perAgent.connections, fits],
+      [200, 15, 30_000, 600, true],
+    );
     assert.deepEqual([limits[0]!.name, limits[0]!.used], ["requests per second of the load threads", 0.2]);
   });
 
@@ -82,7 +153,12 @@ describe("capacity", () => {
 
   const breaking: readonly [string, Partial<Demand>, Partial<Machines>, RegExp][] = [
     ["a connection per request: the ports of one target address", { closedPerSecond: 6e6 }, {}, /^local ports/],
-    ["the same to many addresses: the conntrack table", { closedPerSecond: 6e6 }, { targetAddresses: 100 }, /^conntrack/],
+    [
+      "the same to many addresses: the conntrack table",
+      { closedPerSecond: 6e6 },
+      { targetAddresses: 100 },
+      /^conntrack/,
+    ],
     ["a thin network", {}, { nodeGbps: 0.1 }, /^megabits/],
     ["slow load threads", {}, { requestsPerCore: 100 }, /^requests per second/],
     ["iterations that think for long", { iterationsInFlight: 6e7 }, {}, /^iterations in flight/],
@@ -96,7 +172,8 @@ describe("capacity", () => {
   }
 
   it("iterations that think take memory, too", () => {
-    const memoryMiB = (iterationsInFlight: number) => capacityFor({ ...demand, iterationsInFlight }, { ...machines, nodes: 200 }).perAgent.memoryMiB;
+    const memoryMiB = (iterationsInFlight: number) =>
+      capacityFor({ ...demand, iterationsInFlight }, { ...machines, nodes: 200 }).perAgent.memoryMiB;
     assert.ok(memoryMiB(2e7) - memoryMiB(0) >= 1000);
   });
 

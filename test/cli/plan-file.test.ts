@@ -28,7 +28,9 @@ function faultsOf(flow: string): FaultsError {
 }
 
 test("faults that show only with the rows of a CSV file stand at their places in the plan, in order", () => {
-  const { faults, file, hint } = faultsOf(`      - get: /{{ txt }}\n      - { post: /, headers: { "a.b": "{{ txet }}" } }\n`);
+  const { faults, file, hint } = faultsOf(
+    `      - get: /{{ txt }}\n      - { post: /, headers: { "a.b": "{{ txet }}" } }\n`,
+  );
   assert.deepEqual(
     faults.map(({ path, line, column }) => [path, line, column]),
     [

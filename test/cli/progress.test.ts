@@ -49,8 +49,18 @@ it("a message longer than a line is seen whole, above all bars", async () => {
   progress.stop();
   const [before, ...lines] = seen(io.stdout.text);
   assert.equal(before, "before");
-  assert.equal(lines.slice(0, 3).map((line) => line.padEnd(COLUMNS)).join("").trimEnd(), message);
-  assert.deepEqual(lines.slice(3).map((line) => line.trim().split(" ")[0]), ["first", "second", "third"]);
+  assert.equal(
+    lines
+      .slice(0, 3)
+      .map((line) => line.padEnd(COLUMNS))
+      .join("")
+      .trimEnd(),
+    message,
+  );
+  assert.deepEqual(
+    lines.slice(3).map((line) => line.trim().split(" ")[0]),
+    ["first", "second", "third"],
+  );
 });
 
 it("more scenarios than the terminal has rows are told in lines", async () => {

@@ -10,7 +10,14 @@ const TABLE = { summary: "", positionals: [], options: PUSH } as const satisfies
 const CASES: readonly string[][] = [
   [],
   ["--remote-write-url", "http://127.0.0.1:9/write", "--remote-write-interval", "1m30s", "--remote-write-insecure"],
-  ["--remote-write-header", "X-Scope-OrgID=a,Authorization=Bearer b", "--otlp-url", "http://127.0.0.1:4318", "--metrics-detail", "lean"],
+  [
+    "--remote-write-header",
+    "X-Scope-OrgID=a,Authorization=Bearer b",
+    "--otlp-url",
+    "http://127.0.0.1:4318",
+    "--metrics-detail",
+    "lean",
+  ],
 ];
 
 for (const argv of CASES) {

@@ -81,7 +81,9 @@ test("a newcomer at the only address is asked again until it knows the run", asy
   const client = new FailoverClient([a.url]);
   await client.call({ method: "GET", path: "/api/v1/runs/r1" });
   let refusals = 1;
-  Object.defineProperty(a, "answer", { get: () => (refusals-- > 0 ? { status: 404, body: { error: "there is no run" } } : null) });
+  Object.defineProperty(a, "answer", {
+    get: () => (refusals-- > 0 ? { status: 404, body: { error: "there is no run" } } : null),
+  });
   assert.equal((await client.call({ method: "GET", path: "/api/v1/runs/r1" }))["run"], fullSummary().run);
 });
 
@@ -200,7 +202,10 @@ test("the end of a run in this process is not waited for until the next look", a
   const io = new FakeIo();
   const { promise, resolve } = Promise.withResolvers<void>();
   let asked = 0;
-  const { finish } = await follower({ json: null, junit: null, html: null, onInterrupt: "stop", pollMs: 3_600_000 }, io);
+  const { finish } = await follower(
+    { json: null, junit: null, html: null, onInterrupt: "stop", pollMs: 3_600_000 },
+    io,
+  );
   const source = {
     run: "r1",
     summary: async () => {

@@ -6,7 +6,10 @@ import { PULL_EVERY_MS, QUIET_FLUSH_MS, REST_WINDOWS, WINDOW_MS } from "../../no
 import { One, pulls } from "./gossip-one.ts";
 
 describe("of neighbours who know other things", () => {
-  for (const [when, everyMs] of [["while anything goes on", QUIET_FLUSH_MS], ["at rest", REST_WINDOWS * WINDOW_MS]] as const) {
+  for (const [when, everyMs] of [
+    ["while anything goes on", QUIET_FLUSH_MS],
+    ["at rest", REST_WINDOWS * WINDOW_MS],
+  ] as const) {
     it(`each is asked in its turn, though they speak in the same order all the time, ${when}`, () => {
       const a = new One("bcde").link("b", "c", "d", "e");
       const asked: string[] = [];

@@ -15,7 +15,8 @@ function runsOf(...parts: readonly number[]): RunRecord[] {
   });
 }
 
-const ids = (batches: readonly (readonly RunRecord[])[]) => batches.map((batch) => batch.map((run) => run.spec.id).join(""));
+const ids = (batches: readonly (readonly RunRecord[])[]) =>
+  batches.map((batch) => batch.map((run) => run.spec.id).join(""));
 
 describe("batches", () => {
   const rows: readonly [string, number[], string[]][] = [
@@ -25,12 +26,16 @@ describe("batches", () => {
     ["a large one goes alone, and what follows is not left behind", [0.1, 1.5, 0.1], ["0", "1", "2"]],
     ["what fits exactly goes together", [0.5, 0.5], ["01"]],
   ];
-  for (const [name, parts, expected] of rows) it(name, () => assert.deepEqual(ids(inBatches(runsOf(...parts))), expected));
+  for (const [name, parts, expected] of rows)
+    it(name, () => assert.deepEqual(ids(inBatches(runsOf(...parts))), expected));
 
   it("have fewer runs than the wire takes", () => {
     const sizes = inBatches(runsOf(...Array<number>(250).fill(0))).map((batch) => batch.length);
     assert.ok(Math.max(...sizes) <= 100, String(sizes));
-    assert.equal(sizes.reduce((sum, size) => sum + size, 0), 250);
+    assert.equal(
+      sizes.reduce((sum, size) => sum + size, 0),
+      250,
+    );
   });
 });
 
@@ -38,11 +43,26 @@ describe("complete state that was asked for", () => {
   it("comes in several frames if need be, the one that says so last", () => {
     const a = machine("a");
     a.handle({ kind: "linkUp", peer: "b" }, NOW);
-    const standing = { lineage: "other", bornMs: NOW, rank: 0, view: 1, digest: 0, sentAtMs: NOW, restsFrom: Infinity } as const;
+    const standing = {
+      lineage: "other",
+      bornMs: NOW,
+      rank: 0,
+      view: 1,
+      digest: 0,
+      sentAtMs: NOW,
+      restsFrom: Infinity,
+    } as const;
     a.handle({ kind: "frame", from: "b", frame: { runs: runsOf(0.6, 0.6, 0.6) } }, NOW);
     const effects = a.handle({ kind: "frame", from: "b", frame: { standing, pull: true } }, NOW);
     const told = effects.flatMap((one) => (one.kind === "send" && one.frame.runs !== undefined ? [one.frame] : []));
-    assert.deepEqual(told.map((frame) => [frame.hello ?? false, ids([frame.runs!])]), [[false, ["0"]], [false, ["1"]], [true, ["2"]]]);
+    assert.deepEqual(
+      told.map((frame) => [frame.hello ?? false, ids([frame.runs!])]),
+      [
+        [false, ["0"]],
+        [false, ["1"]],
+        [true, ["2"]],
+      ],
+    );
     const { chain, members, standing: own } = told.at(-1)!;
     assert.deepEqual([chain?.base.number, members?.map(({ id }) => id), own?.view], [1, ["a"], 1]);
   });

@@ -56,13 +56,17 @@ function lowered(): Engine {
   return engine;
 }
 
-const near = (actual: number | undefined, expected: number) => assert.ok(Math.abs(actual! - expected) < 1e-9, `${actual}, not ${expected}`);
+const near = (actual: number | undefined, expected: number) =>
+  assert.ok(Math.abs(actual! - expected) < 1e-9, `${actual}, not ${expected}`);
 
 describe("a step down", () => {
   it("comes when too much was late in several reports in a row, and not before", () => {
     const engine = new Engine();
     const weights = Array.from({ length: CAPACITY.badReports }, () => engine.second(0.1));
-    assert.deepEqual(weights.slice(0, -1).filter((weight) => weight !== null), []);
+    assert.deepEqual(
+      weights.slice(0, -1).filter((weight) => weight !== null),
+      [],
+    );
     assert.notEqual(weights.at(-1), null);
   });
 
@@ -75,13 +79,22 @@ describe("a step down", () => {
     ],
   ];
   for (const [name, act] of nothing) {
-    it(`does not come of ${name}`, () => assert.deepEqual(act(new Engine()).filter((weight) => weight !== null), []));
+    it(`does not come of ${name}`, () =>
+      assert.deepEqual(
+        act(new Engine()).filter((weight) => weight !== null),
+        [],
+      ));
   }
 
   it("comes of few arrivals a second when they have added up to enough", () => {
     const engine = new Engine();
-    const weights = Array.from({ length: 2 * CAPACITY.badReports }, () => engine.second(0.5, { arrivals: CAPACITY.leastArrivals / 2 }));
-    assert.deepEqual(weights.map((weight) => weight !== null), [false, false, false, true]);
+    const weights = Array.from({ length: 2 * CAPACITY.badReports }, () =>
+      engine.second(0.5, { arrivals: CAPACITY.leastArrivals / 2 }),
+    );
+    assert.deepEqual(
+      weights.map((weight) => weight !== null),
+      [false, false, false, true],
+    );
   });
 
   for (const reason of DROP_REASONS.filter((one) => one !== "late")) {
@@ -112,7 +125,11 @@ describe("a step down", () => {
     Object.assign(engine, { share: 0.5, view: among("bc", LOWERED) });
     assert.deepEqual(engine.seconds(CAPACITY.retryMs / 1000 - 1, 0.5), []);
     engine.share = 0.3;
-    assert.equal(engine.seconds(CAPACITY.pauseMs / 1000 + CAPACITY.badReports, 0.5).length, 1, "but is tried again some day");
+    assert.equal(
+      engine.seconds(CAPACITY.pauseMs / 1000 + CAPACITY.badReports, 0.5).length,
+      1,
+      "but is tried again some day",
+    );
   });
 
   const grown: readonly [string, string, number, boolean][] = [
@@ -137,7 +154,10 @@ describe("a step up", () => {
     // What was too much is not tried again for a while.
     const weights = engine.seconds(CAPACITY.retryMs / 1000 + 100, 0);
     near(weights[0], FULL * 0.5 * CAPACITY.margin * (1 + CAPACITY.step));
-    assert.deepEqual(weights, weights.toSorted((a, b) => a - b));
+    assert.deepEqual(
+      weights,
+      weights.toSorted((a, b) => a - b),
+    );
     assert.equal(weights.at(-1), FULL);
     assert.deepEqual(engine.seconds(100, 0), [], "and no further");
   });
@@ -185,7 +205,11 @@ describe("what is counted", () => {
 describe("an agent that cannot send one run in time", () => {
   const never = DROP_REASONS.map(() => 0);
   const late = (count: number) => DROP_REASONS.map((reason) => (reason === "late" ? count : 0));
-  const users: Scenario = { ...plan(1, 1).scenarios[0]!, name: "users", executor: { kind: "constant-vus", vus: 5, durationMs: 60_000 } };
+  const users: Scenario = {
+    ...plan(1, 1).scenarios[0]!,
+    name: "users",
+    executor: { kind: "constant-vus", vus: 5, durationMs: 60_000 },
+  };
   const half = (second: number) => scenarioTotals({ scheduled: 1000 * second, dropped: late(500 * second) });
   const quick = (second: number) => scenarioTotals({ scheduled: 100_000 * second, dropped: never });
 
@@ -196,7 +220,8 @@ describe("an agent that cannot send one run in time", () => {
     const lowered = [false, false];
     for (let second = 1; second <= CAPACITY.badReports; second++) {
       const nowMs = NOW + 1000 * second;
-      const of = (run: string, ...scenarios: ScenarioTotals[]) => snapshot("a", second, { run, totals: totals({ scenarios }) });
+      const of = (run: string, ...scenarios: ScenarioTotals[]) =>
+        snapshot("a", second, { run, totals: totals({ scenarios }) });
       lowered[0] ||= apart.report(of("r", half(second)), plan(1000, 60), 0.3, among2, nowMs) !== null;
       apart.report(of("other", quick(second)), plan(100_000, 60), 0.3, among2, nowMs);
       lowered[1] ||= together.report(of("r", half(second), quick(second)), both, 0.3, among2, nowMs) !== null;

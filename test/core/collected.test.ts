@@ -27,7 +27,13 @@ function part(more: Partial<Part> = {}): Part {
 /** One that has the member at position 1, which started 5. */
 function collected(): Collected {
   const one = new Collected(SIZE);
-  const own = { totals: totals({ scenarios: [scenarioTotals({ started: 5 })] }), points: [point(0, 5)], isStale: false, isDone: true, atMs: 5 };
+  const own = {
+    totals: totals({ scenarios: [scenarioTotals({ started: 5 })] }),
+    points: [point(0, 5)],
+    isStale: false,
+    isDone: true,
+    atMs: 5,
+  };
   one.addOwn(1, own);
   return one;
 }
@@ -36,9 +42,15 @@ describe("a part", () => {
   it("is added to what there is", () => {
     const one = collected();
     assert.equal(one.add(part(), set(2, 3, 4, 5)), true);
-    assert.deepEqual([one.heard, one.reported, one.done, one.failed], [set(1, 2, 3, 4), set(1, 2, 3), set(1, 3), set(5)]);
+    assert.deepEqual(
+      [one.heard, one.reported, one.done, one.failed],
+      [set(1, 2, 3, 4), set(1, 2, 3), set(1, 3), set(5)],
+    );
     assert.deepEqual([one.totals.scenarios[0]!.started, one.atMs], [25, 7]);
-    assert.deepEqual(one.intervals.map(({ started, agents }) => [started, agents]), [[25, 3]]);
+    assert.deepEqual(
+      one.intervals.map(({ started, agents }) => [started, agents]),
+      [[25, 3]],
+    );
   });
 
   it("makes everything stale that it is added to", () => {
@@ -69,11 +81,23 @@ describe("of members that are asked twice", () => {
   const startedBy = (members: readonly number[]) => members.reduce((sum, one) => sum + 2 ** one, 0);
   const partOf = (members: readonly number[]): Part => {
     const all = set(...members);
-    return part({ heard: all, reported: all, done: all, totals: totals({ scenarios: [scenarioTotals({ started: startedBy(members) })] }) });
+    return part({
+      heard: all,
+      reported: all,
+      done: all,
+      totals: totals({ scenarios: [scenarioTotals({ started: startedBy(members) })] }),
+    });
   };
   const rows: readonly [string, number[][], number[]][] = [
     ["a larger part replaces smaller ones", [[2], [3], [9], [2, 3, 4]], [2, 3, 4, 9]],
-    ["who was only in a replaced one is missing again", [[2, 9], [2, 3, 4]], [2, 3, 4]],
+    [
+      "who was only in a replaced one is missing again",
+      [
+        [2, 9],
+        [2, 3, 4],
+      ],
+      [2, 3, 4],
+    ],
     ["and is taken when it comes once more", [[2, 9], [2, 3, 4], [9]], [2, 3, 4, 9]],
     ["a part replaces none that together are as large", [[2, 9], [3], [2, 3, 4]], [2, 3, 9]],
     ["nor any if it has somebody who is added up already", [[2], [1, 2, 3, 4]], [2]],
@@ -92,7 +116,11 @@ describe("of members that are asked twice", () => {
   it("who was replaced is not heard by an answer without its results", () => {
     const one = collected();
     one.keepApart();
-    for (const members of [[2, 9], [2, 3, 4]]) one.add(partOf(members), set(...members));
+    for (const members of [
+      [2, 9],
+      [2, 3, 4],
+    ])
+      one.add(partOf(members), set(...members));
     one.add(part({ heard: set(9), reported: NOBODY, done: NOBODY }), set(9));
     assert.deepEqual(one.heard, set(1, 2, 3, 4));
   });

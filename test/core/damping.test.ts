@@ -13,11 +13,17 @@ describe("an agent that is lost again and again", () => {
     const damping = new Damping();
     const pauses = Array.from({ length: free + 5 }, (_, i) => damping.pauseMs(NOW + i * 1000));
     assert.deepEqual(pauses.slice(0, free), Array(free).fill(0));
-    assert.deepEqual(pauses.slice(free), [0, 1, 2, 3, 4].map((times) => Math.min(mostMs, firstMs * 2 ** times)));
+    assert.deepEqual(
+      pauses.slice(free),
+      [0, 1, 2, 3, 4].map((times) => Math.min(mostMs, firstMs * 2 ** times)),
+    );
   });
 
   it("is forgiven what was long ago, to the very moment", () => {
-    for (const [laterMs, expected] of [[memoryMs, firstMs], [memoryMs + 1, 0]] as const) {
+    for (const [laterMs, expected] of [
+      [memoryMs, firstMs],
+      [memoryMs + 1, 0],
+    ] as const) {
       const damping = new Damping();
       for (let i = 0; i < free; i++) damping.pauseMs(NOW);
       assert.equal(damping.pauseMs(NOW + laterMs), expected);
@@ -32,6 +38,9 @@ describe("an agent that is lost again and again", () => {
   it("is not damped for what it lost in a lineage whose time was ahead", () => {
     const damping = new Damping();
     for (let i = 0; i < free; i++) damping.pauseMs(NOW + 3_600_000);
-    assert.deepEqual([0, memoryMs + 1].map((ms) => damping.pauseMs(NOW + ms)), [0, 0]);
+    assert.deepEqual(
+      [0, memoryMs + 1].map((ms) => damping.pauseMs(NOW + ms)),
+      [0, 0],
+    );
   });
 });

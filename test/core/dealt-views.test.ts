@@ -60,7 +60,9 @@ function happening(
 }
 
 function leasedOf(swarm: Swarm): string[] {
-  const agents = [...swarm.agents.values()].filter((agent) => agent.isUp && agent.localMs(swarm.nowMs) <= agent.leaseMs);
+  const agents = [...swarm.agents.values()].filter(
+    (agent) => agent.isUp && agent.localMs(swarm.nowMs) <= agent.leaseMs,
+  );
   return agents.map(({ id }) => id);
 }
 
@@ -110,12 +112,20 @@ describe("iterations dealt while", () => {
     const sums = new Set<boolean>();
     for (const ms of Array.from({ length: 16 }, (_, i) => -9_900 + i * 660)) {
       for (const parts of ["e", "ab"]) {
-        const { sum, owners } = happening(ms, (swarm) => swarm.cut(parts), (swarm) => swarm.heal());
+        const { sum, owners } = happening(
+          ms,
+          (swarm) => swarm.cut(parts),
+          (swarm) => swarm.heal(),
+        );
         assertDisjoint(owners);
         assert.ok(sum <= SHARED.iterations, `${ms} ms`);
         sums.add(sum === SHARED.iterations);
       }
     }
-    assert.deepEqual(sums, new Set([true, false]), "what was dealt to nobody, because it was between two owners, is lost");
+    assert.deepEqual(
+      sums,
+      new Set([true, false]),
+      "what was dealt to nobody, because it was between two owners, is lost",
+    );
   });
 });

@@ -36,7 +36,13 @@ describe("a summary of dealt iterations", () => {
     ["while one is busy", [counted("a", 60, true), counted("b", 20, false)], 9_000, [b], ["running", 80, 0, 0.8]],
     ["while one has not reported", [counted("a", 60, true)], 9_000, [b], ["running", 60, 0, 0.6]],
     ["when both are done", [counted("a", 60, true), counted("b", 40, true)], 9_000, [b], ["finished", 100, 0, 1]],
-    ["when one has died with its part", [counted("a", 60, true), counted("b", 30, false)], 9_000, [lost], ["finished", 100, 10, 0.9]],
+    [
+      "when one has died with its part",
+      [counted("a", 60, true), counted("b", 30, false)],
+      9_000,
+      [lost],
+      ["finished", 100, 10, 0.9],
+    ],
     ["when one has died unheard", [counted("a", 60, true)], 9_000, [lost], ["finished", 100, 40, 0.6]],
     ["when the last one has left", [counted("a", 60, true)], 9_000, [left], ["running", 60, 0, 0.6]],
     ["long after the end", [counted("a", 60, false)], 95_000, [b], ["finished", 100, 40, 0.6]],
@@ -50,14 +56,23 @@ describe("a summary of dealt iterations", () => {
 
   it("every user's iterations are due", () => {
     const perVu: IterationsExecutor = { ...shared, kind: "per-vu-iterations" };
-    assert.equal(summary(planOf(perVu), [counted("a", 0, true), counted("b", 0, true)], 9_000).iterations.scheduled, 1_000);
+    assert.equal(
+      summary(planOf(perVu), [counted("a", 0, true), counted("b", 0, true)], 9_000).iterations.scheduled,
+      1_000,
+    );
   });
 
   it("a run that ends early has lasted until the last one was done, whenever somebody asks, also once a judge has seen it", () => {
     const run = runOf(planOf(), NOW);
     const judged = { ...run, control: { ...run.control, stopAtMs: NOW + 10_000, stopReason: "finished" as const } };
     const snapshots = [{ ...counted("a", 60, true), atMs: NOW + 7_000 }, counted("b", 40, true)];
-    for (const [asked, ms] of [[run, 8_100], [run, 9_900], [judged, 10_100], [judged, 99_000], [run, 99_000]] as const) {
+    for (const [asked, ms] of [
+      [run, 8_100],
+      [run, 9_900],
+      [judged, 10_100],
+      [judged, 99_000],
+      [run, 99_000],
+    ] as const) {
       const { durationSeconds, endedAt } = summarise(asked, membersOf(member("a"), member("b")), snapshots, NOW + ms);
       assert.deepEqual([durationSeconds, Date.parse(endedAt!)], [8, NOW + 8_000]);
     }
@@ -69,9 +84,17 @@ describe("a summary of dealt iterations", () => {
 
   it("it does not end before a scenario beside it whose duration is fixed", () => {
     const timed = plan(10, 20).scenarios[0]!;
-    const of = planOf(shared, { scenarios: [{ ...timed, executor: shared }, { ...timed, name: "timed" }] });
+    const of = planOf(shared, {
+      scenarios: [
+        { ...timed, executor: shared },
+        { ...timed, name: "timed" },
+      ],
+    });
     const snapshots = [counted("a", 60, true), counted("b", 40, true)];
-    assert.deepEqual([19_000, 20_001].map((ms) => summary(of, snapshots, ms).state), ["running", "finished"]);
+    assert.deepEqual(
+      [19_000, 20_001].map((ms) => summary(of, snapshots, ms).state),
+      ["running", "finished"],
+    );
   });
 
   it("agents that say they are done do not end a run whose duration is fixed", () => {
@@ -80,7 +103,14 @@ describe("a summary of dealt iterations", () => {
 });
 
 describe("a swarm with dealt iterations", () => {
-  const publish = { kind: "publish", token: 1, plan: planOf(), document: "{}", planHash: "hash", keyHash: null } as const;
+  const publish = {
+    kind: "publish",
+    token: 1,
+    plan: planOf(),
+    document: "{}",
+    planHash: "hash",
+    keyHash: null,
+  } as const;
   function withRun(ids: string, more: Partial<Plan> = {}): { swarm: Swarm; run: string; states: () => unknown[] } {
     const swarm = Swarm.of(ids);
     swarm.input("a", { ...publish, plan: planOf(shared, more) });
@@ -112,7 +142,9 @@ describe("a swarm with dealt iterations", () => {
   });
 
   it("is finished, not aborted, when all is done, though a threshold that would have aborted it fails at that last look", () => {
-    const { swarm, run, states } = withRun("a", { thresholds: [threshold("count<100", "iterations", { abortOnFail: true })] });
+    const { swarm, run, states } = withRun("a", {
+      thresholds: [threshold("count<100", "iterations", { abortOnFail: true })],
+    });
     swarm.input("a", { kind: "report", snapshot: counted("a", 100, true, run) });
     assert.deepEqual(states(), ["finished"]);
   });

@@ -57,8 +57,16 @@ const FLOODS: { readonly [what in keyof Dropped]: () => Readonly<Dropped> } = {
     const net = new GatherNet(3, 1);
     const { results, out, view } = net.of(net.ids[0]!);
     const nobody = new Uint32Array(1);
-    const scope = { lineage: "lineage", view: view.number, ask: Uint32Array.of(0b111), avoid: nobody, silent: nobody, patienceMs: 1000 };
-    for (let id = 1; id <= OPEN_ERRANDS + 3; id++) results.hear(net.ids[1]!, { gather: { id, run: RUN.spec.id, have: [], scope } }, NOW);
+    const scope = {
+      lineage: "lineage",
+      view: view.number,
+      ask: Uint32Array.of(0b111),
+      avoid: nobody,
+      silent: nobody,
+      patienceMs: 1000,
+    };
+    for (let id = 1; id <= OPEN_ERRANDS + 3; id++)
+      results.hear(net.ids[1]!, { gather: { id, run: RUN.spec.id, have: [], scope } }, NOW);
     return out.dropped;
   },
 };

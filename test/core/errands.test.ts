@@ -14,7 +14,16 @@ it("a part that comes twice counts once, though the first was passed on already"
   const ask = positionsOf([1, 2], 3);
   errands.ask(errand, "b", { lineage: "lineage", view: 1, ask, avoid: NOBODY, silent: NOBODY, patienceMs: 1000 }, 0);
   const heard = positionsOf([1], 3);
-  const part = { heard, reported: heard, done: NOBODY, failed: NOBODY, totals: NO_TOTALS, intervals: [], isStale: false, atMs: 0 };
+  const part = {
+    heard,
+    reported: heard,
+    done: NOBODY,
+    failed: NOBODY,
+    totals: NO_TOTALS,
+    intervals: [],
+    isStale: false,
+    atMs: 0,
+  };
   errands.answered("b", { id: 1, more: true, part }, [], 0);
   assert.deepEqual(listed(errand.takePart().heard), [1]);
   errands.answered("b", { id: 1, more: true, part }, [], 0);

@@ -15,11 +15,20 @@ describe("changing the rate of a run", () => {
     const [answer] = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.answer] : []));
     return answer!;
   };
-  const scale = (swarm: Swarm, id: string, run: string, factor: number) => answerOf(swarm, id, { kind: "scale", token: 1, run, factor });
-  const factorsAt = (swarm: Swarm, id: string, run: string) => swarm.of(id).machine.runs.get(run)!.control.scaling?.factors;
+  const scale = (swarm: Swarm, id: string, run: string, factor: number) =>
+    answerOf(swarm, id, { kind: "scale", token: 1, run, factor });
+  const factorsAt = (swarm: Swarm, id: string, run: string) =>
+    swarm.of(id).machine.runs.get(run)!.control.scaling?.factors;
   const publishAt = (swarm: Swarm, id: string, minAgents: number, planHash = "hash"): string => {
     const of = plan(10, 60, { start: { minAgents, delayMs: 0 } });
-    const answer = answerOf(swarm, id, { kind: "publish", token: 1, plan: of, document: "{}", planHash, keyHash: null });
+    const answer = answerOf(swarm, id, {
+      kind: "publish",
+      token: 1,
+      plan: of,
+      document: "{}",
+      planHash,
+      keyHash: null,
+    });
     assert.ok(answer.kind === "published");
     return answer.run.spec.id;
   };
@@ -59,7 +68,10 @@ describe("changing the rate of a run", () => {
     swarm.pass(800);
     scale(swarm, "b", run, 0.02);
     swarm.pass(100);
-    assert.deepEqual(factorsAt(swarm, "c", run)!.map(({ factor }) => factor), [0.01, 0.02]);
+    assert.deepEqual(
+      factorsAt(swarm, "c", run)!.map(({ factor }) => factor),
+      [0.01, 0.02],
+    );
   });
 
   it("that is corrected before it counts never does", () => {
@@ -69,7 +81,10 @@ describe("changing the rate of a run", () => {
     scale(swarm, "c", run, 2);
     swarm.pass(3000);
     scale(swarm, "a", run, 2);
-    assert.deepEqual(factorsAt(swarm, "a", run)!.map(({ factor }) => factor), [2]);
+    assert.deepEqual(
+      factorsAt(swarm, "a", run)!.map(({ factor }) => factor),
+      [2],
+    );
   });
 
   it("given at once to two agents is the later one, also if that one asks for what there was", () => {
@@ -88,7 +103,11 @@ describe("changing the rate of a run", () => {
     swarm.pass(8000);
     for (const factor of [1, 2]) assert.deepEqual(scale(swarm, "e", run, factor), { kind: "cutOff" });
     swarm.pass(48_500);
-    assert.deepEqual(scale(swarm, "a", run, 2), { kind: "notScaled", because: "over" }, "it ends before that would count");
+    assert.deepEqual(
+      scale(swarm, "a", run, 2),
+      { kind: "notScaled", because: "over" },
+      "it ends before that would count",
+    );
   });
 
   it("is refused when it has been changed as often as may be", () => {
@@ -97,7 +116,9 @@ describe("changing the rate of a run", () => {
     const run = publishAt(swarm, "a", 1);
     swarm.pass(5000);
     const known = swarm.of("a").machine.runs.get(run)!;
-    const frame = { runs: [{ spec: known.spec, control: { ...known.control, scaling: { orderedAtMs: swarm.nowMs, factors: all } } }] };
+    const frame = {
+      runs: [{ spec: known.spec, control: { ...known.control, scaling: { orderedAtMs: swarm.nowMs, factors: all } } }],
+    };
     swarm.input("a", { kind: "frame", from: "", frame });
     assert.deepEqual(scale(swarm, "a", run, 2), { kind: "notScaled", because: "tooOften" });
   });
@@ -105,7 +126,8 @@ describe("changing the rate of a run", () => {
 
 describe("of two orders on a rate", () => {
   const of = (sequence: number, orderedAtMs: number | null, ...factors: readonly number[]): RunControl => {
-    const scaling = orderedAtMs === null ? undefined : { orderedAtMs, factors: factors.map((factor, i) => ({ fromMs: i, factor })) };
+    const scaling =
+      orderedAtMs === null ? undefined : { orderedAtMs, factors: factors.map((factor, i) => ({ fromMs: i, factor })) };
     return withScaling({ ...firstControl("a", NOW, "l"), sequence }, scaling);
   };
   const rows = [
@@ -131,7 +153,13 @@ it("another plan under the same key brings no changes of its own, nor takes any 
     runs.merge({ ...known, control }, nowMs);
     const rival = { ...known.spec, planHash: "another" };
     const itsScaling = { orderedAtMs: nowMs, factors: [{ fromMs: 9, factor: 2 }] };
-    runs.merge({ spec: rival, control: { ...control, sequence: 9, stopAtMs: nowMs + 5000, stopReason: "stopped", scaling: itsScaling } }, nowMs);
+    runs.merge(
+      {
+        spec: rival,
+        control: { ...control, sequence: 9, stopAtMs: nowMs + 5000, stopReason: "stopped", scaling: itsScaling },
+      },
+      nowMs,
+    );
     const { control: merged } = runs.get(known.spec.id)!;
     assert.deepEqual([merged.scaling, merged.stopReason], [scaling, "stopped"]);
   }

@@ -18,7 +18,13 @@ function letIn(): Swarm {
     swarm.start(id);
     swarm.link("a", id);
   }
-  const isKnown = () => [...NEWCOMERS].some((id) => swarm.of(id).view().endsWith(FOUNDERS + NEWCOMERS));
+  const isKnown = () =>
+    [...NEWCOMERS].some((id) =>
+      swarm
+        .of(id)
+        .view()
+        .endsWith(FOUNDERS + NEWCOMERS),
+    );
   while (!isKnown()) swarm.pass(1);
   return swarm;
 }
@@ -34,7 +40,10 @@ describe("newcomers who lose all founders as soon as they are let in", () => {
       lose(swarm);
       let most = 0;
       swarm.pass(startOf(LOCKED_WINDOWS + LEASE_WINDOWS + 1), () => (most = Math.max(most, swarm.offered())));
-      assert.deepEqual([...NEWCOMERS].map((id) => swarm.of(id).offered(swarm.nowMs)), [0.25, 0.25, 0.25, 0.25]);
+      assert.deepEqual(
+        [...NEWCOMERS].map((id) => swarm.of(id).offered(swarm.nowMs)),
+        [0.25, 0.25, 0.25, 0.25],
+      );
       assert.equal(most, 1);
     });
   }

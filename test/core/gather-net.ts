@@ -147,7 +147,10 @@ export class GatherNet {
 
   /** The link between two closes. */
   cut(id: string, peer: string): void {
-    for (const [one, other] of [[id, peer], [peer, id]] as const) {
+    for (const [one, other] of [
+      [id, peer],
+      [peer, id],
+    ] as const) {
       this.#later(CLOSED_MS * this.random.next(), one, (node) => {
         if (node.out.links.delete(other)) node.results.linkDown(other);
       });

@@ -6,7 +6,10 @@ import { DIAL_ROUND_TRIPS, GATHER_TIMEOUT_MS, PATIENCE_ROUND_TRIPS } from "../..
 import { forSeeds } from "../support/random.ts";
 import { GatherNet, isComplete, reported } from "./gather-net.ts";
 
-for (const [name, knownMs, missing] of [["known to be far is waited for", 600, 0], ["not known to be far is not", 0, 1]] as const) {
+for (const [name, knownMs, missing] of [
+  ["known to be far is waited for", 600, 0],
+  ["not known to be far is not", 0, 1],
+] as const) {
   it(`whoever is ${name}, for a bounded time`, () => {
     const net = new GatherNet(200, 3);
     reported(net);
@@ -18,7 +21,12 @@ for (const [name, knownMs, missing] of [["known to be far is waited for", 600, 0
   });
 }
 
-for (const [losses, size, withinMs] of [[0.1, 200, 2500], [0.3, 200, 4000], [0.3, 500, 4500], [0.3, 1875, 5300]] as const) {
+for (const [losses, size, withinMs] of [
+  [0.1, 200, 2500],
+  [0.3, 200, 4000],
+  [0.3, 500, 4500],
+  [0.3, 1875, 5300],
+] as const) {
   it(`${100 * losses} % of the frames come late from afar: all ${size} are in it, and nobody is asked for what is under way`, () => {
     let [tookMs, frames] = [0, 0];
     const seeds = size > 1000 ? 2 : 8;
@@ -38,7 +46,10 @@ for (const [losses, size, withinMs] of [[0.1, 200, 2500], [0.3, 200, 4000], [0.3
 }
 
 it("of those behind a neighbour that hangs a few are dialled nearby, and many from afar, where hops cost more", () => {
-  const dials = [[0, 3], [75, 160]].map(([farMs, roundTripMs]) => {
+  const dials = [
+    [0, 3],
+    [75, 160],
+  ].map(([farMs, roundTripMs]) => {
     const net = new GatherNet(500, 1);
     const started = reported(net, () => 1);
     Object.assign(net, { farMs, roundTripMs });
@@ -52,9 +63,21 @@ it("of those behind a neighbour that hangs a few are dialled nearby, and many fr
 
 const LOSSY = [
   // If the earlier of two sums is kept, 6 % are missing.
-  { name: "late sums are not lost for the few in them who have answered a second time", size: 1000, losses: 0.2, lossMs: 300, most: 0.02 },
+  {
+    name: "late sums are not lost for the few in them who have answered a second time",
+    size: 1000,
+    losses: 0.2,
+    lossMs: 300,
+    most: 0.02,
+  },
   // With 0.2 s less 6 % are, and 3.8 % if later askings dial no more than the first.
-  { name: "who is still missing after being dialled is asked once more, in full and by more dials", size: 500, losses: 0.1, lossMs: 700, most: 0.025 },
+  {
+    name: "who is still missing after being dialled is asked once more, in full and by more dials",
+    size: 500,
+    losses: 0.1,
+    lossMs: 700,
+    most: 0.025,
+  },
 ];
 
 for (const { name, size, losses, lossMs, most } of LOSSY) {

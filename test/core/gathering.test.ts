@@ -11,7 +11,14 @@ const askers = (net: GatherNet): string[] => [0, 1, 2, 3, 4].map((i) => net.ids[
 
 describe("a swarm of", () => {
   // Ten links each: with every hop about six times as many are reached as before.
-  const sizes: readonly [number, number][] = [[1, 0], [2, 1], [5, 1], [17, 2], [200, 4], [1000, 5]];
+  const sizes: readonly [number, number][] = [
+    [1, 0],
+    [2, 1],
+    [5, 1],
+    [17, 2],
+    [200, 4],
+    [1000, 5],
+  ];
   for (const [size, hops] of sizes) {
     it(`${size} gives the same summary to the last byte, whoever is asked, over the links there are, in ${hops} hops`, () => {
       const net = new GatherNet(size, 1);
@@ -49,30 +56,52 @@ describe("while it is gathered", () => {
 
   const losses: readonly [string, (net: GatherNet, asker: string) => void][] = [
     ["an inner agent crashes", (net, asker) => net.at(4, () => net.crash(inner(net, asker, 0)))],
-    ["an inner agent crashes with answers of others in hand", (net, asker) => net.at(15, () => net.crash(inner(net, asker, 0)))],
+    [
+      "an inner agent crashes with answers of others in hand",
+      (net, asker) => net.at(15, () => net.crash(inner(net, asker, 0))),
+    ],
     ["an inner agent has crashed just before", (net, asker) => net.crash(inner(net, asker, 0))],
     ["an inner agent stands still", (net, asker) => net.pause(inner(net, asker, 0))],
-    ["an inner agent stands still in the middle of it", (net, asker) => net.at(12, () => net.pause(inner(net, asker, 1)))],
-    ["an inner agent stands still for a while", (net, asker) => {
-      const id = inner(net, asker, 0);
-      net.pause(id);
-      net.at(900, () => net.resume(id));
-    }],
-    ["links close", (net, asker) => {
-      for (const i of [0, 1, 2]) net.at(6, () => net.cut(asker, inner(net, asker, i)));
-    }],
-    ["an inner agent crashes and another stands still", (net, asker) => {
-      net.at(10, () => net.crash(inner(net, asker, 0)));
-      net.pause(inner(net, asker, 1));
-    }],
-    ["one crashes and others stand still", (net, asker) => {
-      net.at(5, () => net.crash(inner(net, asker, 0)));
-      for (const id of [inner(net, asker, 1), ...net.ids.filter((_, i) => i % 37 === 5)]) if (id !== asker) net.pause(id);
-    }],
-    ["some stand still, and then those who had told a part", (net, asker) => {
-      for (const id of net.ids.filter((_, i) => i % 37 === 5)) if (id !== asker) net.pause(id);
-      for (const i of [0, 1, 2, 3]) net.at(300, () => net.pause(inner(net, asker, i)));
-    }],
+    [
+      "an inner agent stands still in the middle of it",
+      (net, asker) => net.at(12, () => net.pause(inner(net, asker, 1))),
+    ],
+    [
+      "an inner agent stands still for a while",
+      (net, asker) => {
+        const id = inner(net, asker, 0);
+        net.pause(id);
+        net.at(900, () => net.resume(id));
+      },
+    ],
+    [
+      "links close",
+      (net, asker) => {
+        for (const i of [0, 1, 2]) net.at(6, () => net.cut(asker, inner(net, asker, i)));
+      },
+    ],
+    [
+      "an inner agent crashes and another stands still",
+      (net, asker) => {
+        net.at(10, () => net.crash(inner(net, asker, 0)));
+        net.pause(inner(net, asker, 1));
+      },
+    ],
+    [
+      "one crashes and others stand still",
+      (net, asker) => {
+        net.at(5, () => net.crash(inner(net, asker, 0)));
+        for (const id of [inner(net, asker, 1), ...net.ids.filter((_, i) => i % 37 === 5)])
+          if (id !== asker) net.pause(id);
+      },
+    ],
+    [
+      "some stand still, and then those who had told a part",
+      (net, asker) => {
+        for (const id of net.ids.filter((_, i) => i % 37 === 5)) if (id !== asker) net.pause(id);
+        for (const i of [0, 1, 2, 3]) net.at(300, () => net.pause(inner(net, asker, i)));
+      },
+    ],
   ];
   for (const size of [17, 200, 1000]) {
     for (const [name, fail] of size === 200 ? losses : size < 200 ? losses.slice(0, -1) : losses.slice(-3)) {
@@ -219,7 +248,10 @@ describe("a question without a scope", () => {
     node.results.hear("asker", { gather: { id: 9, run: RUN.spec.id, have: [] } }, net.nowMs);
     const frames = node.out.take().flatMap((effect) => (effect.kind === "send" ? [effect.frame] : []));
     assert.deepEqual(frames.at(-1), { gathered: { id: 9 } });
-    assert.deepEqual(frames.slice(0, -1).map(({ reports, gathered }) => [reports?.[0]?.snapshot.member, gathered]), [[node.id, undefined]]);
+    assert.deepEqual(
+      frames.slice(0, -1).map(({ reports, gathered }) => [reports?.[0]?.snapshot.member, gathered]),
+      [[node.id, undefined]],
+    );
   });
 });
 
@@ -230,13 +262,17 @@ describe("the series", () => {
     const net = new GatherNet(40, 8);
     net.nowMs = NOW + 8500;
     for (const id of net.ids) {
-      const points = [0, 1, 2, 3, 4, 5, 6, 7].map((index) => ({ ...point(index, 10), duration: sketch(net.random.next()) }));
+      const points = [0, 1, 2, 3, 4, 5, 6, 7].map((index) => ({
+        ...point(index, 10),
+        duration: sketch(net.random.next()),
+      }));
       net.report(snapshot(id, 1, { ...at(8000), points }));
     }
     net.pass(1000);
     return { net, asker: net.ids[0]! };
   }
-  const asked = (net: GatherNet) => new Set(net.sent.map(({ gather }) => gather?.fromPoint).filter((from) => from !== undefined));
+  const asked = (net: GatherNet) =>
+    new Set(net.sent.map(({ gather }) => gather?.fromPoint).filter((from) => from !== undefined));
   const fresh = (net: GatherNet) => net.gather(net.ids[20]!).summary.series;
 
   it("is gathered from where it may still change", () => {
@@ -253,7 +289,10 @@ describe("the series", () => {
   });
 
   const changes: readonly [string, (net: GatherNet) => void][] = [
-    ["something long past has changed", (net) => net.report(snapshot(net.ids[9]!, 2, { ...at(9600), points: [point(1, 99)] }))],
+    [
+      "something long past has changed",
+      (net) => net.report(snapshot(net.ids[9]!, 2, { ...at(9600), points: [point(1, 99)] })),
+    ],
     ["somebody else is in it", (net) => net.of(net.ids[7]!).excluded.clear()],
   ];
   for (const [name, change] of changes) {
@@ -289,6 +328,9 @@ describe("the series", () => {
     const found = net.ask(net.ids[0]!, RUN, false);
     net.pass(1000);
     assert.equal(found[0]?.iterations.started, started);
-    assert.deepEqual(net.sent.flatMap(({ gathered }) => gathered?.part?.intervals ?? []), []);
+    assert.deepEqual(
+      net.sent.flatMap(({ gathered }) => gathered?.part?.intervals ?? []),
+      [],
+    );
   });
 });

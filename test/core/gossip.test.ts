@@ -4,8 +4,19 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Frame, Standing } from "../../node/core/frame.ts";
 import {
-  AWAKE_WINDOWS, ECHO_EVERY_MS, FIRST_ECHO_EVERY_MS, FLUSH_LATE_FACTOR, FLUSH_MS, FLUSH_SOON_MS, PULL_APART_EVERY_MS, PULL_EVERY_MS,
-  QUIET_FLUSH_MS, SPARE_LINK_MS, WINDOW_MS, windowOf, ZOMBIE_LINK_MS,
+  AWAKE_WINDOWS,
+  ECHO_EVERY_MS,
+  FIRST_ECHO_EVERY_MS,
+  FLUSH_LATE_FACTOR,
+  FLUSH_MS,
+  FLUSH_SOON_MS,
+  PULL_APART_EVERY_MS,
+  PULL_EVERY_MS,
+  QUIET_FLUSH_MS,
+  SPARE_LINK_MS,
+  WINDOW_MS,
+  windowOf,
+  ZOMBIE_LINK_MS,
 } from "../../node/core/limits.ts";
 import { change, commitOf, letters } from "./agreement/support.ts";
 import { frames, One, pulls } from "./gossip-one.ts";
@@ -25,7 +36,16 @@ describe("a link that is new", () => {
     const { id, bornMs } = a.membership.agreement.lineage;
     const digest = a.membership.members.digest;
     const restsFrom = windowOf(NOW) + AWAKE_WINDOWS;
-    assert.deepEqual(a.standing(), { lineage: id, bornMs, rank: 2, view: 2, digest, runs: 0, sentAtMs: NOW + 5000, restsFrom });
+    assert.deepEqual(a.standing(), {
+      lineage: id,
+      bornMs,
+      rank: 2,
+      view: 2,
+      digest,
+      runs: 0,
+      sentAtMs: NOW + 5000,
+      restsFrom,
+    });
     a.runsDigest = -1;
     assert.equal(a.standing().digest, ~digest >>> 0, "32 bits, without a sign");
   });
@@ -35,7 +55,10 @@ describe("a frame", () => {
   it("concerns an agent if it is of its lineage", () => {
     const a = new One().link("b");
     const heard = [{ standing: a.standing() }, { standing: a.standing({ lineage: "other" }) }, {}];
-    assert.deepEqual(heard.map((frame) => a.hear("b", frame)), [true, false, false]);
+    assert.deepEqual(
+      heard.map((frame) => a.hear("b", frame)),
+      [true, false, false],
+    );
   });
 
   it("that asks for everything is answered, whoever asks, but not again and again", () => {
@@ -52,7 +75,10 @@ describe("a frame", () => {
     const a = new One().link("b");
     a.turn();
     a.hear("b", { standing: a.standing({ sentAtMs: NOW - 7 }) });
-    assert.deepEqual(a.sent("b").map((frame) => frame.echo), [{ sentAtMs: NOW - 7, heldMs: 0 }]);
+    assert.deepEqual(
+      a.sent("b").map((frame) => frame.echo),
+      [{ sentAtMs: NOW - 7, heldMs: 0 }],
+    );
     a.hear("b", { standing: a.standing() });
     assert.deepEqual(a.sent("b"), []);
     const echoes: number[] = [];
@@ -64,7 +90,11 @@ describe("a frame", () => {
   });
 
   it("tells the time only if its sender is a member that has its share, and how far away it is if it is one", () => {
-    const rows = [["b", true, 8], ["c", false, 8], ["x", false, 0]] as const;
+    const rows = [
+      ["b", true, 8],
+      ["c", false, 8],
+      ["x", false, 0],
+    ] as const;
     for (const [peer, isSure, roundTripMs] of rows) {
       const a = new One("b").link(peer);
       const { agreement } = a.membership;
@@ -103,13 +133,35 @@ describe("everything is asked for", () => {
       const met = effects.filter((one) => one.kind === "emit" && one.event.type === "apart").length;
       return [effects.filter((one) => one.kind === "send" && one.frame.pull === true).length, met];
     };
-    assert.deepEqual([heard(1), heard(1), heard(2), heard(3, "third")], [[1, 1], [0, 0], [0, 0], [0, 0]]);
+    assert.deepEqual(
+      [heard(1), heard(1), heard(2), heard(3, "third")],
+      [
+        [1, 1],
+        [0, 0],
+        [0, 0],
+        [0, 0],
+      ],
+    );
     a.nowMs += PULL_APART_EVERY_MS;
-    assert.deepEqual([heard(1), heard(2), heard(3, "third")], [[0, 0], [1, 0], [0, 0]]);
+    assert.deepEqual(
+      [heard(1), heard(2), heard(3, "third")],
+      [
+        [0, 0],
+        [1, 0],
+        [0, 0],
+      ],
+    );
     a.nowMs += PULL_APART_EVERY_MS;
     assert.deepEqual(heard(3, "third"), [1, 1]);
     a.nowMs += PULL_APART_EVERY_MS;
-    assert.deepEqual([heard(2), heard(3, "third")], [[0, 0], [0, 0]], "each is remembered");
+    assert.deepEqual(
+      [heard(2), heard(3, "third")],
+      [
+        [0, 0],
+        [0, 0],
+      ],
+      "each is remembered",
+    );
     a.rank = 0;
     a.nowMs += PULL_APART_EVERY_MS;
     assert.deepEqual(heard(4), [1, 0], "followed");
@@ -124,7 +176,10 @@ describe("everything is asked for", () => {
       if (pulls(a.sent("b")) > 0) asked.push(ms);
       a.nowMs += 100;
     }
-    assert.deepEqual(asked, [1, 2, 3].map((times) => times * PULL_EVERY_MS));
+    assert.deepEqual(
+      asked,
+      [1, 2, 3].map((times) => times * PULL_EVERY_MS),
+    );
   });
 
   it("from one at a time of several who know other things, and not while there is news", () => {
@@ -138,7 +193,10 @@ describe("everything is asked for", () => {
       asked.push(...Array<number>(pulls(a.sent())).fill(ms));
     }
     assert.ok(asked[0]! >= 2 * PULL_EVERY_MS, String(asked));
-    assert.ok(asked.length >= 2 && asked.every((ms, i) => i === 0 || ms >= asked[i - 1]! + PULL_EVERY_MS), String(asked));
+    assert.ok(
+      asked.length >= 2 && asked.every((ms, i) => i === 0 || ms >= asked[i - 1]! + PULL_EVERY_MS),
+      String(asked),
+    );
   });
 
   it("not from who knows other things for a moment only", () => {
@@ -204,7 +262,11 @@ describe("news", () => {
     assert.equal(waits(a), QUIET_FLUSH_MS);
   });
 
-  for (const [lateMs, expected] of [[-1, FLUSH_MS], [10, FLUSH_MS + 10 * FLUSH_LATE_FACTOR], [5000, QUIET_FLUSH_MS]] as const) {
+  for (const [lateMs, expected] of [
+    [-1, FLUSH_MS],
+    [10, FLUSH_MS + 10 * FLUSH_LATE_FACTOR],
+    [5000, QUIET_FLUSH_MS],
+  ] as const) {
     it(`is gathered for ${expected} ms by an agent whose turn came ${lateMs} ms late, then as usual again`, () => {
       const a = new One("b").link("b");
       a.gossip.turn(a.nowMs, lateMs);
@@ -305,7 +367,10 @@ describe("a link", () => {
     a.hear(x, { standing: a.standing() });
     a.out.take();
     a.membership.take([member("zz")], a.nowMs);
-    assert.deepEqual(frames(a.turn(WINDOW_MS), x).filter((frame) => frame.echo === undefined), []);
+    assert.deepEqual(
+      frames(a.turn(WINDOW_MS), x).filter((frame) => frame.echo === undefined),
+      [],
+    );
   });
 
   const stays: readonly [string, (a: One) => Frame][] = [
@@ -316,13 +381,19 @@ describe("a link", () => {
   for (const [name, says] of stays) {
     it(`${name} stays`, () => {
       const { a, x } = spare();
-      assert.equal(closes(a, x, () => says(a)), Infinity);
+      assert.equal(
+        closes(a, x, () => says(a)),
+        Infinity,
+      );
     });
   }
 
   it("to a neighbour stays as long as anything is heard, and is closed when nothing is, also after a goodbye", () => {
     const a = new One("b").link("b");
-    assert.equal(closes(a, "b", () => ({ standing: a.standing(), goodbye: true })), Infinity);
+    assert.equal(
+      closes(a, "b", () => ({ standing: a.standing(), goodbye: true })),
+      Infinity,
+    );
     const effects = Array.from({ length: 70 }, () => a.turn(100).some((one) => one.kind === "unlink"));
     const closedMs = 100 * (effects.indexOf(true) + 1);
     assert.ok(closedMs >= ZOMBIE_LINK_MS && closedMs <= ZOMBIE_LINK_MS + 2 * WINDOW_MS, String(closedMs));

@@ -30,8 +30,10 @@ const delta = (of: string, since: number, sequence: number, run = "r"): Report =
   since,
   snapshot: snapshot(of, sequence, { run, points: [point(sequence, 1)] }),
 });
-const toldOf = ([to, { reports = [] }]: [string, Frame]) => reports.map(({ since, snapshot: { member: of, sequence } }) => `${to} ${of} ${since}-${sequence}`);
-const asked = (frames: [string, Frame][]) => frames.flatMap(([to, { gather }]): [string, Gather][] => (gather === undefined ? [] : [[to, gather]]));
+const toldOf = ([to, { reports = [] }]: [string, Frame]) =>
+  reports.map(({ since, snapshot: { member: of, sequence } }) => `${to} ${of} ${since}-${sequence}`);
+const asked = (frames: [string, Frame][]) =>
+  frames.flatMap(([to, { gather }]): [string, Gather][] => (gather === undefined ? [] : [[to, gather]]));
 
 /** The own reports up to a sequence, each handed over. */
 function tell(one: ReturnType<typeof agent>, upTo: number, run = "r"): void {
@@ -66,7 +68,10 @@ it("what an agent told of itself it goes on telling when its lineage was left fo
   const later = new Handing("a", { agreement, members, neighbours: [] }, one.out, one.reports, () => true);
   later.take([delta("b", 1, 2)], "c");
   later.take([delta("c", 0, 1)], "c");
-  assert.deepEqual([one.reports.sequence("r", "b"), one.reports.sequence("r", "c"), one.out.dropped.reports], [1, 0, 2]);
+  assert.deepEqual(
+    [one.reports.sequence("r", "b"), one.reports.sequence("r", "c"), one.out.dropped.reports],
+    [1, 0, 2],
+  );
   later.take([delta("b", 1, 3)], "b");
   assert.equal(one.reports.sequence("r", "b"), 3);
 });
@@ -77,18 +82,31 @@ describe("what an agent has counted", () => {
   it("goes to a few neighbours, to each what is new to it", () => {
     const one = agent();
     tell(one, 2);
-    assert.deepEqual(one.sent().flatMap(toldOf), [...holders.map((to) => `${to} a 0-1`), ...holders.map((to) => `${to} a 1-2`)]);
+    assert.deepEqual(one.sent().flatMap(toldOf), [
+      ...holders.map((to) => `${to} a 0-1`),
+      ...holders.map((to) => `${to} a 1-2`),
+    ]);
     one.handing.hand("r");
     assert.deepEqual(one.sent(), [], "nothing is new");
   });
 
   it("goes less often the more it is, but at once when it is final", () => {
     const one = agent();
-    const duration = { index: Array.from({ length: 1000 }, (_, i) => i), count: new Array(1000).fill(1), sum: 0, min: 0, max: 0 };
+    const duration = {
+      index: Array.from({ length: 1000 }, (_, i) => i),
+      count: new Array(1000).fill(1),
+      sum: 0,
+      min: 0,
+      max: 0,
+    };
     const steps = new Array(100).fill(stepTotals({ duration }));
     const handedAtSeconds: number[] = [];
     for (let second = 1; second <= 10; second++) {
-      const snapshotThen = snapshot("a", second, { totals: totals({ steps }), atMs: NOW + 1000 * second, done: second === 10 });
+      const snapshotThen = snapshot("a", second, {
+        totals: totals({ steps }),
+        atMs: NOW + 1000 * second,
+        done: second === 10,
+      });
       one.reports.add({ since: second - 1, snapshot: snapshotThen });
       one.handing.hand("r");
       if (one.sent().length === HOLDERS) handedAtSeconds.push(second);
@@ -114,7 +132,10 @@ describe("what an agent has counted", () => {
     tell(one, 3);
     for (const id of links) one.out.links.add(id);
     one.handing.handUnheld();
-    assert.deepEqual(one.sent().flatMap(toldOf), holders.map((to) => `${to} a 0-3`));
+    assert.deepEqual(
+      one.sent().flatMap(toldOf),
+      holders.map((to) => `${to} a 0-3`),
+    );
     one.handing.handUnheld();
     assert.deepEqual(one.sent(), []);
   });
@@ -127,7 +148,10 @@ describe("what an agent has counted", () => {
     assert.equal(one.sent().length, 3 * HOLDERS);
     one.members.replace(member("a"));
     one.handing.handUnheld();
-    assert.deepEqual(one.sent().flatMap(toldOf), holders.map((to) => `${to} a 0-3`));
+    assert.deepEqual(
+      one.sent().flatMap(toldOf),
+      holders.map((to) => `${to} a 0-3`),
+    );
   });
 
   it("goes to them in full before it leaves, with what it holds of others that are gone", () => {
@@ -139,20 +163,37 @@ describe("what an agent has counted", () => {
     one.sent();
     one.handing.handAll();
     const to = firstInHashOrder("a", IDS.slice(1, -1), HOLDERS);
-    assert.deepEqual(one.sent().flatMap(toldOf), to.flatMap((peer) => [`${peer} a 0-3`, `${peer} g 0-5`]));
+    assert.deepEqual(
+      one.sent().flatMap(toldOf),
+      to.flatMap((peer) => [`${peer} a 0-3`, `${peer} g 0-5`]),
+    );
   });
 
   it("goes with what it holds of others as far as a link takes that at once, the newest runs first", () => {
     const one = agent(new Set(["old", "new"]));
-    const duration = { index: Array.from({ length: 2000 }, (_, i) => i), count: new Array(2000).fill(1), sum: 0, min: 0, max: 0 };
-    const steps = new Array(Math.floor(HANDED_AT_ONCE / 3 / (3 * 2 * 2000))).fill(stepTotals({ duration, latency: duration, waiting: duration }));
+    const duration = {
+      index: Array.from({ length: 2000 }, (_, i) => i),
+      count: new Array(2000).fill(1),
+      sum: 0,
+      min: 0,
+      max: 0,
+    };
+    const steps = new Array(Math.floor(HANDED_AT_ONCE / 3 / (3 * 2 * 2000))).fill(
+      stepTotals({ duration, latency: duration, waiting: duration }),
+    );
     one.members.merge(member("g", { incarnation: 2, state: "lost" }));
     one.members.merge(member("f", { incarnation: 2, state: "lost" }));
-    for (const [run, atMs] of [["old", NOW], ["new", NOW + 1]] as const) {
-      for (const id of ["f", "g"]) one.handing.take([{ since: 0, snapshot: snapshot(id, 1, { run, atMs, totals: totals({ steps }) }) }], id);
+    for (const [run, atMs] of [
+      ["old", NOW],
+      ["new", NOW + 1],
+    ] as const) {
+      for (const id of ["f", "g"])
+        one.handing.take([{ since: 0, snapshot: snapshot(id, 1, { run, atMs, totals: totals({ steps }) }) }], id);
     }
     one.handing.handAll();
-    const told = new Set(one.sent().flatMap(([, { reports = [] }]) => reports.map(({ snapshot: { run, member: of } }) => `${run} ${of}`)));
+    const told = new Set(
+      one.sent().flatMap(([, { reports = [] }]) => reports.map(({ snapshot: { run, member: of } }) => `${run} ${of}`)),
+    );
     assert.deepEqual([[...told], one.out.dropped.reports], [["new f", "new g", "old f"], 1]);
   });
 });
@@ -176,7 +217,13 @@ describe("a holder", () => {
     assert.deepEqual(one.sent(), [], "it does not know it yet");
     one.known.add("r");
     one.handing.learnt("r");
-    assert.deepEqual(asked(one.sent()).map(([to, { run }]) => [to, run]), [["b", "r"], ["c", "r"]]);
+    assert.deepEqual(
+      asked(one.sent()).map(([to, { run }]) => [to, run]),
+      [
+        ["b", "r"],
+        ["c", "r"],
+      ],
+    );
     one.handing.learnt("r");
     assert.deepEqual(one.sent(), [], "once");
   });

@@ -40,7 +40,14 @@ describe("an agent that began anew while others were left without a majority", (
     const swarm = Swarm.of("ab");
     swarm.start("x", { clockMs: -60_000 });
     swarm.cut("b");
-    swarm.input("b", { kind: "publish", token: 1, plan: plan(10, 120), document: "{}", planHash: "hash", keyHash: null });
+    swarm.input("b", {
+      kind: "publish",
+      token: 1,
+      plan: plan(10, 120),
+      document: "{}",
+      planHash: "hash",
+      keyHash: null,
+    });
     swarm.pass(8000);
     assert.equal(swarm.of("a").view(), "3:a");
     swarm.link("a", "x");
@@ -53,7 +60,11 @@ describe("an agent that began anew while others were left without a majority", (
     assert.equal(swarm.offered(), 1);
   });
 
-  for (const [latencyMs, offers] of [[60, true], [240, true], [280, false]] as const) {
+  for (const [latencyMs, offers] of [
+    [60, true],
+    [240, true],
+    [280, false],
+  ] as const) {
     it(`${offers ? "offers its share in their time" : "offers nothing, as it cannot know their time,"} where they are ${latencyMs} ms away by now`, () => {
       const swarm = stranded();
       swarm.latencyMs = latencyMs;
@@ -61,7 +72,8 @@ describe("an agent that began anew while others were left without a majority", (
       const errorsMs: number[] = [];
       swarm.pass(15_000, () => {
         const { nowMs } = swarm;
-        if (swarm.of("c").offered(nowMs) > 0) errorsMs.push(Math.abs(swarm.of("c").swarmMs(nowMs) - swarm.of("a").swarmMs(nowMs)));
+        if (swarm.of("c").offered(nowMs) > 0)
+          errorsMs.push(Math.abs(swarm.of("c").swarmMs(nowMs) - swarm.of("a").swarmMs(nowMs)));
       });
       assert.equal(errorsMs.length > 0, offers);
       assert.ok(Math.max(0, ...errorsMs) < 5, `${Math.max(...errorsMs)} ms`);
@@ -70,7 +82,10 @@ describe("an agent that began anew while others were left without a majority", (
 });
 
 describe("newcomers", () => {
-  for (const [before, ids] of [["alone", []], ["a swarm of their own", ["b", "c"]]] as const) {
+  for (const [before, ids] of [
+    ["alone", []],
+    ["a swarm of their own", ["b", "c"]],
+  ] as const) {
     it(`that were ${before} come back to a run if they were cut off as they were let in, and are its majority since`, () => {
       const swarm = new Swarm();
       for (const id of ids) swarm.start(id);
@@ -78,7 +93,14 @@ describe("newcomers", () => {
       swarm.pass(15_000);
       swarm.start("a");
       swarm.pass(1000);
-      swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 300), document: "{}", planHash: "hash", keyHash: null });
+      swarm.input("a", {
+        kind: "publish",
+        token: 1,
+        plan: plan(10, 300),
+        document: "{}",
+        planHash: "hash",
+        keyHash: null,
+      });
       swarm.pass(5000);
       for (const id of "bc") {
         if (!swarm.agents.has(id)) swarm.start(id);
@@ -96,7 +118,14 @@ describe("newcomers", () => {
 
   it("seldom ask those who are busy and have no majority", () => {
     const swarm = Swarm.of("abcde");
-    swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 300), document: "{}", planHash: "hash", keyHash: null });
+    swarm.input("a", {
+      kind: "publish",
+      token: 1,
+      plan: plan(10, 300),
+      document: "{}",
+      planHash: "hash",
+      keyHash: null,
+    });
     swarm.pass(5000);
     for (const id of "cde") swarm.crash(id);
     for (const id of "fgh") {
@@ -106,7 +135,13 @@ describe("newcomers", () => {
     swarm.pass(40_000);
     for (const { effects } of swarm.agents.values()) effects.length = 0;
     swarm.pass(20_000);
-    const pulls = [..."fgh"].map((id) => swarm.of(id).sent().filter(({ pull }) => pull === true).length);
+    const pulls = [..."fgh"].map(
+      (id) =>
+        swarm
+          .of(id)
+          .sent()
+          .filter(({ pull }) => pull === true).length,
+    );
     assert.ok(Math.max(...pulls) <= 2 * Math.ceil(20_000 / PULL_APART_EVERY_MS), pulls.join());
   });
 });
@@ -120,7 +155,14 @@ describe("a member that goes over to a busy swarm while its own one is idle", ()
     }
     swarm.pass(15_000);
     const publish = (id: string, name: string) =>
-      swarm.input(id, { kind: "publish", token: 1, plan: plan(10, 120, { name }), document: "{}", planHash: name, keyHash: null });
+      swarm.input(id, {
+        kind: "publish",
+        token: 1,
+        plan: plan(10, 120, { name }),
+        document: "{}",
+        planHash: name,
+        keyHash: null,
+      });
     publish("x", "theirs");
     swarm.pass(100);
     swarm.link("e", "x");
@@ -146,7 +188,10 @@ describe("an idle agent that keeps away because it was lost again and again", ()
       while (swarm.of("a").view().includes("c")) swarm.pass(50);
       swarm.heal();
       swarm.pass(DAMPING.mostMs + 2000, () => assert.equal(swarm.of("c").machine.view().lineage, lineage));
-      assert.deepEqual(swarm.views().map((view) => view.split(":")[1]), ["abcd"]);
+      assert.deepEqual(
+        swarm.views().map((view) => view.split(":")[1]),
+        ["abcd"],
+      );
     }
   });
 });

@@ -16,7 +16,10 @@ import { Swarm } from "./swarm.ts";
 
 const FEWER = (delayAbortEvalMs = 0) => threshold("count<10", "iterations", { abortOnFail: true, delayAbortEvalMs });
 const counted = (of: string, completed: number, run = "r") =>
-  snapshot(of, 1, { run, totals: totals({ scenarios: [scenarioTotals({ scheduled: completed, started: completed, completed })] }) });
+  snapshot(of, 1, {
+    run,
+    totals: totals({ scenarios: [scenarioTotals({ scheduled: completed, started: completed, completed })] }),
+  });
 
 /** The judge of a swarm of one, and a run that began at NOW. */
 function judging(of = plan(10, 60, { thresholds: [FEWER()] }), startAtMs: number | null = NOW) {
@@ -32,7 +35,10 @@ describe("a judge", () => {
     const { judging: one } = judging();
     const looks: number[] = [];
     for (let ms = 0; ms <= 70_000; ms += 100) if (one.due(NOW + ms).length > 0) looks.push(ms);
-    assert.deepEqual(looks, Array.from({ length: 29 }, (_, i) => (i + 1) * JUDGE_EVERY_MS));
+    assert.deepEqual(
+      looks,
+      Array.from({ length: 29 }, (_, i) => (i + 1) * JUDGE_EVERY_MS),
+    );
   });
 
   it("can tell when it looks next", () => {
@@ -80,7 +86,9 @@ describe("a judge", () => {
   ];
   for (const [name, atMs, completed, aborts] of rates) {
     it(name, () => {
-      const { run, judging: one } = judging(plan(10, 60, { thresholds: [threshold("rate>=9.5", "iterations", { abortOnFail: true })] }));
+      const { run, judging: one } = judging(
+        plan(10, 60, { thresholds: [threshold("rate>=9.5", "iterations", { abortOnFail: true })] }),
+      );
       const summary = summarise(run, membersOf(member("a")), [counted("a", completed)], NOW + atMs);
       assert.equal(one.verdict(run, summary, NOW + atMs)?.control.stopReason, aborts ? "aborted" : undefined);
     });
@@ -89,7 +97,10 @@ describe("a judge", () => {
   it("judges only what aborts: another threshold may fail", () => {
     const { run, judging: one } = judging(plan(10, 60, { thresholds: [threshold("count>99", "iterations"), FEWER()] }));
     const summary = summarise(run, membersOf(member("a")), [counted("a", 9)], NOW + 5000);
-    assert.deepEqual(summary.thresholds.map(({ ok }) => ok), [false, true]);
+    assert.deepEqual(
+      summary.thresholds.map(({ ok }) => ok),
+      [false, true],
+    );
     assert.equal(one.verdict(run, summary, NOW + 5000), null);
   });
 });
@@ -103,7 +114,9 @@ describe("the judges of a run", () => {
     const { view } = agreement;
     const of = plan(10, 60, { thresholds: [FEWER()] });
     // A run whose judges are others.
-    const id = Array.from({ length: 99 }, (_, i) => `r${i}`).find((one) => !firstInHashOrder(one, view.ids, JUDGES).includes("a"))!;
+    const id = Array.from({ length: 99 }, (_, i) => `r${i}`).find(
+      (one) => !firstInHashOrder(one, view.ids, JUDGES).includes("a"),
+    )!;
     const runs = new Runs();
     runs.merge(runOf(of, NOW, id), NOW);
     const one = new Judging("a", runs, membership);
@@ -113,7 +126,10 @@ describe("the judges of a run", () => {
       view.neighboursOf(target).map((accuser) => ({ view: 2, target, accuser, version: 1, kind: "silent" as const })),
     );
     agreement.take({ accusations: accusations.filter(({ accuser }) => !judges.includes(accuser)) }, NOW);
-    assert.deepEqual(judges.map((position) => agreement.isExcluded(view.ids[position]!)), [true, true, true]);
+    assert.deepEqual(
+      judges.map((position) => agreement.isExcluded(view.ids[position]!)),
+      [true, true, true],
+    );
     assert.equal(one.due(NOW + 2 * JUDGE_EVERY_MS).length, 1);
   });
 });
@@ -132,7 +148,10 @@ describe("a swarm", () => {
     for (const id of "abcde") swarm.input(id, { kind: "report", snapshot: counted(id, 2, run) });
     swarm.pass(JUDGE_EVERY_MS + 500);
     const controls = [..."abcde"].map((id) => swarm.of(id).machine.runs.get(run)!.control);
-    assert.deepEqual(controls.map(({ stopReason }) => stopReason), Array(5).fill("aborted"));
+    assert.deepEqual(
+      controls.map(({ stopReason }) => stopReason),
+      Array(5).fill("aborted"),
+    );
     assert.equal(new Set(controls.map(({ stopAtMs }) => stopAtMs)).size, 1);
     assert.equal(swarm.offered(), 0);
   });
@@ -154,7 +173,10 @@ describe("a swarm", () => {
       for (const id of left) swarm.input(id, { kind: "report", snapshot: counted(id, 2, run) });
       swarm.pass(withinMs + 100);
       const controls = left.map((id) => swarm.of(id).machine.runs.get(run)!.control);
-      assert.deepEqual(controls.map(({ stopReason }) => stopReason), left.map(() => "aborted"));
+      assert.deepEqual(
+        controls.map(({ stopReason }) => stopReason),
+        left.map(() => "aborted"),
+      );
       assert.equal(new Set(controls.map(({ stopAtMs }) => stopAtMs)).size, 1);
     });
   }
@@ -171,7 +193,10 @@ describe("a swarm", () => {
     swarm.heal();
     swarm.pass(1000);
     const controls = [..."abcde"].map((id) => swarm.of(id).machine.runs.get(run)!.control);
-    assert.deepEqual(controls.map(({ stopReason }) => stopReason), Array(5).fill(null));
+    assert.deepEqual(
+      controls.map(({ stopReason }) => stopReason),
+      Array(5).fill(null),
+    );
   });
 
   it("has few judges, and others when they are gone", () => {

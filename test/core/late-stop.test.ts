@@ -12,9 +12,15 @@ function summary(intervals: number, toldMs: number) {
   const run = runOf(plan(RATE, 10), NOW);
   const stopped = { ...run, control: { ...run.control, stopAtMs: NOW + 1000, stopReason: "stopped" as const } };
   const started = RATE * intervals;
-  const counts = totals({ scenarios: [scenarioTotals({ scheduled: started, started })], steps: [stepTotals({ requests: started })] });
+  const counts = totals({
+    scenarios: [scenarioTotals({ scheduled: started, started })],
+    steps: [stepTotals({ requests: started })],
+  });
   const points = Array.from({ length: intervals }, (_, index) => point(index, RATE));
-  const reports = [snapshot("a", 1, { done: true }), snapshot("b", 1, { done: true, atMs: NOW + toldMs, totals: counts, points })];
+  const reports = [
+    snapshot("a", 1, { done: true }),
+    snapshot("b", 1, { done: true, atMs: NOW + toldMs, totals: counts, points }),
+  ];
   return summarise(stopped, membersOf(member("a"), member("b")), reports, NOW + 60_000);
 }
 
@@ -27,7 +33,10 @@ describe("a run whose stop not everybody could hear of", () => {
     it(name, () => {
       const { state, durationSeconds, endedAt, series, requests } = summary(intervals, toldMs);
       assert.deepEqual([state, durationSeconds, Date.parse(endedAt!)], ["stopped", seconds, NOW + seconds * 1000]);
-      assert.deepEqual([series.length, requests.rate], [Math.ceil(seconds), Number(((RATE * intervals) / seconds).toFixed(6))]);
+      assert.deepEqual(
+        [series.length, requests.rate],
+        [Math.ceil(seconds), Number(((RATE * intervals) / seconds).toFixed(6))],
+      );
     });
   }
 });

@@ -38,9 +38,18 @@ describe("a leaver", () => {
     swarm.input("d", { kind: "leave" });
     assert.equal(swarm.of("d").offered(swarm.nowMs), 0.25);
     swarm.pass(5000, () => assert.ok(Math.abs(swarm.offered() - 1) < 1e-6, String(swarm.offered())));
-    assert.deepEqual([swarm.of("d").offered(swarm.nowMs), swarm.of("a").offered(swarm.nowMs)].map((x) => x.toFixed(3)), ["0.000", "0.333"]);
+    assert.deepEqual(
+      [swarm.of("d").offered(swarm.nowMs), swarm.of("a").offered(swarm.nowMs)].map((x) => x.toFixed(3)),
+      ["0.000", "0.333"],
+    );
     assert.equal(swarm.of("a").machine.members.get("d")!.state, "left");
-    assert.deepEqual(swarm.of("a").events().flatMap((event) => (event.type === "left" ? [event.member] : [])), ["d"]);
+    assert.deepEqual(
+      swarm
+        .of("a")
+        .events()
+        .flatMap((event) => (event.type === "left" ? [event.member] : [])),
+      ["d"],
+    );
   });
 
   it("ends its assignment when its share ends", () => {
@@ -51,13 +60,17 @@ describe("a leaver", () => {
     assert.equal(swarm.of("d").assignment!.endAtMs, untilMs);
   });
 
-  for (const [name, isCut] of [["lets what is in flight go on after that, for a while", false], ["does not if it is cut off: the others know nothing of it", true]] as const) {
+  for (const [name, isCut] of [
+    ["lets what is in flight go on after that, for a while", false],
+    ["does not if it is cut off: the others know nothing of it", true],
+  ] as const) {
     it(name, () => {
       const { swarm } = busy("abcd");
       if (isCut) swarm.cut("d");
       swarm.input("d", { kind: "leave" });
       const { assignment: before } = swarm.of("d");
-      while (swarm.of("d").assignment!.endAtMs === before!.endAtMs || swarm.nowMs < swarm.of("d").assignment!.endAtMs) swarm.pass(100);
+      while (swarm.of("d").assignment!.endAtMs === before!.endAtMs || swarm.nowMs < swarm.of("d").assignment!.endAtMs)
+        swarm.pass(100);
       const { assignment, leaseMs } = swarm.of("d");
       assert.equal(assignment!.graceMs, DRAIN_GRACE_MS);
       assert.equal(leaseMs >= assignment!.endAtMs + DRAIN_GRACE_MS, !isCut);

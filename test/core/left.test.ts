@@ -8,14 +8,17 @@ import { change, chainOf, viewMember, viewOf } from "./agreement/support.ts";
 import { insider, type One, others, told, W } from "./one.ts";
 import { NOW } from "./support.ts";
 
-const follow = (c: One, lineage: Lineage, data: ChainData, by: string) => c.membership.follow(lineage, told(data), by, c.nowMs);
+const follow = (c: One, lineage: Lineage, data: ChainData, by: string) =>
+  c.membership.follow(lineage, told(data), by, c.nowMs);
 
 /** `c` follows it, and is let in. */
 function join(c: One, ids: string): Lineage {
   const lineage = { id: ids, bornMs: NOW };
   assert.equal(follow(c, lineage, chainOf(viewOf(ids)).data(), ids[0]!), true);
   c.membership.knock();
-  c.commit((view) => change(view, "", "", { fromWindow: W, added: [viewMember("c", { incarnation: c.membership.own().incarnation })] }));
+  c.commit((view) =>
+    change(view, "", "", { fromWindow: W, added: [viewMember("c", { incarnation: c.membership.own().incarnation })] }),
+  );
   return lineage;
 }
 

@@ -8,7 +8,9 @@ import { NOW } from "./support.ts";
 
 describe("a new lineage", () => {
   it("has a name of its own, whoever founds it and however often, and the age that it is given", () => {
-    const founded = ["a", "b", "a/1"].flatMap((founder) => [1, 2, 11].map((founding) => newLineage(founder, founding, NOW)));
+    const founded = ["a", "b", "a/1"].flatMap((founder) =>
+      [1, 2, 11].map((founding) => newLineage(founder, founding, NOW)),
+    );
     assert.equal(new Set(founded.map(({ id }) => id)).size, founded.length);
     for (const { id, bornMs } of founded) assert.deepEqual([/^[0-9a-f]{16}$/.test(id), bornMs], [true, NOW]);
   });

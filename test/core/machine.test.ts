@@ -36,7 +36,8 @@ function watched(swarm: Swarm, ms: number): { least: number; most: number } {
   return { least, most };
 }
 
-const near = (actual: number, expected: number) => assert.ok(Math.abs(actual - expected) < 1e-6, `${actual}, not ${expected}`);
+const near = (actual: number, expected: number) =>
+  assert.ok(Math.abs(actual - expected) < 1e-6, `${actual}, not ${expected}`);
 
 describe("agents that are linked", () => {
   it("become one view, whoever was there first and however late the others come", () => {
@@ -46,13 +47,26 @@ describe("agents that are linked", () => {
     swarm.link("c", "d");
     swarm.pass(3000);
     assert.match(swarm.views().join(), /^\d+:abcd$/);
-    assert.deepEqual(swarm.of("d").machine.seats().map(({ member, share }) => [member.id, share]), [
-      ["a", 0.25], ["b", 0.25], ["c", 0.25], ["d", 0.25],
-    ]);
+    assert.deepEqual(
+      swarm
+        .of("d")
+        .machine.seats()
+        .map(({ member, share }) => [member.id, share]),
+      [
+        ["a", 0.25],
+        ["b", 0.25],
+        ["c", 0.25],
+        ["d", 0.25],
+      ],
+    );
   });
 
   it("as two swarms become one, unless both are busy", () => {
-    for (const [runs, together] of [[0, true], [1, true], [2, false]] as const) {
+    for (const [runs, together] of [
+      [0, true],
+      [1, true],
+      [2, false],
+    ] as const) {
       const swarm = Swarm.of("ab");
       for (const id of "xy") swarm.start(id);
       swarm.link("x", "y");
@@ -78,7 +92,10 @@ describe("agents that are linked", () => {
     assert.deepEqual(c.machine.runs.all(), [run]);
   });
 
-  for (const [name, clockMs] of [["ahead", 3_600_000], ["behind", -3_600_000]] as const) {
+  for (const [name, clockMs] of [
+    ["ahead", 3_600_000],
+    ["behind", -3_600_000],
+  ] as const) {
     it(`whose clocks are an hour ${name} come in as fast, and in time`, () => {
       const swarm = busy("ab");
       const c = swarm.start("c", { clockMs });
@@ -100,7 +117,10 @@ describe("agents that are linked", () => {
     swarm.link("a", "c");
     swarm.pass(10_000);
     let apartMs = 0;
-    swarm.pass(60_000, () => (apartMs = Math.max(apartMs, Math.abs(b.swarmMs(swarm.nowMs) - swarm.of("a").swarmMs(swarm.nowMs)))));
+    swarm.pass(
+      60_000,
+      () => (apartMs = Math.max(apartMs, Math.abs(b.swarmMs(swarm.nowMs) - swarm.of("a").swarmMs(swarm.nowMs)))),
+    );
     assert.ok(apartMs < 10, `${apartMs} ms apart; alone it would be 24`);
   });
 
@@ -113,11 +133,24 @@ describe("agents that are linked", () => {
     const c = swarm.start("c");
     swarm.link("a", "c");
     let [toldMs, askedMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
-    swarm.pass(3000, () => {
-      const wishes = c.sent().flatMap((frame) => frame.members ?? []).filter(({ id, fromMs }) => id === "c" && fromMs === Infinity);
-      if (wishes.length > 0) askedMs = Math.min(askedMs, swarm.nowMs);
-      if (swarm.of("a").sent("c").some((frame) => frame.echo !== undefined)) toldMs = Math.min(toldMs, swarm.nowMs);
-    }, 1);
+    swarm.pass(
+      3000,
+      () => {
+        const wishes = c
+          .sent()
+          .flatMap((frame) => frame.members ?? [])
+          .filter(({ id, fromMs }) => id === "c" && fromMs === Infinity);
+        if (wishes.length > 0) askedMs = Math.min(askedMs, swarm.nowMs);
+        if (
+          swarm
+            .of("a")
+            .sent("c")
+            .some((frame) => frame.echo !== undefined)
+        )
+          toldMs = Math.min(toldMs, swarm.nowMs);
+      },
+      1,
+    );
     assert.match(swarm.views().join(), /:abc$/);
     assert.ok(askedMs >= toldMs + latencyMs - 1, `asked ${askedMs - toldMs} ms after it was told the time`);
   });
@@ -162,7 +195,13 @@ describe("an agent whose process is gone", () => {
     near(least, 0.75);
     near(swarm.offered(), 1);
     assert.match(swarm.views().join(), /^\d+:abc$/);
-    assert.deepEqual(swarm.of("a").events().flatMap((event) => (event.type === "lost" ? [event.member] : [])), ["d"]);
+    assert.deepEqual(
+      swarm
+        .of("a")
+        .events()
+        .flatMap((event) => (event.type === "lost" ? [event.member] : [])),
+      ["d"],
+    );
     assert.equal(swarm.of("a").machine.members.get("d")!.state, "lost");
   });
 
@@ -178,7 +217,10 @@ describe("an agent whose process is gone", () => {
     swarm.input("a", { kind: "refused", peer: "b" });
     swarm.input("a", { kind: "refused", peer: "stranger" });
     swarm.pass(300);
-    const accusations = swarm.of("a").sent().flatMap((frame) => frame.accusations ?? []);
+    const accusations = swarm
+      .of("a")
+      .sent()
+      .flatMap((frame) => frame.accusations ?? []);
     assert.deepEqual(accusations, []);
   });
 });
@@ -196,7 +238,10 @@ describe("an agent that is too slow", () => {
     const { least, most } = watched(swarm, 5000);
     assert.ok(most <= 1 + 1e-6 && least >= 1 - 1e-6, `${least} to ${most}`);
     const kept = 0.6 * 0.95;
-    assert.ok(Math.abs(swarm.of("c").offered(swarm.nowMs) - kept / (2 + kept)) < 1e-3, String(swarm.of("c").offered(swarm.nowMs)));
+    assert.ok(
+      Math.abs(swarm.of("c").offered(swarm.nowMs) - kept / (2 + kept)) < 1e-3,
+      String(swarm.of("c").offered(swarm.nowMs)),
+    );
   });
 });
 
@@ -205,17 +250,26 @@ describe("an agent that stands still", () => {
   function stalled(first: "wake" | "frame"): Frame[] {
     const swarm = busy("abc");
     const b = swarm.of("b");
-    const frame = swarm.of("a").sent("b").findLast((one) => one.rollCalls !== undefined)!;
+    const frame = swarm
+      .of("a")
+      .sent("b")
+      .findLast((one) => one.rollCalls !== undefined)!;
     const localMs = swarm.nowMs + 2 * SILENT_MS;
     const before = frames(b.machine.handle({ kind: "wake" }, swarm.nowMs));
-    const inputs = first === "wake" ? [{ kind: "wake" } as const] : [{ kind: "frame", from: "a", frame } as const, { kind: "wake" } as const];
+    const inputs =
+      first === "wake"
+        ? [{ kind: "wake" } as const]
+        : [{ kind: "frame", from: "a", frame } as const, { kind: "wake" } as const];
     const effects = inputs.flatMap((input) => [...b.machine.handle(input, localMs)]);
     for (let ms = 10; ms < WINDOW_MS; ms += 10) effects.push(...b.machine.handle({ kind: "wake" }, localMs + ms));
     return [...before, ...frames(effects)];
   }
   for (const first of ["wake", "frame"] as const) {
     it(`blames nobody for what it did not hear meanwhile, if a ${first} comes first`, () => {
-      assert.deepEqual(stalled(first).flatMap((frame) => frame.accusations ?? []), []);
+      assert.deepEqual(
+        stalled(first).flatMap((frame) => frame.accusations ?? []),
+        [],
+      );
     });
   }
 
@@ -247,7 +301,10 @@ describe("the lease that the load threads are told", () => {
   it("is none at first, without end alone, and renewed all the time in company", () => {
     const swarm = new Swarm();
     const a = swarm.start("a");
-    assert.deepEqual(a.effects.filter(({ kind }) => kind === "lease"), [{ kind: "lease", untilMs: Infinity }]);
+    assert.deepEqual(
+      a.effects.filter(({ kind }) => kind === "lease"),
+      [{ kind: "lease", untilMs: Infinity }],
+    );
     swarm.start("b");
     swarm.link("a", "b");
     swarm.pass(5000);
@@ -284,19 +341,31 @@ describe("events of runs", () => {
     swarm.pass(3000);
     swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 5), ...more });
     swarm.pass(20_000);
-    const told = a.events().flatMap((event) => (event.type === "run" ? [[event.state, Math.round(event.atMs - NOW)]] : []));
-    assert.deepEqual(told, [["scheduled", 3000], ["running", 5000], ["finished", 10_000]]);
+    const told = a
+      .events()
+      .flatMap((event) => (event.type === "run" ? [[event.state, Math.round(event.atMs - NOW)]] : []));
+    assert.deepEqual(told, [
+      ["scheduled", 3000],
+      ["running", 5000],
+      ["finished", 10_000],
+    ]);
   });
 
   it("a stop is told at once", () => {
     const a = machine("a");
     publish(a, LONG);
     const effects = a.handle({ kind: "stop", token: 2, run: "all" }, NOW + 1);
-    assert.deepEqual(events(effects).map((event) => event.type === "run" && event.state), ["stopped"]);
+    assert.deepEqual(
+      events(effects).map((event) => event.type === "run" && event.state),
+      ["stopped"],
+    );
   });
 
   const theirs = { ...runOf(plan(10, 10), NOW), control: { ...runOf(plan(10, 10), NOW).control, lineage: "theirs" } };
-  for (const [name, run] of [["was over when it was first heard of", runOf(plan(10, 1), NOW - 5000)], ["goes on in another swarm", theirs]] as const) {
+  for (const [name, run] of [
+    ["was over when it was first heard of", runOf(plan(10, 1), NOW - 5000)],
+    ["goes on in another swarm", theirs],
+  ] as const) {
     it(`a run that ${name} is no news`, () => {
       const a = machine("a");
       a.handle({ kind: "wake" }, NOW);

@@ -9,7 +9,11 @@ import { forSeeds, type Random } from "../support/random.ts";
 import { member, membersOf, NOW } from "./support.ts";
 
 /** Views: when each time of an agent with a share began and ended, agreed by all. */
-const TIMES = [[NOW, NOW + 500], [NOW + 1000, NOW + 1500], [NOW + 2000, NOW + 2500]] as const;
+const TIMES = [
+  [NOW, NOW + 500],
+  [NOW + 1000, NOW + 1500],
+  [NOW + 2000, NOW + 2500],
+] as const;
 
 /**
  * One life of an agent that comes, is lost or leaves, and comes back: everything that anybody may ever hold of it. Its own
@@ -21,7 +25,8 @@ function life(id: string, random: Random): MemberRecord[] {
   for (const [fromMs, untilMs] of TIMES.slice(0, random.integer(1, TIMES.length))) {
     const asks = member(id, { incarnation: ++incarnation, weight: incarnation, fromMs: Infinity });
     records.push(asks);
-    if (random.next() < 0.15) return [...records, { ...asks, incarnation: ++incarnation, weight: incarnation, state: "left" }];
+    if (random.next() < 0.15)
+      return [...records, { ...asks, incarnation: ++incarnation, weight: incarnation, state: "left" }];
     let newest: MemberRecord = { ...asks, fromMs };
     records.push(newest);
     if (random.next() < 0.3) {
@@ -39,7 +44,10 @@ function life(id: string, random: Random): MemberRecord[] {
 }
 
 function shuffled<T>(items: readonly T[], random: Random): T[] {
-  return items.map((item) => ({ item, at: random.next() })).sort((a, b) => a.at - b.at).map(({ item }) => item);
+  return items
+    .map((item) => ({ item, at: random.next() }))
+    .sort((a, b) => a.at - b.at)
+    .map(({ item }) => item);
 }
 
 const byId = (members: Members): MemberRecord[] => members.all().sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -103,7 +111,10 @@ describe("merging two records of one agent", () => {
 describe("the members an agent knows", () => {
   it("are as alive, and have the same digest, whatever the order in which it heard of them", () => {
     forSeeds(300, (random) => {
-      const news = shuffled(["a", "b", "c"].flatMap((id) => life(id, random)), random);
+      const news = shuffled(
+        ["a", "b", "c"].flatMap((id) => life(id, random)),
+        random,
+      );
       const expected = membersOf(...news);
       const other = membersOf(...shuffled(news, random));
       assert.deepEqual(byId(other).map(words), byId(expected).map(words));
@@ -117,7 +128,10 @@ describe("the members an agent knows", () => {
 
   it("what is known already is no news", () => {
     const members = membersOf(member("a"), member("a", { incarnation: 2 }));
-    assert.deepEqual([member("a"), member("a", { incarnation: 2 })].map((record) => members.merge(record)), [null, null]);
+    assert.deepEqual(
+      [member("a"), member("a", { incarnation: 2 })].map((record) => members.merge(record)),
+      [null, null],
+    );
   });
 
   it("news is told as it is known from then on", () => {
@@ -216,14 +230,19 @@ describe("the memory of members is bounded", () => {
   /** So many newcomers more than there is room for. */
   const newcomers = Array.from({ length: 30 }, (_, i) => member(`new-${i}`, { fromMs: Infinity }));
   /** With each view went twelve. */
-  const gone = Array.from({ length: MEMBERS_KEPT }, (_, i) => member(`gone-${i}`, { state: "lost", untilMs: NOW + Math.floor(i / 12) }));
+  const gone = Array.from({ length: MEMBERS_KEPT }, (_, i) =>
+    member(`gone-${i}`, { state: "lost", untilMs: NOW + Math.floor(i / 12) }),
+  );
 
   it("forgets the same ones whatever the order in which it heard of them, and does not take them back from those who told them", () => {
     forSeeds(3, (random) => {
       const all = [...gone, ...newcomers];
       const [one, other] = [membersOf(...all), membersOf(...shuffled(all, random))];
       assert.equal(other.digest, one.digest);
-      assert.deepEqual(gone.filter((record) => other.merge(record) !== null), []);
+      assert.deepEqual(
+        gone.filter((record) => other.merge(record) !== null),
+        [],
+      );
       assert.equal(other.digest, one.digest);
     });
   });
@@ -231,7 +250,10 @@ describe("the memory of members is bounded", () => {
   it("does not take back who was forgotten where there is room again, but for who comes back itself", () => {
     const members = membersOf(...gone, ...newcomers);
     for (const { id } of newcomers) members.forget(id);
-    assert.deepEqual(gone.filter((record) => members.merge(record) !== null), []);
+    assert.deepEqual(
+      gone.filter((record) => members.merge(record) !== null),
+      [],
+    );
     assert.notEqual(members.merge(member(gone[0]!.id, { incarnation: 2, fromMs: Infinity })), null);
   });
 });

@@ -20,7 +20,10 @@ describe("what a view makes of everybody", () => {
     assert.deepEqual(a.events(), [{ type: "joined", member: "b", name: "bob", atMs: NOW }]);
   });
 
-  for (const [state, type] of [["alive", "lost"], ["left", "left"]] as const) {
+  for (const [state, type] of [
+    ["alive", "lost"],
+    ["left", "left"],
+  ] as const) {
     it(`who goes ${state === "left" ? "as it wished has left" : "without a word is lost"}, from then on, and it is told`, () => {
       const a = new One("a").adopt("", "b", W + 4);
       a.membership.take([member("b", { fromMs: NEVER, incarnation: 2, state })], a.nowMs);
@@ -28,7 +31,10 @@ describe("what a view makes of everybody", () => {
       a.adopt("b", "", W + 8);
       const { state: now, fromMs, untilMs } = a.record("b")!;
       assert.deepEqual([now, fromMs, untilMs], [type, startOf(W + 4), until]);
-      assert.deepEqual(a.events().map((event) => event.type), [type]);
+      assert.deepEqual(
+        a.events().map((event) => event.type),
+        [type],
+      );
       assert.deepEqual([a.membership.takeGone(), a.membership.takeGone()], [["b"], []]);
     });
   }
@@ -66,14 +72,20 @@ describe("what a view makes of everybody", () => {
     a.turn();
     assert.deepEqual(a.record("b"), { ...own, fromMs: startOf(W + 4) });
     const wanted = a.out.take().findLast((effect) => effect.kind === "neighbours");
-    assert.deepEqual(wanted?.members.map(({ addresses }) => addresses), [["there"]], "so that it can be dialled");
+    assert.deepEqual(
+      wanted?.members.map(({ addresses }) => addresses),
+      [["there"]],
+      "so that it can be dialled",
+    );
   });
 
   it("nor is the time lost of who came back before its words did", () => {
     const a = new One("a").adopt("", "b", W + 4);
     a.membership.take([member("b", { fromMs: NEVER })], a.nowMs);
     a.adopt("b", "", W + 8);
-    a.commit((view) => change(view, "", "", { fromWindow: W + 12, added: [viewMember("b", { incarnation: 2, fromWindow: W + 12 })] }));
+    a.commit((view) =>
+      change(view, "", "", { fromWindow: W + 12, added: [viewMember("b", { incarnation: 2, fromWindow: W + 12 })] }),
+    );
     a.membership.take([member("b", { incarnation: 2, view: 3, fromMs: NEVER })], a.nowMs);
     const { incarnation, state, fromMs, untilMs } = a.record("b")!;
     assert.deepEqual([incarnation, state, fromMs, untilMs], [2, "alive", startOf(W + 12), NEVER]);
@@ -93,15 +105,30 @@ describe("an agent that is removed", () => {
     const { incarnation } = c.membership.own();
     c.adopt("c", "", W + 8);
     const { state, view, fromMs, untilMs } = c.membership.own();
-    assert.deepEqual([c.membership.own().incarnation, state, view, fromMs, untilMs], [incarnation + 1, "alive", 3, NEVER, NEVER]);
-    assert.deepEqual(c.events().map((event) => event.type), ["lost"]);
-    assert.deepEqual(c.membership.takeNews().map((record) => [record.id, record.view]), [["c", 3]]);
+    assert.deepEqual(
+      [c.membership.own().incarnation, state, view, fromMs, untilMs],
+      [incarnation + 1, "alive", 3, NEVER, NEVER],
+    );
+    assert.deepEqual(
+      c.events().map((event) => event.type),
+      ["lost"],
+    );
+    assert.deepEqual(
+      c.membership.takeNews().map((record) => [record.id, record.view]),
+      [["c", 3]],
+    );
   });
 
   it("again and again keeps away for a while, as one who has left, and then asks", () => {
     const c = insider();
     for (let loss = 1; loss <= DAMPING.free + 1; loss++) {
-      if (loss > 1) c.commit((view) => change(view, "", "", { fromWindow: W, added: [viewMember("c", { incarnation: c.membership.own().incarnation })] }));
+      if (loss > 1)
+        c.commit((view) =>
+          change(view, "", "", {
+            fromWindow: W,
+            added: [viewMember("c", { incarnation: c.membership.own().incarnation })],
+          }),
+        );
       c.adopt("c", "", W);
       assert.equal(c.membership.own().state, loss <= DAMPING.free ? "alive" : "left", `after ${loss} losses`);
     }
@@ -117,7 +144,13 @@ describe("an agent that is removed", () => {
   it("again and again, but leaves, does not come back", () => {
     const c = insider();
     for (let loss = 1; loss <= DAMPING.free + 1; loss++) {
-      if (loss > 1) c.commit((view) => change(view, "", "", { fromWindow: W, added: [viewMember("c", { incarnation: c.membership.own().incarnation })] }));
+      if (loss > 1)
+        c.commit((view) =>
+          change(view, "", "", {
+            fromWindow: W,
+            added: [viewMember("c", { incarnation: c.membership.own().incarnation })],
+          }),
+        );
       c.adopt("c", "", W);
     }
     c.membership.leave();
@@ -148,7 +181,12 @@ describe("catching up", () => {
   function longChain(from: Chain, to: number): Chain {
     const chain = Chain.of(from.data())!;
     for (let number = chain.current.number + 1; number <= to; number++) {
-      chain.adopt(commitOf(chain.current, change(chain.current, "", "", { fromWindow: W, reweighed: [{ position: 0, weight: number }] })));
+      chain.adopt(
+        commitOf(
+          chain.current,
+          change(chain.current, "", "", { fromWindow: W, reweighed: [{ position: 0, weight: number }] }),
+        ),
+      );
     }
     return chain;
   }
@@ -168,7 +206,10 @@ describe("catching up", () => {
     c.membership.hear({ chain: chain.data() }, "a", NOW);
     assert.notEqual(c.membership.agreement, agreement);
     assert.deepEqual([c.view(), c.membership.agreement.lineage], [`${chain.current.number}:abc`, agreement.lineage]);
-    assert.deepEqual([c.membership.agreement.followed(NOW), c.membership.agreement.leaseUntilMs(NOW)], [null, -Infinity]);
+    assert.deepEqual(
+      [c.membership.agreement.followed(NOW), c.membership.agreement.leaseUntilMs(NOW)],
+      [null, -Infinity],
+    );
   });
 
   it("asks to be let in again if it has been removed meanwhile", () => {
@@ -185,10 +226,16 @@ describe("catching up", () => {
 
   const useless: readonly [string, (chain: Chain) => ChainData][] = [
     ["that is not newer", (chain) => chain.data()],
-    ["whose evidence does not hold together", (chain) => {
-      const data = longChain(chain, 3 + CHAIN_KEPT).data();
-      return { ...data, commits: [...data.commits.slice(0, -1), { ...data.commits.at(-1)!, locks: new Uint32Array(1) }] };
-    }],
+    [
+      "whose evidence does not hold together",
+      (chain) => {
+        const data = longChain(chain, 3 + CHAIN_KEPT).data();
+        return {
+          ...data,
+          commits: [...data.commits.slice(0, -1), { ...data.commits.at(-1)!, locks: new Uint32Array(1) }],
+        };
+      },
+    ],
   ];
   for (const [name, make] of useless) {
     it(`ignores a chain ${name}`, () => {
@@ -209,7 +256,10 @@ describe("an agent that sees no majority for long", () => {
     assert.equal(c.view(), "1:c");
     assert.notEqual(c.membership.agreement.lineage.id, lineage.id);
     assert.deepEqual([c.membership.own().fromMs, c.membership.own().view], [startOf(windowOf(c.nowMs)), 1]);
-    assert.deepEqual(c.membership.members.all().map(({ id }) => id), ["c"]);
+    assert.deepEqual(
+      c.membership.members.all().map(({ id }) => id),
+      ["c"],
+    );
     assert.deepEqual(c.membership.neighbours, []);
   });
 
@@ -227,10 +277,23 @@ describe("an agent that sees no majority for long", () => {
     assert.equal(met(), true);
     assert.equal(c.membership.agreement, agreement);
     const own = c.membership.own();
-    assert.deepEqual([own.incarnation, own.state, own.view, own.fromMs], [incarnation + 1, "alive", 2, startOf(seat.fromWindow)]);
-    assert.deepEqual(c.membership.takeNews().map(({ id }) => id).sort(), ["a", "b"], "itself not before the time is known");
+    assert.deepEqual(
+      [own.incarnation, own.state, own.view, own.fromMs],
+      [incarnation + 1, "alive", 2, startOf(seat.fromWindow)],
+    );
+    assert.deepEqual(
+      c.membership
+        .takeNews()
+        .map(({ id }) => id)
+        .sort(),
+      ["a", "b"],
+      "itself not before the time is known",
+    );
     c.membership.knock();
-    assert.deepEqual(c.membership.takeNews().map(({ id }) => id), ["c"]);
+    assert.deepEqual(
+      c.membership.takeNews().map(({ id }) => id),
+      ["c"],
+    );
     assert.equal(met(), false, "it is there already");
   });
 
@@ -238,7 +301,8 @@ describe("an agent that sees no majority for long", () => {
     const c = insider();
     const { lineage, chain } = c.membership.agreement;
     const theirs = Chain.of(chain.data())!;
-    const agree = (removed: string, added: string) => theirs.adopt(commitOf(theirs.current, change(theirs.current, removed, added)));
+    const agree = (removed: string, added: string) =>
+      theirs.adopt(commitOf(theirs.current, change(theirs.current, removed, added)));
     const follow = (of: Lineage, by: Chain, from: string) => c.membership.follow(of, told(by.data()), from, c.nowMs);
     c.turn(DISSOLVE_MS);
     agree("c", "");

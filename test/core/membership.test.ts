@@ -30,14 +30,27 @@ describe("whom one follows", () => {
     ["of two as old that with the lower name", { bornMs: NOW, lineage: "0000000000000000" }, 0, true],
     ["of two as old not that with the higher name", { bornMs: NOW, lineage: "ffffffffffffffff" }, 0, false],
   ];
-  const theirs: Standing = { lineage: "0", bornMs: NOW - 1, rank: 0, view: 1, digest: 0, sentAtMs: NOW, restsFrom: Infinity };
+  const theirs: Standing = {
+    lineage: "0",
+    bornMs: NOW - 1,
+    rank: 0,
+    view: 1,
+    digest: 0,
+    sentAtMs: NOW,
+    restsFrom: Infinity,
+  };
   for (const [name, part, rank, expected] of rows) {
     it(name, () => assert.equal(new One("a").membership.yieldsTo({ ...theirs, ...part }, rank), expected));
   }
 
   it("of two exactly one follows the other, unless both are busy", () => {
     const [a, b] = [new One("a").membership, new One("b").membership];
-    const standing = (of: Membership, rank: Standing["rank"]) => ({ ...theirs, lineage: of.agreement.lineage.id, bornMs: of.agreement.lineage.bornMs, rank });
+    const standing = (of: Membership, rank: Standing["rank"]) => ({
+      ...theirs,
+      lineage: of.agreement.lineage.id,
+      bornMs: of.agreement.lineage.bornMs,
+      rank,
+    });
     for (const mine of [0, 2] as const) {
       for (const yours of [0, 2] as const) {
         const yielding = Number(a.yieldsTo(standing(b, yours), mine)) + Number(b.yieldsTo(standing(a, mine), yours));
@@ -66,7 +79,8 @@ describe("following another lineage", () => {
 
   it("is told to nobody before the time is known", () => {
     const x = outsider();
-    const tells = () => [x.membership.known(), x.membership.takeNews()].map((list) => list.some(({ id }) => id === "x"));
+    const tells = () =>
+      [x.membership.known(), x.membership.takeNews()].map((list) => list.some(({ id }) => id === "x"));
     assert.deepEqual(tells(), [false, false]);
     x.membership.knock();
     assert.deepEqual(tells(), [true, true]);
@@ -78,7 +92,11 @@ describe("following another lineage", () => {
     const members = [member("a"), member("x", { incarnation: 7, state: "left" })];
     assert.equal(x.membership.follow(lineage, { ...told(data), members }, "a", NOW), true);
     assert.ok(x.membership.own().incarnation > 7);
-    assert.deepEqual(x.membership.takeNews().map(({ id }) => id), [], "all there know it");
+    assert.deepEqual(
+      x.membership.takeNews().map(({ id }) => id),
+      [],
+      "all there know it",
+    );
   });
 
   it("asks for the links that it would have as a member", () => {
@@ -90,14 +108,29 @@ describe("following another lineage", () => {
     x.membership.take([member("p"), member("q", { state: "lost", untilMs: NOW - 500 })], x.nowMs);
     const { lineage, data } = others("abc");
     x.membership.follow(lineage, { ...told(data), members: [member("a")] }, "a", NOW);
-    assert.deepEqual(x.membership.members.all().map(({ id }) => id).sort(), ["a", "q", "x"]);
-    assert.deepEqual(x.membership.takeNews().map(({ id }) => id).filter((id) => id !== "x"), [], "and all there know what is true in the new one");
+    assert.deepEqual(
+      x.membership.members
+        .all()
+        .map(({ id }) => id)
+        .sort(),
+      ["a", "q", "x"],
+    );
+    assert.deepEqual(
+      x.membership
+        .takeNews()
+        .map(({ id }) => id)
+        .filter((id) => id !== "x"),
+      [],
+      "and all there know what is true in the new one",
+    );
   });
 
   it("leaves room for one's own word where there is none for all others: one may still leave before one was let in", () => {
     const x = new One("x");
     const { lineage, data } = others("abc");
-    const gone = Array.from({ length: MEMBERS_KEPT }, (_, i) => member(`gone${i}`, { state: "lost", untilMs: NOW + i }));
+    const gone = Array.from({ length: MEMBERS_KEPT }, (_, i) =>
+      member(`gone${i}`, { state: "lost", untilMs: NOW + i }),
+    );
     x.membership.follow(lineage, { ...told(data), members: gone }, "a", NOW);
     x.membership.leave();
     assert.equal(x.membership.own()?.state, "left");
@@ -115,10 +148,13 @@ describe("following another lineage", () => {
 
   const refused: readonly [string, () => ChainData][] = [
     ["while it holds oneself as a member from an earlier time", () => others("ax").data],
-    ["if its evidence does not hold together", () => {
-      const data = chainOf(viewOf("abc"), ["c", "", W]).data();
-      return { ...data, commits: [{ ...data.commits[0]!, locks: Uint32Array.of(0b100) }] };
-    }],
+    [
+      "if its evidence does not hold together",
+      () => {
+        const data = chainOf(viewOf("abc"), ["c", "", W]).data();
+        return { ...data, commits: [{ ...data.commits[0]!, locks: Uint32Array.of(0b100) }] };
+      },
+    ],
   ];
   for (const [name, data] of refused) {
     it(`is refused ${name}`, () => {
@@ -132,7 +168,11 @@ describe("following another lineage", () => {
 
 describe("what others say", () => {
   it("of oneself counts only if it would silence one: a higher incarnation is overtaken", () => {
-    for (const [incarnation, expected] of [[1, 1], [2, 3], [7, 8]] as const) {
+    for (const [incarnation, expected] of [
+      [1, 1],
+      [2, 3],
+      [7, 8],
+    ] as const) {
       const a = new One("a");
       a.membership.take([member("a", { incarnation, state: "lost", untilMs: NOW })], a.nowMs);
       const { state, untilMs } = a.membership.own();
@@ -163,7 +203,10 @@ describe("what others say", () => {
     const a = new One("a").adopt("", "b");
     for (const from of ["stranger", "b", "x"]) a.membership.take([member(`by-${from}`), member("x")], a.nowMs, from);
     const known = a.membership.members.all().map(({ id }) => id);
-    assert.deepEqual(known.filter((id) => id.startsWith("by-")), ["by-b"]);
+    assert.deepEqual(
+      known.filter((id) => id.startsWith("by-")),
+      ["by-b"],
+    );
     assert.ok(known.includes("x"));
   });
 
@@ -208,7 +251,11 @@ describe("who may come in", () => {
   }
 
   it("with the weight it has, in whole units, one at least", () => {
-    for (const [weight, expected] of [[4, 4 * WEIGHT_UNITS], [1 / 3, Math.round(WEIGHT_UNITS / 3)], [0, 1]] as const) {
+    for (const [weight, expected] of [
+      [4, 4 * WEIGHT_UNITS],
+      [1 / 3, Math.round(WEIGHT_UNITS / 3)],
+      [0, 1],
+    ] as const) {
       const a = new One("a");
       a.membership.take([asks({ weight })], a.nowMs);
       assert.equal(a.settle().membership.agreement.view.memberOf("b")!.weight, expected);
@@ -231,7 +278,10 @@ describe("one's own weight", () => {
     a.membership.takeNews();
     const { incarnation } = a.membership.own();
     a.membership.reweigh(0.5);
-    assert.deepEqual(a.membership.takeNews().map((own) => [own.weight, own.incarnation]), [[0.5, incarnation + 1]]);
+    assert.deepEqual(
+      a.membership.takeNews().map((own) => [own.weight, own.incarnation]),
+      [[0.5, incarnation + 1]],
+    );
     assert.equal(a.settle().membership.agreement.view.memberOf("a")!.weight, WEIGHT_UNITS / 2);
     assert.equal(a.membership.own().untilMs, NEVER, "its time goes on");
   });

@@ -29,7 +29,12 @@ class One {
   held(view = VIEW): string[] | null {
     this.neighbours.turn(view);
     const told = this.out.take().filter((effect: Effect) => effect.kind === "neighbours");
-    return told.at(-1)?.members.map(({ id }) => id).sort() ?? null;
+    return (
+      told
+        .at(-1)
+        ?.members.map(({ id }) => id)
+        .sort() ?? null
+    );
   }
 }
 
@@ -45,7 +50,10 @@ describe("links", () => {
     const a = new One();
     const gone = AGREED.slice(0, 3);
     for (const id of gone) a.neighbours.miss(id);
-    const later = neighbours("a", [...IDS].filter((id) => !gone.includes(id)));
+    const later = neighbours(
+      "a",
+      [...IDS].filter((id) => !gone.includes(id)),
+    );
     assert.deepEqual(a.held(), [...new Set([...AGREED, ...later])].sort());
     assert.ok(later.some((id) => !AGREED.includes(id)));
   });
@@ -71,7 +79,10 @@ describe("links", () => {
   it("go to a stand-in though that was out of reach itself long ago", () => {
     const a = new One();
     const gone = AGREED.slice(0, 3);
-    const standIn = neighbours("a", [...IDS].filter((id) => !gone.includes(id))).find((id) => !AGREED.includes(id))!;
+    const standIn = neighbours(
+      "a",
+      [...IDS].filter((id) => !gone.includes(id)),
+    ).find((id) => !AGREED.includes(id))!;
     a.neighbours.miss(standIn);
     a.held();
     for (const id of gone) a.neighbours.miss(id);

@@ -72,7 +72,10 @@ export class One {
 export function told(data: ChainData, ids?: string, window = W - LEASE_WINDOWS - 1): Frame {
   const { current } = Chain.of(data)!;
   const present = set(current, ids ?? current.ids.join(""));
-  return { chain: data, rollCalls: [{ view: current.number, window, excluded: emptyPositions(current.size), present }] };
+  return {
+    chain: data,
+    rollCalls: [{ view: current.number, window, excluded: emptyPositions(current.size), present }],
+  };
 }
 
 /** The swarm of others: view 1 holds these. */
@@ -84,7 +87,10 @@ export function others(ids: string): { lineage: { id: string; bornMs: number }; 
 export function outsider(): One {
   const x = new One("x");
   const { lineage, data } = others("abc");
-  assert.equal(x.membership.follow(lineage, { ...told(data), members: [..."abc"].map((id) => member(id)) }, "a", NOW), true);
+  assert.equal(
+    x.membership.follow(lineage, { ...told(data), members: [..."abc"].map((id) => member(id)) }, "a", NOW),
+    true,
+  );
   return x;
 }
 
@@ -92,9 +98,14 @@ export function outsider(): One {
 export function insider(): One {
   const c = new One("c");
   const { lineage, data } = others("ab");
-  assert.equal(c.membership.follow(lineage, { ...told(data), members: [..."ab"].map((id) => member(id)) }, "a", NOW), true);
+  assert.equal(
+    c.membership.follow(lineage, { ...told(data), members: [..."ab"].map((id) => member(id)) }, "a", NOW),
+    true,
+  );
   c.membership.knock();
-  c.commit((view) => change(view, "", "", { fromWindow: W, added: [viewMember("c", { incarnation: c.membership.own().incarnation })] }));
+  c.commit((view) =>
+    change(view, "", "", { fromWindow: W, added: [viewMember("c", { incarnation: c.membership.own().incarnation })] }),
+  );
   c.out.take();
   c.membership.takeNews();
   return c;

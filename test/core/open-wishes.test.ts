@@ -17,7 +17,11 @@ function wishesOf(...records: MemberRecord[]): OpenWishes {
   return wishes;
 }
 
-const joiners = (wishes: OpenWishes) => wishes.joiners(CHAIN.current).map(({ id }) => id).join("");
+const joiners = (wishes: OpenWishes) =>
+  wishes
+    .joiners(CHAIN.current)
+    .map(({ id }) => id)
+    .join("");
 
 describe("open wishes", () => {
   it("are none while all say what the view says", () => assert.equal(wishesOf().areNone(), true));
@@ -82,7 +86,12 @@ describe("open wishes", () => {
 });
 
 describe("the weight in a view", () => {
-  for (const [weight, expected] of [[4, 400], [1 / 3, 33], [0.001, 1], [0, 1]] as const) {
+  for (const [weight, expected] of [
+    [4, 400],
+    [1 / 3, 33],
+    [0.001, 1],
+    [0, 1],
+  ] as const) {
     it(`of ${weight} workers is ${expected}`, () => assert.equal(weightOf(member("a", { weight })), expected));
   }
 });

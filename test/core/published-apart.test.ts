@@ -39,7 +39,10 @@ function heal(swarm: Swarm): void {
 /** Two swarms that have not met, two agents each; the time of the second is ahead by so much. */
 function twoSwarms(aheadMs: number): Swarm {
   const swarm = new Swarm();
-  for (const [one, other, clockMs] of [["a", "b", 0], ["x", "y", aheadMs]] as const) {
+  for (const [one, other, clockMs] of [
+    ["a", "b", 0],
+    ["x", "y", aheadMs],
+  ] as const) {
     for (const id of [one, other]) swarm.start(id, { clockMs });
     swarm.link(one, other);
   }
@@ -76,7 +79,10 @@ describe("a run published at an agent that is cut off, and then at another one",
     swarm.pass(300);
     swarm.crash("a");
     swarm.pass(15_000);
-    assert.equal(runs.filter(({ spec }) => swarm.of("b").machine.runs.get(spec.id)!.control.stopAtMs === null).length, 1);
+    assert.equal(
+      runs.filter(({ spec }) => swarm.of("b").machine.runs.get(spec.id)!.control.stopAtMs === null).length,
+      1,
+    );
   });
 
   it("under a key has one start for all in the end, also if both have passed", () => {
@@ -99,7 +105,8 @@ describe("two plans published at once under one key", () => {
     swarm.pass(0.5);
     publish(swarm, "b", "feedfacefeed", soon);
     swarm.pass(1000);
-    for (const { assignment } of swarm.agents.values()) assert.deepEqual([assignment?.plan, assignment?.startAtMs], [late, run.control.startAtMs]);
+    for (const { assignment } of swarm.agents.values())
+      assert.deepEqual([assignment?.plan, assignment?.startAtMs], [late, run.control.startAtMs]);
   });
 
   it("stay what they are where they have begun apart, and nobody asks for everything again and again", () => {
@@ -112,14 +119,18 @@ describe("two plans published at once under one key", () => {
     swarm.pass(10_000);
     for (const { effects } of swarm.agents.values()) effects.length = 0;
     swarm.pass(10_000);
-    assert.deepEqual([...swarm.agents.values()].flatMap((agent) => agent.sent()).filter(({ pull }) => pull === true), []);
+    assert.deepEqual(
+      [...swarm.agents.values()].flatMap((agent) => agent.sent()).filter(({ pull }) => pull === true),
+      [],
+    );
   });
 });
 
 describe("two runs published at once where there is room for one more", () => {
   it("are both carried by everybody", () => {
     const swarm = Swarm.of("abcd");
-    const large = (id: string, name: string, part: number) => publish(swarm, id, null, plan(10, 300, { name }), "x".repeat(part * PLAN_CHARACTERS));
+    const large = (id: string, name: string, part: number) =>
+      publish(swarm, id, null, plan(10, 300, { name }), "x".repeat(part * PLAN_CHARACTERS));
     large("a", "before", 0.5);
     swarm.pass(1000);
     const both = [large("a", "one", 0.4), large("c", "two", 0.4)];
@@ -129,17 +140,25 @@ describe("two runs published at once where there is room for one more", () => {
 
   it("are both known to who comes after their end, who need not ask for them again and again", () => {
     const swarm = Swarm.of("abcd");
-    const large = (id: string, name: string, part: number) => publish(swarm, id, null, plan(10, 10, { name }), "x".repeat(part * PLAN_CHARACTERS));
+    const large = (id: string, name: string, part: number) =>
+      publish(swarm, id, null, plan(10, 10, { name }), "x".repeat(part * PLAN_CHARACTERS));
     large("a", "before", 0.5);
     swarm.pass(1000);
-    for (const [id, name] of [["a", "one"], ["c", "two"]] as const) large(id, name, 0.4);
+    for (const [id, name] of [
+      ["a", "one"],
+      ["c", "two"],
+    ] as const)
+      large(id, name, 0.4);
     swarm.pass(16_000);
     swarm.start("e");
     swarm.link("a", "e");
     swarm.pass(5000);
     for (const { effects } of swarm.agents.values()) effects.length = 0;
     swarm.pass(20_000);
-    assert.deepEqual([...swarm.agents.values()].flatMap((agent) => agent.sent()).filter(({ pull }) => pull === true), []);
+    assert.deepEqual(
+      [...swarm.agents.values()].flatMap((agent) => agent.sent()).filter(({ pull }) => pull === true),
+      [],
+    );
   });
 });
 
@@ -164,7 +183,10 @@ describe("stopping", () => {
 
   it("all stops the runs of another swarm, too: else it would take up those who are free now", () => {
     const swarm = twoSwarms(0);
-    const runs = [publish(swarm, "a", null, plan(10, 300, { name: "one" })), publish(swarm, "x", null, plan(10, 300, { name: "two" }))];
+    const runs = [
+      publish(swarm, "a", null, plan(10, 300, { name: "one" })),
+      publish(swarm, "x", null, plan(10, 300, { name: "two" })),
+    ];
     swarm.pass(5000);
     swarm.link("a", "x");
     swarm.pass(5000);
@@ -174,27 +196,31 @@ describe("stopping", () => {
     assert.equal(swarm.offered(), 0);
   });
 
-  for (const aheadMs of [-60_000, 60_000]) it(`a run of another swarm, whose time is ahead by ${aheadMs} ms, ends it at once`, () => {
-    const swarm = twoSwarms(aheadMs);
-    publish(swarm, "a", null, plan(10, 300, { name: "one" }));
-    const run = publish(swarm, "x", null, plan(10, 300, { name: "two" }));
-    swarm.pass(5000);
-    swarm.link("a", "x");
-    swarm.pass(5000);
-    swarm.input("a", { kind: "stop", token: 2, run: run.spec.id });
-    swarm.pass(1000);
-    const { startAtMs, stopAtMs } = known(swarm, run);
-    assert.ok(Math.abs(stopAtMs! - startAtMs! - 8000) < 100, `${stopAtMs! - startAtMs!}`);
-  });
+  for (const aheadMs of [-60_000, 60_000])
+    it(`a run of another swarm, whose time is ahead by ${aheadMs} ms, ends it at once`, () => {
+      const swarm = twoSwarms(aheadMs);
+      publish(swarm, "a", null, plan(10, 300, { name: "one" }));
+      const run = publish(swarm, "x", null, plan(10, 300, { name: "two" }));
+      swarm.pass(5000);
+      swarm.link("a", "x");
+      swarm.pass(5000);
+      swarm.input("a", { kind: "stop", token: 2, run: run.spec.id });
+      swarm.pass(1000);
+      const { startAtMs, stopAtMs } = known(swarm, run);
+      assert.ok(Math.abs(stopAtMs! - startAtMs! - 8000) < 100, `${stopAtMs! - startAtMs!}`);
+    });
 });
 
 describe("a run that is given to an agent which has not been let in yet", () => {
   for (const [what, leave] of [
     ["dies", (swarm: Swarm) => swarm.crash("a")],
-    ["follows an older swarm, which does not know of the run yet", (swarm: Swarm) => {
-      swarm.unlink("a", "b");
-      swarm.link("a", "x");
-    }],
+    [
+      "follows an older swarm, which does not know of the run yet",
+      (swarm: Swarm) => {
+        swarm.unlink("a", "b");
+        swarm.link("a", "x");
+      },
+    ],
   ] as const) {
     it(`is done also if the only member ${what}`, () => {
       const swarm = new Swarm();

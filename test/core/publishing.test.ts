@@ -3,7 +3,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Answer, Effect, RunRecord } from "../../node/core/events.ts";
-import { ACTIVE_RUNS, FORGET_AFTER_MS, NOT_AFTER_GRACE_MS, PULL_EVERY_MS, RUNS_KEPT, windowOf } from "../../node/core/limits.ts";
+import {
+  ACTIVE_RUNS,
+  FORGET_AFTER_MS,
+  NOT_AFTER_GRACE_MS,
+  PULL_EVERY_MS,
+  RUNS_KEPT,
+  windowOf,
+} from "../../node/core/limits.ts";
 import { Membership } from "../../node/core/membership.ts";
 import { Outbox } from "../../node/core/outbox.ts";
 import { Publishing } from "../../node/core/publishing.ts";
@@ -36,7 +43,11 @@ const startOf = (swarm: Swarm, id: string, run: string) => swarm.of(id).machine.
 
 describe("publishing", () => {
   it("starts after the lead that the swarm needs, or the delay that the plan wants", () => {
-    for (const [lead, delayMs, expected] of [[2000, 0, 2000], [2000, 5000, 5000], [0, 0, 0]] as const) {
+    for (const [lead, delayMs, expected] of [
+      [2000, 0, 2000],
+      [2000, 5000, 5000],
+      [0, 0, 0],
+    ] as const) {
       const { run } = published(publish(machine("a", { startLeadMs: lead }), plan(10, 10, start(1, delayMs))));
       assert.equal(run.control.startAtMs, NOW + expected);
       assert.match(run.control.lineage!, /^[0-9a-f]{16}$/, "a run that has a start belongs to a lineage");
@@ -45,7 +56,11 @@ describe("publishing", () => {
   });
 
   it("starts no earlier than the load engines of its author are ready", () => {
-    for (const [leadMs, delayMs, expected] of [[400, 0, 400], [10, 0, 20], [400, 900, 900]] as const) {
+    for (const [leadMs, delayMs, expected] of [
+      [400, 0, 400],
+      [10, 0, 20],
+      [400, 900, 900],
+    ] as const) {
       const more = { document: "{}", planHash: "hash", keyHash: null, leadMs };
       const input = { kind: "publish", token: 1, plan: plan(10, 10, start(1, delayMs)), ...more } as const;
       const { run } = published(machine("a", { startLeadMs: 20 }).handle(input, NOW));
@@ -78,7 +93,10 @@ describe("publishing", () => {
     assert.deepEqual([first.created, published(again).created], [true, false]);
     assert.equal(published(again).run.spec.id, first.run.spec.id);
     const telling = ["broadcast", "send", "assign"];
-    assert.deepEqual(again.filter(({ kind }) => telling.includes(kind)), []);
+    assert.deepEqual(
+      again.filter(({ kind }) => telling.includes(kind)),
+      [],
+    );
   });
 });
 
@@ -111,26 +129,42 @@ describe("a run that waits for agents", () => {
     const { view } = agreement;
     const present = set(view, "b");
     agreement.take({ rollCalls: [{ view: 2, window: windowOf(NOW), excluded: set(view, ""), present }] }, NOW);
-    assert.deepEqual(publishing.decide(NOW).map(({ control }) => [control.startAtMs, control.lineage]), [
-      [NOW + 2000, agreement.lineage.id],
-    ]);
+    assert.deepEqual(
+      publishing.decide(NOW).map(({ control }) => [control.startAtMs, control.lineage]),
+      [[NOW + 2000, agreement.lineage.id]],
+    );
     assert.deepEqual(publishing.decide(NOW), [], "once");
   });
 
   it("gets none for a moment by who is about to go over to another swarm: the others may have gone already", () => {
     const a = machine("a");
     a.handle({ kind: "linkUp", peer: "x" }, NOW);
-    const standing = { lineage: "other", bornMs: 0, rank: 2, view: 1, digest: 0, sentAtMs: NOW, restsFrom: Infinity } as const;
+    const standing = {
+      lineage: "other",
+      bornMs: 0,
+      rank: 2,
+      view: 1,
+      digest: 0,
+      sentAtMs: NOW,
+      restsFrom: Infinity,
+    } as const;
     const hear = (nowMs: number) => a.handle({ kind: "frame", from: "x", frame: { standing } }, nowMs);
     hear(NOW);
     const { id } = published(publish(a, plan(10, 10))).run.spec;
-    const startAtMs = (nowMs: number) => (hear(nowMs), a.handle({ kind: "wake" }, nowMs), a.runs.get(id)!.control.startAtMs);
+    const startAtMs = (nowMs: number) => (
+      hear(nowMs),
+      a.handle({ kind: "wake" }, nowMs),
+      a.runs.get(id)!.control.startAtMs
+    );
     assert.deepEqual([NOW, NOW + PULL_EVERY_MS - 1].map(startAtMs), [null, null]);
     assert.ok(startAtMs(NOW + 2 * PULL_EVERY_MS)! > NOW, "though nothing came of it");
   });
 
   it("gets none that leaves no time for all of it: it is over, and its plan may be published anew", () => {
-    for (const [waitMs, isStarted] of [[NOT_AFTER_GRACE_MS - 5000, true], [NOT_AFTER_GRACE_MS, false]] as const) {
+    for (const [waitMs, isStarted] of [
+      [NOT_AFTER_GRACE_MS - 5000, true],
+      [NOT_AFTER_GRACE_MS, false],
+    ] as const) {
       const swarm = Swarm.of("a");
       const run = publishAt(swarm, "a", 2);
       swarm.pass(waitMs, () => {}, waitMs);
@@ -191,7 +225,10 @@ describe("a key whose run was forgotten", () => {
 
   it("names no other one for who came later, though nobody is left who had the run", () => {
     const swarm = forgetful();
-    for (const [id, gone] of [["c", "a"], ["d", "b"]] as const) {
+    for (const [id, gone] of [
+      ["c", "a"],
+      ["d", "b"],
+    ] as const) {
       swarm.start(id);
       swarm.link(gone, id);
       swarm.pass(5000);
@@ -210,9 +247,14 @@ describe("a key whose run was forgotten", () => {
     assert.ok(found.kind === "published" && found.created, "it cannot know");
     swarm.pass(15_000, () => assert.equal(swarm.offered(), 0));
     const { id, publishedAtMs } = found.run.spec;
-    for (const { machine: { runs } } of swarm.agents.values()) {
+    for (const {
+      machine: { runs },
+    } of swarm.agents.values()) {
       const { stopAtMs, stopReason } = runs.get(id)!.control;
-      assert.deepEqual([stopAtMs, stopReason, runs.digest()], [publishedAtMs, "stopped", swarm.of("a").machine.runs.digest()]);
+      assert.deepEqual(
+        [stopAtMs, stopReason, runs.digest()],
+        [publishedAtMs, "stopped", swarm.of("a").machine.runs.digest()],
+      );
     }
   });
 });
@@ -242,7 +284,10 @@ describe("stopping", () => {
       publish(a, plan(10, 10));
       const effects = a.handle({ kind: "stop", token: 2, run }, atMs);
       assert.deepEqual(answer(effects), expected);
-      assert.equal(effects.some((effect) => effect.kind === "broadcast"), false);
+      assert.equal(
+        effects.some((effect) => effect.kind === "broadcast"),
+        false,
+      );
     });
   }
 

@@ -4,7 +4,15 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Frame } from "../../node/core/frame.ts";
 import {
-  AWAKE_WINDOWS, DISSOLVE_MS, FLUSH_SOON_MS, REST_WINDOWS, RESTING_MAJORITY_WINDOWS, SILENT_MS, startOf, WINDOW_MS, windowOf,
+  AWAKE_WINDOWS,
+  DISSOLVE_MS,
+  FLUSH_SOON_MS,
+  REST_WINDOWS,
+  RESTING_MAJORITY_WINDOWS,
+  SILENT_MS,
+  startOf,
+  WINDOW_MS,
+  windowOf,
 } from "../../node/core/limits.ts";
 import { World } from "../../sim/world.ts";
 import { agreementOf, W } from "./agreement/room.ts";
@@ -24,7 +32,14 @@ describe("an agent at rest speaks", () => {
       a.hear("b", says(a));
       // As `b` does: otherwise there is no majority.
       const { agreement } = a.membership;
-      const rollCalls = [{ view: agreement.view.number, window: windowOf(a.nowMs), excluded: set(agreement.view, ""), present: set(agreement.view, "b") }];
+      const rollCalls = [
+        {
+          view: agreement.view.number,
+          window: windowOf(a.nowMs),
+          excluded: set(agreement.view, ""),
+          present: set(agreement.view, "b"),
+        },
+      ];
       agreement.take({ rollCalls }, a.nowMs);
       a.membership.turn(a.nowMs, a.nowMs, true);
       if (frames(a.turn(STEP_MS), "b").length > 0) times.push(a.nowMs - NOW);
@@ -37,7 +52,10 @@ describe("an agent at rest speaks", () => {
     spoken(a, AWAKE_WINDOWS * WINDOW_MS + REST_MS);
     const times = spoken(a, 4 * REST_MS);
     assert.equal(times.length, 4);
-    assert.ok(times.every((ms) => (NOW + ms) % REST_MS <= STEP_MS), String(times));
+    assert.ok(
+      times.every((ms) => (NOW + ms) % REST_MS <= STEP_MS),
+      String(times),
+    );
   });
 
   it("at once when something wakes it, and as often as ever from then on", () => {
@@ -104,7 +122,10 @@ describe("a member at rest", () => {
     a.takeNews();
     a.disturb(at(window));
     a.turn(at(window), at(window));
-    assert.deepEqual(a.takeNews().rollCalls?.map((call) => call.window), [window]);
+    assert.deepEqual(
+      a.takeNews().rollCalls?.map((call) => call.window),
+      [window],
+    );
   });
 });
 
@@ -132,7 +153,10 @@ describe("a swarm", () => {
     world.runFor(REST_MS);
     const awake = framesIn(world, 10 * REST_MS);
     assert.ok(atRest <= awake / (REST_WINDOWS - 1), `${atRest} of ${awake}`);
-    assert.deepEqual(world.living().map((id) => world.agent(id).view().number), numbers);
+    assert.deepEqual(
+      world.living().map((id) => world.agent(id).view().number),
+      numbers,
+    );
     assert.equal(new Set(world.living().map((id) => world.agent(id).view().lineage)).size, 1);
   });
 

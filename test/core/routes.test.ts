@@ -7,17 +7,27 @@ import { ranges, routes } from "../../node/core/routes.ts";
 import { forSeeds } from "../support/random.ts";
 import { viewOf } from "./gather-net.ts";
 
-const view = (size: number) => viewOf(Array.from({ length: size }, (_, i) => `m${1000 + i}`), 1);
+const view = (size: number) =>
+  viewOf(
+    Array.from({ length: size }, (_, i) => `m${1000 + i}`),
+    1,
+  );
 const NOBODY = emptyPositions(0);
 
 describe("routes", () => {
   it("part those to be asked among the sources", () => {
     forSeeds(50, (random) => {
       const of = view(random.integer(2, 300));
-      const ask = positionsOf(of.ids.map((_, i) => i).filter((i) => i > 0 && random.next() < 0.7), of.size);
+      const ask = positionsOf(
+        of.ids.map((_, i) => i).filter((i) => i > 0 && random.next() < 0.7),
+        of.size,
+      );
       const groups = routes(of, ask, of.neighboursOf(0), positionsOf([0], of.size));
       const asked = [...groups.values()].flatMap((group) => listed(group));
-      assert.deepEqual(asked.sort((a, b) => a - b), listed(ask));
+      assert.deepEqual(
+        asked.sort((a, b) => a - b),
+        listed(ask),
+      );
       for (const source of of.neighboursOf(0)) if (has(ask, source)) assert.ok(has(groups.get(source)!, source));
     });
   });
@@ -63,7 +73,12 @@ describe("ranges", () => {
     it(`of ${count} in ${most} hold each of them once`, () => {
       const all = Array.from({ length: count }, (_, i) => 3 * i);
       assert.deepEqual(ranges(all, most).flat(), all);
-      assert.deepEqual(ranges(all, most).map((range) => range.length).sort(), sizes.toSorted());
+      assert.deepEqual(
+        ranges(all, most)
+          .map((range) => range.length)
+          .sort(),
+        sizes.toSorted(),
+      );
     });
   }
 });

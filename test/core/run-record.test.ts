@@ -3,7 +3,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { RunControl } from "../../node/core/events.ts";
-import { endAtMs, firstControl, mergeControl, mergeRivals, mergeSpec, runStateAt, withdrawn } from "../../node/core/run-record.ts";
+import {
+  endAtMs,
+  firstControl,
+  mergeControl,
+  mergeRivals,
+  mergeSpec,
+  runStateAt,
+  withdrawn,
+} from "../../node/core/run-record.ts";
 import { forSeeds, type Random } from "../support/random.ts";
 import { NOW, plan, runOf } from "./support.ts";
 
@@ -14,7 +22,10 @@ function randomControl(random: Random): RunControl {
   const startAtMs = sequence === 0 ? null : NOW + sequence * 100 + author.charCodeAt(0);
   const stopReason = random.pick([null, null, "stopped", "aborted"] as const);
   const lineage = startAtMs === null ? null : `of ${author}`;
-  const factors = Array.from({ length: random.integer(0, 2) }, (_, i) => ({ fromMs: i * 100 + random.integer(0, 2), factor: random.integer(0, 2) }));
+  const factors = Array.from({ length: random.integer(0, 2) }, (_, i) => ({
+    fromMs: i * 100 + random.integer(0, 2),
+    factor: random.integer(0, 2),
+  }));
   const scaling = { orderedAtMs: NOW + random.integer(0, 2), factors };
   const stop = { stopReason, stopAtMs: stopReason && NOW + random.integer(0, 2) };
   return { sequence, author, startAtMs, lineage, ...stop, ...(random.integer(0, 2) === 0 ? {} : { scaling }) };
@@ -75,7 +86,11 @@ describe("of two plans published under one key", () => {
     return { spec: { ...spec, author, planHash: author }, control: firstControl(author, startAtMs, null) };
   };
   const rows = [
-    ["the one published first keeps its own start, though the other one's is earlier", rival("a", NOW + 9000), rival("b", NOW + 2000)],
+    [
+      "the one published first keeps its own start, though the other one's is earlier",
+      rival("a", NOW + 9000),
+      rival("b", NOW + 2000),
+    ],
     ["one that waits yields to one that has a start", rival("b", NOW + 2000), rival("a", null)],
   ] as const;
   for (const [name, kept, other] of rows) {
@@ -104,7 +119,8 @@ describe("a run", () => {
     ["at its stop", stopped, NOW + 500, "stopped"],
     ["at notAfter, before its planned end", short, NOW + 700, "finished"],
   ];
-  for (const [name, run, at, state] of states) it(`${name} is ${state}`, () => assert.equal(runStateAt(run, at), state));
+  for (const [name, run, at, state] of states)
+    it(`${name} is ${state}`, () => assert.equal(runStateAt(run, at), state));
 
   it("ends by its plan, by a stop, or by notAfter, whichever is first", () => {
     assert.deepEqual([started, stopped, short].map(endAtMs), [NOW + 10_000, NOW + 500, NOW + 700]);

@@ -21,8 +21,18 @@ describe("runs and lineages", () => {
   it("a run that was started in another lineage is known, but only its business", () => {
     const runs = inLineage("mine");
     for (const run of [of("theirs", "x"), of("mine", "y"), of(null, "z")]) runs.merge(run, NOW);
-    assert.deepEqual(runs.all().map((run) => [run.spec.id, runs.isOurs(run)]), [["x", false], ["y", true], ["z", true]]);
-    assert.deepEqual(runs.active(NOW).map((run) => run.spec.id), ["y", "z"]);
+    assert.deepEqual(
+      runs.all().map((run) => [run.spec.id, runs.isOurs(run)]),
+      [
+        ["x", false],
+        ["y", true],
+        ["z", true],
+      ],
+    );
+    assert.deepEqual(
+      runs.active(NOW).map((run) => run.spec.id),
+      ["y", "z"],
+    );
   });
 
   describe("a run that two lineages have begun goes on where it began first", () => {
@@ -63,9 +73,20 @@ describe("runs and lineages", () => {
     const ours = { ...of("mine"), control: { ...of("mine").control, startAtMs: NOW } };
     runs.merge(ours, NOW);
     runs.merge({ ...ours, control: { ...ours.control, lineage: "theirs", startAtMs: NOW - 1000 } }, NOW);
-    const standing = { lineage: "theirs", bornMs: 0, rank: 2, view: 1, digest: 0, sentAtMs: NOW, restsFrom: Infinity } as const;
+    const standing = {
+      lineage: "theirs",
+      bornMs: 0,
+      rank: 2,
+      view: 1,
+      digest: 0,
+      sentAtMs: NOW,
+      restsFrom: Infinity,
+    } as const;
     const kept = (lineage: string, sentAtMs: number) => runs.hasCeded({ ...standing, lineage, sentAtMs });
-    assert.deepEqual([kept("theirs", NOW), kept("theirs", NOW + 8999), kept("theirs", NOW + 9000), kept("other", NOW)], [true, true, false, false]);
+    assert.deepEqual(
+      [kept("theirs", NOW), kept("theirs", NOW + 8999), kept("theirs", NOW + 9000), kept("other", NOW)],
+      [true, true, false, false],
+    );
     assert.equal(inLineage("mine").hasCeded(standing), false);
   });
 
@@ -83,6 +104,9 @@ describe("runs and lineages", () => {
     runs.merge(of("mine", "x"), NOW);
     runs.merge(of(null, "y"), NOW);
     runs.lineage = "theirs";
-    assert.deepEqual(runs.active(NOW).map((run) => run.spec.id), ["y"]);
+    assert.deepEqual(
+      runs.active(NOW).map((run) => run.spec.id),
+      ["y"],
+    );
   });
 });

@@ -77,7 +77,10 @@ describe("the runs an agent knows", () => {
     const runs = new Runs();
     for (let i = 0; i < RUNS_KEPT + 5; i++) runs.merge(runOf(RATE, NOW, `r${i}`), NOW);
     const endMs = NOW + 10_000;
-    for (const [afterMs, left] of [[FORGET_AFTER_MS - 1, RUNS_KEPT + 5], [FORGET_AFTER_MS, RUNS_KEPT]] as const) {
+    for (const [afterMs, left] of [
+      [FORGET_AFTER_MS - 1, RUNS_KEPT + 5],
+      [FORGET_AFTER_MS, RUNS_KEPT],
+    ] as const) {
       runs.forgetOldest(endMs + afterMs);
       assert.equal(runs.all().length, left);
     }
@@ -146,7 +149,10 @@ describe("runs that nobody would publish", () => {
   }
 
   it("are kept out where there is no room: so many active ones, and so much of their text, wherever they run", () => {
-    for (const [text, room] of [["{}", ACTIVE_RUNS], ["x".repeat(PLAN_CHARACTERS / 4), 4]] as const) {
+    for (const [text, room] of [
+      ["{}", ACTIVE_RUNS],
+      ["x".repeat(PLAN_CHARACTERS / 4), 4],
+    ] as const) {
       const runs = new Runs();
       const most = ROOM_FOR_OTHERS * room;
       for (let i = 0; i < most + 3; i++) {
@@ -162,7 +168,10 @@ describe("runs that nobody would publish", () => {
   });
 
   it("and have just ended are kept out where there are many, or large ones", () => {
-    for (const [text, most] of [["{}", ENDED_RUNS], ["x".repeat(PLAN_CHARACTERS / 4), 4 * ROOM_FOR_OTHERS]] as const) {
+    for (const [text, most] of [
+      ["{}", ENDED_RUNS],
+      ["x".repeat(PLAN_CHARACTERS / 4), 4 * ROOM_FOR_OTHERS],
+    ] as const) {
       const runs = new Runs();
       for (let i = 0; i < most + 3; i++) {
         const run = runOf(RATE, NOW - 20_000, `r${i}`);
@@ -205,7 +214,10 @@ describe("a run that was forgotten", () => {
 
   it("is not brought back by late news", () => {
     const runs = forgetful();
-    const stopped = { ...run, control: { ...run.control, sequence: 1, stopAtMs: NOW + 1, stopReason: "stopped" as const } };
+    const stopped = {
+      ...run,
+      control: { ...run.control, sequence: 1, stopAtMs: NOW + 1, stopReason: "stopped" as const },
+    };
     const late = [run, stopped, published(endMs + FORGET_AFTER_MS - 1)];
     for (const news of late) assert.equal(runs.merge(news, endMs + FORGET_AFTER_MS), null);
     assert.equal(runs.get("r"), undefined);
@@ -219,9 +231,15 @@ describe("a run that was forgotten", () => {
     for (const runs of [newcomer, knowing]) runs.takeForgotten(told, nowMs);
     assert.deepEqual([newcomer.isForgotten("r"), knowing.isForgotten("r")], [true, false]);
     assert.equal(newcomer.merge(run, nowMs), null);
-    newcomer.takeForgotten(Array.from({ length: 2 * FORGOTTEN_KEPT }, (_, i) => ({ id: `x${i}`, endedMs: 9e15 })), nowMs);
+    newcomer.takeForgotten(
+      Array.from({ length: 2 * FORGOTTEN_KEPT }, (_, i) => ({ id: `x${i}`, endedMs: 9e15 })),
+      nowMs,
+    );
     assert.equal(newcomer.forgotten().length, FORGOTTEN_KEPT);
-    assert.ok(newcomer.isForgotten("r") && newcomer.forgotten().every(({ endedMs }) => endedMs <= nowMs), "no time that nothing could come after");
+    assert.ok(
+      newcomer.isForgotten("r") && newcomer.forgotten().every(({ endedMs }) => endedMs <= nowMs),
+      "no time that nothing could come after",
+    );
   });
 
   it("gives its key to no other run: what somebody publishes who never knew it is withdrawn", () => {
@@ -232,7 +250,10 @@ describe("a run that was forgotten", () => {
     newcomer.merge(here.get("r")!, nowMs + 100);
     for (const runs of [here, there, newcomer]) {
       const { stopAtMs, stopReason } = runs.get("r")!.control;
-      assert.deepEqual([stopAtMs, stopReason, runs.active(nowMs + 100).some(({ spec }) => spec.id === "r")], [nowMs, "stopped", false]);
+      assert.deepEqual(
+        [stopAtMs, stopReason, runs.active(nowMs + 100).some(({ spec }) => spec.id === "r")],
+        [nowMs, "stopped", false],
+      );
     }
   });
 });
@@ -257,7 +278,9 @@ describe("after many runs at once, or large ones, and then a newcomer", () => {
       assert.equal(new Set(digests).size, 1);
       for (const agent of swarm.agents.values()) agent.effects.length = 0;
       swarm.pass(5000);
-      const told = [...swarm.agents.values()].flatMap((agent) => agent.sent()).filter(({ hello, pull }) => hello || pull);
+      const told = [...swarm.agents.values()]
+        .flatMap((agent) => agent.sent())
+        .filter(({ hello, pull }) => hello || pull);
       assert.deepEqual(told, []);
     });
   }
@@ -265,7 +288,10 @@ describe("after many runs at once, or large ones, and then a newcomer", () => {
 
 describe("the digest of runs", () => {
   const RATE = plan(10, 10);
-  const stopped = { ...runOf(RATE, NOW), control: { ...runOf(RATE, NOW).control, stopAtMs: NOW, stopReason: "stopped" as const } };
+  const stopped = {
+    ...runOf(RATE, NOW),
+    control: { ...runOf(RATE, NOW).control, stopAtMs: NOW, stopReason: "stopped" as const },
+  };
   const rows: readonly [string, RunRecord[], RunRecord[], boolean][] = [
     [
       "is the same in whatever order they were heard of",
@@ -284,7 +310,10 @@ describe("the digest of runs", () => {
     [
       "tells of the runs of another lineage, for not everybody may have heard of them",
       [runOf(RATE, NOW, "x")],
-      [runOf(RATE, NOW, "x"), { ...runOf(RATE, NOW, "y"), control: { ...runOf(RATE, NOW, "y").control, lineage: "theirs" } }],
+      [
+        runOf(RATE, NOW, "x"),
+        { ...runOf(RATE, NOW, "y"), control: { ...runOf(RATE, NOW, "y").control, lineage: "theirs" } },
+      ],
       false,
     ],
     ["is what it was after the same again", [runOf(RATE, NOW)], [runOf(RATE, NOW), runOf(RATE, NOW)], true],

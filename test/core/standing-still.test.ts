@@ -14,7 +14,12 @@ const STILL_MS = 3000;
 describe("a frame that was sent later than it comes", () => {
   const rows: readonly [string, string, (standing: Standing) => Frame, number][] = [
     ["by a neighbour tells for how long the own clock stood still", "b", (standing) => ({ standing }), STILL_MS],
-    ["by an agent of another swarm tells nothing", "b", (standing) => ({ standing: { ...standing, lineage: "other" } }), 0],
+    [
+      "by an agent of another swarm tells nothing",
+      "b",
+      (standing) => ({ standing: { ...standing, lineage: "other" } }),
+      0,
+    ],
     ["without saying so tells nothing", "b", () => ({}), 0],
     ["by somebody without a link tells nothing", "c", (standing) => ({ standing }), 0],
     ["by an agent that is no neighbour tells nothing", "x", (standing) => ({ standing }), 0],
@@ -33,7 +38,14 @@ describe("an agent whose clock stood still", () => {
   /** What `b` of three that carry a run does once it hears the others again, and how much later by its own clock. */
   function resumed(stillMs: number): { readonly atMs: number; readonly effect: Effect }[] {
     const swarm = Swarm.of("abc");
-    swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 600), document: "{}", planHash: "hash", keyHash: null });
+    swarm.input("a", {
+      kind: "publish",
+      token: 1,
+      plan: plan(10, 600),
+      document: "{}",
+      planHash: "hash",
+      keyHash: null,
+    });
     swarm.pass(3000);
     const done: { atMs: number; effect: Effect }[] = [];
     const { machine } = swarm.of("b");
@@ -50,12 +62,21 @@ describe("an agent whose clock stood still", () => {
   }
 
   const rows: readonly [string, number, readonly [number, boolean][]][] = [
-    ["for less than its lease offers nothing until all that has waited is read", 700, [[0, false], [CATCH_UP_MS, true]]],
+    [
+      "for less than its lease offers nothing until all that has waited is read",
+      700,
+      [
+        [0, false],
+        [CATCH_UP_MS, true],
+      ],
+    ],
     ["for longer offers nothing before it has heard of a majority", STILL_MS, [[0, false]]],
   ];
   for (const [name, stillMs, expected] of rows) {
     it(name, () => {
-      const told = resumed(stillMs).flatMap(({ atMs, effect }) => (effect.kind === "lease" ? [[atMs, effect.untilMs > 0]] : []));
+      const told = resumed(stillMs).flatMap(({ atMs, effect }) =>
+        effect.kind === "lease" ? [[atMs, effect.untilMs > 0]] : [],
+      );
       assert.deepEqual(told, expected);
     });
   }
@@ -63,6 +84,9 @@ describe("an agent whose clock stood still", () => {
   it("blames nobody for what it did not hear meanwhile", () => {
     const frames = resumed(STILL_MS).flatMap(({ effect }) => (effect.kind === "send" ? [effect.frame] : []));
     assert.ok(frames.length > 0 && STILL_MS > SILENT_MS);
-    assert.deepEqual(frames.flatMap((frame) => frame.accusations ?? []), []);
+    assert.deepEqual(
+      frames.flatMap((frame) => frame.accusations ?? []),
+      [],
+    );
   });
 });

@@ -25,9 +25,16 @@ const WORDS: Readonly<Record<string, (view: AgreedView, c: One) => Frame>> = {
   adoptions: (view) => ({ adoptions: [{ view: 2, members: set(view, "ab"), byWindow: Infinity }] }),
   ballots: (view) => {
     const all = set(view, "abc");
-    return { ballots: [{ view: 2, ballot: W, change: change(view, "b", "", { fromWindow: W + 2 }), votes: all, locks: all }] };
+    return {
+      ballots: [{ view: 2, ballot: W, change: change(view, "b", "", { fromWindow: W + 2 }), votes: all, locks: all }],
+    };
   },
-  accusations: () => ({ accusations: [{ ...accusation, accuser: 0 }, { ...accusation, accuser: 2 }] }),
+  accusations: () => ({
+    accusations: [
+      { ...accusation, accuser: 0 },
+      { ...accusation, accuser: 2 },
+    ],
+  }),
 };
 
 /** So much later that the way there is no longer told; then these have left and come. */
@@ -35,7 +42,12 @@ function later(from: Chain, left: string, came: string): Chain {
   const chain = Chain.of(from.data())!;
   for (let i = 0; i <= CHAIN_KEPT; i++) {
     const reweighed = [{ position: 0, weight: 200 + i }];
-    chain.adopt(commitOf(chain.current, change(chain.current, i === 5 ? left : "", i === 5 ? came : "", { fromWindow: W, reweighed })));
+    chain.adopt(
+      commitOf(
+        chain.current,
+        change(chain.current, i === 5 ? left : "", i === 5 ? came : "", { fromWindow: W, reweighed }),
+      ),
+    );
   }
   return chain;
 }
@@ -49,7 +61,10 @@ function mind(c: One): unknown {
 describe("a member's mind is changed", () => {
   for (const [name, make] of Object.entries(WORDS)) {
     it(`by ${name} of a member, not of a stranger`, () => {
-      for (const [from, isBelieved] of [["a", true], ["x", false]] as const) {
+      for (const [from, isBelieved] of [
+        ["a", true],
+        ["x", false],
+      ] as const) {
         const c = insider();
         const before = mind(c);
         assert.equal(c.membership.hear(make(c.membership.agreement.view, c), from, NOW), isBelieved, from);
@@ -131,8 +146,14 @@ describe("a stranger", () => {
     const c = insider();
     const told = [member("x"), member("y"), member("z", { state: "lost", untilMs: NOW })];
     c.membership.hear({ members: told }, "x", NOW);
-    assert.deepEqual(told.map(({ id }) => c.record(id) !== undefined), [true, false, false]);
+    assert.deepEqual(
+      told.map(({ id }) => c.record(id) !== undefined),
+      [true, false, false],
+    );
     c.membership.hear({ members: told }, "a", NOW);
-    assert.deepEqual(told.map(({ id }) => c.record(id) !== undefined), [true, true, true]);
+    assert.deepEqual(
+      told.map(({ id }) => c.record(id) !== undefined),
+      [true, true, true],
+    );
   });
 });

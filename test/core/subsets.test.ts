@@ -13,7 +13,10 @@ describe("everybody but some", () => {
       assert.deepEqual(listed(everybodyBut(NOBODY, size)), all);
       assert.deepEqual(listed(everybodyBut(positionsOf(all, size), size)), []);
       const odd = all.filter((one) => one % 2 === 1);
-      assert.deepEqual(listed(everybodyBut(positionsOf(odd, size), size)), all.filter((one) => one % 2 === 0));
+      assert.deepEqual(
+        listed(everybodyBut(positionsOf(odd, size), size)),
+        all.filter((one) => one % 2 === 0),
+      );
     });
 
     it(`of ${size}, into a set that held others`, () => {

@@ -7,7 +7,18 @@ import { DRAIN_MS } from "../../node/core/limits.ts";
 import { summarise } from "../../node/core/summary.ts";
 import { ERROR_KINDS, type Snapshot } from "../../node/metrics/results.ts";
 import {
-  member, membersOf, NOW, plan, point, runOf, scenarioTotals, sketch, snapshot, stepTotals, threshold, totals,
+  member,
+  membersOf,
+  NOW,
+  plan,
+  point,
+  runOf,
+  scenarioTotals,
+  sketch,
+  snapshot,
+  stepTotals,
+  threshold,
+  totals,
 } from "./support.ts";
 
 const RATE = 10;
@@ -19,7 +30,10 @@ const LIVING = [member("a"), member("b")];
 function counted(of: string, scheduled: number, dropped: readonly number[] = [], done = true): Snapshot {
   const started = scheduled - dropped.reduce((sum, count) => sum + count, 0);
   const scenario = scenarioTotals({ scheduled, started, completed: started, dropped });
-  return snapshot(of, 1, { done, totals: totals({ scenarios: [scenario], steps: [stepTotals({ requests: started })] }) });
+  return snapshot(of, 1, {
+    done,
+    totals: totals({ scenarios: [scenario], steps: [stepTotals({ requests: started })] }),
+  });
 }
 
 const summary = (snapshots: Snapshot[], nowMs: number, run: RunRecord = RUN, members: MemberRecord[] = LIVING) =>
@@ -28,7 +42,13 @@ const summary = (snapshots: Snapshot[], nowMs: number, run: RunRecord = RUN, mem
 describe("counts", () => {
   it("scheduled = started + dropped + lost, over all agents", () => {
     const { iterations } = summary([counted("a", 50, [2, 3]), counted("b", 30)], END + 5000);
-    assert.deepEqual(iterations, { scheduled: 100, started: 75, completed: 75, dropped: { late: 2, max_vus: 3 }, lost: 20 });
+    assert.deepEqual(iterations, {
+      scheduled: 100,
+      started: 75,
+      completed: 75,
+      dropped: { late: 2, max_vus: 3 },
+      lost: 20,
+    });
   });
 
   it("nothing is lost while the run lasts: reports are up to a second apart", () => {
@@ -79,8 +99,14 @@ describe("the generator's verdict from second to second", () => {
   });
 
   it("the series tells the worst agent's", () => {
-    const { series } = summary([seconds("a", "ok", "strained", "ok"), seconds("b", "ok", "bottleneck", "strained")], END + 5000);
-    assert.deepEqual(series.slice(0, 4).map(({ generator }) => generator), ["ok", "bottleneck", "strained", "ok"]);
+    const { series } = summary(
+      [seconds("a", "ok", "strained", "ok"), seconds("b", "ok", "bottleneck", "strained")],
+      END + 5000,
+    );
+    assert.deepEqual(
+      series.slice(0, 4).map(({ generator }) => generator),
+      ["ok", "bottleneck", "strained", "ok"],
+    );
   });
 
   const cases = [
@@ -98,17 +124,30 @@ describe("the generator's verdict from second to second", () => {
 
   it("a bad second is one second also where nothing started in others, or where an interval is longer than a second", () => {
     const idle = { ...second(0, "ok"), started: 0 };
-    const pauses = Array.from({ length: 30 }, (_, index) => (index % 10 === 0 ? second(index, "ok") : { ...idle, index }));
-    const long = Array.from({ length: 300 }, (_, index) => ({ ...second(index, index < 30 ? "bottleneck" : "ok"), judged: 3 }));
-    for (const [seconds, points] of [[30, [second(0, "bottleneck"), ...pauses.slice(1)]], [900, long]] as const) {
+    const pauses = Array.from({ length: 30 }, (_, index) =>
+      index % 10 === 0 ? second(index, "ok") : { ...idle, index },
+    );
+    const long = Array.from({ length: 300 }, (_, index) => ({
+      ...second(index, index < 30 ? "bottleneck" : "ok"),
+      judged: 3,
+    }));
+    for (const [seconds, points] of [
+      [30, [second(0, "bottleneck"), ...pauses.slice(1)]],
+      [900, long],
+    ] as const) {
       const run = runOf(plan(RATE, seconds), NOW);
-      const found = summary([{ ...counted("a", RATE * seconds), points }], NOW + seconds * 1000 + 5000, run, [member("a")]);
+      const found = summary([{ ...counted("a", RATE * seconds), points }], NOW + seconds * 1000 + 5000, run, [
+        member("a"),
+      ]);
       assert.equal(found.generator.verdict, "ok");
     }
   });
 
   it("what came after the end of the run does not count", () => {
-    const late: Snapshot = { ...counted("a", 100), points: [second(0, "ok"), second(10, "bottleneck"), second(11, "bottleneck")] };
+    const late: Snapshot = {
+      ...counted("a", 100),
+      points: [second(0, "ok"), second(10, "bottleneck"), second(11, "bottleneck")],
+    };
     assert.equal(summary([late], END + 5000).generator.verdict, "ok");
   });
 });
@@ -146,8 +185,15 @@ describe("states", () => {
       const [scenario] = plan(RATE, seconds).scenarios;
       return { ...scenario!, name, gracefulStopMs };
     };
-    const run = stop(runOf(plan(RATE, 60, { scenarios: [of("short", 10, 30_000), of("long", 60, 0)] }), NOW), NOW + 5000, "stopped");
-    for (const [afterMs, state] of [[36_999, "running"], [37_000, "stopped"]] as const) {
+    const run = stop(
+      runOf(plan(RATE, 60, { scenarios: [of("short", 10, 30_000), of("long", 60, 0)] }), NOW),
+      NOW + 5000,
+      "stopped",
+    );
+    for (const [afterMs, state] of [
+      [36_999, "running"],
+      [37_000, "stopped"],
+    ] as const) {
       assert.equal(summary([counted("a", 50, [], false)], NOW + afterMs, run).state, state);
     }
   });
@@ -184,7 +230,12 @@ describe("agents", () => {
   });
 
   it("an agent that reported is accounted for even if its record is forgotten", () => {
-    assert.deepEqual(summary([counted("x", 1)], END, RUN, []).agents, { planned: 1, reported: 1, lost: 0, coverage: 1 });
+    assert.deepEqual(summary([counted("x", 1)], END, RUN, []).agents, {
+      planned: 1,
+      reported: 1,
+      lost: 0,
+      coverage: 1,
+    });
   });
 
   it("and is lost if its last report never came", () => {
@@ -198,7 +249,11 @@ describe("judgement and series", () => {
     ...RUN,
     spec: { ...RUN.spec, plan: { ...RUN.spec.plan, thresholds: [threshold(expression, "iterations")] } },
   });
-  const verdicts: readonly [RunRecord, string][] = [[RUN, "none"], [judged("count>9"), "pass"], [judged("count>10"), "fail"]];
+  const verdicts: readonly [RunRecord, string][] = [
+    [RUN, "none"],
+    [judged("count>9"), "pass"],
+    [judged("count>10"), "fail"],
+  ];
   for (const [run, verdict] of verdicts) {
     it(`verdict ${verdict}`, () => assert.equal(summary([counted("a", 10)], END + 5000, run).verdict, verdict));
   }
@@ -225,7 +280,9 @@ describe("judgement and series", () => {
   }
 
   const pacing = (ms: number) => [
-    snapshot("a", 1, { totals: totals({ scenarios: [scenarioTotals({ scheduled: 100, started: 100, pacing: sketch(ms) })] }) }),
+    snapshot("a", 1, {
+      totals: totals({ scenarios: [scenarioTotals({ scheduled: 100, started: 100, pacing: sketch(ms) })] }),
+    }),
   ];
   const generators: readonly [string, Snapshot[], string][] = [
     ["nothing dropped, on time", pacing(0.5), "ok"],
@@ -249,9 +306,18 @@ describe("judgement and series", () => {
 
   it("the series adds agents by interval and ends with the run", () => {
     const series = summary(
-      [snapshot("a", 1, { points: [point(0, 4), point(1, 5)] }), snapshot("b", 1, { points: [point(1, 5), point(10, 1)] })],
+      [
+        snapshot("a", 1, { points: [point(0, 4), point(1, 5)] }),
+        snapshot("b", 1, { points: [point(1, 5), point(10, 1)] }),
+      ],
       END,
     ).series;
-    assert.deepEqual(series.map(({ t, started, target, agents }) => [t, started, target, agents]), [[0, 4, 10, 1], [1, 10, 10, 2]]);
+    assert.deepEqual(
+      series.map(({ t, started, target, agents }) => [t, started, target, agents]),
+      [
+        [0, 4, 10, 1],
+        [1, 10, 10, 2],
+      ],
+    );
   });
 });

@@ -126,7 +126,17 @@ export function totals(more: Partial<Totals> = {}): Totals {
 }
 
 export function point(index: number, started: number): Point {
-  return { index, started, dropped: 0, requests: started, failed: 0, duration: EMPTY_SKETCH, judged: 1, strained: 0, bottleneck: 0 };
+  return {
+    index,
+    started,
+    dropped: 0,
+    requests: started,
+    failed: 0,
+    duration: EMPTY_SKETCH,
+    judged: 1,
+    strained: 0,
+    bottleneck: 0,
+  };
 }
 
 export function snapshot(of: string, sequence: number, more: Partial<Snapshot> = {}): Snapshot {

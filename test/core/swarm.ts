@@ -63,7 +63,9 @@ export class Agent {
   }
 
   sent(to?: string): Frame[] {
-    return this.effects.flatMap((one) => (one.kind === "send" && (to === undefined || one.to === to) ? [one.frame] : []));
+    return this.effects.flatMap((one) =>
+      one.kind === "send" && (to === undefined || one.to === to) ? [one.frame] : [],
+    );
   }
 
   /** `number:members` of the view it has adopted. */

@@ -3,13 +3,30 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  BEHIND_MS, CATCH_UP_MS, CAUGHT_UP_MS, DRIFT, ECHO_EVERY_MS, FIRST_ECHOES, FIRST_ECHO_EVERY_MS, SAMPLES_KEPT, SLEW_MS, STAMPS_KEPT, SURE_MS,
+  BEHIND_MS,
+  CATCH_UP_MS,
+  CAUGHT_UP_MS,
+  DRIFT,
+  ECHO_EVERY_MS,
+  FIRST_ECHOES,
+  FIRST_ECHO_EVERY_MS,
+  SAMPLES_KEPT,
+  SLEW_MS,
+  STAMPS_KEPT,
+  SURE_MS,
 } from "../../node/core/limits.ts";
 import { type Neighbour, TimeSync } from "../../node/core/time-sync.ts";
 import { NOW } from "./support.ts";
 
 /** An exchange with a neighbour whose swarm time is ahead of mine by `aheadMs`, over a way of so long there and back. */
-function exchange(time: TimeSync, neighbour: Neighbour, aheadMs: number, thereMs: number, backMs: number, localMs = NOW): void {
+function exchange(
+  time: TimeSync,
+  neighbour: Neighbour,
+  aheadMs: number,
+  thereMs: number,
+  backMs: number,
+  localMs = NOW,
+): void {
   const sentAtMs = time.stamp(localMs - thereMs - backMs);
   time.echoed(neighbour, { sentAtMs, heldMs: 0 }, time.swarmMs(localMs) - backMs + aheadMs, localMs);
 }
@@ -23,7 +40,8 @@ function timeWith(...neighbours: readonly (readonly [aheadMs: number, roundTripM
   return time;
 }
 
-const near = (actual: number, expected: number) => assert.ok(Math.abs(actual - expected) < 0.01, `${actual}, not ${expected}`);
+const near = (actual: number, expected: number) =>
+  assert.ok(Math.abs(actual - expected) < 0.01, `${actual}, not ${expected}`);
 
 describe("the round trip to a middling neighbour", () => {
   const rows: readonly [string, readonly number[], number][] = [
@@ -44,7 +62,11 @@ describe("the round trip to a middling neighbour", () => {
 });
 
 describe("an exchange of timestamps", () => {
-  const ways: readonly [string, number, number][] = [["as long there as back", 5, 5], ["longer there", 9, 1], ["longer back", 1, 9]];
+  const ways: readonly [string, number, number][] = [
+    ["as long there as back", 5, 5],
+    ["longer there", 9, 1],
+    ["longer back", 1, 9],
+  ];
   for (const [name, thereMs, backMs] of ways) {
     it(`on a way ${name} tells the offset to half the round trip`, () => {
       const time = new TimeSync();
@@ -107,12 +129,55 @@ describe("an exchange of timestamps", () => {
 
 describe("the time that is followed", () => {
   const rows: readonly [string, (readonly [number, number])[], number][] = [
-    ["is where the intervals overlap", [[100, 40], [110, 40]], 105],
-    ["is that of most, not of one that is far off", [[100, 10], [101, 10], [5000, 10]], 100.5],
-    ["of two who disagree is what is nearer to one's own", [[-700, 10], [20, 10]], 20],
-    ["of two who disagree is what is nearer to one's own, whoever spoke first", [[20, 10], [-700, 10]], 20],
-    ["of two who disagree is what is nearer to one's own, also if that is the earlier", [[700, 10], [-20, 10]], -20],
-    ["is as narrow as the best knows it", [[100, 400], [130, 20]], 130],
+    [
+      "is where the intervals overlap",
+      [
+        [100, 40],
+        [110, 40],
+      ],
+      105,
+    ],
+    [
+      "is that of most, not of one that is far off",
+      [
+        [100, 10],
+        [101, 10],
+        [5000, 10],
+      ],
+      100.5,
+    ],
+    [
+      "of two who disagree is what is nearer to one's own",
+      [
+        [-700, 10],
+        [20, 10],
+      ],
+      20,
+    ],
+    [
+      "of two who disagree is what is nearer to one's own, whoever spoke first",
+      [
+        [20, 10],
+        [-700, 10],
+      ],
+      20,
+    ],
+    [
+      "of two who disagree is what is nearer to one's own, also if that is the earlier",
+      [
+        [700, 10],
+        [-20, 10],
+      ],
+      -20,
+    ],
+    [
+      "is as narrow as the best knows it",
+      [
+        [100, 400],
+        [130, 20],
+      ],
+      130,
+    ],
     ["is that of the only one", [[-70, 10]], -70],
     ["goes no further than is certain if that is not much", [[2000, SURE_MS + 100]], 2000 - (SURE_MS + 100) / 2],
   ];
@@ -206,7 +271,10 @@ describe("whether the time is known", () => {
     ["not by one who is too far", [[100, SURE_MS + 1]], false],
     [
       "by two who are too far if both can be right in a short time only",
-      [[0, SURE_MS + 100], [500, SURE_MS + 100]],
+      [
+        [0, SURE_MS + 100],
+        [500, SURE_MS + 100],
+      ],
       true,
     ],
   ];
@@ -238,7 +306,12 @@ describe("changing over to the time of another lineage", () => {
 
 describe("a clock that stood still", () => {
   /** Each neighbour sends a frame, by its clock so far ahead of here. Returns how much was missed by each of them. */
-  function hears(time: TimeSync, neighbours: readonly Neighbour[], aheadMs: readonly number[], localMs = NOW): number[] {
+  function hears(
+    time: TimeSync,
+    neighbours: readonly Neighbour[],
+    aheadMs: readonly number[],
+    localMs = NOW,
+  ): number[] {
     return aheadMs.map((ms, i) => time.catchUp(neighbours[i]!, () => neighbours, localMs + ms, localMs));
   }
   const linked = (time: TimeSync, count: number) => Array.from({ length: count }, () => time.linkUp(NOW));
@@ -276,13 +349,19 @@ describe("a clock that stood still", () => {
     const neighbours = linked(time, 1);
     assert.equal(time.isCatchingUp(NOW), false);
     hears(time, neighbours, [3000]);
-    assert.deepEqual([0, CATCH_UP_MS - 1, CATCH_UP_MS].map((ms) => time.isCatchingUp(NOW + ms)), [true, true, false]);
+    assert.deepEqual(
+      [0, CATCH_UP_MS - 1, CATCH_UP_MS].map((ms) => time.isCatchingUp(NOW + ms)),
+      [true, true, false],
+    );
   });
 
   it("makes exchanges of before tell how far away somebody is, but not the time", () => {
     const time = timeWith([0, 10]);
     hears(time, linked(time, 1), [3000]);
-    assert.deepEqual([time.isSure(NOW), time.follow(false, NOW), time.offsetMs, time.roundTripMs()], [false, false, 3000, 10]);
+    assert.deepEqual(
+      [time.isSure(NOW), time.follow(false, NOW), time.offsetMs, time.roundTripMs()],
+      [false, false, 3000, 10],
+    );
   });
 
   it("again, long after, is not told of by what was heard the first time: clocks have drifted since", () => {
@@ -298,7 +377,10 @@ describe("a clock that stood still", () => {
     const neighbours = linked(time, 2);
     hears(time, neighbours, [3000]);
     time.adopt(NOW, NOW);
-    assert.equal(time.catchUp(neighbours[1]!, () => neighbours, NOW + 3000, NOW), 0);
+    assert.equal(
+      time.catchUp(neighbours[1]!, () => neighbours, NOW + 3000, NOW),
+      0,
+    );
   });
 });
 

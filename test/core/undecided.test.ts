@@ -14,7 +14,12 @@ function undecided(others: string): One {
   const a = new One(others);
   const { agreement } = a.membership;
   const [first] = others;
-  const ballot = { view: 2, ballot: windowOf(NOW), change: change(agreement.view, first!), votes: set(agreement.view, first!) };
+  const ballot = {
+    view: 2,
+    ballot: windowOf(NOW),
+    change: change(agreement.view, first!),
+    votes: set(agreement.view, first!),
+  };
   agreement.take({ ballots: [{ ...ballot, locks: set(agreement.view, "") }] }, NOW);
   agreement.takeNews();
   return a;
@@ -44,16 +49,23 @@ describe("what is not decided yet", () => {
     a.link(near, far);
     for (const peer of [near, far]) a.hear(peer, { standing: a.standing() });
     const effects = a.out.take();
-    const told = (peer: string) => effects.some((one) => one.kind === "send" && one.to === peer && one.frame.ballots !== undefined);
+    const told = (peer: string) =>
+      effects.some((one) => one.kind === "send" && one.to === peer && one.frame.ballots !== undefined);
     assert.deepEqual([told(near), told(far)], [true, false]);
   });
 
-  for (const [name, flushes] of [["is new", 0], ["has carried no news for a while", 2]] as const) {
+  for (const [name, flushes] of [
+    ["is new", 0],
+    ["has carried no news for a while", 2],
+  ] as const) {
     it(`is told once to a member that comes to stand in for a neighbour, over a link that ${name}`, () => {
       const ids = letters(26);
       const a = undecided(ids.slice(1));
       const gone = a.membership.neighbours;
-      const standIn = neighbours("a", [...ids].filter((id) => !gone.includes(id)))[0]!;
+      const standIn = neighbours(
+        "a",
+        [...ids].filter((id) => !gone.includes(id)),
+      )[0]!;
       const ballotsTold = () => {
         a.membership.agreement.takeNews();
         a.gossip.tellNews(NOW);

@@ -23,15 +23,58 @@ const TWO: Plan = {
 
 const ONE_AGENT = totals({
   scenarios: [
-    scenarioTotals({ scheduled: 6, started: 5, completed: 4, dropped: [1, 0], iterationDuration: sketch(10, 20, 30, 40), pacing: sketch(1), phases: PHASES.map((_, i) => sketch(i, 10 * i)) }),
-    scenarioTotals({ scheduled: 5, started: 2, completed: 2, dropped: [0, 3], iterationDuration: sketch(100, 100), pacing: sketch(5), phases: PHASES.map((_, i) => sketch(2 * i)) }),
+    scenarioTotals({
+      scheduled: 6,
+      started: 5,
+      completed: 4,
+      dropped: [1, 0],
+      iterationDuration: sketch(10, 20, 30, 40),
+      pacing: sketch(1),
+      phases: PHASES.map((_, i) => sketch(i, 10 * i)),
+    }),
+    scenarioTotals({
+      scheduled: 5,
+      started: 2,
+      completed: 2,
+      dropped: [0, 3],
+      iterationDuration: sketch(100, 100),
+      pacing: sketch(5),
+      phases: PHASES.map((_, i) => sketch(2 * i)),
+    }),
   ],
   steps: [
-    stepTotals({ requests: 5, failed: 1, bytesSent: 100, bytesReceived: 1000, duration: sketch(1, 2, 3, 4, 5), latency: sketch(6), waiting: sketch(7) }),
-    stepTotals({ requests: 4, failed: 0, bytesSent: 10, bytesReceived: 50, duration: sketch(8, 8, 8, 8), latency: sketch(9), waiting: sketch(9) }),
-    stepTotals({ requests: 1, failed: 1, bytesSent: 1, bytesReceived: 2, duration: sketch(64), latency: sketch(65), waiting: sketch(63) }),
+    stepTotals({
+      requests: 5,
+      failed: 1,
+      bytesSent: 100,
+      bytesReceived: 1000,
+      duration: sketch(1, 2, 3, 4, 5),
+      latency: sketch(6),
+      waiting: sketch(7),
+    }),
+    stepTotals({
+      requests: 4,
+      failed: 0,
+      bytesSent: 10,
+      bytesReceived: 50,
+      duration: sketch(8, 8, 8, 8),
+      latency: sketch(9),
+      waiting: sketch(9),
+    }),
+    stepTotals({
+      requests: 1,
+      failed: 1,
+      bytesSent: 1,
+      bytesReceived: 2,
+      duration: sketch(64),
+      latency: sketch(65),
+      waiting: sketch(63),
+    }),
   ],
-  checks: [{ passed: 4, failed: 1 }, { passed: 0, failed: 1 }],
+  checks: [
+    { passed: 4, failed: 1 },
+    { passed: 0, failed: 1 },
+  ],
 });
 
 const MERGED: Merged = merge(TWO, [snapshot("a", 1, { totals: ONE_AGENT })]);
@@ -78,7 +121,11 @@ describe("values", () => {
     });
   }
 
-  for (const [aggregator, expected] of [["med", 3], ["p(80)", 4], ["p(20)", 1]] as const) {
+  for (const [aggregator, expected] of [
+    ["med", 3],
+    ["p(80)", 4],
+    ["p(20)", 1],
+  ] as const) {
     it(`a trend by ${aggregator} is the value of that rank, within 1 %`, () => {
       const found = value(`${aggregator}<1`, "http_req_duration", { name: "search" })!;
       assert.ok(Math.abs(found - expected) <= 0.01 * expected, String(found));
@@ -93,8 +140,14 @@ describe("values", () => {
     ["http_reqs", "count", 10],
   ];
   const flow = [step("get"), step("call", { grpc: "shop.Till/Pay" }), step("tell", { message: { isAnswered: false } })];
-  const steps = [[1, 20], [2, 30], [7, 40]].map(([requests, ms]) => stepTotals({ requests: requests!, duration: sketch(ms!) }));
-  const merged = merge({ ...base, scenarios: [{ ...scenario!, flow }] }, [snapshot("a", 1, { totals: totals({ steps }) })]);
+  const steps = [
+    [1, 20],
+    [2, 30],
+    [7, 40],
+  ].map(([requests, ms]) => stepTotals({ requests: requests!, duration: sketch(ms!) }));
+  const merged = merge({ ...base, scenarios: [{ ...scenario!, flow }] }, [
+    snapshot("a", 1, { totals: totals({ steps }) }),
+  ]);
   for (const [metric, aggregator, expected] of calls) {
     it(`${metric} by ${aggregator} is ${expected} where there are requests, calls and messages`, () => {
       assert.equal(value(`${aggregator}<1`, metric, {}, merged), expected);
@@ -103,7 +156,10 @@ describe("values", () => {
 
   it("every metric that a plan may name can be judged", () => {
     const tested = [...cases, ...calls].map(([metric]) => metric);
-    assert.deepEqual(Object.keys(METRICS).filter((metric) => !tested.includes(metric)), []);
+    assert.deepEqual(
+      Object.keys(METRICS).filter((metric) => !tested.includes(metric)),
+      [],
+    );
   });
 
   it("percentiles of several agents come from the merged sketches", () => {
@@ -131,22 +187,38 @@ describe("judgement", () => {
     });
   }
 
-  const answered = (steps: Partial<StepTotals>) => merge(TWO, [snapshot("a", 1, { totals: totals({ steps: [stepTotals(steps)] }) })]);
-  for (const [expression, metric] of [["p(95)<500", "http_req_duration"], ["rate>0.9", "checks"]] as const) {
+  const answered = (steps: Partial<StepTotals>) =>
+    merge(TWO, [snapshot("a", 1, { totals: totals({ steps: [stepTotals(steps)] }) })]);
+  for (const [expression, metric] of [
+    ["p(95)<500", "http_req_duration"],
+    ["rate>0.9", "checks"],
+  ] as const) {
     it(`${metric} ${expression} fails for want of data when requests were made and not one was answered`, () => {
-      const ok = (steps: Partial<StepTotals>) => judge(threshold(expression, metric), { merged: answered(steps), seconds: 10, told: 1 }).ok;
+      const ok = (steps: Partial<StepTotals>) =>
+        judge(threshold(expression, metric), { merged: answered(steps), seconds: 10, told: 1 }).ok;
       const timedOut = { requests: 20, failed: 20, duration: sketch(30_000) };
-      const cases = [{ unanswered: 20 }, { requests: 20, failed: 20 }, timedOut, { requests: 20, failed: 19, unanswered: 1 }];
+      const cases = [
+        { unanswered: 20 },
+        { requests: 20, failed: 20 },
+        timedOut,
+        { requests: 20, failed: 19, unanswered: 1 },
+      ];
       assert.deepEqual(cases.map(ok), [false, false, false, true]);
     });
   }
 
   it("http_req_failed fails when all requests were given up before they ended", () => {
-    assert.equal(judge(threshold("rate<0.01", "http_req_failed"), { merged: answered({ unanswered: 20 }), seconds: 10, told: 1 }).ok, false);
+    assert.equal(
+      judge(threshold("rate<0.01", "http_req_failed"), { merged: answered({ unanswered: 20 }), seconds: 10, told: 1 })
+        .ok,
+      false,
+    );
   });
 
   it("requests without an answer make the share of those that failed no smaller", () => {
-    const some = merge(TWO, [snapshot("a", 1, { totals: totals({ steps: [stepTotals({ requests: 10, failed: 5, unanswered: 90 })] }) })]);
+    const some = merge(TWO, [
+      snapshot("a", 1, { totals: totals({ steps: [stepTotals({ requests: 10, failed: 5, unanswered: 90 })] }) }),
+    ]);
     assert.equal(value("rate<0.1", "http_req_failed", {}, some), 0.5);
   });
 
@@ -156,9 +228,18 @@ describe("judgement", () => {
   });
 
   const comparisons: readonly [string, boolean][] = [
-    ["count<10", false], ["count<11", true], ["count<=10", true], ["count<=9", false],
-    ["count>10", false], ["count>9", true], ["count>=10", true], ["count>=11", false],
-    ["count==10", true], ["count==9", false], ["count!=10", false], ["count!=9", true],
+    ["count<10", false],
+    ["count<11", true],
+    ["count<=10", true],
+    ["count<=9", false],
+    ["count>10", false],
+    ["count>9", true],
+    ["count>=10", true],
+    ["count>=11", false],
+    ["count==10", true],
+    ["count==9", false],
+    ["count!=10", false],
+    ["count!=9", true],
   ];
   for (const [expression, ok] of comparisons) {
     it(`10 requests: ${expression} ${ok ? "holds" : "fails"}`, () => {
@@ -188,7 +269,11 @@ describe("judgement while a run lasts", () => {
     ["checks", "rate>0.9", 0.5, false],
     ["http_req_duration", "max>=65", 0.5, false],
   ];
-  for (const [expression, told, ok] of [["count>0", 0.5, true], ["rate>=1", 0.5, true], ["count>0", 1, false]] as const) {
+  for (const [expression, told, ok] of [
+    ["count>0", 0.5, true],
+    ["rate>=1", 0.5, true],
+    ["count>0", 1, false],
+  ] as const) {
     it(`http_reqs ${expression} ${ok ? "holds" : "fails"} if none were counted and ${told} of all counts has been told for certain`, () => {
       assert.equal(judge(threshold(expression, "http_reqs"), { merged: merge(TWO, []), seconds: 10, told }).ok, ok);
     });

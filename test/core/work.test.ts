@@ -21,7 +21,11 @@ const of = (a: SwarmMachine, run: RunRecord, lineage: string | null = a.view().l
   control: { ...run.control, lineage },
 });
 const told = (effects: readonly Effect[]) =>
-  effects.flatMap((one) => (one.kind === "send" && one.frame.runs !== undefined ? [`${one.to}:${one.frame.runs.map((run) => run.spec.id)}`] : []));
+  effects.flatMap((one) =>
+    one.kind === "send" && one.frame.runs !== undefined
+      ? [`${one.to}:${one.frame.runs.map((run) => run.spec.id)}`]
+      : [],
+  );
 
 describe("a run that is heard of", () => {
   const LONG = plan(10, 60);
@@ -37,7 +41,10 @@ describe("a run that is heard of", () => {
     it(name, () => {
       const a = linked();
       const effects = hear(a, of(a, run, lineage === "mine" ? a.view().lineage : lineage));
-      assert.deepEqual(assignments(effects).map((one) => one.run), isAssigned ? ["r"] : []);
+      assert.deepEqual(
+        assignments(effects).map((one) => one.run),
+        isAssigned ? ["r"] : [],
+      );
       assert.deepEqual(told(effects), isTold ? ["c:r"] : [], "but to whom it came from");
       assert.equal(a.runs.get("r") !== undefined, isTold);
     });
@@ -54,8 +61,14 @@ describe("a run that is heard of", () => {
     const a = linked();
     const run = of(a, runOf(LONG, NOW - 20_000));
     hear(a, run);
-    const stopped = { ...run, control: { ...run.control, sequence: 1, stopAtMs: NOW - 10_000, stopReason: "stopped" as const } };
-    assert.deepEqual(assignments(hear(a, stopped)).map((one) => one.endAtMs), [NOW - 10_000]);
+    const stopped = {
+      ...run,
+      control: { ...run.control, sequence: 1, stopAtMs: NOW - 10_000, stopReason: "stopped" as const },
+    };
+    assert.deepEqual(
+      assignments(hear(a, stopped)).map((one) => one.endAtMs),
+      [NOW - 10_000],
+    );
   });
 
   it("and was started elsewhere after it had waited here: it is not this agent's work", () => {
@@ -72,7 +85,10 @@ describe("a run that is heard of", () => {
     const run = of(a, runOf(LONG, NOW - 1000));
     hear(a, run);
     const before = of(a, runOf(LONG, NOW - 2000), "other");
-    assert.deepEqual(assignments(hear(a, before)).map((one) => [one.startAtMs, one.endAtMs]), [[NOW - 1000, NOW]]);
+    assert.deepEqual(
+      assignments(hear(a, before)).map((one) => [one.startAtMs, one.endAtMs]),
+      [[NOW - 1000, NOW]],
+    );
     assert.deepEqual(assignments(hear(a, run)), []);
   });
 
@@ -87,10 +103,17 @@ describe("a run that is heard of", () => {
       swarm.pass(2);
     }
     swarm.pass(100);
-    const known = [...swarm.agents.values()].map(({ machine }) => machine.runs.all().toSorted((a, b) => (a.spec.id < b.spec.id ? -1 : 1)));
-    assert.deepEqual(known[0]!.map(({ control }) => control.stopReason), [null, "stopped"]);
+    const known = [...swarm.agents.values()].map(({ machine }) =>
+      machine.runs.all().toSorted((a, b) => (a.spec.id < b.spec.id ? -1 : 1)),
+    );
+    assert.deepEqual(
+      known[0]!.map(({ control }) => control.stopReason),
+      [null, "stopped"],
+    );
     for (const runs of known) assert.deepEqual(runs, known[0]);
-    const broadcasts = [...swarm.agents.values()].map(({ effects }) => effects.filter(({ kind }) => kind === "broadcast").length);
+    const broadcasts = [...swarm.agents.values()].map(
+      ({ effects }) => effects.filter(({ kind }) => kind === "broadcast").length,
+    );
     assert.deepEqual(broadcasts, [1, 1, 0], "only of what was published");
   });
 });

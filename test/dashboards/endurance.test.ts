@@ -10,7 +10,8 @@ import { endurance } from "../../dashboards/endurance.ts";
 import { queriesOf, resolve } from "./queries.ts";
 
 const isMissing = spawnSync("promtool", ["--version"]).error !== undefined;
-const skip = isMissing && process.env["CI"] === undefined ? "promtool is not installed (apt-get install prometheus)" : false;
+const skip =
+  isMissing && process.env["CI"] === undefined ? "promtool is not installed (apt-get install prometheus)" : false;
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-endurance-"));
 after(() => rmSync(folder, { recursive: true }));
 
@@ -47,7 +48,9 @@ describe("short steps", { skip }, () => {
   ] as const) {
     it(name, () => {
       const file = join(folder, "test.yaml");
-      const promql_expr_test = [{ expr: resolve(expr, VARIABLES), eval_time: "20m", exp_samples: [{ labels: "{}", value: expected }] }];
+      const promql_expr_test = [
+        { expr: resolve(expr, VARIABLES), eval_time: "20m", exp_samples: [{ labels: "{}", value: expected }] },
+      ];
       const test = { interval: `${PUSH_S}s`, input_series: series(fromS, toS, missed), promql_expr_test };
       writeFileSync(file, JSON.stringify({ tests: [test] }));
       const { status, stdout, stderr } = spawnSync("promtool", ["test", "rules", file], { encoding: "utf8" });

@@ -36,7 +36,18 @@ describe("a value as text", () => {
 });
 
 it("what is stacked stands on what is below it; nothing stands on nothing", () => {
-  assert.deepEqual(stack([[1, 2, null], [10, null, 30], [100, 200, 300]]), [[1, 2, null], [11, null, 30], [111, 202, 330]]);
+  assert.deepEqual(
+    stack([
+      [1, 2, null],
+      [10, null, 30],
+      [100, 200, 300],
+    ]),
+    [
+      [1, 2, null],
+      [11, null, 30],
+      [111, 202, 330],
+    ],
+  );
 });
 
 it("marks that follow each other are one", () => {
@@ -46,7 +57,14 @@ it("marks that follow each other are one", () => {
 });
 
 it("a page cannot be left by what somebody is called", () => {
-  const page = pageOf({ title: "</script><script>alert(1)", description: "", variables: [], times: [], marks: [], panels: [] });
+  const page = pageOf({
+    title: "</script><script>alert(1)",
+    description: "",
+    variables: [],
+    times: [],
+    marks: [],
+    panels: [],
+  });
   assert.ok(!page.includes("</script><script>alert"));
 });
 

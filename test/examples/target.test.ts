@@ -231,11 +231,23 @@ test("gRPC calls are answered, counted, and fail as they are told to", async (t)
   const plan = (port: number): string => {
     const file = join(mkdtempSync(join(tmpdir(), "loadswarm-grpc-")), "plan.yaml");
     t.after(() => rmSync(dirname(file), { recursive: true }));
-    const text = readFileSync("examples/predictions.yaml", "utf8").replaceAll("50051", String(port)).replace("30s", "1s").replace("200/s", "50/s");
-    writeFileSync(file, text.replace("target/prediction.proto", resolve("examples/target/prediction.proto")).replace("250ms", "20s").replace("<100", "<20000"));
+    const text = readFileSync("examples/predictions.yaml", "utf8")
+      .replaceAll("50051", String(port))
+      .replace("30s", "1s")
+      .replace("200/s", "50/s");
+    writeFileSync(
+      file,
+      text
+        .replace("target/prediction.proto", resolve("examples/target/prediction.proto"))
+        .replace("250ms", "20s")
+        .replace("<100", "<20000"),
+    );
     return file;
   };
-  for (const [errorRate, exitCode, status] of [[0, 0, "200"], [1, 99, "503"]] as const) {
+  for (const [errorRate, exitCode, status] of [
+    [0, 0, "200"],
+    [1, 99, "503"],
+  ] as const) {
     const { running, call } = await target(t, { grpcPort: 0, errorRate });
     const { code, out } = await runCli(["run", plan(running.grpcPort!), "--json", "-"], new FakeIo(process.env));
     const summary = JSON.parse(out);
@@ -248,7 +260,9 @@ test("devices send what they are to, each on its own connection", async (t) => {
   const { running, call } = await target(t, { sinkPort: 0 });
   const file = join(mkdtempSync(join(tmpdir(), "loadswarm-devices-")), "plan.yaml");
   t.after(() => rmSync(dirname(file), { recursive: true }));
-  const text = readFileSync("examples/devices.yaml", "utf8").replaceAll("18000", String(running.sinkPort)).replace("30s", "1s");
+  const text = readFileSync("examples/devices.yaml", "utf8")
+    .replaceAll("18000", String(running.sinkPort))
+    .replace("30s", "1s");
   writeFileSync(file, text.replace("2000/s", "60/s").replace("connections: 200", "connections: 20"));
   const { out } = await runCli(["run", file, "--json", "-"], new FakeIo(process.env));
   const { tcp } = (await call("GET", "/stats")).body.sinks;

@@ -40,7 +40,10 @@ describe("a swarm with a run on does not believe", () => {
       const peer = await arena.peer(agent);
       await peer.stop();
       assert.equal(JSON.stringify(runOf(arena, peer).spec.plan).includes("500"), false);
-      assert.ok((await arena.swarm.runs(agent)).every(({ startsAt }) => startsAt === null || startsAt < "2100"), "no far start");
+      assert.ok(
+        (await arena.swarm.runs(agent)).every(({ startsAt }) => startsAt === null || startsAt < "2100"),
+        "no far start",
+      );
     }
   });
 

@@ -94,7 +94,15 @@ export function farFuture(standing: Standing): Frame[] {
 
 /** A lineage that claims to be older than theirs and as busy, in which the peer is alone. */
 export function foreignLineage(peer: HostilePeer, rank: Standing["rank"]): Frame {
-  const standing = { lineage: "0000000000000000", bornMs: 1, rank, view: 9, digest: 1, sentAtMs: peer.standing!.sentAtMs, restsFrom: 2 ** 40 };
+  const standing = {
+    lineage: "0000000000000000",
+    bornMs: 1,
+    rank,
+    view: 9,
+    digest: 1,
+    sentAtMs: peer.standing!.sentAtMs,
+    restsFrom: 2 ** 40,
+  };
   const fromWindow = Math.floor(standing.sentAtMs / 500) - 100;
   const base: View = { number: 9, fromWindow, members: [{ id: peer.id, incarnation: 1, weight: 100, fromWindow }] };
   return { hello: true, standing, chain: { base, commits: [] }, members: [] };
@@ -169,5 +177,7 @@ scenarios:
 function newKey(): Ed25519PrivateKey {
   const { privateKey } = generateKeyPairSync("ed25519");
   const { d, x } = privateKey.export({ format: "jwk" });
-  return privateKeyFromRaw(Buffer.concat([Buffer.from(d!, "base64url"), Buffer.from(x!, "base64url")])) as Ed25519PrivateKey;
+  return privateKeyFromRaw(
+    Buffer.concat([Buffer.from(d!, "base64url"), Buffer.from(x!, "base64url")]),
+  ) as Ed25519PrivateKey;
 }

@@ -44,7 +44,9 @@ export class HostilePeer {
   static async start(swarmKey: Uint8Array, at: string): Promise<HostilePeer> {
     const privateKey = await generateKeyPair("Ed25519");
     const peer = new HostilePeer(await createHost(["/ip4/127.0.0.1/tcp/0"], swarmKey, { privateKey }), privateKey, at);
-    await peer.#host.handle(PROTOCOL, (stream) => void peer.#listen(stream).catch(() => {}), { maxInboundStreams: 100 });
+    await peer.#host.handle(PROTOCOL, (stream) => void peer.#listen(stream).catch(() => {}), {
+      maxInboundStreams: 100,
+    });
     peer.#host.services.pubsub.subscribe(TOPIC);
     return peer;
   }
@@ -58,7 +60,8 @@ export class HostilePeer {
     if (this.#stream?.status === "open" && this.#stream.writeStatus === "writable") return true;
     try {
       const signal = AbortSignal.timeout(PATIENCE_MS);
-      if (this.#connection?.status !== "open") this.#connection = await this.#host.dial(multiaddr(this.#at), { signal });
+      if (this.#connection?.status !== "open")
+        this.#connection = await this.#host.dial(multiaddr(this.#at), { signal });
       this.#stream = await this.#connection.newStream(PROTOCOL, { signal });
       return true;
     } catch {

@@ -50,7 +50,8 @@ export class VictimSwarm {
     const keyFile = join(temporaryFolder(), "swarm.key");
     writeFileSync(keyFile, swarm.key, { mode: 0o600 });
     const flags = ["--workers", "1", "--log-level", "error", "--swarm-key", keyFile];
-    const start = (i: number, join: string[]) => swarm.#processes.start({ env: process.env, name: `agent-${i}`, join, flags });
+    const start = (i: number, join: string[]) =>
+      swarm.#processes.start({ env: process.env, name: `agent-${i}`, join, flags });
     agents.push(await start(0, []));
     const others = Array.from({ length: AGENTS - 1 }, (_, i) => start(i + 1, [agents[0]!.listen]));
     agents.push(...(await Promise.all(others)));
@@ -82,7 +83,13 @@ scenarios:
   async told(): Promise<unknown[]> {
     return Promise.all(
       this.agents.map(async (_, i) => ({
-        members: (await this.members(i)).map(({ id, name, state, weight, share }) => ({ id, name, state, weight, share })),
+        members: (await this.members(i)).map(({ id, name, state, weight, share }) => ({
+          id,
+          name,
+          state,
+          weight,
+          share,
+        })),
         run: (await this.runs(i)).find(({ run }) => run === this.run),
       })),
     );

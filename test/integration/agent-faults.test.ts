@@ -24,8 +24,19 @@ interface Ready {
 }
 
 async function agent(stderr: "pipe" | number, join: readonly string[] = []): Promise<Ready> {
-  const flags = ["--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--workers", "1", "--json", ...join.flatMap((at) => ["--join", at])];
-  const child = spawn(process.execPath, ["--import", FAULTY, MAIN, "agent", ...flags], { stdio: ["ignore", "pipe", stderr] });
+  const flags = [
+    "--listen",
+    "127.0.0.1:0",
+    "--api",
+    "127.0.0.1:0",
+    "--workers",
+    "1",
+    "--json",
+    ...join.flatMap((at) => ["--join", at]),
+  ];
+  const child = spawn(process.execPath, ["--import", FAULTY, MAIN, "agent", ...flags], {
+    stdio: ["ignore", "pipe", stderr],
+  });
   children.push(child);
   let line = "";
   child.stdout!.on("data", (chunk) => (line += String(chunk)));
@@ -42,7 +53,8 @@ async function statesOf(api: string): Promise<string[]> {
 }
 
 async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  for (const endMs = performance.now() + 30_000; !(await isSo()); await sleep(100)) assert.ok(performance.now() < endMs, what);
+  for (const endMs = performance.now() + 30_000; !(await isSo()); await sleep(100))
+    assert.ok(performance.now() < endMs, what);
 }
 
 describe("an agent", () => {
@@ -52,12 +64,16 @@ describe("an agent", () => {
     let [log, staysLog] = ["", ""];
     fails.child.stderr!.on("data", (chunk) => (log += String(chunk)));
     stays.child.stderr!.on("data", (chunk) => (staysLog += String(chunk)));
-    for (const { api } of [stays, fails]) await until("both are in one swarm", async () => (await statesOf(api)).length === 2);
+    for (const { api } of [stays, fails])
+      await until("both are in one swarm", async () => (await statesOf(api)).length === 2);
     fails.child.kill("SIGUSR2");
     const [code] = await once(fails.child, "exit");
     assert.equal(code, 1);
     const lines = log.split("\n").filter((line) => line.includes("a fault of loadswarm itself"));
-    assert.deepEqual(lines.map((line) => JSON.parse(line).err.message), ["boom"]);
+    assert.deepEqual(
+      lines.map((line) => JSON.parse(line).err.message),
+      ["boom"],
+    );
     await until("the other one goes on alone", async () => (await statesOf(stays.api)).length === 1);
     await until("and knows that it has left", async () => staysLog.includes('"type":"left"'));
     assert.ok(!staysLog.includes('"type":"lost"'), "not that it is lost");

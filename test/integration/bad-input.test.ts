@@ -37,10 +37,16 @@ const PLANS: readonly (readonly [string, string, RegExp])[] = [
   ["an absurd rate", plan("").replace("rate: 10", "rate: 1e300"), /:6:11 scenarios\.one\.rate: /],
   [
     "empty stages",
-    plan("").replace("constant-arrival-rate", "ramping-arrival-rate").replace("rate: 10\n    duration: 1s", "stages: []"),
+    plan("")
+      .replace("constant-arrival-rate", "ramping-arrival-rate")
+      .replace("rate: 10\n    duration: 1s", "stages: []"),
     /scenarios\.one\.stages: /,
   ],
-  ["an unknown executor", plan("").replace("constant-arrival-rate", "constant-arival-rate"), /executor: .*constant-arrival-rate/],
+  [
+    "an unknown executor",
+    plan("").replace("constant-arrival-rate", "constant-arival-rate"),
+    /executor: .*constant-arrival-rate/,
+  ],
   ["a target that is no URL", plan("").replace("http://127.0.0.1:9", "not a url"), /:2:9 target/],
   ["a plan over 1 MiB", `# ${"x".repeat(1024 * 1024)}\n${plan("")}`, /1 MiB|1048576/],
 ];
@@ -100,7 +106,12 @@ describe("one agent", () => {
   });
 
   it("publishing a target the agent may not load exits 104 and says which option allows it", async () => {
-    const { code, stderr } = await loadswarm("publish", planFile(plan("").replace("127.0.0.1:9", "192.0.2.1:9")), "--to", agent.apiUrl);
+    const { code, stderr } = await loadswarm(
+      "publish",
+      planFile(plan("").replace("127.0.0.1:9", "192.0.2.1:9")),
+      "--to",
+      agent.apiUrl,
+    );
     assert.match(stderr, /192\.0\.2\.1/);
     assert.match(stderr, /--allow-target/);
     assert.equal(code, 104);
@@ -131,14 +142,24 @@ it("an agent whose join address nobody answers says so, serves, and joins when s
   try {
     const port = await freePort();
     const place = `127.0.0.1:${port}`;
-    const lonely = await processes.start({ env: process.env, name: "lonely", join: [place], flags: ["--workers", "1"] });
+    const lonely = await processes.start({
+      env: process.env,
+      name: "lonely",
+      join: [place],
+      flags: ["--workers", "1"],
+    });
     const members = async (url: string) => {
       const response = await fetch(`${url}/api/v1/members`);
       return ((await response.json()) as { members: { name: string }[] }).members.map((member) => member.name).sort();
     };
     assert.deepEqual(await members(lonely.apiUrl), ["lonely"]);
     await lonely.said(/no agent answers at 127\.0\.0\.1:\d+ yet; serving alone and still trying/);
-    const late = await processes.start({ env: process.env, name: "late", join: [], flags: ["--workers", "1", "--listen", place] });
+    const late = await processes.start({
+      env: process.env,
+      name: "late",
+      join: [],
+      flags: ["--workers", "1", "--listen", place],
+    });
     for (let tries = 0; (await members(lonely.apiUrl)).length < 2; tries++) {
       assert.ok(tries < 100, "they never met");
       await new Promise((resolve) => setTimeout(resolve, 100));
@@ -171,7 +192,6 @@ it("a key of another swarm does not get in, and the right one does", async () =>
     await processes.end();
   }
 });
-
 
 it("a key that does not fit on the disk is not left there in half: the next try finds no file in its way", async () => {
   const file = join(folder, "full.key");

@@ -22,7 +22,13 @@ const skip = process.env["CI"] === undefined && missing !== null ? missing : fal
 /** A process with this environment has a wall clock that is off by the seconds in the file, and the kernel's monotonic one. */
 function wallClockIn(file: string): NodeJS.ProcessEnv {
   const library = execFileSync("faketime", ["-m", "-f", "+0", "printenv", "LD_PRELOAD"], { encoding: "utf8" }).trim();
-  return { ...process.env, LD_PRELOAD: library, FAKETIME_TIMESTAMP_FILE: file, FAKETIME_NO_CACHE: "1", FAKETIME_DONT_FAKE_MONOTONIC: "1" };
+  return {
+    ...process.env,
+    LD_PRELOAD: library,
+    FAKETIME_TIMESTAMP_FILE: file,
+    FAKETIME_NO_CACHE: "1",
+    FAKETIME_DONT_FAKE_MONOTONIC: "1",
+  };
 }
 
 /** In one step: the file is read with every look at the clock. */
@@ -48,12 +54,26 @@ it("wall clocks that jump by five minutes move no arrival", { skip }, async (t) 
   const agents: AgentProcess[] = [];
   for (const [i, clock] of clocks.entries()) {
     set(clock, 0);
-    agents.push(await processes.start({ env: wallClockIn(clock), name: `agent-${i}`, join: agents.map(({ listen }) => listen), flags: ["--workers", "1"] }));
+    agents.push(
+      await processes.start({
+        env: wallClockIn(clock),
+        name: `agent-${i}`,
+        join: agents.map(({ listen }) => listen),
+        flags: ["--workers", "1"],
+      }),
+    );
   }
   await untilMembers(agents[0]!.apiUrl, agents.length, 20_000);
-  const hits = { executor: "constant-arrival-rate", rate: RATE, duration: `${SECONDS}s`, flow: [{ get: "/{{ iterationInTest }}" }] };
+  const hits = {
+    executor: "constant-arrival-rate",
+    rate: RATE,
+    duration: `${SECONDS}s`,
+    flow: [{ get: "/{{ iterationInTest }}" }],
+  };
   const body = JSON.stringify({ name: "jumps", target: nginx.url, scenarios: { hits } });
-  const { startsAt } = (await (await fetch(`${agents[0]!.apiUrl}/api/v1/runs`, { method: "POST", body })).json()) as { startsAt: string };
+  const { startsAt } = (await (await fetch(`${agents[0]!.apiUrl}/api/v1/runs`, { method: "POST", body })).json()) as {
+    startsAt: string;
+  };
   const untilSecond = (second: number) => sleep(Date.parse(startsAt) + 1000 * second - Date.now());
   for (const [i, clock] of clocks.entries()) {
     await untilSecond(2 * (i + 1));
@@ -64,7 +84,11 @@ it("wall clocks that jump by five minutes move no arrival", { skip }, async (t) 
   assert.deepEqual(await Promise.all(agents.map(offS)), JUMPS_S, "the clocks have jumped");
   const came = nginx.log().map(({ at, uri }) => ({ k: Number(uri.slice(1)), atS: at - Date.parse(startsAt) / 1000 }));
   assert.equal(new Set(came.map(({ k }) => k)).size, came.length, "none twice");
-  assert.deepEqual(came.filter(({ k, atS }) => Math.abs(atS - k / RATE) > 1), [], "none in another second");
+  assert.deepEqual(
+    came.filter(({ k, atS }) => Math.abs(atS - k / RATE) > 1),
+    [],
+    "none in another second",
+  );
   // An agent that its clock had misled would leave out a fifth of all at least; a busy machine drops a few.
   assert.ok(came.length >= 0.95 * RATE * SECONDS, `${came.length} of ${RATE * SECONDS}`);
 });

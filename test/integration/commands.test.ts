@@ -68,7 +68,9 @@ thresholds:
     const hits = async () => ((await (await fetch(`${target.url}/stats`)).json()) as { total_hits: number }).total_hits;
     const before = await hits();
     const later = readFileSync(plan, "utf8").replace("name: strict", "name: later\nstart: { delay: 8s }");
-    const { run } = (await (await fetch(`${agent.apiUrl}/api/v1/runs`, { method: "POST", body: later })).json()) as { run: string };
+    const { run } = (await (await fetch(`${agent.apiUrl}/api/v1/runs`, { method: "POST", body: later })).json()) as {
+      run: string;
+    };
     const { code, stdout, stderr } = await loadswarm("scale", run, "--factor", "3", "--to", agent.apiUrl, "--json");
     assert.equal(code, 0, stderr);
     assert.equal(JSON.parse(stdout).factor, 3);
@@ -81,7 +83,10 @@ thresholds:
 it("run starts a plan that asks for more agents with those it has", async () => {
   const file = join(temporaryFolder(), "waits.yaml");
   const scenario = "{ executor: constant-arrival-rate, rate: 10, duration: 200ms, flow: [{ get: / }] }";
-  writeFileSync(file, `{ name: waits, target: "http://127.0.0.1:9", start: { minAgents: 2 }, scenarios: { s: ${scenario} } }`);
+  writeFileSync(
+    file,
+    `{ name: waits, target: "http://127.0.0.1:9", start: { minAgents: 2 }, scenarios: { s: ${scenario} } }`,
+  );
   const { code, stdout, stderr } = await shell(`timeout 30 npm run -s loadswarm -- run ${file} --workers 1 --json -`);
   assert.equal(code, 0, stderr);
   assert.equal((JSON.parse(stdout) as Summary).iterations.scheduled, 2);
@@ -90,7 +95,13 @@ it("run starts a plan that asks for more agents with those it has", async () => 
 describe("the README's commands", () => {
   const blocks = [...`${README}${textOf("docs/ci.md")}`.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, block]) => block!);
   const lines = blocks.join("").split("\n");
-  const commands = lines.map((line) => line.replace(/\s*#.*$/, "").replace(/\s*&$/, "").split(" | ")[0]!.trim());
+  const commands = lines.map((line) =>
+    line
+      .replace(/\s*#.*$/, "")
+      .replace(/\s*&$/, "")
+      .split(" | ")[0]!
+      .trim(),
+  );
 
   it("are all commands that exist, with options that exist", async () => {
     const used = commands.filter((line) => line.startsWith("npm run -s loadswarm --"));
@@ -99,7 +110,8 @@ describe("the README's commands", () => {
       const [name, ...rest] = line.slice("npm run -s loadswarm --".length).trim().split(/\s+/);
       const { stdout, code } = await loadswarm(name!, "--help");
       assert.equal(code, 0, line);
-      for (const flag of rest.filter((word) => word.startsWith("--"))) assert.ok(stdout.includes(`${flag} `), `${line}: ${flag}`);
+      for (const flag of rest.filter((word) => word.startsWith("--")))
+        assert.ok(stdout.includes(`${flag} `), `${line}: ${flag}`);
     }
   });
 
@@ -111,7 +123,9 @@ describe("the README's commands", () => {
   });
 
   it("a plan may come from stdin", async () => {
-    const { code, stdout } = await shell("sed 's/^name: .*/name: piped/' examples/baseline.yaml | npm run -s loadswarm -- validate -");
+    const { code, stdout } = await shell(
+      "sed 's/^name: .*/name: piped/' examples/baseline.yaml | npm run -s loadswarm -- validate -",
+    );
     assert.equal(code, 0);
     assert.match(stdout, /^-: ok: piped against/);
   });

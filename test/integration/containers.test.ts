@@ -63,30 +63,56 @@ describe("the image", { skip }, () => {
     for (const file of ["app/node/main.ts", "app/sbom.cdx.json", "app/.cache", "usr/local/bin/node"]) {
       assert.ok(existsSync(join(rootfs, file)), file);
     }
-    for (const file of ["bin/sh", "usr/local/bin/npm", "usr/bin/gcc", "app/test", "app/node_modules/typescript", "app/node_modules/node"]) {
+    for (const file of [
+      "bin/sh",
+      "usr/local/bin/npm",
+      "usr/bin/gcc",
+      "app/test",
+      "app/node_modules/typescript",
+      "app/node_modules/node",
+    ]) {
       assert.ok(!existsSync(join(rootfs, file)), file);
     }
-    const { components } = JSON.parse(readFileSync(join(rootfs, "app/sbom.cdx.json"), "utf8")) as { components: { name: string }[] };
+    const { components } = JSON.parse(readFileSync(join(rootfs, "app/sbom.cdx.json"), "utf8")) as {
+      components: { name: string }[];
+    };
     assert.ok(components.some(({ name }) => name === "libp2p"));
     assert.ok(!components.some(({ name }) => name === "oxlint"));
   });
 
   it("has nothing of one kind of processor beside Node and its libraries: the agent's layer is the same for amd64 and arm64", () => {
-    const files = execFileSync("find", [join(rootfs, "app"), "-type", "f", "-not", "-path", "*/.cache/*", "-print0"], FIND).split("\0");
+    const files = execFileSync(
+      "find",
+      [join(rootfs, "app"), "-type", "f", "-not", "-path", "*/.cache/*", "-print0"],
+      FIND,
+    ).split("\0");
     assert.ok(files.length > 1000);
     const ELF = Buffer.from("\x7fELF");
-    assert.deepEqual(files.filter((file) => file !== "" && readFileSync(file).subarray(0, 4).equals(ELF)), []);
+    assert.deepEqual(
+      files.filter((file) => file !== "" && readFileSync(file).subarray(0, 4).equals(ELF)),
+      [],
+    );
   });
 
   it("is set up as the Dockerfile sets up its own", () => {
-    const dockerfile = readFileSync(new URL("../../Dockerfile", import.meta.url), "utf8").split("\nFROM ").at(-1)!;
+    const dockerfile = readFileSync(new URL("../../Dockerfile", import.meta.url), "utf8")
+      .split("\nFROM ")
+      .at(-1)!;
     const said = (word: string): string => new RegExp(`^${word} (.*)$`, "m").exec(dockerfile)![1]!;
     assert.equal(said("USER"), CONFIG.User);
     assert.deepEqual(JSON.parse(said("ENTRYPOINT")), CONFIG.Entrypoint);
     assert.deepEqual(JSON.parse(said("CMD")), CONFIG.Cmd);
     assert.equal(said("WORKDIR"), CONFIG.WorkingDir);
-    assert.deepEqual(said("ENV").split(" "), CONFIG.Env.filter((each) => !each.startsWith("PATH=")));
-    assert.deepEqual(said("EXPOSE").split(" ").map((port) => `${port}/tcp`), Object.keys(CONFIG.ExposedPorts));
+    assert.deepEqual(
+      said("ENV").split(" "),
+      CONFIG.Env.filter((each) => !each.startsWith("PATH=")),
+    );
+    assert.deepEqual(
+      said("EXPOSE")
+        .split(" ")
+        .map((port) => `${port}/tcp`),
+      Object.keys(CONFIG.ExposedPorts),
+    );
     assert.deepEqual(image, CONFIG);
   });
 
@@ -125,7 +151,9 @@ describe("the image", { skip }, () => {
     /** What the target did not see and no machine took, in words. */
     const errors = () =>
       missed().flatMap(({ due, excused }, second) =>
-        due.length <= excused ? [] : [`second ${second}: ${due.length} missing, from ${due[0]! / RATE} s on, ${excused} excused`],
+        due.length <= excused
+          ? []
+          : [`second ${second}: ${due.length} missing, from ${due[0]! / RATE} s on, ${excused} excused`],
       );
 
     before(async () => {
@@ -157,7 +185,12 @@ describe("the image", { skip }, () => {
         // Load threads that a busy machine prepares side by side take longer than the usual two seconds.
         start: { minAgents: 3, delay: "5s" },
         scenarios: {
-          hits: { executor: "constant-arrival-rate", rate: RATE, duration: `${SECONDS}s`, flow: [{ get: Judge.path, name: "hit" }] },
+          hits: {
+            executor: "constant-arrival-rate",
+            rate: RATE,
+            duration: `${SECONDS}s`,
+            flow: [{ get: Judge.path, name: "hit" }],
+          },
         },
       };
       writeFileSync(join(folder, "plan.yaml"), JSON.stringify(plan));

@@ -25,7 +25,11 @@ const server = createServer((request, response) => {
   onHit(path, numbers.length);
 });
 
-async function publish(path: string, iterations: number, to: string): Promise<{ code: number | null; summary: Summary }> {
+async function publish(
+  path: string,
+  iterations: number,
+  to: string,
+): Promise<{ code: number | null; summary: Summary }> {
   const { port } = server.address() as AddressInfo;
   const file = join(folder, `${path}.yaml`);
   writeFileSync(
@@ -63,7 +67,10 @@ describe("iterations dealt over three agents", () => {
   it("each comes once, and the run is over for all long before its planned end", async () => {
     const { code, summary } = await publish("whole", 400, agents[1]!.apiUrl);
     const numbers = seen.get("whole")!.toSorted((a, b) => a - b);
-    assert.deepEqual(numbers, Array.from({ length: 400 }, (_, k) => k));
+    assert.deepEqual(
+      numbers,
+      Array.from({ length: 400 }, (_, k) => k),
+    );
     const { scheduled, started, completed, lost } = summary.iterations;
     assert.deepEqual([scheduled, started, completed, lost], [400, 400, 400, 0]);
     assert.deepEqual([code, summary.state, summary.agents.reported], [0, "finished", 3]);

@@ -13,7 +13,9 @@ let url = "";
 
 before(async () => {
   let k = 0;
-  target = createServer((_, response) => void setTimeout(() => response.end("ok"), 4 + 40 * ((k++ * 0.6180339887498949) % 1)));
+  target = createServer(
+    (_, response) => void setTimeout(() => response.end("ok"), 4 + 40 * ((k++ * 0.6180339887498949) % 1)),
+  );
   await new Promise<void>((resolve) => target.listen(0, "127.0.0.1", resolve));
   url = `http://127.0.0.1:${(target.address() as AddressInfo).port}/`;
 });
@@ -26,7 +28,18 @@ after(() => {
 /** An export every second. */
 async function play(collector: Collector, seconds: number, ...more: string[]): Promise<Summary> {
   const otlp = ["--otlp-url", new URL(collector.url).origin, "--otlp-interval", "1s"];
-  const { stdout, stderr, code } = await loadswarm("run", url, "--rate", "100", "--duration", `${seconds}s`, "--json", "-", ...otlp, ...more);
+  const { stdout, stderr, code } = await loadswarm(
+    "run",
+    url,
+    "--rate",
+    "100",
+    "--duration",
+    `${seconds}s`,
+    "--json",
+    "-",
+    ...otlp,
+    ...more,
+  );
   // 111: the machine was so busy that arrivals were late. They are in no count then.
   assert.ok(code === 0 || code === 111, stderr);
   return JSON.parse(stdout);
@@ -45,8 +58,15 @@ it("a run with --otlp-url: totals are the summary's exactly, quantiles within 2 
   assert.equal(collector.total("loadswarm_received_bytes_total"), requests.bytesReceived);
   const durations = pointsOf(collector, "loadswarm_request_duration_seconds");
   const trend = metrics["http_req_duration"]!;
-  assert.deepEqual(durations.map(({ count }) => count), [trend.count]);
-  for (const [q, ms] of [[0.5, trend.med], [0.95, trend["p(95)"]], [0.99, trend["p(99)"]]] as const) {
+  assert.deepEqual(
+    durations.map(({ count }) => count),
+    [trend.count],
+  );
+  for (const [q, ms] of [
+    [0.5, trend.med],
+    [0.95, trend["p(95)"]],
+    [0.99, trend["p(99)"]],
+  ] as const) {
     const exported = 1000 * quantileOf(durations[0]!, q);
     assert.ok(Math.abs(exported / ms - 1) < 0.02, `q ${q}: ${exported} ms instead of ${ms} ms`);
   }

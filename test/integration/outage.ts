@@ -55,9 +55,16 @@ interface Played {
   readonly endS: number;
 }
 
-async function play(agents: readonly AgentProcess[], prometheus: Prometheus, url: string, outageS: number): Promise<Played> {
+async function play(
+  agents: readonly AgentProcess[],
+  prometheus: Prometheus,
+  url: string,
+  outageS: number,
+): Promise<Played> {
   const duration = `${BEFORE_S + outageS + AFTER_S}s`;
-  const scenarios = { load: { executor: "constant-arrival-rate", rate: RATE, duration, flow: [{ get: "/", name: "root" }] } };
+  const scenarios = {
+    load: { executor: "constant-arrival-rate", rate: RATE, duration, flow: [{ get: "/", name: "root" }] },
+  };
   const api = `${agents[0]!.apiUrl}/api/v1/runs`;
   const answer = await fetch(api, { method: "POST", body: JSON.stringify({ name: "outage", target: url, scenarios }) });
   const { run, startsAt } = (await answer.json()) as { run: string; startsAt: string };
@@ -95,7 +102,9 @@ async function judge(played: Played, prometheus: Prometheus, target: CountingTar
   const { summary, startS, downS, upS, endS } = played;
   const run = `run_id="${summary.run}"`;
   const total = await prometheus.number(`sum(max_over_time(${RUN_METERS.requests.name}{${run}}[1h]))`);
-  const lost = await prometheus.number(`sum(max_over_time(loadswarm_remote_write_samples_total{result=~"rejected|expired"}[1h]))`);
+  const lost = await prometheus.number(
+    `sum(max_over_time(loadswarm_remote_write_samples_total{result=~"rejected|expired"}[1h]))`,
+  );
   const waited = await prometheus.number(`max(max_over_time(loadswarm_remote_write_queue_samples[1h]))`);
   const { pushes, missing, counters, gaps } = await pushedInto(prometheus, endS - startS, endS);
   const during = [...pushes.values()].map((times) => times.filter((at) => at > downS && at < upS).length);
@@ -104,11 +113,23 @@ async function judge(played: Played, prometheus: Prometheus, target: CountingTar
   const meanwhile = target.rate(downS, upS);
   const change = 100 * (meanwhile / before - 1);
   const promises: readonly (readonly [promise: string, what: string, isKept: boolean])[] = [
-    ["no gap in any counter", `${missing.length} pushes and ${gaps.length} samples missing in ${counters} counters; pushes of the outage: ${during.join(", ")}`, gaps.length + missing.length === 0 && Math.min(...during) >= due],
+    [
+      "no gap in any counter",
+      `${missing.length} pushes and ${gaps.length} samples missing in ${counters} counters; pushes of the outage: ${during.join(", ")}`,
+      gaps.length + missing.length === 0 && Math.min(...during) >= due,
+    ],
     ["0 samples lost", `${lost} rejected or expired; at most ${waited} waited at one agent`, lost === 0],
     ["totals are the summary's", `${total} of ${summary.requests.total} requests`, total === summary.requests.total],
-    ["rate changes by less than 1 %", `${before.toFixed(2)}/s before, ${meanwhile.toFixed(2)}/s meanwhile: ${change.toFixed(2)} %`, Math.abs(change) < 1],
-    ["a crashed agent is gone within 15 s of its last push", `gone ${goneS.toFixed(1)} s after the crash`, goneS <= 15.5],
+    [
+      "rate changes by less than 1 %",
+      `${before.toFixed(2)}/s before, ${meanwhile.toFixed(2)}/s meanwhile: ${change.toFixed(2)} %`,
+      Math.abs(change) < 1,
+    ],
+    [
+      "a crashed agent is gone within 15 s of its last push",
+      `gone ${goneS.toFixed(1)} s after the crash`,
+      goneS <= 15.5,
+    ],
   ];
   for (const [promise, what, isKept] of promises) console.log(`${isKept ? "kept  " : "BROKEN"}  ${promise}: ${what}`);
   return promises.every(([, , isKept]) => isKept);
@@ -125,7 +146,8 @@ try {
   const url = await target.listen();
   const env = { ...process.env, LOADSWARM_REMOTE_WRITE_URL: `${prometheus.url}/api/v1/write` };
   const first = await processes.start({ env, name: "agent-1", join: [], flags: ["--workers", "1"] });
-  const start = (number: number) => processes.start({ env, name: `agent-${number}`, join: [first.listen], flags: ["--workers", "1"] });
+  const start = (number: number) =>
+    processes.start({ env, name: `agent-${number}`, join: [first.listen], flags: ["--workers", "1"] });
   const agents = [first, ...(await Promise.all([2, 3].map(start)))];
   await untilMembers(first.apiUrl, AGENTS, 20_000);
   console.log(`${AGENTS} agents, ${RATE} requests/s, a push every 5 s; Prometheus is away for ${outageS} s`);

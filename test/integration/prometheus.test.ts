@@ -146,7 +146,12 @@ describe("three agents and Prometheus", { skip }, () => {
 
   it("requests are in flight while the run is on, as many as rate and duration make, and none after it", async () => {
     const inFlight = (at: number) => prometheus.number(`sum(${SWARM_METERS.requestsInFlight.name})`, at);
-    const during = await prometheus.range(`sum(${SWARM_METERS.requestsInFlight.name})`, startS + UP_AT + 1, startS + SECONDS - 1, 1);
+    const during = await prometheus.range(
+      `sum(${SWARM_METERS.requestsInFlight.name})`,
+      startS + UP_AT + 1,
+      startS + SECONDS - 1,
+      1,
+    );
     // By Little's law, 240 times two requests of 70 ms: 34. An instant is not the mean.
     const mean = during[0]!.values!.reduce((sum, [, text]) => sum + Number(text), 0) / during[0]!.values!.length;
     assert.ok(mean > 10 && mean < 100, `${mean} requests`);
@@ -172,7 +177,10 @@ describe("three agents and Prometheus", { skip }, () => {
     assert.equal(pushes.size, AGENTS);
     for (const [agent, times] of pushes) {
       const missed = times.filter((at) => at > startS + DOWN_AT && at < startS + UP_AT);
-      assert.ok(missed.length >= (UP_AT - DOWN_AT) / INTERVAL_S - 1, `${agent}: ${missed.length} pushes of the outage arrived`);
+      assert.ok(
+        missed.length >= (UP_AT - DOWN_AT) / INTERVAL_S - 1,
+        `${agent}: ${missed.length} pushes of the outage arrived`,
+      );
     }
     assert.ok(counters >= AGENTS * 20, `${counters} counters`);
     assert.deepEqual([missing, gaps], [[], []]);
@@ -205,8 +213,14 @@ describe("three agents and Prometheus", { skip }, () => {
     assert.equal(await prometheus.number(`histogram_count(sum(${gossipDelivery.name}))`, endS), AGENTS - 1);
     assert.ok((await prometheus.number(`histogram_sum(sum(${gossipDelivery.name}))`, endS)) < 2 * (AGENTS - 1));
     assert.equal(await prometheus.number(`min(${gossipPeers.name}{kind="topic"})`, endS), AGENTS - 1);
-    const words = await prometheus.query(`count_values("word", ${RUN_METERS.planVersion.name}{${run()}})`, startS + SECONDS - 1);
-    assert.deepEqual(words.map(({ value }) => value![1]), [String(AGENTS)]);
+    const words = await prometheus.query(
+      `count_values("word", ${RUN_METERS.planVersion.name}{${run()}})`,
+      startS + SECONDS - 1,
+    );
+    assert.deepEqual(
+      words.map(({ value }) => value![1]),
+      [String(AGENTS)],
+    );
   });
 
   for (const [name, build] of Object.entries(DASHBOARDS)) {
@@ -270,7 +284,10 @@ describe("three agents and Prometheus", { skip }, () => {
     const before = await Promise.all(gauges.map(({ name }) => alive(name, killedS)));
     assert.ok(before.filter((count) => count > 0).length > 10, "its gauges were there");
     const after = await Promise.all(gauges.map(({ name }) => alive(name, killedS + 15)));
-    assert.deepEqual(gauges.filter((_, i) => after[i] !== 0).map(({ name }) => name), []);
+    assert.deepEqual(
+      gauges.filter((_, i) => after[i] !== 0).map(({ name }) => name),
+      [],
+    );
     // Without the window it would be there for minutes.
     const naive = await prometheus.query(`${SWARM_METERS.agentInfo.name}{instance="agent-2"}`, killedS + 15);
     assert.equal(naive.length, 1);

@@ -18,10 +18,19 @@ it("a newcomer begins with a quarter of its weight, and goes on to more than hal
   assert.equal(nginxMissing, null, "CI must have nginx");
   const [processes, nginx] = [new AgentProcesses(), await Nginx.start()];
   t.after(() => Promise.all([processes.killAll(), nginx.stop()]));
-  const start = (name: string, join: string[]) => processes.start({ env: process.env, name, join, flags: ["--workers", "1"] });
+  const start = (name: string, join: string[]) =>
+    processes.start({ env: process.env, name, join, flags: ["--workers", "1"] });
   const first = await start("first", []);
-  const hits = { executor: "constant-arrival-rate", rate: RATE, duration: `${SECONDS}s`, flow: [{ get: "/{{ iterationInTest }}" }] };
-  await fetch(`${first.apiUrl}/api/v1/runs`, { method: "POST", body: JSON.stringify({ name: "much", target: nginx.url, scenarios: { hits } }) });
+  const hits = {
+    executor: "constant-arrival-rate",
+    rate: RATE,
+    duration: `${SECONDS}s`,
+    flow: [{ get: "/{{ iterationInTest }}" }],
+  };
+  await fetch(`${first.apiUrl}/api/v1/runs`, {
+    method: "POST",
+    body: JSON.stringify({ name: "much", target: nginx.url, scenarios: { hits } }),
+  });
   await first.said(/"state":"running"/);
   await start("newcomer", [first.listen]);
 
@@ -29,12 +38,16 @@ it("a newcomer begins with a quarter of its weight, and goes on to more than hal
   const weights = new Set<number>();
   for (const endMs = performance.now() + PATIENCE_MS; Math.max(...weights) <= 0.5; await sleep(100)) {
     assert.ok(performance.now() < endMs, `weights so far: ${[...weights].join(", ")}`);
-    const { members } = (await (await fetch(`${first.apiUrl}/api/v1/members`)).json()) as { members: { name: string; weight: number }[] };
+    const { members } = (await (await fetch(`${first.apiUrl}/api/v1/members`)).json()) as {
+      members: { name: string; weight: number }[];
+    };
     for (const { name, weight } of members) if (name === "newcomer") weights.add(weight);
   }
   await processes.killAll();
   assert.equal([...weights][0], RAMP_IN.first);
   const came = nginx.log().map(({ uri }) => Number(uri.slice(1)));
-  t.diagnostic(`weights ${[...weights].join(", ")}; ${came.length} of the first ${came.reduce((a, b) => Math.max(a, b)) + 1} arrivals came`);
+  t.diagnostic(
+    `weights ${[...weights].join(", ")}; ${came.length} of the first ${came.reduce((a, b) => Math.max(a, b)) + 1} arrivals came`,
+  );
   assert.equal(new Set(came).size, came.length);
 });

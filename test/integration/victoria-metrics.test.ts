@@ -49,7 +49,8 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
       if (summary.state !== "running") break;
       await sleep(200);
     }
-    for (let tries = 0; tries < 60 && !((await total(RUN_METERS.requests.name)) >= summary.requests.total); tries++) await sleep(250);
+    for (let tries = 0; tries < 60 && !((await total(RUN_METERS.requests.name)) >= summary.requests.total); tries++)
+      await sleep(250);
   }
 
   before(async () => {
@@ -62,7 +63,18 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
     });
     await new Promise<void>((resolve) => target.listen(0, "127.0.0.1", resolve));
     const env = { ...process.env, LOADSWARM_REMOTE_WRITE_URL: `${victoria.url}/api/v1/write` };
-    const flags = ["--workers", "1", "--zone", "z-1", "--node", "n-1", "--remote-write-interval", "1s", "--remote-write-histograms", "classic"];
+    const flags = [
+      "--workers",
+      "1",
+      "--zone",
+      "z-1",
+      "--node",
+      "n-1",
+      "--remote-write-interval",
+      "1s",
+      "--remote-write-histograms",
+      "classic",
+    ];
     const first = await processes.start({ env, name: "agent-1", join: [], flags });
     agents = [first, await processes.start({ env, name: "agent-2", join: [first.listen], flags })];
     await untilMembers(first.apiUrl, 2, 10_000);
@@ -91,17 +103,29 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
     assert.equal(await total(`${name}_count`), trend.count);
     assert.equal(await total(`${name}_bucket`, `,le="+Inf"`), trend.count);
     assert.ok(Math.abs((await total(`${name}_sum`)) / ((trend.avg * trend.count) / 1000) - 1) < 0.001);
-    for (const [q, ms] of [[0.5, trend.med], [0.95, trend["p(95)"]], [0.99, trend["p(99)"]]] as const) {
-      const seconds = await victoria.number(`histogram_quantile(${q}, sum by(le) (max_over_time(${name}_bucket{${run()}}[5m])))`);
+    for (const [q, ms] of [
+      [0.5, trend.med],
+      [0.95, trend["p(95)"]],
+      [0.99, trend["p(99)"]],
+    ] as const) {
+      const seconds = await victoria.number(
+        `histogram_quantile(${q}, sum by(le) (max_over_time(${name}_bucket{${run()}}[5m])))`,
+      );
       const above = CLASSIC_BOUNDS.findIndex((bound) => ms / 1000 <= bound * 1.006);
-      assert.ok(seconds > (CLASSIC_BOUNDS[above - 1] ?? 0) * 0.994 && seconds <= CLASSIC_BOUNDS[above]! * 1.006, `q ${q}: ${seconds} s, not ${ms} ms`);
+      assert.ok(
+        seconds > (CLASSIC_BOUNDS[above - 1] ?? 0) * 0.994 && seconds <= CLASSIC_BOUNDS[above]! * 1.006,
+        `q ${q}: ${seconds} s, not ${ms} ms`,
+      );
     }
     assert.deepEqual(await victoria.query(`${name}{${run()}}`), []);
   });
 
   it("nothing was rejected or dropped, and after the fallback all went out as 1.0", async () => {
     const pushes = await victoria.query(`sum by(code) (loadswarm_remote_write_requests_total)`);
-    assert.deepEqual(pushes.map(({ metric }) => metric["code"]), ["204"]);
+    assert.deepEqual(
+      pushes.map(({ metric }) => metric["code"]),
+      ["204"],
+    );
     assert.equal(await victoria.number(`sum(loadswarm_remote_write_samples_total{result=~"rejected|expired"})`), 0);
     assert.ok((await victoria.number(`sum(loadswarm_remote_write_samples_total{result="sent"})`)) > 100);
   });
@@ -117,7 +141,8 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
         if (absent.test(query) || parse(query).selectors.some(({ metric }) => HISTOGRAMS.has(metric))) continue;
         const results = await victoria.query(query, startS + SECONDS);
         assert.ok(results.length > 0, `${name}, ${panel}: nothing for ${query}`);
-        for (const { value } of results) assert.ok(Number.isFinite(Number(value![1])), `${name}, ${panel}: ${value![1]} for ${query}`);
+        for (const { value } of results)
+          assert.ok(Number.isFinite(Number(value![1])), `${name}, ${panel}: ${value![1]} for ${query}`);
       }
     }
   });

@@ -5,7 +5,19 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { newOperator } from "../../node/wire/permit.ts";
-import { type Fields, find, helm, helmMissing, K8S, kustomized, kustomizeMissing, type Manifest, nameOf, podsOf, templated } from "./manifest.ts";
+import {
+  type Fields,
+  find,
+  helm,
+  helmMissing,
+  K8S,
+  kustomized,
+  kustomizeMissing,
+  type Manifest,
+  nameOf,
+  podsOf,
+  templated,
+} from "./manifest.ts";
 import { refusalsOf } from "./restricted.ts";
 import { faultsOf } from "./validate.ts";
 
@@ -67,7 +79,12 @@ describe("the Helm chart", { skip }, () => {
     const objects = templated(everything);
     assert.deepEqual(objects.flatMap(faultsOf), []);
     for (const { owner, spec } of podsOf(objects)) assert.deepEqual(refusalsOf(spec), [], owner);
-    for (const name of ["PodMonitor/loadswarm", "PriorityClass/loadswarm", "Deployment/loadswarm-target", "Deployment/loadswarm-redis"]) {
+    for (const name of [
+      "PodMonitor/loadswarm",
+      "PriorityClass/loadswarm",
+      "Deployment/loadswarm-target",
+      "Deployment/loadswarm-redis",
+    ]) {
       find(objects, name);
     }
   });
@@ -78,7 +95,10 @@ describe("the Helm chart", { skip }, () => {
     const agent = spec["containers"][0];
     assert.deepEqual([agent.image, agent.imagePullPolicy], ["registry.example.com/loadswarm:9", "Always"]);
     assert.deepEqual(agent.resources, { requests: { cpu: "15", memory: "4Gi" }, limits: { cpu: "15", memory: "4Gi" } });
-    assert.deepEqual([spec["nodeSelector"], spec["tolerations"], spec["priorityClassName"]], [{ pool: "load" }, [], "loadswarm"]);
+    assert.deepEqual(
+      [spec["nodeSelector"], spec["tolerations"], spec["priorityClassName"]],
+      [{ pool: "load" }, [], "loadswarm"],
+    );
     assert.equal(spec["volumes"][0].secret.secretName, "k");
     assert.equal(spec["volumes"][1].secret.secretName, "o");
     const join = agent.env.find((each: Fields) => each["name"] === "LOADSWARM_JOIN_DNS").value;
@@ -106,13 +126,18 @@ describe("the Helm chart", { skip }, () => {
   for (const mode of ["daemonset", "deployment"]) {
     it(`puts all agents of a ${mode} on the nodes that are chosen`, () => {
       const agents = podsOf(templated({ agents: { mode, nodeSelector: { pool: "load" } } }));
-      assert.deepEqual(agents.map(({ spec }) => spec["nodeSelector"]), agents.map(() => ({ pool: "load" })));
+      assert.deepEqual(
+        agents.map(({ spec }) => spec["nodeSelector"]),
+        agents.map(() => ({ pool: "load" })),
+      );
     });
   }
 
   it("refuses every option that pods set themselves, as it would do nothing", () => {
     const { properties } = JSON.parse(readFileSync(join(K8S, "chart/values.schema.json"), "utf8"));
-    const own = agentOf(templated())["env"].map((each: Fields) => each["name"]).filter((name: string) => name.startsWith("LOADSWARM_"));
+    const own = agentOf(templated())
+      ["env"].map((each: Fields) => each["name"])
+      .filter((name: string) => name.startsWith("LOADSWARM_"));
     assert.deepEqual(properties.options.propertyNames.not.enum.toSorted(), own.toSorted());
     assert.throws(() => templated({ options: { [own[0]]: "" } }), /values don't meet the specifications of the schema/);
   });
@@ -131,6 +156,7 @@ describe("the Helm chart", { skip }, () => {
     ["an operator who is none", { operators: ["ed25519:short"] }],
     ["an option that is none of ours", { options: { PATH: "/" } }],
   ] as const) {
-    it(`refuses ${what}`, () => assert.throws(() => templated(values), /values don't meet the specifications of the schema/));
+    it(`refuses ${what}`, () =>
+      assert.throws(() => templated(values), /values don't meet the specifications of the schema/));
   }
 });

@@ -18,7 +18,9 @@ const COMMAND_MS = 300_000;
 /** Why there can be no cluster here; null if there can. */
 export function clusterMissing(): string | null {
   const missing = PROGRAMS.filter((program) => !existsSync(join(TOOLS, "bin", program)));
-  return missing.length === 0 ? null : `${missing.join(", ")} missing in ${TOOLS}/bin: test/kubernetes/tools.sh builds them`;
+  return missing.length === 0
+    ? null
+    : `${missing.join(", ")} missing in ${TOOLS}/bin: test/kubernetes/tools.sh builds them`;
 }
 
 export interface Said {
@@ -61,7 +63,9 @@ export class Cluster {
   }
 
   async stop(): Promise<void> {
-    const gone = this.#children.filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null).map((child) => once(child, "exit"));
+    const gone = this.#children
+      .filter(({ exitCode, signalCode }) => exitCode === null && signalCode === null)
+      .map((child) => once(child, "exit"));
     this.#kill("SIGTERM");
     await Promise.race([Promise.all(gone), sleep(10_000, null, { ref: false })]);
     this.#kill("SIGKILL");
@@ -79,27 +83,75 @@ export class Cluster {
     const key = file("service-accounts.key", privateKey.export({ type: "pkcs1", format: "pem" }) as string);
     const server = { server: `https://127.0.0.1:${api}`, "insecure-skip-tls-verify": true };
     const context = { cluster: "local", user: "admin" };
-    file("kubeconfig", JSON.stringify({
-      apiVersion: "v1", kind: "Config", "current-context": "local",
-      clusters: [{ name: "local", cluster: server }],
-      users: [{ name: "admin", user: { token } }],
-      contexts: [{ name: "local", context }],
-    }));
+    file(
+      "kubeconfig",
+      JSON.stringify({
+        apiVersion: "v1",
+        kind: "Config",
+        "current-context": "local",
+        clusters: [{ name: "local", cluster: server }],
+        users: [{ name: "admin", user: { token } }],
+        contexts: [{ name: "local", context }],
+      }),
+    );
     const etcd = `http://127.0.0.1:${client}`;
     const peers = `http://127.0.0.1:${peer}`;
-    this.#spawn("etcd", "--data-dir", join(this.folder, "etcd"), "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
-      "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers, "--initial-cluster", `default=${peers}`, "--unsafe-no-fsync");
-    this.#spawn("kube-apiserver", `--etcd-servers=${etcd}`, `--secure-port=${api}`, "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1",
-      `--cert-dir=${this.folder}`, "--service-account-issuer=https://kubernetes.default.svc", `--service-account-key-file=${key}`,
-      `--service-account-signing-key-file=${key}`, "--service-cluster-ip-range=10.96.0.0/16", "--authorization-mode=RBAC",
-      `--token-auth-file=${file("tokens.csv", `${token},admin,admin,system:masters\n`)}`, "--endpoint-reconciler-type=none",
+    this.#spawn(
+      "etcd",
+      "--data-dir",
+      join(this.folder, "etcd"),
+      "--listen-client-urls",
+      etcd,
+      "--advertise-client-urls",
+      etcd,
+      "--listen-peer-urls",
+      peers,
+      "--initial-advertise-peer-urls",
+      peers,
+      "--initial-cluster",
+      `default=${peers}`,
+      "--unsafe-no-fsync",
+    );
+    this.#spawn(
+      "kube-apiserver",
+      `--etcd-servers=${etcd}`,
+      `--secure-port=${api}`,
+      "--bind-address=127.0.0.1",
+      "--advertise-address=127.0.0.1",
+      `--cert-dir=${this.folder}`,
+      "--service-account-issuer=https://kubernetes.default.svc",
+      `--service-account-key-file=${key}`,
+      `--service-account-signing-key-file=${key}`,
+      "--service-cluster-ip-range=10.96.0.0/16",
+      "--authorization-mode=RBAC",
+      `--token-auth-file=${file("tokens.csv", `${token},admin,admin,system:masters\n`)}`,
+      "--endpoint-reconciler-type=none",
       // Beta, and so on by itself, from 1.35: copies the node's zone to its pods.
-      "--feature-gates=PodTopologyLabelsAdmission=true");
+      "--feature-gates=PodTopologyLabelsAdmission=true",
+    );
     await this.#ready();
-    const speed = ["--kube-api-qps=500", "--kube-api-burst=500", "--leader-elect=false", "--secure-port=0", `--kubeconfig=${this.#kubeconfig}`];
-    this.#spawn("kube-controller-manager", ...speed, `--service-account-private-key-file=${key}`, `--root-ca-file=${this.folder}/apiserver.crt`);
+    const speed = [
+      "--kube-api-qps=500",
+      "--kube-api-burst=500",
+      "--leader-elect=false",
+      "--secure-port=0",
+      `--kubeconfig=${this.#kubeconfig}`,
+    ];
+    this.#spawn(
+      "kube-controller-manager",
+      ...speed,
+      `--service-account-private-key-file=${key}`,
+      `--root-ca-file=${this.folder}/apiserver.crt`,
+    );
     this.#spawn("kube-scheduler", ...speed);
-    this.#spawn("kwok", `--kubeconfig=${this.#kubeconfig}`, "--manage-all-nodes=true", "--node-lease-duration-seconds=40", `--server-address=127.0.0.1:${kwok}`, "--cidr=10.128.0.0/14");
+    this.#spawn(
+      "kwok",
+      `--kubeconfig=${this.#kubeconfig}`,
+      "--manage-all-nodes=true",
+      "--node-lease-duration-seconds=40",
+      `--server-address=127.0.0.1:${kwok}`,
+      "--cidr=10.128.0.0/14",
+    );
   }
 
   async #ready(): Promise<void> {
@@ -125,7 +177,10 @@ export class Cluster {
     const env = { ...process.env, KUBECONFIG: this.#kubeconfig, HOME: this.folder };
     const shell = ['exec "$0" "$@" 2>&1', join(TOOLS, "bin", program), ...args];
     try {
-      return { code: 0, text: execFileSync("sh", ["-c", ...shell], { encoding: "utf8", env, timeout: COMMAND_MS, maxBuffer: 64 << 20 }) };
+      return {
+        code: 0,
+        text: execFileSync("sh", ["-c", ...shell], { encoding: "utf8", env, timeout: COMMAND_MS, maxBuffer: 64 << 20 }),
+      };
     } catch (cause) {
       const { status, stdout } = cause as { status: number | null; stdout?: string };
       return { code: status ?? 1, text: stdout ?? String(cause) };

@@ -25,7 +25,8 @@ export function containersMissing(): string | null {
   return existsSync(SECCOMP) ? null : "there is no seccomp profile (apt-get install golang-github-containers-common)";
 }
 
-export const POD = objectsOf(readFileSync(join(K8S, "components/pod/pod.yaml"), "utf8"))[0]!["spec"].template.spec as Fields;
+export const POD = objectsOf(readFileSync(join(K8S, "components/pod/pod.yaml"), "utf8"))[0]!["spec"].template
+  .spec as Fields;
 
 export interface ContainerOptions {
   readonly name: string;
@@ -124,9 +125,17 @@ function specOf(options: ContainerOptions): object {
   const { image, rootfs, host, mounts } = options;
   const security = { ...POD["securityContext"], ...POD["containers"][0].securityContext } as Fields;
   const { cpu, memory } = POD["containers"][0].resources.limits as { cpu: string; memory: string };
-  const bind = (destination: string, source: string) => ({ destination, source, type: "bind", options: ["rbind", "ro"] });
+  const bind = (destination: string, source: string) => ({
+    destination,
+    source,
+    type: "bind",
+    options: ["rbind", "ro"],
+  });
   const tmpfs = (destination: string, size: string) => ({
-    destination, type: "tmpfs", source: "tmpfs", options: ["nosuid", "nodev", "mode=1777", `size=${size}`],
+    destination,
+    type: "tmpfs",
+    source: "tmpfs",
+    options: ["nosuid", "nodev", "mode=1777", `size=${size}`],
   });
   const none = { bounding: [], effective: [], permitted: [], inheritable: [], ambient: [] };
   return {
@@ -143,13 +152,21 @@ function specOf(options: ContainerOptions): object {
     hostname: options.name,
     mounts: [
       { destination: "/proc", type: "proc", source: "proc" },
-      { destination: "/dev", type: "tmpfs", source: "tmpfs", options: ["nosuid", "strictatime", "mode=755", "size=65536k"] },
+      {
+        destination: "/dev",
+        type: "tmpfs",
+        source: "tmpfs",
+        options: ["nosuid", "strictatime", "mode=755", "size=65536k"],
+      },
       { destination: "/sys", type: "sysfs", source: "sysfs", options: ["nosuid", "noexec", "nodev", "ro"] },
       tmpfs("/tmp", "64m"),
       ...Object.entries(mounts).map(([destination, source]) => bind(destination, source)),
     ],
     linux: {
-      namespaces: [...["pid", "ipc", "uts", "mount"].map((type) => ({ type })), { type: "network", path: `/run/netns/${host.name}` }],
+      namespaces: [
+        ...["pid", "ipc", "uts", "mount"].map((type) => ({ type })),
+        { type: "network", path: `/run/netns/${host.name}` },
+      ],
       resources: {
         cpu: { quota: 100_000 * Number(cpu), period: 100_000 },
         memory: { limit: Number.parseInt(memory, 10) * (memory.endsWith("Gi") ? 1 << 30 : 1 << 20) },
@@ -169,6 +186,8 @@ function seccomp(): object {
   const { subArchitectures } = archMap.find((each: Fields) => each["architecture"] === architecture[0]);
   const applies = ({ includes = {} }: Fields): boolean =>
     (includes.caps ?? []).length === 0 && (includes.arches === undefined || includes.arches.includes(architecture[1]));
-  const rules = (syscalls as Fields[]).filter(applies).map(({ names, action, args, errnoRet }) => ({ names, action, args, errnoRet }));
+  const rules = (syscalls as Fields[])
+    .filter(applies)
+    .map(({ names, action, args, errnoRet }) => ({ names, action, args, errnoRet }));
   return { defaultAction, defaultErrnoRet, architectures: [architecture[0], ...subArchitectures], syscalls: rules };
 }

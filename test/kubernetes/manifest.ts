@@ -8,7 +8,8 @@ import { parseAllDocuments } from "yaml";
 
 export const K8S = fileURLToPath(new URL("../../k8s", import.meta.url));
 /** Where test/kubernetes/tools.sh puts what it builds (bin/), and .ci/run what it installs (conda/bin/). */
-export const TOOLS = process.env["LOADSWARM_KUBERNETES_TOOLS"] ?? join(process.env["HOME"] ?? "/root", ".cache/loadswarm-kubernetes");
+export const TOOLS =
+  process.env["LOADSWARM_KUBERNETES_TOOLS"] ?? join(process.env["HOME"] ?? "/root", ".cache/loadswarm-kubernetes");
 
 // An object's fields are what the tests are about.
 export type Fields = Record<string, any>;
@@ -33,17 +34,22 @@ function run(file: string, args: readonly string[]): string {
 
 /** Why nothing can be rendered; null if it can. */
 export const kustomizeMissing =
-  (tool("kustomize") ?? tool("kubectl")) === null ? "there is no kustomize and no kubectl: test/kubernetes/tools.sh builds them" : null;
+  (tool("kustomize") ?? tool("kubectl")) === null
+    ? "there is no kustomize and no kubectl: test/kubernetes/tools.sh builds them"
+    : null;
 
 /** The objects of a folder with a kustomization.yaml. @throws with what the tool said */
 export function kustomized(folder: string): Manifest[] {
   if (kustomizeMissing !== null) throw new Error(kustomizeMissing);
   const kustomize = tool("kustomize");
-  return objectsOf(kustomize === null ? run(tool("kubectl")!, ["kustomize", folder]) : run(kustomize, ["build", folder]));
+  return objectsOf(
+    kustomize === null ? run(tool("kubectl")!, ["kustomize", folder]) : run(kustomize, ["build", folder]),
+  );
 }
 
 /** The reason why the chart cannot be rendered, or null if it can. */
-export const helmMissing = tool("helm") === null ? "Helm is not installed. Install it, or build it with test/kubernetes/tools.sh." : null;
+export const helmMissing =
+  tool("helm") === null ? "Helm is not installed. Install it, or build it with test/kubernetes/tools.sh." : null;
 
 /** Runs a Helm command on the chart with the given values. It throws Helm's error output if the command fails. */
 export function helm(command: readonly string[], values: Fields = {}): string {
@@ -76,7 +82,9 @@ export function find(objects: readonly Manifest[], name: string): Manifest {
 }
 
 /** The pod templates among the objects, with the name of who makes them. */
-export function podsOf(objects: readonly Manifest[]): { readonly owner: string; readonly metadata: Fields; readonly spec: Fields }[] {
+export function podsOf(
+  objects: readonly Manifest[],
+): { readonly owner: string; readonly metadata: Fields; readonly spec: Fields }[] {
   return objects.flatMap((object) => {
     const template = object["spec"]?.template;
     return template === undefined ? [] : [{ owner: nameOf(object), metadata: template.metadata, spec: template.spec }];

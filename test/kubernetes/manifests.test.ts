@@ -37,7 +37,10 @@ function ownOverlay(kustomization: (pathTo: (part: string) => string) => string)
   mkdirSync(join(K8S, "../node_modules/.cache"), { recursive: true });
   const folder = mkdtempSync(join(K8S, "../node_modules/.cache/overlay-"));
   folders.push(folder);
-  writeFileSync(join(folder, "kustomization.yaml"), kustomization((part) => relative(folder, join(K8S, part))));
+  writeFileSync(
+    join(folder, "kustomization.yaml"),
+    kustomization((part) => relative(folder, join(K8S, part))),
+  );
   return kustomized(folder);
 }
 
@@ -51,8 +54,13 @@ function withComponents(components: readonly string[]): Manifest[] {
 }
 
 const homeless = (all: readonly Manifest[]) =>
-  all.filter(({ kind, metadata }) => !["Namespace", "PriorityClass"].includes(kind) && metadata.namespace !== "loadswarm").map(nameOf);
-const agentsOf = (all: readonly Manifest[]) => podsOf(all).filter(({ metadata }) => metadata["labels"]["loadswarm.io/agent"] === "true");
+  all
+    .filter(
+      ({ kind, metadata }) => !["Namespace", "PriorityClass"].includes(kind) && metadata.namespace !== "loadswarm",
+    )
+    .map(nameOf);
+const agentsOf = (all: readonly Manifest[]) =>
+  podsOf(all).filter(({ metadata }) => metadata["labels"]["loadswarm.io/agent"] === "true");
 const containerOf = (spec: Fields): Fields => spec["containers"][0];
 
 describe("every overlay", { skip }, () => {
@@ -74,27 +82,41 @@ describe("every overlay", { skip }, () => {
     });
 
     it(`${overlay}: what pods mount is there, optional, or the user's own`, () => {
-      const there = new Set(objects(overlay).filter(({ kind }) => kind === "ConfigMap").map(({ metadata }) => metadata.name));
+      const there = new Set(
+        objects(overlay)
+          .filter(({ kind }) => kind === "ConfigMap")
+          .map(({ metadata }) => metadata.name),
+      );
       const isThere = (source: Fields) =>
-        source["configMap"] !== undefined ? source["configMap"].optional || there.has(source["configMap"].name)
-        : source["secret"] !== undefined ? source["secret"].optional || USERS_OWN.includes(source["secret"].secretName)
-        : source["projected"] === undefined || source["projected"].sources.every(isThere);
+        source["configMap"] !== undefined
+          ? source["configMap"].optional || there.has(source["configMap"].name)
+          : source["secret"] !== undefined
+            ? source["secret"].optional || USERS_OWN.includes(source["secret"].secretName)
+            : source["projected"] === undefined || source["projected"].sources.every(isThere);
       for (const { owner, spec } of podsOf(objects(overlay))) {
-        for (const volume of (spec["volumes"] ?? []) as Fields[]) assert.ok(isThere(volume), `${owner}: ${volume["name"]}`);
+        for (const volume of (spec["volumes"] ?? []) as Fields[])
+          assert.ok(isThere(volume), `${owner}: ${volume["name"]}`);
       }
     });
 
     it(`${overlay}: selectors find the pods that they mean, and no others`, () => {
       const pods = podsOf(objects(overlay));
       const owners = (selector: Fields) =>
-        pods.filter(({ metadata }) => Object.entries(selector).every(([k, v]) => metadata["labels"][k] === v)).map(({ owner }) => owner);
+        pods
+          .filter(({ metadata }) => Object.entries(selector).every(([k, v]) => metadata["labels"][k] === v))
+          .map(({ owner }) => owner);
       for (const object of objects(overlay)) {
         const selector = object["spec"]?.selector?.matchLabels ?? object["spec"]?.selector;
         if (object["spec"]?.template !== undefined) assert.deepEqual(owners(selector), [nameOf(object)]);
-        else if (object.kind === "PodDisruptionBudget") assert.deepEqual(owners(selector), [`Deployment/${object.metadata.name}`]);
+        else if (object.kind === "PodDisruptionBudget")
+          assert.deepEqual(owners(selector), [`Deployment/${object.metadata.name}`]);
         else if (nameOf(object) === "Service/loadswarm") {
-          assert.deepEqual(owners(selector), agentsOf(objects(overlay)).map(({ owner }) => owner));
-        } else if (object.kind === "Service") assert.deepEqual(owners(selector), [`Deployment/${object.metadata.name}`]);
+          assert.deepEqual(
+            owners(selector),
+            agentsOf(objects(overlay)).map(({ owner }) => owner),
+          );
+        } else if (object.kind === "Service")
+          assert.deepEqual(owners(selector), [`Deployment/${object.metadata.name}`]);
       }
     });
   }
@@ -105,8 +127,12 @@ describe("an agent's pod", { skip }, () => {
 
   it("is the same from a DaemonSet and from a Deployment, but for where it goes", () => {
     const places = ["nodeSelector", "tolerations", "topologySpreadConstraints"];
-    const strip = (spec: Fields): Fields => Object.fromEntries(Object.entries(spec).filter(([name]) => !places.includes(name)));
-    const [first, ...others] = [...agentsOf(objects("overlays/daemonset")), ...agentsOf(objects("overlays/deployment"))];
+    const strip = (spec: Fields): Fields =>
+      Object.fromEntries(Object.entries(spec).filter(([name]) => !places.includes(name)));
+    const [first, ...others] = [
+      ...agentsOf(objects("overlays/daemonset")),
+      ...agentsOf(objects("overlays/deployment")),
+    ];
     assert.equal(others.length, 2);
     for (const other of others) assert.deepEqual(strip(other.spec), strip(first!.spec));
   });
@@ -128,20 +154,31 @@ describe("an agent's pod", { skip }, () => {
   });
 
   it("gets only options that an agent has", () => {
-    const known = new Set(TABLES.agent.options.map(({ name }) => `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`));
+    const known = new Set(
+      TABLES.agent.options.map(({ name }) => `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`),
+    );
     for (const overlay of OVERLAYS) {
       const config = Object.keys(find(objects(overlay), "ConfigMap/loadswarm")["data"]);
-      const pods = agentsOf(objects(overlay)).flatMap(({ spec }) => containerOf(spec)["env"].map((each: Fields) => each["name"]));
+      const pods = agentsOf(objects(overlay)).flatMap(({ spec }) =>
+        containerOf(spec)["env"].map((each: Fields) => each["name"]),
+      );
       const unknown = [...config, ...pods].filter((name) => name.startsWith("LOADSWARM_") && !known.has(name));
-      assert.deepEqual(unknown.filter((name) => !ENVIRONMENT.includes(name)), []);
+      assert.deepEqual(
+        unknown.filter((name) => !ENVIRONMENT.includes(name)),
+        [],
+      );
     }
   });
 
   it("has all three probes on the port that takes no commands, and opens no other but the swarm's", () => {
     for (const { spec } of agents()) {
       const agent = containerOf(spec);
-      for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"]) assert.equal(agent[probe].httpGet.port, "health");
-      assert.deepEqual(agent["ports"].map((port: Fields) => port["containerPort"]), [7400, 7481]);
+      for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"])
+        assert.equal(agent[probe].httpGet.port, "health");
+      assert.deepEqual(
+        agent["ports"].map((port: Fields) => port["containerPort"]),
+        [7400, 7481],
+      );
     }
   });
 
@@ -183,14 +220,19 @@ describe("scaling", { skip }, () => {
 
 describe("overlays/dev", { skip }, () => {
   it("has what docs/kubernetes.md forwards to on kind, and its agents may load what is published there", () => {
-    const kind = readFileSync(join(K8S, "../docs/kubernetes.md"), "utf8").split("\n").find((line) => line.startsWith("| **kind**"))!;
+    const kind = readFileSync(join(K8S, "../docs/kubernetes.md"), "utf8")
+      .split("\n")
+      .find((line) => line.startsWith("| **kind**"))!;
     const all = objects("overlays/dev");
     assert.match(kind, /Forward `deployment\/loadswarm`/);
     find(all, "Deployment/loadswarm");
     const parsed = parsePlan(readFileSync(join(K8S, "..", / publish (\S+)`/.exec(kind)![1]!), "utf8"));
     assert.ok(parsed.ok);
     const allowed = find(all, "ConfigMap/loadswarm")["data"].LOADSWARM_ALLOW_TARGET;
-    assert.deepEqual(parsed.plan.targets.map((target) => new URL(target).hostname), [allowed]);
+    assert.deepEqual(
+      parsed.plan.targets.map((target) => new URL(target).hostname),
+      [allowed],
+    );
   });
 });
 
@@ -202,7 +244,10 @@ describe("an overlay of one's own", { skip }, () => {
     assert.deepEqual(all.flatMap(faultsOf), []);
     assert.match(find(all, "ConfigMap/loadswarm")["data"].LOADSWARM_ALLOW_TARGET, /shop\.example\.com/);
     for (const { spec } of agentsOf(all)) {
-      assert.deepEqual([containerOf(spec)["image"], containerOf(spec)["resources"].limits.cpu], ["REGISTRY/loadswarm:0.1.0", "15"]);
+      assert.deepEqual(
+        [containerOf(spec)["image"], containerOf(spec)["resources"].limits.cpu],
+        ["REGISTRY/loadswarm:0.1.0", "15"],
+      );
     }
   });
 });

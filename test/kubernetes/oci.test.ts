@@ -32,7 +32,10 @@ describe("an image is found by the name that a kubelet asks for, and by the one 
     ["registry:5000/tests/loadswarm:0.1.0", "registry:5000/tests/loadswarm:0.1.0"],
   ] as const) {
     it(name, () => {
-      assert.deepEqual(annotationsOf(name), { "org.opencontainers.image.ref.name": name, "io.containerd.image.name": full });
+      assert.deepEqual(annotationsOf(name), {
+        "org.opencontainers.image.ref.name": name,
+        "io.containerd.image.name": full,
+      });
     });
   }
 });

@@ -71,14 +71,29 @@ for (const ip of ["127.0.0.1", "::1"]) {
           assert.ok(healthUrl!.startsWith(`http://${host}:`));
           assert.equal((await fetch(`${healthUrl}/readyz`)).status, 200);
         }
-        const all = { executor: "constant-arrival-rate", rate: REQUESTS, duration: "1s", flow: [{ get: "/", name: "all" }] };
-        const plan = { name: "p", target: `http://${host}:${(target.address() as AddressInfo).port}`, scenarios: { all } };
-        const { run } = await ask<{ run: string }>(first, "/api/v1/runs", { method: "POST", body: JSON.stringify(plan) });
+        const all = {
+          executor: "constant-arrival-rate",
+          rate: REQUESTS,
+          duration: "1s",
+          flow: [{ get: "/", name: "all" }],
+        };
+        const plan = {
+          name: "p",
+          target: `http://${host}:${(target.address() as AddressInfo).port}`,
+          scenarios: { all },
+        };
+        const { run } = await ask<{ run: string }>(first, "/api/v1/runs", {
+          method: "POST",
+          body: JSON.stringify(plan),
+        });
         const summary = await until(async () => {
           const now = await ask<Summary>(second, `/api/v1/runs/${run}`);
           return now.state === "finished" ? now : null;
         });
-        assert.deepEqual([summary.iterations.scheduled, summary.requests.total, summary.agents.reported], [REQUESTS, hits, 2]);
+        assert.deepEqual(
+          [summary.iterations.scheduled, summary.requests.total, summary.agents.reported],
+          [REQUESTS, hits, 2],
+        );
         assert.ok(hits > 0);
       } finally {
         setServers(resolvers);

@@ -3,7 +3,16 @@
 
 import type { Fields } from "./manifest.ts";
 
-const VOLUMES = ["configMap", "csi", "downwardAPI", "emptyDir", "ephemeral", "persistentVolumeClaim", "projected", "secret"];
+const VOLUMES = [
+  "configMap",
+  "csi",
+  "downwardAPI",
+  "emptyDir",
+  "ephemeral",
+  "persistentVolumeClaim",
+  "projected",
+  "secret",
+];
 const SYSCTLS = [
   "kernel.shm_rmid_forced",
   "net.ipv4.ip_local_port_range",
@@ -27,8 +36,11 @@ export function refusalsOf(spec: Fields): string[] {
   for (const { name, ...source } of (spec["volumes"] ?? []) as Fields[]) {
     for (const kind of Object.keys(source)) if (!VOLUMES.includes(kind)) refusals.push(`volume ${name} is a ${kind}`);
   }
-  for (const { name } of (pod["sysctls"] ?? []) as Fields[]) if (!SYSCTLS.includes(name)) refusals.push(`sysctl ${name}`);
-  const containers: Fields[] = ["initContainers", "containers", "ephemeralContainers"].flatMap((each) => spec[each] ?? []);
+  for (const { name } of (pod["sysctls"] ?? []) as Fields[])
+    if (!SYSCTLS.includes(name)) refusals.push(`sysctl ${name}`);
+  const containers: Fields[] = ["initContainers", "containers", "ephemeralContainers"].flatMap(
+    (each) => spec[each] ?? [],
+  );
   for (const container of containers) {
     for (const refusal of ofContainer(container, pod)) refusals.push(`${container["name"]}: ${refusal}`);
   }

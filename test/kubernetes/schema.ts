@@ -79,7 +79,9 @@ function extract(file: string): Schemas {
 
 if (import.meta.main) {
   const schemas = extract(process.argv[2]!);
-  const lines = Object.entries(schemas.definitions).map(([name, schema]) => `  ${JSON.stringify(name)}: ${JSON.stringify(schema)}`);
+  const lines = Object.entries(schemas.definitions).map(
+    ([name, schema]) => `  ${JSON.stringify(name)}: ${JSON.stringify(schema)}`,
+  );
   const head = `"source": ${JSON.stringify(schemas.source)},\n"kinds": ${JSON.stringify(schemas.kinds)}`;
   process.stdout.write(`{\n${head},\n"definitions": {\n${lines.join(",\n")}\n}}\n`);
 }

@@ -5,7 +5,8 @@ import { describe, it } from "node:test";
 import { Cluster, clusterMissing } from "./cluster.ts";
 import { WalkThrough } from "./walk-through.ts";
 
-const unasked = process.env["LOADSWARM_KUBERNETES_TOOLS"] === undefined ? "LOADSWARM_KUBERNETES_TOOLS is not set" : null;
+const unasked =
+  process.env["LOADSWARM_KUBERNETES_TOOLS"] === undefined ? "LOADSWARM_KUBERNETES_TOOLS is not set" : null;
 
 describe("a real API server with 200 nodes", { skip: unasked ?? clusterMissing() ?? false }, () => {
   it("does everything that docs/kubernetes.md says, and refuses what it says is refused", async () => {

@@ -51,7 +51,8 @@ export class WalkThrough {
   }
 
   #ready(selector?: string, namespace?: string): number {
-    const isReady = ({ status }: Fields) => status.conditions?.some((each: Fields) => each["type"] === "Ready" && each["status"] === "True");
+    const isReady = ({ status }: Fields) =>
+      status.conditions?.some((each: Fields) => each["type"] === "Ready" && each["status"] === "True");
     return this.#pods(selector, namespace).filter(isReady).length;
   }
 
@@ -75,7 +76,12 @@ export class WalkThrough {
     assert.equal(this.#cluster.kubectl("create", "-f", file).code, 0);
     await this.#until(`${NODES + 3} nodes are ready`, () => {
       const { items } = this.#cluster.get("nodes") as { items: Fields[] };
-      return items.filter(({ status }) => status.conditions?.some((each: Fields) => each["type"] === "Ready" && each["status"] === "True")).length === NODES + 3;
+      return (
+        items.filter(({ status }) =>
+          status.conditions?.some((each: Fields) => each["type"] === "Ready" && each["status"] === "True"),
+        ).length ===
+        NODES + 3
+      );
     });
   }
 
@@ -105,7 +111,13 @@ export class WalkThrough {
   }
 
   #addresses(): number {
-    const { items } = this.#cluster.get("endpointslices", "-n", "loadswarm", "-l", "kubernetes.io/service-name=loadswarm") as { items: Fields[] };
+    const { items } = this.#cluster.get(
+      "endpointslices",
+      "-n",
+      "loadswarm",
+      "-l",
+      "kubernetes.io/service-name=loadswarm",
+    ) as { items: Fields[] };
     return items.flatMap((slice) => slice["endpoints"] as Fields[]).length;
   }
 
@@ -116,21 +128,37 @@ export class WalkThrough {
     await this.#until(`the headless Service has ${NODES + 50} addresses`, () => this.#addresses() === NODES + 50);
     this.#type("kubectl -n loadswarm scale daemonset/loadswarm --replicas=300", "refused");
     this.#type("kubectl label node other-0 loadswarm.io/pool=true");
-    await this.#until(`${NODES + 1} agents of the DaemonSet`, () => this.#ready("app.kubernetes.io/component=agent") === NODES + 1);
+    await this.#until(
+      `${NODES + 1} agents of the DaemonSet`,
+      () => this.#ready("app.kubernetes.io/component=agent") === NODES + 1,
+    );
     this.#type("kubectl label node other-0 loadswarm.io/pool-");
     await this.#until(`${NODES} again`, () => this.#pods("app.kubernetes.io/component=agent").length === NODES);
   }
 
   /** What is refused. */
   #refusals(): void {
-    const pod = { apiVersion: "v1", kind: "Pod", metadata: { name: "rogue", namespace: "loadswarm" }, spec: { hostNetwork: true, containers: [{ name: "rogue", image: "rogue" }] } };
+    const pod = {
+      apiVersion: "v1",
+      kind: "Pod",
+      metadata: { name: "rogue", namespace: "loadswarm" },
+      spec: { hostNetwork: true, containers: [{ name: "rogue", image: "rogue" }] },
+    };
     this.#file("rogue.json", pod);
     const { text } = this.#type(`kubectl apply -f ${this.#cluster.folder}/rogue.json`, "refused");
     assert.match(text, /violates PodSecurity "restricted/);
     const { spec } = this.#cluster.get("daemonset", "loadswarm", "-n", "loadswarm") as Fields;
     spec.template.spec.terminationGracePeriodSecond = 30;
-    this.#file("typo.json", { apiVersion: "apps/v1", kind: "DaemonSet", metadata: { name: "loadswarm", namespace: "loadswarm" }, spec });
-    this.#type(`kubectl apply --server-side --validate=strict --dry-run=server --force-conflicts -f ${this.#cluster.folder}/typo.json`, "refused");
+    this.#file("typo.json", {
+      apiVersion: "apps/v1",
+      kind: "DaemonSet",
+      metadata: { name: "loadswarm", namespace: "loadswarm" },
+      spec,
+    });
+    this.#type(
+      `kubectl apply --server-side --validate=strict --dry-run=server --force-conflicts -f ${this.#cluster.folder}/typo.json`,
+      "refused",
+    );
     this.#type("kubectl auth can-i --list --as=system:serviceaccount:loadswarm:loadswarm -n loadswarm");
     this.#type("kubectl auth can-i get pods --as=system:serviceaccount:loadswarm:loadswarm -n loadswarm", "refused");
   }
@@ -146,19 +174,29 @@ export class WalkThrough {
     this.#type(`kubectl drain ${node} --ignore-daemonsets --delete-emptydir-data --timeout=120s`);
     await this.#until("50 extra agents are ready, none there", () => {
       const pods = this.#pods("app.kubernetes.io/component=extra");
-      return this.#ready("app.kubernetes.io/component=extra") === 50 && pods.every((pod) => pod["spec"].nodeName !== node);
+      return (
+        this.#ready("app.kubernetes.io/component=extra") === 50 && pods.every((pod) => pod["spec"].nodeName !== node)
+      );
     });
     this.#type(`kubectl uncordon ${node}`);
   }
 
   /** Helm: the same in a namespace of its own, as a Deployment. */
   async #helm(): Promise<void> {
-    const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "second", labels: { "pod-security.kubernetes.io/enforce": "restricted" } } };
+    const namespace = {
+      apiVersion: "v1",
+      kind: "Namespace",
+      metadata: { name: "second", labels: { "pod-security.kubernetes.io/enforce": "restricted" } },
+    };
     this.#file("second.json", namespace);
     this.#type(`kubectl apply -f ${this.#cluster.folder}/second.json`);
-    this.#type(`helm install loadswarm ${K8S}/chart -n second --set agents.mode=deployment --set agents.replicas=5 --set priorityClass=true`);
+    this.#type(
+      `helm install loadswarm ${K8S}/chart -n second --set agents.mode=deployment --set agents.replicas=5 --set priorityClass=true`,
+    );
     await this.#until("5 agents are ready", () => this.#ready("app.kubernetes.io/name=loadswarm", "second") === 5);
-    this.#type(`helm upgrade loadswarm ${K8S}/chart -n second --set agents.mode=deployment --set agents.replicas=8 --set priorityClass=true`);
+    this.#type(
+      `helm upgrade loadswarm ${K8S}/chart -n second --set agents.mode=deployment --set agents.replicas=8 --set priorityClass=true`,
+    );
     await this.#until("8 agents are ready", () => this.#ready("app.kubernetes.io/name=loadswarm", "second") === 8);
     this.#type("helm uninstall loadswarm -n second");
     this.#type("kubectl delete namespace second --timeout=120s");

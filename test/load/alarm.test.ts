@@ -9,7 +9,9 @@ import { planOf, rate, run, scenario, startTarget, step } from "./support.ts";
 
 suite("alarms of a pacer thread", () => {
   const alarms = allocateAlarms(2);
-  const pacer = new Worker(new URL("../../node/load/thread.mjs", import.meta.url), { workerData: { isPacer: true, alarms } });
+  const pacer = new Worker(new URL("../../node/load/thread.mjs", import.meta.url), {
+    workerData: { isPacer: true, alarms },
+  });
   after(() => pacer.terminate());
 
   /** Sets the alarm and resolves to the time at which it rang. */

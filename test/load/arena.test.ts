@@ -46,14 +46,20 @@ test("the reader sees what the writer counted, each thing in its own place", () 
   const totals = reader.totals();
   const [untouched, , detail] = reader.details();
   assert.deepEqual(detail!.outcomes, [0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0]);
-  assert.deepEqual(detail!.errors.flatMap((count, kind) => (count > 0 ? [[kind, count]] : [])), [[4, 1]]);
+  assert.deepEqual(
+    detail!.errors.flatMap((count, kind) => (count > 0 ? [[kind, count]] : [])),
+    [[4, 1]],
+  );
   assert.deepEqual([detail!.failedDuration.sum, untouched!.failedDuration.sum], [40, 0]);
   const [first, second] = totals.scenarios;
   assert.deepEqual([first!.scheduled, first!.started, first!.dropped], [2, 0, [1, 0, 0, 1, 0]]);
   assert.deepEqual([second!.scheduled, second!.started, second!.dropped], [2, 2, [0, 0, 0, 0, 0]]);
   assert.deepEqual([second!.completed, second!.interrupted], [1, 1]);
   assert.deepEqual([second!.pacing.sum, second!.iterationDuration.sum], [2, 20]);
-  assert.deepEqual(second!.phases.map(({ sum }) => sum), [1, 2, 3, 17, 5]);
+  assert.deepEqual(
+    second!.phases.map(({ sum }) => sum),
+    [1, 2, 3, 17, 5],
+  );
   assert.deepEqual(second!.phases.map(sketchCount), [3, 3, 3, 3, 2]);
   assert.deepEqual(first!.phases, emptyTotals(SHAPE).scenarios[0]!.phases);
   const counted = totals.steps[2]!;
@@ -70,7 +76,10 @@ test("the reader sees what the writer counted, each thing in its own place", () 
     [0, 1],
     [200, 2],
   ]);
-  assert.deepEqual(totals.errors, ERROR_KINDS.map((kind) => (kind === "tls" ? 1 : 0)));
+  assert.deepEqual(
+    totals.errors,
+    ERROR_KINDS.map((kind) => (kind === "tls" ? 1 : 0)),
+  );
   assert.equal(reader.overall().sum, 70);
   assert.deepEqual(
     [0, 1, 2].map((index) => reader.interval(index)),

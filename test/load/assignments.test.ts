@@ -61,7 +61,10 @@ test("a run that is stopped is over though some of its scenarios have yet to beg
   engine.assign({ ...assignment, endAtMs: swarmNow() });
   await until("the last report", () => harness.snapshots.some(({ done }) => done));
   const { totals } = await harness.done;
-  assert.deepEqual(totals.scenarios.slice(1).map(({ scheduled }) => scheduled), [0, 0, 0]);
+  assert.deepEqual(
+    totals.scenarios.slice(1).map(({ scheduled }) => scheduled),
+    [0, 0, 0],
+  );
 });
 
 test("another start, or plan with it, that wins before either has come replaces the first; one that comes later changes nothing", async () => {

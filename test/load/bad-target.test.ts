@@ -37,24 +37,51 @@ const ROWS: readonly (readonly [string, () => Server, ErrorKind, boolean?])[] = 
   ["never answers", () => createServer(), "timeout"],
   ["answers 1 GB", () => onRequest(gigabyte), "timeout"],
   ["answers 1 GB where the plan reads the body", () => onRequest(gigabyte), "too_large", true],
-  ["answers garbage", () => onRequest((socket) => socket.write(Buffer.from("\x00\x01garbage\xff\r\n\r\n", "latin1"))), "protocol"],
-  ["closes in the middle of a body", () => onRequest((socket) => socket.end(`${HEAD}content-length: 100\r\n\r\nabc`)), "reset"],
-  ["sends 10,000 headers", () => onRequest((socket) => socket.write(`${HEAD}${fields}content-length: 2\r\n\r\nok`)), "protocol"],
-  ["flips to another protocol", () => onRequest((socket) => socket.write("HTTP/1.1 101 Switching Protocols\r\nupgrade: h2c\r\n\r\n")), "protocol"],
+  [
+    "answers garbage",
+    () => onRequest((socket) => socket.write(Buffer.from("\x00\x01garbage\xff\r\n\r\n", "latin1"))),
+    "protocol",
+  ],
+  [
+    "closes in the middle of a body",
+    () => onRequest((socket) => socket.end(`${HEAD}content-length: 100\r\n\r\nabc`)),
+    "reset",
+  ],
+  [
+    "sends 10,000 headers",
+    () => onRequest((socket) => socket.write(`${HEAD}${fields}content-length: 2\r\n\r\nok`)),
+    "protocol",
+  ],
+  [
+    "flips to another protocol",
+    () => onRequest((socket) => socket.write("HTTP/1.1 101 Switching Protocols\r\nupgrade: h2c\r\n\r\n")),
+    "protocol",
+  ],
   ["speaks first", () => createServer((socket) => socket.write("220 smtp.test ready\r\n")), "protocol"],
-  ["answers slowly for ever", () => onRequest((socket) => {
-    const timer = setInterval(() => socket.write("x"), 20);
-    socket.on("close", () => clearInterval(timer));
-    socket.write(HEAD);
-  }), "timeout"],
+  [
+    "answers slowly for ever",
+    () =>
+      onRequest((socket) => {
+        const timer = setInterval(() => socket.write("x"), 20);
+        socket.on("close", () => clearInterval(timer));
+        socket.write(HEAD);
+      }),
+    "timeout",
+  ],
 ];
 
 /** Iterations that ask the bad target first and a good one then. */
 async function attack(origin: string, readsBody: boolean) {
   await using good = await startTarget();
   const checks = readsBody ? [{ name: "b", kind: "body" as const, contains: "x" }] : [];
-  const flow = [step(`${origin}/{{ iterationInTest }}`, { timeoutMs: TIMEOUT_MS, checks }), step(`${good.url}/{{ iterationInTest }}`)];
-  const plan = { ...planOf(origin, scenario(rate(PER_SECOND, PER_SECOND, LASTS_MS), flow)), targets: [origin, good.url] };
+  const flow = [
+    step(`${origin}/{{ iterationInTest }}`, { timeoutMs: TIMEOUT_MS, checks }),
+    step(`${good.url}/{{ iterationInTest }}`),
+  ];
+  const plan = {
+    ...planOf(origin, scenario(rate(PER_SECOND, PER_SECOND, LASTS_MS), flow)),
+    targets: [origin, good.url],
+  };
   const before = process.memoryUsage().rss;
   const { last, faults } = await run(plan);
   return { ...last.totals, faults, seen: good.seen, grownBytes: process.memoryUsage().rss - before };
@@ -74,7 +101,8 @@ function holds({ scenarios, steps, errors, faults, seen, grownBytes }: Attack, k
   assert.deepEqual([then.requests, then.failed, new Set(seen).size, seen.length], [started, 0, started, started]);
   // A timeout is a latency like any other, from the moment the request was due; a failure at once is none.
   assert.equal(sketchCount(bad.latency), kind === "timeout" ? started : 0);
-  if (kind === "timeout") assert.ok(bad.latency.min >= TIMEOUT_MS && bad.latency.min >= bad.duration.min, String(bad.latency.min));
+  if (kind === "timeout")
+    assert.ok(bad.latency.min >= TIMEOUT_MS && bad.latency.min >= bad.duration.min, String(bad.latency.min));
   assert.ok(grownBytes < MEMORY_BYTES, `${grownBytes} bytes`);
 }
 
@@ -94,8 +122,13 @@ suite("a target that", () => {
 
   test("comes back: failures end, without anybody doing anything", async () => {
     let asked = 0;
-    await using target = await listen(onRequest((socket) => void (++asked <= 5 ? socket.resetAndDestroy() : socket.write(OK))));
+    await using target = await listen(
+      onRequest((socket) => void (++asked <= 5 ? socket.resetAndDestroy() : socket.write(OK))),
+    );
     const { scenarios, steps, errors } = await attack(target.origin, false);
-    assert.deepEqual([steps[0]!.requests, steps[0]!.failed, errors[ERROR_KINDS.indexOf("reset")]], [scenarios[0]!.started, 5, 5]);
+    assert.deepEqual(
+      [steps[0]!.requests, steps[0]!.failed, errors[ERROR_KINDS.indexOf("reset")]],
+      [scenarios[0]!.started, 5, 5],
+    );
   });
 });

@@ -132,7 +132,10 @@ test("a body is asked for only if something reads it", () => {
 
 test("the expected statuses are those of the status checks, and all of them have to agree", () => {
   const expected = (...sets: number[][]) => {
-    const { evaluation } = evaluate({}, sets.map((anyOf) => ({ name: "s", kind: "status", anyOf })));
+    const { evaluation } = evaluate(
+      {},
+      sets.map((anyOf) => ({ name: "s", kind: "status", anyOf })),
+    );
     return [200, 201, 202, 404].filter((status) => evaluation.isExpected({ status } as Exchange));
   };
   assert.deepEqual(expected(), [200, 201, 202]);
@@ -142,7 +145,8 @@ test("the expected statuses are those of the status checks, and all of them have
 
 test("a code of gRPC is the expected one, not only one with the same status; an answer without any is none", () => {
   const { evaluation } = evaluate({}, [{ name: "s", kind: "status", anyOf: [400, 503], grpc: [11, 14] }]);
-  const as = (status: number, code: string | null) => evaluation.isExpected({ status, header: () => code } as unknown as Exchange);
+  const as = (status: number, code: string | null) =>
+    evaluation.isExpected({ status, header: () => code } as unknown as Exchange);
   assert.deepEqual([as(400, "11"), as(400, "3"), as(503, "14"), as(503, null)], [true, false, true, false]);
 });
 

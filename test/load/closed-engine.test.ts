@@ -38,7 +38,10 @@ suite("closed model", { concurrency: 3 }, () => {
     await run({ ...plan, data: { ids: { fields: ["id"], rows } } }, { workers: 2 });
     for (const vu of [0, 1, 2]) {
       const taken = numbersOf(target.seen.filter((url) => url.startsWith(`/${vu}/`)));
-      assert.deepEqual(taken, taken.map((_, n) => (vu + 3 * n) % 12));
+      assert.deepEqual(
+        taken,
+        taken.map((_, n) => (vu + 3 * n) % 12),
+      );
       assert.ok(taken.length > 1, `user ${vu} started ${taken.length}`);
     }
   });

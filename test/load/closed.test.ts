@@ -54,7 +54,14 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate) {
     get size() {
       return open.size;
     },
-    start(_k: number, vu: number, _intended: null, onEnd: (iteration: Iteration) => void, _startMs: number, row: number) {
+    start(
+      _k: number,
+      vu: number,
+      _intended: null,
+      onEnd: (iteration: Iteration) => void,
+      _startMs: number,
+      row: number,
+    ) {
       started.push(vu);
       rows.push(row);
       open.set(vu, onEnd);
@@ -105,7 +112,11 @@ test("users that have moved to another worker are forgotten once they have nothi
 test("a number of users that is changed is followed up and down, with the iterations under way ended by themselves", () => {
   const { load, turn, end, started, open } = setUp(constant(4, 10_000), gateOf());
   turn(10);
-  const factors = [{ fromMs: 100, factor: 1.5 }, { fromMs: 200, factor: 0.01 }, { fromMs: 300, factor: 0 }];
+  const factors = [
+    { fromMs: 100, factor: 1.5 },
+    { fromMs: 200, factor: 0.01 },
+    { fromMs: 300, factor: 0 },
+  ];
   load.retarget({ factors, segments: [{ fromMs: 0, stripe: ALL }], dealt: ALL, endAtMs: 10_000 });
   turn(100);
   assert.deepEqual(started, [0, 1, 2, 3, 4, 5]);
@@ -121,7 +132,10 @@ test("a number of users that is changed is followed up and down, with the iterat
 
 test("rows are taken in turn by as many users as there are", () => {
   const { load, turn, end, open, rows } = setUp(constant(2, 10_000), gateOf());
-  const factors = [{ fromMs: 100, factor: 2 }, { fromMs: 200, factor: 1 }];
+  const factors = [
+    { fromMs: 100, factor: 2 },
+    { fromMs: 200, factor: 1 },
+  ];
   load.retarget({ factors, segments: [{ fromMs: 0, stripe: ALL }], dealt: ALL, endAtMs: 10_000 });
   const roundAt = (nowMs: number): number[] => {
     rows.length = 0;
@@ -131,7 +145,10 @@ test("rows are taken in turn by as many users as there are", () => {
   };
   for (const atMs of [10, 20, 100, 110, 200]) roundAt(atMs);
   const [first, second] = [roundAt(210), roundAt(220)];
-  assert.deepEqual(second, first.map((row) => row + 2));
+  assert.deepEqual(
+    second,
+    first.map((row) => row + 2),
+  );
 });
 
 test("no user starts an iteration while the gate is shut, and each starts one when it opens", () => {
@@ -198,7 +215,10 @@ test("users that still wait after some have found room are not missed anew", () 
 
 test("a gate that shuts in the middle of a batch stops it there", () => {
   let asked = 0;
-  const { turn, started } = setUp(constant(5, 10_000), gateOf(() => ++asked !== 3));
+  const { turn, started } = setUp(
+    constant(5, 10_000),
+    gateOf(() => ++asked !== 3),
+  );
   assert.equal(turn(10), false);
   assert.deepEqual(started, [0, 1]);
   turn(20);
@@ -217,7 +237,10 @@ test("users that are ramped away while the gate is shut are gone when it opens, 
     ],
     gracefulRampDownMs: 50,
   };
-  const { turn, end, started, open } = setUp(ramp, gateOf(() => !shut));
+  const { turn, end, started, open } = setUp(
+    ramp,
+    gateOf(() => !shut),
+  );
   turn(10);
   shut = true;
   end(0);

@@ -29,7 +29,12 @@ async function startSink(onMessage: (k: number, open: number) => void = () => {}
 }
 
 const planFor = (origin: string, durationMs: number) =>
-  planOf(origin, scenario({ ...rate(PER_SECOND, PER_SECOND, durationMs), connections: CONNECTIONS } as ReturnType<typeof rate>, [{ ...MESSAGE, url: origin }]));
+  planOf(
+    origin,
+    scenario({ ...rate(PER_SECOND, PER_SECOND, durationMs), connections: CONNECTIONS } as ReturnType<typeof rate>, [
+      { ...MESSAGE, url: origin },
+    ]),
+  );
 
 test("every connection has its turn in each round, whichever load thread it is in", async () => {
   const { messages, target } = await startSink();
@@ -44,7 +49,9 @@ test("every connection has its turn in each round, whichever load thread it is i
 test("a user that another agent takes over leaves no connection behind", async () => {
   const open = new Set<number>();
   // From half a second after the change until as long before the end.
-  const { messages, target } = await startSink((k, count) => k >= 1.5 * PER_SECOND && k < 2 * PER_SECOND && open.add(count));
+  const { messages, target } = await startSink(
+    (k, count) => k >= 1.5 * PER_SECOND && k < 2 * PER_SECOND && open.add(count),
+  );
   await using _ = target;
   await using left = startEngine({ member: "left" });
   await using right = startEngine({ member: "right" });
@@ -52,7 +59,13 @@ test("a user that another agent takes over leaves no connection behind", async (
   const base = assignmentOf(planFor(target.origin, 2_500), 200);
   const fromMs = base.startAtMs + 1_000;
   const [half, other] = cut([1, 1]);
-  left.engine.assign({ ...base, segments: [{ fromMs: base.startAtMs, stripe: ALL }, { fromMs, stripe: half! }] });
+  left.engine.assign({
+    ...base,
+    segments: [
+      { fromMs: base.startAtMs, stripe: ALL },
+      { fromMs, stripe: half! },
+    ],
+  });
   right.engine.assign({ ...base, segments: [{ fromMs, stripe: other! }] });
   await Promise.all([left.done, right.done]);
   assert.deepEqual([...open], [CONNECTIONS]);

@@ -101,13 +101,19 @@ test("a thread that is being replaced starts nothing; its successor is judged by
 test("a report says how many seconds of each interval were judged, and how, by the worst of the threads", () => {
   const report = new RunReport("run", "agent", plan, 1_000_000);
   const threads = [report.addArena(), report.addArena()].map(({ arena }) => ({ arena, thread: busy(0.1) }));
-  const marks = () => report.snapshot(1_003_999, true).points.map(({ judged, strained, bottleneck }) => [judged, strained, bottleneck]);
+  const marks = () =>
+    report.snapshot(1_003_999, true).points.map(({ judged, strained, bottleneck }) => [judged, strained, bottleneck]);
   report.diagnose(threads, 1_000_999);
   starts(threads[1]!.arena, 50, 4);
   report.diagnose(threads, 1_001_999);
   drop(threads[0]!.arena, "late");
   report.diagnose(threads, 1_002_999);
-  assert.deepEqual(marks(), [[1, 0, 0], [1, 1, 0], [1, 0, 1], [0, 0, 0]]);
+  assert.deepEqual(marks(), [
+    [1, 0, 0],
+    [1, 1, 0],
+    [1, 0, 1],
+    [0, 0, 0],
+  ]);
   report.diagnose(threads, 1_002_999);
   assert.deepEqual(marks()[2], [2, 0, 1], "a good second does not make good a bad one");
   assert.equal(report.measure({} as never).threads.length, 2);

@@ -53,7 +53,9 @@ suite("load engine", { concurrency: 3 }, () => {
     const hanging = `${"a".repeat(40)}!`;
     await using target = await startTarget((_, response) => response.end(hanging));
     const captures = [{ variable: "x", source: { kind: "regex" as const, pattern: "(a+)+$" } }];
-    const { last, snapshots, faults } = await run(planOf(target.url, scenario(rate(4, 4, 500), [{ ...COUNTED, captures }])));
+    const { last, snapshots, faults } = await run(
+      planOf(target.url, scenario(rate(4, 4, 500), [{ ...COUNTED, captures }])),
+    );
     assert.match(String(faults[0]?.message), /crashed and is replaced: it hung/);
     assert.deepEqual([first(last).scheduled, first(last).started], [2, target.seen.length]);
     assertBalanced(snapshots);

@@ -127,7 +127,16 @@ test("a target receives what was meant, at the path, query, body and host that w
   const shape = shapeOf(plan);
   const arena = new Arena(shape, allocateArena(shape));
   const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }));
-  const context = { scenario: 0, run: "r", flow: compileFlows(plan)[0]!, arena, driver, counts: new OpenCount(), gate: gateOf(), intervalOf: () => 0 };
+  const context = {
+    scenario: 0,
+    run: "r",
+    flow: compileFlows(plan)[0]!,
+    arena,
+    driver,
+    counts: new OpenCount(),
+    gate: gateOf(),
+    intervalOf: () => 0,
+  };
   await new Promise((ended) => new Iteration(context, 0, 0, null, ended).begin());
   driver.close();
 
@@ -139,12 +148,21 @@ test("a target receives what was meant, at the path, query, body and host that w
   assert.deepEqual([asked.pathname, ...asked.searchParams], ["/q", ["v", meant], ["n", "42"]]);
   assert.deepEqual(JSON.parse(json!.body), { v: NASTY, n: "42" });
   assert.deepEqual(JSON.parse(body!.body), { v: NASTY, n: 42 });
-  assert.deepEqual([...new URLSearchParams(form!.body)], [["v", meant], ["n", "42"]]);
+  assert.deepEqual(
+    [...new URLSearchParams(form!.body)],
+    [
+      ["v", meant],
+      ["n", "42"],
+    ],
+  );
   assert.equal(plain!.body, `<${meant}>`);
   // The request before it is missing: its header would have held a line break.
   assert.equal(next!.url, "/next?p=a%20b");
   assert.deepEqual(more, []);
   assert.deepEqual(new Set(received.map(({ host }) => host)), new Set([new URL(target.url).host]));
   const totals = arena.totals();
-  assert.deepEqual(totals.steps.map(({ failed }) => failed), [0, 0, 0, 0, 0, 0, 0, 1, 0]);
+  assert.deepEqual(
+    totals.steps.map(({ failed }) => failed),
+    [0, 0, 0, 0, 0, 0, 0, 1, 0],
+  );
 });

@@ -34,7 +34,8 @@ describe("a shape made to be misread", () => {
       const random = new Random(1);
       const oracle = new Oracle();
       for (let i = 0; i < CUTS; i++) {
-        const pieces = i === 0 ? [whole] : i === 1 ? Array.from(whole, (octet) => Buffer.of(octet)) : cut(random, whole);
+        const pieces =
+          i === 0 ? [whole] : i === 1 ? Array.from(whole, (octet) => Buffer.of(octet)) : cut(random, whole);
         const outcome = ours({ method: "GET", pieces });
         assert.deepEqual([outcome.error, outcome.body, outcome.kept], [error, body ?? "", kept], `cut ${i}`);
         compare(oracle, { method: "GET", pieces });

@@ -10,7 +10,11 @@ const ANYWHERE: GuardPolicy = { allow: ["0.0.0.0/0", "::/0"] };
 
 /** Resolves every name to these addresses. */
 function resolvesTo(...addresses: string[]): Resolve {
-  return (_, done) => done(null, addresses.map((address) => ({ address, family: address.includes(":") ? 6 : 4 })));
+  return (_, done) =>
+    done(
+      null,
+      addresses.map((address) => ({ address, family: address.includes(":") ? 6 : 4 })),
+    );
 }
 
 /** What the guard lets `net.connect` connect to, or the kind of its refusal. */
@@ -129,7 +133,9 @@ test("connections that are opened together share a look-up and spread over the a
   const told: unknown[] = [];
   const lookUpAll = (host: string) =>
     guard.lookup(host, { all: true }, (error, all) => {
-      told.push(error instanceof RequestError ? error.kind : Array.isArray(all) && all.map(({ address }) => address).join(" "));
+      told.push(
+        error instanceof RequestError ? error.kind : Array.isArray(all) && all.map(({ address }) => address).join(" "),
+      );
     });
   const answer = (...addresses: string[]) => resolvesTo(...addresses)("", pending.shift()!);
   for (const host of ["a.test", "a.test", "b.test", "a.test"]) lookUpAll(host);

@@ -71,7 +71,16 @@ function iterate(flow: readonly Step[], answers: Record<string, Answer>, open = 
   const arena = new Arena(shape, allocateArena(shape));
   const driver = new FakeDriver(answers);
   const counts = new OpenCount();
-  const context = { scenario: 0, run: "r", flow: compileFlows(plan)[0]!, arena, driver, counts, gate, intervalOf: () => 0 };
+  const context = {
+    scenario: 0,
+    run: "r",
+    flow: compileFlows(plan)[0]!,
+    arena,
+    driver,
+    counts,
+    gate,
+    intervalOf: () => 0,
+  };
   let ends = 0;
   const iteration = new Iteration(context, 3, 1, open ? monotonicMs() - 5 : null, () => ends++);
   iteration.begin();
@@ -79,7 +88,13 @@ function iterate(flow: readonly Step[], answers: Record<string, Answer>, open = 
     assert.ok(ends <= 1, "ended twice");
     if (ends === 1) assert.equal(counts.requests, 0, "requests in flight after the end");
     const inFlight = counts.requests;
-    return { inFlight, totals: arena.totals(), paths: driver.requests.map(({ path }) => path), iteration, ended: ends === 1 };
+    return {
+      inFlight,
+      totals: arena.totals(),
+      paths: driver.requests.map(({ path }) => path),
+      iteration,
+      ended: ends === 1,
+    };
   };
 }
 
@@ -119,7 +134,14 @@ for (const [where, next] of Object.entries({
     assert.ok(ended);
     assert.equal(totals.scenarios[0]!.completed, 1);
     assert.equal(errorsOf(totals)["capture"], 1);
-    assert.deepEqual(totals.steps.map(({ requests, failed }) => [requests, failed]), [[1, 0], [1, 1], [0, 0]]);
+    assert.deepEqual(
+      totals.steps.map(({ requests, failed }) => [requests, failed]),
+      [
+        [1, 0],
+        [1, 1],
+        [0, 0],
+      ],
+    );
     assert.deepEqual(totals.checks, [{ passed: 0, failed: 1 }]);
   });
 }
@@ -255,7 +277,10 @@ test("a request that the driver holds back waits at the gate and is sent anew, c
   assert.deepEqual(outcome().paths, ["/open", "/open"]);
   outcome().iteration.onSettled(exchangeOf({}));
   assert.deepEqual(outcome().paths, ["/open", "/open", "/b"]);
-  assert.deepEqual(outcome().totals.steps.map(({ requests }) => requests), [1, 1]);
+  assert.deepEqual(
+    outcome().totals.steps.map(({ requests }) => requests),
+    [1, 1],
+  );
   assert.ok(outcome().ended);
 });
 

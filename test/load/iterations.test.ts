@@ -31,7 +31,12 @@ const range = (length: number) => Array.from({ length }, (_, i) => i);
 const sorted = (numbers: readonly number[]) => numbers.toSorted((a, b) => a - b);
 
 /** Iterations that end when the test says so. */
-function setUp(executor: IterationsExecutor, gate: Gate = gateOf(), progress = allocateProgress(executor), diesAt = Number.POSITIVE_INFINITY) {
+function setUp(
+  executor: IterationsExecutor,
+  gate: Gate = gateOf(),
+  progress = allocateProgress(executor),
+  diesAt = Number.POSITIVE_INFINITY,
+) {
   const shape = shapeOf(planOf("http://127.0.0.1", scenario(executor, [COUNTED])));
   const arena = new Arena(shape, allocateArena(shape));
   const open = new Map<number, (iteration: Iteration) => void>();
@@ -50,7 +55,18 @@ function setUp(executor: IterationsExecutor, gate: Gate = gateOf(), progress = a
     },
   } as unknown as InFlight;
   const span = { startMs: 0, endMs: executor.maxDurationMs, hardEndMs: executor.maxDurationMs + 1_000 };
-  const common = { scenario: 0, executor, span, dealt: ALL, progress, arena, inFlight, worker, gate, clock: { swarmOf: () => clock.nowMs } };
+  const common = {
+    scenario: 0,
+    executor,
+    span,
+    dealt: ALL,
+    progress,
+    arena,
+    inFlight,
+    worker,
+    gate,
+    clock: { swarmOf: () => clock.nowMs },
+  };
   const load = new IterationsLoad({ ...common, intervalAt: () => 0 });
   const end = (vu: number): void => {
     const onEnd = open.get(vu)!;
@@ -72,7 +88,10 @@ function setUp(executor: IterationsExecutor, gate: Gate = gateOf(), progress = a
 test("a user that is fast takes more of the shared iterations, and none is taken twice", () => {
   const { load, turn, end, started, drops } = setUp(shared(3, 8));
   turn(1);
-  assert.deepEqual(started.map(({ vu }) => vu), [0, 1, 2]);
+  assert.deepEqual(
+    started.map(({ vu }) => vu),
+    [0, 1, 2],
+  );
   for (let i = 0; i < 5; i++) end(1);
   assert.equal(started.filter(({ vu }) => vu === 1).length, 6);
   for (const vu of [0, 1, 2]) end(vu);
@@ -87,7 +106,10 @@ test("every user has its own iterations, however fast it is", () => {
   turn(1);
   for (const vu of [0, 0, 1, 1, 2]) end(vu);
   turn(2);
-  assert.deepEqual(started.map(({ vu }) => vu), [0, 1, 2, 0, 1, 2]);
+  assert.deepEqual(
+    started.map(({ vu }) => vu),
+    [0, 1, 2, 0, 1, 2],
+  );
   assert.equal(load.isOver(2), false);
   end(2);
   turn(3);
@@ -123,7 +145,7 @@ for (const [executor, left] of [
     first.end(0);
     const second = setUp(executor, gateOf(), first.progress);
     second.turn(2);
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       more = second.open.size > 0;
       for (const vu of Array.from(second.open.keys())) second.end(vu);
     }
@@ -189,7 +211,10 @@ test("users beyond what a worker can hold start when others have done theirs", (
   for (const vu of [0, 0, 1, 1]) end(vu);
   worker.inFlight = open.size;
   turn(3, 2);
-  assert.deepEqual(started.slice(-2).map(({ vu }) => vu), [IN_FLIGHT_PER_WORKER, IN_FLIGHT_PER_WORKER + 1]);
+  assert.deepEqual(
+    started.slice(-2).map(({ vu }) => vu),
+    [IN_FLIGHT_PER_WORKER, IN_FLIGHT_PER_WORKER + 1],
+  );
   worker.inFlight = 0;
   for (let nowMs = 4; !load.isOver(nowMs) && nowMs < 100; nowMs++) {
     for (const vu of Array.from(open.keys())) end(vu);
@@ -258,7 +283,10 @@ for (const [what, lease, isMine] of [
 
 for (const taken of [0, 2]) {
   test(`a thread that takes the place of one that had begun ${taken} does the rest, whatever the lease was since`, () => {
-    const before = setUp(shared(2, 4), gateOf(() => taken > 0));
+    const before = setUp(
+      shared(2, 4),
+      gateOf(() => taken > 0),
+    );
     before.turn(1);
     assert.equal(before.started.length, taken);
     const { turn, end, load, ledger } = setUp(shared(2, 4), gateOf(), before.progress);
@@ -301,7 +329,10 @@ suite("iterations in threads", { concurrency: 3 }, () => {
     const totals = (await Promise.all(agents.map(({ done }) => done))).map(first);
     await Promise.all(agents.map(({ engine }) => engine.close()));
     assert.deepEqual(numbersOf(target.seen), range(400));
-    assert.equal(totals.reduce((sum, { scheduled }) => sum + scheduled, 0), 400);
+    assert.equal(
+      totals.reduce((sum, { scheduled }) => sum + scheduled, 0),
+      400,
+    );
   });
 
   test("a crashed thread is replaced: no iteration is started twice and none is forgotten", async () => {
@@ -325,7 +356,10 @@ suite("iterations in threads", { concurrency: 3 }, () => {
     const numbers = numbersOf(target.seen);
     assert.equal(new Set(numbers).size, numbers.length);
     // Those in flight when the thread died may not have reached the target.
-    assert.ok(numbers.length >= 200 - interrupted && interrupted <= 4, `${numbers.length} seen, ${interrupted} interrupted`);
+    assert.ok(
+      numbers.length >= 200 - interrupted && interrupted <= 4,
+      `${numbers.length} seen, ${interrupted} interrupted`,
+    );
   });
 
   test("what is not done by maxDuration is dropped by that name, and what is in flight has its graceful stop", async () => {

@@ -7,7 +7,18 @@ import { spawnThread } from "../../node/load/threads.ts";
 import { DROP_REASONS } from "../../node/metrics/results.ts";
 import type { Executor, Step } from "../../node/plan/types.ts";
 import type { Stripe } from "../../node/plan/stripe.ts";
-import { ALL, assignmentOf, type Harness, planOf, rate, scenario, startEngine, startTarget, step, swarmNow } from "./support.ts";
+import {
+  ALL,
+  assignmentOf,
+  type Harness,
+  planOf,
+  rate,
+  scenario,
+  startEngine,
+  startTarget,
+  step,
+  swarmNow,
+} from "./support.ts";
 import { forkStoppable } from "./stoppable-process.ts";
 
 const COUNTED = step("/k/{{ iterationInTest }}");
@@ -32,7 +43,9 @@ async function startCounting() {
 
 /** Resolves when all threads have heard what was told before: a run that was over before it began has ended in them. */
 async function heard({ engine, done }: Harness): Promise<void> {
-  engine.assign(assignmentOf(planOf("http://127.0.0.1:1", scenario(rate(1, 1, 1_000), [])), 0, { run: "over", endAtMs: 0 }));
+  engine.assign(
+    assignmentOf(planOf("http://127.0.0.1:1", scenario(rate(1, 1, 1_000), [])), 0, { run: "over", endAtMs: 0 }),
+  );
   await done;
 }
 
@@ -139,14 +152,18 @@ suite("leases", { concurrency: 3 }, () => {
     assert.equal(totals.scenarios[0]!.started, target.seen.length);
   });
 
-  test("a thread that sleeps until a start far ahead is awake when swarm time steps there", { timeout: 20_000 }, async () => {
-    await using target = await startCounting();
-    await using harness = startEngine();
-    harness.engine.assign(assignmentOf(planOf(target.url, scenario(rate(100, 100, 60_000), [COUNTED])), 50_000));
-    await heard(harness);
-    harness.engine.setClockOffset(50_000);
-    await target.sees(20);
-  });
+  test(
+    "a thread that sleeps until a start far ahead is awake when swarm time steps there",
+    { timeout: 20_000 },
+    async () => {
+      await using target = await startCounting();
+      await using harness = startEngine();
+      harness.engine.assign(assignmentOf(planOf(target.url, scenario(rate(100, 100, 60_000), [COUNTED])), 50_000));
+      await heard(harness);
+      harness.engine.setClockOffset(50_000);
+      await target.sees(20);
+    },
+  );
 
   test("a share that comes after a thread has crashed without one is offered", { timeout: 20_000 }, async () => {
     const spawned: Worker[] = [];
@@ -156,7 +173,8 @@ suite("leases", { concurrency: 3 }, () => {
       return spawned.at(-1)!;
     });
     const assignment = assignmentOf(planOf(target.url, scenario(rate(100, 100, 60_000), [COUNTED])), 0);
-    const share = (stripe: Stripe) => harness.engine.assign({ ...assignment, segments: [{ fromMs: assignment.startAtMs, stripe }] });
+    const share = (stripe: Stripe) =>
+      harness.engine.assign({ ...assignment, segments: [{ fromMs: assignment.startAtMs, stripe }] });
     share({ low: 0, width: 0 });
     await heard(harness);
     await spawned[0]!.terminate();

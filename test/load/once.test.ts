@@ -7,7 +7,10 @@ import { planOf, rate, run, scenario, step } from "./support.ts";
 
 const CLOSING = OK.replace("content-length", "connection: close\r\ncontent-length");
 
-for (const [what, http] of [["one behind the other", {}], ["in pipelines of four", { pipelining: 4 }]] as const) {
+for (const [what, http] of [
+  ["one behind the other", {}],
+  ["in pipelines of four", { pipelining: 4 }],
+] as const) {
   it(`a target that ends connections in every way it can sees each request once (${what})`, async () => {
     const seen: string[] = [];
     const server = onRequest((socket, head, nth) => {

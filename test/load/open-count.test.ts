@@ -29,7 +29,11 @@ it("connections are counted when they are made and when they go, and seen from e
   const get = (path: string) =>
     new Promise<void>((resolve, reject) => {
       const request = { method: "GET", origin, path, headers: [], body: null, timeoutMs: 5000, keepBody: false };
-      driver.send(request, { onSettled: () => resolve(), mayBegin: () => true, onHeld: () => reject(new Error("held")) });
+      driver.send(request, {
+        onSettled: () => resolve(),
+        mayBegin: () => true,
+        onHeld: () => reject(new Error("held")),
+      });
     });
   const numbers = () => [elsewhere.made, elsewhere.open];
   assert.deepEqual(numbers(), [0, 0]);

@@ -29,7 +29,10 @@ const ROWS = [
 type Ended = Parameters<InFlight["start"]>[3];
 
 /** A load of `perSecond` arrivals from START on; what starts and what is dropped as what. */
-function setUp(executor: ArrivalRateExecutor, more: { size?: number; inFlight?: number; gate?: Gate; nowMs?: () => number; diesAt?: number; stripe?: Stripe } = {}) {
+function setUp(
+  executor: ArrivalRateExecutor,
+  more: { size?: number; inFlight?: number; gate?: Gate; nowMs?: () => number; diesAt?: number; stripe?: Stripe } = {},
+) {
   const shape = shapeOf(planOf("http://127.0.0.1", scenario(executor, [step("/")])));
   const arena = new Arena(shape, allocateArena(shape));
   const ks: number[] = [];
@@ -43,7 +46,12 @@ function setUp(executor: ArrivalRateExecutor, more: { size?: number; inFlight?: 
     arena.started(0, 0, null);
   };
   const gone: number[] = [];
-  const inFlight = { size: more.size ?? 0, start, vus: () => vus, forget: (some: readonly number[]) => void gone.push(...some) } as unknown as InFlight;
+  const inFlight = {
+    size: more.size ?? 0,
+    start,
+    vus: () => vus,
+    forget: (some: readonly number[]) => void gone.push(...some),
+  } as unknown as InFlight;
   const load = new OpenLoad({
     scenario: 0,
     executor,
@@ -60,7 +68,9 @@ function setUp(executor: ArrivalRateExecutor, more: { size?: number; inFlight?: 
   });
   const drops = () => {
     const { dropped } = arena.totals().scenarios[0]!;
-    return Object.fromEntries(DROP_REASONS.map((reason, i) => [reason, dropped[i]!]).filter(([, count]) => count !== 0));
+    return Object.fromEntries(
+      DROP_REASONS.map((reason, i) => [reason, dropped[i]!]).filter(([, count]) => count !== 0),
+    );
   };
   return { load, ks, vus, ends, gone, drops, arena, resumeAtMs: () => arena.resumeAtMs(0) - START };
 }
@@ -78,14 +88,20 @@ test("virtual users of a swarm's workers have numbers of their own, the least be
   const executor = rate(1_000, 1_000, 1_000, 20) as ArrivalRateExecutor;
   const workers = cut([1, 1, 2]).map((stripe) => setUp(executor, { stripe }));
   for (const { load } of workers) load.turn(START + 19, 64, UNBOUNDED);
-  assert.deepEqual(workers.flatMap(({ vus }) => vus).sort((a, b) => a - b), range(0, 20));
+  assert.deepEqual(
+    workers.flatMap(({ vus }) => vus).sort((a, b) => a - b),
+    range(0, 20),
+  );
 });
 
 test("where the plan has fewer virtual users than the swarm has workers, each has one and none drops all its arrivals", () => {
   const executor = rate(1_000, 1_000, 1_000, 2) as ArrivalRateExecutor;
   const workers = cut([1, 1, 1, 1]).map((stripe) => setUp(executor, { stripe }));
   for (const { load } of workers) load.turn(START + 19, 64, UNBOUNDED);
-  assert.deepEqual(workers.map(({ drops }) => drops()), [{}, {}, {}, {}]);
+  assert.deepEqual(
+    workers.map(({ drops }) => drops()),
+    [{}, {}, {}, {}],
+  );
   assert.ok(workers.every(({ ks }) => ks.length > 0));
 });
 
@@ -179,7 +195,10 @@ const ANSWERS = [
 for (const [what, atMs, asks] of ANSWERS) {
   test(`an answer ${what}: ${asks ? "it starts at once" : "it waits for its turn"}`, () => {
     let wakes = 0;
-    const gate = new Gate(() => true, () => wakes++);
+    const gate = new Gate(
+      () => true,
+      () => wakes++,
+    );
     let nowMs = START;
     const { load, ends } = setUp(dense, { gate, nowMs: () => nowMs });
     load.turn(START + 9.5, 64, UNBOUNDED);
@@ -191,7 +210,10 @@ for (const [what, atMs, asks] of ANSWERS) {
 
 test("an answer after the last arrival asks for nothing", () => {
   let wakes = 0;
-  const gate = new Gate(() => true, () => wakes++);
+  const gate = new Gate(
+    () => true,
+    () => wakes++,
+  );
   let nowMs = START;
   const { load, ends } = setUp(rate(1, 1, 1_000) as ArrivalRateExecutor, { gate, nowMs: () => nowMs });
   load.turn(START, 64, UNBOUNDED);
@@ -202,15 +224,23 @@ test("an answer after the last arrival asks for nothing", () => {
 
 test("a rate that is changed counts from its instant on: no arrival comes twice, and none is left out", () => {
   const { load, ks, drops } = setUp(dense);
-  const factors = [{ fromMs: 100, factor: 2 }, { fromMs: 150, factor: 0 }, { fromMs: 180, factor: 1 }];
+  const factors = [
+    { fromMs: 100, factor: 2 },
+    { fromMs: 150, factor: 0 },
+    { fromMs: 180, factor: 1 },
+  ];
   const startedBy = new Map<number, number>();
   for (let atMs = 10; atMs <= 190; atMs += 10) {
-    if (atMs === 60) load.retarget({ factors, segments: WHOLE, dealt: ALL, endAtMs: START + 1_000 }, START + 55.5, until(9_000));
+    if (atMs === 60)
+      load.retarget({ factors, segments: WHOLE, dealt: ALL, endAtMs: START + 1_000 }, START + 55.5, until(9_000));
     // Up to the arrival of that instant, and without it.
     while (load.turn(START + atMs - 0.1, 64, until(9_000)));
     startedBy.set(atMs, ks.length);
   }
-  assert.deepEqual([100, 150, 180, 190].map((atMs) => startedBy.get(atMs)), [100, 200, 200, 210]);
+  assert.deepEqual(
+    [100, 150, 180, 190].map((atMs) => startedBy.get(atMs)),
+    [100, 200, 200, 210],
+  );
   assert.deepEqual([ks, drops()], [range(0, 210), {}]);
 });
 
@@ -223,10 +253,25 @@ test("connections have their own arrivals, whoever else is busy; what was due be
   load.turn(START + 7.5, 64, until(9_000));
   assert.deepEqual([vus.slice(4), drops()], [[2], { max_vus: 3 }]);
   const half = cut([1, 1])[0]!;
-  load.retarget({ factors: [], segments: [{ fromMs: 0, stripe: ALL }, { fromMs: START + 9, stripe: half }], dealt: ALL, endAtMs: START + 1_000 }, START + 7.6, until(9_000));
+  load.retarget(
+    {
+      factors: [],
+      segments: [
+        { fromMs: 0, stripe: ALL },
+        { fromMs: START + 9, stripe: half },
+      ],
+      dealt: ALL,
+      endAtMs: START + 1_000,
+    },
+    START + 7.6,
+    until(9_000),
+  );
   for (const [i, vu] of vus.entries()) if (i !== 2) ends[i]!({ vu } as Iteration, START + 8);
   load.turn(START + 12.5, 64, until(9_000));
   const others = [0, 1, 2, 3].filter((vu) => !owns(half, vu));
   assert.equal(vus[5], 0, "due before the change");
-  assert.deepEqual(gone.filter((vu) => vu !== 0).sort(), others.filter((vu) => vu !== 0));
+  assert.deepEqual(
+    gone.filter((vu) => vu !== 0).sort(),
+    others.filter((vu) => vu !== 0),
+  );
 });

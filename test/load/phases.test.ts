@@ -11,7 +11,8 @@ import { planOf, rate, run, scenario, step } from "./support.ts";
 /** A timer of the target may fire a little early. */
 const EARLY_MS = 2;
 
-const named = (phases: readonly SketchData[]) => Object.fromEntries(PHASES.map((name, i) => [name, phases[i]!])) as Record<(typeof PHASES)[number], SketchData>;
+const named = (phases: readonly SketchData[]) =>
+  Object.fromEntries(PHASES.map((name, i) => [name, phases[i]!])) as Record<(typeof PHASES)[number], SketchData>;
 
 it("waiting and receiving take as long as the target does, only a new connection is connected, and the parts add up", async () => {
   await using target = await listen(
@@ -20,7 +21,12 @@ it("waiting and receiving take as long as the target does, only a new connection
       setTimeout(() => socket.write(OK.slice(20)), 100);
     }),
   );
-  const { last } = await run(planOf(target.origin, scenario({ kind: "constant-vus", vus: 2, durationMs: 1_000 }, [step("/")], { gracefulStopMs: 1_000 })));
+  const { last } = await run(
+    planOf(
+      target.origin,
+      scenario({ kind: "constant-vus", vus: 2, durationMs: 1_000 }, [step("/")], { gracefulStopMs: 1_000 }),
+    ),
+  );
   const { requests, duration, waiting } = last.totals.steps[0]!;
   const phases = named(last.totals.scenarios[0]!.phases);
   for (const sketch of [waiting, ...Object.values(phases)]) assert.equal(sketchCount(sketch), requests);
@@ -59,7 +65,9 @@ it("a request that was never written has no phases, and one that timed out has s
 
 it("undici does not tell where the time goes, and nothing is made up", async () => {
   await using target = await listen(onRequest((socket) => socket.write(OK)));
-  const { last } = await run(planOf(target.origin, scenario(rate(50, 50, 200), [step("/")], { http: { client: "undici" } })));
+  const { last } = await run(
+    planOf(target.origin, scenario(rate(50, 50, 200), [step("/")], { http: { client: "undici" } })),
+  );
   assert.equal(sketchCount(last.totals.steps[0]!.duration), last.totals.steps[0]!.requests);
   assert.deepEqual(last.totals.scenarios[0]!.phases.map(sketchCount), [0, 0, 0, 0, 0]);
 });

@@ -3,7 +3,13 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { compileFlows } from "../../node/load/flow.ts";
-import { ACT_MS, isRehearsed, REHEARSAL_LEAD_MS, rehearsalLeadMs, rehearsalOf } from "../../node/load/rehearsal-plan.ts";
+import {
+  ACT_MS,
+  isRehearsed,
+  REHEARSAL_LEAD_MS,
+  rehearsalLeadMs,
+  rehearsalOf,
+} from "../../node/load/rehearsal-plan.ts";
 import { RateCurve } from "../../node/plan/curve.ts";
 import type { ArrivalRateExecutor, Executor, Step } from "../../node/plan/types.ts";
 import { planOf, rate, scenario, step } from "./support.ts";
@@ -35,7 +41,10 @@ for (const [what, executor, steps, share, expected] of ROWS) {
 
 it("asks for time before the start only where each of the workers has something to rehearse", () => {
   const plan = planOf(TARGET, scenario(rate(6_000, 6_000, 60_000), [step("/")]));
-  assert.deepEqual([1, 3, 4].map((workers) => rehearsalLeadMs(plan, workers)), [REHEARSAL_LEAD_MS, REHEARSAL_LEAD_MS, 0]);
+  assert.deepEqual(
+    [1, 3, 4].map((workers) => rehearsalLeadMs(plan, workers)),
+    [REHEARSAL_LEAD_MS, REHEARSAL_LEAD_MS, 0],
+  );
 });
 
 it("keeps what a scenario sends, and nothing that waits, leads elsewhere or takes another client", () => {
@@ -47,9 +56,13 @@ it("keeps what a scenario sends, and nothing that waits, leads elsewhere or take
   const rehearsed = rehearsalOf(planOf(TARGET, closed, open), 0.5, OWN);
   assert.deepEqual(rehearsed.targets, [OWN]);
   assert.equal(rehearsed.scenarios.length, 1);
-  const [{ name, flow: steps, http: left, startTimeMs, gracefulStopMs, executor } = assert.fail()] = rehearsed.scenarios;
+  const [{ name, flow: steps, http: left, startTimeMs, gracefulStopMs, executor } = assert.fail()] =
+    rehearsed.scenarios;
   assert.deepEqual([name, left, startTimeMs, gracefulStopMs], ["open", { cookies: true }, 0, 0]);
-  assert.deepEqual(steps.map((one) => one.kind === "http" && one.url), ["/a?k={{ iterationInTest }}", `${OWN}/b`]);
+  assert.deepEqual(
+    steps.map((one) => one.kind === "http" && one.url),
+    ["/a?k={{ iterationInTest }}", `${OWN}/b`],
+  );
   // Ramps up to 5,000 requests a second of this worker: of 2 requests each, and half of them its own.
   const { curve } = executor as ArrivalRateExecutor;
   assert.deepEqual(curve, { startPerSecond: 1_000, stages: [{ durationMs: ACT_MS, targetPerSecond: 5_000 }] });
@@ -63,11 +76,21 @@ it("tells messages to itself, and asks for something else where only a server of
   const published = step("mqtt://h:1", { message: { isAnswered: false, mqtt: { topic: "a", qos: 0, retain: false } } });
   const called = step("/S/M", { method: "POST", grpc: "S/M", captures });
   const executor = { ...rate(9_000, 9_000, 1_000), connections: 7 };
-  const plan = planOf(TARGET, scenario(executor, [told, called, step("/{{ id }}")]), { ...scenario(executor, [published]), name: "all" });
+  const plan = planOf(TARGET, scenario(executor, [told, called, step("/{{ id }}")]), {
+    ...scenario(executor, [published]),
+    name: "all",
+  });
   const { scenarios } = rehearsalOf(plan, 1, OWN);
   const { grpc: _, ...asked } = called;
-  const moved = [{ ...told, url: OWN.replace("http:", "tcp:"), message: { isAnswered: false } }, { ...asked, method: "GET", url: "/" }, step("/{{ id }}")];
-  assert.deepEqual(scenarios.map(({ flow }) => flow), [moved]);
+  const moved = [
+    { ...told, url: OWN.replace("http:", "tcp:"), message: { isAnswered: false } },
+    { ...asked, method: "GET", url: "/" },
+    step("/{{ id }}"),
+  ];
+  assert.deepEqual(
+    scenarios.map(({ flow }) => flow),
+    [moved],
+  );
   assert.doesNotThrow(() => compileFlows(rehearsalOf(plan, 1, OWN)));
   assert.equal((scenarios[0]!.executor as ArrivalRateExecutor).connections, 7);
 });
@@ -81,5 +104,8 @@ it("is no faster than the run", () => {
 it("a path that begins like a target is none, and a longer host is not the target", () => {
   const flow = [step("http://127.0.0.1:80800/"), step("/http://127.0.0.1:8080/")];
   const { scenarios } = rehearsalOf(planOf(TARGET, scenario(rate(9_000, 9_000, 1_000), flow)), 1, OWN);
-  assert.deepEqual(scenarios[0]!.flow.map((one) => one.kind === "http" && one.url), flow.map(({ url }) => url));
+  assert.deepEqual(
+    scenarios[0]!.flow.map((one) => one.kind === "http" && one.url),
+    flow.map(({ url }) => url),
+  );
 });

@@ -56,7 +56,17 @@ function worker() {
     const { startAtMs, endAtMs, segments } = assignmentOf(plan, inMs);
     const shape = shapeOf(plan);
     const fromMs = plan.scenarios.map(() => startAtMs);
-    const common = { run: id, plan, startAtMs, endAtMs, segments, dealt: [ALL], fromMs, progress: [null], ignoresLease: false };
+    const common = {
+      run: id,
+      plan,
+      startAtMs,
+      endAtMs,
+      segments,
+      dealt: [ALL],
+      fromMs,
+      progress: [null],
+      ignoresLease: false,
+    };
     const start: StartMessage = { kind: "start", ...common, shape, memory: allocateArena(shape) };
     runs.set(id, new RunLoad(start, { driver, counts, worker: { inFlight: 0, starts: 0 }, clock, wake: () => {} }));
     rehearsal.prepare(start);
@@ -91,21 +101,25 @@ function sockets() {
   return { clients, servers, ports, accepting, stop };
 }
 
-it("plays the run to itself: every connection is one to this process, and all are closed", { timeout: 20_000 }, async () => {
-  const opened = sockets();
-  const { runs, acts, tell, ended } = worker();
-  tell(FAST, REHEARSAL_LEAD_MS);
-  await ended;
-  assert.equal(acts.length, ACTS);
-  assert.deepEqual([...runs.keys()], ["run-1"]);
-  opened.stop();
-  assert.ok(opened.ports.length > 0);
-  // This process has accepted them, on ports that the run knows nothing of.
-  assert.ok(opened.ports.every((port) => opened.accepting.has(port)));
-  // A test that waits for one that stays open does not end.
-  const open = [...opened.clients, ...opened.servers].filter((socket) => !socket.closed);
-  await Promise.all(open.map((socket) => once(socket, "close")));
-});
+it(
+  "plays the run to itself: every connection is one to this process, and all are closed",
+  { timeout: 20_000 },
+  async () => {
+    const opened = sockets();
+    const { runs, acts, tell, ended } = worker();
+    tell(FAST, REHEARSAL_LEAD_MS);
+    await ended;
+    assert.equal(acts.length, ACTS);
+    assert.deepEqual([...runs.keys()], ["run-1"]);
+    opened.stop();
+    assert.ok(opened.ports.length > 0);
+    // This process has accepted them, on ports that the run knows nothing of.
+    assert.ok(opened.ports.every((port) => opened.accepting.has(port)));
+    // A test that waits for one that stays open does not end.
+    const open = [...opened.clients, ...opened.servers].filter((socket) => !socket.closed);
+    await Promise.all(open.map((socket) => once(socket, "close")));
+  },
+);
 
 it("is over as soon as its time is: another run that begins earlier, or now, waits for nothing", async () => {
   const { clock, runs, acts, rehearsal, tell } = worker();
@@ -131,11 +145,17 @@ it("ends without a word from the load itself, once the rest before the start beg
 });
 
 /** [why, what the worker is told] */
-const ROWS: readonly (readonly [string, (tell: ReturnType<typeof worker>["tell"], runs: Map<string, RunLoad>) => void])[] = [
+const ROWS: readonly (readonly [
+  string,
+  (tell: ReturnType<typeof worker>["tell"], runs: Map<string, RunLoad>) => void,
+])[] = [
   ["another run is on", (tell) => void [tell(FAST, -1000, "run-0"), tell(FAST, REHEARSAL_LEAD_MS)]],
   ["the run has begun", (tell) => void tell(FAST, -1000)],
   ["there is no time for it", (tell) => void tell(FAST, REST_MS)],
-  ["the run is slow", (tell) => void tell(planOf(TARGET, scenario(rate(10, 10, 60_000), [step("/")])), REHEARSAL_LEAD_MS)],
+  [
+    "the run is slow",
+    (tell) => void tell(planOf(TARGET, scenario(rate(10, 10, 60_000), [step("/")])), REHEARSAL_LEAD_MS),
+  ],
   ["the run has been stopped meanwhile", (tell, runs) => void [tell(FAST, REHEARSAL_LEAD_MS), runs.delete("run-1")]],
 ];
 

@@ -80,7 +80,9 @@ test("requests that fail while the arenas are read never count as successful one
   });
   for (let push = 0; push < 2; push++) {
     const { totals, details } = report.measure({} as never);
-    const took = runReadings(NAMES, totals, details, START).filter(({ meter }) => meter.name === "loadswarm_request_duration_seconds");
+    const took = runReadings(NAMES, totals, details, START).filter(
+      ({ meter }) => meter.name === "loadswarm_request_duration_seconds",
+    );
     const successful = took.find(({ labels }) => labels.at(-1) === "ok")!.value;
     assert.equal(typeof successful === "number" ? successful : sketchCount(successful), 1);
   }

@@ -20,7 +20,10 @@ const SECONDS = 20;
 const RATE = 1_000;
 
 /** A load thread that has a turn every `turnMs`, and a target that answers nothing; what becomes of the agent's weight. */
-function weights(maxVUs: number | null, turnMs: number): { weights: number[]; reasons: string[]; verdicts: Set<string> } {
+function weights(
+  maxVUs: number | null,
+  turnMs: number,
+): { weights: number[]; reasons: string[]; verdicts: Set<string> } {
   const executor = rate(RATE, RATE, SECONDS * 1000, maxVUs) as ArrivalRateExecutor;
   const plan = planOf("http://127.0.0.1", scenario(executor, [step("/")]));
   const shape = shapeOf(plan);

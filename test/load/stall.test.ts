@@ -25,7 +25,10 @@ for (const precision of [{}, { precision: "high" }] as const satisfies readonly 
     const { child, told, order } = forkStoppable();
     try {
       await told((one) => "done" in one);
-      const plan = { ...planOf(target.url, scenario(rate(RATE, RATE, 60_000), [step("/k/{{ iterationInTest }}")])), ...precision };
+      const plan = {
+        ...planOf(target.url, scenario(rate(RATE, RATE, 60_000), [step("/k/{{ iterationInTest }}")])),
+        ...precision,
+      };
       const assignment = assignmentOf(plan, 100);
       await order({ leaseUntilMs: swarmNow() + 600_000 });
       await order({ assign: assignment });

@@ -146,7 +146,11 @@ export function startEngine(more: Partial<EngineOptions> = {}, spawn?: SpawnWork
 }
 
 /** Runs a plan to its end on one engine of its own, `inMs` from now. */
-export async function run(plan: Plan, more: Partial<EngineOptions> = {}, inMs = 300): Promise<Harness & { last: Snapshot }> {
+export async function run(
+  plan: Plan,
+  more: Partial<EngineOptions> = {},
+  inMs = 300,
+): Promise<Harness & { last: Snapshot }> {
   const harness = startEngine(more);
   await harness.warmUp();
   harness.engine.assign(assignmentOf(plan, inMs));

@@ -15,7 +15,14 @@ const flow = [step("/", { captures: [capture("token"), capture("id"), capture("t
 const plan: Plan = {
   ...planOf("http://127.0.0.1", scenario(rate(1, 1, 1_000), flow)),
   data: {
-    titles: { fields: ["title", "year"], rows: [["Alien", "1979"], ["Brazil", "1985"], ["Cube", "1997"]] },
+    titles: {
+      fields: ["title", "year"],
+      rows: [
+        ["Alien", "1979"],
+        ["Brazil", "1985"],
+        ["Cube", "1997"],
+      ],
+    },
     empty: { fields: ["nobody"], rows: [] },
     ids: { fields: ["id"], rows: [["from data"]] },
   },
@@ -23,7 +30,14 @@ const plan: Plan = {
 const scope = new Scope(plan, plan.scenarios[0]!);
 
 function render(text: string, more: Partial<Variables> = {}): string | null {
-  return compileTemplate(text, scope, asItIs).render({ k: 9, row: 7, vu: 3, run: "r1", captures: ["abc", null], ...more });
+  return compileTemplate(text, scope, asItIs).render({
+    k: 9,
+    row: 7,
+    vu: 3,
+    run: "r1",
+    captures: ["abc", null],
+    ...more,
+  });
 }
 
 const ROWS: readonly (readonly [string, Partial<Variables>, string | null])[] = [

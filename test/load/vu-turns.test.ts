@@ -9,9 +9,15 @@ const [half, other] = cut([1, 1]);
 
 test("an arrival is that of one user, who misses it while another one has yet to end", () => {
   const turns = new VuTurns(3, () => {});
-  assert.deepEqual([0, 1, 2, 3, 4].map((k) => turns.take(k)), [0, 1, 2, null, null]);
+  assert.deepEqual(
+    [0, 1, 2, 3, 4].map((k) => turns.take(k)),
+    [0, 1, 2, null, null],
+  );
   turns.release(1);
-  assert.deepEqual([6, 7, 8].map((k) => turns.take(k)), [null, 1, null]);
+  assert.deepEqual(
+    [6, 7, 8].map((k) => turns.take(k)),
+    [null, 1, null],
+  );
 });
 
 test("who has gone to another worker is told of, once it has nothing to do", () => {
@@ -21,7 +27,13 @@ test("who has gone to another worker is told of, once it has nothing to do", () 
   const busy = [turns.take(0)!, turns.take(9)!];
   turns.follow(half!);
   const others = Array.from({ length: 8 }, (_, vu) => vu).filter((vu) => owns(other!, vu));
-  assert.deepEqual(gone.splice(0).sort(), others.filter((vu) => !busy.includes(vu)));
+  assert.deepEqual(
+    gone.splice(0).sort(),
+    others.filter((vu) => !busy.includes(vu)),
+  );
   for (const vu of busy) turns.release(vu);
-  assert.deepEqual(gone, others.filter((vu) => busy.includes(vu)));
+  assert.deepEqual(
+    gone,
+    others.filter((vu) => busy.includes(vu)),
+  );
 });

@@ -15,21 +15,39 @@ const GLOBAL = [1, 2, 3, 4, 5].map((i) => `/ip6/2001:db8::${i}/tcp/7700`);
 
 const rows: readonly (readonly [string, readonly string[], readonly string[]])[] = [
   ["loopback is told where there is nothing else", ["/ip4/127.0.0.1/tcp/7700"], ["/ip4/127.0.0.1/tcp/7700"]],
-  ["loopback comes last", ["/ip4/127.0.0.1/tcp/7700", "/ip6/::1/tcp/7700", LAN[0]!], [LAN[0]!, "/ip4/127.0.0.1/tcp/7700", "/ip6/::1/tcp/7700"]],
+  [
+    "loopback comes last",
+    ["/ip4/127.0.0.1/tcp/7700", "/ip6/::1/tcp/7700", LAN[0]!],
+    [LAN[0]!, "/ip4/127.0.0.1/tcp/7700", "/ip6/::1/tcp/7700"],
+  ],
   ["of many the first four are told", ["/ip4/127.0.0.1/tcp/7700", ...LAN], LAN.slice(0, 4)],
-  ["of both kinds as many are told", [...GLOBAL, "/ip6/::1/tcp/7700", ...LAN], [GLOBAL[0]!, LAN[0]!, GLOBAL[1]!, LAN[1]!]],
+  [
+    "of both kinds as many are told",
+    [...GLOBAL, "/ip6/::1/tcp/7700", ...LAN],
+    [GLOBAL[0]!, LAN[0]!, GLOBAL[1]!, LAN[1]!],
+  ],
 ];
 for (const [name, own, told] of rows) {
   test(name, () => assert.deepEqual(addressesToTell(own.map((address) => `${address}/p2p/${ID}`)), told));
 }
 
 test("the complete state of as many members as are kept fits into a frame, with plans beside it", () => {
-  const long = Array.from({ length: 50 }, (_, i) => `/ip6/2001:db8:1234:5678:9abc:def0:1234:${1000 + i}/tcp/65535/p2p/${ID}`);
+  const long = Array.from(
+    { length: 50 },
+    (_, i) => `/ip6/2001:db8:1234:5678:9abc:def0:1234:${1000 + i}/tcp/65535/p2p/${ID}`,
+  );
   const addresses = addressesToTell(long);
   const members = Array.from({ length: MEMBERS_KEPT }, (_, i) => {
     const id = `${ID.slice(0, -5)}${10_000 + i}`;
     const name = `loadswarm-7d9f8b6c5-${10_000 + i}`;
-    return member(id, { name, api: "http://192.168.100.100:7480", state: "lost", fromMs: 1.7e12, untilMs: 1.7e12, addresses });
+    return member(id, {
+      name,
+      api: "http://192.168.100.100:7480",
+      state: "lost",
+      fromMs: 1.7e12,
+      untilMs: 1.7e12,
+      addresses,
+    });
   });
   const signed = { signatureOf: () => new Uint8Array(SIGNATURE_BYTES), vouches: () => true };
   const sizeBytes = encodeFrame({ members }, signed).length + BATCH_CHARACTERS + MAX_PLAN_BYTES;

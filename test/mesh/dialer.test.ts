@@ -132,7 +132,10 @@ describe("how often the name is asked for", () => {
     const asked = await askedWithin(60 * MINUTE_MS, 1);
     const waits = asked.slice(1).map((at, i) => at - asked[i]!);
     assert.ok(waits.length > 30);
-    assert.ok(waits.every((wait) => wait >= MINUTE_MS / 2 && wait <= 1.6 * MINUTE_MS), `${waits}`);
+    assert.ok(
+      waits.every((wait) => wait >= MINUTE_MS / 2 && wait <= 1.6 * MINUTE_MS),
+      `${waits}`,
+    );
     assert.ok(new Set(waits).size > 10);
   });
 
@@ -174,7 +177,14 @@ describe("a place where somebody has answered", () => {
 
   const rows: readonly [string, number, boolean, boolean, number, number][] = [
     ["is left alone while that one is a member", 1, true, true, 1, 1],
-    ["is knocked at now and then if that one is a member, but at home elsewhere: others may be there too", 1, true, false, 4, 20],
+    [
+      "is knocked at now and then if that one is a member, but at home elsewhere: others may be there too",
+      1,
+      true,
+      false,
+      4,
+      20,
+    ],
     ["is knocked at again when that one is a member no more", 1, false, true, 50, 300],
     ["is knocked at again, member or not, by an agent that has no link left", 0, true, true, 300, 1200],
   ];
@@ -199,7 +209,10 @@ describe("a place where somebody has answered", () => {
   });
 });
 
-for (const [host, shown] of [["127.0.0.1", "127.0.0.1"], ["fd00::1", "[fd00::1]"]] as const) {
+for (const [host, shown] of [
+  ["127.0.0.1", "127.0.0.1"],
+  ["fd00::1", "[fd00::1]"],
+] as const) {
   it(`places that answer and do not understand are named while there is no link: ${shown}`, async (t) => {
     t.mock.timers.enable({ apis: ["setTimeout"] });
     const said: string[] = [];

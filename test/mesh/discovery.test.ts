@@ -18,7 +18,26 @@ describe("parseHostPort", () => {
     it(`"${text}" is ${host} and ${port}`, () => assert.deepEqual(parseHostPort(text, "--join"), { host, port }));
   }
 
-  const bad = ["", "7700", ":7700", "host", "host:", "host:x", "host:65536", "host:123456", "::1:7700", "2001:db8::1:7400", "[::1]", "[[::1]]:1", "[]:1", "a:1:2", "http://h:1", "h:-1", "h:1.5", "h h:1"];
+  const bad = [
+    "",
+    "7700",
+    ":7700",
+    "host",
+    "host:",
+    "host:x",
+    "host:65536",
+    "host:123456",
+    "::1:7700",
+    "2001:db8::1:7400",
+    "[::1]",
+    "[[::1]]:1",
+    "[]:1",
+    "a:1:2",
+    "http://h:1",
+    "h:-1",
+    "h:1.5",
+    "h h:1",
+  ];
   for (const text of bad) {
     it(`"${text}" is refused, naming the flag and showing how`, () => {
       assert.throws(() => parseHostPort(text, "--join"), {
@@ -32,7 +51,9 @@ describe("parseHostPort", () => {
 
 describe("discover", () => {
   it("gives every place once, and names what cannot be resolved", async () => {
-    const places = ["127.0.0.1:1", "127.0.0.1:1", "[::1]:2", "nowhere.invalid:3"].map((text) => parseHostPort(text, "--join"));
+    const places = ["127.0.0.1:1", "127.0.0.1:1", "[::1]:2", "nowhere.invalid:3"].map((text) =>
+      parseHostPort(text, "--join"),
+    );
     const { addresses, failed } = await discover(places, []);
     assert.deepEqual(addresses, ["/ip4/127.0.0.1/tcp/1", "/ip6/::1/tcp/2"]);
     assert.deepEqual(failed, ["nowhere.invalid"]);
@@ -51,7 +72,11 @@ describe("wasRefused", () => {
   const cases: readonly [string, unknown, boolean][] = [
     ["refused", refused, true],
     ["somebody else is there", stranger, true],
-    ["somebody else is there, as libp2p tells it", named("EncryptionFailedError", "Payload identity key a does not match expected remote identity key b"), true],
+    [
+      "somebody else is there, as libp2p tells it",
+      named("EncryptionFailedError", "Payload identity key a does not match expected remote identity key b"),
+      true,
+    ],
     ["every address refused or taken", new AggregateError([refused, stranger]), true],
     ["wrapped", new Error("dial failed", { cause: refused }), true],
     ["nested", new AggregateError([new AggregateError([refused]), new Error("x", { cause: stranger })]), true],
@@ -64,6 +89,7 @@ describe("wasRefused", () => {
     ["nothing", undefined, false],
   ];
   for (const [name, cause, expected] of cases) {
-    it(`${name}: ${expected ? "the process is gone" : "nobody knows"}`, () => assert.equal(wasRefused(cause), expected));
+    it(`${name}: ${expected ? "the process is gone" : "nobody knows"}`, () =>
+      assert.equal(wasRefused(cause), expected));
   }
 });

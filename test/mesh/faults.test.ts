@@ -8,9 +8,11 @@ import { createHost } from "../../node/mesh/host.ts";
 import { RUN } from "../wire/frames.ts";
 import { listenOn, type Node, startNode, startSilence, startWire, until } from "./support.ts";
 
-const linked = (a: Node, b: Node) => until("linked both ways", () => a.links.has(b.mesh.self) && b.links.has(a.mesh.self));
+const linked = (a: Node, b: Node) =>
+  until("linked both ways", () => a.links.has(b.mesh.self) && b.links.has(a.mesh.self));
 const gather = (id: number): Frame => ({ gather: { id, run: "r", have: [] } });
-const gathersOf = (node: Node) => node.frames.flatMap(({ frame }) => (frame.gather === undefined ? [] : [frame.gather.id]));
+const gathersOf = (node: Node) =>
+  node.frames.flatMap(({ frame }) => (frame.gather === undefined ? [] : [frame.gather.id]));
 const told = (node: Node, what: string) => node.told.filter((one) => one === what).length;
 
 /** A frame of that size. */
@@ -34,7 +36,10 @@ describe("a link closed on purpose", { concurrency: true }, () => {
     for (let i = 0; i < 200; i++) b.mesh.send(a.record, gather(i));
     b.mesh.unlink(a.mesh.self);
     await until("down on both sides", () => told(a, `down:${b.mesh.self}`) > 0 && told(b, `down:${a.mesh.self}`) > 0);
-    assert.deepEqual(gathersOf(a), Array.from({ length: 200 }, (_, i) => i));
+    assert.deepEqual(
+      gathersOf(a),
+      Array.from({ length: 200 }, (_, i) => i),
+    );
     assert.equal(b.mesh.counters().framesDropped, 0);
   });
 

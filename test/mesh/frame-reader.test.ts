@@ -86,6 +86,9 @@ describe("the length of a frame", () => {
         else throw error;
       }
     }
-    assert.ok(Object.values(seen).every((times) => times > 20), JSON.stringify(seen));
+    assert.ok(
+      Object.values(seen).every((times) => times > 20),
+      JSON.stringify(seen),
+    );
   });
 });

@@ -45,7 +45,10 @@ describe("room for large frames", () => {
     assert.equal(inside().length, room);
     await leave(0);
     await leave(1);
-    assert.deepEqual(inside(), Array.from({ length: room }, (_, i) => i + 2));
+    assert.deepEqual(
+      inside(),
+      Array.from({ length: room }, (_, i) => i + 2),
+    );
   });
 
   it("is given again, all of it, when everybody has left", async () => {

@@ -16,10 +16,12 @@ import { type Node, startNode, until } from "./support.ts";
 
 const swarmKey = () => new TextEncoder().encode(`/key/swarm/psk/1.0.0/\n/base16/\n${randomBytes(32).toString("hex")}`);
 
-const linked = (a: Node, b: Node) => until("linked both ways", () => a.links.has(b.mesh.self) && b.links.has(a.mesh.self));
+const linked = (a: Node, b: Node) =>
+  until("linked both ways", () => a.links.has(b.mesh.self) && b.links.has(a.mesh.self));
 
 const gather = (id: number) => ({ gather: { id, run: "r", have: [] } });
-const gathersOf = (node: Node) => node.frames.flatMap(({ frame }) => (frame.gather === undefined ? [] : [frame.gather.id]));
+const gathersOf = (node: Node) =>
+  node.frames.flatMap(({ frame }) => (frame.gather === undefined ? [] : [frame.gather.id]));
 
 describe("links", () => {
   it("go both ways, and frames arrive in order", async () => {
@@ -31,8 +33,14 @@ describe("links", () => {
       b.mesh.send(a.record, gather(1000 + i));
     }
     await until("all frames are there", () => gathersOf(a).length === 100 && gathersOf(b).length === 100);
-    assert.deepEqual(gathersOf(b), Array.from({ length: 100 }, (_, i) => i));
-    assert.deepEqual(gathersOf(a), Array.from({ length: 100 }, (_, i) => 1000 + i));
+    assert.deepEqual(
+      gathersOf(b),
+      Array.from({ length: 100 }, (_, i) => i),
+    );
+    assert.deepEqual(
+      gathersOf(a),
+      Array.from({ length: 100 }, (_, i) => 1000 + i),
+    );
     assert.ok(b.frames.every(({ from }) => from === a.mesh.self));
   });
 
@@ -80,11 +88,18 @@ describe("links", () => {
       try {
         for (const [i, host] of hosts.entries()) {
           const told = { up: (peer: string) => up[i]!.add(peer), down: (peer: string) => up[i]!.delete(peer) };
-          await new Links(host, { ...told, enter: () => null, frame: async () => {}, waitMs: () => 0, malformed() {} }).start();
+          await new Links(host, {
+            ...told,
+            enter: () => null,
+            frame: async () => {},
+            waitMs: () => 0,
+            malformed() {},
+          }).start();
         }
         const [a, b] = hosts;
         await Promise.allSettled([a!.dial(b!.getMultiaddrs()), b!.dial(a!.getMultiaddrs())]);
-        const one = () => hosts.every((host) => host.getConnections().length === 1) && up.every((links) => links.size === 1);
+        const one = () =>
+          hosts.every((host) => host.getConnections().length === 1) && up.every((links) => links.size === 1);
         await until("one connection per pair", one);
         const [mine, theirs] = hosts.map((host) => host.getConnections()[0]!);
         assert.notEqual(mine!.direction, theirs!.direction, "both kept the same one");
@@ -141,7 +156,10 @@ describe("joining", () => {
     const at = { host: "127.0.0.1", port: await freePort() };
     await using a = await startNode({ join: [at] });
     await until("a warning", () => a.logged.some(({ level }) => level === 40));
-    assert.match(a.logged.find(({ level }) => level === 40)!.msg, new RegExp(`no agent answers at 127.0.0.1:${at.port}`));
+    assert.match(
+      a.logged.find(({ level }) => level === 40)!.msg,
+      new RegExp(`no agent answers at 127.0.0.1:${at.port}`),
+    );
     await using b = await startNode({ listen: at });
     await linked(a, b);
   });
@@ -179,11 +197,22 @@ describe("joining", () => {
     await using a = await startNode({ listen: { host: "::", port } });
     await using b = await startNode({ join: [{ host: "127.0.0.1", port }] });
     await linked(a, b);
-    assert.ok(a.mesh.addresses.some((address) => address.startsWith("/ip4/")), a.mesh.addresses.join(" "));
+    assert.ok(
+      a.mesh.addresses.some((address) => address.startsWith("/ip4/")),
+      a.mesh.addresses.join(" "),
+    );
   });
 
-  const refused: readonly [string, () => Promise<{ host: string; port: number }> | { host: string; port: number }, RegExp][] = [
-    ["an address of another machine", () => ({ host: "192.0.2.1", port: 7700 }), /192\.0\.2\.1:7700: no such local address/],
+  const refused: readonly [
+    string,
+    () => Promise<{ host: string; port: number }> | { host: string; port: number },
+    RegExp,
+  ][] = [
+    [
+      "an address of another machine",
+      () => ({ host: "192.0.2.1", port: 7700 }),
+      /192\.0\.2\.1:7700: no such local address/,
+    ],
     ["a name that means nothing", () => ({ host: "x.invalid", port: 7700 }), /x\.invalid:7700/],
   ];
   for (const [name, listen, message] of refused) {
@@ -269,7 +298,10 @@ describe("a peer that does not behave", () => {
       }
       friend.mesh.send(a.record, gather(7));
       await until("the friend's frame", () => gathersOf(a).includes(7));
-      assert.deepEqual(a.frames.filter(({ from }) => from !== friend.mesh.self), []);
+      assert.deepEqual(
+        a.frames.filter(({ from }) => from !== friend.mesh.self),
+        [],
+      );
     });
   }
 
@@ -286,7 +318,10 @@ describe("a peer that does not behave", () => {
       stream.send(Buffer.concat(new Array(20).fill(Uint8Array.of(3, 0xff, 0xff, 0xff))));
       await until("its connection is closed", () => connection.status !== "open");
       assert.equal(a.mesh.counters().peersRefused, 1);
-      await bad.dial(at).then((again) => until("the next one is closed", () => again.status !== "open"), () => {});
+      await bad.dial(at).then(
+        (again) => until("the next one is closed", () => again.status !== "open"),
+        () => {},
+      );
       assert.ok(!a.links.has(bad.peerId.toString()));
     } finally {
       await bad.stop();
@@ -301,7 +336,10 @@ describe("a peer that does not behave", () => {
     await linked(a, b);
     b.mesh.send(a.record, { members: [b.record, member("12D3KooWnobody")] });
     await until("its own record", () => a.frames.some(({ frame }) => frame.members !== undefined));
-    assert.deepEqual(a.frames.flatMap(({ frame }) => frame.members ?? []).map(({ id }) => id), [b.mesh.self]);
+    assert.deepEqual(
+      a.frames.flatMap(({ frame }) => frame.members ?? []).map(({ id }) => id),
+      [b.mesh.self],
+    );
     const forged = { ...a.record, incarnation: a.record.incarnation + 1 };
     b.mesh.send(a.record, { members: [forged] });
     b.mesh.send(a.record, gather(9));

@@ -21,14 +21,24 @@ function granted(times: number, ask: () => boolean): number {
 describe("frames of a peer", () => {
   it("are read at once up to a burst, then 200 a second", () => {
     const { limits: some } = limits();
-    assert.equal(granted(5000, () => some.frame("a", 100, 0) === 0), 1000);
-    assert.equal(granted(5000, () => some.frame("b", 100, 0) === 0), 1000, "whatever others do");
+    assert.equal(
+      granted(5000, () => some.frame("a", 100, 0) === 0),
+      1000,
+    );
+    assert.equal(
+      granted(5000, () => some.frame("b", 100, 0) === 0),
+      1000,
+      "whatever others do",
+    );
     for (let nowMs = 30_000; nowMs < 40_000; nowMs += 5) assert.equal(some.frame("a", 100, nowMs), 0);
   });
 
   it("that are large wait sooner", () => {
     const { limits: some } = limits();
-    assert.equal(granted(10, () => some.frame("a", 8 * MIB, 0) === 0), 2);
+    assert.equal(
+      granted(10, () => some.frame("a", 8 * MIB, 0) === 0),
+      2,
+    );
     assert.equal(some.frame("b", 17 * MIB, 0), 500);
   });
 
@@ -62,14 +72,23 @@ describe("frames of a peer", () => {
 describe("gossip of a peer", () => {
   it("is taken up to a burst, by number and by size", () => {
     const { limits: some, refused } = limits();
-    assert.equal(granted(1000, () => some.message("a", 100, 0)), 200);
-    assert.equal(granted(100, () => some.message("b", MIB, 0)), 8);
+    assert.equal(
+      granted(1000, () => some.message("a", 100, 0)),
+      200,
+    );
+    assert.equal(
+      granted(100, () => some.message("b", MIB, 0)),
+      8,
+    );
     assert.deepEqual(refused, []);
   });
 
   it("beyond everything that gossipsub says gets it refused", () => {
     const { limits: some, refused } = limits();
-    assert.equal(granted(5000, () => some.gossip("a", 1, 0)), 2000);
+    assert.equal(
+      granted(5000, () => some.gossip("a", 1, 0)),
+      2000,
+    );
     assert.deepEqual(refused, ["a"]);
     assert.equal(some.isRefused("a", 59_999), true);
     assert.equal(some.isRefused("a", 60_000), false);

@@ -11,7 +11,9 @@ import { until } from "./support.ts";
 
 type Key = Parameters<PeerRecords["put"]>[0];
 
-const peers: PeerId[] = await Promise.all([0, 1, 2].map(async () => peerIdFromPrivateKey(await generateKeyPair("Ed25519"))));
+const peers: PeerId[] = await Promise.all(
+  [0, 1, 2].map(async () => peerIdFromPrivateKey(await generateKeyPair("Ed25519"))),
+);
 const keyOf = (text: string) => ({ toString: () => text }) as Key;
 const keys = peers.map((peer) => keyOf(`/peers/${peer.toCID()}`));
 const other = keyOf("/something/else");
@@ -46,7 +48,10 @@ test("a record takes no more memory than its bytes", async () => {
 test("a host knows peers for as long as they are connected, and one that comes back again", async () => {
   const host = await createHost(["/ip4/127.0.0.1/tcp/0"], null, { forgetMs: 20 });
   const [stays, goes] = await Promise.all([createHost([], null), createHost([], null)]);
-  const knows = async () => new Set((await host.peerStore.all()).filter(({ protocols }) => protocols.length > 0).map(({ id }) => id.toString()));
+  const knows = async () =>
+    new Set(
+      (await host.peerStore.all()).filter(({ protocols }) => protocols.length > 0).map(({ id }) => id.toString()),
+    );
   const isKnown = (peer: PeerId, expected: boolean) =>
     until(expected ? "it is known" : "it is forgotten", async () => (await knows()).has(peer.toString()) === expected);
   try {

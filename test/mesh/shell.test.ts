@@ -18,7 +18,8 @@ const B = member("b");
 function setUp(t: TestContext, react: (input: In) => Effect[] = () => []) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const told: string[] = [];
-  const tell = (what: string) => (value: unknown) => void told.push(`${what} ${JSON.stringify(value) ?? String(value)}`);
+  const tell = (what: string) => (value: unknown) =>
+    void told.push(`${what} ${JSON.stringify(value) ?? String(value)}`);
   const inputs: { readonly input: In; readonly localMs: number }[] = [];
   const local = { nowMs: 1000 };
   const clock = { localMs: () => local.nowMs, nowMs: () => local.nowMs + 77 } as SwarmClock;
@@ -61,7 +62,10 @@ const EFFECTS: readonly (readonly [Effect, string])[] = [
   [{ kind: "lease", untilMs: 1234.5 }, 'lease "1234.5"'],
   [{ kind: "lease", untilMs: Number.POSITIVE_INFINITY }, 'lease "Infinity"'],
   [{ kind: "clock", offsetMs: -0.25 }, "clockOffset -0.25"],
-  [{ kind: "emit", event: { type: "left", member: "b", name: "b", atMs: 1 } }, 'event {"type":"left","member":"b","name":"b","atMs":1}'],
+  [
+    { kind: "emit", event: { type: "left", member: "b", name: "b", atMs: 1 } },
+    'event {"type":"left","member":"b","name":"b","atMs":1}',
+  ],
 ];
 
 describe("effects", () => {
@@ -75,7 +79,12 @@ describe("effects", () => {
 
   it("are done in order, and what one sets off at once is handled after all of them", (t) => {
     const { shell, told, kinds, network } = setUp(t, ({ kind }) =>
-      kind === "linkUp" ? [{ kind: "unlink", peer: "x" }, { kind: "lease", untilMs: 5 }] : [{ kind: "lease", untilMs: 6 }],
+      kind === "linkUp"
+        ? [
+            { kind: "unlink", peer: "x" },
+            { kind: "lease", untilMs: 5 },
+          ]
+        : [{ kind: "lease", untilMs: 6 }],
     );
     mock.method(network, "unlink", (peer: string) => {
       told.push("unlink");
@@ -124,10 +133,39 @@ describe("a question", () => {
 const WISHES: readonly (readonly [string, readonly (readonly [number, number])[], readonly number[]])[] = [
   ["once, at its instant", [[0, 40]], [40]],
   ["at once, when that has passed", [[10, 5]], [10]],
-  ["at the later one, if it was put off", [[0, 40], [20, 90]], [90]],
-  ["at the earlier one, if it was brought forward", [[0, 90], [20, 40]], [40]],
-  ["never, if it was put off for ever", [[0, 40], [20, Number.POSITIVE_INFINITY]], []],
-  ["if that was taken back again", [[0, 40], [20, Number.POSITIVE_INFINITY], [30, 60]], [60]],
+  [
+    "at the later one, if it was put off",
+    [
+      [0, 40],
+      [20, 90],
+    ],
+    [90],
+  ],
+  [
+    "at the earlier one, if it was brought forward",
+    [
+      [0, 90],
+      [20, 40],
+    ],
+    [40],
+  ],
+  [
+    "never, if it was put off for ever",
+    [
+      [0, 40],
+      [20, Number.POSITIVE_INFINITY],
+    ],
+    [],
+  ],
+  [
+    "if that was taken back again",
+    [
+      [0, 40],
+      [20, Number.POSITIVE_INFINITY],
+      [30, 60],
+    ],
+    [60],
+  ],
   ["not before the fraction of a millisecond", [[0, 40.5]], [41]],
 ];
 
@@ -141,9 +179,14 @@ describe("the machine is woken", () => {
         for (const [madeAt, wish] of wishes) if (madeAt === ms) shell.linkUp(String(wish));
         pass(1);
       }
-      const woken = inputs.filter(({ input }) => input.kind === "wake").map(({ localMs }) => Math.floor(localMs - 1000));
+      const woken = inputs
+        .filter(({ input }) => input.kind === "wake")
+        .map(({ localMs }) => Math.floor(localMs - 1000));
       // A timer of 0 fires with the next tick.
-      assert.deepEqual(woken.map((ms) => (expected.includes(ms - 1) ? ms - 1 : ms)), expected);
+      assert.deepEqual(
+        woken.map((ms) => (expected.includes(ms - 1) ? ms - 1 : ms)),
+        expected,
+      );
       assert.equal(local.nowMs, 1200);
     });
   }
@@ -152,6 +195,9 @@ describe("the machine is woken", () => {
     const { shell, inputs, pass, local } = setUp(t, () => [{ kind: "wakeAt", atMs: local.nowMs + 100 }]);
     shell.start();
     for (let ms = 0; ms < 450; ms++) pass(1);
-    assert.deepEqual(inputs.map(({ localMs }) => localMs), [1000, 1100, 1200, 1300, 1400]);
+    assert.deepEqual(
+      inputs.map(({ localMs }) => localMs),
+      [1000, 1100, 1200, 1300, 1400],
+    );
   });
 });

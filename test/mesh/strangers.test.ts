@@ -50,7 +50,8 @@ describe("connections of one address", () => {
 
   it("are not answered by anybody who has too many of them to answer, until those are done", () => {
     const strangers = new Strangers();
-    const many = (nowMs: number) => Array.from({ length: 1000 }, (_, i) => strangers.connects(`10.${i % 250}.0.1`, nowMs));
+    const many = (nowMs: number) =>
+      Array.from({ length: 1000 }, (_, i) => strangers.connects(`10.${i % 250}.0.1`, nowMs));
     const waits = many(0).filter((waitMs) => waitMs !== null);
     assert.deepEqual([waits.length, waits.at(-1), strangers.refused], [305, 3010, 695]);
     assert.equal(many(1000).filter((waitMs) => waitMs !== null).length, 100);
@@ -63,7 +64,12 @@ describe("connections of one address", () => {
     await until("many are refused and closed", () => {
       // Those answered wait for a handshake that never comes.
       for (let i = 0; i < 20 && sockets.length < 2 * BURST; i++) {
-        sockets.push(connect(node.at.port, node.at.host).resume().on("error", () => {}).on("close", () => closed++));
+        sockets.push(
+          connect(node.at.port, node.at.host)
+            .resume()
+            .on("error", () => {})
+            .on("close", () => closed++),
+        );
       }
       return node.mesh.counters().connectionsRefused >= 20 && closed >= 20;
     });

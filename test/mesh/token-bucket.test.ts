@@ -9,7 +9,10 @@ describe("a token bucket of 10 a second and 5 at once", () => {
 
   it("gives the burst at once, and then on credit: the wait is as long as the debt", () => {
     const one = bucket();
-    assert.deepEqual([1, 2, 3, 4, 5, 6, 7].map(() => one.take(1, 0)), [0, 0, 0, 0, 0, 100, 200]);
+    assert.deepEqual(
+      [1, 2, 3, 4, 5, 6, 7].map(() => one.take(1, 0)),
+      [0, 0, 0, 0, 0, 100, 200],
+    );
     assert.equal(one.take(1, 200), 100);
     assert.equal(one.take(1, 1000), 0);
   });

@@ -153,7 +153,9 @@ describe("forty runs at once, each with 100 requests and 64 threads", () => {
     for (let push = 0; push < 3; push++) {
       const admitted = admit(cardinality, readings);
       assert.ok(countOf(admitted) <= MAX_SERIES, `${countOf(admitted)} series`);
-      for (const { name } of METERS.filter(({ type, labels }) => type === "counter" && (labels as readonly string[]).includes("run_id")))
+      for (const { name } of METERS.filter(
+        ({ type, labels }) => type === "counter" && (labels as readonly string[]).includes("run_id"),
+      ))
         assert.equal(totalOf(admitted, name), totalOf(readings, name), name);
       const keys = admitted.map(({ meter, labels }) => readingKey(meter, labels));
       assert.equal(new Set(keys).size, keys.length);
@@ -164,7 +166,11 @@ describe("forty runs at once, each with 100 requests and 64 threads", () => {
   it("and what is counted together stays so when most of them are over, so that it does not begin anew", () => {
     const cardinality = new Cardinality();
     const others = (some: readonly Reading[]) =>
-      new Set(admit(cardinality, some).filter(({ labels }) => labels.includes(OTHER)).map(({ labels }) => labels[0]));
+      new Set(
+        admit(cardinality, some)
+          .filter(({ labels }) => labels.includes(OTHER))
+          .map(({ labels }) => labels[0]),
+      );
     assert.deepEqual(others(readings), new Set([OTHER]));
     // One of those that found no room.
     assert.deepEqual(others(runs[39]!), new Set([OTHER]));
@@ -181,23 +187,32 @@ describe("forty runs at once, each with 100 requests and 64 threads", () => {
     assert.ok(before.size > 0);
     for (const share of [0.9, 0.8, 0.8]) {
       const after = new Map(sums(readings.slice(0, Math.floor(readings.length * share))));
-      for (const [key, value] of before) assert.ok((after.get(key) ?? 0) >= value, `${key}: ${value}, then ${after.get(key)}`);
+      for (const [key, value] of before)
+        assert.ok((after.get(key) ?? 0) >= value, `${key}: ${value}, then ${after.get(key)}`);
     }
   });
 
   it("and those that stay keep what they had", () => {
     const cardinality = new Cardinality();
-    const keys = (some: readonly Reading[]) => new Set(admit(cardinality, some).map(({ meter, labels }) => readingKey(meter, labels)));
+    const keys = (some: readonly Reading[]) =>
+      new Set(admit(cardinality, some).map(({ meter, labels }) => readingKey(meter, labels)));
     const before = keys(runs[0]!);
     const after = keys(readings);
     const counters = [...before].filter((key) => /_total/.test(key) && !key.includes(OTHER));
     assert.ok(counters.length > 100);
-    assert.deepEqual(counters.filter((key) => !after.has(key)), []);
+    assert.deepEqual(
+      counters.filter((key) => !after.has(key)),
+      [],
+    );
   });
 });
 
 it("quantiles without room are left out: they cannot be added up", () => {
-  const readings = Array.from({ length: 1200 }, (_, i) => reading(RUN_METERS.swarmRequestDuration, 0.1, "r-1", `request-${i}`, "0.5"));
+  const readings = Array.from({ length: 1200 }, (_, i) =>
+    reading(RUN_METERS.swarmRequestDuration, 0.1, "r-1", `request-${i}`, "0.5"),
+  );
   const admitted = admit(new Cardinality(), readings);
-  assert.ok(admitted.length < MAX_SERIES && admitted.every(({ labels, value }) => value === 0.1 && !labels.includes(OTHER)));
+  assert.ok(
+    admitted.length < MAX_SERIES && admitted.every(({ labels, value }) => value === 0.1 && !labels.includes(OTHER)),
+  );
 });

@@ -21,7 +21,8 @@ describe("quotaCores", () => {
     ["1e999", "100000", Infinity],
   ];
   for (const [quota, period, cores] of cases) {
-    it(`${JSON.stringify(quota)} of ${JSON.stringify(period)} is ${cores}`, () => assert.equal(quotaCores(quota, period), cores));
+    it(`${JSON.stringify(quota)} of ${JSON.stringify(period)} is ${cores}`, () =>
+      assert.equal(quotaCores(quota, period), cores));
   }
 });
 
@@ -35,25 +36,42 @@ const CPU = "/sys/fs/cgroup/cpu";
 
 const QUOTAS: readonly (readonly [name: string, files: Files, cores: number, stat: string | null])[] = [
   ["no cgroup at all", {}, Infinity, null],
-  ["v2, own namespace", { "/proc/self/cgroup": "0::/\n", "/sys/fs/cgroup/cpu.max": "250000 100000\n" }, 2.5, "/sys/fs/cgroup/cpu.stat"],
+  [
+    "v2, own namespace",
+    { "/proc/self/cgroup": "0::/\n", "/sys/fs/cgroup/cpu.max": "250000 100000\n" },
+    2.5,
+    "/sys/fs/cgroup/cpu.stat",
+  ],
   ["v2, no limit", { "/proc/self/cgroup": "0::/\n", "/sys/fs/cgroup/cpu.max": "max 100000\n" }, Infinity, null],
   ["v2, only the quota", { "/sys/fs/cgroup/cpu.max": "100000\n" }, Infinity, null],
   ["v2, a period of its own", { "/sys/fs/cgroup/cpu.max": "30000 20000\n" }, 1.5, "/sys/fs/cgroup/cpu.stat"],
   [
     "v2, nested: the pod's limit, not the slice's",
-    { "/proc/self/cgroup": "0::/kubepods.slice/pod1.slice\n", [`${SLICE}/cpu.max`]: "400000 100000", [`${POD}/cpu.max`]: "200000 100000" },
+    {
+      "/proc/self/cgroup": "0::/kubepods.slice/pod1.slice\n",
+      [`${SLICE}/cpu.max`]: "400000 100000",
+      [`${POD}/cpu.max`]: "200000 100000",
+    },
     2,
     `${POD}/cpu.stat`,
   ],
   [
     "v2, nested: the slice's limit is the smaller one",
-    { "/proc/self/cgroup": "0::/kubepods.slice/pod1.slice\n", [`${SLICE}/cpu.max`]: "100000 100000", [`${POD}/cpu.max`]: "max 100000" },
+    {
+      "/proc/self/cgroup": "0::/kubepods.slice/pod1.slice\n",
+      [`${SLICE}/cpu.max`]: "100000 100000",
+      [`${POD}/cpu.max`]: "max 100000",
+    },
     1,
     `${SLICE}/cpu.stat`,
   ],
   [
     "v2, a path outside of the namespace",
-    { "/proc/self/cgroup": "0::/../../other\n", "/sys/fs/cgroup/cpu.max": "100000 100000", "/sys/fs/cgroup/../../other/cpu.max": "1 1000" },
+    {
+      "/proc/self/cgroup": "0::/../../other\n",
+      "/sys/fs/cgroup/cpu.max": "100000 100000",
+      "/sys/fs/cgroup/../../other/cpu.max": "1 1000",
+    },
     1,
     "/sys/fs/cgroup/cpu.stat",
   ],
@@ -67,7 +85,10 @@ const QUOTAS: readonly (readonly [name: string, files: Files, cores: number, sta
   ["v1, own namespace", v1(CPU, "", "150000"), 1.5, `${CPU}/cpu.stat`],
   [
     "v1, nested, with cpuacct",
-    { "/proc/self/cgroup": "5:memory:/docker/x\n4:cpu,cpuacct:/docker/x\n", ...v1(`${CPU},cpuacct`, "/docker/x", "300000") },
+    {
+      "/proc/self/cgroup": "5:memory:/docker/x\n4:cpu,cpuacct:/docker/x\n",
+      ...v1(`${CPU},cpuacct`, "/docker/x", "300000"),
+    },
     3,
     `${CPU},cpuacct/docker/x/cpu.stat`,
   ],

@@ -8,7 +8,9 @@ import protobuf from "protobufjs";
 protobuf.util.Long = null!;
 protobuf.configure();
 
-const REQUEST = protobuf.parse(readFileSync(new URL("otlp.proto", import.meta.url), "utf8")).root.lookupType("otlp.Request");
+const REQUEST = protobuf
+  .parse(readFileSync(new URL("otlp.proto", import.meta.url), "utf8"))
+  .root.lookupType("otlp.Request");
 
 export interface OtlpPoint {
   readonly attributes: Readonly<Record<string, string>>;
@@ -46,7 +48,11 @@ const named = (attributes: any[]): Record<string, string> =>
   Object.fromEntries(attributes.map(({ key, value }) => [key, value.stringValue]));
 
 function read(body: Buffer): Pick<Exported, "resource" | "metrics"> {
-  const [{ resource, scopeMetrics }] = REQUEST.toObject(REQUEST.decode(body), { arrays: true, defaults: true, oneofs: true }).resourceMetrics;
+  const [{ resource, scopeMetrics }] = REQUEST.toObject(REQUEST.decode(body), {
+    arrays: true,
+    defaults: true,
+    oneofs: true,
+  }).resourceMetrics;
   const metrics = scopeMetrics[0].metrics.map((metric: any) => {
     const kind = metric.data;
     const { dataPoints, aggregationTemporality = null, isMonotonic = false } = metric[kind];
@@ -95,7 +101,10 @@ export class Collector {
 }
 
 /** By the definition in OpenTelemetry's data model, in the middle of a bucket by ratio. */
-export function quantileOf({ scale, zeroCount, count, positive: { offset, bucketCounts } }: OtlpPoint, q: number): number {
+export function quantileOf(
+  { scale, zeroCount, count, positive: { offset, bucketCounts } }: OtlpPoint,
+  q: number,
+): number {
   const base = 2 ** (2 ** -scale);
   let seen = zeroCount;
   if (q * count <= seen) return 0;

@@ -71,24 +71,48 @@ function flood(socket: Socket): void {
 
 for (const [what, misbehave, outcome] of [
   ["never answers", () => {}, /timeout/],
-  ["hands its answer out byte by byte", (socket: Socket) => {
-    socket.write("HTTP/1.1 200 OK\r\ncontent-length: 900\r\n\r\n");
-    drip(socket, "x", 20);
-  }, /timeout/],
-  ["hands out headers without end", (socket: Socket) => {
-    socket.write("HTTP/1.1 200 OK\r\n");
-    drip(socket, "x: y\r\n", 20);
-  }, /timeout/],
-  ["announces answers and gives none", (socket: Socket) => drip(socket, "HTTP/1.1 103 Early Hints\r\n\r\n", 5), /timeout/],
-  ["has a header of a megabyte", (socket: Socket) => void socket.write(`HTTP/1.1 200 OK\r\nx: ${"y".repeat(1e6)}\r\n\r\n`), /Overflow/],
+  [
+    "hands its answer out byte by byte",
+    (socket: Socket) => {
+      socket.write("HTTP/1.1 200 OK\r\ncontent-length: 900\r\n\r\n");
+      drip(socket, "x", 20);
+    },
+    /timeout/,
+  ],
+  [
+    "hands out headers without end",
+    (socket: Socket) => {
+      socket.write("HTTP/1.1 200 OK\r\n");
+      drip(socket, "x: y\r\n", 20);
+    },
+    /timeout/,
+  ],
+  [
+    "announces answers and gives none",
+    (socket: Socket) => drip(socket, "HTTP/1.1 103 Early Hints\r\n\r\n", 5),
+    /timeout/,
+  ],
+  [
+    "has a header of a megabyte",
+    (socket: Socket) => void socket.write(`HTTP/1.1 200 OK\r\nx: ${"y".repeat(1e6)}\r\n\r\n`),
+    /Overflow/,
+  ],
   ["speaks something else", (socket: Socket) => void socket.end("220 mail.example.com ESMTP\r\n"), /HTTP/],
-  ["changes to another protocol", (socket: Socket) => {
-    socket.write("HTTP/1.1 101 Switching Protocols\r\nupgrade: h2c\r\nconnection: upgrade\r\n\r\n");
-  }, /upgrade/],
-  ["refuses with a gigabyte", (socket: Socket) => {
-    socket.write("HTTP/1.1 400 Bad Request\r\ncontent-length: 1000000000\r\n\r\n");
-    flood(socket);
-  }, 400],
+  [
+    "changes to another protocol",
+    (socket: Socket) => {
+      socket.write("HTTP/1.1 101 Switching Protocols\r\nupgrade: h2c\r\nconnection: upgrade\r\n\r\n");
+    },
+    /upgrade/,
+  ],
+  [
+    "refuses with a gigabyte",
+    (socket: Socket) => {
+      socket.write("HTTP/1.1 400 Bad Request\r\ncontent-length: 1000000000\r\n\r\n");
+      flood(socket);
+    },
+    400,
+  ],
 ] as const) {
   it(`a receiver that ${what} is given up, and asked again over another connection`, async () => {
     const sockets: Socket[] = [];
@@ -101,7 +125,8 @@ for (const [what, misbehave, outcome] of [
     const { post, close } = createHttpPost({ ...SETTINGS, url: `http://127.0.0.1:${port}/` }, 150);
     for (let tries = 0; tries < 2; tries++) {
       const answer = post(new Uint8Array(3), "1.0", new AbortController().signal);
-      if (typeof outcome === "number") assert.deepEqual([(await answer).status, (await answer).body.length], [outcome, 1024]);
+      if (typeof outcome === "number")
+        assert.deepEqual([(await answer).status, (await answer).body.length], [outcome, 1024]);
       else await assert.rejects(answer, outcome);
     }
     await close();

@@ -27,7 +27,16 @@ function totals(n: number, sketch: SketchData): Totals {
       },
     ],
     steps: [
-      { requests: n, failed: n, unanswered: n, bytesSent: n, bytesReceived: n, duration: sketch, latency: sketch, waiting: sketch },
+      {
+        requests: n,
+        failed: n,
+        unanswered: n,
+        bytesSent: n,
+        bytesReceived: n,
+        duration: sketch,
+        latency: sketch,
+        waiting: sketch,
+      },
     ],
     checks: [{ passed: n, failed: 2 * n }],
     status: [

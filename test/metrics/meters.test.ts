@@ -23,6 +23,7 @@ it("every name is there once, says its unit, and ends in _total just where it co
 it("no label has two meanings: none is there twice, none is one of those that every series has", () => {
   for (const { name, labels } of METERS) {
     assert.equal(new Set(labels).size, labels.length, name);
-    for (const label of labels) assert.ok(!(COMMON_LABELS as readonly string[]).includes(label) && label !== "le", name);
+    for (const label of labels)
+      assert.ok(!(COMMON_LABELS as readonly string[]).includes(label) && label !== "le", name);
   }
 });

@@ -59,7 +59,10 @@ describe("what a collector gets", () => {
     const labels = { run_id: "r-1", scenario: "browse", status_class: "2xx", outcome: "ok" };
     assert.deepEqual(search!.attributes, { ...labels, request: "search" });
     assert.deepEqual([search!.asDouble, other!.asDouble, metrics[0]!.points[0]!.asDouble], [7, 5, 1234]);
-    assert.ok(Math.abs(search!.startTimeUnixNano / 1e6 - START) < 1 && Math.abs(search!.timeUnixNano / 1e6 - START - 30_000) < 1);
+    assert.ok(
+      Math.abs(search!.startTimeUnixNano / 1e6 - START) < 1 &&
+        Math.abs(search!.timeUnixNano / 1e6 - START - 30_000) < 1,
+    );
     assert.deepEqual(faults, []);
   });
 
@@ -67,7 +70,10 @@ describe("what a collector gets", () => {
     await leave([durations(ANSWERS)]);
     const [point] = collector.exported[0]!.metrics[0]!.points as [OtlpPoint];
     assert.equal(point.count, 3000);
-    assert.equal(point.positive.bucketCounts.reduce((sum, n) => sum + n, point.zeroCount), 3000);
+    assert.equal(
+      point.positive.bucketCounts.reduce((sum, n) => sum + n, point.zeroCount),
+      3000,
+    );
     assert.ok(Math.abs(point.sum * 1000 - ANSWERS.sum) < 1e-6);
     assert.ok(Math.abs(point.min * 1000 - ANSWERS.min) < 1e-9 && Math.abs(point.max * 1000 - ANSWERS.max) < 1e-9);
     for (const q of [0.1, 0.5, 0.9, 0.95, 0.99, 0.999]) {
@@ -90,13 +96,19 @@ describe("a histogram", () => {
       const { scale, offset, counts, zeroCount, count } = exponentialHistogram(sketch);
       assert.ok(counts.length <= MAX_SPAN);
       assert.equal(count, sketchCount(sketch));
-      assert.equal(counts.reduce((sum, n) => sum + n, zeroCount), values.length);
+      assert.equal(
+        counts.reduce((sum, n) => sum + n, zeroCount),
+        values.length,
+      );
       // A value may lie a fifth of a finest bucket beyond its own: milliseconds are turned into seconds.
       const base = 2 ** (2 ** -scale);
       const positive = values.filter((value) => value > 0.001);
       if (positive.length === 0) return;
       const seconds = positive.map((value) => value / 1000);
-      assert.ok(Math.min(...seconds) > base ** offset * 0.997 && Math.max(...seconds) <= base ** (offset + counts.length) * 1.003);
+      assert.ok(
+        Math.min(...seconds) > base ** offset * 0.997 &&
+          Math.max(...seconds) <= base ** (offset + counts.length) * 1.003,
+      );
     });
   }
 });
@@ -106,14 +118,24 @@ describe("a collector that misbehaves", () => {
     ["refuses", (response: ServerResponse) => response.writeHead(400).end("no")],
     ["is not who one thinks", (response: ServerResponse) => response.writeHead(404).end("not found")],
     ["answers many megabytes", (response: ServerResponse) => response.writeHead(200).end(Buffer.alloc(20e6, "x"))],
-    ["breaks the connection in its answer", (response: ServerResponse) => response.writeHead(400, { "content-length": "9" }).write("a", () => response.destroy())],
+    [
+      "breaks the connection in its answer",
+      (response: ServerResponse) =>
+        response.writeHead(400, { "content-length": "9" }).write("a", () => response.destroy()),
+    ],
   ] as const) {
     it(`${what}: counted and said once; the load does not hear of it`, async () => {
       collector.answer = answer;
       const one = start(() => [requests(1), ...one.readings()]);
       await one.leave();
       await one.leave();
-      assert.deepEqual(one.readings().map(({ labels, value }) => [...labels, value]), [["taken", 0], ["failed", 2]]);
+      assert.deepEqual(
+        one.readings().map(({ labels, value }) => [...labels, value]),
+        [
+          ["taken", 0],
+          ["failed", 2],
+        ],
+      );
       assert.deepEqual([news.map(({ kind }) => kind), faults], [["failing"], []]);
     });
   }
@@ -125,7 +147,10 @@ describe("a collector that misbehaves", () => {
     await one.leave();
     collector.answer = (response) => response.writeHead(200).end();
     await one.leave();
-    assert.deepEqual(news.map(({ kind }) => kind), ["failing", "recovered"]);
+    assert.deepEqual(
+      news.map(({ kind }) => kind),
+      ["failing", "recovered"],
+    );
     assert.equal(collector.total("loadswarm_requests_total"), 2);
   });
 

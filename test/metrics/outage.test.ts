@@ -56,7 +56,9 @@ async function survive(seriesCount: number, outageMs: number): Promise<Outcome> 
   for (let push = 1; push <= outageMs / INTERVAL_MS + 1; push++) {
     nowMs += INTERVAL_MS;
     isUp = nowMs > START + outageMs;
-    const readings = names.map((name, i) => (i < seriesCount - histograms ? requests(push, name) : durations(SKETCH, name)));
+    const readings = names.map((name, i) =>
+      i < seriesCount - histograms ? requests(push, name) : durations(SKETCH, name),
+    );
     const batch = table.step(readings, nowMs);
     enqueued += batch.samples + batch.histograms;
     sender.enqueue(batch);
@@ -67,10 +69,16 @@ async function survive(seriesCount: number, outageMs: number): Promise<Outcome> 
 
 describe("a receiver that is away", () => {
   // Ten minutes at least, and then until somebody looks again and the receiver has started.
-  for (const [count, outageMs] of [[250, OUTAGE_MS + BACKOFF.mostMs + 30_000], [MAX_SERIES, OUTAGE_MS + BACKOFF.mostMs]] as const) {
+  for (const [count, outageMs] of [
+    [250, OUTAGE_MS + BACKOFF.mostMs + 30_000],
+    [MAX_SERIES, OUTAGE_MS + BACKOFF.mostMs],
+  ] as const) {
     it(`for ten minutes, with ${count} series: every push arrives, once and in order`, async () => {
       const { values, series, counts, enqueued } = await survive(count, outageMs);
-      assert.deepEqual(values, Array.from({ length: outageMs / INTERVAL_MS + 1 }, (_, i) => i + 1));
+      assert.deepEqual(
+        values,
+        Array.from({ length: outageMs / INTERVAL_MS + 1 }, (_, i) => i + 1),
+      );
       assert.equal(series.length, count);
       assert.deepEqual([counts.sent, counts.expired, counts.rejected, counts.queued], [enqueued, 0, 0, 0]);
     });
@@ -80,7 +88,10 @@ describe("a receiver that is away", () => {
     const { values, counts, enqueued } = await survive(20, QUEUE.maxAgeMs + 60_000);
     const kept = QUEUE.maxAgeMs / INTERVAL_MS + 1;
     const pushes = (QUEUE.maxAgeMs + 60_000) / INTERVAL_MS + 1;
-    assert.deepEqual(values, Array.from({ length: kept }, (_, i) => pushes - kept + i + 1));
+    assert.deepEqual(
+      values,
+      Array.from({ length: kept }, (_, i) => pushes - kept + i + 1),
+    );
     assert.equal(counts.sent + counts.expired, enqueued);
     assert.equal(counts.sent, kept * 20);
   });

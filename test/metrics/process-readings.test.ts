@@ -10,10 +10,15 @@ beforeEach(() => void mock.timers.enable({ apis: ["setTimeout"] }));
 afterEach(() => mock.timers.reset());
 
 const looks = (readings: ProcessReadings): number => {
-  return sketchCount(readings.read().find(({ meter }) => meter.name.endsWith("event_loop_delay_seconds"))!.value as SketchData);
+  return sketchCount(
+    readings.read().find(({ meter }) => meter.name.endsWith("event_loop_delay_seconds"))!.value as SketchData,
+  );
 };
 
-for (const [what, isBusy, expected] of [["a run is on", true, 100], ["no run is on", false, 10]] as const) {
+for (const [what, isBusy, expected] of [
+  ["a run is on", true, 100],
+  ["no run is on", false, 10],
+] as const) {
   it(`ten seconds in which ${what} are looked at ${expected} times`, () => {
     const readings = new ProcessReadings(() => isBusy);
     for (let i = 0; i < 100; i++) mock.timers.tick(100);

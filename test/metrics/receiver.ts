@@ -147,7 +147,7 @@ export class Receiver {
       url,
       headers,
       body,
-      written: read(snappy.uncompress(new Uint8Array(body)))
+      written: read(snappy.uncompress(new Uint8Array(body))),
     };
     this.received.push(request);
     const answer = this.answer(request, this.received.length - 1);

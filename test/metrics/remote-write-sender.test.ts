@@ -7,7 +7,15 @@ import { createHttpPost, type HttpPost } from "../../node/metrics/http-post.ts";
 import { RemoteWriteSender, type SenderNews, type SenderOptions } from "../../node/metrics/remote-write-sender.ts";
 import { SeriesTable } from "../../node/metrics/series-table.ts";
 import { COMMON, durations, gauge, requests, SKETCH, START } from "./readings.ts";
-import { type Answer, type Misbehaviour, ok, PLAIN_SETTINGS, type Received, Receiver, writtenHeaders } from "./receiver.ts";
+import {
+  type Answer,
+  type Misbehaviour,
+  ok,
+  PLAIN_SETTINGS,
+  type Received,
+  Receiver,
+  writtenHeaders,
+} from "./receiver.ts";
 
 let receiver: Receiver;
 let http: HttpPost;
@@ -71,7 +79,10 @@ it("what never answers, whatever it is told, does not keep an agent that goes; w
   setUp({ post: () => new Promise(() => {}) });
   push();
   await sender.drain(10);
-  assert.deepEqual(news.map(({ kind }) => kind), ["expired"]);
+  assert.deepEqual(
+    news.map(({ kind }) => kind),
+    ["expired"],
+  );
 });
 
 describe("a push", () => {

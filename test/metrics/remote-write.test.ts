@@ -34,7 +34,12 @@ describe("the rhythm", () => {
 });
 
 function settingsFor({ url }: Receiver) {
-  return { receiver: { ...PLAIN_SETTINGS, url, userAgent: "t" }, histograms: "native", maxAgeMs: 60_000, common: COMMON } as const;
+  return {
+    receiver: { ...PLAIN_SETTINGS, url, userAgent: "t" },
+    histograms: "native",
+    maxAgeMs: 60_000,
+    common: COMMON,
+  } as const;
 }
 
 it("a receiver whose native histograms are switched off gets classic ones, and all else with them", async () => {
@@ -59,8 +64,14 @@ it("a receiver whose native histograms are switched off gets classic ones, and a
   const { series } = (await taken.promise).written;
   await push.leave();
   // The gauge; the counter and what the histogram is made of begin with a zero.
-  assert.deepEqual(series.map(({ samples }) => samples.length), [1, ...new Array<number>(15).fill(2)]);
-  assert.deepEqual(news.map(({ kind }) => kind), ["histogramsOff", "protocol"]);
+  assert.deepEqual(
+    series.map(({ samples }) => samples.length),
+    [1, ...new Array<number>(15).fill(2)],
+  );
+  assert.deepEqual(
+    news.map(({ kind }) => kind),
+    ["histogramsOff", "protocol"],
+  );
 });
 
 describe("an agent that leaves", () => {
@@ -95,7 +106,9 @@ describe("an agent that leaves", () => {
     const { receiver, faults, push } = await leave({});
     const [last, end] = receiver.received.map(({ written }) => written.series);
     assert.deepEqual([receiver.received.length, faults.length], [2, 0]);
-    const search = last!.find(({ labels, samples }) => samples.length > 0 && labels.some(([, value]) => value === "search"));
+    const search = last!.find(
+      ({ labels, samples }) => samples.length > 0 && labels.some(([, value]) => value === "search"),
+    );
     assert.equal(search!.samples.at(-1)!.value, 7);
     assert.equal(end!.length, last!.length);
     for (const { samples, histograms } of end!) assert.ok(Number.isNaN(samples[0]?.value ?? histograms[0]!.sum));

@@ -23,7 +23,8 @@ const CASES: readonly (readonly [name: string, change: Partial<Signs>, verdict: 
 ];
 
 describe("the verdict of a second", () => {
-  for (const [name, change, verdict] of CASES) it(`${name}: ${verdict}`, () => assert.equal(verdictOf({ ...WELL, ...change }), verdict));
+  for (const [name, change, verdict] of CASES)
+    it(`${name}: ${verdict}`, () => assert.equal(verdictOf({ ...WELL, ...change }), verdict));
 });
 
 it("the worst verdict counts, and nobody is ok", () => {

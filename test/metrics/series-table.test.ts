@@ -47,8 +47,8 @@ it("one that appears later begins just after the push before, which is where it 
 
 it("one that comes back has its new zero after its end, not at the same time: the whole push would be refused", () => {
   const table = setUp();
-  const sent = [[requests(7), durations(SKETCH)], [], [requests(1), durations(SKETCH)]].flatMap((readings, i) =>
-    table.step(readings, START + 5000 * (i + 1)).entries,
+  const sent = [[requests(7), durations(SKETCH)], [], [requests(1), durations(SKETCH)]].flatMap(
+    (readings, i) => table.step(readings, START + 5000 * (i + 1)).entries,
   );
   const times = sent.flatMap(({ series, points }) => points.map(({ atMs }) => `${series.meter.name} ${atMs}`));
   assert.equal(times.length, 10);
@@ -98,5 +98,8 @@ it("two readings of one series are one point: a receiver would refuse both, and 
 it("tells nothing of the time before the export: an older process may have, or receivers take nothing so old", () => {
   const table = new SeriesTable(COMMON, "native", START + 9000.5);
   const { entries } = table.step([requests(7)], START + 10_000);
-  assert.deepEqual(entries[0]!.points.map(({ atMs }) => atMs - START), [9000, 10_000]);
+  assert.deepEqual(
+    entries[0]!.points.map(({ atMs }) => atMs - START),
+    [9000, 10_000],
+  );
 });

@@ -28,7 +28,10 @@ it("each thread has a verdict and a utilization", () => {
 });
 
 it("many threads are told by the worst of them", () => {
-  const threads = Array.from({ length: MOST_THREADS + 1 }, (_, i): Thread => ({ verdict: i === 7 ? "strained" : "ok", utilization: i / 100 }));
+  const threads = Array.from({ length: MOST_THREADS + 1 }, (_, i): Thread => ({
+    verdict: i === 7 ? "strained" : "ok",
+    utilization: i / 100,
+  }));
   assert.deepEqual(told(threads), [
     [VERDICT, "r-1", "worst", 1],
     [UTILIZATION, "r-1", "worst", MOST_THREADS / 100],

@@ -31,7 +31,12 @@ describe("an arrival is unmet", () => {
 describe("the unmet rate", () => {
   it("is what was new in the latest report, per second of the time since the one before", () => {
     const unmet = new Unmet();
-    const rates = [[1, 30], [2, 30], [4, 50], [5, 55]].map(([seconds, late]) => {
+    const rates = [
+      [1, 30],
+      [2, 30],
+      [4, 50],
+      [5, 55],
+    ].map(([seconds, late]) => {
       unmet.take(report(seconds!, late!));
       return unmet.perSecond(at(seconds!));
     });

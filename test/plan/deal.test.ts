@@ -12,9 +12,19 @@ const shared = (vus: number, iterations: number): IterationsExecutor => ({
   iterations,
   maxDurationMs: 1_000,
 });
-const perVu = (vus: number, iterations: number): IterationsExecutor => ({ ...shared(vus, iterations), kind: "per-vu-iterations" });
+const perVu = (vus: number, iterations: number): IterationsExecutor => ({
+  ...shared(vus, iterations),
+  kind: "per-vu-iterations",
+});
 
-const WEIGHTS: readonly (readonly number[])[] = [[1], [1, 1], [1, 2, 3], [0, 5, 0, 1], [7, 1, 1, 4, 2, 9, 3], Array<number>(200).fill(1)];
+const WEIGHTS: readonly (readonly number[])[] = [
+  [1],
+  [1, 1],
+  [1, 2, 3],
+  [0, 5, 0, 1],
+  [7, 1, 1, 4, 2, 9, 3],
+  Array<number>(200).fill(1),
+];
 
 for (const [vus, iterations] of [
   [1, 1],

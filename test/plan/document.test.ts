@@ -45,7 +45,12 @@ scenarios:
           vus: 1,
           executor: "constant-vus",
         },
-        a: { flow: [{ json: { z: 1, a: 2 }, headers: { n: 7 }, post: "/" }], duration: "1s", executor: "constant-vus", vus: 1 },
+        a: {
+          flow: [{ json: { z: 1, a: 2 }, headers: { n: 7 }, post: "/" }],
+          duration: "1s",
+          executor: "constant-vus",
+          vus: 1,
+        },
       },
       target: "http://x",
       name: "x",

@@ -85,8 +85,14 @@ scenarios:
     flow: [{ post: /, json: { "<<": 1 } }]
 `;
   assert.deepEqual(lines(text), []);
-  assert.match(lines(`${text}  b:\n    <<: *a\n    vus: 2\n`).join("\n"), /^p\.yaml:10:5 scenarios\.b\["<<"\]: is no merge .*$/);
-  assert.match(lines(text.replace('"<<"', "<<")).join("\n"), /^p\.yaml:8:31 scenarios\.a\.flow\[0\]\.json\["<<"\]: is no merge .*$/);
+  assert.match(
+    lines(`${text}  b:\n    <<: *a\n    vus: 2\n`).join("\n"),
+    /^p\.yaml:10:5 scenarios\.b\["<<"\]: is no merge .*$/,
+  );
+  assert.match(
+    lines(text.replace('"<<"', "<<")).join("\n"),
+    /^p\.yaml:8:31 scenarios\.a\.flow\[0\]\.json\["<<"\]: is no merge .*$/,
+  );
 });
 
 test("faults beyond 100 are counted, not listed", () => {

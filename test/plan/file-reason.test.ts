@@ -36,8 +36,24 @@ describe("why a file", () => {
     ["that is a folder", "read", () => readFileSync(FOLDER), "it is a folder"],
     ["below a file", "write", () => writeFileSync(join(FOLDER, "file/file"), ""), "a part of its path is no folder"],
     ["on a full disk", "write", onFullDisk, "its disk is full"],
-    ["of somebody else", "write", () => { throw Object.assign(new Error("no"), { code: "EACCES" }); }, "this user may not write it"],
-    ["for a reason nobody thought of", "read", () => { throw new Error("larger than 1 MiB"); }, "larger than 1 MiB"],
+    [
+      "of somebody else",
+      "write",
+      () => {
+        throw Object.assign(new Error("no"), { code: "EACCES" });
+      },
+      "this user may not write it",
+    ],
+    [
+      "for a reason nobody thought of",
+      "read",
+      () => {
+        throw new Error("larger than 1 MiB");
+      },
+      "larger than 1 MiB",
+    ],
   ];
-  for (const [which, wish, act, reason] of rows) it(`${which} cannot be ${wish === "read" ? "read" : "written"}`, () => assert.equal(fileReason(thrown(act), wish), reason));
+  for (const [which, wish, act, reason] of rows)
+    it(`${which} cannot be ${wish === "read" ? "read" : "written"}`, () =>
+      assert.equal(fileReason(thrown(act), wish), reason));
 });

@@ -9,7 +9,8 @@ import { faultsOf, plan } from "./plan-text.ts";
 const TARGETS = ["http://127.0.0.1:80", "udp://h:1", "tcp://127.0.0.1:2", "mqtt://broker"];
 const AT = "scenarios.a";
 
-const planOf = (step: object, options: object = {}, target: unknown = TARGETS) => plan({ flow: [step], ...options }, { target });
+const planOf = (step: object, options: object = {}, target: unknown = TARGETS) =>
+  plan({ flow: [step], ...options }, { target });
 
 function stepOf(step: object, options: object = {}): RequestStep {
   const parsed = parsePlan(planOf(step, options));
@@ -21,16 +22,26 @@ function stepOf(step: object, options: object = {}): RequestStep {
 describe("a message", () => {
   it("goes to the first target that takes it, or to the one that it names", () => {
     const to = (step: object) => stepOf(step).url;
-    assert.deepEqual(
-      [{ send: "x" }, { send: "x", to: "tcp://127.0.0.1:2/" }, { publish: "t" }].map(to),
-      ["udp://h:1", "tcp://127.0.0.1:2", "mqtt://broker:1883"],
-    );
+    assert.deepEqual([{ send: "x" }, { send: "x", to: "tcp://127.0.0.1:2/" }, { publish: "t" }].map(to), [
+      "udp://h:1",
+      "tcp://127.0.0.1:2",
+      "mqtt://broker:1883",
+    ]);
   });
 
   it("waits for an answer if that is looked at", () => {
     const waits = (step: object) => stepOf(step).message!.isAnswered;
-    const some = [{}, { expect: { body: "ok" } }, { capture: { id: { json: "$.id" } } }].map((more) => ({ send: "x\n", ...more }));
-    assert.deepEqual([...some, { publish: "t" }, { publish: "t", qos: 1 }].map(waits), [false, true, true, false, true]);
+    const some = [{}, { expect: { body: "ok" } }, { capture: { id: { json: "$.id" } } }].map((more) => ({
+      send: "x\n",
+      ...more,
+    }));
+    assert.deepEqual([...some, { publish: "t" }, { publish: "t", qos: 1 }].map(waits), [
+      false,
+      true,
+      true,
+      false,
+      true,
+    ]);
   });
 
   it("to a broker has what the scenario says of its users", () => {
@@ -48,18 +59,39 @@ describe("a message", () => {
   });
 
   const sad: readonly (readonly [name: string, step: object, options: object, fault: RegExp, target?: unknown])[] = [
-    ["no target that takes it", { publish: "t" }, {}, /flow\[0\]: has nowhere to go: .*mqtt:\/\/ or mqtts:\/\//, "tcp://h:1"],
-    ["a target of another kind", { send: "x", to: "mqtt://broker" }, {}, /\.to: must be a target of the plan that begins with tcp/],
+    [
+      "no target that takes it",
+      { publish: "t" },
+      {},
+      /flow\[0\]: has nowhere to go: .*mqtt:\/\/ or mqtts:\/\//,
+      "tcp://h:1",
+    ],
+    [
+      "a target of another kind",
+      { send: "x", to: "mqtt://broker" },
+      {},
+      /\.to: must be a target of the plan that begins with tcp/,
+    ],
     ["a request where only messages can go", { get: "/" }, {}, /\.get: has nowhere to go/, "tcp://h:1"],
     ["the same, wherever it may lead", { get: "{{ uuid }}" }, {}, /\.get: has nowhere to go/, "tcp://h:1"],
     ["a topic for many", { publish: "a/+" }, {}, /\.publish: must be one topic/],
     ["a quality that there is not", { publish: "a", qos: 3 }, {}, /\.qos: must be 0, 1 or 2/],
     ["a variable that nothing defines", { publish: "a/{{ b }}" }, {}, /\.publish: uses {{ b }}/],
-    ["the same in a client's name", { publish: "a" }, { mqtt: { clientId: "{{ b }}" } }, /^scenarios\.a\.mqtt\.clientId: uses {{ b }}/],
+    [
+      "the same in a client's name",
+      { publish: "a" },
+      { mqtt: { clientId: "{{ b }}" } },
+      /^scenarios\.a\.mqtt\.clientId: uses {{ b }}/,
+    ],
     ["connections for requests", { get: "/" }, { connections: 5 }, /\.connections: is for messages/],
     ["connections and maxVUs", { send: "x" }, { connections: 5, maxVUs: 5 }, /\.maxVUs: is what connections says/],
     ["a password for nobody", { publish: "a" }, { mqtt: { password: "x" } }, /\.mqtt: has a password for no username/],
-    ["one name for all clients", { publish: "a" }, { mqtt: { clientId: "x" } }, /\.clientId: must have a variable in it/],
+    [
+      "one name for all clients",
+      { publish: "a" },
+      { mqtt: { clientId: "x" } },
+      /\.clientId: must have a variable in it/,
+    ],
     ["a login for nobody", { send: "a" }, { mqtt: { username: "x" } }, /\.mqtt: is for a flow that publishes/],
     ["a header", { send: "a", capture: { a: { json: "$.a", header: "x" } } }, {}, /\.header: is not known here/],
     ["a status", { send: "x", expect: { status: 200 } }, {}, /\.expect\.status: is not known here/],

@@ -171,10 +171,18 @@ test("requests without a name are called by method and URL, made unique around t
 
 test("a name is found as quickly for the last of many equal requests as for the first", (t) => {
   const has = t.mock.method(Set.prototype, "has");
-  const shared = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: new Array(100).fill({ get: "/a" }) };
+  const shared = {
+    executor: "constant-arrival-rate",
+    rate: 1,
+    duration: "1s",
+    flow: new Array(100).fill({ get: "/a" }),
+  };
   const lookups = (scenarios: number) => {
     has.mock.resetCalls();
-    const text = plan({}, { scenarios: Object.fromEntries(Array.from({ length: scenarios }, (_, i) => [`s${i}`, shared])) });
+    const text = plan(
+      {},
+      { scenarios: Object.fromEntries(Array.from({ length: scenarios }, (_, i) => [`s${i}`, shared])) },
+    );
     assert.equal(new Set(stepsOf(text).map((step) => step.name)).size, scenarios * 100);
     return has.mock.callCount();
   };

@@ -83,7 +83,8 @@ const SAD: readonly (readonly [text: string, path: string, message: RegExp])[] =
     /generator itself/,
   ],
   ...["Expect", "Keep-Alive", "Upgrade", "proxy-connection"].map(
-    (name) => [flow({ get: "/", headers: { [name]: 1 } }), `scenarios.a.flow[0].headers.${name}`, /generator itself/] as const,
+    (name) =>
+      [flow({ get: "/", headers: { [name]: 1 } }), `scenarios.a.flow[0].headers.${name}`, /generator itself/] as const,
   ),
   [flow({ get: "/", headers: { a: "é Łódź" } }), "scenarios.a.flow[0].headers.a", /has "Ł", which no header can carry/],
   [flow({ get: "/", headers: { a: "{{ vu }}\u0007" } }), "scenarios.a.flow[0].headers.a", /has "\\u0007"/],
@@ -158,9 +159,16 @@ const SAD: readonly (readonly [text: string, path: string, message: RegExp])[] =
     'thresholds["http_reqs{name:GET /}"]',
     /only the first of 2 requests GET \/ in the plan; give each a name/,
   ],
-  [plan({}, { thresholds: { messages: ["count>1"] } }), "thresholds.messages", /is of messages, of which the plan has none/],
   [
-    plan({ flow: [{ get: "/", name: "login" }, { send: "x" }] }, { target: ["http://127.0.0.1:1", "tcp://127.0.0.1:2"], thresholds: { "messages{name:login}": ["count>1"] } }),
+    plan({}, { thresholds: { messages: ["count>1"] } }),
+    "thresholds.messages",
+    /is of messages, of which the plan has none/,
+  ],
+  [
+    plan(
+      { flow: [{ get: "/", name: "login" }, { send: "x" }] },
+      { target: ["http://127.0.0.1:1", "tcp://127.0.0.1:2"], thresholds: { "messages{name:login}": ["count>1"] } },
+    ),
     'thresholds["messages{name:login}"]',
     /the step login, which the plan does not have among its messages/,
   ],

@@ -15,18 +15,59 @@ const arrivals = (startPerSecond: number, ...stages: readonly (readonly [number,
   maxVUs: null,
 });
 const of = (executor: Executor, startTimeMs = 0): Scenario => ({ ...scenario(executor, [step("/")]), startTimeMs });
-const underFactors = (one: Scenario, factors: readonly Factor[]) => scaled(one.executor as ArrivalRateExecutor, factorsOf(one, factors));
+const underFactors = (one: Scenario, factors: readonly Factor[]) =>
+  scaled(one.executor as ArrivalRateExecutor, factorsOf(one, factors));
 const curveOf = (one: Scenario, factors: readonly Factor[]) => new RateCurve(underFactors(one, factors).curve);
 const from = (fromMs: number, factor: number): Factor => ({ fromMs, factor });
 
 /** [what, the plan's rate, factors, arrivals in all, [instant, rate then] …] */
 const ROWS = [
   ["no factor", arrivals(10, [10_000, 10]), [], 100, [[5000, 10]]],
-  ["twice from the middle on", arrivals(10, [10_000, 10]), [from(5000, 2)], 150, [[4999, 10], [5000, 20], [9999, 20]]],
+  [
+    "twice from the middle on",
+    arrivals(10, [10_000, 10]),
+    [from(5000, 2)],
+    150,
+    [
+      [4999, 10],
+      [5000, 20],
+      [9999, 20],
+    ],
+  ],
   ["from before the beginning", arrivals(10, [10_000, 10]), [from(0, 0.5)], 50, [[0, 5]]],
-  ["a pause", arrivals(10, [10_000, 10]), [from(2000, 0), from(8000, 1)], 40, [[1999, 10], [2000, 0], [7999, 0], [8000, 10]]],
-  ["in the middle of a ramp", arrivals(0, [10_000, 100]), [from(5000, 2)], 875, [[4000, 40], [5000, 100], [9000, 180]]],
-  ["where two stages meet", arrivals(10, [5000, 10], [0, 20], [5000, 20]), [from(5000, 3)], 350, [[4999, 10], [5000, 60]]],
+  [
+    "a pause",
+    arrivals(10, [10_000, 10]),
+    [from(2000, 0), from(8000, 1)],
+    40,
+    [
+      [1999, 10],
+      [2000, 0],
+      [7999, 0],
+      [8000, 10],
+    ],
+  ],
+  [
+    "in the middle of a ramp",
+    arrivals(0, [10_000, 100]),
+    [from(5000, 2)],
+    875,
+    [
+      [4000, 40],
+      [5000, 100],
+      [9000, 180],
+    ],
+  ],
+  [
+    "where two stages meet",
+    arrivals(10, [5000, 10], [0, 20], [5000, 20]),
+    [from(5000, 3)],
+    350,
+    [
+      [4999, 10],
+      [5000, 60],
+    ],
+  ],
   ["after the end", arrivals(10, [10_000, 10]), [from(10_000, 5)], 100, [[9999, 10]]],
   ["two at once: the later one counts", arrivals(10, [10_000, 10]), [from(5000, 9), from(5000, 2)], 150, [[5000, 20]]],
 ] as const;
@@ -36,7 +77,8 @@ describe("a rate under factors", () => {
     it(what, () => {
       const curve = curveOf(of(executor), factors);
       assert.deepEqual([curve.total, curve.durationMs], [total, 10_000]);
-      for (const [atMs, rate] of rates) assert.ok(Math.abs(curve.rateAt(atMs) - rate) < 1e-9, `${curve.rateAt(atMs)} at ${atMs} ms`);
+      for (const [atMs, rate] of rates)
+        assert.ok(Math.abs(curve.rateAt(atMs) - rate) < 1e-9, `${curve.rateAt(atMs)} at ${atMs} ms`);
     });
   }
 
@@ -54,14 +96,18 @@ describe("a rate under factors", () => {
 
   it("has the very arrivals of the plan until the first factor: nobody sends one twice because of it", () => {
     forSeeds(300, (random: Random) => {
-      const stages = Array.from({ length: random.integer(1, 4) }, () => [random.integer(0, 9000), random.integer(0, 500)] as const);
+      const stages = Array.from(
+        { length: random.integer(1, 4) },
+        () => [random.integer(0, 9000), random.integer(0, 500)] as const,
+      );
       const executor = arrivals(random.integer(0, 500), ...stages);
       const atMs = random.integer(0, Math.max(1, executorDurationMs(executor)));
       const factors = [from(atMs, random.integer(0, 5)), from(atMs + 100, 1)];
       const [plain, changed] = [curveOf(of(executor), []), curveOf(of(executor), factors)];
       const first = plain.firstAtOrAfter(atMs - 1e-6);
       assert.ok(changed.total >= first);
-      for (let k = 0; k < first; k++) assert.ok(Math.abs(plain.timeOfMs(k) - changed.timeOfMs(k)) < 1e-6, `arrival ${k}`);
+      for (let k = 0; k < first; k++)
+        assert.ok(Math.abs(plain.timeOfMs(k) - changed.timeOfMs(k)) < 1e-6, `arrival ${k}`);
       assert.equal(executorDurationMs(underFactors(of(executor), factors)), executorDurationMs(executor));
     });
   });
@@ -71,7 +117,12 @@ describe("a plan cannot be scaled", () => {
   const counted = { kind: "per-vu-iterations", vus: 1, iterations: 1, maxDurationMs: 1000 } as const;
   const rows: readonly (readonly [string, Executor, number, RegExp | null])[] = [
     ["beyond what a plan may ask for", arrivals(1, [1000, 2_000_000]), 1000, /more than any plan/],
-    ["beyond the virtual users there may be", { kind: "constant-vus", vus: 100_000, durationMs: 1 }, 101, /more than any plan/],
+    [
+      "beyond the virtual users there may be",
+      { kind: "constant-vus", vus: 100_000, durationMs: 1 },
+      101,
+      /more than any plan/,
+    ],
     ["if its iterations are counted", counted, 2, /no rate to change/],
     ["but within these bounds it can", arrivals(1, [1000, 1]), 1000, null],
   ];

@@ -152,7 +152,14 @@ test("without segments, or with empty stripes only, there is nothing to do", () 
 test("a rate that was heard of late is right from then on, whether it is lower or higher", () => {
   const constant = (perSecond: number) => [{ durationMs: 100_000, targetPerSecond: perSecond }];
   const curveAt = (perSecond: number) =>
-    new RateCurve({ startPerSecond: 100, stages: [{ durationMs: 1000, targetPerSecond: 100 }, { durationMs: 0, targetPerSecond: perSecond }, ...constant(perSecond)] });
+    new RateCurve({
+      startPerSecond: 100,
+      stages: [
+        { durationMs: 1000, targetPerSecond: 100 },
+        { durationMs: 0, targetPerSecond: perSecond },
+        ...constant(perSecond),
+      ],
+    });
   for (const perSecond of [10, 100, 1000]) {
     const arrivals = new OwnArrivals(curveAt(100), START_MS, [{ fromMs: 0, stripe: cut([1])[0]! }], START_MS);
     const takenBy = (elapsedMs: number): number => {
@@ -169,7 +176,16 @@ test("a rate that was heard of late is right from then on, whether it is lower o
 test("news of the past that never end make no arrivals more: a peer could raise a rate that way", () => {
   const all = [{ fromMs: 0, stripe: cut([1])[0]! }];
   const pausedAt = (atMs: number) =>
-    new RateCurve({ startPerSecond: 1, stages: [[atMs, 1], [0, 0], [500, 0], [0, 1], [60_000, 1]].map(([durationMs, targetPerSecond]) => ({ durationMs: durationMs!, targetPerSecond: targetPerSecond! })) });
+    new RateCurve({
+      startPerSecond: 1,
+      stages: [
+        [atMs, 1],
+        [0, 0],
+        [500, 0],
+        [0, 1],
+        [60_000, 1],
+      ].map(([durationMs, targetPerSecond]) => ({ durationMs: durationMs!, targetPerSecond: targetPerSecond! })),
+    });
   const arrivals = new OwnArrivals(pausedAt(1000), START_MS, all, START_MS);
   let taken = 0;
   for (let i = 1; i <= 500; i++) {

@@ -43,5 +43,8 @@ test("changing the literal text leaves variables alone", () => {
 
 test("the README names every variable that is built in", () => {
   const readme = readFileSync(new URL("../../README.md", import.meta.url), "utf8");
-  assert.deepEqual(Object.keys(BUILTINS).filter((name) => !readme.includes(`\`${name}\``)), []);
+  assert.deepEqual(
+    Object.keys(BUILTINS).filter((name) => !readme.includes(`\`${name}\``)),
+    [],
+  );
 });

@@ -15,16 +15,25 @@ test("each arrival is its user's owner's, whatever the shares: nobody else's, an
       const walk = new TurnWalk(stripe, users);
       const own: number[] = [];
       for (let k = walk.seek(from); k < from + 3 * users; k = walk.next()) own.push(k);
-      assert.deepEqual(own, own.toSorted((a, b) => a - b));
+      assert.deepEqual(
+        own,
+        own.toSorted((a, b) => a - b),
+      );
       assert.ok(own.every((k) => owns(stripe, k % users)));
       assert.equal(own.length, 3 * usersOf(stripe, users).length);
       return own;
     });
-    assert.deepEqual(found.sort((a, b) => a - b), Array.from({ length: 3 * users }, (_, i) => from + i));
+    assert.deepEqual(
+      found.sort((a, b) => a - b),
+      Array.from({ length: 3 * users }, (_, i) => from + i),
+    );
   });
 });
 
 test("a stripe without users has no arrivals", () => {
   const walk = new TurnWalk({ low: 1, width: 1 }, 5);
-  assert.deepEqual([walk.seek(0), walk.next(), walk.seek(7)], [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY]);
+  assert.deepEqual(
+    [walk.seek(0), walk.next(), walk.seek(7)],
+    [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY],
+  );
 });

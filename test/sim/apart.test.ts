@@ -26,7 +26,11 @@ function met(): { world: World; here: string[]; there: string[]; runs: string[] 
 }
 
 describe("an older swarm that another one joins", () => {
-  for (const [before, more] of [[1, 1], [1, 3], [2, 6]] as const) {
+  for (const [before, more] of [
+    [1, 1],
+    [1, 3],
+    [2, 6],
+  ] as const) {
     it(`of ${before} has the results of what ran among the ${more}, from every agent`, () => {
       const world = new World(1);
       for (let i = 0; i < before; i++) world.join();
@@ -51,7 +55,15 @@ describe("an older swarm that another one joins", () => {
 describe("a swarm that meets another one, while both have a run on", () => {
   it("knows of the other's run, and that its results are not here", () => {
     const { world, here, there, runs } = met();
-    for (const id of [...here, ...there]) assert.deepEqual(world.agent(id).runs.all().map(({ spec }) => spec.id).sort(), [...runs].sort());
+    for (const id of [...here, ...there])
+      assert.deepEqual(
+        world
+          .agent(id)
+          .runs.all()
+          .map(({ spec }) => spec.id)
+          .sort(),
+        [...runs].sort(),
+      );
     assert.equal(world.summary(there[1]!, runs[0]!).kind, "unknownRun");
     assert.equal(world.summary(here[1]!, runs[0]!).kind, "summary");
   });
@@ -88,12 +100,17 @@ describe("a run given to an agent that is about to find its swarm", () => {
   const rows: readonly [string, number, readonly number[], (world: World) => string][] = [
     ["as it has just started", 0, momentsMs, (world) => [world.join(), world.join(), world.join()][0]!],
     // By the last of these the first agents are on their way. Just before it a share is missing for a quarter of a second (`sim/histories/judge.ts`).
-    ["as two swarms meet", 1, [...momentsMs, 100], (world) => {
-      const [other] = world.joinApart(3);
-      world.runFor(8000);
-      world.merge();
-      return other!;
-    }],
+    [
+      "as two swarms meet",
+      1,
+      [...momentsMs, 100],
+      (world) => {
+        const [other] = world.joinApart(3);
+        world.runFor(8000);
+        world.merge();
+        return other!;
+      },
+    ],
   ];
   for (const [name, seed, afterEachMs, newcomer] of rows) {
     it(`${name} begins once, and leaves nobody behind`, () => {

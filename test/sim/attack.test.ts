@@ -19,16 +19,23 @@ describe("a mixture", () => {
   it("is as many different faults as it says, at such times, each now and then", () => {
     for (const faults of drawn) {
       assert.equal(new Set(faults.map(({ fault }) => fault)).size, faults.length);
-      for (const { atMs } of faults) assert.ok(atMs >= 1000 * (atS as [number, number])[0] && atMs <= 1000 * (atS as [number, number])[1]);
+      for (const { atMs } of faults)
+        assert.ok(atMs >= 1000 * (atS as [number, number])[0] && atMs <= 1000 * (atS as [number, number])[1]);
     }
     const counts = new Set(drawn.map(({ length }) => length));
-    assert.deepEqual([...counts].sort(), Array.from({ length: count[1] - count[0] + 1 }, (_, i) => count[0] + i));
+    assert.deepEqual(
+      [...counts].sort(),
+      Array.from({ length: count[1] - count[0] + 1 }, (_, i) => count[0] + i),
+    );
     assert.equal(new Set(drawn.flat().map(({ fault }) => fault)).size, of.length);
   });
 
   it("is the same with the same seed, and without one of its faults the others stay as they are", () => {
     assert.deepEqual(expand(scenario, 7, NONE), drawn[6]);
-    assert.deepEqual(expand(scenario, 7, new Set([1])), drawn[6]!.filter(({ number }) => number !== 1));
+    assert.deepEqual(
+      expand(scenario, 7, new Set([1])),
+      drawn[6]!.filter(({ number }) => number !== 1),
+    );
   });
 
   it("comes on top of what the scenario says anyway", () => {
@@ -41,7 +48,10 @@ describe("a mixture", () => {
 describe("two changes of the network that overlap", () => {
   const lossy: Fault = { kind: "network", change: { lossRate: 0.2 }, forS: 3 };
   const doubling: Fault = { kind: "network", change: { duplicateRate: 0.1 }, forS: 3 };
-  for (const [first, second] of [[lossy, doubling], [doubling, lossy]] as const) {
+  for (const [first, second] of [
+    [lossy, doubling],
+    [doubling, lossy],
+  ] as const) {
     it(`end one by one: ${Object.keys(first.change)} first`, () => {
       const world = new World(1);
       const before = world.network.conditions;

@@ -27,7 +27,9 @@ describe("loadswarm sim", () => {
   });
 
   it("gives the same for the same seed, and something else for another", async () => {
-    const [first, again, other] = await Promise.all(["8", "8", "9"].map((seed) => sim("--agents", "3", "--scenario", "crash-one", "--seed", seed)));
+    const [first, again, other] = await Promise.all(
+      ["8", "8", "9"].map((seed) => sim("--agents", "3", "--scenario", "crash-one", "--seed", seed)),
+    );
     assert.equal(first!.out, again!.out);
     assert.notEqual(first!.out, other!.out);
   });
@@ -50,7 +52,11 @@ describe("loadswarm sim", () => {
   });
 
   const wrong: readonly [string, string[], RegExp][] = [
-    ["a scenario that there is not", ["--scenario", "crash-won"], /there is no scenario crash-won\n +Did you mean: crash-one/],
+    [
+      "a scenario that there is not",
+      ["--scenario", "crash-won"],
+      /there is no scenario crash-won\n +Did you mean: crash-one/,
+    ],
     ["too few agents", ["--scenario", "split-60-40", "--agents", "2"], /split-60-40 needs 3 agents/],
     ["no agents", ["--agents", "0"], /--agents/],
     ["a fault that there is not", ["--scenario", "crash-one", "--without", "99"], /crash-one has no fault 99/],
@@ -80,7 +86,10 @@ describe("the picture in a terminal", () => {
     assert.match(lines[0]!, /^ +2\.25 ┤/);
     assert.match(lines[7]!, /^ +0\.00 ┤⣀/, "nothing at first");
     assert.match(lines.at(-1)!, /9 s$/);
-    assert.ok(lines.some((line) => /^ +1\.00 ┤[⠁⠂⠄⡀⠀]+/.test(line)), lines.join("\n"));
+    assert.ok(
+      lines.some((line) => /^ +1\.00 ┤[⠁⠂⠄⡀⠀]+/.test(line)),
+      lines.join("\n"),
+    );
   });
 });
 

@@ -31,7 +31,12 @@ interface Outcome {
 }
 
 /** A swarm to which something happens so long after the start, or before it. */
-function outcomeOf(seed: number, agents: number, afterMs: number, what: (world: World, ids: readonly string[]) => void): Outcome {
+function outcomeOf(
+  seed: number,
+  agents: number,
+  afterMs: number,
+  what: (world: World, ids: readonly string[]) => void,
+): Outcome {
   const world = new World(seed, { skewMs: 5_000, driftPpm: 100 });
   for (let i = 0; i < agents; i++) {
     world.join();
@@ -59,7 +64,11 @@ function assertAccounted({ world, hits, states, summary }: Outcome, mayHide: num
   assert.ok(hits <= ITERATIONS);
   assert.deepEqual([summary.state, scheduled, started + droppedTotal + lost], ["finished", ITERATIONS, ITERATIONS]);
   assert.ok(hits >= started && hits - started <= mayHide, `the target counted ${hits}, reported are ${started}`);
-  assert.deepEqual(new Set(states), new Set(["finished"]), "every agent knows that it is over, long before maxDuration");
+  assert.deepEqual(
+    new Set(states),
+    new Set(["finished"]),
+    "every agent knows that it is over, long before maxDuration",
+  );
 }
 
 /** [what happens, who makes it happen, whether all iterations are started for all that, what a second of it may hide] */
@@ -85,7 +94,12 @@ const EVENTS: readonly (readonly [string, (world: World, ids: readonly string[])
 describe("iterations dealt in a simulated swarm, when", () => {
   for (const [name, what, isComplete, mayHide] of EVENTS) {
     it(`${name}, before the start or in the middle`, () => {
-      for (const [seed, afterMs] of [[1, -1_500], [2, -300], [3, 1_200], [4, BUSY_MS - 500]] as const) {
+      for (const [seed, afterMs] of [
+        [1, -1_500],
+        [2, -300],
+        [3, 1_200],
+        [4, BUSY_MS - 500],
+      ] as const) {
         const outcome = outcomeOf(seed, 5, afterMs, what);
         assertAccounted(outcome, mayHide);
         if (isComplete) assert.deepEqual([outcome.hits, outcome.summary.iterations.lost], [ITERATIONS, 0]);
@@ -106,7 +120,11 @@ describe("who hears of iterations only once they have begun", () => {
       const plan = planOf();
       const executor: IterationsExecutor = { kind: "per-vu-iterations", vus: 4, iterations: 10, maxDurationMs: 60_000 };
       const segments = [{ fromMs: 0, stripe: { low: 0, width: CIRCLE } }];
-      const work = new DealtWork({ run: "late", plan, startAtMs: 1_000, endAtMs: 61_000, graceMs: 0, segments }, executor, 6_000);
+      const work = new DealtWork(
+        { run: "late", plan, startAtMs: 1_000, endAtMs: 61_000, graceMs: 0, segments },
+        executor,
+        6_000,
+      );
       const timesMs: number[] = [];
       const lease = { ...UNBOUNDED, ...gap };
       work.take({ nowMs: 20_000, offsetMs: 0, lease, thawedMs: 0 }, (_, atMs) => timesMs.push(atMs));

@@ -13,11 +13,21 @@ const RATE = 100;
 
 function assignment(more: Partial<Assignment> = {}): Assignment {
   const segments = [{ fromMs: 0, stripe: { low: 0, width: CIRCLE } }];
-  return { run: "r", plan: constantRate("p", RATE, 10), startAtMs: EPOCH_MS, endAtMs: EPOCH_MS + 10_000, segments, ...more };
+  return {
+    run: "r",
+    plan: constantRate("p", RATE, 10),
+    startAtMs: EPOCH_MS,
+    endAtMs: EPOCH_MS + 10_000,
+    segments,
+    ...more,
+  };
 }
 
 /** An engine that owns the whole rate from second 0 to 10. */
-function engine(more: Partial<Assignment> = {}, skewMs = 0): { engine: SimulatedEngine; target: Target; at: (ms: number) => number } {
+function engine(
+  more: Partial<Assignment> = {},
+  skewMs = 0,
+): { engine: SimulatedEngine; target: Target; at: (ms: number) => number } {
   const clock = new LocalClock(skewMs, 0);
   const target = new Target();
   const engine = new SimulatedEngine({ member: "a", clock, target, needsLease: true });
@@ -35,7 +45,11 @@ describe("the simulated engine", () => {
     const { engine: one, target, at } = engine();
     one.lease(at(4000), at(1999));
     one.run(at(10_000));
-    assert.deepEqual(secondsOf(target), [0, 0, 100, 100, 1, 0, 0, 0, 0, 0], "what is due at the very end of the lease is sent");
+    assert.deepEqual(
+      secondsOf(target),
+      [0, 0, 100, 100, 1, 0, 0, 0, 0, 0],
+      "what is due at the very end of the lease is sent",
+    );
   });
 
   it("passes over what was due without a lease when it gets another, and counts none of it as its own", () => {

@@ -90,7 +90,11 @@ export class Naive implements Machine {
         return this.#assign();
       case "publish":
         this.#run = { spec: specOf(input, this.#self, localMs), control: controlOf(this.#self, localMs + 2000) };
-        return [{ kind: "answer", token: input.token, answer: published(this.#run) }, ...this.#tellAll(), ...this.#assign()];
+        return [
+          { kind: "answer", token: input.token, answer: published(this.#run) },
+          ...this.#tellAll(),
+          ...this.#assign(),
+        ];
       case "frame":
         if (this.#run !== null || input.frame.runs?.[0] === undefined) return NOTHING;
         this.#run = input.frame.runs[0];
@@ -114,12 +118,26 @@ export class Naive implements Machine {
     const stripe = cut(members.map(() => 1))[members.indexOf(this.#self)]!;
     const { spec, control } = this.#run;
     const times = { startAtMs: control.startAtMs!, endAtMs: Number.POSITIVE_INFINITY };
-    return [{ kind: "assign", assignment: { run: spec.id, plan: spec.plan, ...times, segments: [{ fromMs: 0, stripe }] } }];
+    return [
+      { kind: "assign", assignment: { run: spec.id, plan: spec.plan, ...times, segments: [{ fromMs: 0, stripe }] } },
+    ];
   }
 }
 
-function specOf({ plan, document, planHash }: Extract<In, { kind: "publish" }>, author: MemberId, atMs: number): RunSpec {
-  return { id: "naive-run", plan, document, planHash, author, publishedAtMs: atMs, notAfterMs: Number.POSITIVE_INFINITY };
+function specOf(
+  { plan, document, planHash }: Extract<In, { kind: "publish" }>,
+  author: MemberId,
+  atMs: number,
+): RunSpec {
+  return {
+    id: "naive-run",
+    plan,
+    document,
+    planHash,
+    author,
+    publishedAtMs: atMs,
+    notAfterMs: Number.POSITIVE_INFINITY,
+  };
 }
 
 function controlOf(author: MemberId, startAtMs: number): RunControl {

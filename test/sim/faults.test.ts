@@ -33,7 +33,9 @@ function run(seed: number, faults: Record<number, (world: World) => void>, what:
   const world = swarm(seed, 50);
   world.publish(world.living()[0]!, what);
   const startMs = world.nowMs + 2000;
-  for (const second of Object.keys(faults).map(Number).sort((a, b) => a - b)) {
+  for (const second of Object.keys(faults)
+    .map(Number)
+    .sort((a, b) => a - b)) {
     world.runFor(startMs + second * 1000 - world.nowMs);
     faults[second]!(world);
   }
@@ -52,7 +54,12 @@ function summaryOf(world: World, agent: string): Summary {
 }
 
 function shareOf(world: World, agent: string): number {
-  return world.agent(world.living()[0]!).seats().find(({ member }) => member.id === agent)?.share ?? 0;
+  return (
+    world
+      .agent(world.living()[0]!)
+      .seats()
+      .find(({ member }) => member.id === agent)?.share ?? 0
+  );
 }
 
 for (const seed of [1, 2, 3]) {
@@ -145,14 +152,23 @@ for (const seed of [1, 2, 3]) {
       world.runFor(1);
       world.publish(others.at(-1)!, STEADY);
       world.runFor(SECONDS * 1000 + 5000);
-      const states = world.agent(world.living()[20]!).runs.all().map((run) => run.control.stopReason);
+      const states = world
+        .agent(world.living()[20]!)
+        .runs.all()
+        .map((run) => run.control.stopReason);
       assert.deepEqual(states.sort(), [null, "stopped"]);
       assert.equal(world.target.timesMs.length, RATE * SECONDS);
       assert.equal(world.target.duplicates, 0);
     });
 
     it("25 graceful leaves at once lose nothing, and the other half holds together", () => {
-      const ran = run(seed, { 6: (world) => world.living().filter((_, i) => i % 2 === 0).forEach((id) => world.leave(id)) });
+      const ran = run(seed, {
+        6: (world) =>
+          world
+            .living()
+            .filter((_, i) => i % 2 === 0)
+            .forEach((id) => world.leave(id)),
+      });
       const { world } = ran;
       assert.equal(world.living().length, 25);
       assert.equal(world.target.duplicates, 0);
@@ -200,7 +216,10 @@ for (const seed of [1, 2, 3]) {
 
     it("the newcomer's only contact crashes before it answers: it finds another", () => {
       let newcomer = "";
-      const ran = run(seed, { 6: (world) => void (newcomer = world.join()), 6.003: (world) => world.crash(world.living()[0]!) });
+      const ran = run(seed, {
+        6: (world) => void (newcomer = world.join()),
+        6.003: (world) => world.crash(world.living()[0]!),
+      });
       assert.equal(ran.world.target.duplicates, 0);
       assert.ok(shareOf(ran.world, newcomer) > 0.019);
     });
@@ -242,7 +261,10 @@ describe("a threshold that aborts", () => {
   });
 
   it("aborts although two of the three judges have crashed", () => {
-    const crash = (world: World) => firstInHashOrder(RUN, world.living(), JUDGES).slice(0, 2).forEach((id) => world.crash(id));
+    const crash = (world: World) =>
+      firstInHashOrder(RUN, world.living(), JUDGES)
+        .slice(0, 2)
+        .forEach((id) => world.crash(id));
     const { world } = run(2, { 1: crash }, aborting(4000));
     assert.equal(summaryOf(world, world.living()[0]!).state, "aborted");
   });

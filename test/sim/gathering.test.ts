@@ -41,7 +41,10 @@ describe("of many simulated agents", () => {
       const { summary, tookMs } = ask(world, id, run);
       assert.ok(tookMs < 2000, `${tookMs} ms`);
       assert.deepEqual(summary.agents, agents);
-      assert.deepEqual([summary.iterations.started, summary.iterations.lost, summary.state], [RATE * SECONDS, 0, "finished"]);
+      assert.deepEqual(
+        [summary.iterations.started, summary.iterations.lost, summary.state],
+        [RATE * SECONDS, 0, "finished"],
+      );
       texts.add(JSON.stringify(summary));
     };
     const living = world.living();

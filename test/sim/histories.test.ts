@@ -52,7 +52,11 @@ describe("what random histories found", () => {
       world.runFor(15_000);
       const told = askAgents(world, world.running(), run.id).map(({ summary }) => summary?.agents);
       assert.equal(told[0]?.lost, 0);
-      assert.deepEqual(told, ids.map(() => told[0]), `seed ${seed}`);
+      assert.deepEqual(
+        told,
+        ids.map(() => told[0]),
+        `seed ${seed}`,
+      );
     }
   });
 
@@ -69,7 +73,11 @@ describe("what random histories found", () => {
       world.stop(ids[0]!, run.id);
       world.runFor(8000);
       const answer = world.summary(ids[0]!, run.id);
-      assert.equal(answer.kind === "summary" && answer.summary.iterations.started, world.target.timesMs.length, `seed ${seed}`);
+      assert.equal(
+        answer.kind === "summary" && answer.summary.iterations.started,
+        world.target.timesMs.length,
+        `seed ${seed}`,
+      );
     }
   });
 
@@ -104,7 +112,10 @@ describe("npm run sim:histories", () => {
     assert.equal(status, 0);
     assert.match(stdout, /^\d+ agents, and \d that they have not met\n.*the swarms meet\n.*\n1 histories with /s);
     const all = drawHistory("apart", 3).deeds.map(({ number }) => number);
-    assert.match(histories(...one, "--without", all.join(",")).stdout, /\n1 histories with 0 runs and 0 arrivals: no broken promises\n$/);
+    assert.match(
+      histories(...one, "--without", all.join(",")).stdout,
+      /\n1 histories with 0 runs and 0 arrivals: no broken promises\n$/,
+    );
   });
 
   it("knows that agents that were cut off and founded swarms of their own may each begin a run that waited", () => {

@@ -73,7 +73,16 @@ describe("averages over a second", () => {
   const steps = [...new Array(150).fill(1), ...new Array(50).fill(2), ...new Array(150).fill(1)] as number[];
   it("find the worst second wherever it begins", () => {
     assert.equal(worstAverage(steps, 1000).value, 1.5);
-    assert.equal(Math.round(100 * leastAverage(steps.map((x) => 2 - x), 1000).value) / 100, 0.5);
+    assert.equal(
+      Math.round(
+        100 *
+          leastAverage(
+            steps.map((x) => 2 - x),
+            1000,
+          ).value,
+      ) / 100,
+      0.5,
+    );
     assert.ok(worstAverage(steps, 1000).index >= 100 && worstAverage(steps, 1000).index <= 150);
   });
 });
@@ -84,7 +93,9 @@ describe("scenarios", () => {
     for (const { name, timeline, mixture, seconds } of SCENARIOS) {
       const mixed = (mixture?.of ?? []).map((fault) => ({ atS: mixture!.atS, fault }));
       for (const { atS, fault } of [...timeline, ...mixed]) {
-        const ends = [atS, "forS" in fault ? fault.forS : 0].map((drawn) => (typeof drawn === "number" ? drawn : drawn[1]));
+        const ends = [atS, "forS" in fault ? fault.forS : 0].map((drawn) =>
+          typeof drawn === "number" ? drawn : drawn[1],
+        );
         assert.ok(ends[0]! + ends[1]! + 14 <= seconds, `${name}: too short for ${fault.kind}`);
       }
     }
@@ -112,6 +123,7 @@ describe("scenarios", () => {
       [[40, 30, 30], 3, [1, 1, 1]],
       [[50, 50], 1, [0, 1]],
     ];
-    for (const [parts, there, expected] of table) assert.deepEqual(sides(parts, there), expected, `${parts} of ${there}`);
+    for (const [parts, there, expected] of table)
+      assert.deepEqual(sides(parts, there), expected, `${parts} of ${there}`);
   });
 });

@@ -70,13 +70,19 @@ describe("a link", () => {
     const numbers = Array.from({ length: 200 }, (_, i) => i);
     send(all, numbers, 5);
     all.world.runFor(30_000);
-    assert.deepEqual(all.rb.heard(), numbers.map((id) => `frame ${id}`));
+    assert.deepEqual(
+      all.rb.heard(),
+      numbers.map((id) => `frame ${id}`),
+    );
   });
 
   it("takes no frame that no agent would", () => {
     const { world, a, b, ra } = pair();
     const frame = (count: number) => ({ commits: new Array<never>(count) });
-    assert.throws(() => tell(world, a, ra, { kind: "send", to: b, frame: frame(FRAME_LISTS.commits + 1) }), /tells 65 commits/);
+    assert.throws(
+      () => tell(world, a, ra, { kind: "send", to: b, frame: frame(FRAME_LISTS.commits + 1) }),
+      /tells 65 commits/,
+    );
     tell(world, a, ra, { kind: "send", to: b, frame: frame(FRAME_LISTS.commits) });
   });
 
@@ -89,7 +95,10 @@ describe("a link", () => {
     const heard = all.rb.heard();
     assert.ok(heard.length > 100);
     assert.deepEqual([...new Set(heard)].sort(), numbers.map((id) => `frame ${id}`).sort());
-    assert.notDeepEqual([...new Set(heard)], numbers.map((id) => `frame ${id}`));
+    assert.notDeepEqual(
+      [...new Set(heard)],
+      numbers.map((id) => `frame ${id}`),
+    );
   });
 
   it("that is unlinked delivers what was sent before, and then goes down at both ends", () => {
@@ -202,7 +211,10 @@ describe("an agent that", () => {
     assert.deepEqual(all.rb.heard(), []);
     all.world.runFor(200);
     assert.deepEqual(all.rb.heard(), ["wake", "frame 1", "frame 2"]);
-    assert.deepEqual(all.rb.log.map(({ atMs }) => atMs - START), [5100, 5100, 5100]);
+    assert.deepEqual(
+      all.rb.log.map(({ atMs }) => atMs - START),
+      [5100, 5100, 5100],
+    );
     assert.deepEqual(all.ra.heard(), [], "its links stay up");
   });
 
@@ -222,7 +234,10 @@ describe("an agent that", () => {
     const numbers = Array.from({ length: 100 }, (_, i) => i);
     send(all, numbers, 50);
     all.world.runFor(10_000);
-    assert.deepEqual(all.rb.heard(), numbers.map((id) => `frame ${id}`));
+    assert.deepEqual(
+      all.rb.heard(),
+      numbers.map((id) => `frame ${id}`),
+    );
     const turns = new Set(all.rb.log.map(({ atMs }) => atMs));
     assert.ok(turns.size >= 3 && turns.size <= 30, `${turns.size} turns`);
   });
@@ -234,7 +249,8 @@ it("agents that start find each other, but for those in another realm until they
   const near = [world.join(), world.join()];
   const far = world.joinApart(2);
   world.runFor(10_000);
-  const peers = (recorder: Recorder): string[] => recorder.log.flatMap(({ input }) => (input.kind === "linkUp" ? [input.peer] : []));
+  const peers = (recorder: Recorder): string[] =>
+    recorder.log.flatMap(({ input }) => (input.kind === "linkUp" ? [input.peer] : []));
   assert.deepEqual(recorders.map(peers), [[near[1]], [near[0]], [far[1]], [far[0]]]);
   world.merge();
   world.runFor(20_000);

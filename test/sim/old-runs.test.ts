@@ -14,7 +14,10 @@ const QUIET_FRAMES = 50;
 
 function old(id: string, publishedHoursAgo: number, endedHoursAgo: number): RunRecord {
   const { spec, control } = runOf(plan(10, 10), EPOCH_MS - publishedHoursAgo * HOUR_MS, id);
-  return { spec: { ...spec, publishedAtMs: control.startAtMs!, notAfterMs: EPOCH_MS - endedHoursAgo * HOUR_MS }, control };
+  return {
+    spec: { ...spec, publishedAtMs: control.startAtMs!, notAfterMs: EPOCH_MS - endedHoursAgo * HOUR_MS },
+    control,
+  };
 }
 
 const many = (count: number, make: (id: string) => RunRecord) => Array.from({ length: count }, (_, i) => make(`r${i}`));

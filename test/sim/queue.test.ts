@@ -61,7 +61,12 @@ describe("a local clock", () => {
     clock.standStill(3000.5, 100_000);
     return clock;
   }
-  const clocks = [new LocalClock(0, 0), new LocalClock(-300_000, 200), new LocalClock(17.123, -200), stopped(new LocalClock(5, 100))];
+  const clocks = [
+    new LocalClock(0, 0),
+    new LocalClock(-300_000, 200),
+    new LocalClock(17.123, -200),
+    stopped(new LocalClock(5, 100)),
+  ];
   for (const clock of clocks) {
     it(`of ${clock.skewMs} ms and ${clock.driftPpm} ppm never fires a timer before its time, nor much after`, () => {
       const random = new Random(5);
@@ -75,9 +80,22 @@ describe("a local clock", () => {
 
   it("stands still with its machine, and goes on from there", () => {
     const clock = stopped(new LocalClock(0, 0));
-    const times = [[999, 999], [1000, 1000], [1499, 1000], [1500, 1000], [3000.5, 2500.5], [100_000, 2500.5], [103_001, 2501]] as const;
-    for (const [virtualMs, expected] of times) assert.equal(clock.at(virtualMs) - EPOCH_MS, expected, String(virtualMs));
-    assert.deepEqual([1000, 2500.5, 2501].map((ms) => clock.virtual(EPOCH_MS + ms)), [1000, 3000.5, 103_001], "the first time at which it is so late");
+    const times = [
+      [999, 999],
+      [1000, 1000],
+      [1499, 1000],
+      [1500, 1000],
+      [3000.5, 2500.5],
+      [100_000, 2500.5],
+      [103_001, 2501],
+    ] as const;
+    for (const [virtualMs, expected] of times)
+      assert.equal(clock.at(virtualMs) - EPOCH_MS, expected, String(virtualMs));
+    assert.deepEqual(
+      [1000, 2500.5, 2501].map((ms) => clock.virtual(EPOCH_MS + ms)),
+      [1000, 3000.5, 103_001],
+      "the first time at which it is so late",
+    );
   });
 
   it("stands still until the later end if it is told to twice at a time", () => {

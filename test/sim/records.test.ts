@@ -41,7 +41,14 @@ describe("compact records", () => {
     const [one, other] = [new CompactRecords(ids), new CompactRecords(ids)];
     for (const id of "cab") one.set(id, recordOf(id));
     for (const id of "bca") other.set(id, recordOf(id));
-    for (const each of [one, other]) assert.equal(each.values().map(({ id }) => id).join(""), "cab");
+    for (const each of [one, other])
+      assert.equal(
+        each
+          .values()
+          .map(({ id }) => id)
+          .join(""),
+        "cab",
+      );
   });
 
   it("of nobody are not found, nor do they number anybody", () => {

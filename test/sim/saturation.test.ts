@@ -52,7 +52,9 @@ describe("the share of a saturated agent", () => {
   for (const seed of [1, 2]) {
     const samples = saturated(seed);
     const [first] = samples;
-    const rises = samples.slice(1).flatMap(({ share, atMs }, i) => (share > samples[i]!.share ? [{ atMs, by: share / samples[i]!.share }] : []));
+    const rises = samples
+      .slice(1)
+      .flatMap(({ share, atMs }, i) => (share > samples[i]!.share ? [{ atMs, by: share / samples[i]!.share }] : []));
 
     it(`is carried by the others within ${MOVES_WITHIN_MS / 1000} s, seed ${seed}`, () => {
       assert.ok(first!.offered < 0.99, "something is missing at first");

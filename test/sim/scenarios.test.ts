@@ -40,8 +40,14 @@ describe("200 agents", () => {
 });
 
 describe("a bare majority goes on though one of it has lost all its neighbours in silence", () => {
-  const rows = [["silent-minority", 21, 110], ["silent-minority", 41, 13], ["split-50-50", 20, 53], ["split-50-50", 20, 213]] as const;
-  for (const [name, agents, seed] of rows) it(`${name}, ${agents} agents, seed ${seed}`, () => void keepsAll(scenarioNamed(name), agents, seed));
+  const rows = [
+    ["silent-minority", 21, 110],
+    ["silent-minority", 41, 13],
+    ["split-50-50", 20, 53],
+    ["split-50-50", 20, 213],
+  ] as const;
+  for (const [name, agents, seed] of rows)
+    it(`${name}, ${agents} agents, seed ${seed}`, () => void keepsAll(scenarioNamed(name), agents, seed));
 });
 
 it("a loss that takes three views is made good within 7 s: it took 7.4 s while only the observers of the last two had a say", () => {
@@ -55,19 +61,27 @@ it("nobody is lost for having had observers who left long ago", () => {
     { atS: 14, fault: { kind: "network", change: { lossRate: 0.1 }, forS: 25 } },
   ];
   const says = "most agents are replaced, and later a tenth of all packets is lost";
-  keepsAll({ name: "replaced-then-lossy", says, least: 3, seconds: 45, timeline, promises: [{ promise: "no false losses" }] }, 80, 2);
+  keepsAll(
+    { name: "replaced-then-lossy", says, least: 3, seconds: 45, timeline, promises: [{ promise: "no false losses" }] },
+    80,
+    2,
+  );
 });
 
 describe("agents of 1 to 64 threads keep every promise", () => {
   const THREADS = [1, 1, 2, 4, 15, 64];
   // Who outweighs all others together needs several steps to shed half of its share: docs/reliability.md, "Known limits".
-  const scenarios = SCENARIOS.filter((one) => whyNot(one, 5) === null && !LEFT_TO_SOAK.has(one.name) && one.name !== "saturated");
+  const scenarios = SCENARIOS.filter(
+    (one) => whyNot(one, 5) === null && !LEFT_TO_SOAK.has(one.name) && one.name !== "saturated",
+  );
   for (const scenario of scenarios) {
     it(scenario.name, () => {
       // Other weights for each, and the same whatever scenarios are added.
       const seed = crc32(scenario.name);
       const random = new Random(seed);
-      keepsAll(scenario, 5, seed, (self, localMs, tables) => productionCore({ ...self, weight: random.pick(THREADS) }, localMs, tables));
+      keepsAll(scenario, 5, seed, (self, localMs, tables) =>
+        productionCore({ ...self, weight: random.pick(THREADS) }, localMs, tables),
+      );
     });
   }
 });
@@ -92,7 +106,10 @@ describe(`among agents that come, go and crash the rate is never missing for mor
 function keepsAll(scenario: Scenario, agents: number, seed: number, make = productionCore): Outcome {
   const outcome = runScenario({ scenario, agents, seed, make });
   const judged = outcome.findings.map(({ promise }) => promise);
-  assert.deepEqual(judged, promisesOf(scenario).map(({ promise }) => promise));
+  assert.deepEqual(
+    judged,
+    promisesOf(scenario).map(({ promise }) => promise),
+  );
   assert.ok(outcome.held, `${outcomeText(outcome)}\n${replay(outcome)}`);
   return outcome;
 }

@@ -20,7 +20,9 @@ let files = 0;
 const fresh = (): string => join(folder, `${++files}.jsonl`);
 
 function soak(...argv: string[]): { code: number | null; out: string; err: string } {
-  const { status, stdout, stderr } = spawnSync(process.execPath, ["sim/soak.ts", "--jobs", "1", ...argv], { encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync(process.execPath, ["sim/soak.ts", "--jobs", "1", ...argv], {
+    encoding: "utf8",
+  });
   return { code: status, out: stdout, err: stderr };
 }
 
@@ -88,11 +90,23 @@ describe("a soak that keeps its results", () => {
 
   const useless: readonly [string, string[], RegExp][] = [
     ["files without results", ["--table", fileWith()], /There are no results in .*\n {2}Name files/],
-    ["a file that is not there beside one that is", ["--table", fileWith(result(1)), "--table", "none"], /Cannot read none: /],
+    [
+      "a file that is not there beside one that is",
+      ["--table", fileWith(result(1)), "--table", "none"],
+      /Cannot read none: /,
+    ],
     ["a folder to read", ["--table", "sim"], /Cannot read sim: /],
     ["a folder to keep results in", ["--scenario", "calm", "--resume", "sim"], /Cannot write sim: EISDIR/],
-    ["to play nothing", ["--scenario", "crash-one", "--agents", "1"], /nothing to play: crash-one with 1 agents: needs 3/],
-    ["seeds that would play others again", ["--from", "4294967295", "--seeds", "2"], /the last seed there is is 4294967295/],
+    [
+      "to play nothing",
+      ["--scenario", "crash-one", "--agents", "1"],
+      /nothing to play: crash-one with 1 agents: needs 3/,
+    ],
+    [
+      "seeds that would play others again",
+      ["--from", "4294967295", "--seeds", "2"],
+      /the last seed there is is 4294967295/,
+    ],
     ["a flag that there is not", ["--sed", "1"], /Unknown option '--sed'/],
     ["two things at once", ["--worst", "a", "--table", "b"], /--table and --worst do not go together/],
   ];
@@ -125,13 +139,21 @@ it("the table has a column for each promise there is", () => {
 
 it("broken is worse than any value that is not, and any value than none", () => {
   const one = { promise: "answers", unit: "ms", bound: 0, detail: "" } as const;
-  const rising = [{ ...one, held: true, worst: null }, { ...one, held: true, worst: 9 }, { ...one, held: false, worst: 3 }];
+  const rising = [
+    { ...one, held: true, worst: null },
+    { ...one, held: true, worst: 9 },
+    { ...one, held: false, worst: 3 },
+  ];
   rising.forEach((a, i) => rising.forEach((b, j) => assert.equal(worseOf(a, b), rising[Math.max(i, j)])));
 });
 
 describe("the resume file", () => {
   it("returns results exactly as they were written", () => {
-    const results = [result(1), result(2, true), { ...result(3), held: false, findings: [], error: "Time stands still." }];
+    const results = [
+      result(1),
+      result(2, true),
+      { ...result(3), held: false, findings: [], error: "Time stands still." },
+    ];
     assert.deepEqual(readResults(fileWith(...results)), results);
   });
 
@@ -144,10 +166,19 @@ describe("the resume file", () => {
     it(`${what}, and can be appended to afterwards`, () => {
       const file = fileWith(result(1));
       appendFileSync(file, last);
-      assert.deepEqual(readResults(file).map(({ seed }) => seed), seeds);
-      assert.deepEqual(resumeFrom(file).map(({ seed }) => seed), seeds);
+      assert.deepEqual(
+        readResults(file).map(({ seed }) => seed),
+        seeds,
+      );
+      assert.deepEqual(
+        resumeFrom(file).map(({ seed }) => seed),
+        seeds,
+      );
       appendResult(file, result(7));
-      assert.deepEqual(readResults(file).map(({ seed }) => seed), [...seeds, 7]);
+      assert.deepEqual(
+        readResults(file).map(({ seed }) => seed),
+        [...seeds, 7],
+      );
     });
   }
 

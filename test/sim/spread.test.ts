@@ -27,7 +27,8 @@ function timesUntil(world: World, isSo: (id: string) => boolean): number[] {
   return [...times, ...Array.from(open, () => Infinity)];
 }
 
-const quantile = (times: readonly number[], q: number) => times.toSorted((a, b) => a - b)[Math.ceil(q * times.length) - 1]!;
+const quantile = (times: readonly number[], q: number) =>
+  times.toSorted((a, b) => a - b)[Math.ceil(q * times.length) - 1]!;
 
 describe(`of ${AGENTS} agents`, () => {
   it(`99 % know a plan within ${LIMIT_MS} ms, and a stop as well`, (t) => {
@@ -46,7 +47,9 @@ describe(`of ${AGENTS} agents`, () => {
       world.stop(world.living()[(i * 53) % AGENTS]!, run);
       stopped.push(...timesUntil(world, (id) => (world.agent(id).runs.get(run)?.control.stopAtMs ?? null) !== null));
     }
-    t.diagnostic(`plan known: p50 ${quantile(known, 0.5)} ms, p99 ${quantile(known, 0.99)} ms; stop: p99 ${quantile(stopped, 0.99)} ms`);
+    t.diagnostic(
+      `plan known: p50 ${quantile(known, 0.5)} ms, p99 ${quantile(known, 0.99)} ms; stop: p99 ${quantile(stopped, 0.99)} ms`,
+    );
     assert.equal(known.length, PUBLISHED * AGENTS);
     assert.ok(quantile(known, 0.99) < LIMIT_MS);
     assert.ok(quantile(stopped, 0.99) < LIMIT_MS);

@@ -115,11 +115,11 @@ for (const seed of SEEDS) {
       assert.equal(scheduled, RATE * SECONDS);
       assert.equal(scheduled, started + lost);
       const unseen = target.distinct(RUN) - started;
-      assert.ok(unseen >= 0 && unseen <= RATE / 50 + 1, `${unseen} hits beyond what is reported: a second of one agent`);
-      assert.deepEqual(
-        { ...summary.agents },
-        { planned: 50, reported: 50, lost: 1, coverage: 1 },
+      assert.ok(
+        unseen >= 0 && unseen <= RATE / 50 + 1,
+        `${unseen} hits beyond what is reported: a second of one agent`,
       );
+      assert.deepEqual({ ...summary.agents }, { planned: 50, reported: 50, lost: 1, coverage: 1 });
     });
 
     it("P9: every agent gives the same summary, also after the one it was published to is gone", () => {

@@ -25,7 +25,9 @@ for (const [name, path, expected] of PATHS) {
 
 test("whatever the values, they are within the frame, in the order of time, the greater the higher", () => {
   for (const scale of [1e-9, 0.3, 1, 7, 19.99, 20, 1e5, 3.3e12]) {
-    const points = [...pathOf([0, 0.5 * scale, scale]).matchAll(/([\d.]+) ([\d.]+)/g)].map(([, x, y]) => [Number(x), Number(y)] as const);
+    const points = [...pathOf([0, 0.5 * scale, scale]).matchAll(/([\d.]+) ([\d.]+)/g)].map(
+      ([, x, y]) => [Number(x), Number(y)] as const,
+    );
     const [[x0, y0], [x1, y1], [x2, y2]] = points as [(typeof points)[0], (typeof points)[0], (typeof points)[0]];
     assert.ok(70 <= x0 && x0 < x1 && x1 < x2 && x2 <= 948, `${scale}`);
     assert.ok(176 === y0 && y0 > y1 && y1 > y2 && y2 >= 10, `${scale}`);
@@ -35,7 +37,13 @@ test("whatever the values, they are within the frame, in the order of time, the 
 test("an axis of time has a handful of round times, however long the run", () => {
   for (const lengthS of [1, 9, 61, 600, 3601, 86_400, 30 * 86_400]) {
     const atS = Array.from({ length: 600 }, (_, i) => (i * lengthS) / 600);
-    const { text } = lineChart({ title: "t", atS, lines: [{ name: "x", look: "x", values: atS }], shown: String, marks: atS.map(() => null) });
+    const { text } = lineChart({
+      title: "t",
+      atS,
+      lines: [{ name: "x", look: "x", values: atS }],
+      shown: String,
+      marks: atS.map(() => null),
+    });
     const times = [...text.matchAll(/class="time"[^>]*>([^<]*)</g)].map(([, time]) => time!);
     assert.ok(times.length >= 2 && times.length <= 11, `${lengthS} s: ${times.join()}`);
     for (const time of times) assert.match(time, /^\d+(s|m|h|d|m30s|h30m|d\d+h)$/);
@@ -44,7 +52,13 @@ test("an axis of time has a handful of round times, however long the run", () =>
 
 test("an interval in which the generator was not well stands out, and says so", () => {
   const lines = [{ name: "rate", look: "x", values: [5, 6] }];
-  const { text } = lineChart({ title: "t", atS: [0, 1], lines, shown: (value) => `${value}/s`, marks: [null, "strained"] });
+  const { text } = lineChart({
+    title: "t",
+    atS: [0, 1],
+    lines,
+    shown: (value) => `${value}/s`,
+    marks: [null, "strained"],
+  });
   assert.match(text, /<g class="interval "><title>0s: rate 5\/s<\/title>/);
   assert.match(text, /<g class="interval strained"><title>1s: rate 6\/s, generator strained<\/title>/);
   assert.match(text, /<span class="strained">[^]*generator strained<\/span>/);

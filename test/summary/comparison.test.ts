@@ -38,15 +38,39 @@ function madeRun({ seconds, ms, total = seconds * 100, failed = 0, pauses = 0, b
     const level = ms * Math.exp(drift) * (1 + Math.min(t / seconds, 0.5)) * (chance() < pauses ? 10 : 1);
     const durations = Array.from({ length: 100 }, () => level * Math.exp(0.4 * normal())).sort((a, b) => a - b);
     all.push(...durations);
-    return { t, target: 100, started: 100, failed: chance() < bursts ? 100 : 0, p50: quantile(durations, 0.5), p95: quantile(durations, 0.95), p99: quantile(durations, 0.99), agents: 1 };
+    return {
+      t,
+      target: 100,
+      started: 100,
+      failed: chance() < bursts ? 100 : 0,
+      p50: quantile(durations, 0.5),
+      p95: quantile(durations, 0.95),
+      p99: quantile(durations, 0.99),
+      agents: 1,
+    };
   });
   all.sort((a, b) => a - b);
   const full = fullSummary({ series });
-  const duration = { ...full.metrics["http_req_duration"]!, med: quantile(all, 0.5), "p(95)": quantile(all, 0.95), "p(99)": quantile(all, 0.99) };
-  return { ...full, metrics: { http_req_duration: duration }, requests: { ...full.requests, rate: 100, total, failed: failed + series.reduce((sum, point) => sum + point.failed, 0) } };
+  const duration = {
+    ...full.metrics["http_req_duration"]!,
+    med: quantile(all, 0.5),
+    "p(95)": quantile(all, 0.95),
+    "p(99)": quantile(all, 0.99),
+  };
+  return {
+    ...full,
+    metrics: { http_req_duration: duration },
+    requests: {
+      ...full.requests,
+      rate: 100,
+      total,
+      failed: failed + series.reduce((sum, point) => sum + point.failed, 0),
+    },
+  };
 }
 
-const find = (changes: readonly Change[], metric: string, statistic: string): Change => changes.find((each) => each.metric === metric && each.statistic === statistic)!;
+const find = (changes: readonly Change[], metric: string, statistic: string): Change =>
+  changes.find((each) => each.metric === metric && each.statistic === statistic)!;
 
 /** Of a hundred pairs of runs, those that are told apart by each figure: 2 by chance, and 8 in all but a few of ten thousand tests. */
 function toldApart(before: Made, after: Made): Record<string, number> {
@@ -82,7 +106,11 @@ test("a tenth slower is seen, and so are failures that are many more", () => {
 });
 
 test("a run that is too short does not say what is chance", () => {
-  const { change, noise, isChance } = find(compare(madeRun({ seconds: 19, ms: 20 }), madeRun({ seconds: 19, ms: 40 })), "http_req_duration", "med");
+  const { change, noise, isChance } = find(
+    compare(madeRun({ seconds: 19, ms: 20 }), madeRun({ seconds: 19, ms: 40 })),
+    "http_req_duration",
+    "med",
+  );
   assert.ok(change! > 0.8);
   assert.deepEqual([noise, isChance], [null, null]);
 });
@@ -104,9 +132,15 @@ for (const [name, before, after, isWorse, isChance] of FAILURES) {
 }
 
 test("durations are not compared where one run had no answer", () => {
-  const silent = fullSummary({ metrics: { http_req_duration: { ...fullSummary().metrics["http_req_duration"]!, med: 0, "p(95)": 0, "p(99)": 0 } }, steps: {} });
+  const silent = fullSummary({
+    metrics: { http_req_duration: { ...fullSummary().metrics["http_req_duration"]!, med: 0, "p(95)": 0, "p(99)": 0 } },
+    steps: {},
+  });
   for (const changes of [compare(silent, fullSummary()), compare(fullSummary(), silent)]) {
-    assert.deepEqual(changes.map(({ metric }) => metric), ["http_reqs", "http_req_failed"]);
+    assert.deepEqual(
+      changes.map(({ metric }) => metric),
+      ["http_reqs", "http_req_failed"],
+    );
   }
 });
 
@@ -117,7 +151,8 @@ test("a request may be called like anything", () => {
 });
 
 test("requests by name are compared where both runs have several of them", () => {
-  const named = (changes: readonly Change[]) => changes.filter(({ metric }) => metric.includes("{")).map(({ metric }) => metric);
+  const named = (changes: readonly Change[]) =>
+    changes.filter(({ metric }) => metric.includes("{")).map(({ metric }) => metric);
   const full = fullSummary();
   assert.deepEqual(named(compare(full, full)), ["http_req_duration{name:search}", "http_req_duration{name:movie}"]);
   assert.deepEqual(named(compare(full, { ...full, steps: {} })), []);

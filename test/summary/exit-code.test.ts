@@ -27,13 +27,21 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["a reason not known here is the generator's fault", { iterations: dropped({ new_reason: 11 }) }, 111],
   ["max_vus is the plan's bound", { iterations: dropped({ max_vus: 500 }) }, 0],
   ["what is left of a run that a person stopped", { state: "stopped", iterations: dropped({ stopped: 500 }) }, 105],
-  ["what an agent left undone when it went, though nobody stopped the run", { iterations: dropped({ stopped: 300 }) }, 111],
+  [
+    "what an agent left undone when it went, though nobody stopped the run",
+    { iterations: dropped({ stopped: 300 }) },
+    111,
+  ],
   [
     "a bottleneck that dropped more than one in a thousand",
     { generator: { verdict: "bottleneck" }, iterations: dropped({ late: 5 }) },
     111,
   ],
-  ["a bottleneck that dropped a handful", { generator: { verdict: "bottleneck" }, iterations: dropped({ late: 4 }) }, 0],
+  [
+    "a bottleneck that dropped a handful",
+    { generator: { verdict: "bottleneck" }, iterations: dropped({ late: 4 }) },
+    0,
+  ],
   ["one of ten came late", { iterations: { ...dropped({ late: 1 }), scheduled: 10 } }, 0],
   ["more than a fifth of ten came late", { iterations: { ...dropped({ late: 3 }), scheduled: 10 } }, 111],
   ["one of ten was lost with its agent", { iterations: { ...dropped({}), scheduled: 10, lost: 1 } }, 0],
@@ -48,7 +56,11 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["a failed threshold beats a rate not met", { thresholds: BROKEN, iterations: dropped({ late: 500 }) }, 99],
   ["1 % lost with a crashed agent is tolerated", { iterations: { ...dropped({ late: 0 }), lost: 10 } }, 0],
   ["more than 1 % dropped and lost is not", { iterations: { ...dropped({ late: 6 }), lost: 6 } }, 111],
-  ["a run that never started, for want of agents", { startedAt: null, iterations: { ...dropped({}), scheduled: 0 } }, 111],
+  [
+    "a run that never started, for want of agents",
+    { startedAt: null, iterations: { ...dropped({}), scheduled: 0 } },
+    111,
+  ],
   ["nothing scheduled", { iterations: { ...dropped({}), scheduled: 0 } }, 0],
 ];
 

@@ -7,17 +7,40 @@ import { summaryPage } from "../../node/summary/page.ts";
 import { fullSummary } from "./summaries.ts";
 
 const EMPTY: Partial<Summary> = {
-  state: "scheduled", startedAt: null, durationSeconds: 0, thresholds: [], metrics: {}, steps: {}, scenarios: {}, checks: {}, status: {}, errors: [], series: [],
+  state: "scheduled",
+  startedAt: null,
+  durationSeconds: 0,
+  thresholds: [],
+  metrics: {},
+  steps: {},
+  scenarios: {},
+  checks: {},
+  status: {},
+  errors: [],
+  series: [],
   iterations: { scheduled: 0, started: 0, completed: 0, dropped: {}, lost: 0 },
   requests: { total: 0, failed: 0, unanswered: 0, rate: 0, bytesSent: 0, bytesReceived: 0 },
 };
-const point = (change: Partial<SeriesPoint>): SeriesPoint => ({ t: 0, target: 0, started: 0, failed: 0, p50: 0, p95: 0, p99: 0, agents: 1, ...change });
+const point = (change: Partial<SeriesPoint>): SeriesPoint => ({
+  t: 0,
+  target: 0,
+  started: 0,
+  failed: 0,
+  p50: 0,
+  p95: 0,
+  p99: 0,
+  agents: 1,
+  ...change,
+});
 
 const OUTCOMES: readonly (readonly [string, Partial<Summary>])[] = [
   ["passed", { verdict: "pass", thresholds: [] }],
   ["finished", { verdict: "none", thresholds: [] }],
   ["failed", {}],
-  ["rate not met", { thresholds: [], iterations: { scheduled: 100, started: 50, completed: 50, dropped: { late: 50 }, lost: 0 } }],
+  [
+    "rate not met",
+    { thresholds: [], iterations: { scheduled: 100, started: 50, completed: 50, dropped: { late: 50 }, lost: 0 } },
+  ],
   ["stopped", { state: "stopped" }],
   ["aborted by a threshold", { state: "aborted" }],
   ["running", { state: "running" }],
@@ -41,7 +64,8 @@ const SERIES: readonly (readonly [string, readonly SeriesPoint[]])[] = [
 
 for (const [name, series] of SERIES) {
   test(`with ${name} there is no figure that is none`, () => {
-    for (const change of [{}, EMPTY]) assert.doesNotMatch(summaryPage(fullSummary({ ...change, series: [...series] })), /NaN|undefined|Infinity|null/);
+    for (const change of [{}, EMPTY])
+      assert.doesNotMatch(summaryPage(fullSummary({ ...change, series: [...series] })), /NaN|undefined|Infinity|null/);
   });
 }
 
@@ -64,13 +88,18 @@ test("no name becomes markup, and the page needs nothing and runs nothing", () =
 });
 
 test("a browser looks again only while the run lasts, and only if it should", () => {
-  const refreshes = (state: Summary["state"], refreshS: number | null) => summaryPage(fullSummary({ state }), refreshS).includes(`http-equiv="refresh"`);
-  assert.deepEqual([refreshes("running", 5), refreshes("scheduled", 5), refreshes("finished", 5), refreshes("running", null)], [true, true, false, false]);
+  const refreshes = (state: Summary["state"], refreshS: number | null) =>
+    summaryPage(fullSummary({ state }), refreshS).includes(`http-equiv="refresh"`);
+  assert.deepEqual(
+    [refreshes("running", 5), refreshes("scheduled", 5), refreshes("finished", 5), refreshes("running", null)],
+    [true, true, false, false],
+  );
 });
 
 test("a last second that is not whole is no fall of the rate", () => {
   const series = [0, 1, 2, 3].map((t) => point({ t, started: t === 3 ? 1 : 100, p99: 1 }));
-  const times = (change: Partial<Summary>) => [...summaryPage(fullSummary({ series, ...change })).matchAll(/<title>(\d)s: started/g)].map(([, t]) => Number(t));
+  const times = (change: Partial<Summary>) =>
+    [...summaryPage(fullSummary({ series, ...change })).matchAll(/<title>(\d)s: started/g)].map(([, t]) => Number(t));
   assert.deepEqual(times({ durationSeconds: 3.01 }), [0, 1, 2]);
   assert.deepEqual(times({ durationSeconds: 4 }), [0, 1, 2, 3]);
   assert.deepEqual(times({ durationSeconds: 3.5, state: "running" }), [0, 1]);
@@ -78,7 +107,12 @@ test("a last second that is not whole is no fall of the rate", () => {
 });
 
 test("whoever did not report is missed, and what never ran has not passed", () => {
-  const page = summaryPage(fullSummary({ agents: { planned: 3, reported: 1, lost: 0, coverage: 0.333 }, checks: { idle: { passes: 0, fails: 0 } } }));
+  const page = summaryPage(
+    fullSummary({
+      agents: { planned: 3, reported: 1, lost: 0, coverage: 0.333 },
+      checks: { idle: { passes: 0, fails: 0 } },
+    }),
+  );
   assert.match(page, /<span class="bad">1 of 3 reported<\/span>/);
   assert.match(page, /<td>idle<\/td>\n<td>never ran<\/td>/);
 });

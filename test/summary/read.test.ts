@@ -18,11 +18,20 @@ const WRONG: readonly (readonly [string, string, RegExp])[] = [
   ["no JSON", "{", /^a\.json is no summary of a run: it is not JSON$/],
   ["nothing", "null", /all of it is missing or wrong$/],
   ["another document", "{}", /schema is missing or wrong$/],
-  ["a later version", JSON.stringify({ ...fullSummary(), schema: "loadswarm.summary/2" }), /schema is missing or wrong$/],
+  [
+    "a later version",
+    JSON.stringify({ ...fullSummary(), schema: "loadswarm.summary/2" }),
+    /schema is missing or wrong$/,
+  ],
   ["a part missing", JSON.stringify(without), /steps is missing or wrong$/],
-  ["text for a number", JSON.stringify({ ...without, steps: { a: { ...steps["search"], failed: "<b>" } } }), /steps\.a\.failed is missing or wrong$/],
+  [
+    "text for a number",
+    JSON.stringify({ ...without, steps: { a: { ...steps["search"], failed: "<b>" } } }),
+    /steps\.a\.failed is missing or wrong$/,
+  ],
 ];
 
 for (const [name, text, message] of WRONG) {
-  test(`${name} is refused`, () => assert.throws(() => readSummary(text, "a.json"), { code: "SUMMARY_INVALID", message }));
+  test(`${name} is refused`, () =>
+    assert.throws(() => readSummary(text, "a.json"), { code: "SUMMARY_INVALID", message }));
 }

@@ -63,9 +63,16 @@ test("a check that never ran has not passed: it is skipped in JUnit, and has no 
 
 test("in JUnit something has failed only where the exit code says so", () => {
   const checks = { half: { passes: 1, fails: 1 } };
-  const iterations = (lost: number) => ({ scheduled: 100, started: 100 - lost, completed: 100 - lost, dropped: {}, lost });
+  const iterations = (lost: number) => ({
+    scheduled: 100,
+    started: 100 - lost,
+    completed: 100 - lost,
+    dropped: {},
+    lost,
+  });
   const held = { metric: "checks", expression: "rate>0.4", ok: true, value: 0.5 };
-  for (const state of ["aborted", "stopped"] as const) assert.match(junit(fullSummary({ state, thresholds: [] })), / failures="1"/);
+  for (const state of ["aborted", "stopped"] as const)
+    assert.match(junit(fullSummary({ state, thresholds: [] })), / failures="1"/);
   for (const [name, thresholds, lost, failures] of [
     ["a failed check that no threshold forbids", [], 0, 0],
     ["one that a threshold tolerates", [held], 0, 0],
@@ -102,12 +109,23 @@ test("numbers as people read them", () => {
 });
 
 test("an error that the plan can avoid says how", () => {
-  const text = summaryText(fullSummary({ errors: [{ kind: "version", count: 3 }, { kind: "reset", count: 5 }] }), false);
+  const text = summaryText(
+    fullSummary({
+      errors: [
+        { kind: "version", count: 3 },
+        { kind: "reset", count: 5 },
+      ],
+    }),
+    false,
+  );
   assert.match(text, /errors {2}reset: 5 {3}version: 3\n +version: the target offers only HTTP\/1\.1; .*version: auto/);
 });
 
 test("no name commands the terminal", () => {
-  const text = summaryText(fullSummary({ plan: "a\u001b[2J\u009b", checks: { "b\u0007": { passes: 1, fails: 0 } } }), true);
+  const text = summaryText(
+    fullSummary({ plan: "a\u001b[2J\u009b", checks: { "b\u0007": { passes: 1, fails: 0 } } }),
+    true,
+  );
   assert.match(text, /plan a\ufffd\[2J\ufffd /);
   assert.match(text, /\u001b\[32m✓\u001b\[0m b\ufffd/);
 });

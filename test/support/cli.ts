@@ -17,7 +17,9 @@ export interface Finished {
 
 /** As `npm run -s loadswarm -- ARGS` in the repository's root. */
 export function loadswarm(...args: string[]): Promise<Finished> {
-  return finished(spawn(process.execPath, [MAIN, ...args], { cwd: ROOT, env: environment(), stdio: ["ignore", "pipe", "pipe"] }));
+  return finished(
+    spawn(process.execPath, [MAIN, ...args], { cwd: ROOT, env: environment(), stdio: ["ignore", "pipe", "pipe"] }),
+  );
 }
 
 /** A line of shell in the repository's root. */

@@ -88,7 +88,9 @@ export class NameServer {
   #answer(question: Buffer, limitBytes: number): Buffer {
     const { name, type, end } = questionOf(question);
     const known = name === this.#name;
-    const records = known ? this.addresses.filter((address) => type === (isIPv6(address) ? TYPE_AAAA : TYPE_A)).map(bytesOf) : [];
+    const records = known
+      ? this.addresses.filter((address) => type === (isIPv6(address) ? TYPE_AAAA : TYPE_A)).map(bytesOf)
+      : [];
     const sizeBytes = records.reduce((sum, { length }) => sum + RECORD_BYTES + length, end);
     const isCut = sizeBytes > limitBytes;
     const answer = Buffer.alloc(isCut ? end : sizeBytes);
@@ -128,6 +130,9 @@ function questionOf(message: Buffer): { name: string; type: number; end: number 
 function bytesOf(address: string): Uint8Array {
   if (!isIPv6(address)) return Uint8Array.from(address.split("."), Number);
   const [head, tail] = address.split("::").map((part) => (part === "" ? [] : part.split(":"))) as [string[], string[]?];
-  const groups = tail === undefined ? head : [...head, ...Array.from({ length: 8 - head.length - tail.length }, () => "0"), ...tail];
-  return Uint8Array.from(groups.flatMap((group) => [Number.parseInt(group, 16) >> 8, Number.parseInt(group, 16) & 255]));
+  const groups =
+    tail === undefined ? head : [...head, ...Array.from({ length: 8 - head.length - tail.length }, () => "0"), ...tail];
+  return Uint8Array.from(
+    groups.flatMap((group) => [Number.parseInt(group, 16) >> 8, Number.parseInt(group, 16) & 255]),
+  );
 }

@@ -34,9 +34,16 @@ export class Mosquitto implements AsyncDisposable {
   /** Only this user may come in. */
   static async start(username: string, password: string): Promise<Mosquitto> {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-mosquitto-"));
-    const [port, passwords, configuration] = [await freePort(), join(folder, "passwords"), join(folder, "mosquitto.conf")];
+    const [port, passwords, configuration] = [
+      await freePort(),
+      join(folder, "passwords"),
+      join(folder, "mosquitto.conf"),
+    ];
     execFileSync("mosquitto_passwd", ["-b", "-c", passwords, username, password]);
-    writeFileSync(configuration, `listener ${port} 127.0.0.1\nallow_anonymous false\npassword_file ${passwords}\nuser root\n`);
+    writeFileSync(
+      configuration,
+      `listener ${port} 127.0.0.1\nallow_anonymous false\npassword_file ${passwords}\nuser root\n`,
+    );
     const broker = new Mosquitto(port, folder, spawn(BINARY!, ["-c", configuration], { stdio: "ignore" }));
     while (!(await answers(port))) await new Promise((resolve) => setTimeout(resolve, 20));
     return broker;
@@ -49,13 +56,26 @@ export class Mosquitto implements AsyncDisposable {
     const socket = connect(this.port, "127.0.0.1");
     const parser = newParser();
     parser.on("packet", (packet: Packet) => {
-      if (packet.cmd === "connack") socket.write(generate({ cmd: "subscribe", messageId: 1, subscriptions: [{ topic: "#", qos: 0 }] }));
+      if (packet.cmd === "connack")
+        socket.write(generate({ cmd: "subscribe", messageId: 1, subscriptions: [{ topic: "#", qos: 0 }] }));
       if (packet.cmd === "suback") resolve();
-      if (packet.cmd === "publish") heard.push({ topic: packet.topic, text: String(packet.payload), qos: packet.qos, retain: packet.retain });
+      if (packet.cmd === "publish")
+        heard.push({ topic: packet.topic, text: String(packet.payload), qos: packet.qos, retain: packet.retain });
     });
     socket.on("data", (bytes: Buffer) => void parser.parse(bytes));
     socket.on("error", () => {});
-    socket.write(generate({ cmd: "connect", protocolId: "MQTT", protocolVersion: 4, clean: true, clientId: "listener", keepalive: 0, username, password: Buffer.from(password) }));
+    socket.write(
+      generate({
+        cmd: "connect",
+        protocolId: "MQTT",
+        protocolVersion: 4,
+        clean: true,
+        clientId: "listener",
+        keepalive: 0,
+        username,
+        password: Buffer.from(password),
+      }),
+    );
     await promise;
     return heard;
   }

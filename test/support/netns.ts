@@ -89,7 +89,10 @@ export class Netns {
   close(): void {
     process.off("exit", this.#onExit).off("SIGINT", this.#onSignal).off("SIGTERM", this.#onSignal);
     for (const child of this.#children) child.kill("SIGKILL");
-    remove(this.#prefix, namespaces().filter((name) => name.startsWith(`${this.#prefix}-`)));
+    remove(
+      this.#prefix,
+      namespaces().filter((name) => name.startsWith(`${this.#prefix}-`)),
+    );
   }
 
   /** @returns the second number of the network's addresses */
@@ -167,7 +170,10 @@ function remove(prefix: string, names: readonly string[]): void {
   }
   // The route goes with the link at once; with the namespace alone it would go some time later.
   if (existsSync(`/sys/class/net/${prefix}`)) execute("ip", ["link", "del", prefix]);
-  batch(null, names.map((name) => `netns del ${name}`));
+  batch(
+    null,
+    names.map((name) => `netns del ${name}`),
+  );
 }
 
 function killed(pid: number): void {

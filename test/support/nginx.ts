@@ -52,7 +52,9 @@ export class Nginx {
     const more = secure === undefined ? "" : secureServers(folder, ports, secure);
     writeFileSync(join(folder, "nginx.conf"), configuration(folder, ports[0]!, more));
     execFileSync(BINARY!, ["-t", "-q", "-c", join(folder, "nginx.conf"), "-p", folder]);
-    const child = spawn(BINARY!, ["-c", join(folder, "nginx.conf"), "-p", folder, "-g", "daemon off;"], { stdio: "ignore" });
+    const child = spawn(BINARY!, ["-c", join(folder, "nginx.conf"), "-p", folder, "-g", "daemon off;"], {
+      stdio: "ignore",
+    });
     const nginx = new Nginx(folder, ports, child);
     await nginx.#answers();
     return nginx;

@@ -16,7 +16,10 @@ const NOTHING = new Uint8Array();
 
 /** A field of bytes, as messages, texts and packed lists are. */
 function field(id: number, ...parts: Uint8Array[]): Uint8Array {
-  return protobuf.Writer.create().uint32((id << 3) | 2).bytes(Buffer.concat(parts)).finish();
+  return protobuf.Writer.create()
+    .uint32((id << 3) | 2)
+    .bytes(Buffer.concat(parts))
+    .finish();
 }
 
 function times(count: number, part: Uint8Array): Uint8Array {
@@ -113,7 +116,11 @@ describe("lists are limited", () => {
     ["16 reports", times(16, at("reports", NOTHING)), /run is empty/],
     ["17 reports", times(17, at("reports", NOTHING)), /Frame.reports/],
     ["more messages than there may be", times(16, at("reports", times(perReport, steps.subarray(2)))), /messages/],
-    ["more numbers than there may be", times(4, at("reports", times(Math.ceil(MAX_NUMBERS / 4 / 2304), point))), /numbers/],
+    [
+      "more numbers than there may be",
+      times(4, at("reports", times(Math.ceil(MAX_NUMBERS / 4 / 2304), point))),
+      /numbers/,
+    ],
   ];
   for (const [name, bytes, message] of cases) {
     it(name, () => {
@@ -129,12 +136,22 @@ describe("a frame as large as can be costs little to refuse", () => {
   const fill = (part: Uint8Array, roomBytes = MAX_FRAME_BYTES - 64) => times(Math.floor(roomBytes / part.length), part);
 
   const bombs: readonly [string, () => Uint8Array][] = [
-    ["a length far beyond the end", () => protobuf.Writer.create().uint32((2 << 3) | 2).uint32(0xffffffff).finish()],
+    [
+      "a length far beyond the end",
+      () =>
+        protobuf.Writer.create()
+          .uint32((2 << 3) | 2)
+          .uint32(0xffffffff)
+          .finish(),
+    ],
     ["groups nested as deep as it is long", () => new Uint8Array(MAX_FRAME_BYTES).fill(0x63)],
     ["a number that does not end", () => new Uint8Array(MAX_FRAME_BYTES).fill(0x80)],
     ["empty members", () => fill(at("members", NOTHING))],
     ["empty members of a view", () => at("chain.base", fill(field(3)))],
-    ["empty members added in the commits of a chain", () => at("chain", times(64, field(2, field(3, times(9999, field(3))))))],
+    [
+      "empty members added in the commits of a chain",
+      () => at("chain", times(64, field(2, field(3, times(9999, field(3)))))),
+    ],
     ["reports of empty steps", () => fill(at("reports", times(10_000, field(8))))],
     ["points of empty sketches", () => fill(at("reports", times(1000, field(12, field(6)))))],
     ["empty names", () => at("members", fill(field(4)))],

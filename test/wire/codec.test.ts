@@ -36,7 +36,10 @@ describe("a frame", () => {
     const newer = protobuf.Writer.create().raw(encodeFrame({ members: [ALIVE] }).subarray(2));
     newer.uint32((50 << 3) | 2).string("news");
     const body = newer.finish();
-    const frame = protobuf.Writer.create().uint32((2 << 3) | 2).bytes(body).finish();
+    const frame = protobuf.Writer.create()
+      .uint32((2 << 3) | 2)
+      .bytes(body)
+      .finish();
     const known = encodeFrame({ members: [ALIVE] });
     assert.equal(known[0], (2 << 3) | 2);
     assert.ok(known[1]! < 128, "the length is one byte, cut off above");
@@ -46,7 +49,8 @@ describe("a frame", () => {
 
 describe("an agent of the version before", () => {
   // What it knew of members and runs.
-  const old = protobuf.parse(`
+  const old = protobuf
+    .parse(`
     syntax = "proto3";
     message Frame { bool hello = 1; repeated Member members = 2; repeated Run runs = 3; Gathered gathered = 6; }
     message Member {
@@ -61,7 +65,8 @@ describe("an agent of the version before", () => {
       uint32 sequence = 1; string author = 2; double start_at_ms = 3; double stop_at_ms = 4; uint32 stop_reason = 5;
     }
     message Gathered { uint32 id = 1; }
-  `).root.lookupType("Frame");
+  `)
+    .root.lookupType("Frame");
 
   it("is understood", () => {
     const { untilMs: _none, ...alive } = ALIVE;
@@ -69,22 +74,40 @@ describe("an agent of the version before", () => {
     const bytes = old
       .encode({
         hello: true,
-        members: [{ ...alive, state: 0 }, { ...LOST, state: 2 }],
+        members: [
+          { ...alive, state: 0 },
+          { ...LOST, state: 2 },
+        ],
         runs: [{ ...spec, control: { ...STOPPED.control, stopReason: 2 } }],
       })
       .finish();
     assert.deepEqual(decodeFrame(bytes), {
       hello: true,
-      members: [{ ...ALIVE, view: 0 }, { ...LOST, view: 0 }],
+      members: [
+        { ...ALIVE, view: 0 },
+        { ...LOST, view: 0 },
+      ],
       runs: [{ ...STOPPED, control: { ...STOPPED.control, lineage: null } }],
     });
   });
 
   it("understands what it knows of a frame", () => {
     const told = old.decode(encodeFrame({ ...FRAMES["hello"], ...FRAMES["agreement"] }));
-    const { members, runs } = old.toObject(told) as { members: { id: string; weight: number }[]; runs: { id: string }[] };
-    assert.deepEqual(members.map(({ id, weight }) => [id, weight]), [[ALIVE.id, 1.75], [LOST.id, 1.75]]);
-    assert.deepEqual(runs.map(({ id }) => id), ["wire-1", "wire-2"]);
+    const { members, runs } = old.toObject(told) as {
+      members: { id: string; weight: number }[];
+      runs: { id: string }[];
+    };
+    assert.deepEqual(
+      members.map(({ id, weight }) => [id, weight]),
+      [
+        [ALIVE.id, 1.75],
+        [LOST.id, 1.75],
+      ],
+    );
+    assert.deepEqual(
+      runs.map(({ id }) => id),
+      ["wire-1", "wire-2"],
+    );
   });
 });
 
@@ -139,8 +162,16 @@ describe("what is impossible is refused", () => {
     ["a plan that is nothing but brackets", planned("[".repeat(500_000)), /canonical/],
     ["a plan that is nothing but nested maps", planned('{"a":'.repeat(100_000)), /canonical/],
     ["a plan of more than 1 MiB", planned("x".repeat(MAX_PLAN_BYTES + 1)), /document/],
-    ["a rate times more than anybody may ask for", control({ scaling: { orderedAtMs: 0, factors: [{ fromMs: 0, factor: 1001 }] } }), /factor/],
-    ["changes of a rate that are not in order", control({ scaling: { orderedAtMs: 0, factors: [5, 4].map((fromMs) => ({ fromMs, factor: 1 })) } }), /not in order/],
+    [
+      "a rate times more than anybody may ask for",
+      control({ scaling: { orderedAtMs: 0, factors: [{ fromMs: 0, factor: 1001 }] } }),
+      /factor/,
+    ],
+    [
+      "changes of a rate that are not in order",
+      control({ scaling: { orderedAtMs: 0, factors: [5, 4].map((fromMs) => ({ fromMs, factor: 1 })) } }),
+      /not in order/,
+    ],
     ["a stop without a reason", control({ stopReason: null }), /stop/],
     ["a reason without a stop", control({ stopAtMs: null }), /stop/],
     ["a start beyond the year 2200", control({ startAtMs: YEAR_2201 }), /startAtMs/],
@@ -151,7 +182,11 @@ describe("what is impossible is refused", () => {
     ["a report on nothing", report({ run: "" }), /run/],
     ["a count beyond 2^53", report({ totals: { ...REPORT.snapshot.totals, errors: [2 ** 60] } }), /not within/],
     ["a status of four digits", report({ totals: { ...REPORT.snapshot.totals, status: [[1000, 1]] } }), /code/],
-    ["more kinds of error than there can be", report({ totals: { ...REPORT.snapshot.totals, errors: new Array(99).fill(1) } }), /errors/],
+    [
+      "more kinds of error than there can be",
+      report({ totals: { ...REPORT.snapshot.totals, errors: new Array(99).fill(1) } }),
+      /errors/,
+    ],
     ["endless patience", scope({ patienceMs: 60_001 }), /patienceMs/],
     ["a gather in no lineage", scope({ lineage: "" }), /lineage/],
     ["too many points", report({ points: new Array(1001).fill(REPORT.snapshot.points[0]) }), /points/],
@@ -163,7 +198,11 @@ describe("what is impossible is refused", () => {
     ["a sketch with a negative sum", sketch({ sum: -1 }), /sum/],
     ["a sketch with a maximum that is not a number", sketch({ max: NaN }), /max/],
     ["a gather of no run", { gather: { id: 1, run: "", have: [] } }, /run/],
-    ["a gather that knows too many", { gather: { id: 1, run: "r", have: new Array(10_001).fill({ member: "a", sequence: 1 }) } }, /have/],
+    [
+      "a gather that knows too many",
+      { gather: { id: 1, run: "r", have: new Array(10_001).fill({ member: "a", sequence: 1 }) } },
+      /have/,
+    ],
   ];
   for (const [name, frame, message] of cases) {
     it(name, () => {
@@ -175,8 +214,30 @@ describe("what is impossible is refused", () => {
   }
 
   const raw: readonly [string, (writer: protobuf.Writer) => unknown, RegExp][] = [
-    ["an unknown state", (w) => w.uint32((2 << 3) | 2).fork().uint32(10).string("a").uint32(24).uint32(3).ldelim(), /state/],
-    ["a run without a register", (w) => w.uint32((3 << 3) | 2).fork().uint32(10).string("r").ldelim(), /control/],
+    [
+      "an unknown state",
+      (w) =>
+        w
+          .uint32((2 << 3) | 2)
+          .fork()
+          .uint32(10)
+          .string("a")
+          .uint32(24)
+          .uint32(3)
+          .ldelim(),
+      /state/,
+    ],
+    [
+      "a run without a register",
+      (w) =>
+        w
+          .uint32((3 << 3) | 2)
+          .fork()
+          .uint32(10)
+          .string("r")
+          .ldelim(),
+      /control/,
+    ],
   ];
   for (const [name, write, message] of raw) {
     it(name, () => {

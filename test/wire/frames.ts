@@ -96,13 +96,37 @@ export const REPORT: Report = {
         },
       ],
       steps: [
-        { requests: 9, failed: 1, unanswered: 3, bytesSent: 2 ** 50, bytesReceived: 11, duration: SKETCH, latency: SKETCH, waiting: SKETCH },
+        {
+          requests: 9,
+          failed: 1,
+          unanswered: 3,
+          bytesSent: 2 ** 50,
+          bytesReceived: 11,
+          duration: SKETCH,
+          latency: SKETCH,
+          waiting: SKETCH,
+        },
       ],
       checks: [{ passed: 5, failed: 6 }],
-      status: [[200, 8], [503, 1]],
+      status: [
+        [200, 8],
+        [503, 1],
+      ],
       errors: [0, 1, 0, 0, 0, 0, 0, 0, 0, 2],
     },
-    points: [{ index: 3, started: 1, dropped: 2, requests: 3, failed: 4, duration: SKETCH, judged: 7, strained: 1, bottleneck: 2 }],
+    points: [
+      {
+        index: 3,
+        started: 1,
+        dropped: 2,
+        requests: 3,
+        failed: 4,
+        duration: SKETCH,
+        judged: 7,
+        strained: 1,
+        bottleneck: 2,
+      },
+    ],
   },
 };
 
@@ -139,7 +163,10 @@ const CHANGE: ViewChange = {
     { id: "12D3KooWx", incarnation: 2, weight: 102_400, fromWindow: WINDOW + 4 },
     { id: "12D3KooWy", incarnation: 2 ** 40, weight: 1, fromWindow: WINDOW + 5 },
   ],
-  reweighed: [{ position: 7, weight: 3 }, { position: 9, weight: 8 }],
+  reweighed: [
+    { position: 7, weight: 3 },
+    { position: 9, weight: 8 },
+  ],
 };
 
 const COMMIT: Commit = { number: 42, ballot: WINDOW - 1, change: CHANGE, locks: everybody(150) };
@@ -173,13 +200,47 @@ const PART: Part = {
 export const FRAMES: Readonly<Record<string, Frame>> = {
   nothing: {},
   hello: { hello: true, members: [ALIVE, LOST], runs: [RUN, STOPPED] },
-  "runs that were forgotten": { forgotten: [{ id: "wire-0", endedMs: 1_700_000_000_000.5 }, { id: "ä", endedMs: 0 }] },
+  "runs that were forgotten": {
+    forgotten: [
+      { id: "wire-0", endedMs: 1_700_000_000_000.5 },
+      { id: "ä", endedMs: 0 },
+    ],
+  },
   "a member that left": { members: [{ ...LOST, state: "left" }] },
-  "a run that an operator permits": { runs: [{ ...RUN, spec: { ...RUN.spec, permit: `1.ed25519:${"x".repeat(43)}.1.${"0".repeat(64)}.${"y".repeat(86)}` } }] },
-  "a rate that was changed": { runs: [{ ...RUN, control: { ...RUN.control, scaling: { orderedAtMs: 1_700_000_002_500.25, factors: [{ fromMs: 0, factor: 0.5 }, { fromMs: 12_345, factor: 0 }] } } }] },
+  "a run that an operator permits": {
+    runs: [
+      { ...RUN, spec: { ...RUN.spec, permit: `1.ed25519:${"x".repeat(43)}.1.${"0".repeat(64)}.${"y".repeat(86)}` } },
+    ],
+  },
+  "a rate that was changed": {
+    runs: [
+      {
+        ...RUN,
+        control: {
+          ...RUN.control,
+          scaling: {
+            orderedAtMs: 1_700_000_002_500.25,
+            factors: [
+              { fromMs: 0, factor: 0.5 },
+              { fromMs: 12_345, factor: 0 },
+            ],
+          },
+        },
+      },
+    ],
+  },
   "a stop by a person": { runs: [{ ...STOPPED, control: { ...STOPPED.control, stopReason: "stopped" } }] },
   reports: { reports: [REPORT, { ...REPORT, since: 0 }] },
-  gather: { gather: { id: 5, run: "wire-1", have: [{ member: "12D3KooWb", sequence: 9 }, { member: "c", sequence: 0 }] } },
+  gather: {
+    gather: {
+      id: 5,
+      run: "wire-1",
+      have: [
+        { member: "12D3KooWb", sequence: 9 },
+        { member: "c", sequence: 0 },
+      ],
+    },
+  },
   gathered: { gathered: { id: 5 } },
   "a gather of many": {
     gather: {
@@ -215,7 +276,10 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
       { view: 41, window: WINDOW - 12, excluded: positions(3, 199), present: everybody(3) },
       { view: 40, window: WINDOW + 1, excluded: positions(), present: positions(31, 32, 8191) },
     ],
-    adoptions: [{ view: 41, members: everybody(3000), byWindow: WINDOW - 7 }, { view: 40, members: positions(7), byWindow: 1 }],
+    adoptions: [
+      { view: 41, members: everybody(3000), byWindow: WINDOW - 7 },
+      { view: 40, members: positions(7), byWindow: 1 },
+    ],
     ballots: [BALLOT, { ...BALLOT, ballot: WINDOW - 3, locks: positions(5) }],
     accusations: [
       { view: 41, target: 3, accuser: 5, version: 1, kind: "silent" },

@@ -42,9 +42,23 @@ function isTaken(decode: () => unknown): boolean {
 describe("the decoder of each part survives changed bytes", () => {
   it("is tested here, whichever part it is", () => {
     const all: Record<keyof Frame, true> = {
-      standing: true, members: true, runs: true, reports: true, hello: true, pull: true, goodbye: true, chain: true,
-      commits: true, rollCalls: true, adoptions: true, ballots: true, accusations: true, echo: true, gather: true,
-      gathered: true, forgotten: true,
+      standing: true,
+      members: true,
+      runs: true,
+      reports: true,
+      hello: true,
+      pull: true,
+      goodbye: true,
+      chain: true,
+      commits: true,
+      rollCalls: true,
+      adoptions: true,
+      ballots: true,
+      accusations: true,
+      echo: true,
+      gather: true,
+      gathered: true,
+      forgotten: true,
     };
     assert.deepEqual([...BY_PART.keys()].sort(), Object.keys(all).sort());
   });
@@ -82,11 +96,17 @@ describe("signed members with changed bytes", () => {
       isTaken(() => {
         for (const member of decodeFrame(bytes, reader).members ?? []) {
           taken++;
-          assert.deepEqual(words.map((word) => member[word]), words.map((word) => record[word]));
+          assert.deepEqual(
+            words.map((word) => member[word]),
+            words.map((word) => record[word]),
+          );
         }
       });
     }
-    assert.ok(taken > 20 && reader.refused > 20, `${taken} taken, ${reader.refused} refused: the cases must reach both`);
+    assert.ok(
+      taken > 20 && reader.refused > 20,
+      `${taken} taken, ${reader.refused} refused: the cases must reach both`,
+    );
     const forged = { signatureOf: () => new Uint8Array(SIGNATURE_BYTES), vouches: () => true };
     assert.deepEqual(decodeFrame(encodeFrame({ members: [record] }, forged), reader).members, []);
   });
@@ -95,7 +115,17 @@ describe("signed members with changed bytes", () => {
 describe("the documents of runs with changed characters", () => {
   it("are parsed or refused, and never anything else, though their hashes are right", () => {
     const random = new Random(3);
-    const pieces = [...`{}[]":,0123456789.-e `, "null", "1e999", `"__proto__":1,`, "\u0000", "\\ud800", `"`, "60s", "100%"];
+    const pieces = [
+      ...`{}[]":,0123456789.-e `,
+      "null",
+      "1e999",
+      `"__proto__":1,`,
+      "\u0000",
+      "\\ud800",
+      `"`,
+      "60s",
+      "100%",
+    ];
     let taken = 0;
     for (let i = 0; i < CASES; i++) {
       let document = RUN.spec.document;

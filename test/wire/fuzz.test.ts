@@ -36,7 +36,9 @@ function fuzz(seed: number, make: (random: Random, valid: readonly Uint8Array[])
 
 describe("decodeFrame survives", () => {
   it("random bytes", () => {
-    const { refused } = fuzz(1, (random) => Uint8Array.from({ length: random.integer(0, 200) }, () => random.integer(0, 255)));
+    const { refused } = fuzz(1, (random) =>
+      Uint8Array.from({ length: random.integer(0, 200) }, () => random.integer(0, 255)),
+    );
     assert.ok(refused > CASES / 2);
   });
 

@@ -61,8 +61,16 @@ describe("a run that an operator permits", () => {
     ["was signed for another swarm", spec({ permit: signed({ swarm: "local" }) }), /forged/],
     ["is a second one of the same permit", spec({ id: `${RUN.spec.plan.name}-another` }), /another run/],
     ["may last longer than was signed", spec({ notAfterMs: UNTIL_MS + 1 }), /ends before/],
-    ["has a later end written into its permit", spec({ permit: signed().replace(`.${UNTIL_MS}.`, `.${UNTIL_MS + 5}.`) }), /forged/],
-    ["names our operator and is signed by another", spec({ permit: signed({}, other.pem).replace(other.operator, ours.operator) }), /forged/],
+    [
+      "has a later end written into its permit",
+      spec({ permit: signed().replace(`.${UNTIL_MS}.`, `.${UNTIL_MS + 5}.`) }),
+      /forged/,
+    ],
+    [
+      "names our operator and is signed by another",
+      spec({ permit: signed({}, other.pem).replace(other.operator, ours.operator) }),
+      /forged/,
+    ],
   ];
   for (const [what, run, why] of refused) {
     it(`one that ${what} is refused, counted, and told of once`, () => {
@@ -80,10 +88,16 @@ describe("a run that an operator permits", () => {
   it("may be told to do less than was signed; what goes beyond it is left out, and the rest of the record counts", () => {
     const [asked, trusting] = [operators(), new Operators([], SWARM)];
     const run = (factor: number): RunRecord => {
-      const control = { ...RUN.control, stopAtMs: 1, stopReason: "stopped", scaling: { orderedAtMs: 1, factors: [{ fromMs: 0, factor }] } } as const;
+      const control = {
+        ...RUN.control,
+        stopAtMs: 1,
+        stopReason: "stopped",
+        scaling: { orderedAtMs: 1, factors: [{ fromMs: 0, factor }] },
+      } as const;
       return { spec: spec(), control };
     };
-    for (const factor of [0, 1]) assert.equal(asked.withPermitted(run(factor)).control.scaling!.factors[0]!.factor, factor);
+    for (const factor of [0, 1])
+      assert.equal(asked.withPermitted(run(factor)).control.scaling!.factors[0]!.factor, factor);
     const { scaling, stopReason } = asked.withPermitted(run(1.01)).control;
     assert.deepEqual([scaling, stopReason, asked.refused], [undefined, "stopped", 1]);
     assert.deepEqual(trusting.withPermitted(run(2)), run(2));

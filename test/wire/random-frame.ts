@@ -69,7 +69,15 @@ function standing(random: Random): Standing {
   const rank = random.pick([0, 2] as const);
   const digest = id(random);
   const restsFrom = whole(random);
-  return { lineage: name(random, 1), bornMs: ms(random), rank, view: whole(random), digest, sentAtMs: ms(random), restsFrom };
+  return {
+    lineage: name(random, 1),
+    bornMs: ms(random),
+    rank,
+    view: whole(random),
+    digest,
+    sentAtMs: ms(random),
+    restsFrom,
+  };
 }
 
 function run(random: Random): RunRecord {

@@ -10,7 +10,8 @@ describe("sizes", () => {
   const bare = encodeFrame({ standing: STANDING }).length;
   /** Bytes of one roll call in a frame with a standing. */
   const rollCall = (present: Uint32Array, window: number) =>
-    encodeFrame({ standing: STANDING, rollCalls: [{ view: 41, window, excluded: positions(), present }] }).length - bare;
+    encodeFrame({ standing: STANDING, rollCalls: [{ view: 41, window, excluded: positions(), present }] }).length -
+    bare;
 
   it("a roll call of 200 agents takes 25 bytes and a few", () => {
     assert.equal(rollCall(everybody(200), WINDOW), 25 + 6);
@@ -65,7 +66,16 @@ describe("what is impossible about views is refused", () => {
     ["members removed twice", changed({ removed: [3, 3] }), /removed/],
     ["members added in no order", changed({ added: [second, first] }), /ascend/],
     ["a member added twice", changed({ added: [first, first] }), /ascend/],
-    ["members reweighed in no order", changed({ reweighed: [{ position: 2, weight: 1 }, { position: 1, weight: 1 }] }), /ascend/],
+    [
+      "members reweighed in no order",
+      changed({
+        reweighed: [
+          { position: 2, weight: 1 },
+          { position: 1, weight: 1 },
+        ],
+      }),
+      /ascend/,
+    ],
     ["a member reweighed to nothing", changed({ reweighed: [{ position: 2, weight: 0 }] }), /weight/],
     ["a reweighed position too many", changed({ reweighed: [{ position: 16_384, weight: 1 }] }), /position/],
     ["an accusation of nobody", accused({ target: 16_384 }), /target/],

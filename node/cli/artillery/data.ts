@@ -15,12 +15,17 @@ export function dataOf(variables: unknown, payload: unknown, read: ReadFile, not
     const at = notes.below("variables").below(name);
     const rows = listOf(value).filter((each) => !isMap(each) && !Array.isArray(each));
     if (rows.length === 0) at.add("holds no text or number, and is left out");
-    else tables[name] = { fields: [name], rows: rows.map((each) => [typeof each === "string" ? literal(each, at) : each]) };
+    else
+      tables[name] = {
+        fields: [name],
+        rows: rows.map((each) => [typeof each === "string" ? literal(each, at) : each]),
+      };
     if (rows.length > 1) at.add("rows are used in turn, not at random");
   }
   for (const [i, file] of listOf(payload).entries()) {
     const at = notes.below("payload").below(i);
-    if (!isMap(file) || typeof file["path"] !== "string" || !Array.isArray(file["fields"])) at.add("names no path and fields, and is left out");
+    if (!isMap(file) || typeof file["path"] !== "string" || !Array.isArray(file["fields"]))
+      at.add("names no path and fields, and is left out");
     else tables[`file${i === 0 ? "" : i + 1}`] = tableOf(file["path"], file["fields"].map(String), file, read, at);
     if (isMap(file) && file["order"] !== "sequence") at.add("rows are used in turn, not at random");
   }
@@ -30,7 +35,8 @@ export function dataOf(variables: unknown, payload: unknown, read: ReadFile, not
 /** Rows are no templates; only what the environment holds is put in before. */
 function literal(text: string, notes: Notes): string {
   const replaced = template(text, notes);
-  if (replaced.includes("{{")) notes.add("has variables in it, which no row can have: write them where this one is used");
+  if (replaced.includes("{{"))
+    notes.add("has variables in it, which no row can have: write them where this one is used");
   return replaced;
 }
 
@@ -40,13 +46,17 @@ function tableOf(path: string, fields: readonly string[], file: Values, read: Re
   const csv = text === null || file["delimiter"] !== undefined ? null : readRecords(text);
   if (csv?.ok === false) notes.add(`${path}:${csv.line} ${csv.message}`);
   const isBlank = (values: readonly string[]) => values.length === 1 && values[0]!.trim() === "";
-  const records = csv?.ok === true ? csv.records.map(({ values }) => values).filter((values) => !isBlank(values)) : null;
+  const records =
+    csv?.ok === true ? csv.records.map(({ values }) => values).filter((values) => !isBlank(values)) : null;
   if (records?.[0]?.map((name) => name.trim()).join() === fields.join()) return { csv: path };
   if (records === null) {
     notes.add(`${path} needs "${fields.join(",")}" as its first line, and commas between its columns`);
     return { csv: path };
   }
-  return { fields, rows: (file["skipHeader"] === true ? records.slice(1) : records).map((values) => values.slice(0, fields.length)) };
+  return {
+    fields,
+    rows: (file["skipHeader"] === true ? records.slice(1) : records).map((values) => values.slice(0, fields.length)),
+  };
 }
 
 /** Columns that stand for random numbers. */

@@ -13,7 +13,11 @@ const TERM = /^\s*([\w.]+)\s*(<=|>=|==|<|>)\s*([\d.]+)\s*$/;
 function metricOf(name: string): readonly [metric: string, statistic: string] | null {
   const short = name.replace(/^(?:engine\.)?http\.|^aggregate\.latency\.|^latency\./, "");
   const statistic = /^(?:response_time\.)?(?:(p)(\d+)|(min|max|median|mean))$/.exec(short);
-  if (statistic !== null) return ["http_req_duration", statistic[1] === undefined ? STATISTICS[statistic[3]!]! : `p(${percentile(statistic[2]!)})`];
+  if (statistic !== null)
+    return [
+      "http_req_duration",
+      statistic[1] === undefined ? STATISTICS[statistic[3]!]! : `p(${percentile(statistic[2]!)})`,
+    ];
   if (short === "request_rate") return ["http_reqs", "rate"];
   return short === "requests" ? ["http_reqs", "count"] : null;
 }
@@ -37,7 +41,8 @@ export function thresholdsOf(ensure: unknown, notes: Notes): Thresholds {
     notes.below("maxErrorRate").add("is a part of the requests here, not of the users");
   }
   for (const [i, each] of listOf(thresholds).entries()) {
-    for (const [name, bound] of Object.entries(isMap(each) ? each : {})) add(name, "<", bound, notes.below("thresholds").below(i));
+    for (const [name, bound] of Object.entries(isMap(each) ? each : {}))
+      add(name, "<", bound, notes.below("thresholds").below(i));
   }
   for (const [i, each] of listOf(conditions).entries()) {
     const at = notes.below("conditions").below(i);

@@ -24,7 +24,9 @@ export function flowOf(flow: unknown, defaults: UserDefaults, notes: Notes): Con
   const isLoop = isMap(only) && Array.isArray(only["loop"]) && only["over"] === undefined && others.length === 0;
   const times = isLoop ? (numberOf(only["count"]) ?? 1) : 1;
   if (!isLoop || times <= 1) return { steps: stepsOf(steps, defaults, notes), times: 1 };
-  notes.add(`each user did this ${times} times in a row; in the plan ${times} times as many do it once each, from the beginning on`);
+  notes.add(
+    `each user did this ${times} times in a row; in the plan ${times} times as many do it once each, from the beginning on`,
+  );
   return { steps: stepsOf(only["loop"] as unknown[], defaults, notes.below(steps.indexOf(only)).below("loop")), times };
 }
 
@@ -70,12 +72,17 @@ function loopOf(step: Values, defaults: UserDefaults, notes: Notes): Values[] {
   const found: Values[] = [];
   let written = 0;
   for (const { count, element } of rounds ?? [{ count: 1, element: "" }]) {
-    const round = stepsOf(body.map((each) => inRound(each, count, element)), defaults, notes.below("loop"));
+    const round = stepsOf(
+      body.map((each) => inRound(each, count, element)),
+      defaults,
+      notes.below("loop"),
+    );
     if (written > 0 && found.length + round.length > LIMITS.steps - body.length) break;
     found.push(...round);
     written++;
   }
-  if (rounds !== null && written < rounds.length) notes.add(`a flow has room for ${written} of the ${rounds.length} rounds: raise the rate by what is missing`);
+  if (rounds !== null && written < rounds.length)
+    notes.add(`a flow has room for ${written} of the ${rounds.length} rounds: raise the rate by what is missing`);
   return found;
 }
 
@@ -85,5 +92,8 @@ function roundsOf({ count, over }: Values): Round[] | null {
   const range = /^(\d+)-(\d+)$/.exec(String(count));
   const [first, last] = range === null ? [1, numberOf(count)] : [Number(range[1]), Number(range[2])];
   if (over !== undefined || last === null || last < first) return null;
-  return Array.from({ length: Math.min(last - first + 1, 10_000) }, (_, i) => ({ count: first + i, element: first + i }));
+  return Array.from({ length: Math.min(last - first + 1, 10_000) }, (_, i) => ({
+    count: first + i,
+    element: first + i,
+  }));
 }

@@ -57,6 +57,8 @@ export class Notes {
       return `${all.slice(0, MOST_PLACES).join(", ")}${more}: ${message}`;
     });
     const names = Array.from(environment, (name) => `$${name}`).join(" ");
-    return names === "" ? lines : [...lines, `the environment has to be put in: envsubst '${names}' < PLAN | loadswarm run -`];
+    return names === ""
+      ? lines
+      : [...lines, `the environment has to be put in: envsubst '${names}' < PLAN | loadswarm run -`];
   }
 }

@@ -31,19 +31,24 @@ export function loadOf(phases: unknown, notes: Notes): Load {
       if (maxVusers !== null) most.push(maxVusers);
     }
   }
-  if (new Set(most).size > 1 || (most.length > 0 && most.length < list.length)) notes.add("maxVusers holds for all phases: the highest was taken");
+  if (new Set(most).size > 1 || (most.length > 0 && most.length < list.length))
+    notes.add("maxVusers holds for all phases: the highest was taken");
   return { stages, maxVUs: most.length === 0 ? null : Math.max(...most) };
 }
 
 function stagesOf(phase: Values, notes: Notes): Stage[] {
   const { arrivalRate = 0, rampTo, arrivalCount, pause } = phase;
   const lasts = durationOf(phase["duration"] ?? pause);
-  const from = arrivalCount === undefined ? numberOf(arrivalRate) : (numberOf(arrivalCount) ?? Number.NaN) / (lasts?.seconds ?? 1);
+  const from =
+    arrivalCount === undefined ? numberOf(arrivalRate) : (numberOf(arrivalCount) ?? Number.NaN) / (lasts?.seconds ?? 1);
   const to = rampTo === undefined ? from : numberOf(rampTo);
   if (lasts === null || from === null || to === null || Number.isNaN(from)) {
     notes.add("has a duration or rate that is no number, and is left out");
     return [];
   }
   // A phase begins with its own rate, whatever the one before ended with.
-  return [{ duration: "0s", target: from }, { duration: lasts.text, target: to }];
+  return [
+    { duration: "0s", target: from },
+    { duration: lasts.text, target: to },
+  ];
 }

@@ -19,7 +19,19 @@ export interface Converted {
 
 /** What of each map is understood, or changes nothing. */
 const KNOWN = {
-  config: ["target", "phases", "http", "defaults", "variables", "payload", "ensure", "plugins", "environments", "apdex", "timeout"],
+  config: [
+    "target",
+    "phases",
+    "http",
+    "defaults",
+    "variables",
+    "payload",
+    "ensure",
+    "plugins",
+    "environments",
+    "apdex",
+    "timeout",
+  ],
   http: ["timeout", "defaults", "extendedMetrics"],
   defaults: ["headers", "cookie"],
   plugins: ["ensure", "expect", "apdex", "metrics-by-endpoint"],
@@ -38,10 +50,14 @@ export function convertArtillery(script: Values, name: string, environment: stri
   const [http, plugins] = [mapAt("http"), mapAt("plugins")];
   const defaults = { ...mapAt("defaults"), ...mapAt("defaults", http) };
   for (const [what, map] of Object.entries({ config, http, defaults, plugins })) {
-    const unknown = Object.keys(map).filter((key) => !(KNOWN[what as keyof typeof KNOWN] as readonly string[]).includes(key));
-    for (const key of unknown) (what === "config" ? at : at.below(what)).below(key).add("has no counterpart and is left out");
+    const unknown = Object.keys(map).filter(
+      (key) => !(KNOWN[what as keyof typeof KNOWN] as readonly string[]).includes(key),
+    );
+    for (const key of unknown)
+      (what === "config" ? at : at.below(what)).below(key).add("has no counterpart and is left out");
   }
-  for (const hook of ["before", "after"]) if (script[hook] !== undefined) notes.below(hook).add("has no counterpart and is left out");
+  for (const hook of ["before", "after"])
+    if (script[hook] !== undefined) notes.below(hook).add("has no counterpart and is left out");
   const target = URL.parse(String(config["target"] ?? ""));
   if (target === null) at.below("target").add("is no URL; name the target in the plan, or with --target-url");
   const user = (): UserDefaults => ({
@@ -51,7 +67,12 @@ export function convertArtillery(script: Values, name: string, environment: stri
     timeout: durationOf(http["timeout"] ?? config["timeout"])?.text ?? null,
   });
   const data = dataOf(config["variables"], config["payload"], read, at);
-  const scenarios = scenariosOf(script["scenarios"] as unknown[], loadOf(config["phases"], at.below("phases")), user, notes);
+  const scenarios = scenariosOf(
+    script["scenarios"] as unknown[],
+    loadOf(config["phases"], at.below("phases")),
+    user,
+    notes,
+  );
   const tables = { ...data, ...rangesOf(notes) };
   const thresholds = thresholdsOf({ ...mapAt("ensure", plugins), ...mapAt("ensure") }, at.below("ensure"));
   // A check that fails ends Artillery with an error.
@@ -74,5 +95,9 @@ function configOf(config: Values, environment: string | null, notes: Notes): Val
     return config;
   }
   if (isMap(environments[environment])) return merged(config, environments[environment]) as Values;
-  throw new LoadswarmError("USAGE", `--environment: the script has no ${environment}`, names === "" ? "Leave it out." : `It has ${names}.`);
+  throw new LoadswarmError(
+    "USAGE",
+    `--environment: the script has no ${environment}`,
+    names === "" ? "Leave it out." : `It has ${names}.`,
+  );
 }

@@ -17,7 +17,24 @@ export interface UserDefaults {
   readonly timeout: string | null;
 }
 
-const UNDERSTOOD = ["url", "uri", "name", "headers", "json", "body", "form", "qs", "cookie", "auth", "capture", "match", "expect", "timeout", "gzip", "followRedirect"];
+const UNDERSTOOD = [
+  "url",
+  "uri",
+  "name",
+  "headers",
+  "json",
+  "body",
+  "form",
+  "qs",
+  "cookie",
+  "auth",
+  "capture",
+  "match",
+  "expect",
+  "timeout",
+  "gzip",
+  "followRedirect",
+];
 
 /** Null if it is none. */
 export function requestOf(step: Values, defaults: UserDefaults, notes: Notes): Values | null {
@@ -25,7 +42,8 @@ export function requestOf(step: Values, defaults: UserDefaults, notes: Notes): V
   if (method === undefined) return null;
   const at = notes.below(method);
   const options: Values = isMap(step[method]) ? step[method] : { url: step[method] };
-  for (const key of Object.keys(options)) if (!UNDERSTOOD.includes(key)) at.add(`${key} has no counterpart and is left out`);
+  for (const key of Object.keys(options))
+    if (!UNDERSTOOD.includes(key)) at.add(`${key} has no counterpart and is left out`);
   if (isMap(options["cookie"])) Object.assign(defaults.cookies, templates(options["cookie"], at));
   const headers = { ...defaults.headers, ...headersOf(options, defaults.cookies, at) };
   const timeout = durationOf(options["timeout"])?.text ?? defaults.timeout;
@@ -49,7 +67,9 @@ function urlOf(options: Values, path: string, notes: Notes): string {
   const isWhole = /^https?:\/\//.test(url) || (path === "" && url.startsWith("{{"));
   const whole = isWhole ? url : `${path}${/^(?:\/|\{\{)/.test(url) ? "" : "/"}${url}`;
   if (!isMap(options["qs"])) return whole;
-  const pairs = Object.entries(options["qs"]).map(([name, value]) => `${encodeURIComponent(name)}=${template(String(value), notes)}`);
+  const pairs = Object.entries(options["qs"]).map(
+    ([name, value]) => `${encodeURIComponent(name)}=${template(String(value), notes)}`,
+  );
   return `${whole}${whole.includes("?") ? "&" : "?"}${pairs.join("&")}`;
 }
 
@@ -64,7 +84,8 @@ function headersOf({ headers, auth }: Values, cookies: Values, notes: Notes): Va
   if (cookie.length > 0) found["cookie"] = cookie.join("; ");
   if (!isMap(auth)) return found;
   const login = `${String(auth["user"] ?? "")}:${String(auth["pass"] ?? "")}`;
-  if (login.includes("{{")) notes.add("auth has variables, which cannot be encoded as Basic credentials; send the header yourself");
+  if (login.includes("{{"))
+    notes.add("auth has variables, which cannot be encoded as Basic credentials; send the header yourself");
   else found["authorization"] = `Basic ${Buffer.from(login).toString("base64")}`;
   return found;
 }
@@ -73,7 +94,9 @@ function bodyOf(options: Values, notes: Notes): Values {
   const key = ["json", "body", "form"].find((each) => options[each] !== undefined);
   if (key === undefined) return {};
   if (key === "json" && /"\{\{[^{}"]*\}\}"/.test(JSON.stringify(options[key]))) {
-    notes.add("a variable by itself is text in json; if it is to be a number, write the JSON under body, without quotes around it");
+    notes.add(
+      "a variable by itself is text in json; if it is to be a number, write the JSON under body, without quotes around it",
+    );
   }
   return { [key]: templates(options[key], notes) };
 }
@@ -86,7 +109,8 @@ function expectOf({ expect, match }: Values, notes: Notes): Values {
   for (const each of listOf(expect)) {
     for (const [key, value] of Object.entries(isMap(each) ? each : {})) {
       const statuses = listOf(value).map(numberOf);
-      if (key === "statusCode" && !statuses.includes(null)) found["status"] = Array.isArray(value) ? statuses : statuses[0];
+      if (key === "statusCode" && !statuses.includes(null))
+        found["status"] = Array.isArray(value) ? statuses : statuses[0];
       else if (key === "headerEquals" && Array.isArray(value)) headers[String(value[0]).toLowerCase()] = value[1];
       else if (key === "contentType" && String(value).includes("/")) headers["content-type"] = value;
       else notes.add(`the check ${key} has no counterpart and is left out`);
@@ -94,7 +118,8 @@ function expectOf({ expect, match }: Values, notes: Notes): Values {
   }
   for (const each of listOf(match)) {
     const { json: path, value } = isMap(each) ? each : {};
-    if (typeof path !== "string" || String(value).includes("{{")) notes.add("match compares with what no check can, and is left out");
+    if (typeof path !== "string" || String(value).includes("{{"))
+      notes.add("match compares with what no check can, and is left out");
     else json[jsonPath(path)] = value;
   }
   return { ...found, ...filled("headers", headers), ...filled("json", json) };
@@ -104,8 +129,11 @@ function captureOf(capture: unknown, notes: Notes): Values {
   const found: Values = {};
   for (const each of listOf(capture)) {
     const { as, json, header, regexp, group } = isMap(each) ? each : {};
-    if (typeof as !== "string" || (json ?? header ?? regexp) === undefined) notes.add(`only json, header and regexp can be captured: ${String(as)} is left out`);
-    else found[as] = json !== undefined ? { json: jsonPath(String(json)) } : header !== undefined ? { header } : { regex: regexp };
+    if (typeof as !== "string" || (json ?? header ?? regexp) === undefined)
+      notes.add(`only json, header and regexp can be captured: ${String(as)} is left out`);
+    else
+      found[as] =
+        json !== undefined ? { json: jsonPath(String(json)) } : header !== undefined ? { header } : { regex: regexp };
     if (group !== undefined && group !== 1) notes.add("the first group counts, whatever group says");
   }
   return found;

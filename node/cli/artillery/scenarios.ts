@@ -12,7 +12,12 @@ const HOOKS = ["beforeScenario", "afterScenario", "beforeRequest", "afterRespons
 const DECIMALS = 6;
 
 /** `user`: what a new one begins with. */
-export function scenariosOf(scenarios: readonly unknown[], load: Load, user: () => UserDefaults, notes: Notes): { byName: Values; haveChecks: boolean } {
+export function scenariosOf(
+  scenarios: readonly unknown[],
+  load: Load,
+  user: () => UserDefaults,
+  notes: Notes,
+): { byName: Values; haveChecks: boolean } {
   const weightOf = (scenario: unknown): number => (isMap(scenario) ? (numberOf(scenario["weight"] ?? 1) ?? 1) : 0);
   const sum = scenarios.reduce((total: number, scenario) => total + weightOf(scenario), 0);
   const [names, stepNames] = [new Set<string>(), new Set<string>()];
@@ -27,9 +32,19 @@ export function scenariosOf(scenarios: readonly unknown[], load: Load, user: () 
     for (const hook of HOOKS) if (scenario[hook] !== undefined) at.add(`${hook} calls a function, and is left out`);
     const { steps, times } = flowOf(scenario["flow"], user(), at.below("flow"));
     haveChecks ||= steps.some((step) => step["expect"] !== undefined);
-    const flow = steps.map((step) => (typeof step["name"] === "string" ? { ...step, name: unique(step["name"], " #", stepNames) } : step));
-    const plain = String(name ?? "").trim().replace(/[^A-Za-z0-9._-]+/g, "-").replace(/^-|-$/g, "").slice(0, 60);
-    byName[unique(plain || `scenario-${i + 1}`, "-", names)] = { ...executorOf(load, (times * weightOf(scenario)) / sum), http: httpOf(scenario["flow"], at), flow };
+    const flow = steps.map((step) =>
+      typeof step["name"] === "string" ? { ...step, name: unique(step["name"], " #", stepNames) } : step,
+    );
+    const plain = String(name ?? "")
+      .trim()
+      .replace(/[^A-Za-z0-9._-]+/g, "-")
+      .replace(/^-|-$/g, "")
+      .slice(0, 60);
+    byName[unique(plain || `scenario-${i + 1}`, "-", names)] = {
+      ...executorOf(load, (times * weightOf(scenario)) / sum),
+      http: httpOf(scenario["flow"], at),
+      flow,
+    };
   }
   return { byName, haveChecks };
 }
@@ -44,10 +59,14 @@ function unique(wanted: string, before: string, taken: Set<string>): string {
 
 /** Users keep cookies and follow redirects, unless each of their requests says that they do not. */
 function httpOf(flow: unknown, notes: Notes): Values {
-  const said = Array.from(JSON.stringify(flow ?? []).matchAll(/"followRedirect":(true|false)/g), ([, value]) => value === "false");
+  const said = Array.from(
+    JSON.stringify(flow ?? []).matchAll(/"followRedirect":(true|false)/g),
+    ([, value]) => value === "false",
+  );
   const requests = Array.from(JSON.stringify(flow ?? []).matchAll(/"(?:url|uri)":/g)).length;
   const follows = !said.includes(true) || said.filter((isNot) => isNot).length < requests;
-  if (follows && said.includes(true)) notes.add("followRedirect holds for all requests of a scenario; here they follow");
+  if (follows && said.includes(true))
+    notes.add("followRedirect holds for all requests of a scenario; here they follow");
   return follows ? { cookies: true, redirects: 10 } : { cookies: true };
 }
 
@@ -60,5 +79,9 @@ function executorOf({ stages, maxVUs }: Load, part: number): Values {
   }
   // A stage that begins where the one before has ended needs no jump.
   const needed = stages.filter((stage, i) => stage.duration !== "0s" || (stages[i - 1]?.target ?? 0) !== stage.target);
-  return { executor: "ramping-arrival-rate", stages: needed.map(({ duration: lasts, target }) => ({ duration: lasts, target: rate(target) })), ...most };
+  return {
+    executor: "ramping-arrival-rate",
+    stages: needed.map(({ duration: lasts, target }) => ({ duration: lasts, target: rate(target) })),
+    ...most,
+  };
 }

@@ -27,7 +27,9 @@ function referenceOf(inside: string, notes: Notes): string | null {
     return `\${${variable}}`;
   }
   if (/^\$(?:uuid|randomUUID|randomString)\b/.test(inside)) {
-    notes.add(`$${/\w+/.exec(inside)![0]} is the name of the run and the number of the iteration: as there, one for each user`);
+    notes.add(
+      `$${/\w+/.exec(inside)![0]} is the name of the run and the number of the iteration: as there, one for each user`,
+    );
     return "{{ run }}-{{ iterationInTest }}";
   }
   const range = RANDOM_NUMBER.exec(inside);
@@ -45,7 +47,9 @@ export function templates(value: unknown, notes: Notes): unknown {
 
 /** What a round of a loop calls itself, filled in. */
 export function inRound(step: unknown, count: unknown, element: unknown): unknown {
-  return inTexts(step, (text) => text.replace(/\{\{\s*\$loopCount\s*\}\}/g, String(count)).replace(/\{\{\s*\$loopElement\s*\}\}/g, String(element)));
+  return inTexts(step, (text) =>
+    text.replace(/\{\{\s*\$loopCount\s*\}\}/g, String(count)).replace(/\{\{\s*\$loopElement\s*\}\}/g, String(element)),
+  );
 }
 
 function inTexts(value: unknown, change: (text: string) => string): unknown {

@@ -32,7 +32,8 @@ export function durationOf(value: unknown): { readonly text: string; readonly se
 
 /** As Artillery puts an environment over the rest: map by map and item by item. */
 export function merged(under: unknown, over: unknown): unknown {
-  if (Array.isArray(under) && Array.isArray(over)) return Array.from({ length: Math.max(under.length, over.length) }, (_, i) => merged(under[i], over[i]));
+  if (Array.isArray(under) && Array.isArray(over))
+    return Array.from({ length: Math.max(under.length, over.length) }, (_, i) => merged(under[i], over[i]));
   if (!isMap(under) || !isMap(over)) return over === undefined ? under : over;
   const keys = new Set([...Object.keys(under), ...Object.keys(over)]);
   return Object.fromEntries(Array.from(keys, (key) => [key, merged(under[key], over[key])]));

@@ -40,11 +40,16 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
     };
     const agent = await startAgent(config);
     // The links to other agents fail in ways their library does not always catch; the load must not stop for that.
-    process.on("unhandledRejection", (cause) => agent.log.error({ err: cause }, "a failure nobody waited for; going on"));
+    process.on("unhandledRejection", (cause) =>
+      agent.log.error({ err: cause }, "a failure nobody waited for; going on"),
+    );
     let isFaulty = false;
     const tooLong = Promise.withResolvers<number>();
     process.on("uncaughtException", (cause) => {
-      agent.log.error({ err: cause }, "a fault of loadswarm itself: this agent leaves the swarm and ends; please report it");
+      agent.log.error(
+        { err: cause },
+        "a fault of loadswarm itself: this agent leaves the swarm and ends; please report it",
+      );
       if (!isFaulty) setTimeout(() => tooLong.resolve(EXIT.internal), FAULTY_MS);
       isFaulty = true;
       first.resolve();

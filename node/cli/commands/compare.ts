@@ -11,20 +11,32 @@ import { textTable } from "../text-table.ts";
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {
   const most = values["max-worse"];
-  const [before, after] = (await Promise.all(positionals.map((name) => summaryOf(name, values.to)))) as [Summary, Summary];
+  const [before, after] = (await Promise.all(positionals.map((name) => summaryOf(name, values.to)))) as [
+    Summary,
+    Summary,
+  ];
   for (const summary of [before, after]) assertComparable(summary, most !== null);
   const changes = compare(before, after);
   const data = { before: before.run, after: after.run, changes };
   io.stdout.write(values.json ? `${JSON.stringify(data, null, 2)}\n` : text(before, after, changes));
   const worse = most === null ? [] : changes.filter((change) => isWorseBy(change, most / 100));
   if (worse.length === 0) return EXIT.pass;
-  io.stderr.write(printable(`worse by more than ${most}%: ${worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ")}\n`));
+  io.stderr.write(
+    printable(
+      `worse by more than ${most}%: ${worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ")}\n`,
+    ),
+  );
   return EXIT.thresholdsFailed;
 }
 
 /** @throws LoadswarmError USAGE for a run that has nothing to compare, or too little to judge by */
 function assertComparable({ run, requests, series }: Summary, isJudged: boolean): void {
-  if (requests.total === 0) throw new LoadswarmError("USAGE", `run ${run} has no requests to compare`, "See what it came to: loadswarm report RUN|FILE");
+  if (requests.total === 0)
+    throw new LoadswarmError(
+      "USAGE",
+      `run ${run} has no requests to compare`,
+      "See what it came to: loadswarm report RUN|FILE",
+    );
   if (!isJudged || series.length >= LEAST_INTERVALS) return;
   const hint = `Let it last ${LEAST_INTERVALS} s at least, or leave out --max-worse.`;
   throw new LoadswarmError("USAGE", `run ${run} is too short to tell a change from chance`, hint);
@@ -49,7 +61,8 @@ function text(before: Summary, after: Summary, changes: readonly Change[]): stri
 
 function headOf(name: string, { run, state, durationSeconds, generator, agents }: Summary): string {
   const missing = agents.coverage < 1 ? `; ${agents.reported} of ${agents.planned} agents reported` : "";
-  const doubt = generator.verdict === "ok" ? "" : `; its generator was ${generator.verdict}, which may be what is measured`;
+  const doubt =
+    generator.verdict === "ok" ? "" : `; its generator was ${generator.verdict}, which may be what is measured`;
   return printable(`${name.padEnd(6)}  ${run}: ${state} after ${duration(durationSeconds * 1000)}${missing}${doubt}\n`);
 }
 

@@ -17,9 +17,18 @@ export async function command({ values, positionals, io }: Invocation<"convert">
   const [file] = positionals as [string];
   const { value: script, problems } = readYaml(readScript(file));
   if (problems.length > 0 || !isArtillery(script)) {
-    throw new LoadswarmError("USAGE", `${file} is no test script of Artillery`, "It has `config` and `scenarios`, in YAML or JSON; scripts in JavaScript cannot be converted.");
+    throw new LoadswarmError(
+      "USAGE",
+      `${file} is no test script of Artillery`,
+      "It has `config` and `scenarios`, in YAML or JSON; scripts in JavaScript cannot be converted.",
+    );
   }
-  const name = file.replace(/^.*\//, "").replace(/\.\w+$/, "").replace(/[^A-Za-z0-9._-]+/g, "-").slice(0, 64) || "converted";
+  const name =
+    file
+      .replace(/^.*\//, "")
+      .replace(/\.\w+$/, "")
+      .replace(/[^A-Za-z0-9._-]+/g, "-")
+      .slice(0, 64) || "converted";
   const { plan, notes } = convertArtillery(script, name, values.environment, (path) => {
     const beside = resolve(dirname(file), path);
     return existsSync(beside) ? readScript(beside) : null;

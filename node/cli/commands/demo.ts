@@ -160,7 +160,11 @@ function judge(summary: Summary, stats: TargetStats, hits: readonly number[], sa
   }
   const failed = summary.thresholds.some((threshold) => !threshold.ok);
   const tooBusy = spans.some((span) => span.tooBusyFor > 0);
-  say(failed ? "\ndemo failed: a threshold was crossed" : `\nthe rate held${tooBusy ? ", but for what this machine was too busy for" : ""}`);
+  say(
+    failed
+      ? "\ndemo failed: a threshold was crossed"
+      : `\nthe rate held${tooBusy ? ", but for what this machine was too busy for" : ""}`,
+  );
   return failed ? EXIT.thresholdsFailed : EXIT.pass;
 }
 

@@ -21,18 +21,31 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
     ports: values.ports,
     conntrack: values.conntrack,
   });
-  io.stdout.write(values.json ? `${JSON.stringify({ demand, ...capacity })}\n` : text(file, demand, capacity, values["node-cores"]));
+  io.stdout.write(
+    values.json ? `${JSON.stringify({ demand, ...capacity })}\n` : text(file, demand, capacity, values["node-cores"]),
+  );
   return capacity.fits ? EXIT.pass : EXIT.rateNotMet;
 }
 
-function text(file: string, demand: Demand, { agents, workers, fits, perAgent, metrics, limits }: Capacity, cores: number): string {
+function text(
+  file: string,
+  demand: Demand,
+  { agents, workers, fits, perAgent, metrics, limits }: Capacity,
+  cores: number,
+): string {
   const first = limits[0]!;
   const outcome = fits
     ? `first to break: ${first.name}, at ${number(1 / first.used)} times this rate`
-    : `does not fit: ${limits.filter(({ used }) => used > 1).map(({ name }) => name).join(", ")}`;
+    : `does not fit: ${limits
+        .filter(({ used }) => used > 1)
+        .map(({ name }) => name)
+        .join(", ")}`;
   const rows = [["limit", "need", "there is", "used", "where the numbers come from"], ...limits.map(cells)];
   const widths = [0, 1, 2, 3].map((column) => Math.max(...rows.map((row) => row[column]!.length)));
-  const table = rows.map((row) => `  ${row.map((cell, i) => (i === 0 ? cell.padEnd(widths[0]!) : i < 4 ? cell.padStart(widths[i]!) : cell)).join("  ")}`);
+  const table = rows.map(
+    (row) =>
+      `  ${row.map((cell, i) => (i === 0 ? cell.padEnd(widths[0]!) : i < 4 ? cell.padStart(widths[i]!) : cell)).join("  ")}`,
+  );
   return `${[
     `${file}, at most: ${number(demand.requestsPerSecond)} requests/s (${formatDuration(Math.round(demand.atMs))} after its start), ${number(demand.iterationsPerSecond)} iterations/s, ${number(demand.connections)} connections`,
     `  ${number(agents)} agents of ${workers} load threads, on nodes of ${cores} cores`,

@@ -23,7 +23,11 @@ export async function command({ values, positionals, io }: Invocation<"publish">
   const { key } = values;
   if (key !== null && !IS_KEY.test(key)) {
     const message = `--key ${JSON.stringify(key)} cannot be sent`;
-    throw new LoadswarmError("USAGE", message, "Use letters without accents, digits and signs, and no space at either end.");
+    throw new LoadswarmError(
+      "USAGE",
+      message,
+      "Use letters without accents, digits and signs, and no space at either end.",
+    );
   }
   if (values.detach) {
     if (values.junit !== null || values.html !== null || (values.json !== null && values.json !== "-")) {
@@ -37,12 +41,17 @@ export async function command({ values, positionals, io }: Invocation<"publish">
     io.stdout.write(`${values.json === "-" ? JSON.stringify(published) : published.run}\n`);
     return EXIT.pass;
   }
-  const { note, finish } = await follower({ json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop" }, io);
+  const { note, finish } = await follower(
+    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop" },
+    io,
+  );
   const client = watchingClient(values.to, note);
   const { run, startsAt, members } = await publish(client, file, plan, key, operator);
   const agents = members === 1 ? "1 agent" : `${members} agents`;
   const { minAgents } = plan.plan.start;
-  note(`run ${printable(run)}: ${agents}, starts ${startsAt ?? `when enough agents are there (minAgents: ${minAgents})`}`);
+  note(
+    `run ${printable(run)}: ${agents}, starts ${startsAt ?? `when enough agents are there (minAgents: ${minAgents})`}`,
+  );
   return finish(swarmSource(client, run));
 }
 

@@ -16,7 +16,10 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   const { values, io } = invocation;
   const [source] = invocation.positionals as [string];
   const document = documentOf(source, invocation);
-  const { note, finish } = await follower({ json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop" }, io);
+  const { note, finish } = await follower(
+    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop" },
+    io,
+  );
   const others = values.agents === 1 ? null : new (await import("../spawn-agents.ts")).AgentProcesses();
   let agent: RunningAgent | null = null;
   // Until there is a run that could be stopped, Ctrl-C just ends everything.

@@ -31,6 +31,11 @@ function writePage(file: string, page: string): void {
   try {
     writeFileSync(file, page);
   } catch (error) {
-    throw new LoadswarmError("OUTPUT_FAILED", `cannot write ${file}: ${fileReason(error, "write")}`, "Give --html another file name.", error);
+    throw new LoadswarmError(
+      "OUTPUT_FAILED",
+      `cannot write ${file}: ${fileReason(error, "write")}`,
+      "Give --html another file name.",
+      error,
+    );
   }
 }

@@ -29,7 +29,13 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
   io.stdout.write("\n");
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {
-    const rows = runs.map(({ run, plan, state, startsAt, factor }) => [run, plan, state, startsAt ?? "-", factor === 1 ? "-" : `${factor} x`]);
+    const rows = runs.map(({ run, plan, state, startsAt, factor }) => [
+      run,
+      plan,
+      state,
+      startsAt ?? "-",
+      factor === 1 ? "-" : `${factor} x`,
+    ]);
     io.stdout.write(textTable(["RUN", "PLAN", "STATE", "STARTS", "SCALED"], rows));
   }
   return EXIT.pass;

@@ -125,7 +125,9 @@ export class Accusations {
   }
 
   all(): readonly Accusation[] {
-    return lastOf(Array.from(this.#accused.values(), ({ entries }) => Array.from(entries.values(), ({ accusation }) => accusation)));
+    return lastOf(
+      Array.from(this.#accused.values(), ({ entries }) => Array.from(entries.values(), ({ accusation }) => accusation)),
+    );
   }
 
   /**
@@ -157,7 +159,8 @@ export class Accusations {
    * far side can accuse nobody here, and nobody here hears them. Those who are mute nobody need accuse.
    */
   presence(present: Positions | null, mute: Positions = NOBODY, isViewOld = false): void {
-    const isKnown = present === this.#present || (present !== null && this.#present !== null && isSame(present, this.#present));
+    const isKnown =
+      present === this.#present || (present !== null && this.#present !== null && isSame(present, this.#present));
     if (isKnown && isSame(mute, this.#mute) && isViewOld === this.#isViewOld) return;
     this.#present = present;
     this.#mute = mute;
@@ -176,7 +179,8 @@ export class Accusations {
     const answers = answering();
     const { members } = this.#chain.current;
     for (const accused of this.#unrefuted) {
-      if (has(answers, accused.position) && !isSaidClosed(accused, members[accused.position]!)) this.#unrefuted.delete(accused);
+      if (has(answers, accused.position) && !isSaidClosed(accused, members[accused.position]!))
+        this.#unrefuted.delete(accused);
     }
     if (this.#unrefuted.size === before) return false;
     this.#excluded = null;
@@ -198,7 +202,8 @@ export class Accusations {
   isClosed(id: MemberId, nowMs: number): boolean {
     const accused = this.#accused.get(id);
     if (accused === undefined) return false;
-    if (accused.closed === null || nowMs >= accused.closed.untilMs) accused.closed = this.#closedNow(id, accused, nowMs);
+    if (accused.closed === null || nowMs >= accused.closed.untilMs)
+      accused.closed = this.#closedNow(id, accused, nowMs);
     return accused.closed.is;
   }
 
@@ -281,7 +286,8 @@ export class Accusations {
     const views = this.#isViewOld ? [current] : [current, ...this.#chain.justBefore()];
     for (let position = 0; position < current.size; position++) {
       if (!this.#isAbsent(position) || has(excluded, position)) continue;
-      if (views.some((view) => isUnobserved(view, view.positionOf(current.ids[position]!), current, counting))) insert(excluded, position);
+      if (views.some((view) => isUnobserved(view, view.positionOf(current.ids[position]!), current, counting)))
+        insert(excluded, position);
     }
   }
 

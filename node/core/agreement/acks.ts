@@ -147,7 +147,13 @@ export class Acks {
     let shown = this.#shown.get(view.number);
     if (shown === undefined) {
       const baseWindow = view.fromWindow - EARLY_WINDOWS;
-      shown = { positions: emptyPositions(view.size), since: new Uint16Array(view.size), baseWindow, missing: view.size, latest: 0 };
+      shown = {
+        positions: emptyPositions(view.size),
+        since: new Uint16Array(view.size),
+        baseWindow,
+        missing: view.size,
+        latest: 0,
+      };
       this.#shown.set(view.number, shown);
     }
     return shown;

@@ -56,7 +56,14 @@ export class Agreement {
   /** Nothing but news makes a turn necessary before. */
   #nextTurnMs = Number.NEGATIVE_INFINITY;
 
-  constructor(self: MemberId, lineage: Lineage, chain: Chain, wishes: Wishes, nowMs: number, dropped = nothingDropped()) {
+  constructor(
+    self: MemberId,
+    lineage: Lineage,
+    chain: Chain,
+    wishes: Wishes,
+    nowMs: number,
+    dropped = nothingDropped(),
+  ) {
     this.lineage = lineage;
     this.rhythm = new Rhythm(nowMs);
     this.#self = self;
@@ -196,8 +203,10 @@ export class Agreement {
   turn(dueMs: number, nowMs: number, roundTripMs = 0, decides = true): boolean {
     if (!(this.#isStale && decides) && nowMs < this.#nextTurnMs) return false;
     const window = windowOf(nowMs);
-    if (this.#watching.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#watching.uneasyFromMs()) this.#lease.trouble(window);
-    for (const id of this.#watching.silent(nowMs, this.#lease.majorityWindow >= window - 1)) this.#takeAccusation(this.#ownWord.accuse(id, "silent"), nowMs);
+    if (this.#watching.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#watching.uneasyFromMs())
+      this.#lease.trouble(window);
+    for (const id of this.#watching.silent(nowMs, this.#lease.majorityWindow >= window - 1))
+      this.#takeAccusation(this.#ownWord.accuse(id, "silent"), nowMs);
     if (this.#accusations.refute(() => this.#attendance.answering(window))) this.#proposer.review();
     if (this.#isDisturbed(window, nowMs)) this.disturb(nowMs);
     if (window > this.#window) this.#beginWindow(window);
@@ -224,7 +233,9 @@ export class Agreement {
   // --- what is told ---
 
   hasNews(): boolean {
-    return this.#commits.length > 0 || this.#rollCalls.hasNews() || this.#ballots.hasNews() || this.#accusations.hasNews();
+    return (
+      this.#commits.length > 0 || this.#rollCalls.hasNews() || this.#ballots.hasNews() || this.#accusations.hasNews()
+    );
   }
 
   /** Something was heard from which something may follow. */
@@ -247,7 +258,10 @@ export class Agreement {
   /** Complete state, for those who know nothing. */
   state(): Frame {
     const agreed = { rollCalls: this.#rollCalls.all(), adoptions: this.#acks.all() };
-    return { chain: this.chain.data(), ...parts({ ...agreed, ballots: this.#ballots.all(), accusations: this.#accusations.all() }) };
+    return {
+      chain: this.chain.data(),
+      ...parts({ ...agreed, ballots: this.#ballots.all(), accusations: this.#accusations.all() }),
+    };
   }
 
   /** What is not decided yet, for a neighbour that may have missed some of it; empty in quiet times. */
@@ -281,7 +295,9 @@ export class Agreement {
   /** Something is undecided, or looks amiss. */
   #isDisturbed(window: number, nowMs: number): boolean {
     if (!this.isMember() || !this.#proposer.isContent() || this.#timeline.at(nowMs) !== this.view) return true;
-    return this.#lease.isInTrouble(window) || !isEmpty(this.#accusations.excluded()) || !this.#lease.isFairlyNew(window);
+    return (
+      this.#lease.isInTrouble(window) || !isEmpty(this.#accusations.excluded()) || !this.#lease.isFairlyNew(window)
+    );
   }
 
   /** Nobody can tell at rest, nor soon after all have been woken or this agent has come. */
@@ -290,7 +306,8 @@ export class Agreement {
     if (window >= this.rhythm.restsFrom) return this.#accusations.presence(null, NOBODY);
     const sinceWindow = Math.max(this.#hearsSinceWindow, this.rhythm.wokenWindow);
     const present = this.#attendance.presentOfLate(window, sinceWindow);
-    const mute = present !== null && count(present) === this.view.size ? NOBODY : this.#attendance.mute(window, sinceWindow);
+    const mute =
+      present !== null && count(present) === this.view.size ? NOBODY : this.#attendance.mute(window, sinceWindow);
     this.#accusations.presence(present, mute, window >= this.view.fromWindow + MUTE_WINDOWS);
   }
 
@@ -345,6 +362,9 @@ export class Agreement {
 
   #watchNeighbours(nowMs: number): void {
     const watched = this.#position < 0 ? [] : this.view.neighboursOf(this.#position);
-    this.#watching.watch(watched.map((one) => this.view.members[one]!.id), nowMs);
+    this.#watching.watch(
+      watched.map((one) => this.view.members[one]!.id),
+      nowMs,
+    );
   }
 }

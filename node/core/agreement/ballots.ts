@@ -2,7 +2,13 @@
 
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { Ballot, Commit, Positions, ViewChange } from "../frame.ts";
-import { ACTIVATION_WINDOWS, BALLOTS_KEPT, LOCKED_WINDOWS, LONGEST_PATIENCE_WINDOWS, PATIENCE_WINDOWS } from "../limits.ts";
+import {
+  ACTIVATION_WINDOWS,
+  BALLOTS_KEPT,
+  LOCKED_WINDOWS,
+  LONGEST_PATIENCE_WINDOWS,
+  PATIENCE_WINDOWS,
+} from "../limits.ts";
 import { everybodyBut } from "../subsets.ts";
 import { count, emptyPositions, fits, has, insert, insertAll, isEmpty, NOBODY } from "./positions.ts";
 import { type AgreedView, hasSameMembers, keyOf } from "./view.ts";
@@ -106,7 +112,8 @@ export class Ballots {
     if (this.#self < 0) return;
     for (const proposal of this.#proposals) {
       // Rule: whoever has voted in a higher ballot must not lock a lower one.
-      if (proposal.ballot < this.#floor || window >= boundFrom(proposal.ballot) || has(proposal.locks, this.#self)) continue;
+      if (proposal.ballot < this.#floor || window >= boundFrom(proposal.ballot) || has(proposal.locks, this.#self))
+        continue;
       if (!this.#view.isQuorum(proposal.votes)) continue;
       insert(proposal.locks, this.#self);
       proposal.isLocked = true;
@@ -120,14 +127,16 @@ export class Ballots {
 
   /** Whether this agent has locked something so long ago that it takes no part in the old view any more. */
   isBound(window: number): boolean {
-    for (const { ballot, locks } of this.#proposals) if (window >= boundFrom(ballot) && has(locks, this.#self)) return true;
+    for (const { ballot, locks } of this.#proposals)
+      if (window >= boundFrom(ballot) && has(locks, this.#self)) return true;
     return false;
   }
 
   /** The view that is agreed, if one is. */
   committed(): Commit | null {
     for (const { ballot, change, locks, isLocked } of this.#proposals) {
-      if (isLocked && this.#view.isQuorum(locks)) return { number: this.#view.number + 1, ballot, change, locks: locks.slice() };
+      if (isLocked && this.#view.isQuorum(locks))
+        return { number: this.#view.number + 1, ballot, change, locks: locks.slice() };
     }
     return null;
   }
@@ -218,7 +227,12 @@ export class Ballots {
   #lowest(): Proposal | null {
     let lowest: Proposal | null = null;
     for (const proposal of this.#proposals) {
-      if (proposal === this.#vote || proposal.isLocked || proposal.ballot >= (lowest?.ballot ?? Number.POSITIVE_INFINITY)) continue;
+      if (
+        proposal === this.#vote ||
+        proposal.isLocked ||
+        proposal.ballot >= (lowest?.ballot ?? Number.POSITIVE_INFINITY)
+      )
+        continue;
       lowest = proposal;
     }
     return lowest;

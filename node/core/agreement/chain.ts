@@ -49,7 +49,8 @@ export class Chain {
     const found: AgreedView[] = [];
     for (let view = this.at(current.number - 1); view !== undefined; view = this.at(view.number - 1)) {
       const next = found.at(-1);
-      if (next !== undefined && (next.size >= view.size || next.fromWindow < current.fromWindow - ONE_LOSS_WINDOWS)) break;
+      if (next !== undefined && (next.size >= view.size || next.fromWindow < current.fromWindow - ONE_LOSS_WINDOWS))
+        break;
       found.push(view);
     }
     return found;

@@ -1,7 +1,12 @@
 // The lease: until when this agent may offer load, given the newest window in which it saw a majority.
 
 import {
-  LEASE_RENEWAL_MS, LEASE_WINDOWS, RESTING_MAJORITY_WINDOWS, SHORT_LEASE_WINDOWS, startOf, TROUBLE_WINDOWS,
+  LEASE_RENEWAL_MS,
+  LEASE_WINDOWS,
+  RESTING_MAJORITY_WINDOWS,
+  SHORT_LEASE_WINDOWS,
+  startOf,
+  TROUBLE_WINDOWS,
 } from "../limits.ts";
 
 export class Lease {
@@ -48,7 +53,11 @@ export class Lease {
    * from when on it would be in trouble.
    */
   renewedUntilMs(window: number, nowMs: number, uneasyFromMs: number): number {
-    return Math.min(this.untilMs(window), nowMs + LEASE_RENEWAL_MS, Math.max(this.#endMs(SHORT_LEASE_WINDOWS), uneasyFromMs));
+    return Math.min(
+      this.untilMs(window),
+      nowMs + LEASE_RENEWAL_MS,
+      Math.max(this.#endMs(SHORT_LEASE_WINDOWS), uneasyFromMs),
+    );
   }
 
   /** Of a lease of so many windows. */

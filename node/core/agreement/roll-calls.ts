@@ -126,7 +126,10 @@ export class RollCalls {
   /** For those who were not there: of the newest windows, if that is too much. */
   all(): RollCall[] {
     const windows = [...this.#windows.keys()].sort((a, b) => b - a);
-    return windows.flatMap((window) => this.in(window)).slice(0, FRAME_LISTS.rollCalls).map(plain);
+    return windows
+      .flatMap((window) => this.in(window))
+      .slice(0, FRAME_LISTS.rollCalls)
+      .map(plain);
   }
 
   /** What is forgotten is not told any more, nor taken in again: it would go round for ever. */

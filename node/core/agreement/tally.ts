@@ -17,7 +17,12 @@ export interface Tally {
 }
 
 /** `view` is the current one or an older one, in which the member observed is at `position`. */
-export function tally(view: AgreedView, position: number, current: AgreedView, says: (observer: MemberId) => boolean): Tally {
+export function tally(
+  view: AgreedView,
+  position: number,
+  current: AgreedView,
+  says: (observer: MemberId) => boolean,
+): Tally {
   const observers = view.neighboursOf(position);
   const there = view === current ? null : view.positionsIn(current);
   let saying = 0;

@@ -58,7 +58,10 @@ export class AgreedView {
 
   /** From when on the last to come in has its seat. */
   get newestSeatWindow(): number {
-    this.#newestSeatWindow ??= this.members.reduce((newest, { fromWindow }) => Math.max(newest, fromWindow), Number.NEGATIVE_INFINITY);
+    this.#newestSeatWindow ??= this.members.reduce(
+      (newest, { fromWindow }) => Math.max(newest, fromWindow),
+      Number.NEGATIVE_INFINITY,
+    );
     return this.#newestSeatWindow;
   }
 
@@ -181,7 +184,11 @@ export function hasSameMembers(a: ViewChange, b: ViewChange): boolean {
   if (a === b) return true;
   return (
     isSameList(a.removed, b.removed, (one, other) => one === other) &&
-    isSameList(a.reweighed, b.reweighed, (one, other) => one.position === other.position && one.weight === other.weight) &&
+    isSameList(
+      a.reweighed,
+      b.reweighed,
+      (one, other) => one.position === other.position && one.weight === other.weight,
+    ) &&
     isSameList(a.added, b.added, isSameJoiner)
   );
 }

@@ -2,7 +2,18 @@
 
 import type { MemberId } from "../events.ts";
 import type { Accusation } from "../frame.ts";
-import { DEAF_BELOW, HEARD_LATELY_MS, LAG_FACTOR, SILENT_ALONE_MS, SILENT_MS, SILENT_ROUND_TRIPS, STALL_MS, UNEASY_ALONE_MS, UNEASY_MS, WINDOW_MS } from "../limits.ts";
+import {
+  DEAF_BELOW,
+  HEARD_LATELY_MS,
+  LAG_FACTOR,
+  SILENT_ALONE_MS,
+  SILENT_MS,
+  SILENT_ROUND_TRIPS,
+  STALL_MS,
+  UNEASY_ALONE_MS,
+  UNEASY_MS,
+  WINDOW_MS,
+} from "../limits.ts";
 
 interface Watched {
   /** From when on its silence counts. */
@@ -144,6 +155,10 @@ export class Watching {
 
   /** Of two members one alone decides on the other: there is nobody whose links it could be compared with. */
   #patienceMs(): number {
-    return (this.#watched.size === 1 ? SILENT_ALONE_MS : SILENT_MS) + LAG_FACTOR * this.#lagMs + SILENT_ROUND_TRIPS * this.#roundTripMs;
+    return (
+      (this.#watched.size === 1 ? SILENT_ALONE_MS : SILENT_MS) +
+      LAG_FACTOR * this.#lagMs +
+      SILENT_ROUND_TRIPS * this.#roundTripMs
+    );
   }
 }

@@ -1,6 +1,13 @@
 // The body of an answer as it was before it was packed for the way (RFC 9110, 8.4.1).
 
-import { brotliDecompressSync, constants, gunzipSync, inflateRawSync, inflateSync, zstdDecompressSync } from "node:zlib";
+import {
+  brotliDecompressSync,
+  constants,
+  gunzipSync,
+  inflateRawSync,
+  inflateSync,
+  zstdDecompressSync,
+} from "node:zlib";
 import { KEPT_BODY_BYTES } from "../limits.ts";
 
 const LIMIT = { maxOutputLength: KEPT_BODY_BYTES };
@@ -26,7 +33,10 @@ const MOST_CODINGS = 3;
  */
 export function unpacked(body: Buffer, coding: string | null): Buffer {
   if (coding === null || body.length === 0) return body;
-  const applied = coding.toLowerCase().split(",").map((one) => UNPACK.get(one.trim()));
+  const applied = coding
+    .toLowerCase()
+    .split(",")
+    .map((one) => UNPACK.get(one.trim()));
   if (applied.length > MOST_CODINGS || applied.includes(undefined)) return body;
   try {
     return applied.reduceRight((packed, unpack) => unpack!(packed), body);

@@ -78,7 +78,8 @@ function parse(text: string, url: URL): Cookie | null {
   const isSecure = found.has("secure");
   if (isSecure && url.protocol !== "https:") return null;
   // A domain without a dot is a whole country's, or no domain at all.
-  if (domain !== "" && domain !== url.hostname && (!isWithin(url.hostname, domain) || !domain.includes("."))) return null;
+  if (domain !== "" && domain !== url.hostname && (!isWithin(url.hostname, domain) || !domain.includes(".")))
+    return null;
   const path = found.get("path") ?? "";
   return {
     name,

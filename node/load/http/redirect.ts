@@ -6,7 +6,12 @@ import type { Exchange, PreparedRequest } from "../driver.ts";
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 
 /** Fields that go with a body. */
-const OF_BODY: ReadonlySet<string> = new Set(["content-type", "content-length", "content-encoding", "content-language"]);
+const OF_BODY: ReadonlySet<string> = new Set([
+  "content-type",
+  "content-length",
+  "content-encoding",
+  "content-language",
+]);
 /** Fields that are meant for one origin only. */
 const OF_ORIGIN: ReadonlySet<string> = new Set(["authorization", "cookie", "host", "proxy-authorization"]);
 
@@ -21,7 +26,8 @@ export function redirected(
   const url = URL.parse(textOf(location), request.origin + request.path);
   if (url === null || !origins.has(url.origin)) return "blocked";
   const { method, headers, body } = request;
-  const becomesGet = answer.status === 303 ? method !== "GET" && method !== "HEAD" : answer.status < 303 && method === "POST";
+  const becomesGet =
+    answer.status === 303 ? method !== "GET" && method !== "HEAD" : answer.status < 303 && method === "POST";
   const dropped = (name: string): boolean =>
     (becomesGet && OF_BODY.has(name)) || (url.origin !== request.origin && OF_ORIGIN.has(name));
   const kept: string[] = [];

@@ -24,7 +24,14 @@ export interface Endpoint {
 export function endpointOf(url: URL): Endpoint {
   const isTls = OVER_TLS.includes(url.protocol);
   const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
-  return { isTls, isDatagram: url.protocol === "udp:", host, port: url.port === "" ? (isTls ? 443 : 80) : Number(url.port), session: null, context: null };
+  return {
+    isTls,
+    isDatagram: url.protocol === "udp:",
+    host,
+    port: url.port === "" ? (isTls ? 443 : 80) : Number(url.port),
+    session: null,
+    context: null,
+  };
 }
 
 /** `onread`: null for a socket that emits what it reads. `protocols` are those that TLS may negotiate, the one that is preferred first. */
@@ -35,7 +42,13 @@ export function openSocket(
   protocols: readonly string[] = HTTP_1_1,
 ): Socket {
   const { isTls, host, port, session } = endpoint;
-  const options: TcpNetConnectOpts = { host, port, lookup: guard.lookup, noDelay: true, ...(onread === null ? {} : { onread }) };
+  const options: TcpNetConnectOpts = {
+    host,
+    port,
+    lookup: guard.lookup,
+    noDelay: true,
+    ...(onread === null ? {} : { onread }),
+  };
   if (!isTls) return connectPlain(options);
   const secure: ConnectionOptions & TcpNetConnectOpts = {
     ...options,

@@ -195,8 +195,10 @@ export class Connection implements Carrier, Idling {
     const { persists, keepAliveSeconds } = this.#parser;
     this.#isAnswering = false;
     this.#calls.shift();
-    this.#staleMs = keepAliveSeconds < 0 ? Number.POSITIVE_INFINITY : nowMs + keepAliveSeconds * 1000 - KEEP_ALIVE_MARGIN_MS;
-    const isOver = !persists || call.message.closes || !call.isWritten || ((isMore || this.isFinal) && this.#calls.length === 0);
+    this.#staleMs =
+      keepAliveSeconds < 0 ? Number.POSITIVE_INFINITY : nowMs + keepAliveSeconds * 1000 - KEEP_ALIVE_MARGIN_MS;
+    const isOver =
+      !persists || call.message.closes || !call.isWritten || ((isMore || this.isFinal) && this.#calls.length === 0);
     if (isOver) {
       const isAnnounced = this.#parser.saysClose || call.message.closes;
       this.close(call.request.http?.close === "rst");

@@ -91,7 +91,18 @@ export class RequestEncoder {
       }
     }
     const after = ` HTTP/1.1\r\nhost: ${host}\r\nconnection: ${closes ? "close" : "keep-alive"}\r\n${fields}`;
-    return { method, headers, closesAfter, before: `${method} `, after, closes, contentLength, path: null, body: null, message: null };
+    return {
+      method,
+      headers,
+      closesAfter,
+      before: `${method} `,
+      after,
+      closes,
+      contentLength,
+      path: null,
+      body: null,
+      message: null,
+    };
   }
 }
 
@@ -104,7 +115,8 @@ function messageOf(common: Common, path: string, body: string | null): Message |
   const head = `${before}${path}${after}${isSaid ? `content-length: ${length}\r\n` : ""}\r\n`;
   const sizeBytes = head.length + length;
   // Octets and characters are as many: every character is ASCII, and one write carries all.
-  if (body === null || length === body.length) return { head: body === null ? head : head + body, body: null, sizeBytes, closes };
+  if (body === null || length === body.length)
+    return { head: body === null ? head : head + body, body: null, sizeBytes, closes };
   return { head, body: Buffer.from(body), sizeBytes, closes };
 }
 

@@ -6,7 +6,14 @@ import type { ErrorKind } from "../../metrics/results.ts";
 import { monotonicMs } from "../clock.ts";
 import type { Carrier, Http2Call } from "./call.ts";
 import { FrameReader } from "./frame-reader.ts";
-import { CANCEL, ENHANCE_YOUR_CALM, FLOW_CONTROL_ERROR, INITIAL_WINDOW_SIZE, NO_ERROR, PROTOCOL_ERROR } from "./frames.ts";
+import {
+  CANCEL,
+  ENHANCE_YOUR_CALM,
+  FLOW_CONTROL_ERROR,
+  INITIAL_WINDOW_SIZE,
+  NO_ERROR,
+  PROTOCOL_ERROR,
+} from "./frames.ts";
 import type { FieldList } from "./head-reader.ts";
 import { type Conversation, Intake } from "./intake.ts";
 import { STREAM_WINDOW_BYTES, UNREAD_BYTES } from "./limits.ts";
@@ -101,7 +108,8 @@ export class Connection implements Carrier, Conversation, Idling {
   carry(call: Http2Call): void {
     call.carrier = this;
     this.wasIdle = false;
-    if (!this.isReady || this.#isRetired || this.#streams.size >= this.#mostStreams) return void this.#waiting.push(call);
+    if (!this.isReady || this.#isRetired || this.#streams.size >= this.#mostStreams)
+      return void this.#waiting.push(call);
     this.#begin(call);
     this.#sender.soon();
   }

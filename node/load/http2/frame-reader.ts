@@ -1,6 +1,15 @@
 // Finds the frames in the bytes of a connection, wherever they are cut. Data is passed on as it comes, the rest is put together.
 
-import { DATA, FRAME_SIZE_ERROR, HEAD_LENGTH, MOST_31_BITS, PADDED, PROTOCOL_ERROR, read32, USUAL_FRAME_BYTES } from "./frames.ts";
+import {
+  DATA,
+  FRAME_SIZE_ERROR,
+  HEAD_LENGTH,
+  MOST_31_BITS,
+  PADDED,
+  PROTOCOL_ERROR,
+  read32,
+  USUAL_FRAME_BYTES,
+} from "./frames.ts";
 
 /** Whom it tells what it reads. All of them say whether to go on. */
 export interface FrameSink {

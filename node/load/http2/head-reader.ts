@@ -49,7 +49,8 @@ export class HeadReader {
   }
 
   #keep(list: FieldList, bytes: Buffer, from: number, to: number): void {
-    if (this.#knownBytes === null || this.#knownBytes.length < to - from) this.#knownBytes = Buffer.allocUnsafeSlow(to - from);
+    if (this.#knownBytes === null || this.#knownBytes.length < to - from)
+      this.#knownBytes = Buffer.allocUnsafeSlow(to - from);
     bytes.copy(this.#knownBytes, 0, from, to);
     this.#knownLength = to - from;
     this.#knownVersion = this.#decoder.isPure ? ANY : this.#decoder.version;

@@ -24,7 +24,9 @@ const TABLES = tables();
 
 function tables(): Int32Array {
   const found: number[] = new Array<number>(256).fill(0);
-  const order = LENGTHS.map((bits, symbol) => ({ bits, symbol })).sort((a, b) => a.bits - b.bits || a.symbol - b.symbol);
+  const order = LENGTHS.map((bits, symbol) => ({ bits, symbol })).sort(
+    (a, b) => a.bits - b.bits || a.symbol - b.symbol,
+  );
   let code = 0;
   let before = order[0]!.bits;
   for (const { bits, symbol } of order) {
@@ -65,7 +67,7 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string |
   let heldBits = 0;
   /** Bits since the last octet that was whole. */
   let openBits = 0;
-  for (let at = from; at < to || heldBits > 0; ) {
+  for (let at = from; at < to || heldBits > 0;) {
     if (heldBits < 8 && at < to) {
       held = ((held << 8) | bytes[at++]!) & 0xffff;
       heldBits += 8;

@@ -103,7 +103,8 @@ export class RequestEncoder {
 /** Null if a field says another length than the body has. */
 function messageOf(common: Common, path: string, written: string | Buffer | null): Message | null {
   const { before, after, closes, contentLength, method } = common;
-  const body = written === null || written.length === 0 ? null : typeof written === "string" ? Buffer.from(written) : written;
+  const body =
+    written === null || written.length === 0 ? null : typeof written === "string" ? Buffer.from(written) : written;
   const length = body?.length ?? 0;
   if (contentLength >= 0 && contentLength !== length) return null;
   const isSaid = length > 0 || contentLength >= 0 || WITH_BODY.has(method);

@@ -113,7 +113,7 @@ export class Sender {
     if (uploads.length === 0) return;
     this.#socket.cork();
     // Piece by piece in turn, until none of them may send any.
-    for (let held = 0; held < uploads.length && !this.#socket.writableNeedDrain; ) {
+    for (let held = 0; held < uploads.length && !this.#socket.writableNeedDrain;) {
       const call = uploads.shift()!;
       held++;
       if (this.#sendPiece(call)) {

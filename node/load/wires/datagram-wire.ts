@@ -46,6 +46,8 @@ export class DatagramWire implements Wire {
       if (call.receive(bytes)) line.answered();
       else line.lost("too_large");
     });
-    socket.connect(port, address, (error?: Error) => (error === undefined ? line.opened() : line.lost(classify(error))));
+    socket.connect(port, address, (error?: Error) =>
+      error === undefined ? line.opened() : line.lost(classify(error)),
+    );
   }
 }

@@ -47,7 +47,15 @@ export class MqttWire implements Wire {
     const { body, message } = call.request;
     const { topic, qos, retain } = message!.mqtt!;
     this.#id = (this.#id % MOST_ID) + 1;
-    const octets = generate({ cmd: "publish", topic, payload: body ?? "", qos, retain, dup: false, messageId: this.#id });
+    const octets = generate({
+      cmd: "publish",
+      topic,
+      payload: body ?? "",
+      qos,
+      retain,
+      dup: false,
+      messageId: this.#id,
+    });
     call.bytesSent += octets.length;
     this.#socket.write(octets, done);
   }
@@ -79,5 +87,14 @@ export class MqttWire implements Wire {
 function connectOf({ clientId = `loadswarm-${randomUUID()}`, username, password }: MqttSettings): Buffer {
   const name = username === undefined ? {} : { username };
   const secret = password === undefined ? {} : { password: Buffer.from(password) };
-  return generate({ cmd: "connect", protocolId: "MQTT", protocolVersion: 4, clean: true, clientId, keepalive: 0, ...name, ...secret });
+  return generate({
+    cmd: "connect",
+    protocolId: "MQTT",
+    protocolVersion: 4,
+    clean: true,
+    clientId,
+    keepalive: 0,
+    ...name,
+    ...secret,
+  });
 }

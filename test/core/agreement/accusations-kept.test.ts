@@ -6,7 +6,17 @@ import { Accusations } from "../../../node/core/agreement/accusations.ts";
 import type { Chain } from "../../../node/core/agreement/chain.ts";
 import { CHAIN_KEPT, CLOSED_HINT_MS, FRAME_LISTS, WITHDRAWAL_TOLD_MS } from "../../../node/core/limits.ts";
 import { NOW } from "../support.ts";
-import { accusation, accusing, change, chainOf, commitOf, excludedIn, type Kind, viewMember, viewOf } from "./support.ts";
+import {
+  accusation,
+  accusing,
+  change,
+  chainOf,
+  commitOf,
+  excludedIn,
+  type Kind,
+  viewMember,
+  viewOf,
+} from "./support.ts";
 
 describe("the memory of accusations", () => {
   it("tells no more than fits into a frame: the rest with the next one, and the last to those who were not there", () => {
@@ -22,7 +32,10 @@ describe("the memory of accusations", () => {
     const most = FRAME_LISTS.accusations;
     assert.ok(taken > most && taken < 2 * most, String(taken));
     assert.deepEqual([accusations.all().length, accusations.all().at(-1)!.target], [most, view.size - 1]);
-    assert.deepEqual([0, 1, 2].map(() => accusations.takeNews().length), [most, taken - most, 0]);
+    assert.deepEqual(
+      [0, 1, 2].map(() => accusations.takeNews().length),
+      [most, taken - most, 0],
+    );
   });
 
   /** "d" is removed, of which these have said something. */
@@ -37,15 +50,23 @@ describe("the memory of accusations", () => {
   it("that somebody is silent ends with its membership; nothing like it is news then", () => {
     const { chain, accusations } = removing("ab", "silent");
     assert.deepEqual(accusations.all(), []);
-    const isNews = (kind: Kind, version: number) => accusations.take(accusation(chain.at(1)!, "d", "c", kind, version), NOW);
+    const isNews = (kind: Kind, version: number) =>
+      accusations.take(accusation(chain.at(1)!, "d", "c", kind, version), NOW);
     assert.deepEqual([isNews("silent", 2), isNews("none", 3), isNews("closed", 4)], [false, false, true]);
   });
 
   it("that links closed goes on for as long as it is a hint, and may be withdrawn", () => {
     const { chain, accusations } = removing("ab", "closed");
-    const isNews = (accuser: string, kind: Kind) => accusations.take(accusation(chain.at(1)!, "d", accuser, kind, 2), NOW);
+    const isNews = (accuser: string, kind: Kind) =>
+      accusations.take(accusation(chain.at(1)!, "d", accuser, kind, 2), NOW);
     assert.deepEqual([isNews("c", "closed"), isNews("a", "none")], [true, true]);
-    assert.deepEqual(accusations.all().map(({ kind }) => kind).sort(), ["closed", "closed", "none"]);
+    assert.deepEqual(
+      accusations
+        .all()
+        .map(({ kind }) => kind)
+        .sort(),
+      ["closed", "closed", "none"],
+    );
     assert.deepEqual(accusations.open(NOW), [], "no new neighbour need be told");
     assert.deepEqual([...accusations.closed(NOW + CLOSED_HINT_MS - 1)], ["d"]);
     assert.equal(accusations.all().length, 3);
@@ -81,14 +102,26 @@ describe("an accusation that was taken back", () => {
     const accusations = accusing(chain, "d", "abc");
     accusations.take(accusation(chain.current, "d", "a", "none", 2), NOW);
     accusations.take(accusation(chain.current, "d", "b", "none", 2), NOW + 1);
-    const told = (nowMs: number) => accusations.open(nowMs).map(({ kind }) => kind).sort().join(" ");
-    assert.deepEqual([NOW, later - 1, later, later + 1].map(told), ["none none silent", "none none silent", "none silent", "silent"]);
+    const told = (nowMs: number) =>
+      accusations
+        .open(nowMs)
+        .map(({ kind }) => kind)
+        .sort()
+        .join(" ");
+    assert.deepEqual([NOW, later - 1, later, later + 1].map(told), [
+      "none none silent",
+      "none none silent",
+      "none silent",
+      "silent",
+    ]);
     assert.equal(accusations.all().length, 3);
   });
 
   // The accuser may name a newer view than the one in which it accused.
   for (const [name, views, isHeardFirst] of [
-    ["in the same view", 0, true], ["in an older view", 1, true], ["in an older view, and is heard of now only", 1, false],
+    ["in the same view", 0, true],
+    ["in an older view", 1, true],
+    ["in an older view, and is heard of now only", 1, false],
   ] as const) {
     it(`is told once more if somebody still holds it: said ${name}`, () => {
       const chain = chainOf(viewOf("abcd"));
@@ -100,7 +133,11 @@ describe("an accusation that was taken back", () => {
       const withdrawal = accusation(chain.current, "d", "a", "none", 2);
       accusations.take(withdrawal, NOW);
       accusations.takeNews();
-      const reminded = (nowMs: number) => [accusations.take(stale, nowMs), accusations.takeNews(), accusations.isAccused("d")];
+      const reminded = (nowMs: number) => [
+        accusations.take(stale, nowMs),
+        accusations.takeNews(),
+        accusations.isAccused("d"),
+      ];
       assert.deepEqual(reminded(later - 1), [false, [], false], "who is new has just been told");
       assert.deepEqual(reminded(later), [false, [withdrawal], false]);
       assert.deepEqual(accusations.open(later), [withdrawal]);

@@ -9,11 +9,27 @@ import type { Accusation } from "../../../node/core/frame.ts";
 import { CLOSED_HINT_MS } from "../../../node/core/limits.ts";
 import { forSeeds } from "../../support/random.ts";
 import { NOW } from "../support.ts";
-import { accusation, accusing, change, chainOf, commitOf, excludedIn, idsOf, type Kind, letters, set, viewMember, viewOf } from "./support.ts";
+import {
+  accusation,
+  accusing,
+  change,
+  chainOf,
+  commitOf,
+  excludedIn,
+  idsOf,
+  type Kind,
+  letters,
+  set,
+  viewMember,
+  viewOf,
+} from "./support.ts";
 
 const observersOf = (view: AgreedView, id: string) => idsOf(view, view.neighboursOf(view.positionOf(id)));
 const shuffled = <T>(items: readonly T[], next: () => number): T[] =>
-  items.map((item) => ({ item, at: next() })).sort((a, b) => a.at - b.at).map(({ item }) => item);
+  items
+    .map((item) => ({ item, at: next() }))
+    .sort((a, b) => a.at - b.at)
+    .map(({ item }) => item);
 
 describe("an accusation", () => {
   // A view so large that not everybody watches everybody.
@@ -34,12 +50,19 @@ describe("an accusation", () => {
     it(`${name} is ${expected ? "heard" : "not heard"}`, () => {
       const accusations = new Accusations(chain);
       assert.equal(accusations.take(one, NOW), expected);
-      assert.deepEqual([accusations.hasNews(), accusations.takeNews(), accusations.all()], expected ? [true, [one], [one]] : [false, [], []]);
+      assert.deepEqual(
+        [accusations.hasNews(), accusations.takeNews(), accusations.all()],
+        expected ? [true, [one], [one]] : [false, [], []],
+      );
       assert.equal(accusations.isAccused("k"), expected);
     });
   }
 
-  const versions: readonly [string, number, boolean][] = [["newer", 4, false], ["equal", 3, true], ["older", 2, true]];
+  const versions: readonly [string, number, boolean][] = [
+    ["newer", 4, false],
+    ["equal", 3, true],
+    ["older", 2, true],
+  ];
   for (const [name, version, stays] of versions) {
     it(`${stays ? "stays after" : "is withdrawn by"} a withdrawal of ${name === "newer" ? "a" : "an"} ${name} version`, () => {
       const accusations = accusing(chain, "k", observer!, "silent", 3);
@@ -53,10 +76,16 @@ describe("an accusation", () => {
     const first = steps.current;
     const accusations = accusing(steps, "a", "bc");
     assert.equal(excludedIn(steps, accusations), "a");
-    for (const [removed, added] of [["bc", ""], ["", "bc"]] as const) {
+    for (const [removed, added] of [
+      ["bc", ""],
+      ["", "bc"],
+    ] as const) {
       assert.equal(steps.adopt(commitOf(steps.current, change(steps.current, removed, added))), true);
       accusations.viewChanged();
-      assert.deepEqual([excludedIn(steps, accusations), accusations.isAccused("a"), accusations.all()], ["", false, []]);
+      assert.deepEqual(
+        [excludedIn(steps, accusations), accusations.isAccused("a"), accusations.all()],
+        ["", false, []],
+      );
     }
     assert.equal(accusations.take(accusation(first, "a", "b", "silent", 2), NOW), false, "said before it went");
     assert.equal(accusations.take(accusation(steps.current, "a", "b", "silent", 3), NOW), true);
@@ -181,7 +210,9 @@ describe("the excluded", () => {
       const chain = chainOf(viewOf(letters(random.integer(2, 8))));
       const view = chain.current;
       const said = view.ids.flatMap((target) =>
-        [...observersOf(view, target)].filter(() => random.next() < 0.5).map((accuser) => accusation(view, target, accuser)),
+        [...observersOf(view, target)]
+          .filter(() => random.next() < 0.5)
+          .map((accuser) => accusation(view, target, accuser)),
       );
       const found = new Set<string>();
       for (let round = 0; round < 5; round++) {
@@ -190,7 +221,11 @@ describe("the excluded", () => {
         found.add(excludedIn(chain, accusations));
       }
       const text = said.map((one) => `${view.ids[one.accuser]}>${view.ids[one.target]}`).join(" ");
-      assert.equal(found.size, 1, `${view.ids.join("")}: ${text} exclude ${[...found].map((one) => `{${one}}`).join(" or ")}`);
+      assert.equal(
+        found.size,
+        1,
+        `${view.ids.join("")}: ${text} exclude ${[...found].map((one) => `{${one}}`).join(" or ")}`,
+      );
     });
   });
 
@@ -200,7 +235,9 @@ describe("the excluded", () => {
     chain.adopt(commitOf(chain.current, change(chain.current, "d")));
     accusations.viewChanged();
     assert.equal(excludedIn(chain, accusations), "");
-    chain.adopt(commitOf(chain.current, change(chain.current, "", "", { added: [viewMember("d", { incarnation: 2 })] })));
+    chain.adopt(
+      commitOf(chain.current, change(chain.current, "", "", { added: [viewMember("d", { incarnation: 2 })] })),
+    );
     accusations.viewChanged();
     assert.equal(excludedIn(chain, accusations), "");
     assert.equal(accusations.isAccused("d"), false);
@@ -283,7 +320,13 @@ describe("a member that was in no roll call of late, like all who observe it, an
     it(name, () => {
       const accusations = accusing(chain, other, observersOf(view, other)[0]!);
       accusations.presence(absent === null ? null : without(absent));
-      assert.equal(idsOf(view, listed(accusations.excluded()).filter((one) => view.ids[one] === "k")), excluded);
+      assert.equal(
+        idsOf(
+          view,
+          listed(accusations.excluded()).filter((one) => view.ids[one] === "k"),
+        ),
+        excluded,
+      );
       assert.equal(accusations.isAccused("k"), false);
     });
   }
@@ -291,7 +334,10 @@ describe("a member that was in no roll call of late, like all who observe it, an
 
 describe("a member that was in no roll call of late, and whose observers have all gone with the last view", () => {
   const before = viewOf(letters(26));
-  const rows = [["is lost with them", false, "k"], ["is not if that was long ago", true, ""]] as const;
+  const rows = [
+    ["is lost with them", false, "k"],
+    ["is not if that was long ago", true, ""],
+  ] as const;
   for (const [name, isViewOld, excluded] of rows) {
     it(name, () => {
       const chain = chainOf(before);

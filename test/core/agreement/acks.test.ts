@@ -25,7 +25,10 @@ describe("acknowledgements", () => {
     note(acks, chain, 2, "ab", 11);
     note(acks, chain, 1, "ae", 9);
     note(acks, chain, 3, "b", 19);
-    assert.deepEqual([..."abcdefx"].map((id) => acks.of(id)), [2, 3, 0, 0, 1, 0, 0]);
+    assert.deepEqual(
+      [..."abcdefx"].map((id) => acks.of(id)),
+      [2, 3, 0, 0, 1, 0, 0],
+    );
   });
 
   it("are news once", () => {
@@ -44,7 +47,10 @@ describe("acknowledgements", () => {
     const chain = chainOf(viewOf(ids));
     const acks = new Acks(chain);
     note(acks, chain, 1, `${ids[31]}${ids[32]}${ids[69]}`, 1);
-    assert.deepEqual([...ids].filter((id) => acks.of(id) === 1), [ids[31], ids[32], ids[69]]);
+    assert.deepEqual(
+      [...ids].filter((id) => acks.of(id) === 1),
+      [ids[31], ids[32], ids[69]],
+    );
   });
 
   it("of members that there are not are refused", () => {
@@ -62,12 +68,20 @@ describe("acknowledgements", () => {
     const told = acks.all();
     note(acks, chain, 3, "c", 20);
     const plain = told.map(({ view, members, byWindow }) => [view, idsOf(chain.at(view)!, listed(members)), byWindow]);
-    assert.deepEqual(plain, [[1, "ae", 9], [3, "b", 19]]);
+    assert.deepEqual(plain, [
+      [1, "ae", 9],
+      [3, "b", 19],
+    ]);
   });
 
   it("of those who are in no view are what they told last: before it may have been of another swarm", () => {
     const acks = new Acks(three());
-    for (const [view, isNews, expected] of [[3, true, 3], [3, false, 3], [2, true, 2], [1, true, 0]] as const) {
+    for (const [view, isNews, expected] of [
+      [3, true, 3],
+      [3, false, 3],
+      [2, true, 2],
+      [1, true, 0],
+    ] as const) {
       assert.deepEqual([acks.told("e", view, 0), acks.of("e")], [isNews, expected]);
     }
   });
@@ -97,7 +111,10 @@ describe("who had moved on", () => {
     const chain = three();
     const acks = new Acks(chain);
     note(acks, chain, 2, "b", 12);
-    assert.deepEqual([11, 12, 13].map((window) => moved(acks, chain, 1, window)), ["", "", "b"]);
+    assert.deepEqual(
+      [11, 12, 13].map((window) => moved(acks, chain, 1, window)),
+      ["", "", "b"],
+    );
   });
 
   it("counts all newer views, and only those", () => {
@@ -106,17 +123,28 @@ describe("who had moved on", () => {
     note(acks, chain, 1, "abcde", 5);
     note(acks, chain, 2, "b", 12);
     note(acks, chain, 3, "cf", 22);
-    assert.deepEqual([moved(acks, chain, 1, 25), moved(acks, chain, 2, 25), moved(acks, chain, 3, 25)], ["bc", "c", ""]);
+    assert.deepEqual(
+      [moved(acks, chain, 1, 25), moved(acks, chain, 2, 25), moved(acks, chain, 3, 25)],
+      ["bc", "c", ""],
+    );
   });
 
   it("those who locked the ballot of the next view, once they are bound: not a window sooner, and nobody else", () => {
     const chain = chainOf(viewOf("abcde"));
     const { current } = chain;
-    chain.adopt(commitOf(current, change(current, "e", "", { fromWindow: 10 }), { ballot: 8, locks: set(current, "abd") }));
+    chain.adopt(
+      commitOf(current, change(current, "e", "", { fromWindow: 10 }), { ballot: 8, locks: set(current, "abd") }),
+    );
     chain.adopt(commitOf(chain.current, change(chain.current, "", "f", { fromWindow: 20 }), { ballot: 18 }));
     const acks = new Acks(chain);
-    assert.deepEqual([boundFrom(8) - 1, boundFrom(8)].map((window) => moved(acks, chain, 1, window)), ["", "abd"]);
-    assert.deepEqual([boundFrom(18) - 1, boundFrom(18)].map((window) => moved(acks, chain, 2, window)), ["", "abcd"]);
+    assert.deepEqual(
+      [boundFrom(8) - 1, boundFrom(8)].map((window) => moved(acks, chain, 1, window)),
+      ["", "abd"],
+    );
+    assert.deepEqual(
+      [boundFrom(18) - 1, boundFrom(18)].map((window) => moved(acks, chain, 2, window)),
+      ["", "abcd"],
+    );
     assert.equal(moved(acks, chain, 3, boundFrom(1000)), "", "nothing follows the newest");
   });
 
@@ -127,8 +155,14 @@ describe("who had moved on", () => {
       note(acks, chain, number + 1, "a", 12);
       note(acks, chain, number + 2, "b", 13);
       const windows = [12, 13, 14];
-      assert.deepEqual(windows.map((window) => moved(acks, chain, number, window)), ["", "a", "ab"]);
-      assert.deepEqual(windows.map((window) => moved(acks, chain, number + 1, window)), ["", "", "b"]);
+      assert.deepEqual(
+        windows.map((window) => moved(acks, chain, number, window)),
+        ["", "a", "ab"],
+      );
+      assert.deepEqual(
+        windows.map((window) => moved(acks, chain, number + 1, window)),
+        ["", "", "b"],
+      );
     });
   }
 
@@ -137,7 +171,10 @@ describe("who had moved on", () => {
     const acks = new Acks(chain);
     acks.told("e", 2, 12);
     note(acks, chain, 2, "b", 14);
-    assert.deepEqual([12, 13, 15].map((window) => moved(acks, chain, 1, window)), ["", "e", "be"]);
+    assert.deepEqual(
+      [12, 13, 15].map((window) => moved(acks, chain, 1, window)),
+      ["", "e", "be"],
+    );
     assert.equal(moved(acks, chain, 2, 13), "", "not from the view that it told of");
   });
 
@@ -147,7 +184,10 @@ describe("who had moved on", () => {
     note(acks, chain, 2, "abcd", 20);
     note(acks, chain, 2, "c", 15);
     note(acks, chain, 2, "c", 17);
-    assert.deepEqual([15, 16, 20, 21].map((window) => moved(acks, chain, 1, window)), ["", "c", "c", "abcd"]);
+    assert.deepEqual(
+      [15, 16, 20, 21].map((window) => moved(acks, chain, 1, window)),
+      ["", "c", "c", "abcd"],
+    );
   });
 
   it("the first window in which one was heard counts, also long before the view takes effect", () => {
@@ -155,7 +195,10 @@ describe("who had moved on", () => {
     const acks = new Acks(chain);
     note(acks, chain, 2, "c", 7);
     note(acks, chain, 2, "cd", 20);
-    assert.deepEqual([7, 8, 20, 21].map((window) => moved(acks, chain, 1, window)), ["", "c", "c", "cd"]);
+    assert.deepEqual(
+      [7, 8, 20, 21].map((window) => moved(acks, chain, 1, window)),
+      ["", "c", "c", "cd"],
+    );
   });
 
   it("however early one was heard, it has adopted the view", () => {
@@ -184,10 +227,18 @@ describe("the memory of acknowledgements", () => {
     acks.told("stranger", 1, 0);
     for (let i = 0; i < CHAIN_KEPT; i++) {
       const { current } = chain;
-      chain.adopt(commitOf(current, i === 0 ? change(current, "b") : change(current, "", "", { reweighed: [{ position: 0, weight: 2 + i }] })));
+      chain.adopt(
+        commitOf(
+          current,
+          i === 0 ? change(current, "b") : change(current, "", "", { reweighed: [{ position: 0, weight: 2 + i }] }),
+        ),
+      );
     }
     acks.prune();
-    assert.deepEqual(["a", "b", "stranger"].map((id) => acks.of(id)), [0, 0, 0]);
+    assert.deepEqual(
+      ["a", "b", "stranger"].map((id) => acks.of(id)),
+      [0, 0, 0],
+    );
   });
 
   it("does not end before", () => {

@@ -8,8 +8,16 @@ import { listed } from "../../../node/core/agreement/positions.ts";
 import type { AgreedView } from "../../../node/core/agreement/view.ts";
 import type { Accusation, Frame } from "../../../node/core/frame.ts";
 import {
-  ACTIVATION_WINDOWS, LEASE_RENEWAL_MS, LEASE_WINDOWS, SHORT_LEASE_WINDOWS, SILENT_MS, STABLE_MS, STALL_MS, startOf,
-  UNEASY_MS, windowOf,
+  ACTIVATION_WINDOWS,
+  LEASE_RENEWAL_MS,
+  LEASE_WINDOWS,
+  SHORT_LEASE_WINDOWS,
+  SILENT_MS,
+  STABLE_MS,
+  STALL_MS,
+  startOf,
+  UNEASY_MS,
+  windowOf,
 } from "../../../node/core/limits.ts";
 import { agreementOf, LINEAGE, Room, W, wishesOf } from "./room.ts";
 import { change, chainOf, commitOf, idsOf, letters, set, viewOf } from "./support.ts";
@@ -100,7 +108,10 @@ describe("a loss", () => {
   });
 
   it("of half the members leaves the half with the first one", () => {
-    for (const [gone, expected] of [["cd", "2:ab"], ["ab", "1:abcd"]] as const) {
+    for (const [gone, expected] of [
+      ["cd", "2:ab"],
+      ["ab", "1:abcd"],
+    ] as const) {
       const room = new Room("abcd");
       for (const id of gone) room.silent.add(id);
       room.pass(9000);
@@ -117,7 +128,10 @@ describe("a loss", () => {
     room.pass(3000);
     for (const id of lost) room.silent.add(id);
     room.pass(SILENT_MS + 2000);
-    assert.deepEqual([...new Set(room.views())].map((one) => one.split(":")[1]), ["abcegjl"]);
+    assert.deepEqual(
+      [...new Set(room.views())].map((one) => one.split(":")[1]),
+      ["abcegjl"],
+    );
   });
 });
 
@@ -197,8 +211,14 @@ describe("adopting a view", () => {
     a.take({ commits: [commit] }, nowMs);
     const told = a.takeNews();
     assert.deepEqual(told.commits, [commit]);
-    assert.deepEqual(told.rollCalls!.map((call) => [call.view, call.window, listed(call.present)]), [[2, W, [0]]]);
-    assert.deepEqual(a.takeAdopted().map((one) => [one.view.number, one.before.number]), [[2, 1]]);
+    assert.deepEqual(
+      told.rollCalls!.map((call) => [call.view, call.window, listed(call.present)]),
+      [[2, W, [0]]],
+    );
+    assert.deepEqual(
+      a.takeAdopted().map((one) => [one.view.number, one.before.number]),
+      [[2, 1]],
+    );
     assert.deepEqual(a.takeAdopted(), []);
   });
 
@@ -210,7 +230,10 @@ describe("adopting a view", () => {
     assert.equal(a.view.number, 1);
     a.take({ commits: [commit, second, commit] }, nowMs);
     assert.equal(a.view.number, 3);
-    assert.deepEqual(a.takeAdopted().map((one) => one.view.number), [2, 3]);
+    assert.deepEqual(
+      a.takeAdopted().map((one) => one.view.number),
+      [2, 3],
+    );
   });
 
   it("whoever is not in it keeps its share until it takes effect, and has none from then on", () => {
@@ -223,7 +246,10 @@ describe("adopting a view", () => {
     assert.equal(c.isMember(), false);
     assert.equal(c.hasLease(startOf(W + 1)), true);
     const widths = c.segments().map(({ fromMs, stripe }) => [fromMs, stripe.width > 0]);
-    assert.deepEqual(widths.slice(-2), [[startOf(W + 1), true], [startOf(W + 2), false]]);
+    assert.deepEqual(widths.slice(-2), [
+      [startOf(W + 1), true],
+      [startOf(W + 2), false],
+    ]);
     c.turn(startOf(W + 2), startOf(W + 2));
     assert.equal(c.followed(startOf(W + 2))?.stripeOf("c").width, 0);
   });
@@ -263,7 +289,10 @@ describe("accusing", () => {
     assert.ok(["a", "b", "c"].some((id) => !next.neighboursOf(next.positionOf("d")).includes(next.positionOf(id))));
     room.silent.clear();
     room.talk();
-    assert.deepEqual([...room.all].filter(([, one]) => one.isExcluded("d")).map(([id]) => id), []);
+    assert.deepEqual(
+      [...room.all].filter(([, one]) => one.isExcluded("d")).map(([id]) => id),
+      [],
+    );
   });
 
   it("by an agent that begins anew in its lineage counts like that of any other", () => {
@@ -276,7 +305,10 @@ describe("accusing", () => {
     }
     assert.equal(room.of("b").view.number, 1);
     // It was away for so long that it does not know the way: same lineage, same view, nothing remembered.
-    room.all.set("a", new Agreement("a", LINEAGE, Chain.of(room.of("b").state().chain!)!, wishesOf(room.will), room.nowMs));
+    room.all.set(
+      "a",
+      new Agreement("a", LINEAGE, Chain.of(room.of("b").state().chain!)!, wishesOf(room.will), room.nowMs),
+    );
     room.pass(100);
     room.silent.add("c");
     room.pass(SILENT_MS + 50);
@@ -298,8 +330,18 @@ describe("complete state", () => {
   it("says who has adopted which view, also long ago: a newcomer need not wait for their leases to end", () => {
     const chain = chainOf(viewOf("abcd", { fromWindow: W - 50 }), ["", "x", W + 1]);
     const all = { view: 2, members: set(chain.current, "abcd"), byWindow: W };
-    for (const [adoptions, expected] of [[[all], 2], [[{ ...all, view: 1 }], 1], [[], 1]] as const) {
-      const x = new Agreement("x", LINEAGE, Chain.of(chain.data())!, wishesOf({ joining: "", leaving: "" }), startOf(W));
+    for (const [adoptions, expected] of [
+      [[all], 2],
+      [[{ ...all, view: 1 }], 1],
+      [[], 1],
+    ] as const) {
+      const x = new Agreement(
+        "x",
+        LINEAGE,
+        Chain.of(chain.data())!,
+        wishesOf({ joining: "", leaving: "" }),
+        startOf(W),
+      );
       x.take({ adoptions }, startOf(W));
       x.turn(startOf(W), startOf(W));
       assert.equal(x.followed(startOf(W + 1))?.number, expected);
@@ -328,7 +370,10 @@ describe("complete state", () => {
     newcomer.turn(room.nowMs, room.nowMs);
     assert.equal(newcomer.view.ids.join(""), room.of("a").view.ids.join(""));
     assert.equal(newcomer.isExcluded("d"), true);
-    assert.deepEqual({ ...newcomer.state(), chain: 0 }, { ...state, chain: 0, accusations: newcomer.state().accusations });
+    assert.deepEqual(
+      { ...newcomer.state(), chain: 0 },
+      { ...state, chain: 0, accusations: newcomer.state().accusations },
+    );
     assert.equal(idsOf(newcomer.view, listed(state.rollCalls![0]!.present)).includes("a"), true);
   });
 });

@@ -25,7 +25,13 @@ class CountedRollCalls extends RollCalls {
   }
 }
 
-function attendance(view = VIEW): { attendance: Attendance; calls: CountedRollCalls; lease: Lease; chain: Chain; acks: Acks } {
+function attendance(view = VIEW): {
+  attendance: Attendance;
+  calls: CountedRollCalls;
+  lease: Lease;
+  chain: Chain;
+  acks: Acks;
+} {
   const [calls, lease, chain] = [new CountedRollCalls(), new Lease(), new Chain(view)];
   const acks = new Acks(chain);
   return { attendance: new Attendance(chain, calls, acks, lease), calls, lease, chain, acks };
@@ -66,7 +72,11 @@ describe("a majority", () => {
 
   it("is looked for once for all that a frame tells of a window, and no more once it was seen", () => {
     const { attendance: one, calls } = attendance();
-    one.take(["", "b", "c", "d", "e", "bc", "bd"].map((excluded) => call("b", excluded)), W, SELF);
+    one.take(
+      ["", "b", "c", "d", "e", "bc", "bd"].map((excluded) => call("b", excluded)),
+      W,
+      SELF,
+    );
     assert.equal(calls.looks, 1);
     one.take([call("cde")], W, SELF);
     assert.equal(calls.looks, 2);
@@ -79,7 +89,10 @@ describe("who adopted a view", () => {
   it("is noted of every label, and told when it is news", () => {
     const { attendance: one, acks } = attendance();
     assert.equal(one.take([call("b"), call("c", "a")], W, SELF), true);
-    assert.deepEqual([1, 2, 3].map((position) => acks.isShown(VIEW, position)), [true, true, false]);
+    assert.deepEqual(
+      [1, 2, 3].map((position) => acks.isShown(VIEW, position)),
+      [true, true, false],
+    );
     assert.equal(one.take([call("bc", "", { window: W + 1 })], W, SELF), false, "later than what is known");
     assert.equal(one.answer(W, NOBODY, SELF), true);
     assert.equal(one.answer(W, NOBODY, SELF), false);

@@ -5,7 +5,12 @@ import { describe, it } from "node:test";
 import { Ballots } from "../../../node/core/agreement/ballots.ts";
 import { listed, NOBODY } from "../../../node/core/agreement/positions.ts";
 import type { Ballot, ViewChange } from "../../../node/core/frame.ts";
-import { ACTIVATION_WINDOWS, BALLOTS_KEPT, LONGEST_PATIENCE_WINDOWS, PATIENCE_WINDOWS } from "../../../node/core/limits.ts";
+import {
+  ACTIVATION_WINDOWS,
+  BALLOTS_KEPT,
+  LONGEST_PATIENCE_WINDOWS,
+  PATIENCE_WINDOWS,
+} from "../../../node/core/limits.ts";
 import { change, idsOf, set, viewMember, viewOf } from "./support.ts";
 
 const VIEW = viewOf("abcde");
@@ -122,7 +127,10 @@ describe("voting again", () => {
     return a;
   }
   const mine = (ballots: Ballots) =>
-    ballots.all().filter((one) => listed(one.votes).includes(0)).map((one) => one.ballot - W);
+    ballots
+      .all()
+      .filter((one) => listed(one.votes).includes(0))
+      .map((one) => one.ballot - W);
 
   it("comes after a while, and then after longer and longer ones", () => {
     const a = stuck();
@@ -140,7 +148,10 @@ describe("voting again", () => {
     assert.deepEqual(mine(a).slice(2, 5), [last, last + PATIENCE_WINDOWS, last + 2 * PATIENCE_WINDOWS]);
   });
 
-  const carriers = [["is absent, comes in the next window", "e", 2], ["may still vote, waits", "", 1]] as const;
+  const carriers = [
+    ["is absent, comes in the next window", "e", 2],
+    ["may still vote, waits", "", 1],
+  ] as const;
   for (const [name, absent, expected] of carriers) {
     it(`where the ballot hangs on one who ${name}`, () => {
       // a and b have voted, c and d for another change: the fifth decides.
@@ -256,7 +267,8 @@ describe("a commit", () => {
     it(name, () => {
       const commit = voter("a", ballot(without("e"), "abcde", locks)).committed();
       assert.equal(commit !== null, expected);
-      if (commit !== null) assert.deepEqual(commit, { number: 2, ballot: W, change: without("e"), locks: set(VIEW, locks) });
+      if (commit !== null)
+        assert.deepEqual(commit, { number: 2, ballot: W, change: without("e"), locks: set(VIEW, locks) });
     });
   }
 
@@ -270,7 +282,10 @@ describe("a commit", () => {
     const a = new Ballots(alone, 0);
     a.vote(change(alone, "", "b"), W, any);
     a.lock(W);
-    assert.deepEqual(a.committed()?.change.added.map(({ id }) => id), ["b"]);
+    assert.deepEqual(
+      a.committed()?.change.added.map(({ id }) => id),
+      ["b"],
+    );
   });
 });
 
@@ -301,7 +316,10 @@ describe("what is heard", () => {
     const [told] = a.takeNews();
     assert.equal(a.merge(ballot(without("e"), "", "c"), W), true);
     assert.deepEqual([listed(told!.votes), listed(told!.locks)], [[1], []]);
-    assert.deepEqual(a.takeNews().map(({ votes, locks }) => [listed(votes), listed(locks)]), [[[1], [2]]]);
+    assert.deepEqual(
+      a.takeNews().map(({ votes, locks }) => [listed(votes), listed(locks)]),
+      [[[1], [2]]],
+    );
     assert.deepEqual([a.hasNews(), a.takeNews()], [false, []]);
   });
 
@@ -320,7 +338,10 @@ describe("what is heard", () => {
     const last = W + BALLOTS_KEPT + 5;
     for (let window = W; window <= last; window++) a.merge(ballot(without("c", window), "b", "", window), window);
     const told = a.takeNews().map((one) => one.ballot);
-    assert.deepEqual(told, Array.from({ length: BALLOTS_KEPT }, (_, i) => last - BALLOTS_KEPT + 1 + i));
+    assert.deepEqual(
+      told,
+      Array.from({ length: BALLOTS_KEPT }, (_, i) => last - BALLOTS_KEPT + 1 + i),
+    );
   });
 
   it("is bounded, but what is locked and one's own vote are kept, and the highest of the rest", () => {
@@ -338,9 +359,13 @@ describe("what is heard", () => {
   it("is bounded, but a lock is heard of also where no vote as old is", () => {
     const a = voter("a");
     const last = W + BALLOTS_KEPT;
-    for (let window = W + 1; window <= last + 1; window++) a.merge(ballot(without("c", window), "b", "", window), window);
+    for (let window = W + 1; window <= last + 1; window++)
+      a.merge(ballot(without("c", window), "b", "", window), window);
     a.merge(ballot(without("e"), "bcd"), last);
-    assert.equal(a.all().some((one) => one.ballot === W), false);
+    assert.equal(
+      a.all().some((one) => one.ballot === W),
+      false,
+    );
     a.merge(ballot(without("e"), "bcd", "b"), last);
     a.vote(null, last, none);
     assert.deepEqual(stand(a).slice(-2), ["100 -e bcd/b", `${last} -e a/`]);

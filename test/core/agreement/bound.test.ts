@@ -18,7 +18,10 @@ function ballot(votes: string, locks = ""): Ballot {
 }
 
 describe("a ballot", () => {
-  for (const [name, window, isLocked] of [["long", boundFrom(W) - 1, true], ["too long", boundFrom(W), false]] as const) {
+  for (const [name, window, isLocked] of [
+    ["long", boundFrom(W) - 1, true],
+    ["too long", boundFrom(W), false],
+  ] as const) {
     it(`that was opened ${name} ago is ${isLocked ? "still" : "not"} locked`, () => {
       const a = new Ballots(VIEW, 0);
       a.merge(ballot("bcd"), W);
@@ -36,7 +39,10 @@ describe("a ballot", () => {
     it(name, () => {
       const a = new Ballots(VIEW, 0);
       a.merge(heard, W);
-      assert.deepEqual([boundFrom(W) - 1, boundFrom(W)].map((window) => a.isBound(window)), expected);
+      assert.deepEqual(
+        [boundFrom(W) - 1, boundFrom(W)].map((window) => a.isBound(window)),
+        expected,
+      );
     });
   }
 });

@@ -65,17 +65,25 @@ describe("a wish", () => {
   it("always fits the view", () => {
     const wish = candidateOf(VIEW, set(VIEW, "de"), W, wishes("xy", "b", { a: 2, c: 5 }))!;
     assert.equal(VIEW.isApplicable(wish), true);
-    assert.deepEqual(wish.added.map(({ fromWindow }) => fromWindow), [wish.fromWindow, wish.fromWindow], "newcomers begin with the view");
+    assert.deepEqual(
+      wish.added.map(({ fromWindow }) => fromWindow),
+      [wish.fromWindow, wish.fromWindow],
+      "newcomers begin with the view",
+    );
   });
 });
 
 describe("a wish is ripe", () => {
   const without = (id: string, fromWindow = 0) => change(VIEW, id, "", { fromWindow });
-  const isRipe = (patience: Patience, wish: ViewChange | null, laterMs: number) => patience.ripe(wish, NOW + laterMs) !== null;
+  const isRipe = (patience: Patience, wish: ViewChange | null, laterMs: number) =>
+    patience.ripe(wish, NOW + laterMs) !== null;
 
   it("when it has been the same for a while", () => {
     const patience = new Patience();
-    assert.deepEqual([0, STABLE_MS - 1, STABLE_MS].map((ms) => isRipe(patience, without("e"), ms)), [false, false, true]);
+    assert.deepEqual(
+      [0, STABLE_MS - 1, STABLE_MS].map((ms) => isRipe(patience, without("e"), ms)),
+      [false, false, true],
+    );
   });
 
   it("whenever it would take effect: that is no other wish, and the newest is the one returned", () => {
@@ -121,7 +129,13 @@ describe("a wish is ripe", () => {
     let ms = 0;
     for (; ms < UNSTABLE_MS; ms += STABLE_MS / 2) patience.ripe(without(ms % STABLE_MS === 0 ? "d" : "e"), NOW + ms);
     assert.equal(isRipe(patience, without("de"), ms), true);
-    assert.deepEqual([0, STABLE_MS].map((laterMs) => patience.isSettled(NOW + ms + laterMs)), [false, true]);
-    assert.deepEqual([0, STABLE_MS].map((laterMs) => patience.nextMs(NOW + ms + laterMs)), [NOW + ms + STABLE_MS, Infinity]);
+    assert.deepEqual(
+      [0, STABLE_MS].map((laterMs) => patience.isSettled(NOW + ms + laterMs)),
+      [false, true],
+    );
+    assert.deepEqual(
+      [0, STABLE_MS].map((laterMs) => patience.nextMs(NOW + ms + laterMs)),
+      [NOW + ms + STABLE_MS, Infinity],
+    );
   });
 });

@@ -46,18 +46,29 @@ describe("the memory of a chain", () => {
     assert.equal(chain.current.number, newest);
     assert.equal(chain.oldest.number, newest - CHAIN_KEPT + 1);
     assert.equal(chain.all().length, CHAIN_KEPT);
-    assert.deepEqual(chain.all().map((view) => view.number), Array.from({ length: CHAIN_KEPT }, (_, i) => i + 5));
+    assert.deepEqual(
+      chain.all().map((view) => view.number),
+      Array.from({ length: CHAIN_KEPT }, (_, i) => i + 5),
+    );
     for (const view of chain.all()) assert.equal(chain.at(view.number), view);
   });
 
   it("knows in which of them a member stood last", () => {
     assert.equal(chain.newestWith("a"), chain.at(newest));
     assert.equal(chain.newestWith("b"), chain.at(newest - 1));
-    assert.deepEqual(["b", "c"].map((id) => chain.remembers(id)), [true, false]);
+    assert.deepEqual(
+      ["b", "c"].map((id) => chain.remembers(id)),
+      [true, false],
+    );
     assert.equal(chain.newestWith("c"), undefined);
   });
 
-  const unknown: readonly [string, number][] = [["forgotten", 4], ["future", newest + 1], ["negative", -1], ["absent", NaN]];
+  const unknown: readonly [string, number][] = [
+    ["forgotten", 4],
+    ["future", newest + 1],
+    ["negative", -1],
+    ["absent", NaN],
+  ];
   for (const [name, number] of unknown) it(`knows no ${name} view`, () => assert.equal(chain.at(number), undefined));
 });
 

@@ -14,7 +14,14 @@ import { RollCalls } from "../../../node/core/agreement/roll-calls.ts";
 import type { AgreedView } from "../../../node/core/agreement/view.ts";
 import type { Accusation } from "../../../node/core/frame.ts";
 import {
-  ACTIVATION_WINDOWS, CHAIN_KEPT, CLOSED_HINT_MS, EXCESS, LEASE_WINDOWS, LONELY_WINDOWS, SHORT_LEASE_WINDOWS, startOf,
+  ACTIVATION_WINDOWS,
+  CHAIN_KEPT,
+  CLOSED_HINT_MS,
+  EXCESS,
+  LEASE_WINDOWS,
+  LONELY_WINDOWS,
+  SHORT_LEASE_WINDOWS,
+  startOf,
 } from "../../../node/core/limits.ts";
 import { change, chainOf, commitOf, letters, set, viewMember, viewOf } from "./support.ts";
 
@@ -95,7 +102,10 @@ describe("after a loss", () => {
     const { growth, chain } = lost().accuse("e", "abcd", "closed", startOf(101)).heard(2, "abc", 100);
     const ended = 101 + SHORT_LEASE_WINDOWS;
     growth.observe(ended, startOf(ended) - 1);
-    assert.deepEqual([growth.isAllowed(chain.current, ended - 1), growth.isAllowed(chain.current, ended)], [false, true]);
+    assert.deepEqual(
+      [growth.isAllowed(chain.current, ended - 1), growth.isAllowed(chain.current, ended)],
+      [false, true],
+    );
   });
 
   it("a short lease that has ended stays ended when the links' closing is long ago", () => {
@@ -117,7 +127,9 @@ describe("after a loss", () => {
   });
 
   it("one does not wait less for what was seen too long ago", () => {
-    const known = lost().accuse("e", "abcd", "closed", startOf(101) - CLOSED_HINT_MS).heard(2, "abc", 100);
+    const known = lost()
+      .accuse("e", "abcd", "closed", startOf(101) - CLOSED_HINT_MS)
+      .heard(2, "abc", 100);
     assert.equal(known.first(101), 101 + LEASE_WINDOWS);
   });
 
@@ -265,7 +277,10 @@ describe("a view of which was asked who has more in older ones", () => {
     return { chain: known.chain, first };
   }
 
-  for (const [name, views, isKept] of [["stays", CHAIN_KEPT - 1, true], ["does not stay", CHAIN_KEPT, false]] as const) {
+  for (const [name, views, isKept] of [
+    ["stays", CHAIN_KEPT - 1, true],
+    ["does not stay", CHAIN_KEPT, false],
+  ] as const) {
     it(`${name} in memory when its chain ${isKept ? "remembers" : "has forgotten"} it`, async () => {
       const { chain, first } = askedOf(views);
       // Until then nothing goes to which a weak reference was made.

@@ -4,7 +4,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Lease } from "../../../node/core/agreement/lease.ts";
 import {
-  LEASE_RENEWAL_MS, LEASE_WINDOWS, SHORT_LEASE_WINDOWS, startOf, TROUBLE_WINDOWS,
+  LEASE_RENEWAL_MS,
+  LEASE_WINDOWS,
+  SHORT_LEASE_WINDOWS,
+  startOf,
+  TROUBLE_WINDOWS,
 } from "../../../node/core/limits.ts";
 
 const W = 1000;
@@ -20,12 +24,22 @@ function seen(window = W): Lease {
 describe("a lease", () => {
   it("is none before a majority was seen", () => {
     const lease = new Lease();
-    assert.deepEqual([lease.untilMs(W), lease.renewedUntilMs(W, startOf(W), NEVER), lease.majorityWindow], [NONE, NONE, NONE]);
+    assert.deepEqual(
+      [lease.untilMs(W), lease.renewedUntilMs(W, startOf(W), NEVER), lease.majorityWindow],
+      [NONE, NONE, NONE],
+    );
   });
 
-  for (const [name, trouble, windows] of [["", false, LEASE_WINDOWS], [" in trouble", true, SHORT_LEASE_WINDOWS]] as const) {
+  for (const [name, trouble, windows] of [
+    ["", false, LEASE_WINDOWS],
+    [" in trouble", true, SHORT_LEASE_WINDOWS],
+  ] as const) {
     it(`lasts for ${windows} windows after that in which a majority was seen${name}`, () => {
-      for (const [later, expected] of [[0, true], [windows, true], [windows + 1, false]] as const) {
+      for (const [later, expected] of [
+        [0, true],
+        [windows, true],
+        [windows + 1, false],
+      ] as const) {
         const lease = seen();
         if (trouble) lease.trouble(W);
         assert.equal(lease.untilMs(W + later), expected ? startOf(W + windows + 1) : NONE, `after ${later} windows`);
@@ -47,7 +61,11 @@ describe("a lease", () => {
     lease.trouble(W - TROUBLE_WINDOWS + SHORT_LEASE_WINDOWS + 2);
     const last = W + SHORT_LEASE_WINDOWS + 1;
     assert.deepEqual([lease.isInTrouble(last), lease.untilMs(last)], [true, NONE]);
-    assert.deepEqual([lease.isInTrouble(last + 1), lease.untilMs(last + 1)], [false, NONE], "the long lease would still last");
+    assert.deepEqual(
+      [lease.isInTrouble(last + 1), lease.untilMs(last + 1)],
+      [false, NONE],
+      "the long lease would still last",
+    );
   });
 
   it("only grows by newer majorities", () => {
@@ -65,7 +83,10 @@ describe("trouble", () => {
     const lease = new Lease();
     assert.equal(lease.isInTrouble(W), false);
     lease.trouble(W);
-    assert.deepEqual([W, W + TROUBLE_WINDOWS - 1, W + TROUBLE_WINDOWS].map((window) => lease.isInTrouble(window)), [true, true, false]);
+    assert.deepEqual(
+      [W, W + TROUBLE_WINDOWS - 1, W + TROUBLE_WINDOWS].map((window) => lease.isInTrouble(window)),
+      [true, true, false],
+    );
     lease.trouble(W + 5);
     assert.equal(lease.isInTrouble(W + 5 + TROUBLE_WINDOWS - 1), true);
   });
@@ -87,6 +108,9 @@ describe("the lease of the load threads", () => {
     const short = startOf(W + SHORT_LEASE_WINDOWS + 1);
     const window = W + SHORT_LEASE_WINDOWS;
     const untilMs = (uneasyFromMs: number) => seen().renewedUntilMs(window, short - 50, uneasyFromMs);
-    assert.deepEqual([untilMs(short - 400), untilMs(short + 30), untilMs(NEVER)], [short, short + 30, short - 50 + LEASE_RENEWAL_MS]);
+    assert.deepEqual(
+      [untilMs(short - 400), untilMs(short + 30), untilMs(NEVER)],
+      [short, short + 30, short - 50 + LEASE_RENEWAL_MS],
+    );
   });
 });

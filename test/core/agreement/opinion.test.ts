@@ -43,8 +43,12 @@ describe("a member that hears of a loss", () => {
   it("answers once it has heard what the others say as well", () => {
     const view = viewOf("abcdef", { fromWindow: W - 100 });
     const a = agreementOf("a", view, AT - 10);
-    const answers = () => (a.takeNews().rollCalls ?? []).filter(({ window }) => window === W).map(({ excluded }) => idsOf(view, listed(excluded)));
-    const hear = (ids: string, atMs: number) => a.take({ accusations: [...ids].map((id) => accusation(view, "f", id, "closed")) }, atMs);
+    const answers = () =>
+      (a.takeNews().rollCalls ?? [])
+        .filter(({ window }) => window === W)
+        .map(({ excluded }) => idsOf(view, listed(excluded)));
+    const hear = (ids: string, atMs: number) =>
+      a.take({ accusations: [...ids].map((id) => accusation(view, "f", id, "closed")) }, atMs);
     hear("b", AT - 10);
     a.turn(AT, AT);
     assert.deepEqual(answers(), []);

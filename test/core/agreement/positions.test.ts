@@ -3,7 +3,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  count, emptyPositions, fits, has, hashOf, insert, insertAll, isEmpty, isSame, listed, NOBODY, positionsOf,
+  count,
+  emptyPositions,
+  fits,
+  has,
+  hashOf,
+  insert,
+  insertAll,
+  isEmpty,
+  isSame,
+  listed,
+  NOBODY,
+  positionsOf,
 } from "../../../node/core/agreement/positions.ts";
 import { isWithin } from "../../../node/core/subsets.ts";
 import { forSeeds, type Random } from "../../support/random.ts";
@@ -71,7 +82,8 @@ describe("positions", () => {
   for (const [name, a, sizeA, b, sizeB, expected] of same) {
     const [setA, setB] = [positionsOf(a, sizeA), positionsOf(b, sizeB)];
     it(`equality: ${name}`, () => assert.equal(isSame(setA, setB), expected));
-    it(`hashes that are equal exactly for equal sets: ${name}`, () => assert.equal(hashOf(setA) === hashOf(setB), expected));
+    it(`hashes that are equal exactly for equal sets: ${name}`, () =>
+      assert.equal(hashOf(setA) === hashOf(setB), expected));
   }
 
   it("fit a view exactly if each of them is a position in it", () => {

@@ -15,7 +15,17 @@ import { agreementOf, W } from "./room.ts";
 import { change, commitOf, idsOf, letters, set, viewOf } from "./support.ts";
 
 describe("windows of roll calls that tell who is there", () => {
-  const rows: readonly [number, number][] = [[1, 2], [2, 2], [20, 2], [81, 2], [82, 4], [700, 4], [729, 4], [1500, 5], [10_000, 6]];
+  const rows: readonly [number, number][] = [
+    [1, 2],
+    [2, 2],
+    [20, 2],
+    [81, 2],
+    [82, 4],
+    [700, 4],
+    [729, 4],
+    [1500, 5],
+    [10_000, 6],
+  ];
   for (const [size, windows] of rows) it(`of ${size}: ${windows}`, () => assert.equal(presenceWindows(size), windows));
 });
 
@@ -25,7 +35,11 @@ describe("present of late", () => {
   chain.adopt(commitOf(before, change(before, "b", "x", { fromWindow: W + 4 })));
   const calls = new RollCalls();
   const attendance = new Attendance(chain, calls, new Acks(chain), new Lease());
-  for (const [view, ids, window] of [[before, "abd", W + 3], [before, "c", W + 4], [chain.current, "a", W + 5]] as const) {
+  for (const [view, ids, window] of [
+    [before, "abd", W + 3],
+    [before, "c", W + 4],
+    [chain.current, "a", W + 5],
+  ] as const) {
     calls.merge({ view: view.number, window, present: set(view, ids), excluded: set(view, "") }, view);
   }
   const rows: readonly [string, number, number, string | null][] = [
@@ -79,10 +93,15 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
       hears(one, view, view.ids, W, from);
       hears(one, view, heard, from, from + windows - 1);
       const lost = view.ids.findLast((id) => id !== far && !heard.includes(id))!;
-      one.take({ commits: [commitOf(view, change(view, lost, "", { fromWindow: from + windows }))] }, startOf(from + windows - 1) + 2);
+      one.take(
+        { commits: [commitOf(view, change(view, lost, "", { fromWindow: from + windows }))] },
+        startOf(from + windows - 1) + 2,
+      );
       assert.deepEqual([one.view.size, one.isExcluded(far)], [size - 1, false]);
       // None of those who observe it now has had the time to accuse it.
-      assert.ok(one.view.neighboursOf(one.view.positionOf(far)).some((position) => heard.includes(one.view.ids[position]!)));
+      assert.ok(
+        one.view.neighboursOf(one.view.positionOf(far)).some((position) => heard.includes(one.view.ids[position]!)),
+      );
       hears(one, view, heard, from + windows - 1, from + windows);
       assert.equal(one.isExcluded(far), true);
     });
@@ -145,7 +164,14 @@ describe("a member that answers no roll call though its links are well", () => {
 });
 
 /** In each window the roll call of the one before comes; all links are well. */
-function hears(one: Agreement, view: AgreedView, ids: readonly string[], from: number, before: number, restsFrom = W + AWAKE_WINDOWS): void {
+function hears(
+  one: Agreement,
+  view: AgreedView,
+  ids: readonly string[],
+  from: number,
+  before: number,
+  restsFrom = W + AWAKE_WINDOWS,
+): void {
   const present = set(view, ids.join(""));
   for (let window = from; window < before; window++) {
     const nowMs = startOf(window) + 1;

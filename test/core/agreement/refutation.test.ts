@@ -7,13 +7,33 @@ import type { Chain } from "../../../node/core/agreement/chain.ts";
 import { startOf } from "../../../node/core/limits.ts";
 import { NOW } from "../support.ts";
 import { agreementOf, W } from "./room.ts";
-import { accusation, accusing, chainOf, change, commitOf, excludedIn, type Kind, set, viewMember, viewOf } from "./support.ts";
+import {
+  accusation,
+  accusing,
+  chainOf,
+  change,
+  commitOf,
+  excludedIn,
+  type Kind,
+  set,
+  viewMember,
+  viewOf,
+} from "./support.ts";
 
 type Step = (accusations: Accusations, chain: Chain) => unknown;
 
-const answer = (ids: string): Step => (accusations, { current }) => accusations.refute(() => set(current, ids));
-const says = (accuser: string, kind: Kind): Step => (accusations, { current }) => accusations.take(accusation(current, "a", accuser, kind, 2), NOW);
-const present = (ids: string): Step => (accusations, { current }) => accusations.presence(set(current, ids));
+const answer =
+  (ids: string): Step =>
+  (accusations, { current }) =>
+    accusations.refute(() => set(current, ids));
+const says =
+  (accuser: string, kind: Kind): Step =>
+  (accusations, { current }) =>
+    accusations.take(accusation(current, "a", accuser, kind, 2), NOW);
+const present =
+  (ids: string): Step =>
+  (accusations, { current }) =>
+    accusations.presence(set(current, ids));
 const joins: Step = (accusations, chain) => {
   chain.adopt(commitOf(chain.current, change(chain.current, "", "x")));
   accusations.viewChanged();
@@ -49,13 +69,19 @@ describe("a member that two of its three observers accuse of silence", () => {
 it("a refutation is news once", () => {
   const chain = chainOf(viewOf("abcd"));
   const accusations = accusing(chain, "a", "bc");
-  assert.deepEqual(["b", "a", "a"].map((ids) => answer(ids)(accusations, chain)), [false, true, false]);
+  assert.deepEqual(
+    ["b", "a", "a"].map((ids) => answer(ids)(accusations, chain)),
+    [false, true, false],
+  );
 });
 
 it("that its links closed before it came back keeps no member from refuting", () => {
   const chain = chainOf(viewOf("abcd"));
   const accusations = accusing(chain, "a", "d", "closed");
-  for (const [removed, added] of [["a", []], ["", [viewMember("a", { incarnation: 9 })]]] as const) {
+  for (const [removed, added] of [
+    ["a", []],
+    ["", [viewMember("a", { incarnation: 9 })]],
+  ] as const) {
     assert.equal(chain.adopt(commitOf(chain.current, change(chain.current, removed, "", { added }))), true);
     accusations.viewChanged();
   }
@@ -66,7 +92,11 @@ it("that its links closed before it came back keeps no member from refuting", ()
 });
 
 describe("the answer that refutes is", () => {
-  const rows: readonly [string, number, boolean][] = [["of this window", W, false], ["or of the last", W - 1, false], ["no older one", W - 2, true]];
+  const rows: readonly [string, number, boolean][] = [
+    ["of this window", W, false],
+    ["or of the last", W - 1, false],
+    ["no older one", W - 2, true],
+  ];
   for (const [name, window, isOut] of rows) {
     it(name, () => {
       const view = viewOf("abcd");

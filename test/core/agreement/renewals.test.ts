@@ -19,7 +19,14 @@ function some(random: Random, ids: string, probability: number): string {
 }
 
 /** By its definition: in none of the windows is there a quorum of those who have not moved on and do not exclude it. */
-function byDefinition(acks: Acks, rollCalls: RollCalls, view: AgreedView, position: number, from: number, before: number): boolean {
+function byDefinition(
+  acks: Acks,
+  rollCalls: RollCalls,
+  view: AgreedView,
+  position: number,
+  from: number,
+  before: number,
+): boolean {
   for (let window = from; window < before; window++) {
     const moved = acks.movedOn(view, window);
     const against = rollCalls.in(window).filter((label) => label.view === view && has(label.excluded, position));
@@ -47,16 +54,27 @@ describe("renewals of a lease are ruled out", () => {
         const excluded = random.pick(opinions);
         const kind = random.next();
         if (kind < 0.6) rollCalls.merge({ view: old.number, window, excluded, present: set(old, present) }, old);
-        else if (kind < 0.8) rollCalls.merge({ view: current.number, window, excluded: set(current, stays), present: set(current, stays) }, current);
+        else if (kind < 0.8)
+          rollCalls.merge(
+            { view: current.number, window, excluded: set(current, stays), present: set(current, stays) },
+            current,
+          );
         else if (kind < 0.9) acks.note(current, set(current, stays), window);
         const from = FIRST + random.integer(0, WINDOWS - 1);
         const [position, before] = [random.integer(0, ids.length - 1), from + random.integer(0, WINDOWS)];
         const expected = byDefinition(acks, rollCalls, old, position, from, before);
-        assert.equal(renewals.areRuledOut(old, position, from, before), expected, `${ids} ${position} in ${from} to ${before}`);
+        assert.equal(
+          renewals.areRuledOut(old, position, from, before),
+          expected,
+          `${ids} ${position} in ${from} to ${before}`,
+        );
         if (expected && before > from) ruledOut++;
         if (renewals.mayRuleOut(old, window)) continue;
         nobody++;
-        assert.deepEqual(old.ids.filter((_, one) => byDefinition(acks, rollCalls, old, one, window, window + 1)), []);
+        assert.deepEqual(
+          old.ids.filter((_, one) => byDefinition(acks, rollCalls, old, one, window, window + 1)),
+          [],
+        );
       }
     });
     assert.ok(ruledOut > 1000 && nobody > 1000, `${ruledOut} questions of 24,000, and for nobody in ${nobody} windows`);

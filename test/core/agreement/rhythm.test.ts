@@ -14,7 +14,10 @@ describe("an agent rests", () => {
   it("when nothing has gone on for a while, and not before", () => {
     const one = new Rhythm(at(W));
     assert.equal(one.restsFrom, LATER);
-    assert.deepEqual([LATER - 1, LATER].map((window) => one.isResting(at(window))), [false, true]);
+    assert.deepEqual(
+      [LATER - 1, LATER].map((window) => one.isResting(at(window))),
+      [false, true],
+    );
   });
 
   it("later, whenever something goes on", () => {
@@ -47,7 +50,10 @@ describe("an agent at rest", () => {
 
   it("sleeps on when another one says what is over, or nothing new", () => {
     const one = resting();
-    assert.deepEqual([LATER, LATER + 2].map((told) => one.hear(told, at(LATER + 2))), [false, false]);
+    assert.deepEqual(
+      [LATER, LATER + 2].map((told) => one.hear(told, at(LATER + 2))),
+      [false, false],
+    );
     assert.equal(one.isResting(at(LATER + 2)), true);
   });
 
@@ -55,14 +61,26 @@ describe("an agent at rest", () => {
     const one = resting();
     assert.equal(one.isWaking(at(W)), false);
     one.disturb(at(LATER));
-    assert.deepEqual([LATER, LATER + WAKING_WINDOWS - 1, LATER + WAKING_WINDOWS].map((window) => one.isWaking(at(window))), [true, true, false]);
+    assert.deepEqual(
+      [LATER, LATER + WAKING_WINDOWS - 1, LATER + WAKING_WINDOWS].map((window) => one.isWaking(at(window))),
+      [true, true, false],
+    );
     assert.equal(one.wokenWindow, LATER);
   });
 
   it("answers roll calls in one window of several, the same everywhere", () => {
-    const beats = Array.from({ length: 3 * REST_WINDOWS }, (_, i) => LATER + i).filter((window) => resting().isBeat(window));
-    assert.deepEqual(beats.map((window) => window % REST_WINDOWS), [0, 0, 0]);
-    assert.equal(Array.from({ length: AWAKE_WINDOWS }, (_, i) => W + i).every((window) => resting().isBeat(window)), true, "awake in all");
+    const beats = Array.from({ length: 3 * REST_WINDOWS }, (_, i) => LATER + i).filter((window) =>
+      resting().isBeat(window),
+    );
+    assert.deepEqual(
+      beats.map((window) => window % REST_WINDOWS),
+      [0, 0, 0],
+    );
+    assert.equal(
+      Array.from({ length: AWAKE_WINDOWS }, (_, i) => W + i).every((window) => resting().isBeat(window)),
+      true,
+      "awake in all",
+    );
   });
 
   it("has something to do at the next of these", () => {

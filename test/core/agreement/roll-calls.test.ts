@@ -92,12 +92,18 @@ describe("roll calls", () => {
     const calls = new RollCalls();
     calls.merge(call("a"), VIEW);
     calls.merge(call("b"), VIEW);
-    assert.deepEqual(calls.takeNews().map((one) => listed(one.present)), [[0, 1]]);
+    assert.deepEqual(
+      calls.takeNews().map((one) => listed(one.present)),
+      [[0, 1]],
+    );
     assert.deepEqual([calls.hasNews(), calls.takeNews()], [false, []]);
     calls.merge(call("b"), VIEW);
     assert.equal(calls.hasNews(), false);
     calls.merge(call("c"), VIEW);
-    assert.deepEqual(calls.takeNews().map((one) => listed(one.present)), [[0, 1, 2]]);
+    assert.deepEqual(
+      calls.takeNews().map((one) => listed(one.present)),
+      [[0, 1, 2]],
+    );
   });
 
   it("that do not fit into a frame wait for the next; those who were not there are told of the newest windows", () => {
@@ -110,7 +116,10 @@ describe("roll calls", () => {
         calls.merge({ view: 1, window, excluded: Uint32Array.of(bits), present: set(view, "a") }, view);
       }
     }
-    assert.deepEqual(new Set(calls.all().map(({ window }) => window)).size, Math.ceil(FRAME_LISTS.rollCalls / opinions));
+    assert.deepEqual(
+      new Set(calls.all().map(({ window }) => window)).size,
+      Math.ceil(FRAME_LISTS.rollCalls / opinions),
+    );
     assert.equal(Math.max(...calls.all().map(({ window }) => window)), windows - 1);
     const told = [calls.takeNews(), calls.takeNews(), calls.takeNews()].map((news) => news.length);
     assert.deepEqual(told, [FRAME_LISTS.rollCalls, windows * opinions - FRAME_LISTS.rollCalls, 0]);
@@ -138,12 +147,20 @@ describe("roll calls", () => {
   it("of the newest windows are told first if there are more than a frame holds: a lease comes of no others", () => {
     const view = viewOf(letters(26));
     const calls = new RollCalls();
-    const excluding = (bits: number, window: number) => ({ view: 1, window, excluded: Uint32Array.of(bits), present: set(view, "a") });
+    const excluding = (bits: number, window: number) => ({
+      view: 1,
+      window,
+      excluded: Uint32Array.of(bits),
+      present: set(view, "a"),
+    });
     for (let bits = 0; bits < FRAME_LISTS.rollCalls; bits++) calls.merge(excluding(bits, WINDOW + (bits % 8)), view);
     calls.merge(excluding(0, WINDOW + 8), view);
     const told = calls.takeNews().map(({ window }) => window);
     assert.deepEqual([told.length, told[0], told.at(-1)], [FRAME_LISTS.rollCalls, WINDOW + 8, WINDOW]);
-    assert.deepEqual(calls.takeNews().map(({ window }) => window), [WINDOW]);
+    assert.deepEqual(
+      calls.takeNews().map(({ window }) => window),
+      [WINDOW],
+    );
   });
 
   it("heard or told are shared until there is more to tell", () => {
@@ -154,7 +171,10 @@ describe("roll calls", () => {
     calls.merge(call("abc"), VIEW);
     calls.merge(call("d"), VIEW);
     const [told] = calls.all();
-    assert.deepEqual([listed(heard.present), listed(told!.present), calls.all()[0] === told], [[0, 1], [0, 1, 2, 3], true]);
+    assert.deepEqual(
+      [listed(heard.present), listed(told!.present), calls.all()[0] === told],
+      [[0, 1], [0, 1, 2, 3], true],
+    );
   });
 
   it("in fewer words than the view takes have room for all of it afterwards", () => {
@@ -170,13 +190,22 @@ describe("roll calls", () => {
     const view = viewOf(ids);
     const dropped = nothingDropped();
     const calls = new RollCalls(dropped);
-    const excluding = (bits: number) => ({ view: 1, window: WINDOW, excluded: Uint32Array.of(bits), present: set(view, "a") });
+    const excluding = (bits: number) => ({
+      view: 1,
+      window: WINDOW,
+      excluded: Uint32Array.of(bits),
+      present: set(view, "a"),
+    });
     for (let bits = 0; bits < LABELS_PER_WINDOW; bits++) assert.notEqual(calls.merge(excluding(bits), view), null);
     assert.equal(dropped.roll_calls, 0);
     assert.equal(calls.merge(excluding(LABELS_PER_WINDOW), view), null);
     assert.equal(calls.set(view, WINDOW, Uint32Array.of(LABELS_PER_WINDOW), 1), null);
     assert.notEqual(calls.set(view, WINDOW, emptyPositions(26), 1), null);
     assert.equal(dropped.roll_calls, 2);
-    assert.notEqual(calls.set(view, WINDOW + 1, Uint32Array.of(LABELS_PER_WINDOW), 1), null, "the next window has room");
+    assert.notEqual(
+      calls.set(view, WINDOW + 1, Uint32Array.of(LABELS_PER_WINDOW), 1),
+      null,
+      "the next window has room",
+    );
   });
 });

@@ -28,7 +28,12 @@ export function wishesOf(will: Will): Wishes {
   };
 }
 
-export function agreementOf(self: string, view: AgreedView, atMs: number, will: Will = { joining: "", leaving: "" }): Agreement {
+export function agreementOf(
+  self: string,
+  view: AgreedView,
+  atMs: number,
+  will: Will = { joining: "", leaving: "" },
+): Agreement {
   const agreement = new Agreement(self, LINEAGE, new Chain(view), wishesOf(will), atMs);
   agreement.turn(atMs, atMs);
   return agreement;
@@ -50,7 +55,7 @@ export class Room {
   talk(): void {
     const awake = [...this.all].filter(([id]) => !this.silent.has(id));
     for (const [from] of awake) for (const [id, to] of awake) if (id !== from) to.heard(from, this.nowMs, Infinity);
-    for (let isQuiet = false; !isQuiet; ) {
+    for (let isQuiet = false; !isQuiet;) {
       isQuiet = true;
       for (const [from, one] of awake) {
         one.turn(this.nowMs, this.nowMs);
@@ -63,7 +68,7 @@ export class Room {
   }
 
   pass(ms: number, stepMs = 50): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += stepMs;
       this.talk();
     }
@@ -90,6 +95,8 @@ export class Room {
   }
 
   views(): string[] {
-    return [...this.all].filter(([id]) => !this.silent.has(id)).map(([, one]) => `${one.view.number}:${one.view.ids.join("")}`);
+    return [...this.all]
+      .filter(([id]) => !this.silent.has(id))
+      .map(([, one]) => `${one.view.number}:${one.view.ids.join("")}`);
   }
 }

@@ -58,5 +58,8 @@ function agreedAfterMs(seed: number): number {
 
 it("a stream of newcomers does not keep members from agreeing", () => {
   const took = [1, 2, 3].map(agreedAfterMs);
-  assert.ok(took.every((ms) => ms < 2500), `${took} ms`);
+  assert.ok(
+    took.every((ms) => ms < 2500),
+    `${took} ms`,
+  );
 });

@@ -24,7 +24,10 @@ export function viewOf(ids: string, more: Partial<View> = {}): AgreedView {
 
 /** Positions of these members. */
 export function set(view: AgreedView, ids: string): Positions {
-  return positionsOf([...ids].map((id) => view.positionOf(id)), view.size);
+  return positionsOf(
+    [...ids].map((id) => view.positionOf(id)),
+    view.size,
+  );
 }
 
 /** The members at these positions. */
@@ -54,19 +57,32 @@ export function chainOf(first: AgreedView, ...steps: readonly (readonly [string,
   const chain = new Chain(first);
   for (const [removed, added, fromWindow] of steps) {
     const { current } = chain;
-    if (!chain.adopt(commitOf(current, change(current, removed, added, { fromWindow })))) throw new Error("no such step");
+    if (!chain.adopt(commitOf(current, change(current, removed, added, { fromWindow }))))
+      throw new Error("no such step");
   }
   return chain;
 }
 
 export type Kind = Accusation["kind"];
 
-export function accusation(view: AgreedView, target: string, accuser: string, kind: Kind = "silent", version = 1): Accusation {
+export function accusation(
+  view: AgreedView,
+  target: string,
+  accuser: string,
+  kind: Kind = "silent",
+  version = 1,
+): Accusation {
   return { view: view.number, target: view.positionOf(target), accuser: view.positionOf(accuser), version, kind };
 }
 
 /** Each of these has accused the target. */
-export function accusing(chain: Chain, target: string, accusers: string, kind: Kind = "silent", version = 1): Accusations {
+export function accusing(
+  chain: Chain,
+  target: string,
+  accusers: string,
+  kind: Kind = "silent",
+  version = 1,
+): Accusations {
   const accusations = new Accusations(chain);
   for (const accuser of accusers) accusations.take(accusation(chain.current, target, accuser, kind, version), NOW);
   return accusations;

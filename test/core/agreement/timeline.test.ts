@@ -20,7 +20,11 @@ const without = viewOf("bc", { number: 3, fromWindow: W + 20 });
 const mid = (window: number) => startOf(window) + 100;
 
 /** Planned once in the middle of each window. */
-function planned(views: readonly AgreedView[], windows: readonly number[], mayGrow: (view: AgreedView, window: number) => boolean): Timeline {
+function planned(
+  views: readonly AgreedView[],
+  windows: readonly number[],
+  mayGrow: (view: AgreedView, window: number) => boolean,
+): Timeline {
   const timeline = new Timeline("a");
   for (const window of windows) timeline.plan(views, mid(window), mayGrow);
   return timeline;
@@ -79,7 +83,10 @@ describe("growing", () => {
 
     it("also if the circle is cut where that costs it a unit of its share", () => {
       const timeline = planned([viewOf("abcdefgh", { number: 1, fromWindow: W })], [W - 3], yes);
-      const [before, newest] = [viewOf("abcdefg", { number: 2, fromWindow: W }), viewOf("0abcdef", { number: 3, fromWindow: W })];
+      const [before, newest] = [
+        viewOf("abcdefg", { number: 2, fromWindow: W }),
+        viewOf("0abcdef", { number: 3, fromWindow: W }),
+      ];
       assert.equal(before.stripeOf("a").width, newest.stripeOf("a").width + 1);
       timeline.plan([before, newest], mid(W + 9), ({ number }) => number === 2);
       assert.deepEqual(numbers(timeline, startOf(W + 10)), [2]);
@@ -87,8 +94,16 @@ describe("growing", () => {
 
     it("nor to more than it promised with one in between", () => {
       const timeline = planned([viewOf("abcdef", { number: 1, fromWindow: W })], [W - 3], yes);
-      const views = [["ab", 2], ["abcde", 3], ["abc", 4]] as const;
-      timeline.plan(views.map(([ids, number]) => viewOf(ids, { number, fromWindow: W + 10 })), mid(W + 9), ({ number }) => number === 2);
+      const views = [
+        ["ab", 2],
+        ["abcde", 3],
+        ["abc", 4],
+      ] as const;
+      timeline.plan(
+        views.map(([ids, number]) => viewOf(ids, { number, fromWindow: W + 10 })),
+        mid(W + 9),
+        ({ number }) => number === 2,
+      );
       assert.deepEqual(numbers(timeline, startOf(W + 10)), [1]);
     });
   });
@@ -160,7 +175,9 @@ describe("what the load engine is told", () => {
       { fromMs: startOf(W), stripe: { low: 0, width: CIRCLE / 2 } },
       { fromMs: startOf(W + 10), stripe: third.stripeOf("a") },
     ]);
-    assert.deepEqual(new Timeline("a").segments(), [{ fromMs: Number.NEGATIVE_INFINITY, stripe: { low: 0, width: 0 } }]);
+    assert.deepEqual(new Timeline("a").segments(), [
+      { fromMs: Number.NEGATIVE_INFINITY, stripe: { low: 0, width: 0 } },
+    ]);
   });
 
   it("keeps past shares for arrivals that are handled a little late, and no longer", () => {
@@ -168,7 +185,10 @@ describe("what the load engine is told", () => {
     timeline.plan([half], startOf(W) + PAST_SHARES_MS - 1, yes);
     assert.equal(timeline.segments().length, 2);
     timeline.plan([half], startOf(W) + PAST_SHARES_MS, yes);
-    assert.deepEqual(timeline.segments().map(({ stripe }) => stripe.width), [CIRCLE / 2]);
+    assert.deepEqual(
+      timeline.segments().map(({ stripe }) => stripe.width),
+      [CIRCLE / 2],
+    );
   });
 
   it("is news only if it has changed", () => {

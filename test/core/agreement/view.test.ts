@@ -14,7 +14,9 @@ describe("quorums", () => {
   it("any two of one view share a member, for 1..8 members", () => {
     for (let size = 1; size <= 8; size++) {
       const view = viewOf(letters(size));
-      const quorums = Array.from({ length: 2 ** size }, (_, bits) => bits).filter((bits) => view.isQuorum(Uint32Array.of(bits)));
+      const quorums = Array.from({ length: 2 ** size }, (_, bits) => bits).filter((bits) =>
+        view.isQuorum(Uint32Array.of(bits)),
+      );
       for (const a of quorums) for (const b of quorums) assert.notEqual(a & b, 0, `${a} and ${b} of ${size}`);
     }
   });
@@ -77,7 +79,10 @@ describe("watchers", () => {
       const view = viewOf(letters(size));
       for (let position = 0; position < size; position++) {
         const watchers = view.neighboursOf(position);
-        assert.deepEqual(watchers, watchers.toSorted((a, b) => a - b));
+        assert.deepEqual(
+          watchers,
+          watchers.toSorted((a, b) => a - b),
+        );
         assert.ok(watchers.length <= 2 * RINGS && watchers.length >= Math.min(2, size - 1));
         for (const one of watchers) assert.ok(one !== position && view.neighboursOf(one).includes(position));
         const ids = neighbours(view.ids[position]!, view.ids).sort().join("");
@@ -94,7 +99,10 @@ describe("the view after a change", () => {
     const view = viewOf("bdf");
     const next = view.after(change(view, "d", "ae", { fromWindow: 7, reweighed: [{ position: 2, weight: 5 }] }));
     assert.equal(next.ids.join(""), "abef");
-    assert.deepEqual([next.number, next.fromWindow, next.memberOf("f")!.weight, next.memberOf("b")!.weight], [2, 7, 5, 100]);
+    assert.deepEqual(
+      [next.number, next.fromWindow, next.memberOf("f")!.weight, next.memberOf("b")!.weight],
+      [2, 7, 5, 100],
+    );
     assert.equal(view.ids.join(""), "bdf");
     assert.equal(view.memberOf("f")!.weight, 100);
     assert.equal(next.positionOf("d"), -1);

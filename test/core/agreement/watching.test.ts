@@ -4,7 +4,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Watching } from "../../../node/core/agreement/watching.ts";
 import {
-  LAG_FACTOR, SILENT_ALONE_MS, SILENT_MS, SILENT_ROUND_TRIPS, STALL_MS, UNEASY_ALONE_MS, UNEASY_MS, WINDOW_MS,
+  LAG_FACTOR,
+  SILENT_ALONE_MS,
+  SILENT_MS,
+  SILENT_ROUND_TRIPS,
+  STALL_MS,
+  UNEASY_ALONE_MS,
+  UNEASY_MS,
+  WINDOW_MS,
 } from "../../../node/core/limits.ts";
 import { NOW } from "../support.ts";
 
@@ -48,8 +55,13 @@ describe("silence", () => {
       one.heard("a", NOW, 1000);
       one.heard("x", NOW + 1000);
       if (isWoken) one.wake(NOW + 100);
-      const [uneasyMs, toldMs] = isWoken ? [NOW + 100 + UNEASY_MS, NOW + 100 + SILENT_MS] : [NOW + 1000 + UNEASY_MS, NOW + 1000 + SILENT_MS];
-      assert.deepEqual([uneasyMs - 1, uneasyMs].map((ms) => isUneasy(one, ms)), [false, true]);
+      const [uneasyMs, toldMs] = isWoken
+        ? [NOW + 100 + UNEASY_MS, NOW + 100 + SILENT_MS]
+        : [NOW + 1000 + UNEASY_MS, NOW + 1000 + SILENT_MS];
+      assert.deepEqual(
+        [uneasyMs - 1, uneasyMs].map((ms) => isUneasy(one, ms)),
+        [false, true],
+      );
       assert.deepEqual([silent(one, toldMs - 1), silent(one, toldMs)], [[], ["a"]]);
     }
   });
@@ -75,10 +87,16 @@ describe("silence", () => {
 
   it("worries before it is told, later where nobody else watches", () => {
     const alone = watching("a");
-    assert.deepEqual([NOW + UNEASY_ALONE_MS - 1, NOW + UNEASY_ALONE_MS].map((ms) => isUneasy(alone, ms)), [false, true]);
+    assert.deepEqual(
+      [NOW + UNEASY_ALONE_MS - 1, NOW + UNEASY_ALONE_MS].map((ms) => isUneasy(alone, ms)),
+      [false, true],
+    );
     const one = watching("ab");
     one.heard("b", NOW + UNEASY_MS);
-    assert.deepEqual([NOW + UNEASY_MS - 1, NOW + UNEASY_MS].map((ms) => isUneasy(one, ms)), [false, true]);
+    assert.deepEqual(
+      [NOW + UNEASY_MS - 1, NOW + UNEASY_MS].map((ms) => isUneasy(one, ms)),
+      [false, true],
+    );
     one.heard("a", NOW + UNEASY_MS);
     assert.equal(isUneasy(one, NOW + UNEASY_MS), false);
   });
@@ -115,7 +133,11 @@ describe("a dial that is refused", () => {
     one.refused("a");
     one.absolve("a", NOW + 5000);
     assert.deepEqual(one.silent(NOW + 5000 + SILENT_ALONE_MS - 1), []);
-    assert.deepEqual(one.silent(NOW + 5000 + SILENT_ALONE_MS), ["a"], "silent, although it stood accused of being closed before");
+    assert.deepEqual(
+      one.silent(NOW + 5000 + SILENT_ALONE_MS),
+      ["a"],
+      "silent, although it stood accused of being closed before",
+    );
   });
 });
 
@@ -137,7 +159,10 @@ describe("an agent that hears hardly anybody", () => {
     assert.deepEqual(one.silent(NOW + SILENT_MS, true), [..."cdefghi"]);
   });
 
-  const gaps = [["at once after a moment", SILENT_MS / 2, "cdefghi"], ["not yet after a long time", 2 * SILENT_MS, ""]] as const;
+  const gaps = [
+    ["at once after a moment", SILENT_MS / 2, "cdefghi"],
+    ["not yet after a long time", 2 * SILENT_MS, ""],
+  ] as const;
   for (const [name, forMs, accused] of gaps) {
     it(`accuses ${name} without a majority`, () => {
       const one = watching(nine);

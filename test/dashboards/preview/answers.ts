@@ -68,10 +68,25 @@ export async function answer(
   const panels: AnsweredPanel[] = [];
   for (const panel of panelsOf(dashboard)) {
     const now = (expr: string) => prometheus.query(resolve(expr, values), to);
-    panels.push({ panel, lines: [], cells: [], number: null, rows: [], columns: [], ...(await answerPanel(panel, range, now, times)) });
+    panels.push({
+      panel,
+      lines: [],
+      cells: [],
+      number: null,
+      rows: [],
+      columns: [],
+      ...(await answerPanel(panel, range, now, times)),
+    });
   }
   const shown = Object.entries(variables).map(([name, value]) => [name, value] as const);
-  return { title: dashboard.title ?? "", description: dashboard.description ?? "", variables: shown, times, marks, panels };
+  return {
+    title: dashboard.title ?? "",
+    description: dashboard.description ?? "",
+    variables: shown,
+    times,
+    marks,
+    panels,
+  };
 }
 
 type Ask = (expr: string) => Promise<Result[]>;
@@ -88,7 +103,9 @@ async function answerPanel(
   const results = answers.flatMap(([, results]) => results);
   switch (type) {
     case "timeseries":
-      return { lines: answers.flatMap(([legend, results]) => results.map((one) => lineOf(one, legend, times)).sort(byLegend)) };
+      return {
+        lines: answers.flatMap(([legend, results]) => results.map((one) => lineOf(one, legend, times)).sort(byLegend)),
+      };
     case "heatmap":
       return { cells: results.flatMap(cellsOf) };
     case "table":
@@ -106,14 +123,17 @@ function lineOf({ metric, values = [] }: Result, legendFormat: string, times: re
 
 function cellsOf({ histograms = [] }: Result): Cell[] {
   type Bucket = readonly [rule: number, low: string, high: string, count: string];
-  return (histograms as readonly (readonly [number, { readonly buckets?: readonly Bucket[] }])[]).flatMap(([time, { buckets = [] }]) =>
-    buckets.map(([, low, high, count]) => ({ time, low: Number(low), high: Number(high), count: Number(count) })),
+  return (histograms as readonly (readonly [number, { readonly buckets?: readonly Bucket[] }])[]).flatMap(
+    ([time, { buckets = [] }]) =>
+      buckets.map(([, low, high, count]) => ({ time, low: Number(low), high: Number(high), count: Number(count) })),
   );
 }
 
 /** A row for every set of labels, a column for every label and query: Grafana's transformation "merge". */
 function tableOf(answers: readonly (readonly [string, readonly Result[]])[]): Pick<AnsweredPanel, "rows" | "columns"> {
-  const labels = [...new Set(answers.flatMap(([, results]) => results.flatMap(({ metric }) => Object.keys(metric))))].sort();
+  const labels = [
+    ...new Set(answers.flatMap(([, results]) => results.flatMap(({ metric }) => Object.keys(metric)))),
+  ].sort();
   const byLabels = new Map<string, (string | number | null)[]>();
   answers.forEach(([, results], column) => {
     for (const { metric, value } of results) {
@@ -138,4 +158,5 @@ export function beginnings(results: readonly Result[]): number[] {
   return [...times].sort((a, b) => a - b);
 }
 
-const finite = (value: number | undefined): number | null => (value !== undefined && Number.isFinite(value) ? value : null);
+const finite = (value: number | undefined): number | null =>
+  value !== undefined && Number.isFinite(value) ? value : null;

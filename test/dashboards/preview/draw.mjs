@@ -7,7 +7,18 @@ const COLUMN_PX = 58;
 const ROW_PX = 33;
 const GAP_PX = 6;
 const LEGEND_ROWS = 6;
-const PALETTE = ["#3274d9", "#e0752d", "#37872d", "#a352cc", "#c4162a", "#967302", "#5c9ead", "#e05fa0", "#6d7278", "#1f60c4"];
+const PALETTE = [
+  "#3274d9",
+  "#e0752d",
+  "#37872d",
+  "#a352cc",
+  "#c4162a",
+  "#967302",
+  "#5c9ead",
+  "#e05fa0",
+  "#6d7278",
+  "#1f60c4",
+];
 /** Grafana's names of colours. */
 const COLOURS = {
   green: "#37872d",
@@ -20,9 +31,22 @@ const COLOURS = {
   "semi-dark-blue": "#6b90c9",
 };
 /** A letter for each kind of mark, so that they can be told apart without colours. */
-const LETTERS = { Published: "P", "Started and ended": "R", Stopped: "S", Joined: "J", Left: "L", Crashed: "X", "Shares changed": "c" };
+const LETTERS = {
+  Published: "P",
+  "Started and ended": "R",
+  Stopped: "S",
+  Joined: "J",
+  Left: "L",
+  Crashed: "X",
+  "Shares changed": "c",
+};
 const TICKS_S = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10];
-const AXIS = { stroke: "#52545c", grid: { stroke: "#e4e5e8", width: 1 }, ticks: { stroke: "#d0d1d6", width: 1, size: 4 }, font: "11px DejaVu Sans" };
+const AXIS = {
+  stroke: "#52545c",
+  grid: { stroke: "#e4e5e8", width: 1 },
+  ticks: { stroke: "#d0d1d6", width: 1, size: 4 },
+  font: "11px DejaVu Sans",
+};
 
 const colourOf = (name) => COLOURS[name] ?? name;
 
@@ -89,12 +113,31 @@ function line(ctx, fromX, fromY, toX, toY) {
 }
 
 const clock = (seconds) => new Date(seconds * 1000).toISOString().slice(11, 19);
-const xAxis = () => ({ ...AXIS, incrs: [5, 10, 15, 30, 60, 120, 300, 600], space: 70, size: 22, gap: 2, values: (_, ticks) => ticks.map(clock) });
+const xAxis = () => ({
+  ...AXIS,
+  incrs: [5, 10, 15, 30, 60, 120, 300, 600],
+  space: 70,
+  size: 22,
+  gap: 2,
+  values: (_, ticks) => ticks.map(clock),
+});
 /** Bytes come in powers of two. */
 const BINARY = Array.from({ length: 24 }, (_, i) => 2 ** (i + 10));
-const yAxis = (unit) => ({ ...AXIS, ...(unit === "bytes" ? { incrs: BINARY } : {}), size: 74, gap: 3, values: (_, ticks) => ticks.map((tick) => text(unit, tick)) });
+const yAxis = (unit) => ({
+  ...AXIS,
+  ...(unit === "bytes" ? { incrs: BINARY } : {}),
+  size: 74,
+  gap: 3,
+  values: (_, ticks) => ticks.map((tick) => text(unit, tick)),
+});
 const timeRange = () => [ANSWERED.times[0], ANSWERED.times.at(-1)];
-const common = (width, height) => ({ width, height, padding: [12, 30, 0, 0], legend: { show: false }, cursor: { show: false } });
+const common = (width, height) => ({
+  width,
+  height,
+  padding: [12, 30, 0, 0],
+  legend: { show: false },
+  cursor: { show: false },
+});
 
 /** Half as dark. */
 function paler(colour) {
@@ -122,13 +165,18 @@ function graph(box, { panel, lines }, width, height) {
   });
   // A point between two gaps is no line: shown as a point.
   series.forEach((one, s) => {
-    const alone = drawn[order[s]].flatMap((v, i, all) => (v !== null && (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : []));
+    const alone = drawn[order[s]].flatMap((v, i, all) =>
+      v !== null && (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : [],
+    );
     if (alone.length > 0) one.points = { show: true, size: 5, fill: one.stroke, filter: () => alone };
   });
   new uPlot(
     {
       ...common(width, height),
-      scales: { x: { time: false, range: timeRange }, y: { range: () => [min ?? Math.min(0, ...drawn.flat()), highest(drawn.flat(), limits, max)] } },
+      scales: {
+        x: { time: false, range: timeRange },
+        y: { range: () => [min ?? Math.min(0, ...drawn.flat()), highest(drawn.flat(), limits, max)] },
+      },
       axes: [xAxis(), yAxis(unit)],
       series: [{}, ...series],
       hooks: { draw: [overlays(limits)] },
@@ -150,9 +198,11 @@ function legend(box, unit, lines) {
     element(name, "i", "").style.background = PALETTE[i % PALETTE.length];
     name.append(` ${one.legend}`);
     const mean = known.length === 0 ? null : known.reduce((sum, value) => sum + value, 0) / known.length;
-    for (const value of [mean, known.length === 0 ? null : Math.max(...known)]) element(row, "td", "number", text(unit, value));
+    for (const value of [mean, known.length === 0 ? null : Math.max(...known)])
+      element(row, "td", "number", text(unit, value));
   });
-  if (lines.length > LEGEND_ROWS) element(element(table, "tr", ""), "td", "more", `and ${lines.length - LEGEND_ROWS} more`);
+  if (lines.length > LEGEND_ROWS)
+    element(element(table, "tr", ""), "td", "more", `and ${lines.length - LEGEND_ROWS} more`);
 }
 
 /** Darker where more requests fell into a bucket, from the palest at one request to the darkest at the most. */
@@ -165,7 +215,12 @@ function heatmap(box, { panel, cells }, width, height) {
     for (const { time, low, high, count } of filled) {
       const [x, y] = [u.valToPos(time - step, "x", true), u.valToPos(high, "y", true)];
       u.ctx.fillStyle = `hsl(${38 - 24 * (count / most)}, 95%, ${88 - 58 * Math.sqrt(count / most)}%)`;
-      u.ctx.fillRect(Math.ceil(x), Math.ceil(y), Math.ceil(u.valToPos(time, "x", true) - x), Math.ceil(u.valToPos(low, "y", true) - y));
+      u.ctx.fillRect(
+        Math.ceil(x),
+        Math.ceil(y),
+        Math.ceil(u.valToPos(time, "x", true) - x),
+        Math.ceil(u.valToPos(low, "y", true) - y),
+      );
     }
   };
   const unit = panel.fieldConfig.defaults.unit;
@@ -173,7 +228,14 @@ function heatmap(box, { panel, cells }, width, height) {
     {
       ...common(width, height),
       scales: { x: { time: false, range: timeRange }, y: { distr: 3, range } },
-      axes: [xAxis(), { ...yAxis(unit), splits: () => TICKS_S.filter((tick) => tick >= range[0] && tick <= range[1]), filter: (_, ticks) => ticks }],
+      axes: [
+        xAxis(),
+        {
+          ...yAxis(unit),
+          splits: () => TICKS_S.filter((tick) => tick >= range[0] && tick <= range[1]),
+          filter: (_, ticks) => ticks,
+        },
+      ],
       series: [{}, { show: false }],
       hooks: { drawAxes: [draw], draw: [overlays([])] },
     },
@@ -190,7 +252,9 @@ function number(box, { panel, number: value }) {
 }
 
 function table(box, { panel, rows, columns }) {
-  const units = new Map((panel.fieldConfig.overrides ?? []).map(({ matcher, properties }) => [matcher.options, properties[0]?.value]));
+  const units = new Map(
+    (panel.fieldConfig.overrides ?? []).map(({ matcher, properties }) => [matcher.options, properties[0]?.value]),
+  );
   const made = element(box, "table", "rows");
   const head = element(made, "tr", "");
   for (const name of columns) element(head, "th", units.has(name) ? "number" : "", name);
@@ -212,11 +276,19 @@ function panels() {
     const { type, title, description = "", gridPos } = answered.panel;
     const box = element(grid, "section", type);
     const [width, height] = [gridPos.w * COLUMN_PX - GAP_PX, gridPos.h * ROW_PX - GAP_PX];
-    Object.assign(box.style, { left: `${gridPos.x * COLUMN_PX}px`, top: `${gridPos.y * ROW_PX}px`, width: `${width}px`, height: `${height}px` });
+    Object.assign(box.style, {
+      left: `${gridPos.x * COLUMN_PX}px`,
+      top: `${gridPos.y * ROW_PX}px`,
+      width: `${width}px`,
+      height: `${height}px`,
+    });
     bottom = Math.max(bottom, (gridPos.y + gridPos.h) * ROW_PX);
     element(box, "h2", "", title);
     if (type !== "row" && type !== "stat") element(box, "p", "description", description);
-    const isEmpty = type !== "row" && answered.lines.length + answered.cells.length + answered.rows.length === 0 && answered.number === null;
+    const isEmpty =
+      type !== "row" &&
+      answered.lines.length + answered.cells.length + answered.rows.length === 0 &&
+      answered.number === null;
     if (isEmpty) element(box, "p", "empty", "No data");
     else if (type !== "row") {
       const legendPx = type === "timeseries" ? 15 * (Math.min(answered.lines.length, LEGEND_ROWS + 1) + 1) : 16;

@@ -40,7 +40,8 @@ export function text(unit, value, decimals) {
 
 function scaled(steps, value, decimals) {
   const size = Math.abs(value);
-  const [factor, name] = steps.find(([factor]) => size >= factor * 0.9995) ?? (steps === STEPS.time ? steps.at(-1) : [1, " "]);
+  const [factor, name] =
+    steps.find(([factor]) => size >= factor * 0.9995) ?? (steps === STEPS.time ? steps.at(-1) : [1, " "]);
   return digits(value / factor, decimals) + name;
 }
 

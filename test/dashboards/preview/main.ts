@@ -26,7 +26,10 @@ async function answers({ prometheus, base, run }: Show): Promise<Record<string, 
   const windows: Readonly<Record<string, readonly [variables: Readonly<Record<string, string>>, from: number]>> = {
     "run-overview": [{ run_id: run.run }, from],
     "swarm-health": [{}, from],
-    "run-comparison": [{ base: base.run, run_id: run.run, shift: String(Math.round(run.startS - base.startS)) }, base.startS - BEFORE_S],
+    "run-comparison": [
+      { base: base.run, run_id: run.run, shift: String(Math.round(run.startS - base.startS)) },
+      base.startS - BEFORE_S,
+    ],
     // A run of minutes instead of hours: windows and steps are smaller in the same proportion.
     endurance: [{ run_id: run.run, window: "45s", step: "15s" }, from],
   };
@@ -48,7 +51,9 @@ async function perform(): Promise<Record<string, AnsweredDashboard>> {
   }
 }
 
-const { values } = parseArgs({ options: { out: { type: "string" }, redraw: { type: "boolean" }, help: { type: "boolean" } } });
+const { values } = parseArgs({
+  options: { out: { type: "string" }, redraw: { type: "boolean" }, help: { type: "boolean" } },
+});
 if (values.help) console.log(HELP);
 else {
   if (CHROMIUM === null) throw new Error("Chromium is not installed (apt-get install chromium)");

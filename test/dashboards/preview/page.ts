@@ -9,7 +9,12 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import type { AnsweredDashboard } from "./answers.ts";
 
-const PLACES = [process.env["CHROMIUM"] ?? "", "/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
+const PLACES = [
+  process.env["CHROMIUM"] ?? "",
+  "/usr/bin/chromium",
+  "/usr/bin/chromium-browser",
+  "/usr/bin/google-chrome",
+];
 export const CHROMIUM = PLACES.find((path) => existsSync(path)) ?? null;
 
 const WIDTH_PX = 1408;
@@ -18,7 +23,9 @@ const HEADER_PX = 112;
 const ROW_PX = 33;
 const TIMEOUT_MS = 60_000;
 
-const UPLOT = createRequire(import.meta.url).resolve("uplot").replace(/uPlot\.[a-z.]+$/, "");
+const UPLOT = createRequire(import.meta.url)
+  .resolve("uplot")
+  .replace(/uPlot\.[a-z.]+$/, "");
 const own = (name: string): string => readFileSync(new URL(name, import.meta.url), "utf8");
 
 const STYLE = `
@@ -67,7 +74,13 @@ export async function takePicture(page: string, file: string, heightPx: number):
   try {
     const source = join(home, "page.html");
     writeFileSync(source, page);
-    const flags = ["--headless=new", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", `--user-data-dir=${join(home, "profile")}`];
+    const flags = [
+      "--headless=new",
+      "--no-sandbox",
+      "--disable-gpu",
+      "--hide-scrollbars",
+      `--user-data-dir=${join(home, "profile")}`,
+    ];
     const picture = [`--window-size=${WIDTH_PX},${heightPx}`, "--virtual-time-budget=5000", `--screenshot=${file}`];
     await promisify(execFile)(CHROMIUM, [...flags, ...picture, pathToFileURL(source).href], { timeout: TIMEOUT_MS });
     await promisify(execFile)("pngquant", ["--force", "--output", file, "128", file], { timeout: TIMEOUT_MS });

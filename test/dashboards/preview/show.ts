@@ -90,7 +90,10 @@ function planOf(target: string, seconds: number): string {
       browse: {
         executor: "ramping-arrival-rate",
         startRate: 10,
-        stages: [{ duration: "20s", target: 60 }, { duration: `${seconds - 20}s`, target: 60 }],
+        stages: [
+          { duration: "20s", target: 60 },
+          { duration: `${seconds - 20}s`, target: 60 },
+        ],
         flow: [
           { get: "/home", name: "home", expect },
           { get: "/search?q=shoes", name: "search", expect: { ...expect, maxDuration: "250ms" } },

@@ -15,15 +15,31 @@ import { clientOf, listen, requestTo } from "../http1/servers.ts";
 /** Debian's, whichever Python comes first in the PATH. */
 const PYTHON = "/usr/bin/python3";
 const isMissing = spawnSync(PYTHON, ["-c", "import grpc"]).status !== 0;
-const skip = isMissing && process.env["CI"] === undefined ? "gRPC for Python is not installed (apt-get install python3-grpcio)" : false;
+const skip =
+  isMissing && process.env["CI"] === undefined
+    ? "gRPC for Python is not installed (apt-get install python3-grpcio)"
+    : false;
 
 const TEST = `syntax = "proto3"; package test; message Word { string text = 1; int32 number = 2; }
 service Test { rpc Echo (Word) returns (Word); rpc Nothing (Word) returns (Word); }`;
 const rpc = valid(valid(Protos.read(descriptorIn({ test: TEST }, "test.Test/Echo"))).find("test.Test/Echo"));
 
-function callTo(origin: string, message: object, metadata: readonly string[] = [], more: Partial<PreparedRequest> = {}): PreparedRequest {
+function callTo(
+  origin: string,
+  message: object,
+  metadata: readonly string[] = [],
+  more: Partial<PreparedRequest> = {},
+): PreparedRequest {
   const headers = ["content-type", "application/grpc", "te", "trailers", "grpc-timeout", "8S", ...metadata];
-  return requestTo(origin, { method: "POST", path: "/test.Test/Echo", headers, body: JSON.stringify(message), rpc, http: { version: 2 }, ...more });
+  return requestTo(origin, {
+    method: "POST",
+    path: "/test.Test/Echo",
+    headers,
+    body: JSON.stringify(message),
+    rpc,
+    http: { version: 2 },
+    ...more,
+  });
 }
 
 async function settled(request: PreparedRequest): Promise<Exchange> {
@@ -53,7 +69,10 @@ describe("a call to gRPC's own server", { skip }, () => {
     for (const [code, status] of GRPC_CODES.slice(1)) {
       const number = numberOfCode(code);
       const answer = await settled(callTo(origin, {}, ["code", String(number)]));
-      assert.deepEqual([code, answer.error, answer.status, answer.header("grpc-status")], [code, null, status, String(number)]);
+      assert.deepEqual(
+        [code, answer.error, answer.status, answer.header("grpc-status")],
+        [code, null, status, String(number)],
+      );
     }
   });
 
@@ -75,7 +94,13 @@ describe("a call to a server", () => {
     stream.end(body);
   };
   const OK = { "grpc-status": "0" };
-  const rows: readonly (readonly [name: string, act: (stream: ServerHttp2Stream) => void, error: string | null, status: number, body: string])[] = [
+  const rows: readonly (readonly [
+    name: string,
+    act: (stream: ServerHttp2Stream) => void,
+    error: string | null,
+    status: number,
+    body: string,
+  ])[] = [
     ["that answers", (stream) => whole(stream, prefixed(0x10, 5), OK), null, 200, '{"text":"","number":5}'],
     ["that says no code", (stream) => whole(stream, prefixed(), {}), "protocol", 200, ""],
     ["that knows more codes than we", (stream) => whole(stream, prefixed(), { "grpc-status": "99" }), null, 500, ""],
@@ -99,7 +124,8 @@ describe("a call to a server", () => {
   it("has its reason as it was meant, and long answers where nobody looks at them", async () => {
     const server = createServer();
     server.on("stream", (stream: ServerHttp2Stream, headers) => {
-      if (headers["ill"] === "yes") stream.respond({ ":status": 200, "grpc-status": "3", "grpc-message": "caf%C3%A9 100%25" }, { endStream: true });
+      if (headers["ill"] === "yes")
+        stream.respond({ ":status": 200, "grpc-status": "3", "grpc-message": "caf%C3%A9 100%25" }, { endStream: true });
       else whole(stream, longOf(2_000_000), OK);
     });
     await using target = await listen(server as never);

@@ -174,7 +174,10 @@ test("bytes are counted as they went over the wire, and times are in order", asy
     assert.match(bytes.toString(), /\r\nx-a: 1\r\n/);
     assert.equal(exchange.body.toString(), "abc");
     const times = [exchange.startMs, exchange.writtenMs, exchange.firstByteMs, exchange.endMs];
-    assert.deepEqual(times.toSorted((a, b) => a - b), times);
+    assert.deepEqual(
+      times.toSorted((a, b) => a - b),
+      times,
+    );
   }
 });
 

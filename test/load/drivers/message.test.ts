@@ -22,7 +22,17 @@ function setUp(t: TestContext) {
   const driver = new MessageDriver(new TargetGuard({ loopbackOnly: true }), count);
   t.after(() => driver.close());
   const send = (origin: string, body: string, more: Partial<PreparedRequest> = {}, vu = 0, crowd = "run/0") => {
-    const request = { method: "SEND", origin, path: "", headers: [], body, timeoutMs: 5_000, keepBody: true, message: ASKING, ...more };
+    const request = {
+      method: "SEND",
+      origin,
+      path: "",
+      headers: [],
+      body,
+      timeoutMs: 5_000,
+      keepBody: true,
+      message: ASKING,
+      ...more,
+    };
     return new Promise<Exchange>((onSettled) => driver.send(request, { ...READY, onSettled, vu, crowd }));
   };
   return { driver, count, send };
@@ -54,7 +64,11 @@ test("a message that is to be answered ends with the line that comes, in however
     const answer = await send(target.origin, `${word}\n`);
     assert.deepEqual([answer.error, String(answer.body)], [null, `you said ${word}`]);
     assert.deepEqual([answer.bytesSent, answer.bytesReceived], [4, 13]);
-    assert.ok(answer.startMs <= answer.writtenMs && answer.writtenMs <= answer.firstByteMs && answer.firstByteMs <= answer.endMs);
+    assert.ok(
+      answer.startMs <= answer.writtenMs &&
+        answer.writtenMs <= answer.firstByteMs &&
+        answer.firstByteMs <= answer.endMs,
+    );
   }
   assert.equal(target.connections(), 1);
 });
@@ -102,7 +116,9 @@ test("what was sent arrives, though the connection ends and the target answers a
 
 test("over TLS it goes where the certificate is trusted, and says how long that took", async (t) => {
   const { send } = setUp(t);
-  const server = createTlsServer({ key: KEY, cert: CERTIFICATE }, (socket) => socket.on("data", () => socket.write("ok\n")));
+  const server = createTlsServer({ key: KEY, cert: CERTIFICATE }, (socket) =>
+    socket.on("data", () => socket.write("ok\n")),
+  );
   await using target = await listen(server, "tls", "localhost");
   assert.equal((await send(target.origin, "x\n")).error, "tls");
   const trusted = getCACertificates("default");
@@ -126,7 +142,9 @@ test("a connection whose user is gone is closed once the others have had many tu
 
 test("after a timeout there is a new connection, so that no answer is taken for the next one's", async (t) => {
   const { send } = setUp(t);
-  await using target = await lines((socket, line) => setTimeout(() => socket.write(`${line}\n`), line === "slow" ? 100 : 0));
+  await using target = await lines((socket, line) =>
+    setTimeout(() => socket.write(`${line}\n`), line === "slow" ? 100 : 0),
+  );
   assert.equal((await send(target.origin, "slow\n", { timeoutMs: 30 })).error, "timeout");
   assert.equal(String((await send(target.origin, "fast\n")).body), "fast");
   assert.equal(target.connections(), 2);
@@ -148,7 +166,8 @@ test("where nobody listens a message is refused; so it is where the guard forbid
   const port = await freePort();
   assert.equal((await send(`tcp://127.0.0.1:${port}`, "x")).error, "refused");
   assert.equal((await send(`udp://127.0.0.1:${port}`, "x")).error, "refused");
-  for (const scheme of ["tcp", "tls", "udp"]) assert.equal((await send(`${scheme}://169.254.169.254:80`, "x")).error, "blocked", scheme);
+  for (const scheme of ["tcp", "tls", "udp"])
+    assert.equal((await send(`${scheme}://169.254.169.254:80`, "x")).error, "blocked", scheme);
   assert.equal(count.open, 0);
 });
 

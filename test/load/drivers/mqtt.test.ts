@@ -19,7 +19,10 @@ function setUp(t: TestContext) {
   const driver = new MessageDriver(new TargetGuard({ loopbackOnly: true }), new OpenCount());
   t.after(() => driver.close());
   return (origin: string, body: string, settings: Partial<MqttSettings>, vu = 0, timeoutMs = 5_000) => {
-    const message = { isAnswered: (settings.qos ?? 0) > 0, mqtt: { topic: "a/b", qos: 0 as const, retain: false, ...settings } };
+    const message = {
+      isAnswered: (settings.qos ?? 0) > 0,
+      mqtt: { topic: "a/b", qos: 0 as const, retain: false, ...settings },
+    };
     const request = { method: "PUBLISH", origin, path: "", headers: [], body, timeoutMs, keepBody: false, message };
     return new Promise<Exchange>((onSettled) => driver.send(request, { ...READY, onSettled, vu, crowd: "run/0" }));
   };
@@ -27,7 +30,8 @@ function setUp(t: TestContext) {
 
 test("a topic that MQTT forbids is not sent", async (t) => {
   const publish = setUp(t);
-  for (const topic of ["", "a/#", "+", "a\0", "ä".repeat(40_000)]) assert.equal((await publish("mqtt://127.0.0.1:9", "x", { topic })).error, "other");
+  for (const topic of ["", "a/#", "+", "a\0", "ä".repeat(40_000)])
+    assert.equal((await publish("mqtt://127.0.0.1:9", "x", { topic })).error, "other");
 });
 
 test("a broker has every message, with each kind of word for it", { skip }, async (t) => {
@@ -43,7 +47,10 @@ test("a broker has every message, with each kind of word for it", { skip }, asyn
   }
   while (heard.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
   const texts = heard.map(({ topic, text }) => `${topic} ${text}`).sort();
-  assert.deepEqual(texts, [0, 1].flatMap((vu) => [0, 1, 2].map((qos) => `devices/${vu} ${qos} ü ${vu}`)));
+  assert.deepEqual(
+    texts,
+    [0, 1].flatMap((vu) => [0, 1, 2].map((qos) => `devices/${vu} ${qos} ü ${vu}`)),
+  );
   assert.equal((await publish(origin, "x", { username: "nobody", password: "x" }, 2)).error, "refused");
 });
 
@@ -55,11 +62,18 @@ for (const [name, answer, error] of [
   ["never says that it has the message", CONNACK, "timeout"],
   ["says that it has another one", Buffer.concat([CONNACK, generate({ cmd: "puback", messageId: 9 })]), "timeout"],
   ["welcomes it twice", Buffer.concat([CONNACK, CONNACK]), "protocol"],
-  ["begins something endless", Buffer.concat([Buffer.of(0x30, 0xff, 0xff, 0xff, 0x7f), Buffer.alloc(100_000)]), "too_large"],
+  [
+    "begins something endless",
+    Buffer.concat([Buffer.of(0x30, 0xff, 0xff, 0xff, 0x7f), Buffer.alloc(100_000)]),
+    "too_large",
+  ],
 ] as const) {
   test(`a broker that ${name} ends a message as ${error}`, async (t) => {
     const publish = setUp(t);
-    await using target = await listen(createServer((socket) => void socket.write(answer)), "mqtt");
+    await using target = await listen(
+      createServer((socket) => void socket.write(answer)),
+      "mqtt",
+    );
     assert.equal((await publish(target.origin, "x", { qos: 1 }, 0, 200)).error, error);
   });
 }

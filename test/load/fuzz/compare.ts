@@ -25,12 +25,24 @@ const STRICTER: Partial<Record<Fault, readonly [looks: RegExp, why: string]>> = 
     "no empty line before it, no control character in the reason, no status below 100",
   ],
   "line end": [/\r(?!\n)/, "CR alone ends no line"],
-  "transfer-encoding": [/transfer-encoding|HTTP\/1\.0/i, "we offer no coding but chunked, and HTTP/1.0 has none (RFC 9112, 6.1)"],
-  "framing twice": [/transfer-encoding:[^]*transfer-encoding:/i, "an answer that says twice how it is framed is faulty"],
-  "framing in trailer": [/\n0[^]*(?:transfer-encoding|content-length):/i, "a trailer holds no framing (RFC 9110, 6.5.1)"],
+  "transfer-encoding": [
+    /transfer-encoding|HTTP\/1\.0/i,
+    "we offer no coding but chunked, and HTTP/1.0 has none (RFC 9112, 6.1)",
+  ],
+  "framing twice": [
+    /transfer-encoding:[^]*transfer-encoding:/i,
+    "an answer that says twice how it is framed is faulty",
+  ],
+  "framing in trailer": [
+    /\n0[^]*(?:transfer-encoding|content-length):/i,
+    "a trailer holds no framing (RFC 9110, 6.5.1)",
+  ],
   "content-length": [/content-length:\s*\d{16,}/i, "lengths are exact integers, below 2^53"],
   "chunk size": [/\n[0-9a-f]{14,}/i, "sizes have at most 16 digits and are below 2^53"],
-  "chunk extension": [/\n[0-9a-f]+;/i, "extensions are as in RFC 9112, 7.1.1, without empty names or values, and short"],
+  "chunk extension": [
+    /\n[0-9a-f]+;/i,
+    "extensions are as in RFC 9112, 7.1.1, without empty names or values, and short",
+  ],
   "switching protocols": [/ 101[ \r]/, "nobody asked for another protocol"],
   "head too long": [/^[^]{60000}/, "interim answers count as well; undici counts names and values only"],
 };
@@ -43,24 +55,30 @@ const OTHERWISE: readonly (readonly [why: string, applies: (each: Case) => boole
   ],
   [
     "framing that is said twice is refused at the second name; undici waits for the value, which did not come",
-    ({ our, theirs, fault }) => fault === "framing twice" && our.error === "protocol" && theirs.message === "other side closed",
+    ({ our, theirs, fault }) =>
+      fault === "framing twice" && our.error === "protocol" && theirs.message === "other side closed",
   ],
   [
     "an answer that says it is longer than we take is refused at once",
-    ({ text, our, theirs }) => our.error === "too_large" && theirs.error !== null && /content-length:[\t ]*\d{8,}/i.test(text),
+    ({ text, our, theirs }) =>
+      our.error === "too_large" && theirs.error !== null && /content-length:[\t ]*\d{8,}/i.test(text),
   ],
   [
     "a length without digits is refused where its line ends; undici waits for the end of the head, which did not come",
     ({ text, fault, theirs }) =>
-      fault === "content-length" && theirs.message === "other side closed" && /content-length:[\t ]*\r[^\r]*$/i.test(text),
+      fault === "content-length" &&
+      theirs.message === "other side closed" &&
+      /content-length:[\t ]*\r[^\r]*$/i.test(text),
   ],
   [
     "an extension is looked at when its line ends; undici looks at each octet",
-    ({ text, our, theirs }) => our.error === "reset" && theirs.message.includes("chunk extensions") && /\n[0-9a-f]+;[^\r]*$/i.test(text),
+    ({ text, our, theirs }) =>
+      our.error === "reset" && theirs.message.includes("chunk extensions") && /\n[0-9a-f]+;[^\r]*$/i.test(text),
   ],
   [
     "an answer that is cut short is of kind reset, however its length was said; undici's kind depends on that",
-    ({ our, theirs }) => our.error === "reset" && theirs.error === "protocol" && /content-length header|EOF/.test(theirs.message),
+    ({ our, theirs }) =>
+      our.error === "reset" && theirs.error === "protocol" && /content-length header|EOF/.test(theirs.message),
   ],
   [
     "whitespace after a length is no part of it; undici reads a space as a digit, and no tab",
@@ -80,7 +98,8 @@ const OTHERWISE: readonly (readonly [why: string, applies: (each: Case) => boole
   ],
   [
     "the connection is kept after HEAD, and `proxy-connection` says nothing to us",
-    ({ our, theirs, method, text }) => same(our, theirs) && our.kept && (method === "HEAD" || /proxy-connection:/i.test(text)),
+    ({ our, theirs, method, text }) =>
+      same(our, theirs) && our.kept && (method === "HEAD" || /proxy-connection:/i.test(text)),
   ],
   [
     "the connection is kept after a 304 with a length, which announces no body (RFC 9110, 8.6); undici fears that one comes",
@@ -89,7 +108,9 @@ const OTHERWISE: readonly (readonly [why: string, applies: (each: Case) => boole
 ];
 
 function same(our: Outcome, theirs: Outcome): boolean {
-  return our.error === theirs.error && our.status === theirs.status && our.head === theirs.head && our.body === theirs.body;
+  return (
+    our.error === theirs.error && our.status === theirs.status && our.head === theirs.head && our.body === theirs.body
+  );
 }
 
 /** What our parser alone finds wrong. */

@@ -30,8 +30,14 @@ function read(name: string, bytes: string, body: string): Shape {
 
 /** RFC 9112, 6.1 and 11.2; Klein, Linhart, Orrin 2005; Kettle, "HTTP Desync Attacks", 2019. */
 const LENGTHS: readonly Shape[] = [
-  refused("CL.TE: both, the length first", `${OK}content-length: 4\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n${SMUGGLED}`),
-  refused("TE.CL: both, the coding first", `${OK}transfer-encoding: chunked\r\ncontent-length: 4\r\n\r\n5\r\nhello\r\n0\r\n\r\n`),
+  refused(
+    "CL.TE: both, the length first",
+    `${OK}content-length: 4\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n${SMUGGLED}`,
+  ),
+  refused(
+    "TE.CL: both, the coding first",
+    `${OK}transfer-encoding: chunked\r\ncontent-length: 4\r\n\r\n5\r\nhello\r\n0\r\n\r\n`,
+  ),
   refused("CL.CL: two lengths", `${OK}content-length: 3\r\ncontent-length: 5\r\n\r\nhello`),
   refused("CL.CL: the same length twice", `${OK}content-length: 5\r\ncontent-length: 5\r\n\r\nhello`),
   refused("lengths in a list", `${OK}content-length: 5, 5\r\n\r\nhello`),
@@ -61,14 +67,20 @@ const CODINGS: readonly Shape[] = [
   refused("coding with a parameter", `${OK}transfer-encoding: chunked;q=1\r\n\r\n0\r\n\r\n`),
   refused("chunked is not the last", `${OK}transfer-encoding: chunked, identity\r\n\r\n0\r\n\r\n`),
   refused("chunked twice", `${OK}transfer-encoding: chunked, chunked\r\n\r\n0\r\n\r\n`),
-  refused("two codings in two fields", `${OK}transfer-encoding: chunked\r\ntransfer-encoding: identity\r\n\r\n0\r\n\r\n`),
+  refused(
+    "two codings in two fields",
+    `${OK}transfer-encoding: chunked\r\ntransfer-encoding: identity\r\n\r\n0\r\n\r\n`,
+  ),
   refused("a coding we did not offer", `${OK}transfer-encoding: gzip, chunked\r\n\r\n0\r\n\r\n`),
   refused("identity", `${OK}transfer-encoding: identity\r\ncontent-length: 5\r\n\r\nhello`),
   refused("folded coding", `${OK}transfer-encoding:\r\n chunked\r\n\r\n0\r\n\r\n`),
   refused("chunked in HTTP/1.0", "HTTP/1.0 200 OK\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n"),
   refused("coding after a folded field", `${OK}x: y\r\n transfer-encoding: chunked\r\n\r\n0\r\n\r\n`),
   refused("NUL in the coding", `${OK}transfer-encoding: chunked\x00\r\n\r\n0\r\n\r\n`),
-  { ...read("another field that looks like it", `${OK}transfer_encoding: chunked\r\ncontent-length: 2\r\n\r\nok`, "ok"), kept: true },
+  {
+    ...read("another field that looks like it", `${OK}transfer_encoding: chunked\r\ncontent-length: 2\r\n\r\nok`, "ok"),
+    kept: true,
+  },
   { ...read("any case", `${OK}tRANSFER-eNCODING: cHUNKED\r\n\r\n2\r\nok\r\n0\r\n\r\n`, "ok"), kept: true },
 ];
 
@@ -93,7 +105,10 @@ const CHUNKS: readonly Shape[] = [
   refused("LF alone after a size", `${OK}transfer-encoding: chunked\r\n\r\n5\nhello\r\n0\r\n\r\n`),
   refused("LF alone after a chunk", `${OK}transfer-encoding: chunked\r\n\r\n5\r\nhello\n0\r\n\r\n`),
   refused("nothing after a chunk", `${OK}transfer-encoding: chunked\r\n\r\n5\r\nhello0\r\n\r\n`),
-  refused("two octets after a chunk that are no line end", `${OK}transfer-encoding: chunked\r\n\r\n5\r\nhelloXX0\r\n\r\n`),
+  refused(
+    "two octets after a chunk that are no line end",
+    `${OK}transfer-encoding: chunked\r\n\r\n5\r\nhelloXX0\r\n\r\n`,
+  ),
   refused("LF in an extension", `${OK}transfer-encoding: chunked\r\n\r\n2;\nxx\r\n4c\r\n0\r\n\r\n`),
   refused("CR in an extension", `${OK}transfer-encoding: chunked\r\n\r\n5;a\rb\r\nhello\r\n0\r\n\r\n`),
   refused("extension without end", `${OK}transfer-encoding: chunked\r\n\r\n5;${"a".repeat(2_000)}`),
@@ -108,8 +123,14 @@ const CHUNKS: readonly Shape[] = [
   refused("length in the trailer", `${OK}transfer-encoding: chunked\r\n\r\n0\r\ncontent-length: 5\r\n\r\nhello`),
   refused("coding in the trailer", `${OK}transfer-encoding: chunked\r\n\r\n0\r\ntransfer-encoding: chunked\r\n\r\n`),
   refused("trailer that is no field", `${OK}transfer-encoding: chunked\r\n\r\n0\r\n${SMUGGLED}`),
-  { ...read("trailer fields", `${OK}transfer-encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nx: y\r\n\r\n`, "ok"), kept: true },
-  { ...read("an extension", `${OK}transfer-encoding: chunked\r\n\r\n2;a=b;c="d;\\"e"\r\nok\r\n0;f\r\n\r\n`, "ok"), kept: true },
+  {
+    ...read("trailer fields", `${OK}transfer-encoding: chunked\r\n\r\n2\r\nok\r\n0\r\nx: y\r\n\r\n`, "ok"),
+    kept: true,
+  },
+  {
+    ...read("an extension", `${OK}transfer-encoding: chunked\r\n\r\n2;a=b;c="d;\\"e"\r\nok\r\n0;f\r\n\r\n`, "ok"),
+    kept: true,
+  },
   read("an answer after the last chunk", `${OK}transfer-encoding: chunked\r\n\r\n0\r\n\r\n${SMUGGLED}`, ""),
   cut("no last chunk", `${OK}transfer-encoding: chunked\r\n\r\n5\r\nhello\r\n`),
   cut("no end after the last chunk", `${OK}transfer-encoding: chunked\r\n\r\n0\r\n`),
@@ -119,12 +140,36 @@ const CHUNKS: readonly Shape[] = [
 const ANSWERS: readonly Shape[] = [
   read("204 with a length", `HTTP/1.1 204 No Content\r\ncontent-length: 43\r\n\r\n${SMUGGLED}`, ""),
   read("204 with a length and nothing after it", "HTTP/1.1 204 No Content\r\ncontent-length: 43\r\n\r\n", ""),
-  read("304 with a length and what it announces", `HTTP/1.1 304 Not Modified\r\ncontent-length: 43\r\n\r\n${SMUGGLED}`, ""),
-  { ...read("304 with a length and nothing after it", "HTTP/1.1 304 Not Modified\r\ncontent-length: 43\r\n\r\n", ""), kept: true },
+  read(
+    "304 with a length and what it announces",
+    `HTTP/1.1 304 Not Modified\r\ncontent-length: 43\r\n\r\n${SMUGGLED}`,
+    "",
+  ),
+  {
+    ...read("304 with a length and nothing after it", "HTTP/1.1 304 Not Modified\r\ncontent-length: 43\r\n\r\n", ""),
+    kept: true,
+  },
   read("304 with chunks", `HTTP/1.1 304 Not Modified\r\ntransfer-encoding: chunked\r\n\r\n${SMUGGLED}`, ""),
-  refused("101 that nobody asked for", `HTTP/1.1 101 Switching Protocols\r\nupgrade: h2c\r\nconnection: upgrade\r\n\r\n${SMUGGLED}`),
-  { ...read("interim answers before the answer", `HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nlink: x\r\n\r\n${OK}content-length: 2\r\n\r\nok`, "ok"), kept: true },
-  { ...read("an interim answer with a length", `HTTP/1.1 103 Early Hints\r\ncontent-length: 43\r\n\r\n${OK}content-length: 2\r\n\r\nok`, "ok"), kept: true },
+  refused(
+    "101 that nobody asked for",
+    `HTTP/1.1 101 Switching Protocols\r\nupgrade: h2c\r\nconnection: upgrade\r\n\r\n${SMUGGLED}`,
+  ),
+  {
+    ...read(
+      "interim answers before the answer",
+      `HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\nlink: x\r\n\r\n${OK}content-length: 2\r\n\r\nok`,
+      "ok",
+    ),
+    kept: true,
+  },
+  {
+    ...read(
+      "an interim answer with a length",
+      `HTTP/1.1 103 Early Hints\r\ncontent-length: 43\r\n\r\n${OK}content-length: 2\r\n\r\nok`,
+      "ok",
+    ),
+    kept: true,
+  },
   refused("interim answers without end", "HTTP/1.1 102 Processing\r\n\r\n".repeat(4_000)),
   cut("an interim answer and no other", "HTTP/1.1 103 Early Hints\r\n\r\n"),
   read("no length: until the connection closes", `${OK}\r\n${SMUGGLED}`, SMUGGLED),

@@ -27,5 +27,6 @@ for (let seed = FROM; seed < FROM + CASES; seed++) {
   if (seed % 1_000 === 0) await new Promise((resolve) => setImmediate(resolve));
 }
 console.log(`${CASES} answers from seed ${FROM}: ${agreed} judged alike, the others for a reason:`);
-for (const [reason, count] of [...reasons].sort((a, b) => b[1] - a[1])) console.log(`${String(count).padStart(8)}  ${reason}`);
+for (const [reason, count] of [...reasons].sort((a, b) => b[1] - a[1]))
+  console.log(`${String(count).padStart(8)}  ${reason}`);
 process.exit(0);

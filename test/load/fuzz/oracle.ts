@@ -79,7 +79,8 @@ class Handler implements Dispatcher.DispatchHandler {
     this.status = status;
     const raw = (controller.rawHeaders ?? []) as readonly Buffer[];
     const fields: [string, string][] = [];
-    for (let i = 0; i + 1 < raw.length; i += 2) fields.push([raw[i]!.toString("latin1"), raw[i + 1]!.toString("latin1")]);
+    for (let i = 0; i + 1 < raw.length; i += 2)
+      fields.push([raw[i]!.toString("latin1"), raw[i + 1]!.toString("latin1")]);
     this.head = headOf(fields);
   }
 

@@ -37,7 +37,11 @@ export function ours(conversation: Conversation): Outcome {
   const whole = judge({ ...conversation, pieces: [Buffer.concat(conversation.pieces)] }, memo);
   const cut = judge(conversation, memo);
   assert.deepEqual(cut, whole, "cut otherwise");
-  assert.deepEqual(judge({ ...conversation, pieces: [Buffer.concat(conversation.pieces)] }, memo), whole, "the second time");
+  assert.deepEqual(
+    judge({ ...conversation, pieces: [Buffer.concat(conversation.pieces)] }, memo),
+    whole,
+    "the second time",
+  );
   return cut;
 }
 
@@ -59,9 +63,23 @@ function judge({ method, pieces }: Conversation, memo: HeadMemo): Outcome {
     forget() {},
   };
   const connection = new Connection(owner, false);
-  const request = { method, origin: "http://127.0.0.1:1", path: "/", headers, body: null, timeoutMs: 60_000, keepBody: true, step };
+  const request = {
+    method,
+    origin: "http://127.0.0.1:1",
+    path: "/",
+    headers,
+    body: null,
+    timeoutMs: 60_000,
+    keepBody: true,
+    step,
+  };
   let settled = 0;
-  const call = new Http1Call(request, encoder.encode(request)!, { onSettled: () => settled++, mayBegin: () => true, onHeld() {} }, deadlines);
+  const call = new Http1Call(
+    request,
+    encoder.encode(request)!,
+    { onSettled: () => settled++, mayBegin: () => true, onHeld() {} },
+    deadlines,
+  );
   connection.carry(call, false);
   socket!.emit("connect");
   for (const piece of pieces) {

@@ -22,7 +22,11 @@ interface Begun {
 function begun1(onBegun: (begun: Begun) => void): Server {
   return onRequest((socket) => {
     socket.write("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nhello");
-    onBegun({ finish: () => socket.write("hello"), hangUp: () => socket.destroy(), giveBack: () => assert.fail("HTTP/1.1 cannot") });
+    onBegun({
+      finish: () => socket.write("hello"),
+      hangUp: () => socket.destroy(),
+      giveBack: () => assert.fail("HTTP/1.1 cannot"),
+    });
   });
 }
 
@@ -31,7 +35,11 @@ function begun2(onBegun: (begun: Begun) => void): Server {
     onRequest: (peer, stream, nth) => {
       if (nth > 1) return peer.send(ok(stream));
       peer.send(head(stream), data(stream, "hello", 0));
-      onBegun({ finish: () => peer.send(data(stream, "hello")), hangUp: () => peer.socket.destroy(), giveBack: () => peer.send(goaway(0)) });
+      onBegun({
+        finish: () => peer.send(data(stream, "hello")),
+        hangUp: () => peer.socket.destroy(),
+        giveBack: () => peer.send(goaway(0)),
+      });
     },
   });
 }
@@ -46,7 +54,11 @@ const ENDS: readonly (readonly [string, End, ErrorKind | null | undefined])[] = 
   ["is aborted", (_, _client, call) => void call.abort(), undefined],
 ];
 const CLOSED: (typeof ENDS)[number] = ["ends with its client", (_, client) => client.close(), "reset"];
-const GIVEN_BACK: (typeof ENDS)[number] = ["is given back though its answer had begun", ({ giveBack }) => giveBack(), "protocol"];
+const GIVEN_BACK: (typeof ENDS)[number] = [
+  "is given back though its answer had begun",
+  ({ giveBack }) => giveBack(),
+  "protocol",
+];
 
 const CLIENTS: readonly (readonly [string, HttpOptions, typeof begun1, typeof ENDS, () => Server])[] = [
   ["HTTP/1.1", {}, begun1, [...ENDS, CLOSED], () => answering(OK)],
@@ -61,7 +73,9 @@ for (const [name, http, begin, ends, answer] of CLIENTS) {
         const { promise, resolve } = Promise.withResolvers<Begun>();
         await using target = await listen(begin(resolve));
         using client = clientOf();
-        const { call, settled } = client.start(requestTo(target.origin, { http, timeoutMs: kind === "timeout" ? 1_000 : 10_000 }));
+        const { call, settled } = client.start(
+          requestTo(target.origin, { http, timeoutMs: kind === "timeout" ? 1_000 : 10_000 }),
+        );
         const begun = await promise;
         while (keptBytes() === 0) await setImmediate();
         end(begun, client, call);

@@ -34,7 +34,12 @@ for (const [name, body, coding, expected] of CASES) {
   test(`content coding: ${name}`, () => assert.ok(unpacked(body, coding).equals(expected)));
 }
 
-for (const [coding, pack] of [["gzip", gzipSync], ["deflate", deflateSync], ["br", brotliCompressSync], ["zstd", zstdCompressSync]] as const) {
+for (const [coding, pack] of [
+  ["gzip", gzipSync],
+  ["deflate", deflateSync],
+  ["br", brotliCompressSync],
+  ["zstd", zstdCompressSync],
+] as const) {
   test(`a small body in ${coding} that would unpack to more than is kept of any stays packed`, () => {
     const bomb = pack(Buffer.alloc(KEPT_BODY_BYTES + 1));
     assert.equal(unpacked(bomb, coding), bomb);
@@ -45,7 +50,9 @@ for (const client of ["own", "undici"] as const) {
   test(`an answer in gzip passes a check of its text, with the ${client} client`, async () => {
     await using target = await startTarget((_, response) => response.setHeader("content-encoding", "gzip").end(ZIPPED));
     const checks = [{ name: "id", kind: "json" as const, path: "$.id", equals: "größer" }];
-    const { last } = await run(planOf(target.url, scenario(rate(10, 10, 200), [step("/", { checks })], { http: { client } })));
+    const { last } = await run(
+      planOf(target.url, scenario(rate(10, 10, 200), [step("/", { checks })], { http: { client } })),
+    );
     assert.deepEqual(last.totals.checks, [{ passed: target.seen.length, failed: 0 }]);
   });
 }

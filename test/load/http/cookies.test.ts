@@ -8,7 +8,13 @@ import { COOKIE_BYTES, COOKIES } from "../../../node/load/http/limits.ts";
 const HOST = "http://shop.example.com/a/b";
 
 /** What was set where, and what is sent where. */
-const ROWS: readonly (readonly [what: string, set: readonly string[], from: string, to: string, sent: string | null])[] = [
+const ROWS: readonly (readonly [
+  what: string,
+  set: readonly string[],
+  from: string,
+  to: string,
+  sent: string | null,
+])[] = [
   ["a plain one", ["a=b"], HOST, HOST, "a=b"],
   ["several", ["a=b", "c=d"], HOST, HOST, "a=b; c=d"],
   ["set twice", ["a=b", "c=d", "a=e"], HOST, HOST, "a=e; c=d"],
@@ -36,7 +42,13 @@ const ROWS: readonly (readonly [what: string, set: readonly string[], from: stri
   ["longer path first", ["a=1; path=/", "a=2; path=/a"], HOST, HOST, "a=2; a=1"],
   ["secure, set in the clear", ["a=b; secure"], HOST, "https://shop.example.com/a/b", null],
   ["secure, sent in the clear", ["a=b; Secure"], "https://shop.example.com/a/b", HOST, null],
-  ["secure, over TLS", ["a=b; Secure; HttpOnly; SameSite=Lax"], "https://shop.example.com/a/b", "https://shop.example.com/a/b", "a=b"],
+  [
+    "secure, over TLS",
+    ["a=b; Secure; HttpOnly; SameSite=Lax"],
+    "https://shop.example.com/a/b",
+    "https://shop.example.com/a/b",
+    "a=b",
+  ],
   ["not yet expired", ["a=b; max-age=60"], HOST, HOST, "a=b"],
   ["taken back", ["a=b", "a=x; max-age=0"], HOST, HOST, null],
   ["taken back by date", ["a=b", "a=x; expires=Thu, 01 Jan 1970 00:00:00 GMT"], HOST, HOST, null],
@@ -57,7 +69,10 @@ for (const [what, set, from, to, sent] of ROWS) {
 
 test("a jar holds so many cookies, and forgets the oldest", () => {
   const jar = new CookieJar();
-  jar.store(new URL(HOST), Array.from({ length: COOKIES + 5 }, (_, i) => `c${i}=x`));
+  jar.store(
+    new URL(HOST),
+    Array.from({ length: COOKIES + 5 }, (_, i) => `c${i}=x`),
+  );
   const sent = jar.headerFor(new URL(HOST))!.split("; ");
   assert.equal(sent.length, COOKIES);
   assert.equal(sent[0], "c5=x");

@@ -43,7 +43,10 @@ test("those that are removed never expire, wherever in the list they stood", asy
     const queues = items.map((each) => deadlines.add(each, 5));
     // Twice is as good as once.
     for (const i of [...removed, ...removed]) queues[i]!.remove(items[i]!);
-    deadlines.add(item(() => expired.push(9)), 5);
+    deadlines.add(
+      item(() => expired.push(9)),
+      5,
+    );
     await later(30);
     assert.deepEqual(expired, [...[0, 1, 2].filter((i) => !removed.includes(i)), 9], removed.join());
   }
@@ -57,8 +60,14 @@ async function whileExpiring(): Promise<string[]> {
   const first = item(() => {
     expired.push("first");
     queue.remove(second);
-    deadlines.add(item(() => expired.push("third")), 10);
-    deadlines.add(item(() => expired.push("fourth")), 1);
+    deadlines.add(
+      item(() => expired.push("third")),
+      10,
+    );
+    deadlines.add(
+      item(() => expired.push("fourth")),
+      1,
+    );
   });
   const queue = deadlines.add(first, 10);
   deadlines.add(second, 10);
@@ -80,7 +89,10 @@ test("ever new timeouts are not remembered for ever", async () => {
     deadlines.add(each, 100_000 + i).remove(each);
   }
   let expired = false;
-  deadlines.add(item(() => (expired = true)), 1);
+  deadlines.add(
+    item(() => (expired = true)),
+    1,
+  );
   await later(50);
   assert.ok(expired);
 });

@@ -23,7 +23,12 @@ const CLIENTS: readonly (readonly [string, string, HttpOptions, (listener: Reque
   ["HTTP/1.1, pipelining", "http", { pipelining: 2 }, (listener) => createServer1({ keepAliveTimeout: 0 }, listener)],
   ["HTTP/1.1 on TLS", "https", {}, (listener) => createTlsServer({ ...credentials, keepAliveTimeout: 0 }, listener)],
   ["HTTP/2", "http", { version: 2 }, (listener) => createServer2(listener as never)],
-  ["HTTP/2 on TLS, streams", "https", { version: 2, streams: 2 }, (listener) => createSecureServer(credentials, listener as never)],
+  [
+    "HTTP/2 on TLS, streams",
+    "https",
+    { version: 2, streams: 2 },
+    (listener) => createSecureServer(credentials, listener as never),
+  ],
   ["undici", "http", { client: "undici" }, (listener) => createServer1({ keepAliveTimeout: 0 }, listener)],
 ];
 
@@ -44,12 +49,17 @@ async function pair(scheme: string, http: HttpOptions, serverOf: (listener: Requ
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const count = new OpenCount();
   const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }), count);
-  const request = requestTo(`${scheme}://localhost:${(server.address() as AddressInfo).port}`, { http, timeoutMs: 100 * SWEEP_MS });
+  const request = requestTo(`${scheme}://localhost:${(server.address() as AddressInfo).port}`, {
+    http,
+    timeoutMs: 100 * SWEEP_MS,
+  });
   const until = async (isSo: () => boolean): Promise<void> => {
     while (!isSo()) await new Promise(setImmediate);
   };
   const send = (): Promise<Exchange> =>
-    new Promise((onSettled) => driver.send(request, { onSettled, mayBegin: () => true, onHeld: () => assert.fail("held") }));
+    new Promise((onSettled) =>
+      driver.send(request, { onSettled, mayBegin: () => true, onHeld: () => assert.fail("held") }),
+    );
   const answer = (): void => {
     for (const each of held.splice(0)) each();
   };

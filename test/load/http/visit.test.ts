@@ -25,13 +25,18 @@ async function redirecting(seen: Seen[] = []) {
       const url = new URL(request.url!, "http://x");
       const to = url.searchParams.get("to");
       if (to === null) response.end("ok");
-      else response.writeHead(Number(url.pathname.slice(1)), { location: to, "set-cookie": `at${seen.length}=1; path=/` }).end("moved");
+      else
+        response
+          .writeHead(Number(url.pathname.slice(1)), { location: to, "set-cookie": `at${seen.length}=1; path=/` })
+          .end("moved");
     });
   });
   return listen(server);
 }
 
-const following = (most: number, ...origins: string[]): HttpOptions => ({ redirects: { most, origins: new Set(origins) } });
+const following = (most: number, ...origins: string[]): HttpOptions => ({
+  redirects: { most, origins: new Set(origins) },
+});
 
 describe("a redirect", () => {
   it("is an answer like any other unless it is to be followed", async () => {
@@ -56,12 +61,20 @@ describe("a redirect", () => {
       await using target = await redirecting(seen);
       using client = clientOf();
       const body = method === "GET" || method === "HEAD" ? null : "data";
-      const more: Partial<PreparedRequest> = { method, body, headers: ["content-type", "text/plain", "x-a", "1"], path: `/${status}?to=/x%3Fy` };
+      const more: Partial<PreparedRequest> = {
+        method,
+        body,
+        headers: ["content-type", "text/plain", "x-a", "1"],
+        path: `/${status}?to=/x%3Fy`,
+      };
       const exchange = await client.settle(requestTo(target.origin, { ...more, http: following(5, target.origin) }));
       assert.deepEqual([exchange.status, exchange.error], [200, null]);
       const second = seen[1]!;
       assert.deepEqual([second.method, second.url, second.headers["x-a"]], [becomes, "/x?y", "1"]);
-      assert.deepEqual([second.body, second.headers["content-type"]], becomes === method ? [body ?? "", "text/plain"] : ["", undefined]);
+      assert.deepEqual(
+        [second.body, second.headers["content-type"]],
+        becomes === method ? [body ?? "", "text/plain"] : ["", undefined],
+      );
     });
   }
 
@@ -74,7 +87,9 @@ describe("a redirect", () => {
       const paths: string[] = [];
       const moved = `HTTP/1.1 302 x\r\nlocation: ${location.toString("latin1")}\r\ncontent-length: 0\r\n\r\n`;
       await using target = await listen(
-        onRequest((socket, head, nth) => void (paths.push(head.split(" ")[1]!), socket.write(nth === 1 ? moved : OK, "latin1"))),
+        onRequest(
+          (socket, head, nth) => void (paths.push(head.split(" ")[1]!), socket.write(nth === 1 ? moved : OK, "latin1")),
+        ),
       );
       using client = clientOf();
       await client.settle(requestTo(target.origin, { http: following(1, target.origin) }));
@@ -87,11 +102,19 @@ describe("a redirect", () => {
     using client = clientOf();
     const path = `/302?to=${encodeURIComponent(`/302?to=${encodeURIComponent("/302?to=/x")}`)}`;
     const ends = [];
-    for (const most of [1, 2, 3]) ends.push((await client.settle(requestTo(target.origin, { path, http: following(most, target.origin) }))).status);
+    for (const most of [1, 2, 3])
+      ends.push((await client.settle(requestTo(target.origin, { path, http: following(most, target.origin) }))).status);
     assert.deepEqual(ends, [302, 302, 200]);
   });
 
-  for (const location of ["http://192.0.2.1/", "//192.0.2.1/", "http://127.0.0.1:1/", "ftp://127.0.0.1/", "http://[", "https://127.0.0.1/"]) {
+  for (const location of [
+    "http://192.0.2.1/",
+    "//192.0.2.1/",
+    "http://127.0.0.1:1/",
+    "ftp://127.0.0.1/",
+    "http://[",
+    "https://127.0.0.1/",
+  ]) {
     it(`to ${location}, which is no target of the plan, is an error of kind blocked, and nothing is sent there`, async () => {
       await using target = await redirecting();
       using client = clientOf({ allow: ["0.0.0.0/0"] });
@@ -105,7 +128,9 @@ describe("a redirect", () => {
     await using target = await redirecting();
     using client = clientOf();
     const path = "/302?to=http://192.0.2.1/";
-    const exchange = await client.settle(requestTo(target.origin, { path, http: following(5, target.origin, "http://192.0.2.1") }));
+    const exchange = await client.settle(
+      requestTo(target.origin, { path, http: following(5, target.origin, "http://192.0.2.1") }),
+    );
     assert.equal(exchange.error, "blocked");
   });
 
@@ -116,14 +141,24 @@ describe("a redirect", () => {
     using client = clientOf();
     const path = `/307?to=${other.origin}/x`;
     const headers = ["Authorization", "secret", "Cookie", "a=b", "x-a", "1"];
-    const exchange = await client.settle(requestTo(target.origin, { path, headers, http: following(5, target.origin, other.origin) }));
+    const exchange = await client.settle(
+      requestTo(target.origin, { path, headers, http: following(5, target.origin, other.origin) }),
+    );
     const { authorization, cookie, host } = seen[0]!.headers;
-    assert.deepEqual([authorization, cookie, host, seen[0]!.headers["x-a"]], [undefined, undefined, other.origin.slice(7), "1"]);
+    assert.deepEqual(
+      [authorization, cookie, host, seen[0]!.headers["x-a"]],
+      [undefined, undefined, other.origin.slice(7), "1"],
+    );
     const direct = await client.settle(requestTo(other.origin, { path: "/x" }));
     assert.ok(exchange.bytesSent > direct.bytesSent + 100 && exchange.bytesReceived > direct.bytesReceived + 100);
     assert.ok(exchange.startMs <= exchange.writtenMs && exchange.writtenMs <= exchange.firstByteMs);
     const { blockedMs, connectingMs, tlsMs } = exchange.setup!;
-    assert.ok(blockedMs > 0 && connectingMs > 0 && tlsMs === 0 && blockedMs + connectingMs <= exchange.writtenMs - exchange.startMs);
+    assert.ok(
+      blockedMs > 0 &&
+        connectingMs > 0 &&
+        tlsMs === 0 &&
+        blockedMs + connectingMs <= exchange.writtenMs - exchange.startMs,
+    );
   });
 
   it("is not followed when nothing more may be sent", async () => {
@@ -134,7 +169,9 @@ describe("a redirect", () => {
     let asked = 0;
     // The first question is about the first request, which had to connect.
     const mayBegin = (): boolean => asked++ === 0;
-    const { status } = await new Promise<{ status: number }>((onSettled) => client.send(request, { ...READY, mayBegin, onSettled }));
+    const { status } = await new Promise<{ status: number }>((onSettled) =>
+      client.send(request, { ...READY, mayBegin, onSettled }),
+    );
     assert.deepEqual([status, seen.length], [302, 1]);
   });
 
@@ -142,7 +179,12 @@ describe("a redirect", () => {
     await using target = await listen(answering("HTTP/1.1 302 x\r\nlocation: /\r\ncontent-length: 0\r\n\r\n"));
     using client = clientOf();
     assert.equal((await client.settle(requestTo(target.origin, { http: following(20, target.origin) }))).status, 302);
-    await using slow = await listen(onRequest((socket, _, nth) => void (nth < 3 && socket.write("HTTP/1.1 302 x\r\nlocation: /\r\ncontent-length: 0\r\n\r\n"))));
+    await using slow = await listen(
+      onRequest(
+        (socket, _, nth) =>
+          void (nth < 3 && socket.write("HTTP/1.1 302 x\r\nlocation: /\r\ncontent-length: 0\r\n\r\n")),
+      ),
+    );
     const exchange = await client.settle(requestTo(slow.origin, { timeoutMs: 200, http: following(20, slow.origin) }));
     assert.equal(exchange.error, "timeout");
     assert.ok(exchange.endMs - exchange.startMs >= 199);
@@ -159,16 +201,26 @@ describe("cookies", () => {
     await client.settle(requestTo(target.origin, more));
     await client.settle(requestTo(target.origin, { cookies, headers: ["cookie", "own=1"] }));
     await client.settle(requestTo(target.origin));
-    assert.deepEqual(seen.map(({ headers }) => headers.cookie), [undefined, "at1=1", "own=1; at1=1", undefined]);
+    assert.deepEqual(
+      seen.map(({ headers }) => headers.cookie),
+      [undefined, "at1=1", "own=1; at1=1", undefined],
+    );
   });
 
   it("reach undici's requests as well", async () => {
     const seen: Seen[] = [];
     await using target = await redirecting(seen);
     using client = clientOf();
-    const more = { path: "/302?to=/x", http: { client: "undici", ...following(5, target.origin) }, cookies: new CookieJar() } as const;
+    const more = {
+      path: "/302?to=/x",
+      http: { client: "undici", ...following(5, target.origin) },
+      cookies: new CookieJar(),
+    } as const;
     assert.equal((await client.settle(requestTo(target.origin, more))).status, 200);
-    assert.deepEqual(seen.map(({ headers }) => headers.cookie), [undefined, "at1=1"]);
+    assert.deepEqual(
+      seen.map(({ headers }) => headers.cookie),
+      [undefined, "at1=1"],
+    );
   });
 
   it("are kept for one iteration where the scenario asks for them, and redirects are followed where it asks", async () => {

@@ -10,16 +10,22 @@ import type { Exchange, HttpOptions } from "../../../node/load/driver.ts";
 import { clientOf, listen, OK, onRequest, READY, requestTo } from "./servers.ts";
 
 const CLOSING = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 2\r\n\r\nok";
-const seconds = (text: string, count: number): string => `HTTP/1.1 200 OK\r\nkeep-alive: timeout=${count}\r\ncontent-length: ${text.length}\r\n\r\n${text}`;
+const seconds = (text: string, count: number): string =>
+  `HTTP/1.1 200 OK\r\nkeep-alive: timeout=${count}\r\ncontent-length: ${text.length}\r\n\r\n${text}`;
 const statuses = (all: readonly Exchange[]): number[] => all.map(({ status }) => status);
 
 describe("a connection that the target closes while it is idle", () => {
   for (const method of ["GET", "DELETE", "POST", "PATCH"]) {
-    for (const [how, end] of [["closed", (socket: Socket) => socket.end()], ["reset", (socket: Socket) => socket.resetAndDestroy()]] as const) {
+    for (const [how, end] of [
+      ["closed", (socket: Socket) => socket.end()],
+      ["reset", (socket: Socket) => socket.resetAndDestroy()],
+    ] as const) {
       it(`${method} that crosses the news is lost when it is ${how}: what was written is never written again`, async () => {
         let seen = 0;
         // The second request on a connection is read and met with a close, as if it had come a moment too late.
-        await using target = await listen(onRequest((socket, _, nth) => void (seen++, nth === 2 ? end(socket) : socket.write(OK))));
+        await using target = await listen(
+          onRequest((socket, _, nth) => void (seen++, nth === 2 ? end(socket) : socket.write(OK))),
+        );
         using client = clientOf();
         const request = requestTo(target.origin, { method });
         const first = await client.settle(request);
@@ -56,7 +62,11 @@ describe("a connection", () => {
   for (const [what, answer, requests] of [
     ["says close", CLOSING, 1],
     ["speaks HTTP/1.0", "HTTP/1.0 200 OK\r\ncontent-length: 2\r\n\r\nok", 1],
-    ["speaks HTTP/1.0 and says keep-alive", "HTTP/1.0 200 OK\r\nconnection: Keep-Alive\r\ncontent-length: 2\r\n\r\nok", 3],
+    [
+      "speaks HTTP/1.0 and says keep-alive",
+      "HTTP/1.0 200 OK\r\nconnection: Keep-Alive\r\ncontent-length: 2\r\n\r\nok",
+      3,
+    ],
     ["says keep-alive: timeout=0", seconds("ok", 0), 1],
     ["says keep-alive: timeout=60", seconds("ok", 60), 3],
     ["answers more than it was asked", OK + OK, 1],
@@ -64,7 +74,9 @@ describe("a connection", () => {
   ] as const) {
     it(`to a target that ${what} carries ${requests} of 3 requests`, async () => {
       const counts = new Map<Socket, number>();
-      await using target = await listen(onRequest((socket) => void (counts.set(socket, (counts.get(socket) ?? 0) + 1), socket.write(answer))));
+      await using target = await listen(
+        onRequest((socket) => void (counts.set(socket, (counts.get(socket) ?? 0) + 1), socket.write(answer))),
+      );
       using client = clientOf();
       for (let i = 0; i < 3; i++) assert.equal((await client.settle(requestTo(target.origin))).body.toString(), "ok");
       assert.equal(Math.max(...counts.values()), requests);
@@ -72,7 +84,9 @@ describe("a connection", () => {
   }
 
   it("is kept after a 304 that says how long the body would be", async () => {
-    await using target = await listen(onRequest((socket) => socket.write("HTTP/1.1 304 Not Modified\r\ncontent-length: 43\r\n\r\n")));
+    await using target = await listen(
+      onRequest((socket) => socket.write("HTTP/1.1 304 Not Modified\r\ncontent-length: 43\r\n\r\n")),
+    );
     using client = clientOf();
     const all = [await client.settle(requestTo(target.origin)), await client.settle(requestTo(target.origin))];
     assert.deepEqual([statuses(all), target.connections()], [[304, 304], 1]);
@@ -80,7 +94,11 @@ describe("a connection", () => {
 
   it("on which something comes that nobody asked for is closed, and what came is no answer", async () => {
     let later: Socket | null = null;
-    await using target = await listen(onRequest((socket, head) => void (later ??= socket, socket.write(head.includes("/2") ? OK.replace("ok", "me") : OK))));
+    await using target = await listen(
+      onRequest(
+        (socket, head) => void ((later ??= socket), socket.write(head.includes("/2") ? OK.replace("ok", "me") : OK)),
+      ),
+    );
     using client = clientOf();
     await client.settle(requestTo(target.origin));
     const closed = new Promise((resolve) => later!.once("close", resolve));
@@ -90,7 +108,11 @@ describe("a connection", () => {
     assert.equal(target.connections(), 2);
   });
 
-  for (const [close, header, news] of [["keep", "keep-alive", null], ["close", "close", "end"], ["rst", "close", "ECONNRESET"]] as const) {
+  for (const [close, header, news] of [
+    ["keep", "keep-alive", null],
+    ["close", "close", "end"],
+    ["rst", "close", "ECONNRESET"],
+  ] as const) {
     it(`with close: ${close} says ${header} and ${news === null ? "stays" : `goes with ${news}`}`, async () => {
       const heads: string[] = [];
       const { promise: gone, resolve } = Promise.withResolvers<string>();
@@ -102,7 +124,8 @@ describe("a connection", () => {
       await using target = await listen(server);
       using client = clientOf();
       const http: HttpOptions = { close };
-      for (let i = 0; i < 2; i++) assert.equal((await client.settle(requestTo(target.origin, { http, step: heads }))).error, null);
+      for (let i = 0; i < 2; i++)
+        assert.equal((await client.settle(requestTo(target.origin, { http, step: heads }))).error, null);
       assert.match(heads[1]!, new RegExp(`\r\nconnection: ${header}(\r\n|$)`));
       assert.equal(target.connections(), news === null ? 1 : 2);
       if (news !== null) assert.equal(await gone, news);
@@ -115,19 +138,28 @@ describe("a connection", () => {
     server.removeAllListeners("connection");
     server.on("connection", (socket) => {
       let bytes = 0;
-      socket.on("data", (chunk: Buffer) => void ((bytes += chunk.length) > body.length && ((bytes = 0), socket.write(OK))));
+      socket.on(
+        "data",
+        (chunk: Buffer) => void ((bytes += chunk.length) > body.length && ((bytes = 0), socket.write(OK))),
+      );
     });
     await using target = await listen(server);
     using client = clientOf();
-    for (let i = 0; i < 3; i++) assert.equal((await client.settle(requestTo(target.origin, { method: "POST", body }))).status, 200);
+    for (let i = 0; i < 3; i++)
+      assert.equal((await client.settle(requestTo(target.origin, { method: "POST", body }))).status, 200);
     assert.equal(target.connections(), 1);
   });
 
   it("goes to the next address of a name if the first one refuses", async () => {
     await using target = await listen(onRequest((socket) => socket.write(OK)));
-    const addresses = [{ address: "::1", family: 6 }, { address: "127.0.0.2", family: 4 }, { address: "127.0.0.1", family: 4 }];
+    const addresses = [
+      { address: "::1", family: 6 },
+      { address: "127.0.0.2", family: 4 },
+      { address: "127.0.0.1", family: 4 },
+    ];
     using client = clientOf({ loopbackOnly: true }, (_, done) => done(null, addresses));
-    for (let i = 0; i < 2; i++) assert.equal((await client.settle(requestTo(`http://shop.test:${target.port}`))).body.toString(), "ok");
+    for (let i = 0; i < 2; i++)
+      assert.equal((await client.settle(requestTo(`http://shop.test:${target.port}`))).body.toString(), "ok");
     assert.equal(target.connections(), 1);
   });
 
@@ -163,7 +195,10 @@ it("closing the client ends what is on its way, once, and sends nothing again", 
   const reused = client.settle(requestTo(target.origin, { path: "/slow" }));
   const fresh = client.settle(requestTo(target.origin, { path: "/slow" }));
   client.close();
-  assert.deepEqual((await Promise.all([reused, fresh])).map(({ error }) => error), ["reset", "reset"]);
+  assert.deepEqual(
+    (await Promise.all([reused, fresh])).map(({ error }) => error),
+    ["reset", "reset"],
+  );
   using again = clientOf();
   assert.equal((await again.settle(requestTo(target.origin))).error, null);
   assert.ok(target.connections() <= 3);
@@ -182,12 +217,18 @@ describe("pipelining", () => {
     await using target = await listen(
       onRequest((socket, head) => {
         waiting.push([socket, head.split(" ")[1]!.slice(1)]);
-        if (waiting.length === 10) for (const [to, n] of waiting) to.write(`HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\n${n}`);
+        if (waiting.length === 10)
+          for (const [to, n] of waiting) to.write(`HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\n${n}`);
       }),
     );
     using client = clientOf();
-    const all = await Promise.all(Array.from({ length: 10 }, (_, i) => client.settle(requestTo(target.origin, { path: `/${i}`, http }))));
-    assert.deepEqual(all.map(({ body }) => body.toString()), [..."0123456789"]);
+    const all = await Promise.all(
+      Array.from({ length: 10 }, (_, i) => client.settle(requestTo(target.origin, { path: `/${i}`, http }))),
+    );
+    assert.deepEqual(
+      all.map(({ body }) => body.toString()),
+      [..."0123456789"],
+    );
     assert.equal(target.connections(), 3);
   });
 
@@ -208,36 +249,62 @@ describe("pipelining", () => {
     using client = clientOf();
     let mayBegin = true;
     const [, behind] = await Promise.all(
-      [1, 2].map(() => new Promise<Exchange>((onSettled) =>
-        client.send(requestTo(target.origin, { http }), { ...READY, onSettled: (one) => void ((mayBegin = false), onSettled(one)), mayBegin: () => mayBegin }),
-      )),
+      [1, 2].map(
+        () =>
+          new Promise<Exchange>((onSettled) =>
+            client.send(requestTo(target.origin, { http }), {
+              ...READY,
+              onSettled: (one) => void ((mayBegin = false), onSettled(one)),
+              mayBegin: () => mayBegin,
+            }),
+          ),
+      ),
     );
     assert.equal(behind!.error, "reset");
   });
 
-  for (const [what, bytes, kind] of [["closes", "HTTP/1.1 2", "reset"], ["answers garbage", "nonsense\r\n", "protocol"]] as const) {
+  for (const [what, bytes, kind] of [
+    ["closes", "HTTP/1.1 2", "reset"],
+    ["answers garbage", "nonsense\r\n", "protocol"],
+  ] as const) {
     it(`sends nothing again where the target just ${what}: it may have read all of them`, async () => {
       let seen = 0;
       await using target = await listen(onRequest((socket) => void (++seen % 3 === 0 && socket.end(bytes))));
       using client = clientOf();
       const all = await Promise.all([1, 2, 3].map(() => client.settle(requestTo(target.origin, { http }))));
-      assert.deepEqual(all.map(({ error }) => error), [kind, "reset", "reset"]);
+      assert.deepEqual(
+        all.map(({ error }) => error),
+        [kind, "reset", "reset"],
+      );
       assert.equal(seen, 3);
     });
   }
 
   it("an answer that is too large takes the connection with it", async () => {
-    await using target = await listen(onRequest((socket, _, nth) => void (nth === 2 && socket.write(`HTTP/1.1 200 OK\r\ncontent-length: 1073741825\r\n\r\n${OK}`))));
+    await using target = await listen(
+      onRequest(
+        (socket, _, nth) =>
+          void (nth === 2 && socket.write(`HTTP/1.1 200 OK\r\ncontent-length: 1073741825\r\n\r\n${OK}`)),
+      ),
+    );
     using client = clientOf();
     const all = await Promise.all([1, 2].map(() => client.settle(requestTo(target.origin, { http }))));
-    assert.deepEqual(all.map(({ error }) => error), ["too_large", "reset"]);
+    assert.deepEqual(
+      all.map(({ error }) => error),
+      ["too_large", "reset"],
+    );
   });
 
   it("one that times out leaves those behind it their answers, and nothing is put behind them any more", async () => {
     const { promise: isLate, resolve: late } = Promise.withResolvers<void>();
     let seen = 0;
     await using target = await listen(
-      onRequest((socket) => void (++seen <= 3 ? seen === 3 && isLate.then(() => socket.write(OK.replace("ok", "no") + OK + OK)) : socket.write(OK))),
+      onRequest(
+        (socket) =>
+          void (++seen <= 3
+            ? seen === 3 && isLate.then(() => socket.write(OK.replace("ok", "no") + OK + OK))
+            : socket.write(OK)),
+      ),
     );
     using client = clientOf();
     const slow = client.settle(requestTo(target.origin, { http, timeoutMs: 50 }));
@@ -246,7 +313,10 @@ describe("pipelining", () => {
     assert.equal((await client.settle(requestTo(target.origin, { http }))).status, 200);
     assert.equal(target.connections(), 2);
     late();
-    assert.deepEqual((await Promise.all(behind)).map(({ body }) => body.toString()), ["ok", "ok"]);
+    assert.deepEqual(
+      (await Promise.all(behind)).map(({ body }) => body.toString()),
+      ["ok", "ok"],
+    );
     assert.equal(seen, 4);
   });
 
@@ -254,7 +324,10 @@ describe("pipelining", () => {
     await using target = await listen(onRequest((socket, head) => void (head.includes("/good") && socket.write(OK))));
     using client = clientOf();
     const all = [50, 100, 150].map((timeoutMs) => client.settle(requestTo(target.origin, { http, timeoutMs })));
-    assert.deepEqual((await Promise.all(all)).map(({ error }) => error), ["timeout", "timeout", "timeout"]);
+    assert.deepEqual(
+      (await Promise.all(all)).map(({ error }) => error),
+      ["timeout", "timeout", "timeout"],
+    );
     assert.equal((await client.settle(requestTo(target.origin, { path: "/good", http }))).status, 200);
     assert.equal(target.connections(), 2);
   });
@@ -262,7 +335,9 @@ describe("pipelining", () => {
   it("one that is aborted behind another leaves that one its answer", async () => {
     let answer = (): void => {};
     const { promise: asked, resolve } = Promise.withResolvers<void>();
-    await using target = await listen(onRequest((socket, _, nth) => void (nth === 2 && ((answer = () => socket.write(OK + OK)), resolve()))));
+    await using target = await listen(
+      onRequest((socket, _, nth) => void (nth === 2 && ((answer = () => socket.write(OK + OK)), resolve()))),
+    );
     using client = clientOf();
     const front = client.start(requestTo(target.origin, { http }));
     const back = client.start(requestTo(target.origin, { http }));
@@ -277,16 +352,22 @@ describe("pipelining", () => {
   for (const close of ["close", "rst"] as const) {
     it(`with close: ${close} writes nothing behind a request that says so`, async () => {
       const places: number[] = [];
-      await using target = await listen(onRequest((socket, _, nth) => void (places.push(nth), setImmediate(() => socket.write(CLOSING)))));
+      await using target = await listen(
+        onRequest((socket, _, nth) => void (places.push(nth), setImmediate(() => socket.write(CLOSING)))),
+      );
       using client = clientOf();
-      const all = await Promise.all(Array.from({ length: 8 }, () => client.settle(requestTo(target.origin, { http: { ...http, close } }))));
+      const all = await Promise.all(
+        Array.from({ length: 8 }, () => client.settle(requestTo(target.origin, { http: { ...http, close } }))),
+      );
       assert.deepEqual([statuses(all), places], [new Array(8).fill(200), new Array(8).fill(1)]);
     });
   }
 
   it("puts no request that has an effect behind another, nor another behind it", async () => {
     const heads: string[] = [];
-    await using target = await listen(onRequest((socket, head) => void (heads.push(head), setImmediate(() => socket.write(OK)))));
+    await using target = await listen(
+      onRequest((socket, head) => void (heads.push(head), setImmediate(() => socket.write(OK)))),
+    );
     using client = clientOf();
     const methods = ["GET", "POST", "POST", "GET"];
     await Promise.all(methods.map((method) => client.settle(requestTo(target.origin, { method, http }))));

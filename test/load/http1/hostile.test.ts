@@ -45,7 +45,12 @@ interface Row {
   readonly more?: Partial<PreparedRequest>;
 }
 
-const row = (what: string, kind: string | null, server: () => Server, more: Partial<Row> = {}): Row => ({ what, kind, server, ...more });
+const row = (what: string, kind: string | null, server: () => Server, more: Partial<Row> = {}): Row => ({
+  what,
+  kind,
+  server,
+  ...more,
+});
 const counted = { more: { keepBody: false } };
 
 const ROWS: readonly Row[] = [
@@ -53,48 +58,92 @@ const ROWS: readonly Row[] = [
   row("resets as it is connected to", "reset", () => createServer((socket) => socket.resetAndDestroy())),
   row("closes as it is connected to", "reset", () => createServer((socket) => socket.end())),
   row("closes before it answers", "reset", () => onRequest((socket) => socket.end())),
-  row("resets in the middle of a head", "reset", () => onRequest((socket) => socket.write(HEAD, () => socket.resetAndDestroy()))),
+  row("resets in the middle of a head", "reset", () =>
+    onRequest((socket) => socket.write(HEAD, () => socket.resetAndDestroy())),
+  ),
   row("closes in the middle of a head", "reset", () => onRequest((socket) => socket.end(HEAD))),
-  row("closes in the middle of a body", "reset", () => onRequest((socket) => socket.end(`${HEAD}content-length: 9\r\n\r\nabc`))),
-  row("closes in the middle of a chunk", "reset", () => onRequest((socket) => socket.end(`${HEAD}transfer-encoding: chunked\r\n\r\n9\r\nabc`))),
-  row("closes before the last chunk", "reset", () => onRequest((socket) => socket.end(`${HEAD}transfer-encoding: chunked\r\n\r\n3\r\nabc\r\n`))),
+  row("closes in the middle of a body", "reset", () =>
+    onRequest((socket) => socket.end(`${HEAD}content-length: 9\r\n\r\nabc`)),
+  ),
+  row("closes in the middle of a chunk", "reset", () =>
+    onRequest((socket) => socket.end(`${HEAD}transfer-encoding: chunked\r\n\r\n9\r\nabc`)),
+  ),
+  row("closes before the last chunk", "reset", () =>
+    onRequest((socket) => socket.end(`${HEAD}transfer-encoding: chunked\r\n\r\n3\r\nabc\r\n`)),
+  ),
   row("never answers", "timeout", () => createServer()),
   row("stops in the middle of a head", "timeout", () => answering(`${HEAD}x: y`)),
   row("stops in the middle of a body", "timeout", () => answering(`${HEAD}content-length: 9\r\n\r\nabc`)),
   row("drips a head", "timeout", () => onRequest((socket) => drip(socket, HEAD, "x"))),
   row("drips a value", "timeout", () => onRequest((socket) => drip(socket, `${HEAD}x: `, "y"))),
-  row("drips a body", "timeout", () => onRequest((socket) => drip(socket, `${HEAD}content-length: 1000000\r\n\r\n`, "x"))),
-  row("drips chunks", "timeout", () => onRequest((socket) => drip(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk("x")))),
+  row("drips a body", "timeout", () =>
+    onRequest((socket) => drip(socket, `${HEAD}content-length: 1000000\r\n\r\n`, "x")),
+  ),
+  row("drips chunks", "timeout", () =>
+    onRequest((socket) => drip(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk("x"))),
+  ),
   row("announces 1 GB that is to be kept", "too_large", () => answering(`${HEAD}content-length: 1073741824\r\n\r\n`)),
-  row("announces 1 GB and one octet", "too_large", () => answering(`${HEAD}content-length: 1073741825\r\n\r\n`), counted),
+  row(
+    "announces 1 GB and one octet",
+    "too_large",
+    () => answering(`${HEAD}content-length: 1073741825\r\n\r\n`),
+    counted,
+  ),
   row("sends chunks without end that are to be kept", "too_large", () =>
-    onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk(MEGABYTE)))),
-  row("sends tiny chunks without end that are to be kept", "timeout", () =>
-    onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk("x").repeat(1_000))), { more: { timeoutMs: 200 } }),
+    onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk(MEGABYTE))),
+  ),
+  row(
+    "sends tiny chunks without end that are to be kept",
+    "timeout",
+    () => onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk("x").repeat(1_000))),
+    { more: { timeoutMs: 200 } },
+  ),
   // Before a gigabyte has come, on the fastest machine.
   row("sends without end", "timeout", () => onRequest((socket) => endless(socket, `${HEAD}\r\n`, MEGABYTE)), {
     more: { keepBody: false, timeoutMs: 50 },
   }),
   row("sends a field without end", "protocol", () => onRequest((socket) => endless(socket, `${HEAD}x: `, MEGABYTE))),
-  row("sends fields without end", "protocol", () => onRequest((socket) => endless(socket, HEAD, "x: y\r\n".repeat(1_000)))),
+  row("sends fields without end", "protocol", () =>
+    onRequest((socket) => endless(socket, HEAD, "x: y\r\n".repeat(1_000))),
+  ),
   row("sends a trailer without end", "protocol", () =>
-    onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n0\r\n`, "x: y\r\n".repeat(1_000)))),
+    onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n0\r\n`, "x: y\r\n".repeat(1_000))),
+  ),
   row("sends interim answers without end", "protocol", () =>
-    onRequest((socket) => endless(socket, "", "HTTP/1.1 102 Processing\r\n\r\n".repeat(1_000)))),
+    onRequest((socket) => endless(socket, "", "HTTP/1.1 102 Processing\r\n\r\n".repeat(1_000))),
+  ),
   row("sends a chunk extension without end", "protocol", () =>
-    onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n5;`, "x".repeat(1_000)))),
+    onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n5;`, "x".repeat(1_000))),
+  ),
   row("sends 10,000 fields", "protocol", () => answering(`${HEAD}${fields(10_000, 10)}content-length: 2\r\n\r\nok`)),
   row("sends 1,000 fields", null, () => answering(`${HEAD}${fields(1_000, 10)}content-length: 2\r\n\r\nok`)),
-  row("answers garbage", "protocol", () => answering(Buffer.from(Array.from({ length: 4_096 }, (_, i) => (i * 89 + 7) % 256)))),
-  row("speaks first, and something else", "protocol", () => createServer((socket) => socket.write("SSH-2.0-OpenSSH_9.6\r\n"))),
+  row("answers garbage", "protocol", () =>
+    answering(Buffer.from(Array.from({ length: 4_096 }, (_, i) => (i * 89 + 7) % 256))),
+  ),
+  row("speaks first, and something else", "protocol", () =>
+    createServer((socket) => socket.write("SSH-2.0-OpenSSH_9.6\r\n")),
+  ),
   row("flips to HTTP/2", "protocol", () => createHttp2() as unknown as Server),
-  row("flips to WebSocket", "protocol", () => answering("HTTP/1.1 101 Switching Protocols\r\nupgrade: websocket\r\nconnection: upgrade\r\n\r\n")),
+  row("flips to WebSocket", "protocol", () =>
+    answering("HTTP/1.1 101 Switching Protocols\r\nupgrade: websocket\r\nconnection: upgrade\r\n\r\n"),
+  ),
   row("flips to TLS", "protocol", () => onRequest((socket) => socket.write(Buffer.of(0x15, 3, 3, 0, 2, 2, 0x28)))),
-  row("speaks plain text where TLS is asked for", "tls", () => createServer((socket) => socket.end(OK)), { scheme: "https" }),
+  row("speaks plain text where TLS is asked for", "tls", () => createServer((socket) => socket.end(OK)), {
+    scheme: "https",
+  }),
   row("never finishes the handshake", "timeout", () => createServer(), { scheme: "https" }),
-  row("resets in the handshake", "reset", () => createServer((socket) => socket.once("data", () => socket.resetAndDestroy())), { scheme: "https" }),
-  row("speaks HTTP/2 only", "tls", () => createTls({ key: KEY, cert: CERTIFICATE, ALPNProtocols: ["h2"] }), { scheme: "https" }),
-  row("has a certificate nobody vouches for", "tls", () => createTls({ key: KEY, cert: CERTIFICATE }), { scheme: "https" }),
+  row(
+    "resets in the handshake",
+    "reset",
+    () => createServer((socket) => socket.once("data", () => socket.resetAndDestroy())),
+    { scheme: "https" },
+  ),
+  row("speaks HTTP/2 only", "tls", () => createTls({ key: KEY, cert: CERTIFICATE, ALPNProtocols: ["h2"] }), {
+    scheme: "https",
+  }),
+  row("has a certificate nobody vouches for", "tls", () => createTls({ key: KEY, cert: CERTIFICATE }), {
+    scheme: "https",
+  }),
 ];
 
 const memory = (): number => {
@@ -128,7 +177,13 @@ test("a target that refuses: refused, and the run goes on", async () => {
 });
 
 const failure = (code: string): Error => Object.assign(new Error(code), { code });
-const at = (...addresses: string[]): Resolve => (_, done) => done(null, addresses.map((address) => ({ address, family: 4 })));
+const at =
+  (...addresses: string[]): Resolve =>
+  (_, done) =>
+    done(
+      null,
+      addresses.map((address) => ({ address, family: 4 })),
+    );
 
 const NAMES: readonly (readonly [string, Resolve, string])[] = [
   ["does not exist", (_, done) => done(failure("ENOTFOUND"), []), "dns"],
@@ -164,7 +219,9 @@ test("a name that changes is checked anew for every connection: where it points 
 });
 
 test("a thousand requests at once to a target that resets them: each fails once, and the next one is answered", async () => {
-  await using target = await listen(onRequest((socket, head) => (head.includes("/good") ? socket.write(OK) : socket.resetAndDestroy())));
+  await using target = await listen(
+    onRequest((socket, head) => (head.includes("/good") ? socket.write(OK) : socket.resetAndDestroy())),
+  );
   using client = clientOf();
   const all = await Promise.all(Array.from({ length: 1_000 }, () => client.settle(requestTo(target.origin))));
   assert.deepEqual(new Set(all.map(({ error }) => error)), new Set(["reset"]));

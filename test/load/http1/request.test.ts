@@ -28,8 +28,14 @@ const SENT: readonly (readonly [Partial<PreparedRequest>, string])[] = [
   [{ headers: ["Connection", "Close"] }, "GET / HTTP/1.1\r\nhost: shop.test:8080\r\nconnection: close\r\n\r\n"],
   [{ http: { close: "rst" } }, "GET / HTTP/1.1\r\nhost: shop.test:8080\r\nconnection: close\r\n\r\n"],
   [{ method: "POST", body: "hello" }, `POST / HTTP/1.1\r\n${START}content-length: 5\r\n\r\nhello`],
-  [{ method: "POST", body: "h\u00e9\u20ac" }, `POST / HTTP/1.1\r\n${START}content-length: 6\r\n\r\nh\xc3\xa9\xe2\x82\xac`],
-  [{ method: "POST", body: "hello", headers: ["content-length", "5"] }, `POST / HTTP/1.1\r\n${START}content-length: 5\r\n\r\nhello`],
+  [
+    { method: "POST", body: "h\u00e9\u20ac" },
+    `POST / HTTP/1.1\r\n${START}content-length: 6\r\n\r\nh\xc3\xa9\xe2\x82\xac`,
+  ],
+  [
+    { method: "POST", body: "hello", headers: ["content-length", "5"] },
+    `POST / HTTP/1.1\r\n${START}content-length: 5\r\n\r\nhello`,
+  ],
   [{ method: "POST" }, `POST / HTTP/1.1\r\n${START}content-length: 0\r\n\r\n`],
   [{ method: "PUT", body: "" }, `PUT / HTTP/1.1\r\n${START}content-length: 0\r\n\r\n`],
   [{ method: "DELETE" }, `DELETE / HTTP/1.1\r\n${START}\r\n`],
@@ -96,7 +102,11 @@ describe("a request", () => {
       const again = Math.floor(round / 3) % 3;
       for (let i = 0; i <= again; i++) {
         const fresh = bytesOf(variant)!.toString("latin1");
-        assert.equal(bytesOf({ ...variant, step: steps[round % 2]! }, own)!.toString("latin1"), fresh, `round ${round}`);
+        assert.equal(
+          bytesOf({ ...variant, step: steps[round % 2]! }, own)!.toString("latin1"),
+          fresh,
+          `round ${round}`,
+        );
       }
     }
   });

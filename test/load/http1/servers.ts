@@ -62,7 +62,8 @@ export function onRequest(act: (socket: Socket, head: string, nth: number) => vo
 }
 
 export const OK = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
-export const answering = (bytes: string | Buffer): Server => onRequest((socket) => socket.write(bytes, "latin1" as never));
+export const answering = (bytes: string | Buffer): Server =>
+  onRequest((socket) => socket.write(bytes, "latin1" as never));
 
 export function requestTo(origin: string, more: Partial<PreparedRequest> = {}): PreparedRequest {
   return { method: "GET", origin, path: "/", headers: [], body: null, timeoutMs: 5_000, keepBody: true, ...more };

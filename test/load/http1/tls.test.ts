@@ -148,7 +148,10 @@ describe("over TLS", () => {
     assert.equal(second.setup, null);
     for (const exchange of [first, second]) {
       const parts = phases(exchange);
-      assert.ok(parts.every((part) => part >= 0), parts.join());
+      assert.ok(
+        parts.every((part) => part >= 0),
+        parts.join(),
+      );
       const sum = parts.reduce((a, b) => a + b, 0);
       assert.ok(Math.abs(sum - (exchange.endMs - exchange.startMs)) < 1e-6);
     }

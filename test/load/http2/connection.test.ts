@@ -49,7 +49,9 @@ describe("streams", () => {
       }),
     );
     using client = clientOf();
-    const all = await Promise.all(Array.from({ length: 25 }, () => client.settle(request2(target.origin, streams(10)))));
+    const all = await Promise.all(
+      Array.from({ length: 25 }, () => client.settle(request2(target.origin, streams(10)))),
+    );
     assert.deepEqual(kinds(all), none(25));
     assert.deepEqual([...open.values()].map(({ length }) => length).sort(), [10, 10, 5]);
     // Answers in reverse order find their requests.
@@ -79,7 +81,9 @@ describe("streams", () => {
     });
     await using target = await listen(server);
     using client = clientOf();
-    const all = await Promise.all(Array.from({ length: 10 }, () => client.settle(request2(target.origin, streams(10)))));
+    const all = await Promise.all(
+      Array.from({ length: 10 }, () => client.settle(request2(target.origin, streams(10)))),
+    );
     assert.deepEqual([kinds(all), most, target.connections()], [none(10), 2, 5]);
   });
 
@@ -87,7 +91,8 @@ describe("streams", () => {
     await using target = await listen(
       speaking({
         greeting: settings(3, 0),
-        onFrame: (peer, { type, flags }) => void (type === SETTINGS && flags === 1 && peer.frames.length < 4 && peer.send(settings(3, 1))),
+        onFrame: (peer, { type, flags }) =>
+          void (type === SETTINGS && flags === 1 && peer.frames.length < 4 && peer.send(settings(3, 1))),
         onRequest: (peer, stream) => peer.send(ok(stream)),
       }),
     );
@@ -135,11 +140,16 @@ describe("a request that nobody waits for any more", () => {
     assert.deepEqual(kinds(await Promise.all([slow, fast])), ["timeout", null]);
     assert.equal((await client.settle(request2(target.origin, streams(2)))).error, null);
     assert.equal(target.connections(), 1);
-    assert.deepEqual(peer!.frames.filter(cancelled).map(({ stream }) => stream), [1]);
+    assert.deepEqual(
+      peer!.frames.filter(cancelled).map(({ stream }) => stream),
+      [1],
+    );
   });
 
   it("at its timeout takes a connection with it of which nothing has come since", async () => {
-    await using target = await listen(speaking({ onRequest: (peer, stream, nth) => void (nth > 1 && peer.send(ok(stream))) }));
+    await using target = await listen(
+      speaking({ onRequest: (peer, stream, nth) => void (nth > 1 && peer.send(ok(stream))) }),
+    );
     using client = clientOf();
     assert.equal((await client.settle(request2(target.origin, { timeoutMs: 100 }))).error, "timeout");
     assert.equal((await client.settle(request2(target.origin))).error, null);
@@ -207,15 +217,30 @@ it("all octets of a connection are counted to its requests, and times are in ord
   // The answer to the last ping is on its way.
   while (peer!.frames.at(-1)!.type !== PING) await new Promise(setImmediate);
   const sum = (count: (exchange: Exchange) => number): number => all.reduce((total, each) => total + count(each), 0);
-  assert.equal(sum(({ bytesSent }) => bytesSent), peer!.received());
-  assert.equal(sum(({ bytesReceived }) => bytesReceived), sent);
+  assert.equal(
+    sum(({ bytesSent }) => bytesSent),
+    peer!.received(),
+  );
+  assert.equal(
+    sum(({ bytesReceived }) => bytesReceived),
+    sent,
+  );
   for (const { startMs, writtenMs, firstByteMs, endMs, setup } of all) {
     const parts = setup == null ? [] : [setup.blockedMs, setup.connectingMs, setup.tlsMs];
-    assert.ok(parts.every((part) => part >= 0), parts.join());
+    assert.ok(
+      parts.every((part) => part >= 0),
+      parts.join(),
+    );
     const times = [startMs, startMs + parts.reduce((a, b) => a + b, 0), writtenMs, firstByteMs, endMs];
-    assert.deepEqual(times.toSorted((a, b) => a - b), times);
+    assert.deepEqual(
+      times.toSorted((a, b) => a - b),
+      times,
+    );
   }
-  assert.deepEqual(all.map(({ setup }) => setup == null), [false, true, true, true, true]);
+  assert.deepEqual(
+    all.map(({ setup }) => setup == null),
+    [false, true, true, true, true],
+  );
 });
 
 describe("bodies", () => {
@@ -262,7 +287,8 @@ describe("bodies", () => {
       }),
     );
     using client = clientOf();
-    const post = () => client.settle(request2(target.origin, { ...streams(2), method: "POST", body: "x".repeat(SIZE) }));
+    const post = () =>
+      client.settle(request2(target.origin, { ...streams(2), method: "POST", body: "x".repeat(SIZE) }));
     assert.deepEqual(kinds(await Promise.all([post(), post()])), none(2));
     assert.deepEqual([came, target.connections()], [2 * SIZE, 1]);
   });
@@ -295,7 +321,8 @@ it("a connection is closed after the answer where the scenario says so, by a res
   for (const close of ["close", "rst"] as const) {
     await using target = await listen(answering((stream) => ok(stream)));
     using client = clientOf();
-    for (let i = 0; i < 3; i++) assert.equal((await client.settle(request2(target.origin, { http: { version: 2, close } }))).error, null);
+    for (let i = 0; i < 3; i++)
+      assert.equal((await client.settle(request2(target.origin, { http: { version: 2, close } }))).error, null);
     assert.equal(target.connections(), 3);
   }
 });
@@ -315,18 +342,30 @@ it("what the guard refuses is never connected to; a request that HTTP does not a
   assert.equal((await closed.settle(request2(target.origin))).error, "blocked");
   assert.equal(target.connections(), 0);
   using client = clientOf();
-  const SAD = [["x", "a\r\nb: c"], ["a b", "c"], ["transfer-encoding", "chunked"], ["te", "gzip"], ["connection", "x"], ["content-length", "5"]];
-  for (const headers of SAD) assert.equal((await client.settle(request2(target.origin, { headers }))).error, "other", headers.join());
+  const SAD = [
+    ["x", "a\r\nb: c"],
+    ["a b", "c"],
+    ["transfer-encoding", "chunked"],
+    ["te", "gzip"],
+    ["connection", "x"],
+    ["content-length", "5"],
+  ];
+  for (const headers of SAD)
+    assert.equal((await client.settle(request2(target.origin, { headers }))).error, "other", headers.join());
   assert.equal((await client.settle(request2(target.origin, { path: "/a b" }))).error, "other");
   assert.equal(asked, 0);
 });
 
 it("connections are counted when they are asked for, and counted out when they are gone", async () => {
-  await using target = await listen(speaking({ onRequest: (peer, stream) => (stream === 5 ? peer.socket.destroy() : peer.send(ok(stream))) }));
+  await using target = await listen(
+    speaking({ onRequest: (peer, stream) => (stream === 5 ? peer.socket.destroy() : peer.send(ok(stream))) }),
+  );
   const count = new OpenCount();
   const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }), count);
   const settle = (): Promise<Exchange> =>
-    new Promise((onSettled) => driver.send(request2(target.origin), { onSettled, mayBegin: () => true, onHeld: () => assert.fail("held") }));
+    new Promise((onSettled) =>
+      driver.send(request2(target.origin), { onSettled, mayBegin: () => true, onHeld: () => assert.fail("held") }),
+    );
   assert.deepEqual(kinds([await settle(), await settle(), await settle()]), [null, null, "reset"]);
   assert.deepEqual([count.made, count.open], [1, 0]);
   await settle();

@@ -5,7 +5,19 @@ import { describe, it } from "node:test";
 import { monotonicMs } from "../../../node/load/clock.ts";
 import type { Exchange } from "../../../node/load/driver.ts";
 import { clientOf, listen } from "../http1/servers.ts";
-import { answering, fieldOf, frame, goaway, ok, type Peer, PING, request2, reset, settings, speaking } from "./servers.ts";
+import {
+  answering,
+  fieldOf,
+  frame,
+  goaway,
+  ok,
+  type Peer,
+  PING,
+  request2,
+  reset,
+  settings,
+  speaking,
+} from "./servers.ts";
 
 const streams = (most: number) => ({ http: { version: 2, streams: most } }) as const;
 const kinds = (all: readonly Exchange[]): (string | null)[] => all.map(({ error }) => error);
@@ -26,7 +38,9 @@ describe("a goodbye", () => {
     );
     using client = clientOf();
     const all = await Promise.all(
-      ["/a", "/b", "/c", "/d"].map((path) => client.settle(request2(target.origin, { ...streams(4), method: "POST", body: "x", path }))),
+      ["/a", "/b", "/c", "/d"].map((path) =>
+        client.settle(request2(target.origin, { ...streams(4), method: "POST", body: "x", path })),
+      ),
     );
     assert.deepEqual(kinds(all), none(4));
     assert.deepEqual([seen.sort(), target.connections()], [["/a", "/b", "/c", "/d"], 2]);
@@ -69,7 +83,9 @@ describe("a goodbye", () => {
     );
     using client = clientOf();
     const paths = Array.from({ length: 40 }, (_, i) => `/${i}`);
-    const all = await Promise.all(paths.map((path) => client.settle(request2(target.origin, { ...streams(40), path }))));
+    const all = await Promise.all(
+      paths.map((path) => client.settle(request2(target.origin, { ...streams(40), path }))),
+    );
     assert.deepEqual(kinds(all), none(40));
     assert.deepEqual([seen.length, new Set(seen).size, target.connections()], [40, 40, 20]);
   });
@@ -89,7 +105,11 @@ describe("a goodbye", () => {
     using client = clientOf();
     let left = 500;
     const user = async (): Promise<void> => {
-      while (left-- > 0) assert.equal((await client.settle(request2(target.origin, { ...streams(8), method: "POST", body: "" }))).error, null);
+      while (left-- > 0)
+        assert.equal(
+          (await client.settle(request2(target.origin, { ...streams(8), method: "POST", body: "" }))).error,
+          null,
+        );
     };
     await Promise.all(Array.from({ length: 16 }, user));
     assert.ok(target.connections() >= 25, `${target.connections()} connections`);
@@ -107,7 +127,11 @@ it("a request that has to look for another connection and may not begin any more
   using client = clientOf();
   const first = client.settle(request2(target.origin, { ...streams(2), path: "/first" }));
   await new Promise<void>((onHeld) => {
-    client.send(request2(target.origin, { ...streams(2), path: "/second" }), { onSettled: () => assert.fail("settled"), mayBegin: () => false, onHeld });
+    client.send(request2(target.origin, { ...streams(2), path: "/second" }), {
+      onSettled: () => assert.fail("settled"),
+      mayBegin: () => false,
+      onHeld,
+    });
   });
   assert.equal((await first).error, null);
   assert.deepEqual(seen, ["/first"]);
@@ -128,7 +152,11 @@ it("a request that the target gives back when nothing may begin any more fails, 
   using client = clientOf();
   let isOpen = true;
   const held = new Promise<Exchange>((onSettled) => {
-    client.send(request2(target.origin, { path: "/hold" }), { onSettled, mayBegin: () => isOpen, onHeld: () => assert.fail("held") });
+    client.send(request2(target.origin, { path: "/hold" }), {
+      onSettled,
+      mayBegin: () => isOpen,
+      onHeld: () => assert.fail("held"),
+    });
   });
   assert.equal((await client.settle(request2(target.origin, { path: "/other" }))).error, null);
   isOpen = false;
@@ -178,7 +206,9 @@ describe("a connection that is lost", () => {
 
   it("takes every stream on it, each of them once, and the next request has another", async () => {
     await using target = await listen(
-      speaking({ onRequest: (peer, stream, nth) => (nth === 8 ? peer.socket.destroy() : nth > 8 && peer.send(ok(stream))) }),
+      speaking({
+        onRequest: (peer, stream, nth) => (nth === 8 ? peer.socket.destroy() : nth > 8 && peer.send(ok(stream))),
+      }),
     );
     using client = clientOf();
     const all = await Promise.all(Array.from({ length: 8 }, () => client.settle(request2(target.origin, streams(8)))));
@@ -187,18 +217,25 @@ describe("a connection that is lost", () => {
   });
 
   it("after the answer to the first of two that came together leaves the second its own", async () => {
-    await using target = await listen(speaking({ onRequest: (peer, stream, nth) => void (nth > 1 && peer.send(ok(stream))) }));
+    await using target = await listen(
+      speaking({ onRequest: (peer, stream, nth) => void (nth > 1 && peer.send(ok(stream))) }),
+    );
     using client = clientOf();
-    const closing = (timeoutMs: number) => request2(target.origin, { timeoutMs, http: { version: 2, streams: 2, close: "close" } });
+    const closing = (timeoutMs: number) =>
+      request2(target.origin, { timeoutMs, http: { version: 2, streams: 2, close: "close" } });
     const all = await Promise.all([client.settle(closing(300)), client.settle(closing(5_000))]);
     assert.deepEqual([kinds(all), target.connections()], [["timeout", null], 2]);
     assert.ok(all[1]!.endMs < all[0]!.endMs);
   });
 
   it("a thousand resets at once: each request fails once, and the next is answered", async () => {
-    await using target = await listen(speaking({ onRequest: (peer, stream, nth) => peer.send(nth > 1_000 ? ok(stream) : reset(stream, 8)) }));
+    await using target = await listen(
+      speaking({ onRequest: (peer, stream, nth) => peer.send(nth > 1_000 ? ok(stream) : reset(stream, 8)) }),
+    );
     using client = clientOf();
-    const all = await Promise.all(Array.from({ length: 1_000 }, () => client.settle(request2(target.origin, streams(100)))));
+    const all = await Promise.all(
+      Array.from({ length: 1_000 }, () => client.settle(request2(target.origin, streams(100)))),
+    );
     assert.deepEqual(new Set(kinds(all)), new Set(["reset"]));
     assert.equal((await client.settle(request2(target.origin, streams(100)))).error, null);
     assert.equal(target.connections(), 10);

@@ -83,7 +83,13 @@ function read(bytes: Buffer, cuts: readonly number[]): string[] {
 
 it("all at once, octet by octet, and cut anywhere in two", () => {
   assert.deepEqual(read(FRAMES, []), TOLD);
-  assert.deepEqual(read(FRAMES, Array.from({ length: FRAMES.length - 1 }, (_, i) => i + 1)), TOLD);
+  assert.deepEqual(
+    read(
+      FRAMES,
+      Array.from({ length: FRAMES.length - 1 }, (_, i) => i + 1),
+    ),
+    TOLD,
+  );
   for (let at = 1; at < 200; at++) assert.deepEqual(read(FRAMES, [at]), TOLD, `cut at ${at}`);
 });
 

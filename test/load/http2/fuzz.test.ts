@@ -3,13 +3,34 @@
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { createServer as createHttp1 } from "node:http";
-import { createServer as createHttp2, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
+import {
+  createServer as createHttp2,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  type ServerHttp2Session,
+  type ServerHttp2Stream,
+} from "node:http2";
 import type { Server } from "node:net";
 import { it } from "node:test";
 import type { Exchange, PreparedRequest } from "../../../node/load/driver.ts";
 import { Random } from "../../support/random.ts";
 import { clientOf, listen, requestTo } from "../http1/servers.ts";
-import { answering, data, END_HEADERS, frame, goaway, head, HEADERS, ok, PING, request2, reset, settings, u32, WINDOW_UPDATE } from "./servers.ts";
+import {
+  answering,
+  data,
+  END_HEADERS,
+  frame,
+  goaway,
+  head,
+  HEADERS,
+  ok,
+  PING,
+  request2,
+  reset,
+  settings,
+  u32,
+  WINDOW_UPDATE,
+} from "./servers.ts";
 
 const ASKED = 400;
 const TEXT = " !#$%&'()*+,-./0123456789:;<=>?@ABCDEFGHIJKLMNOPQRSTUVWXYZ[\\]^_`abcdefghijklmnopqrstuvwxyz{|}~";
@@ -42,9 +63,20 @@ function wishOf(random: Random): Wish {
 const digestOf = (text: string): string => `${text.length} ${createHash("sha1").update(text).digest("hex")}`;
 
 /** What a target does with a request, over whichever protocol. */
-function grant(wishes: ReadonlyMap<string, Wish>, path: string, method: string, headers: IncomingHttpHeaders, body: string) {
+function grant(
+  wishes: ReadonlyMap<string, Wish>,
+  path: string,
+  method: string,
+  headers: IncomingHttpHeaders,
+  body: string,
+) {
   const wish = wishes.get(path)!;
-  const echo = JSON.stringify({ method, path, body: digestOf(body), field: Buffer.from(String(headers["x-asked"]), "latin1").toString("hex") });
+  const echo = JSON.stringify({
+    method,
+    path,
+    body: digestOf(body),
+    field: Buffer.from(String(headers["x-asked"]), "latin1").toString("hex"),
+  });
   const sent: OutgoingHttpHeaders = { ...wish.fields, "x-echo": Buffer.from(echo).toString("base64") };
   if (wish.isLengthSaid) sent["content-length"] = String(wish.body.length);
   return { status: wish.status, sent, body: wish.body };
@@ -83,7 +115,13 @@ function older(wishes: ReadonlyMap<string, Wish>): Server {
 /** What two clients must agree on. */
 function outcomeOf(exchange: Exchange, names: Iterable<string>): object {
   const fields = Object.fromEntries([...names].map((name) => [name, exchange.header(name)]));
-  return { error: exchange.error, status: exchange.status, body: digestOf(exchange.body.toString("latin1")), fields, asked: exchange.header("x-echo") };
+  return {
+    error: exchange.error,
+    status: exchange.status,
+    body: digestOf(exchange.body.toString("latin1")),
+    fields,
+    asked: exchange.header("x-echo"),
+  };
 }
 
 it(`${ASKED} random requests to node:http2 come back as it answered them, and as HTTP/1.1 says`, async () => {
@@ -93,7 +131,10 @@ it(`${ASKED} random requests to node:http2 come back as it answered them, and as
   for (let i = 0; i < ASKED; i++) {
     const method = random.pick(["GET", "GET", "POST", "PUT", "DELETE", "HEAD"]);
     const path = `/${i}?${encodeURIComponent(textOf(random, 200))}`;
-    const body = method === "POST" || method === "PUT" ? "r".repeat(random.pick([0, 1, 1_000, 20_000, random.integer(0, 150_000)])) : null;
+    const body =
+      method === "POST" || method === "PUT"
+        ? "r".repeat(random.pick([0, 1, 1_000, 20_000, random.integer(0, 150_000)]))
+        : null;
     wishes.set(path, wishOf(random));
     requests.push({ method, path, body, headers: ["x-asked", textOf(random, 300, MORE_TEXT)], timeoutMs: 20_000 });
   }
@@ -109,7 +150,10 @@ it(`${ASKED} random requests to node:http2 come back as it answered them, and as
     ]);
     const names = Object.keys(wish.fields);
     assert.deepEqual(outcomeOf(two, names), outcomeOf(other, names));
-    assert.deepEqual([two.error, two.status, two.body.length], [null, wish.status, one.method === "HEAD" ? 0 : wish.body.length]);
+    assert.deepEqual(
+      [two.error, two.status, two.body.length],
+      [null, wish.status, one.method === "HEAD" ? 0 : wish.body.length],
+    );
     for (const name of names) assert.equal(two.header(name), wish.fields[name]);
   };
   for (let i = 0; i < ASKED; i += 40) await Promise.all(requests.slice(i, i + 40).map(settle));
@@ -138,9 +182,11 @@ it("whatever frames are changed, put in another order and cut, every request end
   await using target = await listen(
     answering((stream) => {
       const parts: Buffer[] = [];
-      for (let left = random.integer(1, 8); left > 0; left--) parts.push(random.pick(SENSIBLE)(random.pick([stream, stream, stream, 1, 0, stream + 2])));
+      for (let left = random.integer(1, 8); left > 0; left--)
+        parts.push(random.pick(SENSIBLE)(random.pick([stream, stream, stream, 1, 0, stream + 2])));
       const bytes = Buffer.concat(parts);
-      for (let left = random.pick([0, 0, 1, 3]); left > 0; left--) bytes[random.integer(0, bytes.length - 1)] = random.integer(0, 255);
+      for (let left = random.pick([0, 0, 1, 3]); left > 0; left--)
+        bytes[random.integer(0, bytes.length - 1)] = random.integer(0, 255);
       return bytes.subarray(0, random.pick([bytes.length, bytes.length, random.integer(1, bytes.length)]));
     }),
   );
@@ -150,9 +196,18 @@ it("whatever frames are changed, put in another order and cut, every request end
     for (let i = 0; i < 60; i++) {
       let ended = 0;
       const body = random.pick([null, "x".repeat(1_000)]);
-      const request = request2(target.origin, { method: body === null ? "GET" : "POST", body, timeoutMs: 60, http: { version: 2, streams: random.pick([1, 4]) } });
+      const request = request2(target.origin, {
+        method: body === null ? "GET" : "POST",
+        body,
+        timeoutMs: 60,
+        http: { version: 2, streams: random.pick([1, 4]) },
+      });
       const { error, endMs, startMs } = await new Promise<Exchange>((resolve) => {
-        client.send(request, { mayBegin: () => true, onHeld: () => assert.fail("held"), onSettled: (exchange) => void (ended++, resolve(exchange)) });
+        client.send(request, {
+          mayBegin: () => true,
+          onHeld: () => assert.fail("held"),
+          onSettled: (exchange) => void (ended++, resolve(exchange)),
+        });
       });
       errors.add(error);
       assert.equal(ended, 1);
@@ -162,5 +217,8 @@ it("whatever frames are changed, put in another order and cut, every request end
     }
   };
   await Promise.all(Array.from({ length: 20 }, user));
-  assert.ok(errors.has(null) && errors.has("protocol") && errors.has("reset") && errors.has("timeout"), [...errors].join());
+  assert.ok(
+    errors.has(null) && errors.has("protocol") && errors.has("reset") && errors.has("timeout"),
+    [...errors].join(),
+  );
 });

@@ -53,7 +53,10 @@ function endless(socket: Socket, start: Buffer, piece: Buffer): void {
 }
 
 /** Says this without end, when a request has come. */
-const flooding = (piece: (stream: number) => Buffer, start: (stream: number) => Buffer = () => Buffer.alloc(0)): Server =>
+const flooding = (
+  piece: (stream: number) => Buffer,
+  start: (stream: number) => Buffer = () => Buffer.alloc(0),
+): Server =>
   speaking({
     onRequest: ({ socket }, stream) => {
       const one = piece(stream);
@@ -79,7 +82,8 @@ function pouring(): Server {
   }
 }
 
-const fields = (count: number): readonly string[] => Array.from({ length: count }, (_, i) => [`x-${i}`, "y".repeat(10)]).flat();
+const fields = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, i) => [`x-${i}`, "y".repeat(10)]).flat();
 /** A long head in as many frames as it takes. */
 function longHead(stream: number, count: number): Buffer {
   const bytes = block(":status", "200", ...fields(count));
@@ -100,14 +104,20 @@ interface Row {
   readonly more?: Partial<PreparedRequest>;
 }
 
-const row = (what: string, kind: string | null, server: () => Server, more: Partial<Row> = {}): Row => ({ what, kind, server, ...more });
+const row = (what: string, kind: string | null, server: () => Server, more: Partial<Row> = {}): Row => ({
+  what,
+  kind,
+  server,
+  ...more,
+});
 const says = (what: string, kind: string | null, answer: (stream: number) => Buffer, more: Partial<Row> = {}): Row =>
   row(what, kind, () => answering(answer), more);
 const greets = (what: string, kind: string | null, greeting: Buffer, more: Partial<Row> = {}): Row =>
   row(what, kind, () => answering((stream) => ok(stream), greeting), more);
 const counted = { more: { keepBody: false } };
 const posting = { more: { method: "POST", body: "x".repeat(200_000) } };
-const statused = (stream: number, flags: number, ...all: readonly string[]): Buffer => frame(HEADERS, flags, stream, block(...all));
+const statused = (stream: number, flags: number, ...all: readonly string[]): Buffer =>
+  frame(HEADERS, flags, stream, block(...all));
 const WHOLE = END_HEADERS | END_STREAM;
 
 const CONNECTIONS: readonly Row[] = [
@@ -115,11 +125,16 @@ const CONNECTIONS: readonly Row[] = [
   row("closes as it is connected to", "reset", () => createServer((socket) => socket.end())),
   row("never says anything", "timeout", () => createServer()),
   row("never answers", "timeout", () => speaking({})),
-  row("resets when the request has come", "reset", () => speaking({ onRequest: ({ socket }) => socket.resetAndDestroy() })),
+  row("resets when the request has come", "reset", () =>
+    speaking({ onRequest: ({ socket }) => socket.resetAndDestroy() }),
+  ),
   row("closes when the request has come", "reset", () => speaking({ onRequest: ({ socket }) => socket.end() })),
-  row("closes in the middle of a frame", "reset", () => speaking({ onRequest: ({ socket }, stream) => socket.end(ok(stream).subarray(0, 12)) })),
+  row("closes in the middle of a frame", "reset", () =>
+    speaking({ onRequest: ({ socket }, stream) => socket.end(ok(stream).subarray(0, 12)) }),
+  ),
   row("closes in the middle of a body", "reset", () =>
-    speaking({ onRequest: ({ socket }, stream) => socket.end(Buffer.concat([head(stream), data(stream, "abc", 0)])) })),
+    speaking({ onRequest: ({ socket }, stream) => socket.end(Buffer.concat([head(stream), data(stream, "abc", 0)])) }),
+  ),
   says("stops in the middle of a frame", "timeout", (stream) => ok(stream).subarray(0, 12)),
   says("stops in the middle of a body", "timeout", (stream) => Buffer.concat([head(stream), data(stream, "abc", 0)])),
   greets("greets with garbage", "protocol", Buffer.from(Array.from({ length: 4_096 }, (_, i) => (i * 89 + 7) % 256))),
@@ -127,12 +142,24 @@ const CONNECTIONS: readonly Row[] = [
   greets("does not begin with settings", "protocol", frame(PING, 0, 0, "12345678")),
   greets("acknowledges settings before it has said its own", "protocol", frame(SETTINGS, 1, 0)),
   row("flips to HTTP/1.1", "version", () => answering1("HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\n")),
-  row("flips to HTTP/1.1 at once", "version", () => createServer((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"))),
+  row("flips to HTTP/1.1 at once", "version", () =>
+    createServer((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n")),
+  ),
   row("flips to TLS", "protocol", () => onRequest((socket) => socket.write(Buffer.of(0x15, 3, 3, 0, 2, 2, 0x28)))),
   says("answers garbage", "protocol", () => Buffer.from(Array.from({ length: 4_096 }, (_, i) => (i * 89 + 7) % 256))),
-  row("speaks plain text where TLS is asked for", "tls", () => createServer((socket) => socket.end("HTTP/1.1 200 OK\r\n\r\n")), { scheme: "https" }),
+  row(
+    "speaks plain text where TLS is asked for",
+    "tls",
+    () => createServer((socket) => socket.end("HTTP/1.1 200 OK\r\n\r\n")),
+    { scheme: "https" },
+  ),
   row("never finishes the handshake", "timeout", () => createServer(), { scheme: "https" }),
-  row("has a certificate nobody vouches for", "tls", () => createTls({ key: KEY, cert: CERTIFICATE, ALPNProtocols: ["h2"] }), { scheme: "https" }),
+  row(
+    "has a certificate nobody vouches for",
+    "tls",
+    () => createTls({ key: KEY, cert: CERTIFICATE, ALPNProtocols: ["h2"] }),
+    { scheme: "https" },
+  ),
 ];
 
 const ANSWERS: readonly Row[] = [
@@ -140,28 +167,49 @@ const ANSWERS: readonly Row[] = [
   says("has a status that is none", "protocol", (stream) => statused(stream, WHOLE, ":status", "20x")),
   says("has two statuses", "protocol", (stream) => statused(stream, WHOLE, ":status", "200", ":status", "200")),
   says("says its status after a field", "protocol", (stream) => statused(stream, WHOLE, "x", "y", ":status", "200")),
-  says("has a field that only requests have", "protocol", (stream) => statused(stream, WHOLE, ":status", "200", ":path", "/")),
+  says("has a field that only requests have", "protocol", (stream) =>
+    statused(stream, WHOLE, ":status", "200", ":path", "/"),
+  ),
   says("has a name in capitals", "protocol", (stream) => head(stream, WHOLE, "X", "y")),
   says("has a name with a space", "protocol", (stream) => head(stream, WHOLE, "x y", "z")),
   says("has a line break in a value", "protocol", (stream) => head(stream, WHOLE, "x", "a\r\nb: c")),
-  says("has a field of HTTP/1.1's connections", "protocol", (stream) => head(stream, WHOLE, "transfer-encoding", "chunked")),
+  says("has a field of HTTP/1.1's connections", "protocol", (stream) =>
+    head(stream, WHOLE, "transfer-encoding", "chunked"),
+  ),
   says("switches protocols", "protocol", (stream) => statused(stream, END_HEADERS, ":status", "101")),
   says("ends with an interim answer", "protocol", (stream) => statused(stream, WHOLE, ":status", "103")),
   says("has two lengths", "protocol", (stream) => head(stream, WHOLE, "content-length", "0", "content-length", "1")),
   says("has a length that is none", "protocol", (stream) => head(stream, WHOLE, "content-length", "-1")),
-  says("is longer than it says", "protocol", (stream) => Buffer.concat([head(stream, END_HEADERS, "content-length", "1"), data(stream, "ok")])),
-  says("is longer than it says, and has no end", "protocol", (stream) => Buffer.concat([head(stream, END_HEADERS, "content-length", "1"), data(stream, "ok", 0)])),
-  says("is shorter than it says", "protocol", (stream) => Buffer.concat([head(stream, END_HEADERS, "content-length", "3"), data(stream, "ok")])),
+  says("is longer than it says", "protocol", (stream) =>
+    Buffer.concat([head(stream, END_HEADERS, "content-length", "1"), data(stream, "ok")]),
+  ),
+  says("is longer than it says, and has no end", "protocol", (stream) =>
+    Buffer.concat([head(stream, END_HEADERS, "content-length", "1"), data(stream, "ok", 0)]),
+  ),
+  says("is shorter than it says", "protocol", (stream) =>
+    Buffer.concat([head(stream, END_HEADERS, "content-length", "3"), data(stream, "ok")]),
+  ),
   says("is data without a head", "protocol", (stream) => data(stream, "ok")),
-  says("has a body with a status that has none", "protocol", (stream) => Buffer.concat([statused(stream, END_HEADERS, ":status", "204"), data(stream, "ok")])),
+  says("has a body with a status that has none", "protocol", (stream) =>
+    Buffer.concat([statused(stream, END_HEADERS, ":status", "204"), data(stream, "ok")]),
+  ),
   says("has a body where HEAD was asked", "protocol", (stream) => ok(stream), { more: { method: "HEAD" } }),
-  says("has a trailer with a status", "protocol", (stream) => Buffer.concat([head(stream), statused(stream, WHOLE, ":status", "200")])),
+  says("has a trailer with a status", "protocol", (stream) =>
+    Buffer.concat([head(stream), statused(stream, WHOLE, ":status", "200")]),
+  ),
   says("has a second head", "protocol", (stream) => Buffer.concat([head(stream), head(stream)])),
   says("has 1,000 fields", null, (stream) => longHead(stream, 1_000)),
   says("has 10,000 fields", "protocol", (stream) => longHead(stream, 10_000)),
   says("refers to tables that are empty", "protocol", (stream) => frame(HEADERS, WHOLE, stream, [0x88, 0xbe])),
-  says("announces 1 GB that is to be kept", "too_large", (stream) => head(stream, END_HEADERS, "content-length", "1073741824")),
-  says("announces 1 GB and one octet", "too_large", (stream) => head(stream, END_HEADERS, "content-length", "1073741825"), counted),
+  says("announces 1 GB that is to be kept", "too_large", (stream) =>
+    head(stream, END_HEADERS, "content-length", "1073741824"),
+  ),
+  says(
+    "announces 1 GB and one octet",
+    "too_large",
+    (stream) => head(stream, END_HEADERS, "content-length", "1073741825"),
+    counted,
+  ),
   row("sends 1 GB that is to be kept", "too_large", () => pouring()),
   row("sends 1 GB that is counted", "timeout", () => pouring(), counted),
   says("is refused", "refused", (stream) => reset(stream, 7)),
@@ -174,7 +222,9 @@ const ANSWERS: readonly Row[] = [
 ];
 
 const FRAMES: readonly Row[] = [
-  says("a push", "protocol", (stream) => frame(PUSH_PROMISE, END_HEADERS, stream, Buffer.concat([u32(2), block(":path", "/")]))),
+  says("a push", "protocol", (stream) =>
+    frame(PUSH_PROMISE, END_HEADERS, stream, Buffer.concat([u32(2), block(":path", "/")])),
+  ),
   says("a frame too long", "protocol", (stream) => frame(DATA, 0, stream, Buffer.alloc(16_385))),
   says("data on no stream", "protocol", () => data(0, "ok")),
   says("data on a stream that was not opened", "protocol", () => data(99, "ok")),
@@ -197,25 +247,56 @@ const FRAMES: readonly Row[] = [
   says("a window too wide", "protocol", () => frame(WINDOW_UPDATE, 0, 0, u32(0x7fff_ffff))),
   says("a stream's window too wide", "protocol", (stream) => frame(WINDOW_UPDATE, 0, stream, u32(0x7fff_ffff))),
   says("a goodbye of the wrong length", "protocol", () => frame(7, 0, 0, "1234567")),
-  says("a head that goes on with something else", "protocol", (stream) => Buffer.concat([frame(HEADERS, 0, stream, [0x88]), frame(PING, 0, 0, "12345678")])),
+  says("a head that goes on with something else", "protocol", (stream) =>
+    Buffer.concat([frame(HEADERS, 0, stream, [0x88]), frame(PING, 0, 0, "12345678")]),
+  ),
   says("a continuation of nothing", "protocol", (stream) => frame(CONTINUATION, END_HEADERS, stream, [0x88])),
   says("a head of padding only", "protocol", (stream) => frame(HEADERS, WHOLE | 8, stream, [9, 0x88])),
   says("a goodbye in anger, and is silent", "timeout", (stream) => goaway(stream, 1)),
-  row("a goodbye in anger, and closes", "protocol", () => speaking({ onRequest: ({ socket }, stream) => socket.end(goaway(stream, 1)) })),
-  row("data without end, whatever the windows", "too_large", () => flooding((stream) => data(stream, Buffer.alloc(16_384), 0), (stream) => head(stream))),
+  row("a goodbye in anger, and closes", "protocol", () =>
+    speaking({ onRequest: ({ socket }, stream) => socket.end(goaway(stream, 1)) }),
+  ),
+  row("data without end, whatever the windows", "too_large", () =>
+    flooding(
+      (stream) => data(stream, Buffer.alloc(16_384), 0),
+      (stream) => head(stream),
+    ),
+  ),
   row("settings without end", "protocol", () => flooding(() => settings(4, 70_000))),
   row("pings without end", "protocol", () => flooding(() => frame(PING, 0, 0, "12345678"))),
   row("resets without end", "reset", () => flooding((stream) => reset(stream, 8))),
-  row("empty data without end", "protocol", () => flooding((stream) => data(stream, "", 0), (stream) => head(stream))),
+  row("empty data without end", "protocol", () =>
+    flooding(
+      (stream) => data(stream, "", 0),
+      (stream) => head(stream),
+    ),
+  ),
   row("priorities without end", "protocol", () => flooding((stream) => frame(PRIORITY, 0, stream, [0, 0, 0, 0, 0]))),
   row("windows without end", "protocol", () => flooding(() => frame(WINDOW_UPDATE, 0, 0, u32(1)))),
-  row("interim answers without end", "protocol", () => flooding((stream) => statused(stream, END_HEADERS, ":status", "103"))),
-  row("continuations without end", "protocol", () => flooding((stream) => frame(CONTINUATION, 0, stream, Buffer.alloc(1_000)), (stream) => frame(HEADERS, 0, stream))),
-  row("empty continuations without end", "protocol", () => flooding((stream) => frame(CONTINUATION, 0, stream), (stream) => frame(HEADERS, 0, stream))),
+  row("interim answers without end", "protocol", () =>
+    flooding((stream) => statused(stream, END_HEADERS, ":status", "103")),
+  ),
+  row("continuations without end", "protocol", () =>
+    flooding(
+      (stream) => frame(CONTINUATION, 0, stream, Buffer.alloc(1_000)),
+      (stream) => frame(HEADERS, 0, stream),
+    ),
+  ),
+  row("empty continuations without end", "protocol", () =>
+    flooding(
+      (stream) => frame(CONTINUATION, 0, stream),
+      (stream) => frame(HEADERS, 0, stream),
+    ),
+  ),
   greets("no stream at all", "timeout", settings(3, 0)),
   greets("one stream at a time", null, settings(3, 1)),
   row("a window that never opens", "timeout", () => speaking({ greeting: settings(4, 0) }), posting),
-  row("a request that is never taken", "timeout", () => speaking({ onRequest: ({ socket }) => socket.pause() }), posting),
+  row(
+    "a request that is never taken",
+    "timeout",
+    () => speaking({ onRequest: ({ socket }) => socket.pause() }),
+    posting,
+  ),
 ];
 
 const memory = (): number => {
@@ -228,7 +309,9 @@ async function judge(server: Server, { kind, scheme, more }: Row): Promise<void>
   await using good = await listen(answering((stream) => ok(stream)));
   using client = clientOf();
   const before = memory();
-  const exchange = await client.settle(request2(target.origin, { timeoutMs: kind === "timeout" ? TIMEOUT_MS : PATIENCE_MS, ...more }));
+  const exchange = await client.settle(
+    request2(target.origin, { timeoutMs: kind === "timeout" ? TIMEOUT_MS : PATIENCE_MS, ...more }),
+  );
   const grown = memory() - before;
   assert.equal(exchange.error, kind);
   assert.ok(exchange.endMs >= exchange.startMs + (kind === "timeout" ? TIMEOUT_MS : 0));
@@ -236,7 +319,8 @@ async function judge(server: Server, { kind, scheme, more }: Row): Promise<void>
   assert.equal((await client.settle(request2(good.origin))).body.toString(), "ok");
 }
 
-const name = (what: string, kind: string | null): string => `${what}: ${kind ?? "no error"}, memory is bounded, the run goes on`;
+const name = (what: string, kind: string | null): string =>
+  `${what}: ${kind ?? "no error"}, memory is bounded, the run goes on`;
 
 for (const each of CONNECTIONS) test(name(`a target that ${each.what}`, each.kind), () => judge(each.server(), each));
 for (const each of ANSWERS) test(name(`an answer that ${each.what}`, each.kind), () => judge(each.server(), each));
@@ -252,7 +336,13 @@ test("a target that refuses: refused, and the run goes on", async () => {
   assert.equal((await client.settle(request2(good.origin))).error, null);
 });
 
-const at = (...addresses: string[]): Resolve => (_, done) => done(null, addresses.map((address) => ({ address, family: 4 })));
+const at =
+  (...addresses: string[]): Resolve =>
+  (_, done) =>
+    done(
+      null,
+      addresses.map((address) => ({ address, family: 4 })),
+    );
 const NAMES: readonly (readonly [string, Resolve, string])[] = [
   ["does not exist", (_, done) => done(Object.assign(new Error("ENOTFOUND"), { code: "ENOTFOUND" }), []), "dns"],
   ["has no address", at(), "dns"],

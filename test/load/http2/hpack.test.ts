@@ -19,11 +19,26 @@ function decodeAll(blocks: readonly string[]): (string[] | null)[] {
 
 const FIRST = [":method", "GET", ":scheme", "http", ":path", "/", ":authority", "www.example.com"];
 const SECOND = [...FIRST, "cache-control", "no-cache"];
-const THIRD = [":method", "GET", ":scheme", "https", ":path", "/index.html", ":authority", "www.example.com", "custom-key", "custom-value"];
+const THIRD = [
+  ":method",
+  "GET",
+  ":scheme",
+  "https",
+  ":path",
+  "/index.html",
+  ":authority",
+  "www.example.com",
+  "custom-key",
+  "custom-value",
+];
 
 /** Appendix C of RFC 7541, those with a default table. */
 const EXAMPLES: readonly (readonly [string, readonly string[], readonly (readonly string[])[]])[] = [
-  ["C.2.1 literal with indexing", ["400a 6375 7374 6f6d 2d6b 6579 0d63 7573 746f 6d2d 6865 6164 6572"], [["custom-key", "custom-header"]]],
+  [
+    "C.2.1 literal with indexing",
+    ["400a 6375 7374 6f6d 2d6b 6579 0d63 7573 746f 6d2d 6865 6164 6572"],
+    [["custom-key", "custom-header"]],
+  ],
   ["C.2.2 literal without indexing", ["040c 2f73 616d 706c 652f 7061 7468"], [[":path", "/sample/path"]]],
   ["C.2.3 literal never indexed", ["1008 7061 7373 776f 7264 0673 6563 7265 74"], [["password", "secret"]]],
   ["C.2.4 indexed", ["82"], [[":method", "GET"]]],
@@ -38,18 +53,50 @@ const EXAMPLES: readonly (readonly [string, readonly string[], readonly (readonl
   ],
   [
     "C.4 requests in Huffman code",
-    ["8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff", "8286 84be 5886 a8eb 1064 9cbf", "8287 85bf 4088 25a8 49e9 5ba9 7d7f 8925 a849 e95b b8e8 b4bf"],
+    [
+      "8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff",
+      "8286 84be 5886 a8eb 1064 9cbf",
+      "8287 85bf 4088 25a8 49e9 5ba9 7d7f 8925 a849 e95b b8e8 b4bf",
+    ],
     [FIRST, SECOND, THIRD],
   ],
 ];
 
 /** C.5 and C.6: a table of 256 octets, which we never ask for, is asked for by a size update. */
 const ANSWERS = [
-  [":status", "302", "cache-control", "private", "date", "Mon, 21 Oct 2013 20:13:21 GMT", "location", "https://www.example.com"],
-  [":status", "307", "cache-control", "private", "date", "Mon, 21 Oct 2013 20:13:21 GMT", "location", "https://www.example.com"],
   [
-    ":status", "200", "cache-control", "private", "date", "Mon, 21 Oct 2013 20:13:22 GMT", "location", "https://www.example.com",
-    "content-encoding", "gzip", "set-cookie", "foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1",
+    ":status",
+    "302",
+    "cache-control",
+    "private",
+    "date",
+    "Mon, 21 Oct 2013 20:13:21 GMT",
+    "location",
+    "https://www.example.com",
+  ],
+  [
+    ":status",
+    "307",
+    "cache-control",
+    "private",
+    "date",
+    "Mon, 21 Oct 2013 20:13:21 GMT",
+    "location",
+    "https://www.example.com",
+  ],
+  [
+    ":status",
+    "200",
+    "cache-control",
+    "private",
+    "date",
+    "Mon, 21 Oct 2013 20:13:22 GMT",
+    "location",
+    "https://www.example.com",
+    "content-encoding",
+    "gzip",
+    "set-cookie",
+    "foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1",
   ],
 ];
 const SMALL_TABLE = "3fe101";
@@ -126,13 +173,28 @@ it("of many entries the newest that fit are kept", () => {
   // Each takes 4 + 1 + 32 octets of 4096.
   const kept = Math.floor(4096 / 37);
   assert.deepEqual(decoder.decode(Buffer.of(0x80 | 62), 0, 1), ["0999", "a"]);
-  assert.deepEqual(decoder.decode(Buffer.of(0xff, 61 + kept - 127), 0, 2), [String(1_000 - kept).padStart(4, "0"), "a"]);
+  assert.deepEqual(decoder.decode(Buffer.of(0xff, 61 + kept - 127), 0, 2), [
+    String(1_000 - kept).padStart(4, "0"),
+    "a",
+  ]);
   assert.equal(decoder.decode(Buffer.of(0xff, 62 + kept - 127), 0, 2), null);
 });
 
 it("every field that we write is read as it was", () => {
   const long = "v".repeat(20_000);
-  const fields = [...STATIC, ":path", "/x?y=ü", "x-new", "", "x-127", "a".repeat(127), "x-128", "b".repeat(128), "x-long", long];
+  const fields = [
+    ...STATIC,
+    ":path",
+    "/x?y=ü",
+    "x-new",
+    "",
+    "x-127",
+    "a".repeat(127),
+    "x-128",
+    "b".repeat(128),
+    "x-long",
+    long,
+  ];
   const bytes = blockOf(fields);
   assert.deepEqual(new HpackDecoder(1_000_000).decode(bytes, 0, bytes.length), fields);
 });
@@ -141,7 +203,8 @@ it("nothing at all is an empty text", () => assert.equal(decodeHuffman(Buffer.al
 
 it("a head that is known leaves the same in the table as one that is read", () => {
   const random = new Random(4096);
-  const add = (name: string, value: string): Buffer => Buffer.concat([Buffer.of(0x40, name.length), Buffer.from(name), Buffer.of(value.length), Buffer.from(value)]);
+  const add = (name: string, value: string): Buffer =>
+    Buffer.concat([Buffer.of(0x40, name.length), Buffer.from(name), Buffer.of(value.length), Buffer.from(value)]);
   const OK = Buffer.of(0x88);
   const heads = [
     Buffer.concat([OK, add("server", "s"), add("date", "monday")]),

@@ -28,7 +28,8 @@ export interface Frame {
 
 type Payload = Buffer | string | readonly number[];
 
-const bytesOf = (payload: Payload): Buffer => (typeof payload === "string" ? Buffer.from(payload, "latin1") : Buffer.from(payload));
+const bytesOf = (payload: Payload): Buffer =>
+  typeof payload === "string" ? Buffer.from(payload, "latin1") : Buffer.from(payload);
 
 export function frame(type: number, flags: number, stream: number, payload: Payload = []): Buffer {
   const bytes = bytesOf(payload);
@@ -74,7 +75,8 @@ export function block(...fields: readonly string[]): Buffer {
 
 export const head = (stream: number, flags = END_HEADERS, ...fields: readonly string[]): Buffer =>
   frame(HEADERS, flags, stream, block(":status", "200", ...fields));
-export const data = (stream: number, payload: Payload, flags = END_STREAM): Buffer => frame(DATA, flags, stream, payload);
+export const data = (stream: number, payload: Payload, flags = END_STREAM): Buffer =>
+  frame(DATA, flags, stream, payload);
 export const ok = (stream: number, body = "ok"): Buffer => Buffer.concat([head(stream), data(stream, body)]);
 export const reset = (stream: number, code: number): Buffer => frame(RST_STREAM, 0, stream, u32(code));
 export const goaway = (last: number, code = 0): Buffer => frame(GOAWAY, 0, 0, u32(last, code));

@@ -5,7 +5,21 @@ import { it } from "node:test";
 import { CookieJar } from "../../../node/load/http/cookies.ts";
 import { clientOf, listen } from "../http1/servers.ts";
 import { planOf, rate, run, scenario, step } from "../support.ts";
-import { data, END_HEADERS, fieldOf, frame, goaway, head, HEADERS, block, ok, request2, reset, settings, speaking } from "./servers.ts";
+import {
+  data,
+  END_HEADERS,
+  fieldOf,
+  frame,
+  goaway,
+  head,
+  HEADERS,
+  block,
+  ok,
+  request2,
+  reset,
+  settings,
+  speaking,
+} from "./servers.ts";
 
 it("redirects are followed with the cookies they set, on the same connection, as one exchange", async () => {
   const asked: string[] = [];
@@ -28,7 +42,10 @@ it("redirects are followed with the cookies they set, on the same connection, as
 
 it("a redirect to what is no target of the plan is an error of kind blocked", async () => {
   await using target = await listen(
-    speaking({ onRequest: (peer, stream) => peer.send(frame(HEADERS, END_HEADERS | 1, stream, block(":status", "302", "location", "http://127.0.0.1:1/"))) }),
+    speaking({
+      onRequest: (peer, stream) =>
+        peer.send(frame(HEADERS, END_HEADERS | 1, stream, block(":status", "302", "location", "http://127.0.0.1:1/"))),
+    }),
   );
   using client = clientOf();
   const redirects = { most: 5, origins: new Set([target.origin]) };
@@ -57,7 +74,9 @@ for (const streams of [1, 8]) {
     });
     await using target = await listen(server);
     const flow = [step("/{{ iterationInTest }}")];
-    const { last } = await run(planOf(target.origin, scenario(rate(400, 400, 1_000), flow, { http: { version: 2, streams } })));
+    const { last } = await run(
+      planOf(target.origin, scenario(rate(400, 400, 1_000), flow, { http: { version: 2, streams } })),
+    );
     const [{ requests, failed } = assert.fail()] = last.totals.steps;
     assert.equal(new Set(seen).size, seen.length);
     assert.ok(failed > 0);

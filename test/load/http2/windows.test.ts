@@ -25,7 +25,10 @@ const FLOW_CONTROL_ERROR = 3;
 const MOST = 0x7fff_ffff;
 
 describe("of a stream, by too much or by nothing", () => {
-  for (const [by, code] of [[MOST, FLOW_CONTROL_ERROR], [0, PROTOCOL_ERROR]] as const) {
+  for (const [by, code] of [
+    [MOST, FLOW_CONTROL_ERROR],
+    [0, PROTOCOL_ERROR],
+  ] as const) {
     it(`by ${by}: the stream is reset, and the connection goes on`, async () => {
       const frames: Frame[] = [];
       const server = speaking({
@@ -38,13 +41,20 @@ describe("of a stream, by too much or by nothing", () => {
       assert.equal((await client.settle(request2(target.origin))).error, null);
       assert.equal(target.connections(), 1);
       const resets = frames.filter(({ type }) => type === RST_STREAM);
-      assert.deepEqual(resets.map(({ stream, payload }) => [stream, payload.readUInt32BE(0)]), [[1, code]]);
+      assert.deepEqual(
+        resets.map(({ stream, payload }) => [stream, payload.readUInt32BE(0)]),
+        [[1, code]],
+      );
     });
   }
 });
 
 describe("of the connection by too much or by nothing, or of a stream that never was", () => {
-  const rows = [[0, MOST, FLOW_CONTROL_ERROR], [0, 0, PROTOCOL_ERROR], [99, 1, PROTOCOL_ERROR]] as const;
+  const rows = [
+    [0, MOST, FLOW_CONTROL_ERROR],
+    [0, 0, PROTOCOL_ERROR],
+    [99, 1, PROTOCOL_ERROR],
+  ] as const;
   for (const [stream, by, code] of rows) {
     it(`stream ${stream} by ${by}: the connection is given up, and the target is told why`, async () => {
       const told = Promise.withResolvers<number>();
@@ -66,7 +76,9 @@ describe("long requests are no flood of the target's", () => {
     const server = speaking({
       onFrame: (peer, { type, flags, stream, payload }) => {
         if (type !== DATA) return;
-        const pieces = Array.from({ length: Math.ceil(payload.length / pieceBytes) }, () => [0, stream].map((of) => frame(WINDOW_UPDATE, 0, of, u32(pieceBytes))));
+        const pieces = Array.from({ length: Math.ceil(payload.length / pieceBytes) }, () =>
+          [0, stream].map((of) => frame(WINDOW_UPDATE, 0, of, u32(pieceBytes))),
+        );
         peer.send(...pieces.flat(), ...((flags & END_STREAM) === 0 ? [] : [ok(stream)]));
       },
     });
@@ -82,7 +94,8 @@ describe("long requests are no flood of the target's", () => {
     const server = speaking({
       greeting: Buffer.concat([settings(), frame(WINDOW_UPDATE, 0, 0, u32(streams * body.length))]),
       onFrame: (peer, { type, flags, stream }) => {
-        if (type === DATA) peer.send(frame(PING, 0, 0, "12345678"), ...((flags & END_STREAM) === 0 ? [] : [ok(stream)]));
+        if (type === DATA)
+          peer.send(frame(PING, 0, 0, "12345678"), ...((flags & END_STREAM) === 0 ? [] : [ok(stream)]));
       },
     });
     assert.ok(streams * body.length > 10 * UNREAD_BYTES);
@@ -90,6 +103,9 @@ describe("long requests are no flood of the target's", () => {
     using client = clientOf();
     const request = request2(target.origin, { method: "POST", body, http: { version: 2, streams } });
     const all = await Promise.all(Array.from({ length: streams }, () => client.settle(request)));
-    assert.deepEqual(all.map(({ error }) => error), new Array(streams).fill(null));
+    assert.deepEqual(
+      all.map(({ error }) => error),
+      new Array(streams).fill(null),
+    );
   });
 });
