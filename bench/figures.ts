@@ -2,8 +2,8 @@
 
 import { measureFirstRequest, measureIdle } from "./agent.ts";
 import { measureGather } from "./gather.ts";
-import { measurePush, measureReading } from "./remote-write.ts";
 import { measureRecording } from "./recording.ts";
+import { measurePush, measureReading } from "./remote-write.ts";
 import { measureSplit } from "./split.ts";
 
 export async function printFigures(): Promise<void> {

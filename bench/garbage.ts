@@ -1,8 +1,8 @@
 // What part of its CPU time a run spends collecting garbage, as V8 itself tells.
 
+import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
 import { cores, keepAway } from "./peers/pin.ts";
 import { Target } from "./peers/target.ts";
-import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
 
 const SECONDS = 10;
 const MOST_PERCENT = 2;

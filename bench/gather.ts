@@ -1,13 +1,13 @@
 // How long a summary of a large swarm takes, in simulated time: production results over links of 1 to 7 ms, all in one view.
 
-import { Chain } from "../node/core/agreement/chain.ts";
-import { AgreedView } from "../node/core/agreement/view.ts";
-import type { MemberRecord, RunRecord } from "../node/core/events.ts";
-import { Members } from "../node/core/members.ts";
+import { Members } from "../node/core/membership/members.ts";
 import { Outbox } from "../node/core/outbox.ts";
-import { Results } from "../node/core/results.ts";
-import { firstControl } from "../node/core/run-record.ts";
+import type { MemberRecord, RunRecord } from "../node/core/records.ts";
+import { Results } from "../node/core/results/results.ts";
+import { firstControl } from "../node/core/runs/run-record.ts";
 import type { Summary } from "../node/core/summary-type.ts";
+import { Chain } from "../node/core/view/chain.ts";
+import { AgreedView } from "../node/core/view/view.ts";
 import { emptyTotals, mergeTotals, NO_TOTALS } from "../node/metrics/merge.ts";
 import type { Snapshot } from "../node/metrics/results.ts";
 import { Sketch } from "../node/metrics/sketch.ts";

@@ -4,8 +4,8 @@ import { parseArgs } from "node:util";
 import { printFigures } from "./figures.ts";
 import { runGarbage } from "./garbage.ts";
 import { runMemory } from "./memory.ts";
-import { runReceiver } from "./receiver.ts";
 import { runPeers, type PeersFlags, writeDocs } from "./peers/command.ts";
+import { runReceiver } from "./receiver.ts";
 import { runSteady } from "./steady.ts";
 
 const USAGE = `npm run bench [-- WHAT] [flags]

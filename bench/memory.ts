@@ -1,8 +1,8 @@
 // Does memory stay flat at a constant rate? The slope of what is resident, once the first part is over.
 
+import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
 import { cores, keepAway } from "./peers/pin.ts";
 import { Target } from "./peers/target.ts";
-import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
 
 const SECONDS = 600;
 /** Buffers and code settle in the first minute, or in the first quarter of a shorter run. */

@@ -1,6 +1,6 @@
 // What it costs to count: one duration in a sketch, and all that is counted of a request that succeeds.
 
-import { allocateArena, Arena } from "../node/load/arena.ts";
+import { allocateArena, Arena } from "../node/load/recording/arena.ts";
 import { BUCKETS, Sketch, STATS } from "../node/metrics/sketch.ts";
 import { median } from "./peers/results.ts";
 

@@ -1,16 +1,16 @@
 // What a push of metrics costs: reading 250 series, a fifth of them histograms, encoding and compressing them.
 
-import type { Arena } from "../node/load/arena.ts";
-import { RunReport } from "../node/load/report.ts";
-import { Cardinality } from "../node/metrics/cardinality.ts";
-import { RUN_METERS } from "../node/metrics/meters.ts";
-import type { Reading } from "../node/metrics/reading.ts";
-import { encodeV1 } from "../node/metrics/remote-write-1.ts";
-import { encodeV2 } from "../node/metrics/remote-write-2.ts";
-import { runReadings } from "../node/metrics/run-readings.ts";
-import { SeriesTable } from "../node/metrics/series-table.ts";
+import type { Arena } from "../node/load/recording/arena.ts";
+import { RunReport } from "../node/load/recording/report.ts";
+import { Cardinality } from "../node/metrics/catalogue/cardinality.ts";
+import { RUN_METERS } from "../node/metrics/catalogue/meters.ts";
+import type { Reading } from "../node/metrics/catalogue/reading.ts";
+import { runReadings } from "../node/metrics/catalogue/run-readings.ts";
+import { encodeV1 } from "../node/metrics/remote-write/encode-v1.ts";
+import { encodeV2 } from "../node/metrics/remote-write/encode-v2.ts";
+import { SeriesTable } from "../node/metrics/remote-write/series-table.ts";
+import { compress } from "../node/metrics/remote-write/snappy.ts";
 import { Sketch } from "../node/metrics/sketch.ts";
-import { compress } from "../node/metrics/snappy.ts";
 import { parsePlan } from "../node/plan/parse.ts";
 import { median } from "./peers/results.ts";
 

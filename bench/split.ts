@@ -1,8 +1,8 @@
 // Cost of finding the next own arrival: stripe walk alone, and with its time on a ramp.
 
-import { RateCurve } from "../node/plan/curve.ts";
-import { OwnArrivals } from "../node/plan/schedule.ts";
-import { cut, StripeWalk } from "../node/plan/stripe.ts";
+import { RateCurve } from "../node/plan/schedule/curve.ts";
+import { OwnArrivals } from "../node/plan/schedule/schedule.ts";
+import { cut, StripeWalk } from "../node/plan/schedule/stripe.ts";
 
 const STEPS = 5_000_000;
 const ROUNDS = 5;

@@ -1,9 +1,9 @@
 // A constant rate for a while: is what the target counted what was scheduled and reported, and how evenly did it come?
 
-import { cores, keepAway } from "./peers/pin.ts";
-import { binned, pacingOf, variationOf } from "./peers/pacing.ts";
-import { Target } from "./peers/target.ts";
 import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
+import { binned, pacingOf, variationOf } from "./peers/pacing.ts";
+import { cores, keepAway } from "./peers/pin.ts";
+import { Target } from "./peers/target.ts";
 import { stolenSeconds } from "./stolen.ts";
 
 const SECONDS = 60;

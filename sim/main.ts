@@ -1,10 +1,10 @@
 // The simulator's front door: `npm run sim`, which is `loadswarm sim`.
 
-import { LoadswarmError } from "../node/plan/errors.ts";
-import { expand } from "./expand.ts";
+import { LoadswarmError } from "../node/common/errors.ts";
 import { outcomeJson, outcomePage, outcomeText, replay } from "./report.ts";
 import { type Outcome, runScenario } from "./run.ts";
 import { SCENARIOS, scenarioNamed, whyNot } from "./scenarios/all.ts";
+import { expand } from "./scenarios/expand.ts";
 import { shrink } from "./shrink.ts";
 
 export interface SimulationRequest {

@@ -1,8 +1,8 @@
 // An outcome as people read it in a terminal, as a page, and as data.
 
 import { escaped, svgChart, terminalChart } from "./chart.ts";
-import type { Finding } from "./judge.ts";
-import { SAMPLE_MS } from "./meter.ts";
+import type { Finding } from "./checks/invariants.ts";
+import { SAMPLE_MS } from "./checks/rate-meter.ts";
 import type { Outcome } from "./run.ts";
 
 /** The command that plays it again. */

@@ -1,9 +1,9 @@
 // The resume file of a soak holds one JSON line per finished run, so that an interrupted soak can continue later.
 
 import { appendFileSync, readFileSync, truncateSync } from "node:fs";
-import { LoadswarmError } from "../node/plan/errors.ts";
-import { fileReason } from "../node/plan/file-reason.ts";
-import type { Finding } from "./judge.ts";
+import { LoadswarmError } from "../node/common/errors.ts";
+import { fileReason } from "../node/common/file-errors.ts";
+import type { Finding } from "./checks/invariants.ts";
 import { COLUMNS, type Result } from "./soak-table.ts";
 
 /** Every line starts like this, which tells an interrupted write from the contents of an unrelated file. */

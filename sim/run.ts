@@ -1,21 +1,21 @@
 // Runs a scenario in a world of its own and judges it: the same seed gives the same outcome, event for event.
 
 import type { Answer } from "../node/core/events.ts";
-import { curveOf } from "../node/plan/curve.ts";
-import { type Factor, withRates } from "../node/plan/scaling.ts";
-import type { Agent } from "./agent.ts";
-import { askAgents } from "./asking.ts";
-import { Attack, type Line } from "./attack.ts";
-import { expand, howMany, type TimedFault } from "./expand.ts";
-import type { MakeMachine } from "./inspect.ts";
-import { type Finding, judge, type Load, type Seen } from "./judge.ts";
-import { Meter, SAMPLE_MS } from "./meter.ts";
-import { observedRate, observedViews } from "./observed.ts";
-import { constantRate } from "./plan.ts";
-import { Random } from "./random.ts";
-import type { Mark, Promised, Scenario } from "./scenario.ts";
-import { LOOK_EVERY_MS, ViewWatch } from "./view-watch.ts";
-import { World } from "./world.ts";
+import { curveOf } from "../node/plan/schedule/curve.ts";
+import { type Factor, withRates } from "../node/plan/schedule/scaling.ts";
+import type { Agent } from "./agent/agent.ts";
+import type { MakeMachine } from "./agent/inspect.ts";
+import { Random } from "./base/random.ts";
+import { type Finding, judge, type Load, type Seen } from "./checks/invariants.ts";
+import { Meter, SAMPLE_MS } from "./checks/rate-meter.ts";
+import { askAgents } from "./checks/summary-queries.ts";
+import { observedRate, observedViews } from "./checks/timeline.ts";
+import { LOOK_EVERY_MS, ViewWatch } from "./checks/view-watch.ts";
+import { expand, howMany, type TimedFault } from "./scenarios/expand.ts";
+import { Attack, type Line } from "./scenarios/inject.ts";
+import type { Mark, Promised, Scenario } from "./scenarios/scenario.ts";
+import { constantRate } from "./world/plan.ts";
+import { World } from "./world/world.ts";
 
 /** Up to as many agents every single arrival is simulated; with more, shares only. */
 const MOST_WITH_ARRIVALS = 60;

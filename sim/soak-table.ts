@@ -1,8 +1,8 @@
 // The results of many runs as a Markdown table: the worst value of each promise in each scenario, and what failed.
 
-import type { Finding } from "./judge.ts";
+import type { Finding } from "./checks/invariants.ts";
 import { value } from "./report.ts";
-import type { PromiseName } from "./scenario.ts";
+import type { PromiseName } from "./scenarios/scenario.ts";
 
 export interface Job {
   readonly scenario: string;

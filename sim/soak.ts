@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs, type ParseArgsOptionsConfig } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { isMainThread, parentPort, Worker } from "node:worker_threads";
-import { EXIT, LoadswarmError } from "../node/plan/errors.ts";
+import { EXIT, LoadswarmError } from "../node/common/errors.ts";
 import { appendResult, readResults, resumeFrom } from "./resume-file.ts";
 import { runScenario } from "./run.ts";
 import { SCENARIOS, scenarioNamed, whyNot } from "./scenarios/all.ts";

@@ -2,7 +2,7 @@
 
 import { type Comparison, figuresOf, OURS } from "./results.ts";
 import { TITLES } from "./table.ts";
-import { COLUMNS } from "./tools.ts";
+import { COLUMNS } from "./task.ts";
 
 const WIDTH = 760;
 const LEFT = 100;

@@ -6,7 +6,8 @@ import { chart } from "./chart.ts";
 import { type Choice, compare } from "./compare.ts";
 import { type Comparison, figuresOf } from "./results.ts";
 import { documentOf, textTable } from "./table.ts";
-import { COLUMNS, TOOLS } from "./tools.ts";
+import { COLUMNS } from "./task.ts";
+import { TOOLS } from "./tools.ts";
 
 export interface PeersFlags {
   readonly only?: string;

@@ -6,17 +6,8 @@ import { pacingOf } from "./pacing.ts";
 import { cores, keepAway, type Pin, pinned } from "./pin.ts";
 import { type Comparison, perCpuSecond, type Sample } from "./results.ts";
 import { Target } from "./target.ts";
-import {
-  type Column,
-  COLUMNS,
-  commandOf,
-  CONNECTIONS,
-  findTool,
-  type Task,
-  type Tool,
-  TOOLS,
-  versionOf,
-} from "./tools.ts";
+import { type Column, COLUMNS, type Task } from "./task.ts";
+import { commandOf, CONNECTIONS, findTool, type Tool, TOOLS, versionOf } from "./tools.ts";
 
 export interface Choice {
   readonly columns: readonly Column[];

@@ -1,6 +1,6 @@
 // What we want to reach beside each peer: how many times its requests per CPU-second ours should be.
 
-import type { Column } from "./tools.ts";
+import type { Column } from "./task.ts";
 
 export const GOALS: Readonly<Record<Column, Readonly<Record<string, number>>>> = {
   bare: { wrk: 0.95, autocannon: 1.9, hey: 2.5, vegeta: 2.5, k6: 8, locust: 10, artillery: 45 },

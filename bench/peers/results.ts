@@ -1,7 +1,7 @@
 // What a comparison found, as it is written to JSON, and the figures that follow from it.
 
 import type { Pacing } from "./pacing.ts";
-import type { Column } from "./tools.ts";
+import type { Column } from "./task.ts";
 
 export interface Sample {
   readonly round: number;

@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { NEEDLE } from "./target.ts";
-import type { Task } from "./tools.ts";
+import type { Task } from "./task.ts";
 
 /** Over HTTP/2 so many connections carry all requests that are under way. */
 export const H2_CONNECTIONS = 4;

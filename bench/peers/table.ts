@@ -2,7 +2,7 @@
 
 import { GOALS } from "./goals.ts";
 import { type Comparison, type Figure, figuresOf, OURS } from "./results.ts";
-import { type Column, COLUMNS } from "./tools.ts";
+import { type Column, COLUMNS } from "./task.ts";
 
 export const TITLES: Readonly<Record<Column, string>> = {
   bare: "GET, closed loop, HTTP/1.1",

@@ -7,23 +7,10 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Command } from "./measure.ts";
 import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, write } from "./scripts.ts";
-import type { Target } from "./target.ts";
-
-export const COLUMNS = ["bare", "tls", "open", "h2"] as const;
-export type Column = (typeof COLUMNS)[number];
+import type { Column, Task } from "./task.ts";
 
 /** Connections, or virtual users with one each. */
 export const CONNECTIONS = 64;
-
-export interface Task {
-  readonly column: Column;
-  /** Without a path. */
-  readonly url: string;
-  readonly seconds: number;
-  /** Requests per second asked for, in the column `open`. */
-  readonly rate: number;
-  readonly target: Target;
-}
 
 export interface Tool {
   readonly name: string;

@@ -1,33 +1,34 @@
 // One agent, wired: core, network and load engine. The one place that knows all of them.
 
 import { randomBytes } from "node:crypto";
-import type { MemberId, RunRecord, RunState, SwarmEvent } from "../core/events.ts";
-import { factorNow } from "../core/factors.ts";
-import { runStateAt } from "../core/run-record.ts";
+import { LoadswarmError } from "../common/errors.ts";
+import { timeText } from "../common/time-text.ts";
+import type { RunState, SwarmEvent } from "../core/events.ts";
+import type { MemberId, RunRecord } from "../core/records.ts";
+import { runStateAt } from "../core/runs/run-record.ts";
+import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
+import { TargetGuard } from "../load/base/guard.ts";
 import { LoadEngine } from "../load/engine.ts";
-import { TargetGuard } from "../load/guard.ts";
-import type { Measured } from "../load/report.ts";
-import { SwarmClock } from "../mesh/clock.ts";
+import type { Measured } from "../load/recording/report.ts";
 import { type Network, type NetworkEvents, SOLO } from "../mesh/network.ts";
-import { Shell } from "../mesh/shell.ts";
-import type { Reading } from "../metrics/reading.ts";
-import { Unmet } from "../metrics/unmet.ts";
-import { LoadswarmError } from "../plan/errors.ts";
+import type { Reading } from "../metrics/catalogue/reading.ts";
+import { Unmet } from "../metrics/unmet-rate.ts";
 import { notRunnable } from "../plan/runnable.ts";
-import { timeText } from "../plan/time-text.ts";
 import type { Fault, Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
-import { AgentMetrics } from "./agent-metrics.ts";
-import type { CheckedConfig } from "./config.ts";
-import { LeaseAlarm } from "./lease-alarm.ts";
+import type { CheckedConfig } from "./config/config.ts";
 import { createLog, type Logger } from "./log.ts";
+import { AgentMetrics } from "./metrics/agent-metrics.ts";
+import { type Push, startPushes } from "./metrics/push.ts";
 import { operatorsOf } from "./operators.ts";
 import { checkFactor, checkWish } from "./permission.ts";
-import { type Push, startPushes } from "./push.ts";
+import { LeaseAlarm } from "./quorum-warning.ts";
 import { readPlan } from "./read-plan.ts";
 import { cutOff, KEY_REUSED, KEY_SPENT, notScaled, TOO_MANY_RUNS, unexpected, unknownRun } from "./refusals.ts";
+import { SwarmClock } from "./runtime/clock.ts";
+import { Shell } from "./runtime/shell.ts";
 import { ownVersion } from "./version.ts";
 
 /** From publishing to the first arrival in a swarm: the plan reaches 200 agents in well under half a second. */
@@ -252,17 +253,15 @@ export class Agent {
   /** Those in the agreed view, with the share each carries now. */
   members(): MemberView[] {
     const { machine } = this.#shell;
-    return machine
-      .seats()
-      .map(({ member: { id, name, zone, state, weight, api }, share }) => ({
-        id,
-        name,
-        zone,
-        state,
-        weight,
-        share,
-        api,
-      }));
+    return machine.seats().map(({ member: { id, name, zone, state, weight, api }, share }) => ({
+      id,
+      name,
+      zone,
+      state,
+      weight,
+      share,
+      api,
+    }));
   }
 
   /** Latest first. */

@@ -2,8 +2,8 @@
 
 import { createRequire } from "node:module";
 import type { DestinationStream, LogFn } from "pino";
+import { LoadswarmError } from "../common/errors.ts";
 import type { Logger } from "../mesh/logger.ts";
-import { LoadswarmError } from "../plan/errors.ts";
 
 export type { Logger };
 

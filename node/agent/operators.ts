@@ -2,10 +2,9 @@
 
 import { Operators, swarmName } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
-import type { CheckedConfig } from "./config.ts";
+import type { CheckedConfig } from "./config/config.ts";
 import type { Logger } from "./log.ts";
-import { keyHash } from "./permission.ts";
-import { keyAtStart } from "./publish-at-start.ts";
+import { keyAtStart, keyHash } from "./permission.ts";
 
 /** What they refuse of other agents' words is told in `log`. */
 export function operatorsOf({ operators, swarmKey, planAtStart }: CheckedConfig, log: Logger): Operators {

@@ -1,11 +1,11 @@
 // Whether this agent may publish a plan, and under which key; and whether it may change the rate of a run.
 
 import { createHash } from "node:crypto";
-import type { RunRecord } from "../core/events.ts";
-import { notAfterOf } from "../core/run-record.ts";
-import { keyedId } from "../core/runs.ts";
-import { LoadswarmError } from "../plan/errors.ts";
-import { LARGEST_FACTOR, whyNotScaled } from "../plan/scaling.ts";
+import { LoadswarmError } from "../common/errors.ts";
+import type { RunRecord } from "../core/records.ts";
+import { notAfterOf } from "../core/runs/run-record.ts";
+import { keyedId } from "../core/runs/runs.ts";
+import { LARGEST_FACTOR, whyNotScaled } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import { keyHashOf, type Operators } from "../wire/permit.ts";
 
@@ -16,6 +16,11 @@ export interface Wish {
   /** Idempotency key. */
   readonly key: string | null;
   readonly permit: string | null;
+}
+
+/** The run's key names it by its plan: publishing it again finds the same run, on or over. */
+export function keyAtStart(document: string): string {
+  return `at start: ${document}`;
 }
 
 export function keyHash(key: string): string {

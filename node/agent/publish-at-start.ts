@@ -1,9 +1,10 @@
 // A plan that agents are given at their start: one of them publishes it, once for as long as the swarm lives.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { LoadswarmError } from "../plan/errors.ts";
+import { LoadswarmError } from "../common/errors.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Agent } from "./agent.ts";
+import { keyAtStart } from "./permission.ts";
 import { KEY_SPENT } from "./refusals.ts";
 
 /** How often it is looked whether enough agents are there. Shorter starts the run sooner, by as much. */
@@ -13,11 +14,6 @@ export interface PlanAtStart {
   readonly plan: Plan;
   /** Canonical JSON of the same. */
   readonly document: string;
-}
-
-/** The run's key names it by its plan: publishing it again finds the same run, on or over. */
-export function keyAtStart(document: string): string {
-  return `at start: ${document}`;
 }
 
 /**

@@ -1,7 +1,7 @@
 // Reads plans as they are posted, without holding up the main thread: others take an agent that stands still for lost.
 
 import { Worker } from "node:worker_threads";
-import { LoadswarmError } from "../plan/errors.ts";
+import { LoadswarmError } from "../common/errors.ts";
 import { type ParsedPlan, parseCanonical, parsePlan } from "../plan/parse.ts";
 import type { FromPlanThread } from "./plan-thread.ts";
 

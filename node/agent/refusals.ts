@@ -1,9 +1,9 @@
 // What a user is told when the swarm does not do what it was asked to.
 
+import { LoadswarmError } from "../common/errors.ts";
 import type { Answer } from "../core/events.ts";
 import { ACTIVE_RUNS } from "../core/limits.ts";
-import { LoadswarmError } from "../plan/errors.ts";
-import { MOST_FACTORS } from "../plan/scaling.ts";
+import { MOST_FACTORS } from "../plan/schedule/scaling.ts";
 import type { Fault } from "../plan/types.ts";
 
 export const TOO_MANY_RUNS = ofAll(

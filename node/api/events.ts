@@ -2,7 +2,7 @@
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
-import { LoadswarmError } from "../plan/errors.ts";
+import { LoadswarmError } from "../common/errors.ts";
 
 /** Streams open at once; more is refused, so that forgotten browser tabs cannot exhaust the agent. */
 const MAX_STREAMS = 64;

@@ -1,9 +1,9 @@
 // Readings as OpenMetrics text, by prom-client. Histograms as classic ones: the text format knows no others.
 
 import type { Metric, OpenMetricsContentType } from "prom-client";
-import { classicHistogram } from "../metrics/classic-histogram.ts";
-import type { Meter } from "../metrics/meters.ts";
-import { type Reading, without } from "../metrics/reading.ts";
+import type { Meter } from "../metrics/catalogue/meters.ts";
+import { type Reading, without } from "../metrics/catalogue/reading.ts";
+import { classicHistogram } from "../metrics/histograms/classic.ts";
 
 interface Value {
   readonly metricName?: string;

@@ -3,7 +3,7 @@
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { exposition } from "./exposition.ts";
-import { rationed } from "./rationed.ts";
+import { rationed } from "./single-flight.ts";
 
 /** What any machine may ask, and nothing that commands. `now`: a clock in milliseconds. */
 export function healthRoutes(server: FastifyInstance, agent: () => Agent, now = () => performance.now()): void {

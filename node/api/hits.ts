@@ -1,6 +1,6 @@
 // `POST /tests {hits_per_sec, duration_sec, workers}`: the interface of a hits-per-second service, as a plan.
 
-import { LoadswarmError } from "../plan/errors.ts";
+import { LoadswarmError } from "../common/errors.ts";
 
 export interface HitsParameters {
   readonly hits_per_sec: number;

@@ -1,17 +1,17 @@
 // The HTTP API of an agent: DESIGN contract /api/v1, health, metrics. Every agent answers the same.
 
-import swagger from "@fastify/swagger";
 import type { IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
+import swagger from "@fastify/swagger";
 import fastify, { type FastifyError, type FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
-import { isLoopback } from "../agent/config.ts";
+import { isLoopback } from "../agent/config/config.ts";
+import { LoadswarmError } from "../common/errors.ts";
 import type { HostPort } from "../mesh/discovery.ts";
-import { LoadswarmError } from "../plan/errors.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
-import { documented } from "./document.ts";
 import { eventRoutes } from "./events.ts";
 import { healthRoutes } from "./health.ts";
+import { documented } from "./openapi.ts";
 import { pageRoutes } from "./pages.ts";
 import { runRoutes } from "./runs.ts";
 

@@ -1,7 +1,7 @@
 // An agent with its API: the API's address must be known before other agents are told of it.
 
 import { Agent, type Published } from "../agent/agent.ts";
-import { type AgentConfig, type CheckedConfig, checkConfig } from "../agent/config.ts";
+import { type AgentConfig, type CheckedConfig, checkConfig } from "../agent/config/config.ts";
 
 export type { AgentConfig, Published };
 

@@ -1,16 +1,16 @@
 // The command line: finds the command, reads its options, runs it, and turns errors into messages and exit codes.
 
 import { readFileSync } from "node:fs";
-import { EXIT, LoadswarmError } from "../plan/errors.ts";
-import { formatFaults } from "../plan/faults.ts";
-import { nearest } from "../plan/suggest.ts";
-import { COMMON } from "./common-options.ts";
-import { FaultsError } from "./faults-error.ts";
-import { commandHelp, overallHelp } from "./help.ts";
+import { EXIT, LoadswarmError } from "../common/errors.ts";
+import { formatFaults } from "../plan/syntax/diagnostics.ts";
+import { nearest } from "../plan/syntax/suggest.ts";
+import { TABLES, type CommandName } from "./args/command-specs.ts";
+import { COMMON } from "./args/common-options.ts";
+import { commandHelp, overallHelp } from "./args/help.ts";
+import { resolveOptions } from "./args/options.ts";
 import type { Invocation } from "./invocation.ts";
 import type { Io } from "./io.ts";
-import { resolveOptions } from "./options.ts";
-import { TABLES, type CommandName } from "./tables.ts";
+import { FaultsError } from "./plan-error.ts";
 
 type Loader<N extends CommandName> = () => Promise<{ command(invocation: Invocation<N>): Promise<number> }>;
 

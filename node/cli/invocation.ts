@@ -1,8 +1,8 @@
 // What a command is called with.
 
+import type { CommandName, TABLES } from "./args/command-specs.ts";
+import type { Values } from "./args/options.ts";
 import type { Io } from "./io.ts";
-import type { Values } from "./options.ts";
-import type { CommandName, TABLES } from "./tables.ts";
 
 export interface Invocation<N extends CommandName> {
   readonly values: Values<(typeof TABLES)[N]>;

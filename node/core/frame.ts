@@ -1,13 +1,10 @@
 // What two agents say to each other over a link. Plain data; whoever receives a frame never changes it.
 
 import type { Interval, Snapshot, Totals } from "../metrics/results.ts";
-import type { MemberId, MemberRecord, RunId, RunRecord } from "./events.ts";
+import type { LineageId, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
 
 /** Positions in a view's sorted members, as a set: bit i % 32 of word i >> 5. Never changed once in a frame. */
 export type Positions = Uint32Array;
-
-/** A lineage is one swarm's succession of views. Its name is a digest of its founder's, 16 hexadecimal digits. */
-export type LineageId = string;
 
 export interface Lineage {
   readonly id: LineageId;
@@ -144,7 +141,7 @@ export interface Scope {
   readonly patienceMs: number;
 }
 
-/** Asks for the results of a run. Without a scope it asks only for the reports that the receiver holds (see handing.ts). */
+/** Asks for the results of a run. Without a scope it asks only for the reports that the receiver holds (see replication.ts). */
 export interface Gather {
   readonly id: number;
   readonly run: RunId;

@@ -1,28 +1,29 @@
 // The swarm as a state machine: what happened goes in with the time, what to do comes out. No clock, no I/O, no chance.
 
 import type { Snapshot } from "../metrics/results.ts";
-import { CIRCLE } from "../plan/stripe.ts";
-import type { AgreedView } from "./agreement/view.ts";
+import { CIRCLE } from "../plan/schedule/stripe.ts";
+import { Judging } from "./control/abort-monitor.ts";
+import { Work } from "./control/assignments.ts";
+import { Leaving } from "./control/graceful-leave.ts";
+import { Publishing } from "./control/publisher.ts";
+import { Weighing } from "./control/weight-controller.ts";
 import type { Dropped } from "./dropped.ts";
-import type { Effect, In, MemberId, RunId, Seat, SelfDescription } from "./events.ts";
-import type { Frame, LineageId } from "./frame.ts";
-import { Gossip } from "./gossip.ts";
-import { Judging } from "./judging.ts";
-import { Leaving } from "./leaving.ts";
-import { inBatches } from "./batches.ts";
+import type { Effect, In, Seat, SelfDescription } from "./events.ts";
+import type { Frame } from "./frame.ts";
+import { Gossip } from "./gossip/gossip.ts";
+import type { Peer } from "./gossip/peer.ts";
+import { TimeSync } from "./gossip/time-sync.ts";
 import { FOLLOW_WINDOWS, LONGEST_ROUND_TRIP_MS, startOf, windowOf } from "./limits.ts";
-import type { Members, Tables } from "./members.ts";
-import { Membership } from "./membership.ts";
+import type { Members, Tables } from "./membership/members.ts";
+import { Membership } from "./membership/membership.ts";
 import { Outbox } from "./outbox.ts";
-import type { Peer } from "./peer.ts";
-import { Publishing } from "./publishing.ts";
-import { Results } from "./results.ts";
-import { RunStates } from "./run-states.ts";
-import { isActive } from "./run-record.ts";
-import { Runs } from "./runs.ts";
-import { TimeSync } from "./time-sync.ts";
-import { Weighing } from "./weighing.ts";
-import { Work } from "./work.ts";
+import type { LineageId, MemberId, RunId } from "./records.ts";
+import { Results } from "./results/results.ts";
+import { inBatches } from "./runs/batches.ts";
+import { isActive } from "./runs/run-record.ts";
+import { RunStates } from "./runs/run-states.ts";
+import { Runs } from "./runs/runs.ts";
+import type { AgreedView } from "./view/view.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 

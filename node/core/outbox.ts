@@ -1,8 +1,9 @@
 // The effects of one event, gathered in order, the links over which frames can be spread, and what was let go.
 
 import { nothingDropped } from "./dropped.ts";
-import type { Answer, Effect, MemberId, SwarmEvent } from "./events.ts";
+import type { Answer, Effect, SwarmEvent } from "./events.ts";
 import type { Frame } from "./frame.ts";
+import type { MemberId } from "./records.ts";
 
 const NOTHING = Object.freeze([]) as unknown as Effect[];
 

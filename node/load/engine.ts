@@ -1,23 +1,23 @@
 // The load engine as the agent sees it: tell it what to do for a run, and it reports once a second.
 
 import type { Snapshot } from "../metrics/results.ts";
-import { isDealt } from "../plan/deal.ts";
-import { type Assignment, remembered, type Segment, stripeAt } from "../plan/schedule.ts";
-import { CIRCLE, cut, position, type Stripe } from "../plan/stripe.ts";
+import { isDealt } from "../plan/schedule/iteration-shares.ts";
+import { type Assignment, remembered, type Segment, stripeAt } from "../plan/schedule/schedule.ts";
+import { CIRCLE, cut, position, type Stripe } from "../plan/schedule/stripe.ts";
 import type { Plan } from "../plan/types.ts";
-import type { Arena } from "./arena.ts";
-import { SharedClock } from "./clock.ts";
-import type { OpenCounts } from "./open-count.ts";
-import { compileFlows } from "./flow.ts";
-import type { GuardPolicy } from "./guard.ts";
-import { allocateProgress } from "./iterations.ts";
-import { Precision } from "./precision.ts";
+import { SharedClock } from "./base/clock.ts";
+import type { GuardPolicy } from "./base/guard.ts";
+import type { OpenCounts } from "./base/open-count.ts";
+import { allocateProgress } from "./executors/fixed-iterations.ts";
+import { compileFlows } from "./flow/flow.ts";
 import { PROTOS_LEAD_MS } from "./limits.ts";
-import { rehearsalLeadMs } from "./rehearsal-plan.ts";
-import { type Measured, RunReport } from "./report.ts";
-import { LoadThreads, type SpawnWorker, spawnThread } from "./threads.ts";
+import type { Arena } from "./recording/arena.ts";
+import { type Measured, RunReport } from "./recording/report.ts";
+import { Precision } from "./threads/precision.ts";
+import { LoadThreads, type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
+import { rehearsalLeadMs } from "./threads/warmup/warmup-plan.ts";
 
-export type { SpawnWorker } from "./threads.ts";
+export type { SpawnWorker } from "./threads/thread-pool.ts";
 
 export interface EngineOptions {
   /** Id of this agent, for its snapshots. */

@@ -2,11 +2,11 @@
 
 import { peerIdFromString } from "@libp2p/peer-id";
 import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
-import type { Logger } from "./logger.ts";
-import type { MemberRecord } from "../core/events.ts";
+import type { MemberRecord } from "../core/records.ts";
 import { discover, type HostPort, hostPortText } from "./discovery.ts";
 import { CONNECT_TIMEOUT_MS, type Host } from "./host.ts";
 import type { Links } from "./links.ts";
+import type { Logger } from "./logger.ts";
 import type { Reachable } from "./network.ts";
 
 /** Between two rounds, +-50 %: a shorter one mends links sooner, a longer one spares the network after a mass crash. */
@@ -29,7 +29,7 @@ const MAX_FOUND = 10_000;
 const COMPLAIN_MS = 10_000;
 /** For one address. */
 const DIAL_TIMEOUT_MS = 3000;
-/** Longer than an agent lets newcomers wait for their turn (strangers.ts): of a crowd, all whose turn comes would be gone by then. */
+/** Longer than an agent lets newcomers wait for their turn (admission.ts): of a crowd, all whose turn comes would be gone by then. */
 const KNOCK_TIMEOUT_MS = 5000;
 
 export interface DialerOptions {

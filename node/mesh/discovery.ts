@@ -2,7 +2,7 @@
 
 import dns from "node:dns/promises";
 import { isIP } from "node:net";
-import { LoadswarmError } from "../plan/errors.ts";
+import { LoadswarmError } from "../common/errors.ts";
 
 export interface HostPort {
   readonly host: string;

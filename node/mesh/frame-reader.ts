@@ -1,8 +1,8 @@
 // Frames from a stream, one after the other: whoever sends more than may be read waits, and so does what it has sent.
 
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Stream } from "@libp2p/interface";
 import { type ByteStream, byteStream } from "@libp2p/utils";
-import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { READ_BUFFER_BYTES } from "./host.ts";
 import { LARGE_FRAME_MS } from "./large-frames.ts";

@@ -2,15 +2,15 @@
 
 // First of all: it is too late once @libp2p/pnet is there.
 import "./plain-xsalsa20.ts";
-import { noise } from "@libp2p/noise";
+import { createHash } from "node:crypto";
 import { gossipsub, type GossipSub, StrictNoSign } from "@libp2p/gossipsub";
 import { identify, type Identify } from "@libp2p/identify";
 import type { Ed25519PrivateKey, Libp2p, PeerId } from "@libp2p/interface";
+import { noise } from "@libp2p/noise";
 import { preSharedKey } from "@libp2p/pnet";
 import { tcp } from "@libp2p/tcp";
 import { yamux } from "@libp2p/yamux";
 import type { Multiaddr } from "@multiformats/multiaddr";
-import { createHash } from "node:crypto";
 import { createLibp2p } from "libp2p";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";

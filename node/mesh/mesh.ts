@@ -1,26 +1,26 @@
 // The libp2p network of an agent: host, links, dialer and topic put together behind the Network interface.
 
-import { generateKeyPair } from "@libp2p/crypto/keys";
-import type { Ed25519PrivateKey } from "@libp2p/interface";
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import type { Logger } from "./logger.ts";
-import type { MemberRecord } from "../core/events.ts";
+import { generateKeyPair } from "@libp2p/crypto/keys";
+import type { Ed25519PrivateKey } from "@libp2p/interface";
+import { LoadswarmError } from "../common/errors.ts";
 import type { Frame } from "../core/frame.ts";
-import { LoadswarmError } from "../plan/errors.ts";
+import type { MemberRecord } from "../core/records.ts";
 import { decodeInSlices, encodeFrame } from "../wire/codec.ts";
 import type { Operators } from "../wire/permit.ts";
 import { SignedMembers } from "../wire/signing.ts";
 import { addressesToTell } from "./addresses.ts";
+import { Strangers } from "./admission.ts";
 import { Dialer } from "./dialer.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
 import { createHost, type Host, TOPIC } from "./host.ts";
 import { LargeFrames } from "./large-frames.ts";
 import { Links } from "./links.ts";
+import type { Logger } from "./logger.ts";
 import type { Network, NetworkCounters, NetworkEvents, Reachable } from "./network.ts";
 import { PeerLimits } from "./peer-limits.ts";
-import { Strangers } from "./strangers.ts";
 import { listenToTopic, peersOfTopic } from "./topic.ts";
 import { Traffic } from "./traffic.ts";
 

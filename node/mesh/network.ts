@@ -1,7 +1,7 @@
 // What the shell needs of a network, and the network of a swarm of one.
 
-import type { MemberId, MemberRecord } from "../core/events.ts";
 import type { Frame } from "../core/frame.ts";
+import type { MemberId, MemberRecord } from "../core/records.ts";
 import type { TrafficCount } from "./traffic.ts";
 
 /** As much of a member as dialling it takes. */

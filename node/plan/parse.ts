@@ -1,15 +1,14 @@
 // The plan parser: from text to a validated plan, or to everything that is wrong with it.
 
 import * as v from "valibot";
-
-import { canonical } from "./canonical.ts";
 import { LIMITS } from "./defaults.ts";
-import { type Path, type Problem, pathText, toFaults } from "./faults.ts";
-import { normalise } from "./normalise.ts";
-import { isMap } from "./schema-kit.ts";
-import { PLAN } from "./schema.ts";
-import { type Source, readCanonical, readYaml } from "./source.ts";
-import { didYouMean } from "./suggest.ts";
+import { normalise } from "./normalise/normalise.ts";
+import { PLAN } from "./schema/schema.ts";
+import { canonical } from "./syntax/canonical.ts";
+import { type Path, type Problem, pathText, toFaults } from "./syntax/diagnostics.ts";
+import { isMap } from "./syntax/schema-kit.ts";
+import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
+import { didYouMean } from "./syntax/suggest.ts";
 import type { Fault, Plan } from "./types.ts";
 
 export interface ParseOptions {

@@ -1,6 +1,6 @@
 // Lines over the time of a run, as SVG without a script: it shows wherever pages may not run any, as on many CI servers.
 
-import { formatDuration } from "../plan/units.ts";
+import { formatDuration } from "../plan/syntax/units.ts";
 import { html, type Markup } from "./markup.ts";
 
 export interface Line {

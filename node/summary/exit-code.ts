@@ -1,8 +1,8 @@
 // The exit code a summary stands for: k6's, and one for a rate the generator itself did not reach.
 
+import { EXIT } from "../common/errors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
-import { EXIT } from "../plan/errors.ts";
 import { percent } from "./format.ts";
 
 /** Share of the scheduled iterations the generator may fail to start by its own fault before the rate counts as not met. */

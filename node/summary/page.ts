@@ -1,7 +1,7 @@
 // The summary as a page that needs nothing else: no script, no network. It may be kept, sent, and shown by any CI server.
 
+import { EXIT } from "../common/errors.ts";
 import type { SeriesPoint, Summary, Trend } from "../core/summary-type.ts";
-import { EXIT } from "../plan/errors.ts";
 import { intervalS, lineChart } from "./chart.ts";
 import { exitCode, isOver, rateFault } from "./exit-code.ts";
 import { bytes, duration, failureShare, perSecond, trim } from "./format.ts";

@@ -1,8 +1,8 @@
 // Reads back a summary that was written as JSON, by this version or an older one.
 
 import * as v from "valibot";
+import { LoadswarmError } from "../common/errors.ts";
 import type { Summary } from "../core/summary-type.ts";
-import { LoadswarmError } from "../plan/errors.ts";
 
 const counts = v.record(v.string(), v.number());
 const iterations = v.object({

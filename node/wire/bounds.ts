@@ -7,7 +7,7 @@ import protobuf from "protobufjs";
 import { FORGOTTEN_KEPT, FRAME_LISTS, MEMBERS_KEPT } from "../core/limits.ts";
 import { DROP_REASONS, ERROR_KINDS, PHASES } from "../metrics/results.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
-import { MOST_FACTORS } from "../plan/scaling.ts";
+import { MOST_FACTORS } from "../plan/schedule/scaling.ts";
 import { invalid } from "./check.ts";
 
 /** Positions of a view: a set of them takes 2 KiB at most. */

@@ -1,7 +1,7 @@
 // Reading untrusted decoded messages: every field is checked against a bound before the core sees it.
 // (How many entries lists have was checked before: bounds.ts.)
 
-import { LoadswarmError } from "../plan/errors.ts";
+import { LoadswarmError } from "../common/errors.ts";
 
 /** Longest identifier, name, address or URL accepted. */
 const TEXT_LENGTH = 512;

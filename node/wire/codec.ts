@@ -1,12 +1,12 @@
 // Core frames to bytes and back. What comes back is checked: the core never sees an unbounded or impossible value.
 
-import type { RunRecord } from "../core/events.ts";
+import { LoadswarmError } from "../common/errors.ts";
 import type { Frame } from "../core/frame.ts";
-import { LoadswarmError } from "../plan/errors.ts";
+import type { RunRecord } from "../core/records.ts";
 import { invalid, type Loose, message, messages } from "./check.ts";
-import { gatheredFromWire, gatheredToWire, gatherFromWire, gatherToWire } from "./gathers.ts";
 import { memberToWire, membersFromWire } from "./members.ts";
 import type { Operators } from "./permit.ts";
+import { gatheredFromWire, gatheredToWire, gatherFromWire, gatherToWire } from "./queries.ts";
 import { reportFromWire, reportToWire } from "./reports.ts";
 import { forgottenFromWire, runFromWire, runToWire, UnknownPlan } from "./runs.ts";
 import { readFrame, writeFrame } from "./schema.ts";

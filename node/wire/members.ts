@@ -1,6 +1,6 @@
 // Member records to and from their wire form, each with its member's signature where there is an authority.
 
-import type { MemberRecord } from "../core/events.ts";
+import type { MemberRecord } from "../core/records.ts";
 import { MAX_WORKERS } from "./bounds.ts";
 import { bytes, choice, count, identifier, instant, invalid, type Loose, number, text, texts } from "./check.ts";
 import { type Authority, SIGNATURE_BYTES } from "./signing.ts";

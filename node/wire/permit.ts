@@ -10,9 +10,9 @@ import {
   sign,
   verify,
 } from "node:crypto";
-import type { RunRecord, RunSpec } from "../core/events.ts";
-import { withScaling } from "../core/factors.ts";
-import { keyedId } from "../core/runs.ts";
+import type { RunRecord, RunSpec } from "../core/records.ts";
+import { keyedId } from "../core/runs/runs.ts";
+import { withScaling } from "../core/runs/scale-factors.ts";
 
 /** What is signed. */
 export interface Permission {

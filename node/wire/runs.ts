@@ -1,10 +1,10 @@
 // Run records to and from their wire form. Their plans are parsed and checked anew.
 
-import type { RunControl, RunRecord } from "../core/events.ts";
+import { LoadswarmError } from "../common/errors.ts";
 import type { ForgottenRun } from "../core/frame.ts";
-import { LoadswarmError } from "../plan/errors.ts";
+import type { RunControl, RunRecord } from "../core/records.ts";
 import { parseCanonical } from "../plan/parse.ts";
-import { LARGEST_FACTOR, whyNotScaled } from "../plan/scaling.ts";
+import { LARGEST_FACTOR, whyNotScaled } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import {
   choice,

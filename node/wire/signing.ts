@@ -3,10 +3,10 @@
 // A member's id is its libp2p peer id, which holds its ed25519 public key; whoever has a record can check it. Not covered
 // is what others derive from agreed views: from when and until when it has a share, and that it was lost.
 
+import { hash } from "node:crypto";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
 import { peerIdFromPublicKey, peerIdFromString } from "@libp2p/peer-id";
-import { hash } from "node:crypto";
-import type { MemberId, MemberRecord } from "../core/events.ts";
+import type { MemberId, MemberRecord } from "../core/records.ts";
 
 export const SIGNATURE_BYTES = 64;
 

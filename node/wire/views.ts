@@ -16,6 +16,7 @@ import type {
   ViewChange,
   ViewMember,
 } from "../core/frame.ts";
+import { ascendingFromGaps, gapsOf, positionsFromWire, positionsToWire } from "./bitset.ts";
 import { MAX_POSITIONS, MAX_WORKERS } from "./bounds.ts";
 import {
   choice,
@@ -29,7 +30,6 @@ import {
   number,
   required,
 } from "./check.ts";
-import { ascendingFromGaps, gapsOf, positionsFromWire, positionsToWire } from "./positions.ts";
 
 /** Part of the wire format, whatever windows the core cuts time into. */
 const BASE_MS = 500;

@@ -1,7 +1,7 @@
 // What the target got of each run: `Target` knows the times of all runs together only.
 
-import type { RunId } from "../../node/core/events.ts";
-import type { Target } from "../target.ts";
+import type { RunId } from "../../node/core/records.ts";
+import type { Target } from "../agent/target.ts";
 
 export class Arrivals {
   readonly #timesMs = new Map<RunId, number[]>();

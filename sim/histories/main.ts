@@ -2,9 +2,9 @@
 
 import process from "node:process";
 import { parseArgs } from "node:util";
-import { EXIT, LoadswarmError } from "../../node/plan/errors.ts";
+import { EXIT, LoadswarmError } from "../../node/common/errors.ts";
 import { type Kind, KINDS } from "./history.ts";
-import type { Played } from "./play.ts";
+import type { Played } from "./run.ts";
 import { shrink } from "./shrink.ts";
 import { replay, type Trial, tryHistory } from "./trial.ts";
 

@@ -1,9 +1,9 @@
 // Plans as people publish them, drawn by the seed: steady, rising, or with a fixed number of iterations.
 
-import { iterationsDue } from "../../node/plan/deal.ts";
+import { iterationsDue } from "../../node/plan/schedule/iteration-shares.ts";
 import type { Executor, Plan, Threshold } from "../../node/plan/types.ts";
-import { constantRate } from "../plan.ts";
-import type { Random } from "../random.ts";
+import type { Random } from "../base/random.ts";
+import { constantRate } from "../world/plan.ts";
 
 /** A plan, and what the target is to get of it. */
 export interface Drawn {

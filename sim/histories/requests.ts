@@ -1,10 +1,10 @@
 // Publishes plans and stops runs as the API does: each plan with a hash of its own, and an answer to everything.
 
 import type { Answer, Effect, In } from "../../node/core/events.ts";
-import { hash32 } from "../../node/core/rings.ts";
+import { hash32 } from "../../node/core/view/rings.ts";
 import type { Plan } from "../../node/plan/types.ts";
-import { type MakeMachine, productionCore } from "../inspect.ts";
-import type { World } from "../world.ts";
+import { type MakeMachine, productionCore } from "../agent/inspect.ts";
+import type { World } from "../world/world.ts";
 
 type Heard = (answer: Answer) => void;
 

@@ -1,8 +1,8 @@
 // One history, played and judged.
 
 import { drawHistory, type Kind } from "./history.ts";
-import { type Finding, judge } from "./judge.ts";
-import { play, type Played } from "./play.ts";
+import { type Finding, judge } from "./invariants.ts";
+import { play, type Played } from "./run.ts";
 
 /** Names a history: the same one gives the same findings. */
 export interface Trial {

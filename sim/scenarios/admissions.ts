@@ -1,7 +1,7 @@
 // Faults within milliseconds of a new view: some know it already, others have only voted for it.
 
-import type { Drawn, Scenario } from "../scenario.ts";
 import { AFTER_HEAL, CLOSED_IN_CHURN_MS, takesOver } from "./bounds.ts";
+import type { Drawn, Scenario } from "./scenario.ts";
 
 const MOMENT: Drawn = [0, 300];
 /**

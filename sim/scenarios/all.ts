@@ -1,17 +1,17 @@
 // Every scenario there is, by name.
 
-import { nearest } from "../../node/plan/suggest.ts";
-import { LoadswarmError } from "../../node/plan/errors.ts";
-import type { Scenario } from "../scenario.ts";
+import { LoadswarmError } from "../../node/common/errors.ts";
+import { nearest } from "../../node/plan/syntax/suggest.ts";
 import { ADMISSIONS } from "./admissions.ts";
+import { REST } from "./idle.ts";
 import { LOSSES } from "./losses.ts";
 import { MIXTURES } from "./mixtures.ts";
 import { NETWORK } from "./network.ts";
+import { SPLITS } from "./partitions.ts";
 import { RAMP_INS } from "./ramp-ins.ts";
 import { REJECTS } from "./rejects.ts";
-import { REST } from "./rest.ts";
 import { SCALING } from "./scaling.ts";
-import { SPLITS } from "./splits.ts";
+import type { Scenario } from "./scenario.ts";
 import { STALLS } from "./stalls.ts";
 
 export const SCENARIOS: readonly Scenario[] = [

@@ -1,7 +1,7 @@
 // The promises' figures (DESIGN, section 1), and those derived from them, in one place.
 
 import { ZOMBIE_LINK_MS } from "../../node/core/limits.ts";
-import type { MarkKind, Promised } from "../scenario.ts";
+import type { MarkKind, Promised } from "./scenario.ts";
 
 /** P3: the others see connections close. */
 export const CLOSED_MS = 3000;

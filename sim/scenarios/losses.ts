@@ -1,7 +1,7 @@
 // Agents that are lost: killed, unplugged, restarted.
 
-import type { HowMany, Scenario } from "../scenario.ts";
 import { CLOSED_IN_CHURN_MS, CLOSED_MS, NEWCOMERS, SAME_SUMMARY, SILENT_MS, takesOver } from "./bounds.ts";
+import type { HowMany, Scenario } from "./scenario.ts";
 
 const QUARTER: HowMany = { part: 0.25 };
 

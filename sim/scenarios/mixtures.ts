@@ -1,7 +1,7 @@
 // Faults on top of each other, different ones with each seed: what nobody thought of to write down.
 
-import type { Fault, HowMany, Scenario } from "../scenario.ts";
 import { HEALED_MS } from "./bounds.ts";
+import type { Fault, HowMany, Scenario } from "./scenario.ts";
 
 const QUARTER: HowMany = { part: 0.25 };
 const SOME: HowMany = { part: 0.4 };

@@ -1,8 +1,8 @@
 // Bad networks without a partition, swarms that meet, and plans published twice.
 
-import type { CutStyle } from "../cuts.ts";
-import type { Scenario } from "../scenario.ts";
+import type { CutStyle } from "../network/partitions.ts";
 import { NO_FALSE_LOSSES, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS, STOPS, takesOver } from "./bounds.ts";
+import type { Scenario } from "./scenario.ts";
 
 const UNMOVED = [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES] as const;
 

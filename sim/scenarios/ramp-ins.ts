@@ -1,7 +1,7 @@
 // Newcomers whose share is so large that they take it in steps: weights are unequal, and change, while other things happen.
 
-import type { Planned, Scenario } from "../scenario.ts";
 import { AFTER_HEAL, NEWCOMERS, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS } from "./bounds.ts";
+import type { Planned, Scenario } from "./scenario.ts";
 
 const RATE_PER_AGENT = 10_000;
 const JOIN: Planned = { atS: [4, 5], fault: { kind: "join", who: { part: 0.25 }, overS: 0.2 } };

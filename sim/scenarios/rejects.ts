@@ -1,7 +1,7 @@
 // Partitions by a firewall that answers: links are reset though the processes behind them live.
 
-import type { Fault, Scenario } from "../scenario.ts";
 import { AFTER_HEAL, SILENT_AT_WORST_MS, SILENT_MS, takesOver } from "./bounds.ts";
+import type { Fault, Scenario } from "./scenario.ts";
 
 function reject(parts: readonly number[], more: Partial<Extract<Fault, { readonly kind: "cut" }>> = {}): Fault {
   return { kind: "cut", parts, style: "reject", forS: [12, 18], ...more };

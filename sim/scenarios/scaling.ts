@@ -1,6 +1,5 @@
 // Agents that come and go by intention, while the load is on.
 
-import type { HowMany, Planned, Scenario } from "../scenario.ts";
 import {
   CLOSED_IN_CHURN_MS,
   CONSERVES,
@@ -10,6 +9,7 @@ import {
   SEAMLESS,
   takesOver,
 } from "./bounds.ts";
+import type { HowMany, Planned, Scenario } from "./scenario.ts";
 
 const GRACEFUL = [SEAMLESS, NEWCOMERS, CONSERVES, NO_FALSE_STOPS] as const;
 

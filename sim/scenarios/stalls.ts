@@ -1,7 +1,7 @@
 // Processes that stand still or come round late, and clocks that are wrong.
 
-import type { Scenario } from "../scenario.ts";
 import { AFTER_HEAL, AFTER_RESUME, NO_FALSE_LOSSES, NO_FALSE_STOPS, SEAMLESS, SILENT_MS, takesOver } from "./bounds.ts";
+import type { Scenario } from "./scenario.ts";
 
 function sigstop(seconds: number, promises: Scenario["promises"]): Scenario {
   return {

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { Agent } from "../../node/agent/agent.ts";
-import { checkConfig } from "../../node/agent/config.ts";
-import { Publishing } from "../../node/core/publishing.ts";
+import { checkConfig } from "../../node/agent/config/config.ts";
+import { Publishing } from "../../node/core/control/publisher.ts";
 import { configOf } from "./support.ts";
 
 const PLAN = JSON.stringify({

@@ -1,6 +1,6 @@
 // Configurations of agents for tests: solo on a free port unless told otherwise.
 
-import type { AgentConfig } from "../../node/agent/config.ts";
+import type { AgentConfig } from "../../node/agent/config/config.ts";
 
 export function configOf(more: Partial<AgentConfig> = {}): AgentConfig {
   return {

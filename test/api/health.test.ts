@@ -5,8 +5,8 @@ import { it } from "node:test";
 import fastify from "fastify";
 import type { Agent } from "../../node/agent/agent.ts";
 import { healthRoutes } from "../../node/api/health.ts";
-import { type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/meters.ts";
-import type { Reading } from "../../node/metrics/reading.ts";
+import { type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
+import type { Reading } from "../../node/metrics/catalogue/reading.ts";
 
 it("metrics are OpenMetrics, of the values of that moment, under the catalogue's names", async () => {
   let unmet = 12.5;

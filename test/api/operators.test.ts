@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { publishAtStart } from "../../node/agent/publish-at-start.ts";
 import { type ServedAgent, startAgent } from "../../node/api/start.ts";
 import { cli } from "../../node/cli/cli.ts";
-import { SWARM_METERS } from "../../node/metrics/meters.ts";
+import { SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { configOf } from "../agent/support.ts";
 import { FakeIo } from "../cli/fake-io.ts";

@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { createInterface } from "node:readline";
-import { setTimeout as sleep } from "node:timers/promises";
 import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { sameTime } from "../support/dilation.ts";
 import type { Host, Netns } from "../support/netns.ts";
 

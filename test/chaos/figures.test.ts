@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { lastAfter, recovery, twice, worstSecond } from "./figures.ts";
-import type { Hit } from "./judge.ts";
+import type { Hit } from "./nginx-log.ts";
 
 const RATE = 100;
 const SCHEDULE = { startMs: 0, rate: RATE, agents: 12 };

@@ -4,7 +4,7 @@
 // machine stands still for S ms, as a thread that only keeps time sees it, S ms' worth of requests may come a window
 // later. And agents that wait for a core for W ms drop W ms' worth, as they must.
 
-import type { Hit } from "./judge.ts";
+import type { Hit } from "./nginx-log.ts";
 
 export const WINDOW_MS = 1000;
 /** A window is full with 99 % of what was due in it. */

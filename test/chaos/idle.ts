@@ -5,11 +5,11 @@
 
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { World } from "../../sim/world.ts";
-import { agentsWanted, chaosMissing, openPlace } from "./place.ts";
+import { World } from "../../sim/world/world.ts";
 import type { AgentProcess } from "./agent-process.ts";
-import type { Place } from "./play.ts";
+import type { Place } from "./run-scenario.ts";
 import { Swarm } from "./swarm.ts";
+import { agentsWanted, chaosMissing, openPlace } from "./testbed.ts";
 
 const FEW = 8;
 const FAR_MORE = 200;

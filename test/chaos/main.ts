@@ -6,9 +6,9 @@
 
 import { writeFileSync } from "node:fs";
 import { again, faketimeMissing, mustSlowDown } from "../support/dilation.ts";
-import { agentsWanted, chaosMissing, openPlace } from "./place.ts";
-import { play, type Row } from "./play.ts";
+import { play, type Row } from "./run-scenario.ts";
 import { FULL } from "./scenarios.ts";
+import { agentsWanted, chaosMissing, openPlace } from "./testbed.ts";
 import { broken, TABLE_HEAD, tableLine } from "./verdict.ts";
 
 async function main(): Promise<number> {

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { after, before, describe, it } from "node:test";
 import { createInterface, type Interface } from "node:readline";
+import { after, before, describe, it } from "node:test";
 import { execute, type Host, Netns } from "../support/netns.ts";
 import { Firewall } from "../support/nftables.ts";
-import { chaosMissing } from "./place.ts";
+import { chaosMissing } from "./testbed.ts";
 
 const PORT = 9000;
 const SLOWER = 2;

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { agentsWanted, chaosMissing, type OpenPlace, openPlace } from "./place.ts";
-import { play, type Row } from "./play.ts";
+import { play, type Row } from "./run-scenario.ts";
 import { SHORT } from "./scenarios.ts";
+import { agentsWanted, chaosMissing, type OpenPlace, openPlace } from "./testbed.ts";
 import { broken, TABLE_HEAD, tableLine } from "./verdict.ts";
 
 /** Played again only where a thread that does nothing but keep time saw the machine stand still for so long. */

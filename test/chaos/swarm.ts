@@ -1,14 +1,14 @@
 // A swarm of real agents, each on a host of its own, and what can be done to it.
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { randomBytes } from "node:crypto";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Host, Netns } from "../support/netns.ts";
 import { forwardPort } from "../support/nftables.ts";
 import { AgentProcess, API_PORT } from "./agent-process.ts";
-import { Judge } from "./judge.ts";
+import { Judge } from "./nginx-log.ts";
 
 /** So many start at once before a run; during one they start one by one, and leave the others their cores. */
 const BATCH = 4;

@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { checkOutOlder, hasOlderCommit } from "../support/older-version.ts";
+import { checkOutOlder, hasOlderCommit } from "../support/released-version.ts";
 import type { AgentProcess } from "./agent-process.ts";
 import { type Recovery, recovery, twice, type Worst, worstSecond } from "./figures.ts";
-import type { Hit } from "./judge.ts";
-import { chaosMissing, type OpenPlace, openPlace } from "./place.ts";
-import { longestStall, longestUntilUseful, untilFull } from "./play.ts";
+import type { Hit } from "./nginx-log.ts";
+import { longestStall, longestUntilUseful, untilFull } from "./run-scenario.ts";
 import { Starvation } from "./starvation.ts";
 import { type Run, Swarm } from "./swarm.ts";
+import { chaosMissing, type OpenPlace, openPlace } from "./testbed.ts";
 
 const AGENTS = 3;
 /** P2 and P4. */

@@ -1,6 +1,6 @@
 // Which promises a phase broke, and the table of all phases.
 
-import type { Row } from "./play.ts";
+import type { Row } from "./run-scenario.ts";
 
 /** P2: in any second, whatever happens. */
 const MOST = 1.05;

@@ -5,11 +5,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { TABLES } from "../../node/cli/args/command-specs.ts";
 import { reportError } from "../../node/cli/cli.ts";
-import { TABLES } from "../../node/cli/tables.ts";
+import { fullSummary } from "../summary/summaries.ts";
 import { FakeAgent } from "./fake-agent.ts";
 import { FakeIo, runCli } from "./fake-io.ts";
-import { fullSummary } from "../summary/summaries.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-cli-"));
 after(() => rmSync(folder, { recursive: true }));

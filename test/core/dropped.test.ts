@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Ballots } from "../../node/core/agreement/ballots.ts";
-import { RollCalls } from "../../node/core/agreement/roll-calls.ts";
+import { Ballots } from "../../node/core/agreement/consensus/ballots.ts";
+import { RollCalls } from "../../node/core/agreement/lease/heartbeats.ts";
 import { DROPPABLE, type Dropped, nothingDropped } from "../../node/core/dropped.ts";
 import { BALLOTS_KEPT, LABELS_PER_WINDOW, MEMBERS_KEPT, OPEN_ERRANDS, RUNS_KEPT } from "../../node/core/limits.ts";
-import { Members } from "../../node/core/members.ts";
-import { Runs } from "../../node/core/runs.ts";
+import { Members } from "../../node/core/membership/members.ts";
+import { Runs } from "../../node/core/runs/runs.ts";
 import { change, set, viewMember, viewOf } from "./agreement/support.ts";
-import { GatherNet, RUN } from "./gather-net.ts";
+import { GatherNet, RUN } from "./results/query-network.ts";
 import { member, NOW, plan, runOf, snapshot } from "./support.ts";
 
 const VIEW = viewOf("abc");

@@ -1,12 +1,13 @@
 // Small records, plans and reports for the tests of the core.
 
-import type { Effect, MemberRecord, RunRecord, SelfDescription } from "../../node/core/events.ts";
+import type { Effect, SelfDescription } from "../../node/core/events.ts";
 import { SwarmMachine } from "../../node/core/machine.ts";
-import { Members } from "../../node/core/members.ts";
-import { firstControl } from "../../node/core/run-record.ts";
+import { Members } from "../../node/core/membership/members.ts";
+import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
+import { firstControl } from "../../node/core/runs/run-record.ts";
 import type { Point, ScenarioTotals, SketchData, Snapshot, StepTotals, Totals } from "../../node/metrics/results.ts";
 import { EMPTY_SKETCH, Sketch } from "../../node/metrics/sketch.ts";
-import type { Assignment } from "../../node/plan/schedule.ts";
+import type { Assignment } from "../../node/plan/schedule/schedule.ts";
 import type { RequestStep, Plan, Threshold } from "../../node/plan/types.ts";
 
 /** Any instant will do, but not 0. */

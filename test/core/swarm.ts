@@ -3,8 +3,8 @@
 import type { Effect, In, SelfDescription, SwarmEvent } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
 import { SwarmMachine } from "../../node/core/machine.ts";
-import type { Assignment } from "../../node/plan/schedule.ts";
-import { CIRCLE } from "../../node/plan/stripe.ts";
+import type { Assignment } from "../../node/plan/schedule/schedule.ts";
+import { CIRCLE } from "../../node/plan/schedule/stripe.ts";
 import { NOW } from "./support.ts";
 
 const REDIAL_MS = 500;

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { parse as parseYaml } from "yaml";
 import { DASHBOARDS, fileOf, textOf } from "../../dashboards/main.ts";
-import { COMMON_LABELS, METERS, type Meter } from "../../node/metrics/meters.ts";
+import { COMMON_LABELS, METERS, type Meter } from "../../node/metrics/catalogue/meters.ts";
 import { annotationsOf, panelsOf, parse, queriesOf, resolve } from "./queries.ts";
 
 /** As far as the grammar minds. */

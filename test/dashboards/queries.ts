@@ -1,7 +1,7 @@
 // What a dashboard asks Prometheus, and the same with its variables filled in as Grafana does.
 
-import { parser } from "@prometheus-io/lezer-promql";
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
+import { parser } from "@prometheus-io/lezer-promql";
 
 export interface PanelQuery {
   readonly panel: string;

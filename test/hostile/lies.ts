@@ -1,7 +1,7 @@
 // Well-formed lies, told by a stranger that is linked to one agent. Each attack returns how many frames it has sent.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { MemberRecord, RunRecord } from "../../node/core/events.ts";
+import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { REPORT } from "../wire/frames.ts";
 import type { Arena, Attack } from "./attack.ts";
 import {

@@ -1,12 +1,12 @@
 // A peer that has the swarm key and means no good: a real libp2p host that says over the agents' protocol what it likes.
 
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
 import { generateKeyPair } from "@libp2p/crypto/keys";
 import type { Connection, Ed25519PrivateKey, Stream } from "@libp2p/interface";
 import { multiaddr } from "@multiformats/multiaddr";
-import { once } from "node:events";
-import { setTimeout as sleep } from "node:timers/promises";
-import type { MemberRecord, RunRecord } from "../../node/core/events.ts";
 import type { Chain, Frame, Standing } from "../../node/core/frame.ts";
+import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { readFrames } from "../../node/mesh/frame-reader.ts";
 import { createHost, type Host, TOPIC } from "../../node/mesh/host.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";

@@ -6,7 +6,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentProcess, AgentProcesses } from "../../node/cli/spawn-agents.ts";
+import { type AgentProcess, AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
 import { temporaryFolder } from "../support/cli.ts";
 
 /** Arrivals per second. */

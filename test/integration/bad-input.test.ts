@@ -6,7 +6,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { type AgentProcess, AgentProcesses } from "../../node/cli/spawn-agents.ts";
+import { type AgentProcess, AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 import { freePort } from "../support/nginx.ts";
 

@@ -6,7 +6,7 @@ import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/spawn-agents.ts";
+import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { temporaryFolder } from "../support/cli.ts";
 import { faketimeMissing } from "../support/dilation.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";

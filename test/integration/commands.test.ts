@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { type AgentProcess, AgentProcesses } from "../../node/cli/spawn-agents.ts";
-import type { Summary } from "../../node/core/summary-type.ts";
-import { startTarget } from "../../examples/target/target.ts";
 import { parseOptions } from "../../examples/target/options.ts";
+import { startTarget } from "../../examples/target/target.ts";
+import { type AgentProcess, AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
+import type { Summary } from "../../node/core/summary-type.ts";
 import { loadswarm, shell, temporaryFolder } from "../support/cli.ts";
 
 const textOf = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");

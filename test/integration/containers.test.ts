@@ -11,14 +11,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { build, CONFIG } from "../../k8s/image/build.ts";
 import { type ImageConfig, unpackImage } from "../../k8s/image/oci.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { type Hit, Judge } from "../chaos/judge.ts";
-import { chaosMissing } from "../chaos/place.ts";
+import { type Hit, Judge } from "../chaos/nginx-log.ts";
 import { Starvation } from "../chaos/starvation.ts";
+import { chaosMissing } from "../chaos/testbed.ts";
+import { Container, containersMissing, POD } from "../kubernetes/container.ts";
 import { loadswarm } from "../support/cli.ts";
 import { NameServer } from "../support/dns.ts";
-import { Metronome } from "../support/metronome.ts";
 import { Netns } from "../support/netns.ts";
-import { Container, containersMissing, POD } from "../kubernetes/container.ts";
+import { Metronome } from "../support/stall-detector.ts";
 
 const LARGEST_BYTES = 250e6;
 const RATE = 200;

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/spawn-agents.ts";
+import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { Metronome } from "../support/metronome.ts";
 import { type LogLine, Nginx, nginxMissing } from "../support/nginx.ts";
+import { Metronome } from "../support/stall-detector.ts";
 
 const RATE = 600;
 const SECONDS = 30;

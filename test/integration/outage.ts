@@ -6,9 +6,9 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/spawn-agents.ts";
+import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { RUN_METERS, SWARM_METERS } from "../../node/metrics/meters.ts";
+import { RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import { pushedInto } from "../support/gaps.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 

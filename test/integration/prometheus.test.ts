@@ -7,11 +7,11 @@ import type { AddressInfo } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DASHBOARDS } from "../../dashboards/main.ts";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/spawn-agents.ts";
+import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { HEALTH_METERS, METERS, RUN_METERS, SWARM_METERS } from "../../node/metrics/meters.ts";
-import { pushedInto } from "../support/gaps.ts";
+import { HEALTH_METERS, METERS, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import { annotationsOf, queriesOf, resolve } from "../dashboards/queries.ts";
+import { pushedInto } from "../support/gaps.ts";
 import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 
 const AGENTS = 3;

@@ -135,9 +135,8 @@ describe("the Helm chart", { skip }, () => {
 
   it("refuses every option that pods set themselves, as it would do nothing", () => {
     const { properties } = JSON.parse(readFileSync(join(K8S, "chart/values.schema.json"), "utf8"));
-    const own = agentOf(templated())
-      ["env"].map((each: Fields) => each["name"])
-      .filter((name: string) => name.startsWith("LOADSWARM_"));
+    const { env } = agentOf(templated());
+    const own = env.map((each: Fields) => each["name"]).filter((name: string) => name.startsWith("LOADSWARM_"));
     assert.deepEqual(properties.options.propertyNames.not.enum.toSorted(), own.toSorted());
     assert.throws(() => templated({ options: { [own[0]]: "" } }), /values don't meet the specifications of the schema/);
   });

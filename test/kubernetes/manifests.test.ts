@@ -6,9 +6,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { join, relative } from "node:path";
 import { after, describe, it } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import { TABLES } from "../../node/cli/tables.ts";
-import { parsePlan } from "../../node/plan/parse.ts";
 import { checkPlanAtStart } from "../../node/agent/publish-at-start.ts";
+import { TABLES } from "../../node/cli/args/command-specs.ts";
+import { parsePlan } from "../../node/plan/parse.ts";
 import { type Fields, find, K8S, kustomized, kustomizeMissing, type Manifest, nameOf, podsOf } from "./manifest.ts";
 import { refusalsOf } from "./restricted.ts";
 import { faultsOf } from "./validate.ts";

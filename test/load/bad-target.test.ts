@@ -5,7 +5,7 @@ import { createServer, type Server, type Socket } from "node:net";
 import { suite, test } from "node:test";
 import { DROP_REASONS, ERROR_KINDS, type ErrorKind } from "../../node/metrics/results.ts";
 import { sketchCount } from "../../node/metrics/sketch.ts";
-import { listen, OK, onRequest } from "./http1/servers.ts";
+import { listen, OK, onRequest } from "./protocols/http/h1/servers.ts";
 import { planOf, rate, run, scenario, startTarget, step } from "./support.ts";
 
 const HEAD = "HTTP/1.1 200 OK\r\n";

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import { Worker } from "node:worker_threads";
+import { LoadswarmError } from "../../node/common/errors.ts";
 import type { ScenarioTotals, Snapshot } from "../../node/metrics/results.ts";
 import { sketchCount } from "../../node/metrics/sketch.ts";
-import { LoadswarmError } from "../../node/plan/errors.ts";
-import { cut } from "../../node/plan/stripe.ts";
+import { cut } from "../../node/plan/schedule/stripe.ts";
 import { ALL, assignmentOf, planOf, rate, run, scenario, startEngine, startTarget, step, swarmNow } from "./support.ts";
 
 const COUNTED = step("/k/{{ iterationInTest }}");
@@ -167,7 +167,9 @@ suite("load engine", { concurrency: 3 }, () => {
     await using target = await startTarget();
     const spawned: Worker[] = [];
     const spawn = (settings: unknown) => {
-      const worker = new Worker(new URL("../../node/load/worker.ts", import.meta.url), { workerData: settings });
+      const worker = new Worker(new URL("../../node/load/threads/worker.ts", import.meta.url), {
+        workerData: settings,
+      });
       spawned.push(worker);
       return worker;
     };
@@ -192,7 +194,9 @@ suite("load engine", { concurrency: 3 }, () => {
     });
     const spawned: Worker[] = [];
     await using harness = startEngine({}, (settings) => {
-      const worker = new Worker(new URL("../../node/load/worker.ts", import.meta.url), { workerData: settings });
+      const worker = new Worker(new URL("../../node/load/threads/worker.ts", import.meta.url), {
+        workerData: settings,
+      });
       spawned.push(worker);
       return worker;
     });

@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import type { Worker } from "node:worker_threads";
-import { spawnThread } from "../../node/load/threads.ts";
+import { spawnThread } from "../../node/load/threads/thread-pool.ts";
 import { DROP_REASONS } from "../../node/metrics/results.ts";
+import type { Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, Step } from "../../node/plan/types.ts";
-import type { Stripe } from "../../node/plan/stripe.ts";
+import { forkStoppable } from "./stoppable-process.ts";
 import {
   ALL,
   assignmentOf,
@@ -19,7 +20,6 @@ import {
   step,
   swarmNow,
 } from "./support.ts";
-import { forkStoppable } from "./stoppable-process.ts";
 
 const COUNTED = step("/k/{{ iterationInTest }}");
 const LATE = DROP_REASONS.indexOf("late");

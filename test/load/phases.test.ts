@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { it } from "node:test";
 import { PHASES, type SketchData } from "../../node/metrics/results.ts";
 import { quantile, sketchCount } from "../../node/metrics/sketch.ts";
-import { listen, OK, onRequest } from "./http1/servers.ts";
+import { listen, OK, onRequest } from "./protocols/http/h1/servers.ts";
 import { planOf, rate, run, scenario, step } from "./support.ts";
 
 /** A timer of the target may fire a little early. */

@@ -2,15 +2,15 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Capacity } from "../../node/core/capacity.ts";
-import { allocateArena, Arena } from "../../node/load/arena.ts";
-import { UNBOUNDED } from "../../node/plan/lease.ts";
-import { RunDiagnosis } from "../../node/load/diagnosis.ts";
+import { Capacity } from "../../node/core/control/capacity.ts";
+import { OpenLoad } from "../../node/load/executors/arrival-rate.ts";
+import type { InFlight } from "../../node/load/executors/scenario.ts";
 import { IN_FLIGHT_PER_WORKER } from "../../node/load/limits.ts";
-import { OpenLoad } from "../../node/load/open.ts";
-import type { InFlight } from "../../node/load/scenario.ts";
-import { shapeOf } from "../../node/load/shape.ts";
+import { allocateArena, Arena } from "../../node/load/recording/arena.ts";
+import { RunDiagnosis } from "../../node/load/recording/diagnosis.ts";
+import { shapeOf } from "../../node/load/recording/shape.ts";
 import { DROP_REASONS } from "../../node/metrics/results.ts";
+import { UNBOUNDED } from "../../node/plan/schedule/lease.ts";
 import type { ArrivalRateExecutor } from "../../node/plan/types.ts";
 import { viewOf } from "../core/agreement/support.ts";
 import { ALL, gateOf, planOf, rate, scenario, step } from "./support.ts";

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LATE_LIMIT_MS } from "../../node/load/limits.ts";
 import type { Plan } from "../../node/plan/types.ts";
-import { assignmentOf, planOf, rate, scenario, startTarget, step, swarmNow } from "./support.ts";
 import { forkStoppable } from "./stoppable-process.ts";
+import { assignmentOf, planOf, rate, scenario, startTarget, step, swarmNow } from "./support.ts";
 
 const RATE = 400;
 const STALL_MS = 5_000;

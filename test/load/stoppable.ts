@@ -1,8 +1,8 @@
 // A process with a load engine of its own, told by its parent until when it has a lease; for tests that stop it.
 
-import { CLOCK_BASE_MS } from "./support.ts";
 import { LoadEngine } from "../../node/load/engine.ts";
-import type { Assignment } from "../../node/plan/schedule.ts";
+import type { Assignment } from "../../node/plan/schedule/schedule.ts";
+import { CLOCK_BASE_MS } from "./support.ts";
 
 /** What the parent says; each is answered, in order. */
 export type Order = { readonly assign: Assignment } | { readonly leaseUntilMs: number };

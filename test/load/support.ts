@@ -2,12 +2,12 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { monotonicMs } from "../../node/load/clock.ts";
-import { Gate } from "../../node/load/gate.ts";
+import { monotonicMs } from "../../node/load/base/clock.ts";
+import { Gate } from "../../node/load/base/gate.ts";
 import { type EngineOptions, LoadEngine, type SpawnWorker } from "../../node/load/engine.ts";
 import type { Snapshot } from "../../node/metrics/results.ts";
-import type { Assignment, Segment } from "../../node/plan/schedule.ts";
-import { CIRCLE, type Stripe } from "../../node/plan/stripe.ts";
+import type { Assignment, Segment } from "../../node/plan/schedule/schedule.ts";
+import { CIRCLE, type Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { Executor, RequestStep, Plan, Scenario, Step } from "../../node/plan/types.ts";
 
 export const ALL: Stripe = { low: 0, width: CIRCLE };

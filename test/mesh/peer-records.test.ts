@@ -1,10 +1,10 @@
 // What libp2p notes of peers: no more memory than the note itself, and none of peers that are gone.
 
 import assert from "node:assert/strict";
+import { test } from "node:test";
 import { generateKeyPair } from "@libp2p/crypto/keys";
 import type { PeerId } from "@libp2p/interface";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
-import { test } from "node:test";
 import { createHost } from "../../node/mesh/host.ts";
 import { PeerRecords } from "../../node/mesh/peer-records.ts";
 import { until } from "./support.ts";

@@ -4,8 +4,8 @@ import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import { pino } from "pino";
-import type { MemberRecord } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
+import type { MemberRecord } from "../../node/core/records.ts";
 import { Mesh, type MeshOptions } from "../../node/mesh/mesh.ts";
 import { member } from "../core/support.ts";
 

@@ -1,9 +1,9 @@
 // Readings and batches for tests: a counter, a gauge and a histogram of one run.
 
-import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/meters.ts";
-import type { Reading } from "../../node/metrics/reading.ts";
+import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
+import type { Reading } from "../../node/metrics/catalogue/reading.ts";
+import { type Batch, type HistogramMode, SeriesTable } from "../../node/metrics/remote-write/series-table.ts";
 import type { SketchData } from "../../node/metrics/results.ts";
-import { type Batch, type HistogramMode, SeriesTable } from "../../node/metrics/series-table.ts";
 import { Sketch } from "../../node/metrics/sketch.ts";
 
 export const START = 1_795_000_000_000;

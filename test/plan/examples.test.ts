@@ -5,12 +5,11 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { parse } from "yaml";
-
-import { csvReferences } from "../../node/plan/data.ts";
-import { formatFaults } from "../../node/plan/faults.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
-import { protoPaths } from "../../node/plan/protos.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
+import { csvReferences } from "../../node/plan/schema/data.ts";
+import { protoPaths } from "../../node/plan/schema/protos.ts";
+import { formatFaults } from "../../node/plan/syntax/diagnostics.ts";
 import { SCHEMA_FILE, planJsonSchema } from "./json-schema.ts";
 
 const EXAMPLES = new URL("../../examples/", import.meta.url);

@@ -4,8 +4,7 @@
 import { writeFileSync } from "node:fs";
 import { toJsonSchema } from "@valibot/to-json-schema";
 import type * as v from "valibot";
-
-import { PLAN } from "../../node/plan/schema.ts";
+import { PLAN } from "../../node/plan/schema/schema.ts";
 
 export const SCHEMA_FILE = new URL("../../docs/plan.schema.json", import.meta.url);
 

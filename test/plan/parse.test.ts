@@ -2,9 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-
-import { formatFaults } from "../../node/plan/faults.ts";
 import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
+import { formatFaults } from "../../node/plan/syntax/diagnostics.ts";
 import type { RequestStep, Plan } from "../../node/plan/types.ts";
 import { HEAD, faultsOf, flow, plan } from "./plan-text.ts";
 

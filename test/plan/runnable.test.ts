@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-
 import { parsePlan } from "../../node/plan/parse.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
 

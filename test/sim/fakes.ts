@@ -1,9 +1,10 @@
 // Machines that are no swarm, to try the simulator and those who judge: one that only talks, and one that agrees on nothing.
 
-import type { Answer, Effect, In, MemberId, RunControl, RunRecord, RunSpec } from "../../node/core/events.ts";
+import type { Answer, Effect, In } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
-import { cut } from "../../node/plan/stripe.ts";
-import type { AdoptedView, Machine } from "../../sim/inspect.ts";
+import type { MemberId, RunControl, RunRecord, RunSpec } from "../../node/core/records.ts";
+import { cut } from "../../node/plan/schedule/stripe.ts";
+import type { AdoptedView, Machine } from "../../sim/agent/inspect.ts";
 
 const FLUSH_MS = 100;
 

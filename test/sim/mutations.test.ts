@@ -27,7 +27,7 @@ interface Mutation {
 const MUTATIONS: readonly Mutation[] = [
   {
     name: "no lease",
-    file: "lease.ts",
+    file: "agreement/lease/lease.ts",
     from: "return Math.min(this.untilMs(window), nowMs",
     to: "return Math.min(nowMs",
     also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), uneasyFromMs)", "Number.POSITIVE_INFINITY"],
@@ -36,7 +36,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "one accuser is enough",
-    file: "tally.ts",
+    file: "agreement/failure-detector/tally.ts",
     from: "return sayers >= Math.max(least, half);",
     to: "return sayers >= Math.min(1, half);",
     // And the same said sooner.
@@ -46,7 +46,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "accusations are never withdrawn",
-    file: "own-word.ts",
+    file: "agreement/failure-detector/failure-detector.ts",
     from: "this.#accused.delete(target) ?",
     to: "false ?",
     scenario: "paths-reject",
@@ -55,7 +55,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "answers refute no accusation",
-    file: "accusations.ts",
+    file: "agreement/failure-detector/suspicions.ts",
     from: "if (before === 0) return false;",
     to: "return false;",
     scenario: "split-one-way-tcp",
@@ -64,7 +64,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a lease lasts one window longer than the others think",
-    file: "lease.ts",
+    file: "agreement/lease/lease.ts",
     from: "return startOf(this.#majorityWindow + windows + 1);",
     to: "return startOf(this.#majorityWindow + windows + 2);",
     also: ["window <= this.#majorityWindow + windows)", "window <= this.#majorityWindow + windows + 1)"],
@@ -73,7 +73,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "growth waits for nobody's promise",
-    file: "growth.ts",
+    file: "agreement/lease/handoff-barrier.ts",
     from: "|| this.#acks.of(id) >= view.number) continue;",
     to: "|| true) continue;",
     scenario: "reject",
@@ -81,7 +81,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a view takes effect before the one that it follows",
-    file: "view.ts",
+    file: "view/view.ts",
     from: "Math.max(change.fromWindow, this.fromWindow)",
     to: "change.fromWindow",
     scenario: "reject-in-joins",
@@ -90,7 +90,7 @@ const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "closed links are no trouble",
-    file: "lease.ts",
+    file: "agreement/lease/lease.ts",
     from: "return window < this.#troubleUntilWindow;",
     to: "return false;",
     // Nor is silence, which comes with them.
@@ -108,7 +108,7 @@ describe("a core that is broken on purpose is caught", () => {
 
   for (const { name, file, from, to, also = ["", ""], scenario, agents = 20, breaks } of MUTATIONS) {
     it(`${name}: by ${scenario}`, () => {
-      const path = join(folder, "node/core/agreement", file);
+      const path = join(folder, "node/core", file);
       const sound = readFileSync(path, "utf8");
       for (const each of [from, also[0]]) assert.ok(sound.includes(each), `${file} has no "${each}"`);
       writeFileSync(path, sound.replace(from, to).replace(also[0], also[1]));

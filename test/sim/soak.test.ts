@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, describe, it } from "node:test";
-import type { Finding } from "../../sim/judge.ts";
+import type { Finding } from "../../sim/checks/invariants.ts";
 import { appendResult, readResults, resumeFrom } from "../../sim/resume-file.ts";
 import { promisesOf } from "../../sim/run.ts";
 import { SCENARIOS } from "../../sim/scenarios/all.ts";

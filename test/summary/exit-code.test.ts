@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { exitCode } from "../../node/summary/exit-code.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
+import { exitCode } from "../../node/summary/exit-code.ts";
 import { fullSummary } from "./summaries.ts";
 
 const BROKEN = [{ metric: "http_req_duration", expression: "p(95)<1", ok: false, value: 2 }];

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { bytes, duration, percent, printable } from "../../node/summary/format.ts";
 import { wantsColour } from "../../node/cli/io.ts";
 import { exitCode } from "../../node/summary/exit-code.ts";
+import { bytes, duration, percent, printable } from "../../node/summary/format.ts";
 import { junit } from "../../node/summary/junit.ts";
 import { summaryText } from "../../node/summary/text.ts";
 import { fullSummary } from "./summaries.ts";

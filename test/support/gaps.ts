@@ -1,6 +1,6 @@
 // Whether a Prometheus has every sample that agents pushed.
 
-import { HEALTH_METERS } from "../../node/metrics/meters.ts";
+import { HEALTH_METERS } from "../../node/metrics/catalogue/meters.ts";
 import type { Prometheus, Result } from "./prometheus.ts";
 
 export interface Pushed {

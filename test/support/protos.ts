@@ -1,7 +1,7 @@
 // What a plan carries of .proto files that only a test knows.
 
-import { descriptorOf } from "../../node/cli/proto-descriptor.ts";
-import { type Files, readProtos } from "../../node/cli/proto-files.ts";
+import { descriptorOf } from "../../node/cli/plan-loading/proto-descriptor.ts";
+import { type Files, readProtos } from "../../node/cli/plan-loading/proto-files.ts";
 import type { Descriptor } from "../../node/plan/types.ts";
 
 /** A disk of these files, by path below /plans. */

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import protobuf from "protobufjs";
-import type { MemberRecord, RunRecord } from "../../node/core/events.ts";
+import { LoadswarmError } from "../../node/common/errors.ts";
 import type { Frame, Report, Scope } from "../../node/core/frame.ts";
 import { BATCH_CHARACTERS } from "../../node/core/limits.ts";
-import { LoadswarmError } from "../../node/plan/errors.ts";
+import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { decodeFrame, encodeFrame, MAX_FRAME_BYTES } from "../../node/wire/codec.ts";
 import { MAX_PLAN_BYTES, planHash } from "../../node/wire/plan-hash.ts";
 import { ALIVE, document, FRAMES, LOST, REPORT, RUN, STOPPED } from "./frames.ts";

@@ -1,6 +1,5 @@
 // Frames with something in every field, for the tests of the wire.
 
-import type { MemberRecord, RunRecord } from "../../node/core/events.ts";
 import type {
   Ballot,
   Chain,
@@ -12,6 +11,7 @@ import type {
   Standing,
   ViewChange,
 } from "../../node/core/frame.ts";
+import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { planHash } from "../../node/wire/plan-hash.ts";
 

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LoadswarmError } from "../../node/plan/errors.ts";
+import { LoadswarmError } from "../../node/common/errors.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
 import { forSeeds, Random } from "../support/random.ts";
 import { FRAMES } from "./frames.ts";

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { createRequire } from "node:module";
 import { describe, it } from "node:test";
-import type { RunRecord, RunSpec } from "../../node/core/events.ts";
-import { keyedId } from "../../node/core/runs.ts";
-import { canonical } from "../../node/plan/canonical.ts";
+import type { RunRecord, RunSpec } from "../../node/core/records.ts";
+import { keyedId } from "../../node/core/runs/runs.ts";
+import { canonical } from "../../node/plan/syntax/canonical.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
 import {
   isOperator,

@@ -1,6 +1,5 @@
 // Frames with random valid values in every field, as the core could make them.
 
-import type { MemberRecord, RunRecord } from "../../node/core/events.ts";
 import type {
   Accusation,
   Ballot,
@@ -15,6 +14,7 @@ import type {
   ViewChange,
   ViewMember,
 } from "../../node/core/frame.ts";
+import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import type { SketchData } from "../../node/metrics/results.ts";
 import type { Random } from "../support/random.ts";
 import { positions, REPORT, RUN, WINDOW } from "./frames.ts";

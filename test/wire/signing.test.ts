@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { generateKeyPair } from "@libp2p/crypto/keys";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
-import type { MemberRecord } from "../../node/core/events.ts";
+import type { MemberRecord } from "../../node/core/records.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
 import { type Authority, SIGNATURE_BYTES, SignedMembers, signMember, verifyMember } from "../../node/wire/signing.ts";
 import { Random } from "../support/random.ts";

@@ -1,7 +1,7 @@
 // Artillery's variables and CSV files as tables of data.
 
-import { isMap } from "../../plan/schema-kit.ts";
-import { readRecords } from "../csv.ts";
+import { isMap } from "../../plan/syntax/schema-kit.ts";
+import { readRecords } from "../plan-loading/csv.ts";
 import type { Notes } from "./notes.ts";
 import { template } from "./templates.ts";
 import { listOf, type Values } from "./values.ts";

@@ -1,6 +1,6 @@
 // Artillery's `ensure`: limits that a run has to keep, as thresholds.
 
-import { isMap } from "../../plan/schema-kit.ts";
+import { isMap } from "../../plan/syntax/schema-kit.ts";
 import type { Notes } from "./notes.ts";
 import { listOf } from "./values.ts";
 

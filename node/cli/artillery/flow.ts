@@ -1,7 +1,7 @@
 // An Artillery flow as that of a plan, which has no loops.
 
 import { LIMITS } from "../../plan/defaults.ts";
-import { isMap } from "../../plan/schema-kit.ts";
+import { isMap } from "../../plan/syntax/schema-kit.ts";
 import type { Notes } from "./notes.ts";
 import { requestOf, type UserDefaults } from "./request.ts";
 import { inRound } from "./templates.ts";

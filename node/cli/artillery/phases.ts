@@ -1,6 +1,6 @@
 // Artillery's load phases as stages of a rate.
 
-import { isMap } from "../../plan/schema-kit.ts";
+import { isMap } from "../../plan/syntax/schema-kit.ts";
 import type { Notes } from "./notes.ts";
 import { durationOf, listOf, numberOf, type Values } from "./values.ts";
 

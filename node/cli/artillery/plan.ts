@@ -1,7 +1,7 @@
 // A test script of Artillery as a plan, with what of it has no counterpart.
 
-import { LoadswarmError } from "../../plan/errors.ts";
-import { isMap } from "../../plan/schema-kit.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { isMap } from "../../plan/syntax/schema-kit.ts";
 import { dataOf, rangesOf, type ReadFile } from "./data.ts";
 import { thresholdsOf } from "./ensure.ts";
 import { Notes } from "./notes.ts";

@@ -1,7 +1,7 @@
 // One request of an Artillery flow as a step of a plan.
 
-import { isMap } from "../../plan/schema-kit.ts";
-import { METHODS } from "../../plan/schema-request.ts";
+import { METHODS } from "../../plan/schema/request.ts";
+import { isMap } from "../../plan/syntax/schema-kit.ts";
 import type { Notes } from "./notes.ts";
 import { template, templates } from "./templates.ts";
 import { durationOf, listOf, numberOf, type Values } from "./values.ts";

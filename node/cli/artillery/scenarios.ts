@@ -1,6 +1,6 @@
 // Artillery's scenarios, which share the users by weight, as those of a plan, each with its own rate.
 
-import { isMap } from "../../plan/schema-kit.ts";
+import { isMap } from "../../plan/syntax/schema-kit.ts";
 import { flowOf } from "./flow.ts";
 import type { Notes } from "./notes.ts";
 import type { Load } from "./phases.ts";

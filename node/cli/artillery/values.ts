@@ -1,6 +1,6 @@
 // Values as Artillery's users write them.
 
-import { isMap } from "../../plan/schema-kit.ts";
+import { isMap } from "../../plan/syntax/schema-kit.ts";
 
 export type Values = Record<string, unknown>;
 

@@ -1,11 +1,11 @@
 // loadswarm agent: one member of a swarm, until a signal tells it to leave.
 
-import { EXIT } from "../../plan/errors.ts";
-import type { Invocation } from "../invocation.ts";
 import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
-import { loadPlan } from "../plan-file.ts";
-import { pushConfig } from "../push-options.ts";
-import { startAgent } from "../start-agent.ts";
+import { EXIT } from "../../common/errors.ts";
+import { pushConfig } from "../args/push-options.ts";
+import type { Invocation } from "../invocation.ts";
+import { startAgent } from "../local/start-agent.ts";
+import { loadPlan } from "../plan-loading/plan-file.ts";
 
 /** After a fault of this program the agent leaves, so that others take its share over at once, but for no longer than this. */
 const FAULTY_MS = 10_000;

@@ -1,13 +1,13 @@
 // loadswarm compare: what has changed from one run to another, and what of it may be chance.
 
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { EXIT, LoadswarmError } from "../../plan/errors.ts";
 import { type Change, compare, LEAST_INTERVALS } from "../../summary/comparison.ts";
 import { duration, printable, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/text.ts";
+import { summaryOf } from "../client/summary-source.ts";
 import type { Invocation } from "../invocation.ts";
-import { summaryOf } from "../summary-source.ts";
-import { textTable } from "../text-table.ts";
+import { textTable } from "../output/text-table.ts";
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {
   const most = values["max-worse"];

@@ -3,14 +3,14 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { stringify } from "yaml";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
-import { EXIT, LoadswarmError } from "../../plan/errors.ts";
-import { formatFaults } from "../../plan/faults.ts";
 import { parsePlan } from "../../plan/parse.ts";
-import { readYaml } from "../../plan/source.ts";
+import { formatFaults } from "../../plan/syntax/diagnostics.ts";
+import { readYaml } from "../../plan/syntax/source.ts";
 import { convertArtillery, isArtillery } from "../artillery/plan.ts";
 import type { Invocation } from "../invocation.ts";
-import { readText } from "../plan-file.ts";
+import { readText } from "../plan-loading/plan-file.ts";
 
 /** The plan goes to stdout, what it lacks to stderr. */
 export async function command({ values, positionals, io }: Invocation<"convert">): Promise<number> {

@@ -3,16 +3,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_OPTIONS } from "../../../examples/target/options.ts";
 import { type RunningTarget, startTarget } from "../../../examples/target/target.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { EXIT, LoadswarmError } from "../../plan/errors.ts";
 import { isOver } from "../../summary/exit-code.ts";
+import { call, fetchSummary } from "../client/client.ts";
 import type { Invocation } from "../invocation.ts";
-import { call, fetchSummary } from "../client.ts";
-import { chartLine, judgeSpans } from "../demo-chart.ts";
-import * as demo from "../demo-plan.ts";
 import type { Io } from "../io.ts";
-import { type OutputOptions, textStream, writeOutputs } from "../outputs.ts";
-import { type AgentProcess, AgentProcesses, untilMembers, withoutSettings } from "../spawn-agents.ts";
+import { chartLine, judgeSpans } from "../local/demo-chart.ts";
+import * as demo from "../local/demo-plan.ts";
+import { type AgentProcess, AgentProcesses, untilMembers, withoutSettings } from "../local/spawn-agents.ts";
+import { type OutputOptions, textStream, writeOutputs } from "../output/outputs.ts";
 
 const POLL_MS = 200;
 /** For three agents to find each other. */

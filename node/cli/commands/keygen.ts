@@ -2,8 +2,8 @@
 
 import { randomBytes } from "node:crypto";
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
-import { EXIT, LoadswarmError } from "../../plan/errors.ts";
-import { fileReason } from "../../plan/file-reason.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
 import { newOperator } from "../../wire/permit.ts";
 import type { Invocation } from "../invocation.ts";
 

@@ -1,12 +1,12 @@
 // loadswarm plan-capacity: how many agents a plan needs, and which limit breaks first.
 
-import { EXIT } from "../../plan/errors.ts";
-import { formatDuration } from "../../plan/units.ts";
-import { type Capacity, capacityFor, type Limit } from "../capacity.ts";
-import { type Demand, peakDemand } from "../demand.ts";
+import { EXIT } from "../../common/errors.ts";
+import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
+import { type Capacity, capacityFor, type Limit } from "../capacity/capacity.ts";
+import { type Demand, peakDemand } from "../capacity/demand.ts";
 import type { Invocation } from "../invocation.ts";
-import { loadPlan } from "../plan-file.ts";
+import { loadPlan } from "../plan-loading/plan-file.ts";
 
 export async function command({ values, positionals, io }: Invocation<"plan-capacity">): Promise<number> {
   const [file] = positionals as [string];

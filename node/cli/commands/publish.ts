@@ -1,16 +1,16 @@
 // loadswarm publish: hands a plan to one agent of a swarm and follows the run.
 
 import type { KeyObject } from "node:crypto";
-import { EXIT, LoadswarmError } from "../../plan/errors.ts";
-import type { Invocation } from "../invocation.ts";
-import { type PublishResponse, RefusedError } from "../client.ts";
-import { FailoverClient } from "../failover.ts";
-import { FaultsError } from "../faults-error.ts";
-import { follower } from "../follow.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../summary/format.ts";
-import { permitFor, readKeyFile } from "../permit.ts";
-import { type LoadedPlan, loadPlan } from "../plan-file.ts";
-import { swarmSource, watchingClient } from "../swarm-source.ts";
+import { type PublishResponse, RefusedError } from "../client/client.ts";
+import { FailoverClient } from "../client/failover.ts";
+import { follower } from "../client/follow.ts";
+import { permitFor, readKeyFile } from "../client/permit.ts";
+import { swarmSource, watchingClient } from "../client/swarm-source.ts";
+import type { Invocation } from "../invocation.ts";
+import { FaultsError } from "../plan-error.ts";
+import { type LoadedPlan, loadPlan } from "../plan-loading/plan-file.ts";
 
 /** What arrives in a header as it was written: HTTP cuts spaces off at the ends, and clients differ beyond ASCII. */
 const IS_KEY = /^[!-~]([ -~]*[!-~])?$/;

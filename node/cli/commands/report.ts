@@ -1,9 +1,9 @@
 // loadswarm report: the summary of a run again, as text, page, JSON or JUnit.
 
-import { EXIT } from "../../plan/errors.ts";
+import { EXIT } from "../../common/errors.ts";
+import { summaryOf } from "../client/summary-source.ts";
 import type { Invocation } from "../invocation.ts";
-import { checkOutputs, writeOutputs } from "../outputs.ts";
-import { summaryOf } from "../summary-source.ts";
+import { checkOutputs, writeOutputs } from "../output/outputs.ts";
 
 /** Succeeds whatever the run came to: that was the exit code of whoever followed it. */
 export async function command({ values, positionals, io }: Invocation<"report">): Promise<number> {

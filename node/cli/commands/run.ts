@@ -1,13 +1,13 @@
 // loadswarm run: a plan or a URL, by an agent in this process, and by further processes if asked for.
 
-import { EXIT } from "../../plan/errors.ts";
+import { EXIT } from "../../common/errors.ts";
+import { pushConfig, pushEnvironment } from "../args/push-options.ts";
+import { follower } from "../client/follow.ts";
 import type { Invocation } from "../invocation.ts";
-import { follower } from "../follow.ts";
-import { loadPlan, parseOrThrow } from "../plan-file.ts";
-import { planOfUrl, startingWith, withOverrides } from "../plan-make.ts";
-import { pushConfig, pushEnvironment } from "../push-options.ts";
-import type { AgentProcesses } from "../spawn-agents.ts";
-import { type RunningAgent, startAgent } from "../start-agent.ts";
+import type { AgentProcesses } from "../local/spawn-agents.ts";
+import { type RunningAgent, startAgent } from "../local/start-agent.ts";
+import { loadPlan, parseOrThrow } from "../plan-loading/plan-file.ts";
+import { planOfUrl, startingWith, withOverrides } from "../plan-loading/plan-from-flags.ts";
 
 /** For all agents to agree on one view before the plan is published. */
 const GATHER_MS = 20_000;
@@ -20,7 +20,7 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
     { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop" },
     io,
   );
-  const others = values.agents === 1 ? null : new (await import("../spawn-agents.ts")).AgentProcesses();
+  const others = values.agents === 1 ? null : new (await import("../local/spawn-agents.ts")).AgentProcesses();
   let agent: RunningAgent | null = null;
   // Until there is a run that could be stopped, Ctrl-C just ends everything.
   const interrupted = Promise.withResolvers<null>();
@@ -75,7 +75,7 @@ async function start({ values, io }: Invocation<"run">, others: AgentProcesses |
   const flags = ["--workers", String(workers), "--log-level", values["log-level"]];
   if (config.swarmKeyFile !== null) flags.push("--swarm-key", config.swarmKeyFile);
   if (config.allowTargets.length > 0) flags.push("--allow-target", config.allowTargets.join(","));
-  const { untilMembers, withoutSettings } = await import("../spawn-agents.ts");
+  const { untilMembers, withoutSettings } = await import("../local/spawn-agents.ts");
   const env = { ...withoutSettings(io.env), ...pushEnvironment(values) };
   const first = await others.start({ env, name: "agent-2", join: [], flags });
   const rest = Array.from({ length: values.agents - 2 }, (_, i) =>

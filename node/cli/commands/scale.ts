@@ -1,9 +1,9 @@
 // loadswarm scale: changes the rate of a run while it is on.
 
-import { EXIT, LoadswarmError } from "../../plan/errors.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../summary/format.ts";
-import { runPath, VERSION_HINT } from "../client.ts";
-import { FailoverClient } from "../failover.ts";
+import { runPath, VERSION_HINT } from "../client/client.ts";
+import { FailoverClient } from "../client/failover.ts";
 import type { Invocation } from "../invocation.ts";
 
 export async function command({ values, positionals, io }: Invocation<"scale">): Promise<number> {

@@ -1,8 +1,8 @@
 // loadswarm sim: the swarm's own core under attack, in virtual time, on one core of this machine.
 
 import { writeFileSync } from "node:fs";
-import { EXIT, LoadswarmError } from "../../plan/errors.ts";
-import { fileReason } from "../../plan/file-reason.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
 import type { Invocation } from "../invocation.ts";
 
 const PROMISE_BROKEN = EXIT.internal;

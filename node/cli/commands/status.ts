@@ -1,11 +1,11 @@
 // loadswarm status: who is in the swarm, and what it is doing.
 
-import { EXIT } from "../../plan/errors.ts";
-import type { Invocation } from "../invocation.ts";
-import { type Call, fetchMembers, fetchRuns } from "../client.ts";
-import { FailoverClient } from "../failover.ts";
+import { EXIT } from "../../common/errors.ts";
 import { percent, trim } from "../../summary/format.ts";
-import { textTable } from "../text-table.ts";
+import { type Call, fetchMembers, fetchRuns } from "../client/client.ts";
+import { FailoverClient } from "../client/failover.ts";
+import type { Invocation } from "../invocation.ts";
+import { textTable } from "../output/text-table.ts";
 
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
   const client = new FailoverClient(values.to);

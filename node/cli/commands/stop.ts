@@ -1,10 +1,10 @@
 // loadswarm stop: ends a run, or all of them, on every agent.
 
-import { EXIT, LoadswarmError } from "../../plan/errors.ts";
-import type { Invocation } from "../invocation.ts";
-import { runPath, VERSION_HINT } from "../client.ts";
-import { FailoverClient } from "../failover.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../summary/format.ts";
+import { runPath, VERSION_HINT } from "../client/client.ts";
+import { FailoverClient } from "../client/failover.ts";
+import type { Invocation } from "../invocation.ts";
 
 export async function command({ values, positionals, io }: Invocation<"stop">): Promise<number> {
   const [run] = positionals;

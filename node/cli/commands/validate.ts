@@ -1,10 +1,10 @@
 // loadswarm validate: everything wrong with a plan, or what it will do.
 
-import { EXIT } from "../../plan/errors.ts";
+import { EXIT } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
-import { describePlan, descriptionText } from "../describe-plan.ts";
-import { FaultsError } from "../faults-error.ts";
-import { loadPlan } from "../plan-file.ts";
+import { describePlan, descriptionText } from "../output/describe-plan.ts";
+import { FaultsError } from "../plan-error.ts";
+import { loadPlan } from "../plan-loading/plan-file.ts";
 
 export async function command({ values, positionals, io }: Invocation<"validate">): Promise<number> {
   const [file] = positionals as [string];

@@ -1,8 +1,8 @@
 // loadswarm watch: follows a run from whichever agent is alive; Ctrl-C leaves the run alone.
 
+import { follower } from "../client/follow.ts";
+import { latestRun, swarmSource, watchingClient } from "../client/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
-import { follower } from "../follow.ts";
-import { latestRun, swarmSource, watchingClient } from "../swarm-source.ts";
 
 export async function command({ values, positionals, io }: Invocation<"watch">): Promise<number> {
   const { note, finish } = await follower(

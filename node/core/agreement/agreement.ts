@@ -1,29 +1,27 @@
 // One lineage as seen by one agent: which view is agreed, whether this agent may offer load, and which share is its own.
 // The rules: docs/decisions/0002-view-agreement.md. The tests that attack this code are in test/sim.
 
-import type { Segment } from "../../plan/schedule.ts";
+import type { Segment } from "../../plan/schedule/schedule.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
-import type { MemberId } from "../events.ts";
 import type { Accusation, Commit, Frame, Lineage, ViewChange } from "../frame.ts";
 import { MUTE_WINDOWS, windowOf } from "../limits.ts";
-import { Accusations } from "./accusations.ts";
-import { Acks } from "./acks.ts";
-import { Attendance } from "./attendance.ts";
-import { Ballots } from "./ballots.ts";
-import { isAcceptable, type Wishes } from "./candidate.ts";
-import type { Chain } from "./chain.ts";
-import { Growth } from "./growth.ts";
-import { Lease } from "./lease.ts";
-import { Opinion } from "./opinion.ts";
-import { OwnWord } from "./own-word.ts";
-import { NOTHING, parts } from "./parts.ts";
-import { count, has, isEmpty, NOBODY } from "./positions.ts";
-import { Proposer } from "./proposer.ts";
-import { Rhythm, slackOf } from "./rhythm.ts";
-import { RollCalls } from "./roll-calls.ts";
-import { Timeline } from "./timeline.ts";
-import type { Adopted, AgreedView } from "./view.ts";
-import { Watching } from "./watching.ts";
+import type { MemberId } from "../records.ts";
+import { count, has, isEmpty, NOBODY } from "../view/bitset.ts";
+import type { Chain } from "../view/chain.ts";
+import type { Adopted, AgreedView } from "../view/view.ts";
+import { Ballots } from "./consensus/ballots.ts";
+import { isAcceptable, type Wishes } from "./consensus/candidate.ts";
+import { Proposer } from "./consensus/proposer.ts";
+import { OwnWord, Watching } from "./failure-detector/failure-detector.ts";
+import { Accusations } from "./failure-detector/suspicions.ts";
+import { Acks } from "./lease/acks.ts";
+import { Growth } from "./lease/handoff-barrier.ts";
+import { Opinion } from "./lease/heartbeat-debounce.ts";
+import { RollCalls } from "./lease/heartbeats.ts";
+import { Rhythm, slackOf } from "./lease/idle-mode.ts";
+import { Lease } from "./lease/lease.ts";
+import { Attendance } from "./lease/liveness.ts";
+import { Timeline } from "./lease/timeline.ts";
 
 export class Agreement {
   readonly lineage: Lineage;
@@ -367,4 +365,23 @@ export class Agreement {
       nowMs,
     );
   }
+}
+
+/** In place of a part that is not there, as most are not. */
+export const NOTHING: readonly never[] = [];
+
+/** Without the lists that are empty. */
+export function parts(lists: Pick<Frame, "commits" | "rollCalls" | "adoptions" | "ballots" | "accusations">): Frame {
+  const { commits, rollCalls, adoptions, ballots, accusations } = lists;
+  const frame: { -readonly [K in keyof typeof lists]: (typeof lists)[K] } = {};
+  if (isSome(commits)) frame.commits = commits;
+  if (isSome(rollCalls)) frame.rollCalls = rollCalls;
+  if (isSome(adoptions)) frame.adoptions = adoptions;
+  if (isSome(ballots)) frame.ballots = ballots;
+  if (isSome(accusations)) frame.accusations = accusations;
+  return frame;
+}
+
+function isSome<T>(list: readonly T[] | undefined): list is readonly T[] {
+  return list !== undefined && list.length > 0;
 }

@@ -3,9 +3,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Agreement } from "../../../node/core/agreement/agreement.ts";
-import { Chain } from "../../../node/core/agreement/chain.ts";
-import { listed } from "../../../node/core/agreement/positions.ts";
-import type { AgreedView } from "../../../node/core/agreement/view.ts";
 import type { Accusation, Frame } from "../../../node/core/frame.ts";
 import {
   ACTIVATION_WINDOWS,
@@ -19,7 +16,10 @@ import {
   UNEASY_MS,
   windowOf,
 } from "../../../node/core/limits.ts";
-import { agreementOf, LINEAGE, Room, W, wishesOf } from "./room.ts";
+import { listed } from "../../../node/core/view/bitset.ts";
+import { Chain } from "../../../node/core/view/chain.ts";
+import type { AgreedView } from "../../../node/core/view/view.ts";
+import { agreementOf, LINEAGE, Room, W, wishesOf } from "./local-swarm.ts";
 import { change, chainOf, commitOf, idsOf, letters, set, viewOf } from "./support.ts";
 
 function present(view: AgreedView, ids: string, more: { window?: number; excluded?: string } = {}): Frame {

@@ -1,11 +1,11 @@
 // Views, changes and chains of single-letter members for the tests of the agreement.
 
-import { Accusations } from "../../../node/core/agreement/accusations.ts";
-import { Chain } from "../../../node/core/agreement/chain.ts";
-import { listed, positionsOf } from "../../../node/core/agreement/positions.ts";
-import { AgreedView } from "../../../node/core/agreement/view.ts";
+import { Accusations } from "../../../node/core/agreement/failure-detector/suspicions.ts";
 import type { Accusation, Commit, Positions, View, ViewChange, ViewMember } from "../../../node/core/frame.ts";
 import { ACTIVATION_WINDOWS, WEIGHT_UNITS } from "../../../node/core/limits.ts";
+import { listed, positionsOf } from "../../../node/core/view/bitset.ts";
+import { Chain } from "../../../node/core/view/chain.ts";
+import { AgreedView } from "../../../node/core/view/view.ts";
 import { NOW } from "../support.ts";
 
 /** `letters(4)` is `abcd`. */

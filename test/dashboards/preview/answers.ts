@@ -1,8 +1,8 @@
 // What a committed dashboard asks, answered by Prometheus as Grafana would ask it: steps, windows, variables, marks.
 
+import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Prometheus, Result } from "../../support/prometheus.ts";
 import { annotationsOf, panelsOf, resolve } from "../queries.ts";
-import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 
 /** As panels say: every five seconds. */
 const STEP_S = 5;

@@ -1,7 +1,7 @@
 // Four agents, two runs and what befalls them, pushed into a real Prometheus: what the pictures of the dashboards show.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type AgentProcess, AgentProcesses, untilMembers } from "../../../node/cli/spawn-agents.ts";
+import { type AgentProcess, AgentProcesses, untilMembers } from "../../../node/cli/local/spawn-agents.ts";
 import { Prometheus } from "../../support/prometheus.ts";
 import { LivelyTarget } from "./target.ts";
 

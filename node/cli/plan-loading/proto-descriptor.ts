@@ -1,0 +1,101 @@
+// What a plan has to carry of its .proto files: the methods that it calls, and the types that they need.
+
+import { createRequire } from "node:module";
+import type { Enum, Field, NamespaceBase, ReflectionObject, Root, Type } from "protobufjs";
+import { LIMITS } from "../../plan/defaults.ts";
+import { methodIn, methodsOf } from "../../plan/schema/protos.ts";
+import type { Descriptor } from "../../plan/types.ts";
+
+const require = createRequire(import.meta.url);
+
+type Json = Record<string, unknown>;
+
+/** `methods` as `package.Service/Method`. If one of them is not there, the others are named. */
+export function descriptorOf(root: Root, methods: readonly string[]): Descriptor {
+  const { Service } = require("protobufjs") as typeof import("protobufjs");
+  const all = methodsOf(root);
+  const needed = new Set<ReflectionObject>();
+  const known = methods.filter((each) => all.includes(each));
+  for (const name of known) {
+    const { resolvedRequestType, resolvedResponseType } = methodIn(root, name);
+    for (const type of [resolvedRequestType!, resolvedResponseType!]) need(type, needed);
+  }
+  const partsOf = (space: NamespaceBase): Json =>
+    Object.fromEntries(
+      space.nestedArray.map((each) => [each.name, partOf(each)] as const).filter(([, part]) => part !== null),
+    );
+  const partOf = (each: ReflectionObject): Json | null => {
+    if (each instanceof Service) return servicePart(each, methods);
+    const nested = "nestedArray" in each ? partsOf(each as NamespaceBase) : {};
+    if (!needed.has(each)) return Object.keys(nested).length === 0 ? null : { nested };
+    return { ...typePart(each as Type | Enum), ...(Object.keys(nested).length === 0 ? {} : { nested }) };
+  };
+  const nested = partsOf(root);
+  return known.length === methods.length
+    ? { nested }
+    : { nested, others: all.filter((each) => !methods.includes(each)).slice(0, LIMITS.protos) };
+}
+
+function need(type: Type | Enum, needed: Set<ReflectionObject>): void {
+  if (needed.has(type)) return;
+  needed.add(type);
+  if ("fieldsArray" in type)
+    for (const { resolvedType } of type.fieldsArray) if (resolvedType !== null) need(resolvedType, needed);
+}
+
+function servicePart(service: import("protobufjs").Service, methods: readonly string[]): Json | null {
+  const called = service.methodsArray.filter(({ name }) => methods.includes(`${service.fullName.slice(1)}/${name}`));
+  if (called.length === 0) return null;
+  const parts = called.map((method) => {
+    const streams = {
+      ...(method.requestStream === true ? { requestStream: true } : {}),
+      ...(method.responseStream === true ? { responseStream: true } : {}),
+    };
+    return [
+      method.name,
+      {
+        requestType: method.resolvedRequestType!.fullName,
+        responseType: method.resolvedResponseType!.fullName,
+        ...streams,
+      },
+    ];
+  });
+  return { methods: Object.fromEntries(parts) };
+}
+
+/** All of one edition, whatever the files are of: what differs between them stands at each field. */
+const EDITION = "2023";
+
+function typePart(type: Type | Enum): Json {
+  if (!("fieldsArray" in type)) return { edition: EDITION, values: { ...type.values } };
+  const own = type.fieldsArray.filter(({ extend }) => extend === undefined);
+  const oneofs = type.oneofsArray.map(({ name, oneof }) => [name, { oneof }] as const);
+  return {
+    edition: EDITION,
+    fields: Object.fromEntries(own.map((field) => [field.name, fieldPart(field)])),
+    oneofs: Object.fromEntries(oneofs),
+  };
+}
+
+function fieldPart(field: Field): Json {
+  const { id, type, protoName, jsonName, name, resolvedType, repeated, options } = field;
+  const presence = field.required ? "LEGACY_REQUIRED" : field.hasPresence || repeated || field.map ? null : "IMPLICIT";
+  const features = {
+    ...(presence === null ? {} : { field_presence: presence }),
+    ...(repeated && !field.packed ? { repeated_field_encoding: "EXPANDED" } : {}),
+    ...(field.delimited ? { message_encoding: "DELIMITED" } : {}),
+  };
+  const kept = {
+    ...(options?.["default"] === undefined ? {} : { default: options["default"] }),
+    ...(Object.keys(features).length === 0 ? {} : { features }),
+  };
+  return {
+    id,
+    type: resolvedType?.fullName ?? type,
+    ...(repeated ? { rule: "repeated" } : {}),
+    ...("keyType" in field ? { keyType: field.keyType } : {}),
+    ...(protoName === name ? {} : { protoName }),
+    ...(jsonName === name ? {} : { jsonName }),
+    ...(Object.keys(kept).length === 0 ? {} : { options: kept }),
+  };
+}

@@ -1,0 +1,139 @@
+// Open model: iterations start on schedule, whatever the target answers.
+
+import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
+import { curveOf } from "../../plan/schedule/curve.ts";
+import type { Lease } from "../../plan/schedule/lease.ts";
+import { TurnWalk } from "../../plan/schedule/round-robin.ts";
+import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
+import { OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
+import type { ArrivalRateExecutor } from "../../plan/types.ts";
+import { monotonicMs, type SharedClock } from "../base/clock.ts";
+import type { Iteration } from "../flow/iteration.ts";
+import { IN_FLIGHT_PER_WORKER, LATE_LIMIT_MS, OVERDUE_MS } from "../limits.ts";
+import { type Due, Pacer } from "./pacer.ts";
+import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
+import { VuNumbers } from "./vu-numbers.ts";
+import { VuTurns } from "./vu-round-robin.ts";
+
+export interface OpenLoadOptions extends ScenarioOptions {
+  readonly executor: ArrivalRateExecutor;
+  readonly factors: readonly Factor[];
+  readonly segments: readonly Segment[];
+  /** Arrivals due before it are not this worker's business. */
+  readonly fromMs: number;
+  readonly clock: Pick<SharedClock, "monotonicOf" | "swarmOf">;
+}
+
+export class OpenLoad implements ScenarioLoad, Due {
+  readonly #options: OpenLoadOptions;
+  readonly #pacer: Pacer;
+  #segments: readonly Segment[];
+  #endMs: number;
+  /** This worker's part of maxVUs. */
+  #slots = Number.POSITIVE_INFINITY;
+  readonly #vus: VuNumbers | VuTurns;
+  /** Until when the stripe holds from which both follow. */
+  #stripeUntilMs = Number.NEGATIVE_INFINITY;
+  #nowMs = 0;
+  /** Of the lease: its latest gap is dealt with. */
+  #generation = 0;
+  readonly #ended = (iteration: Iteration, endMs: number): void => {
+    this.#vus.release(iteration.vu);
+    const { arena, scenario, clock, gate } = this.#options;
+    if (clock.swarmOf(endMs) - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
+  };
+
+  constructor(options: OpenLoadOptions) {
+    const { executor, factors, span, segments, fromMs } = options;
+    this.#options = options;
+    const { connections } = executor;
+    this.#vus =
+      connections === undefined ? new VuNumbers() : new VuTurns(connections, (vus) => options.inFlight.forget(vus));
+    this.#segments = segments;
+    this.#endMs = span.endMs;
+    const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new TurnWalk(stripe, connections);
+    const arrivals = new OwnArrivals(curveOf(scaled(executor, factors)), span.startMs, segments, fromMs, walkOf);
+    this.#pacer = new Pacer(arrivals, span.endMs);
+    this.advanced(this.#pacer.nextAtMs());
+  }
+
+  turn(nowMs: number, limit: number, lease: Lease): boolean {
+    this.#nowMs = nowMs;
+    this.#follow(lease);
+    const more = nowMs <= lease.untilMs && this.#pacer.turn(nowMs, limit, this);
+    // What was due before a change needs its connection until it is sent.
+    if (!more && this.#vus instanceof VuTurns && nowMs >= this.#stripeUntilMs) this.#followStripe();
+    return more;
+  }
+
+  nextAtMs(): number {
+    // Connections that are another worker's are to be closed also where no arrival comes any more.
+    return Math.min(
+      this.#pacer.nextAtMs(),
+      this.#vus instanceof VuTurns ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
+    );
+  }
+
+  isOver(nowMs: number): boolean {
+    return nowMs >= this.#endMs && this.#pacer.nextAtMs() === Number.POSITIVE_INFINITY;
+  }
+
+  retarget({ factors, segments, endAtMs }: Retarget, nowMs: number, lease: Lease): void {
+    this.#nowMs = nowMs;
+    this.#follow(lease);
+    this.#endMs = endAtMs;
+    this.#pacer.end(endAtMs, nowMs, this);
+    this.#pacer.retarget(segments, nowMs, this, curveOf(scaled(this.#options.executor, factors)));
+    this.#segments = segments;
+    this.#stripeUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
+  taken(nextAtMs: number): void {
+    this.#options.arena.take(this.#options.scenario, nextAtMs);
+  }
+
+  advanced(nextAtMs: number): void {
+    this.#options.arena.setResumeAtMs(this.#options.scenario, nextAtMs);
+  }
+
+  start(k: number, atMs: number): void {
+    const { inFlight, worker, clock, gate } = this.#options;
+    // Between two starts of a batch the process may have been stopped for any time.
+    const startMs = monotonicMs();
+    if (clock.swarmOf(startMs) - atMs > LATE_LIMIT_MS || !gate.isOpen(startMs)) return this.drop("late", atMs);
+    if (this.#vus instanceof VuNumbers && this.#nowMs >= this.#stripeUntilMs) this.#followStripe();
+    if (inFlight.size >= this.#slots) return this.drop("max_vus", atMs);
+    if (worker.inFlight >= IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);
+    const vu = this.#vus.take(k);
+    if (vu === null) return this.drop("max_vus", atMs);
+    inFlight.start(k, vu, clock.monotonicOf(atMs), this.#ended, startMs);
+  }
+
+  drop(reason: DropReason, atMs: number): void {
+    const { arena, scenario, intervalAt } = this.#options;
+    arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
+  }
+
+  /** What fell due while the lease had lapsed, as far as it is known by now, is not ours. */
+  #follow(lease: Lease): void {
+    if (lease.generation !== this.#generation) {
+      this.#generation = lease.generation;
+      this.#pacer.lapse(lease.lapsedAtMs, lease.renewedAtMs, this);
+    }
+    if (this.#nowMs > lease.untilMs) this.#pacer.lapse(lease.untilMs, this.#nowMs, this);
+  }
+
+  /**
+   * Of the swarm's virtual users 0 <= v < maxVUs those are this worker's whose position lies in its stripe. If there is none, it has
+   * one all the same: its arrivals are nobody else's. Connections need no bound: each has its own arrivals, one at a time.
+   */
+  #followStripe(): void {
+    const { executor, inFlight } = this.#options;
+    const stripe = stripeAt(this.#segments, this.#nowMs);
+    const isUnbounded = executor.maxVUs === null || this.#vus instanceof VuTurns;
+    this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, executor.maxVUs!));
+    this.#vus.follow(stripe, () => inFlight.vus());
+    this.#stripeUntilMs = nextChangeMs(this.#segments, this.#nowMs);
+  }
+}

@@ -1,0 +1,73 @@
+// Every protocol that plans speak: a request goes to the driver that speaks its own. All but HTTP are loaded when a plan needs them.
+
+import { createRequire } from "node:module";
+import type { Plan } from "../../plan/types.ts";
+import type { Call, Driver, PreparedRequest, Sink } from "../base/driver.ts";
+import type { TargetGuard } from "../base/guard.ts";
+import { OpenCount } from "../base/open-count.ts";
+import type { GrpcDriver } from "./grpc/driver.ts";
+import { HttpDriver } from "./http/driver.ts";
+import type { MessageDriver } from "./socket/driver.ts";
+
+const require = createRequire(import.meta.url);
+
+export class Protocols implements Driver {
+  readonly #guard: TargetGuard;
+  readonly #count: OpenCount;
+  readonly #http: HttpDriver;
+  #grpc: GrpcDriver | null = null;
+  #messages: MessageDriver | null = null;
+
+  constructor(guard: TargetGuard, count = new OpenCount()) {
+    this.#guard = guard;
+    this.#count = count;
+    this.#http = new HttpDriver(guard, count);
+  }
+
+  send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
+    if (request.rpc !== undefined) return this.#callDriver().send(request, sink, nowMs);
+    if (request.message !== undefined) return this.#messageDriver().send(request, sink, nowMs);
+    return this.#http.send(request, sink, nowMs);
+  }
+
+  /** Loads what a plan needs, so that no request has to wait for it. */
+  load({ scenarios }: Pick<Plan, "scenarios">): void {
+    for (const { http, flow } of scenarios) {
+      this.#http.clientOf(http);
+      for (const step of flow) {
+        if (step.kind !== "http") continue;
+        if (step.grpc !== undefined) this.#callDriver();
+        if (step.message !== undefined) this.#messageDriver();
+        if (step.message?.mqtt !== undefined) this.#messageDriver().loadMqtt();
+      }
+    }
+  }
+
+  /** Of a run's scenario these virtual users live elsewhere now. */
+  forget(crowd: string, vus: readonly number[]): void {
+    this.#messages?.forget(crowd, vus);
+  }
+
+  /** A run is over, and with it the connections that its virtual users had to themselves. */
+  end(run: string): void {
+    this.#messages?.end(run);
+  }
+
+  close(): void {
+    this.#http.close();
+    this.#grpc?.close();
+    this.#messages?.close();
+  }
+
+  #callDriver(): GrpcDriver {
+    if (this.#grpc !== null) return this.#grpc;
+    const { GrpcDriver: Grpc } = require("./grpc/driver.ts") as typeof import("./grpc/driver.ts");
+    return (this.#grpc = new Grpc(this.#http.clientOf({ version: 2 })));
+  }
+
+  #messageDriver(): MessageDriver {
+    if (this.#messages !== null) return this.#messages;
+    const { MessageDriver: Messages } = require("./socket/driver.ts") as typeof import("./socket/driver.ts");
+    return (this.#messages = new Messages(this.#guard, this.#count));
+  }
+}

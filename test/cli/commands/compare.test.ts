@@ -1,0 +1,84 @@
+// Two summaries beside each other, and an exit code for CI.
+
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fullSummary } from "../../summary/summaries.ts";
+import { temporaryFolder } from "../../support/cli.ts";
+import { runCli } from "../fake-io.ts";
+
+const FOLDER = temporaryFolder();
+
+/** A summary of a run whose durations were so many milliseconds, always; `seconds` of it. */
+function file(ms: number, seconds = 20): string {
+  const point = { target: 1, started: 1, failed: 0, p50: ms, p95: ms, p99: ms, agents: 1 };
+  const full = fullSummary({ steps: {}, series: Array.from({ length: seconds }, (_, t) => ({ t, ...point })) });
+  const duration = { ...full.metrics["http_req_duration"]!, med: ms, "p(95)": ms, "p(99)": ms };
+  const path = join(FOLDER, `${ms}-${seconds}.json`);
+  writeFileSync(path, JSON.stringify({ ...full, metrics: { http_req_duration: duration } }));
+  return path;
+}
+
+test("says what changed, and by how much", async () => {
+  const { code, out } = await runCli(["compare", file(10), file(12)]);
+  assert.equal(code, 0);
+  assert.match(
+    out,
+    /^before {2}movies-baseline-\S+: finished after 2m30s; 4 of 5 agents reported; its generator was strained, which may be what is measured\nafter /,
+  );
+  assert.match(out, /^http_req_duration med {4}10ms +12ms +\+20% +±1\.1% +worse$/m);
+  assert.match(out, /^http_req_failed rate +0\.013% +0\.013% +\+0% +±\d/m);
+});
+
+for (const [after, most, code] of [
+  [12, 25, 0],
+  [12, 15, 99],
+  [8, 0, 0],
+  [10, 0, 0],
+] as const) {
+  test(`from 10 to ${after} ms, with ${most} % tolerated: exit code ${code}`, async () => {
+    assert.equal((await runCli(["compare", file(10), file(after), "--max-worse", String(most)])).code, code);
+  });
+}
+
+test("what is too much is named, and only that", async () => {
+  const { err } = await runCli(["compare", file(10), file(12), "--max-worse", "15"]);
+  assert.equal(
+    err,
+    "worse by more than 15%: http_req_duration med, http_req_duration p(95), http_req_duration p(99)\n",
+  );
+});
+
+test("runs that are too short are shown, and not judged", async () => {
+  assert.equal((await runCli(["compare", file(10, 19), file(12, 19)])).code, 0);
+  const { code, err } = await runCli(["compare", file(10, 19), file(12, 19), "--max-worse", "15"]);
+  assert.equal(code, 104);
+  assert.match(err, /too short to tell a change from chance\n {2}Let it last 20 s at least/);
+});
+
+test("a run without requests is compared with nothing", async () => {
+  const path = join(FOLDER, "none.json");
+  writeFileSync(path, JSON.stringify(fullSummary({ requests: { ...fullSummary().requests, total: 0, failed: 0 } })));
+  for (const pair of [
+    [file(10), path],
+    [path, file(10)],
+  ])
+    assert.match((await runCli(["compare", ...pair])).err, /has no requests to compare/);
+});
+
+test("as data", async () => {
+  const { out } = await runCli(["compare", file(10), file(20), "--json"]);
+  const { before, after, changes } = JSON.parse(out);
+  assert.deepEqual([before, after], [fullSummary().run, fullSummary().run]);
+  assert.deepEqual(changes[2], {
+    metric: "http_req_duration",
+    statistic: "med",
+    before: 10,
+    after: 20,
+    change: 1,
+    noise: 0.011,
+    isWorse: true,
+    isChance: false,
+  });
+});

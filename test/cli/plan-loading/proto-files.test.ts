@@ -1,0 +1,57 @@
+// .proto files of a plan: found with what they import, whichever folder their compiler would begin in.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { readProtos } from "../../../node/cli/plan-loading/proto-files.ts";
+import { diskOf } from "../../support/protos.ts";
+
+const read = (texts: Readonly<Record<string, string>>, ...paths: string[]) =>
+  readProtos(paths, "/plans", diskOf(texts));
+const typesOf = (texts: Readonly<Record<string, string>>, ...paths: string[]) =>
+  read(texts, ...paths).nestedArray.map(({ name }) => name);
+
+describe("a .proto file", () => {
+  it("comes with what it imports, from the plan's folder, its own or one above", () => {
+    const disk = {
+      "api/v1/a.proto":
+        'import "api/v1/b.proto"; import "c.proto"; import "common/d.proto"; import "google/protobuf/empty.proto";',
+      "api/v1/b.proto": "message B {}",
+      "api/v1/c.proto": 'import weak "api/v1/a.proto"; message C {}',
+      "api/common/d.proto":
+        'import "google/protobuf/descriptor.proto"; extend google.protobuf.FieldOptions { optional int32 mine = 50000; } message D {}',
+    };
+    const found = typesOf(disk, "api/v1/a.proto", "api/v1/b.proto");
+    assert.deepEqual(found.filter((name) => name !== "google").sort(), ["B", "C", "D", "mine"]);
+  });
+
+  it("may have the same name as one in another folder", () => {
+    const disk = {
+      "a/a.proto": 'import "common.proto"; message A {}',
+      "a/common.proto": "package a; message Common {}",
+      "b/b.proto": 'import "common.proto"; message B {}',
+      "b/common.proto": "package b; message Common {}",
+    };
+    assert.deepEqual(typesOf(disk, "a/a.proto", "b/b.proto").sort(), ["A", "B", "a", "b"]);
+  });
+
+  const sad: readonly (readonly [name: string, disk: Record<string, string>, message: RegExp])[] = [
+    [
+      "imports what is nowhere",
+      { "a.proto": 'import "b.proto";' },
+      /^\/plans\/a\.proto imports b\.proto, which is nowhere/,
+    ],
+    ["is none", { "a.proto": "{" }, /^\/plans\/a\.proto is no \.proto file/],
+    [
+      "has a type twice",
+      { "a.proto": 'import "b.proto"; message A {}', "b.proto": "message A {}" },
+      /^\/plans\/b\.proto is no \.proto file: /,
+    ],
+    [
+      "needs a type that is missing",
+      { "a.proto": "message A { optional B b = 1; }" },
+      /do not fit together: no such type/i,
+    ],
+  ];
+  for (const [name, disk, message] of sad)
+    it(`is refused if it ${name}`, () => assert.throws(() => read(disk, "a.proto"), { message }));
+});

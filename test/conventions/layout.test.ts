@@ -1,0 +1,140 @@
+// Checks the layout of the tree: imports go downwards, there is no import cycle, and no folder is crowded.
+
+import assert from "node:assert/strict";
+import { dirname } from "node:path";
+import { describe, it } from "node:test";
+import { CODE_FILES, FILES, type Import, IMPORTS, read } from "./repository.ts";
+
+/**
+ * The layers of each folder that has subfolders, from top to bottom. A file may import from its own entry and from
+ * lower layers only. Entries in one string share a layer and may not import each other. "." stands for the files that
+ * lie directly in the folder and are not named.
+ */
+const LAYERS: Record<string, string[]> = {
+  node: ["main.ts", "cli", "api", "agent", "mesh", "summary wire", "core load", "plan metrics", "common"],
+  "node/agent": [".", "metrics runtime", "config", "log.ts version.ts"],
+  "node/cli": [
+    "cli.ts",
+    "commands",
+    "invocation.ts",
+    "artillery capacity local",
+    "client",
+    "args output plan-loading",
+    ".",
+  ],
+  "node/core": ["machine.ts", "control", "gossip results", "summary", "membership runs", "agreement", "view", "."],
+  "node/core/agreement": ["agreement.ts", "lease", "consensus", "failure-detector"],
+  "node/load": ["engine.ts", "threads", "executors", "flow", "protocols recording", "base", "."],
+  "node/load/protocols": [".", "grpc socket", "http"],
+  "node/load/protocols/http": ["driver.ts", "h1 h2", "."],
+  "node/load/threads": [".", "warmup", "run.ts", "messages.ts"],
+  "node/metrics": ["otlp remote-write", "catalogue histograms", "."],
+  "node/plan": ["parse.ts runnable.ts", "normalise", "schema schedule", "syntax", "."],
+  sim: [".", "histories", "checks", "scenarios", "world", "network", "agent", "base"],
+};
+
+/** What the code outside `node/` may import from other parts of the repository. Tests may import anything. */
+const MAY_IMPORT: Record<string, string[]> = {
+  bench: ["node/load/", "node/metrics/", "node/core/", "node/plan/", "node/common/", "node/main.ts"],
+  dashboards: [],
+  examples: [],
+  k8s: [],
+  sim: ["node/core/", "node/plan/", "node/metrics/", "node/common/"],
+};
+
+/** The `target` and `sim` commands load code from outside `node/`. */
+const LOADED_BY_COMMANDS = ["examples/target/", "sim/"];
+
+/** These files of the simulator are programs of their own, so they need arguments, threads and files. */
+const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/main.ts"];
+
+const MAX_FILES_PER_FOLDER = 22;
+
+const LOCAL_IMPORTS = IMPORTS.filter((each) => !each.isPackage && !each.from.startsWith("test/"));
+const describeImport = ({ from, to }: Import) => `${from} -> ${to}`;
+
+/** Returns the entry of `LAYERS[folder]` that a file belongs to, and the number of its layer (-1 if it has none). */
+function placeOf(folder: string, file: string) {
+  const [name, ...rest] = file.slice(folder.length + 1).split("/");
+  const layerOf = (entry: string) => LAYERS[folder]!.findIndex((layer) => layer.split(" ").includes(entry));
+  const entry = rest.length > 0 || layerOf(name!) >= 0 ? name! : ".";
+  return { entry, layer: layerOf(entry) };
+}
+
+describe("imports", () => {
+  for (const folder of Object.keys(LAYERS)) {
+    it(`go downwards in ${folder}/`, () => {
+      const isInside = (file: string) => file.startsWith(`${folder}/`);
+      const unplaced = CODE_FILES.filter((file) => isInside(file) && placeOf(folder, file).layer < 0);
+      assert.deepEqual(unplaced, [], "these files have no layer");
+      const upwards = LOCAL_IMPORTS.filter(({ from, to }) => {
+        // Any layer may start the program as a new process.
+        if (!isInside(from) || !isInside(to) || to === "node/main.ts") return false;
+        const [importer, imported] = [placeOf(folder, from), placeOf(folder, to)];
+        return importer.entry !== imported.entry && imported.layer <= importer.layer;
+      });
+      assert.deepEqual(upwards.map(describeImport), []);
+    });
+  }
+
+  it("have an order in every folder of node/ and sim/ that has subfolders", () => {
+    const parents = CODE_FILES.filter((file) => /^(node|sim)\/.*\//.test(file)).map((file) => dirname(dirname(file)));
+    assert.deepEqual([...new Set(parents)].sort(), Object.keys(LAYERS).sort());
+  });
+
+  it("cross top-level folders only where that is allowed", () => {
+    const forbidden = LOCAL_IMPORTS.filter(({ from, to }) => {
+      const top = from.split("/")[0]!;
+      const allowed = from.startsWith("node/cli/commands/") ? LOADED_BY_COMMANDS : (MAY_IMPORT[top] ?? []);
+      return ![`${top}/`, ...allowed].some((prefix) => to.startsWith(prefix));
+    });
+    assert.deepEqual(forbidden.map(describeImport), []);
+  });
+
+  it("bring no package and no built-in module into the core or the simulator", () => {
+    const impure = IMPORTS.filter(
+      ({ from, isPackage }) => isPackage && /^(node\/core|sim)\//.test(from) && !SIMULATOR_PROGRAMS.includes(from),
+    );
+    assert.deepEqual(impure.map(describeImport), []);
+  });
+
+  it("form no cycle, not even of types", () => {
+    const edges = Map.groupBy(
+      LOCAL_IMPORTS.filter((each) => !each.isSpawn),
+      (each) => each.from,
+    );
+    const visited = new Set<string>();
+    const cycles: string[] = [];
+    const visit = (file: string, path: string[]) => {
+      if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(" -> "));
+      if (visited.has(file)) return;
+      visited.add(file);
+      for (const { to } of edges.get(file) ?? []) visit(to, [...path, file]);
+    };
+    for (const file of edges.keys()) visit(file, []);
+    assert.deepEqual(cycles, []);
+  });
+
+  it("reach every module of node/", () => {
+    const used = new Set(["node/main.ts", ...LOCAL_IMPORTS.map((each) => each.to)]);
+    assert.deepEqual(
+      CODE_FILES.filter((file) => file.startsWith("node/") && !used.has(file)),
+      [],
+    );
+  });
+});
+
+describe("the tree", () => {
+  it(`has at most ${MAX_FILES_PER_FOLDER} files in a folder`, () => {
+    const crowded = [...Map.groupBy(FILES, dirname)].filter(([, files]) => files.length > MAX_FILES_PER_FOLDER);
+    assert.deepEqual(
+      crowded.map(([folder, files]) => `${folder}: ${files.length}`),
+      [],
+    );
+  });
+
+  it("begins every source file with a comment that says what it is for", () => {
+    const bare = CODE_FILES.filter((file) => !file.startsWith("test/") && !/^(#!.*\n)?\/\//.test(read(file)));
+    assert.deepEqual(bare, []);
+  });
+});

@@ -1,0 +1,81 @@
+// What is not decided yet, told over new links: their other ends may have missed it, as news goes out once.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { Ballot } from "../../../node/core/frame.ts";
+import { windowOf } from "../../../node/core/limits.ts";
+import { neighbours } from "../../../node/core/view/rings.ts";
+import { change, letters, set } from "../agreement/support.ts";
+import { NOW } from "../support.ts";
+import { One } from "./single-agent.ts";
+
+/** An agent that knows of a ballot which these have not heard of. */
+function undecided(others: string): One {
+  const a = new One(others);
+  const { agreement } = a.membership;
+  const [first] = others;
+  const ballot = {
+    view: 2,
+    ballot: windowOf(NOW),
+    change: change(agreement.view, first!),
+    votes: set(agreement.view, first!),
+  };
+  agreement.take({ ballots: [{ ...ballot, locks: set(agreement.view, "") }] }, NOW);
+  agreement.takeNews();
+  return a;
+}
+
+function ballotsTo(a: One, peer: string): Ballot[] {
+  return a.sent(peer).flatMap((frame) => frame.ballots ?? []);
+}
+
+describe("what is not decided yet", () => {
+  it("is told over a new link, once, by an agent of the same lineage", () => {
+    const a = undecided("bc").link("b", "c");
+    a.hear("b", { standing: a.standing({ lineage: "other" }) });
+    assert.deepEqual(ballotsTo(a, "b"), []);
+    a.hear("c", { standing: a.standing() });
+    a.hear("c", { standing: a.standing() });
+    const known = a.membership.agreement.undecided(NOW).ballots;
+    assert.equal(known?.length, 1);
+    assert.deepEqual(ballotsTo(a, "c"), known);
+  });
+
+  it("is not told to a member that is no neighbour, as news is not: its own neighbours do", () => {
+    const ids = letters(26).slice(1);
+    const a = undecided(ids);
+    const isNear = (id: string) => a.membership.neighbours.includes(id);
+    const [near, far] = [[...ids].find(isNear)!, [...ids].find((id) => !isNear(id))!];
+    a.link(near, far);
+    for (const peer of [near, far]) a.hear(peer, { standing: a.standing() });
+    const effects = a.out.take();
+    const told = (peer: string) =>
+      effects.some((one) => one.kind === "send" && one.to === peer && one.frame.ballots !== undefined);
+    assert.deepEqual([told(near), told(far)], [true, false]);
+  });
+
+  for (const [name, flushes] of [
+    ["is new", 0],
+    ["has carried no news for a while", 2],
+  ] as const) {
+    it(`is told once to a member that comes to stand in for a neighbour, over a link that ${name}`, () => {
+      const ids = letters(26);
+      const a = undecided(ids.slice(1));
+      const gone = a.membership.neighbours;
+      const standIn = neighbours(
+        "a",
+        [...ids].filter((id) => !gone.includes(id)),
+      )[0]!;
+      const ballotsTold = () => {
+        a.membership.agreement.takeNews();
+        a.gossip.tellNews(NOW);
+        return ballotsTo(a, standIn).length;
+      };
+      a.link(standIn).hear(standIn, { standing: a.standing() });
+      for (let i = 0; i < flushes; i++) assert.equal(ballotsTold(), 0);
+      for (const id of gone) a.membership.refused(id, NOW);
+      a.membership.turn(NOW, NOW, true);
+      assert.deepEqual([ballotsTold(), ballotsTold()], [1, 0]);
+    });
+  }
+});

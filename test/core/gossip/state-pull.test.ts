@@ -1,0 +1,42 @@
+// Who is asked where several know other things.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { PULL_EVERY_MS, QUIET_FLUSH_MS, REST_WINDOWS, WINDOW_MS } from "../../../node/core/limits.ts";
+import { One, pulls } from "./single-agent.ts";
+
+describe("of neighbours who know other things", () => {
+  for (const [when, everyMs] of [
+    ["while anything goes on", QUIET_FLUSH_MS],
+    ["at rest", REST_WINDOWS * WINDOW_MS],
+  ] as const) {
+    it(`each is asked in its turn, though they speak in the same order all the time, ${when}`, () => {
+      const a = new One("bcde").link("b", "c", "d", "e");
+      const asked: string[] = [];
+      for (let ms = 0; ms <= 10 * Math.max(everyMs, PULL_EVERY_MS); ms += everyMs) {
+        for (const from of "bcd") {
+          a.hear(from, { standing: a.standing({ digest: a.standing().digest ^ 1 }) });
+          if (pulls(a.sent(from)) > 0) asked.push(from);
+          a.nowMs++;
+        }
+        a.hear("e", { standing: a.standing() });
+        a.nowMs += everyMs - 3;
+      }
+      assert.ok(asked.length >= 6, asked.join(""));
+      for (const from of "bcd") assert.ok(asked.slice(0, 5).includes(from), `${from} is not among ${asked.join("")}`);
+    });
+  }
+
+  it("one that has fallen silent keeps nobody else from being asked", () => {
+    const a = new One("bc").link("b", "c");
+    const other = () => ({ standing: a.standing({ digest: a.standing().digest ^ 1 }) });
+    a.hear("c", other());
+    let asked = 0;
+    for (let i = 0; i < 10; i++) {
+      a.hear("b", other());
+      asked += pulls(a.sent("b"));
+      a.nowMs += PULL_EVERY_MS;
+    }
+    assert.ok(asked >= 7, String(asked));
+  });
+});

@@ -1,0 +1,197 @@
+// An idle agent that was cut off and began anew alone, and meets those again who need it for a majority.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { DAMPING, DISSOLVE_MS, PULL_APART_EVERY_MS } from "../../../node/core/limits.ts";
+import { plan } from "../support.ts";
+import { Swarm } from "../swarm.ts";
+
+/** Of three, `c` is cut off before a run is given to `a`, whose only companion then dies. */
+function stranded(): Swarm {
+  const swarm = Swarm.of("abc");
+  swarm.cut("c");
+  swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 120), document: "{}", planHash: "hash", keyHash: null });
+  swarm.pass(100);
+  swarm.crash("b");
+  swarm.pass(2 * DISSOLVE_MS);
+  return swarm;
+}
+
+describe("an agent that began anew while others were left without a majority", () => {
+  it("has a swarm of its own, and the others offer nothing", () => {
+    const swarm = stranded();
+    assert.equal(swarm.of("c").view(), "1:c");
+    assert.equal(swarm.offered(), 0);
+  });
+
+  it("goes on with them where they meet again: the run goes on, with all of its rate and never with more", () => {
+    const swarm = stranded();
+    swarm.heal();
+    let most = 0;
+    swarm.pass(15_000, () => (most = Math.max(most, swarm.offered())));
+    assert.equal(swarm.views().length, 1);
+    assert.match(swarm.of("c").view(), /:ac$/);
+    assert.equal(swarm.offered(), 1);
+    assert.equal(most, 1);
+    assert.ok(swarm.of("c").offered(swarm.nowMs) > 0.4);
+  });
+
+  it("goes on with one that it was alone without, and has followed others since: that one may have a run", () => {
+    const swarm = Swarm.of("ab");
+    swarm.start("x", { clockMs: -60_000 });
+    swarm.cut("b");
+    swarm.input("b", {
+      kind: "publish",
+      token: 1,
+      plan: plan(10, 120),
+      document: "{}",
+      planHash: "hash",
+      keyHash: null,
+    });
+    swarm.pass(8000);
+    assert.equal(swarm.of("a").view(), "3:a");
+    swarm.link("a", "x");
+    swarm.pass(8000);
+    assert.match(swarm.of("a").view(), /:ax$/);
+    swarm.heal();
+    for (const id of "ax") swarm.link("b", id);
+    swarm.pass(15_000);
+    assert.deepEqual(swarm.views(), ["4:abx"]);
+    assert.equal(swarm.offered(), 1);
+  });
+
+  for (const [latencyMs, offers] of [
+    [60, true],
+    [240, true],
+    [280, false],
+  ] as const) {
+    it(`${offers ? "offers its share in their time" : "offers nothing, as it cannot know their time,"} where they are ${latencyMs} ms away by now`, () => {
+      const swarm = stranded();
+      swarm.latencyMs = latencyMs;
+      swarm.heal();
+      const errorsMs: number[] = [];
+      swarm.pass(15_000, () => {
+        const { nowMs } = swarm;
+        if (swarm.of("c").offered(nowMs) > 0)
+          errorsMs.push(Math.abs(swarm.of("c").swarmMs(nowMs) - swarm.of("a").swarmMs(nowMs)));
+      });
+      assert.equal(errorsMs.length > 0, offers);
+      assert.ok(Math.max(0, ...errorsMs) < 5, `${Math.max(...errorsMs)} ms`);
+    });
+  }
+});
+
+describe("newcomers", () => {
+  for (const [before, ids] of [
+    ["alone", []],
+    ["a swarm of their own", ["b", "c"]],
+  ] as const) {
+    it(`that were ${before} come back to a run if they were cut off as they were let in, and are its majority since`, () => {
+      const swarm = new Swarm();
+      for (const id of ids) swarm.start(id);
+      if (ids.length > 0) swarm.link("b", "c");
+      swarm.pass(15_000);
+      swarm.start("a");
+      swarm.pass(1000);
+      swarm.input("a", {
+        kind: "publish",
+        token: 1,
+        plan: plan(10, 300),
+        document: "{}",
+        planHash: "hash",
+        keyHash: null,
+      });
+      swarm.pass(5000);
+      for (const id of "bc") {
+        if (!swarm.agents.has(id)) swarm.start(id);
+        swarm.link("a", id);
+      }
+      while (swarm.of("a").view() === "1:a") swarm.pass(1, () => {}, 1);
+      swarm.cut("a");
+      swarm.pass(12_000);
+      swarm.heal();
+      for (const id of "bc") swarm.link("a", id);
+      swarm.pass(15_000);
+      assert.equal(swarm.offered(), 1);
+    });
+  }
+
+  it("seldom ask those who are busy and have no majority", () => {
+    const swarm = Swarm.of("abcde");
+    swarm.input("a", {
+      kind: "publish",
+      token: 1,
+      plan: plan(10, 300),
+      document: "{}",
+      planHash: "hash",
+      keyHash: null,
+    });
+    swarm.pass(5000);
+    for (const id of "cde") swarm.crash(id);
+    for (const id of "fgh") {
+      swarm.start(id);
+      for (const to of "ab") swarm.link(to, id);
+    }
+    swarm.pass(40_000);
+    for (const { effects } of swarm.agents.values()) effects.length = 0;
+    swarm.pass(20_000);
+    const pulls = [..."fgh"].map(
+      (id) =>
+        swarm
+          .of(id)
+          .sent()
+          .filter(({ pull }) => pull === true).length,
+    );
+    assert.ok(Math.max(...pulls) <= 2 * Math.ceil(20_000 / PULL_APART_EVERY_MS), pulls.join());
+  });
+});
+
+describe("a member that goes over to a busy swarm while its own one is idle", () => {
+  it("is not waited for by those who are given a run in the same moment", () => {
+    const swarm = Swarm.of("abcde");
+    for (const id of "xyz") {
+      swarm.start(id);
+      if (id !== "x") swarm.link("x", id);
+    }
+    swarm.pass(15_000);
+    const publish = (id: string, name: string) =>
+      swarm.input(id, {
+        kind: "publish",
+        token: 1,
+        plan: plan(10, 120, { name }),
+        document: "{}",
+        planHash: name,
+        keyHash: null,
+      });
+    publish("x", "theirs");
+    swarm.pass(100);
+    swarm.link("e", "x");
+    const lineage = (id: string) => swarm.of(id).machine.view().lineage;
+    // Before it can tell the others of it.
+    for (let ms = 0; lineage("e") !== lineage("x") && ms < 1000; ms++) swarm.pass(1);
+    assert.equal(lineage("e"), lineage("x"));
+    publish("a", "ours");
+    const offered = () => [..."abcd"].reduce((sum, id) => sum + swarm.of(id).offered(swarm.nowMs), 0);
+    let most = 0;
+    swarm.pass(3000, () => (most = Math.max(most, offered())));
+    assert.ok(offered() > 0.999, `${offered()}`);
+    assert.ok(most < 1.001, `${most}`);
+  });
+});
+
+describe("an idle agent that keeps away because it was lost again and again", () => {
+  it("comes back to its swarm as soon as it may, and does not begin anew", () => {
+    const swarm = Swarm.of("abcd");
+    const { lineage } = swarm.of("c").machine.view();
+    for (let loss = 0; loss < DAMPING.free + 3; loss++) {
+      swarm.cut("c");
+      while (swarm.of("a").view().includes("c")) swarm.pass(50);
+      swarm.heal();
+      swarm.pass(DAMPING.mostMs + 2000, () => assert.equal(swarm.of("c").machine.view().lineage, lineage));
+      assert.deepEqual(
+        swarm.views().map((view) => view.split(":")[1]),
+        ["abcd"],
+      );
+    }
+  });
+});

@@ -1,0 +1,140 @@
+// Collected results: parts are taken whole or not at all, and nobody's twice.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import type { Part } from "../../../node/core/frame.ts";
+import { Collected, MOST_APART } from "../../../node/core/results/partial-aggregate.ts";
+import { NOBODY, positionsOf } from "../../../node/core/view/bitset.ts";
+import { point, scenarioTotals, totals } from "../support.ts";
+
+const SIZE = 40;
+const set = (...positions: number[]) => positionsOf(positions, SIZE);
+
+function part(more: Partial<Part> = {}): Part {
+  return {
+    heard: set(2, 3, 4),
+    reported: set(2, 3),
+    done: set(3),
+    failed: set(5),
+    totals: totals({ scenarios: [scenarioTotals({ started: 20 })] }),
+    intervals: [{ ...point(0, 20), agents: 2 }],
+    isStale: false,
+    atMs: 7,
+    ...more,
+  };
+}
+
+/** One that has the member at position 1, which started 5. */
+function collected(): Collected {
+  const one = new Collected(SIZE);
+  const own = {
+    totals: totals({ scenarios: [scenarioTotals({ started: 5 })] }),
+    points: [point(0, 5)],
+    isStale: false,
+    isDone: true,
+    atMs: 5,
+  };
+  one.addOwn(1, own);
+  return one;
+}
+
+describe("a part", () => {
+  it("is added to what there is", () => {
+    const one = collected();
+    assert.equal(one.add(part(), set(2, 3, 4, 5)), true);
+    assert.deepEqual(
+      [one.heard, one.reported, one.done, one.failed],
+      [set(1, 2, 3, 4), set(1, 2, 3), set(1, 3), set(5)],
+    );
+    assert.deepEqual([one.totals.scenarios[0]!.started, one.atMs], [25, 7]);
+    assert.deepEqual(
+      one.intervals.map(({ started, agents }) => [started, agents]),
+      [[25, 3]],
+    );
+  });
+
+  it("makes everything stale that it is added to", () => {
+    const one = collected();
+    one.add(part({ isStale: true }), set(2, 3, 4));
+    one.add(part({ heard: set(6), reported: NOBODY, done: NOBODY }), set(6));
+    assert.equal(one.isStale, true);
+  });
+
+  const refused: readonly [string, Partial<Part>, number[]][] = [
+    ["of members that were not asked for", {}, [2, 3]],
+    ["of a member that is in it already", { heard: set(1, 2), reported: set(1) }, [1, 2]],
+    ["with reports of members that were not heard", { reported: set(2, 7) }, [2, 3, 4, 7]],
+    ["in which somebody is done without a report", { done: set(4) }, [2, 3, 4]],
+    ["with positions beyond the view", { failed: positionsOf([SIZE], SIZE + 1) }, [2, 3, 4]],
+  ];
+  for (const [name, more, asked] of refused) {
+    it(`${name} is not taken, nor anything of it`, () => {
+      const one = collected();
+      assert.equal(one.add(part(more), set(...asked)), false);
+      assert.deepEqual(one, collected());
+    });
+  }
+});
+
+describe("of members that are asked twice", () => {
+  /** Each has started as many as its bit is worth: a sum tells who is in it. */
+  const startedBy = (members: readonly number[]) => members.reduce((sum, one) => sum + 2 ** one, 0);
+  const partOf = (members: readonly number[]): Part => {
+    const all = set(...members);
+    return part({
+      heard: all,
+      reported: all,
+      done: all,
+      totals: totals({ scenarios: [scenarioTotals({ started: startedBy(members) })] }),
+    });
+  };
+  const rows: readonly [string, number[][], number[]][] = [
+    ["a larger part replaces smaller ones", [[2], [3], [9], [2, 3, 4]], [2, 3, 4, 9]],
+    [
+      "who was only in a replaced one is missing again",
+      [
+        [2, 9],
+        [2, 3, 4],
+      ],
+      [2, 3, 4],
+    ],
+    ["and is taken when it comes once more", [[2, 9], [2, 3, 4], [9]], [2, 3, 4, 9]],
+    ["a part replaces none that together are as large", [[2, 9], [3], [2, 3, 4]], [2, 3, 9]],
+    ["nor any if it has somebody who is added up already", [[2], [1, 2, 3, 4]], [2]],
+  ];
+  for (const [name, parts, kept] of rows) {
+    it(name, () => {
+      const one = collected();
+      one.keepApart();
+      for (const members of parts) one.add(partOf(members), set(...members));
+      one.settle();
+      for (const members of [one.heard, one.reported, one.done]) assert.deepEqual(members, set(1, ...kept));
+      assert.equal(one.totals.scenarios[0]!.started, 5 + startedBy(kept));
+    });
+  }
+
+  it("who was replaced is not heard by an answer without its results", () => {
+    const one = collected();
+    one.keepApart();
+    for (const members of [
+      [2, 9],
+      [2, 3, 4],
+    ])
+      one.add(partOf(members), set(...members));
+    one.add(part({ heard: set(9), reported: NOBODY, done: NOBODY }), set(9));
+    assert.deepEqual(one.heard, set(1, 2, 3, 4));
+  });
+
+  it("only so many parts are kept apart", () => {
+    const size = MOST_APART + 1;
+    const one = new Collected(size);
+    one.keepApart();
+    for (let position = 0; position < size; position++) {
+      const heard = positionsOf([position], size);
+      one.add(part({ heard, reported: heard, done: NOBODY }), heard);
+    }
+    assert.equal(one.totals.scenarios[0]!.started, 20);
+    one.settle();
+    assert.equal(one.totals.scenarios[0]!.started, 20 * size);
+  });
+});

@@ -1,0 +1,336 @@
+// Runs: one publication makes one run, and there is room for so many, the oldest being forgotten.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import {
+  ACTIVE_RUNS,
+  CLOCKS_APART_MS,
+  ENDED_RUNS,
+  FORGET_AFTER_MS,
+  FORGOTTEN_KEPT,
+  NOT_AFTER_GRACE_MS,
+  PLAN_CHARACTERS,
+  ROOM_FOR_OTHERS,
+  RUNS_KEPT,
+} from "../../../node/core/limits.ts";
+import type { RunControl, RunRecord } from "../../../node/core/records.ts";
+import { firstControl } from "../../../node/core/runs/run-record.ts";
+import { Runs } from "../../../node/core/runs/runs.ts";
+import { NOW, plan, runOf } from "../support.ts";
+import { Swarm } from "../swarm.ts";
+
+/** The id of a run published at an instant, without a key. */
+const idAt = (ms: number, hash = "01234567") => `p-${hash}-${Math.floor(ms / 2000).toString(36)}`;
+
+describe("the runs an agent knows", () => {
+  const RATE = plan(10, 10);
+
+  it("two agents that publish one run at the same moment agree on its spec and its start", () => {
+    const mine = runOf(RATE, NOW + 2000);
+    const theirs = { spec: { ...mine.spec, author: "b", notAfterMs: 5 }, control: firstControl("b", NOW + 1990, null) };
+    const [here, there] = [new Runs(), new Runs()];
+    here.merge(mine, NOW);
+    there.merge(theirs, NOW);
+    assert.notEqual(here.merge(theirs, NOW), null);
+    there.merge(mine, NOW);
+    assert.deepEqual(here.get("r"), there.get("r"));
+    assert.equal(here.get("r")!.spec.author, "a");
+    assert.equal(here.get("r")!.control.startAtMs, NOW + 1990);
+  });
+
+  it("what is known already is no news", () => {
+    const runs = new Runs();
+    assert.notEqual(runs.merge(runOf(RATE, NOW), NOW), null);
+    assert.equal(runs.merge(runOf(RATE, NOW), NOW), null);
+  });
+
+  it("the same plan is the same run while that is active, and another one after its end", () => {
+    const runs = new Runs();
+    const first = runs.idFor("p", "0123456789", null, NOW);
+    assert.equal(first, idAt(NOW));
+    runs.merge(runOf(RATE, NOW, first), NOW);
+    assert.equal(runs.idFor("p", "0123456789", null, NOW + 9999), first);
+    assert.equal(runs.idFor("p", "0123456789", null, NOW + 10_000), idAt(NOW + 10_000));
+    assert.equal(runs.idFor("p", "abcdef0123", null, NOW), idAt(NOW, "abcdef01"));
+  });
+
+  it("the same key is the same run for ever, also with a plan of another name", () => {
+    const runs = new Runs();
+    const first = runs.idFor("p", "hash", "feedfacefeed", NOW);
+    runs.merge(runOf(RATE, NOW, first), NOW);
+    assert.equal(runs.idFor("p", "hash", "feedfacefeed", NOW + 1e9), first);
+    assert.equal(runs.idFor("q", "other", "feedfacefeed", NOW), first);
+    assert.notEqual(runs.idFor("p", "hash", "0123456789ab", NOW), first);
+  });
+
+  it("forgets the oldest ended run when too many have ended, however many are active, and says so", () => {
+    const forgotten: string[] = [];
+    const runs = new Runs((id) => forgotten.push(id));
+    for (let i = 0; i < ACTIVE_RUNS; i++) runs.merge(runOf(RATE, NOW, `active-${i}`), NOW);
+    // Heard of first, ended last: what counts is the end.
+    for (let i = 0; i <= RUNS_KEPT; i++) runs.merge(runOf(RATE, NOW - 600_000 - i * 1000, `ended-${i}`), NOW);
+    assert.deepEqual(forgotten, [`ended-${RUNS_KEPT}`]);
+    assert.equal(runs.all().length, ACTIVE_RUNS + RUNS_KEPT);
+  });
+
+  it("forgets as many ended runs as there are too many, also when none has come", () => {
+    const runs = new Runs();
+    for (let i = 0; i < RUNS_KEPT + 5; i++) runs.merge(runOf(RATE, NOW, `r${i}`), NOW);
+    const endMs = NOW + 10_000;
+    for (const [afterMs, left] of [
+      [FORGET_AFTER_MS - 1, RUNS_KEPT + 5],
+      [FORGET_AFTER_MS, RUNS_KEPT],
+    ] as const) {
+      runs.forgetOldest(endMs + afterMs);
+      assert.equal(runs.all().length, left);
+    }
+  });
+
+  it("a plan published again at once after a stop is no twin of the stopped run", () => {
+    const runs = new Runs();
+    const first = runOf(RATE, NOW + 2000, idAt(NOW, "h"));
+    const over = { ...first, control: { ...first.control, stopAtMs: NOW + 500, stopReason: "stopped" as const } };
+    const again = runOf(RATE, NOW + 3000, idAt(NOW + 2000, "h"));
+    for (const run of [over, again]) runs.merge(run, NOW + 1000);
+    assert.equal(runs.surplusTwin(over, NOW + 1000), null);
+    assert.equal(runs.surplusTwin(again, NOW + 1000), null);
+    assert.equal(runs.surplusTwin(first, NOW + 1000)?.spec.id, again.spec.id, "had it not been stopped, it would be");
+  });
+
+  it("does not forget what has just ended", () => {
+    const forgotten: string[] = [];
+    const runs = new Runs((id) => forgotten.push(id));
+    for (let i = 0; i < RUNS_KEPT + 3; i++) runs.merge(runOf(RATE, NOW - 20_000, `ended-${i}`), NOW);
+    assert.deepEqual(forgotten, []);
+  });
+
+  it("never gives the id of a forgotten run out again, and late news does not bring it back", () => {
+    const runs = new Runs();
+    for (let i = 1; i <= RUNS_KEPT + 5; i++) {
+      const nowMs = NOW + i * 600_000;
+      const id = runs.idFor("p", "0123456789", null, nowMs);
+      assert.equal(id, idAt(nowMs));
+      runs.merge(runOf(RATE, nowMs, id), nowMs);
+    }
+    const first = idAt(NOW + 600_000);
+    assert.equal(runs.get(first), undefined, "it was forgotten");
+    assert.equal(runs.merge(runOf(RATE, NOW, first), NOW + 1e9), null);
+    assert.notEqual(runs.idFor("p", "0123456789", null, NOW + 600_000), first);
+  });
+});
+
+describe("runs that nobody would publish", () => {
+  const RATE = plan(10, 10, { start: { minAgents: 1, delayMs: 5000 } });
+  const LATEST = NOW + CLOCKS_APART_MS;
+  const good = runOf(RATE, NOW + 5000);
+  const from = (spec: Partial<RunRecord["spec"]>, control: Partial<RunControl> = {}): RunRecord => {
+    return { spec: { ...good.spec, ...spec }, control: { ...good.control, sequence: 1, ...control } };
+  };
+  const rows: readonly [string, RunRecord, boolean][] = [
+    ["published by a clock that is a day ahead", from({ publishedAtMs: LATEST }), true],
+    ["published later than any clock explains", from({ publishedAtMs: LATEST + 1 }), false],
+    ["to start a day and its delay ahead", from({}, { startAtMs: LATEST + 5000 }), true],
+    ["to start later", from({}, { startAtMs: LATEST + 5001 }), false],
+    ["to end a day ahead", from({ notAfterMs: LATEST + 15_000 + NOT_AFTER_GRACE_MS }), true],
+    ["to end later", from({ notAfterMs: LATEST + 15_001 + NOT_AFTER_GRACE_MS }), false],
+  ];
+  for (const [name, run, isTaken] of rows) {
+    it(`${name} ${isTaken ? "are taken" : "are refused, counted, and change no known one"}`, () => {
+      const runs = new Runs();
+      assert.equal(runs.merge(run, NOW) !== null, isTaken);
+      assert.equal(runs.get("r") !== undefined, isTaken);
+      assert.equal(runs.refused, isTaken ? 0 : 1);
+      const waiting = new Runs();
+      waiting.merge(runOf(RATE, null), NOW);
+      const before = waiting.get("r");
+      waiting.merge(run, NOW);
+      assert.equal(waiting.get("r") === before, !isTaken);
+    });
+  }
+
+  it("are kept out where there is no room: so many active ones, and so much of their text, wherever they run", () => {
+    for (const [text, room] of [
+      ["{}", ACTIVE_RUNS],
+      ["x".repeat(PLAN_CHARACTERS / 4), 4],
+    ] as const) {
+      const runs = new Runs();
+      const most = ROOM_FOR_OTHERS * room;
+      for (let i = 0; i < most + 3; i++) {
+        const run = runOf(RATE, null, `r${i}`);
+        assert.equal(runs.hasRoomFor(text, NOW), i < room);
+        runs.merge({ ...run, spec: { ...run.spec, document: text } }, NOW);
+        const elsewhere = { ...run.control, sequence: 1, startAtMs: NOW, lineage: "elsewhere" };
+        runs.merge({ spec: { ...run.spec, document: text }, control: elsewhere }, NOW);
+      }
+      assert.deepEqual([runs.all().length, runs.active(NOW).length], [most, 0]);
+      assert.equal(runs.refused, 6, "three, each told of twice");
+    }
+  });
+
+  it("and have just ended are kept out where there are many, or large ones", () => {
+    for (const [text, most] of [
+      ["{}", ENDED_RUNS],
+      ["x".repeat(PLAN_CHARACTERS / 4), 4 * ROOM_FOR_OTHERS],
+    ] as const) {
+      const runs = new Runs();
+      for (let i = 0; i < most + 3; i++) {
+        const run = runOf(RATE, NOW - 20_000, `r${i}`);
+        runs.merge({ ...run, spec: { ...run.spec, document: text } }, NOW);
+      }
+      assert.equal(runs.all().length, most);
+    }
+  });
+
+  it("too large a history is forgotten, oldest first", () => {
+    const forgotten: string[] = [];
+    const runs = new Runs((id) => forgotten.push(id));
+    for (let i = 0; i < 3; i++) {
+      assert.deepEqual(forgotten, []);
+      const nowMs = NOW + 2 * i * FORGET_AFTER_MS;
+      const run = runOf(RATE, nowMs, `r${i}`);
+      runs.merge({ ...run, spec: { ...run.spec, document: "x".repeat(0.6 * PLAN_CHARACTERS) } }, nowMs);
+    }
+    assert.deepEqual(forgotten, ["r0"]);
+  });
+});
+
+describe("a run that was forgotten", () => {
+  const RATE = plan(10, 10);
+  const endMs = NOW + 10_000;
+  const run = runOf(RATE, NOW);
+  const published = (atMs: number): RunRecord => {
+    const again = runOf(RATE, atMs + 2000);
+    return { ...again, spec: { ...again.spec, publishedAtMs: atMs } };
+  };
+
+  /** An agent that knew `r` and forgot it. */
+  function forgetful(): Runs {
+    const runs = new Runs();
+    for (let i = 0; i <= RUNS_KEPT; i++) runs.merge(i === 0 ? run : runOf(RATE, NOW + i, `other-${i}`), NOW);
+    runs.forgetOldest(endMs + FORGET_AFTER_MS);
+    assert.deepEqual([runs.get("r"), runs.isForgotten("r"), runs.isForgotten("other-1")], [undefined, true, false]);
+    return runs;
+  }
+
+  it("is not brought back by late news", () => {
+    const runs = forgetful();
+    const stopped = {
+      ...run,
+      control: { ...run.control, sequence: 1, stopAtMs: NOW + 1, stopReason: "stopped" as const },
+    };
+    const late = [run, stopped, published(endMs + FORGET_AFTER_MS - 1)];
+    for (const news of late) assert.equal(runs.merge(news, endMs + FORGET_AFTER_MS), null);
+    assert.equal(runs.get("r"), undefined);
+  });
+
+  it("is told to others, who keep it in mind if they never knew it, and as long as there is room", () => {
+    const nowMs = endMs + FORGET_AFTER_MS;
+    const [told, newcomer, knowing] = [forgetful().forgotten(), new Runs(), new Runs()];
+    assert.deepEqual(told, [{ id: "r", endedMs: endMs }]);
+    knowing.merge(run, nowMs);
+    for (const runs of [newcomer, knowing]) runs.takeForgotten(told, nowMs);
+    assert.deepEqual([newcomer.isForgotten("r"), knowing.isForgotten("r")], [true, false]);
+    assert.equal(newcomer.merge(run, nowMs), null);
+    newcomer.takeForgotten(
+      Array.from({ length: 2 * FORGOTTEN_KEPT }, (_, i) => ({ id: `x${i}`, endedMs: 9e15 })),
+      nowMs,
+    );
+    assert.equal(newcomer.forgotten().length, FORGOTTEN_KEPT);
+    assert.ok(
+      newcomer.isForgotten("r") && newcomer.forgotten().every(({ endedMs }) => endedMs <= nowMs),
+      "no time that nothing could come after",
+    );
+  });
+
+  it("gives its key to no other run: what somebody publishes who never knew it is withdrawn", () => {
+    const nowMs = endMs + FORGET_AFTER_MS;
+    const [here, there, newcomer] = [forgetful(), forgetful(), new Runs()];
+    newcomer.merge(published(nowMs), nowMs);
+    for (const runs of [here, there]) runs.merge(newcomer.get("r")!, nowMs + 50);
+    newcomer.merge(here.get("r")!, nowMs + 100);
+    for (const runs of [here, there, newcomer]) {
+      const { stopAtMs, stopReason } = runs.get("r")!.control;
+      assert.deepEqual(
+        [stopAtMs, stopReason, runs.active(nowMs + 100).some(({ spec }) => spec.id === "r")],
+        [nowMs, "stopped", false],
+      );
+    }
+  });
+});
+
+describe("after many runs at once, or large ones, and then a newcomer", () => {
+  const rows: readonly [string, string, number, number][] = [
+    ["many", "{}", RUNS_KEPT + 5, 0],
+    ["large ones", "x".repeat(0.4 * PLAN_CHARACTERS), 3, 12_000],
+  ];
+  for (const [name, document, count, everyMs] of rows) {
+    it(`all know the same, and nobody asks for everything any more: ${name}`, () => {
+      const swarm = Swarm.of("ab");
+      for (let i = 0; i < count; i++) {
+        swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 1), document, planHash: `${i}`, keyHash: null });
+        swarm.pass(everyMs);
+      }
+      swarm.pass(FORGET_AFTER_MS + 5000);
+      swarm.start("c");
+      swarm.link("a", "c");
+      swarm.pass(5000);
+      const digests = [...swarm.agents.values()].map(({ machine }) => machine.runs.digest());
+      assert.equal(new Set(digests).size, 1);
+      for (const agent of swarm.agents.values()) agent.effects.length = 0;
+      swarm.pass(5000);
+      const told = [...swarm.agents.values()]
+        .flatMap((agent) => agent.sent())
+        .filter(({ hello, pull }) => hello || pull);
+      assert.deepEqual(told, []);
+    });
+  }
+});
+
+describe("the digest of runs", () => {
+  const RATE = plan(10, 10);
+  const stopped = {
+    ...runOf(RATE, NOW),
+    control: { ...runOf(RATE, NOW).control, stopAtMs: NOW, stopReason: "stopped" as const },
+  };
+  const rows: readonly [string, RunRecord[], RunRecord[], boolean][] = [
+    [
+      "is the same in whatever order they were heard of",
+      [runOf(RATE, NOW, "x"), runOf(RATE, NOW, "y")],
+      [runOf(RATE, NOW, "y"), runOf(RATE, NOW, "x")],
+      true,
+    ],
+    ["tells one run more", [runOf(RATE, NOW, "x")], [runOf(RATE, NOW, "x"), runOf(RATE, NOW, "y")], false],
+    ["tells a stop", [runOf(RATE, NOW)], [stopped], false],
+    [
+      "tells a change of the register",
+      [runOf(RATE, NOW)],
+      [{ ...runOf(RATE, NOW), control: { ...runOf(RATE, NOW).control, sequence: 1 } }],
+      false,
+    ],
+    [
+      "tells of the runs of another lineage, for not everybody may have heard of them",
+      [runOf(RATE, NOW, "x")],
+      [
+        runOf(RATE, NOW, "x"),
+        { ...runOf(RATE, NOW, "y"), control: { ...runOf(RATE, NOW, "y").control, lineage: "theirs" } },
+      ],
+      false,
+    ],
+    ["is what it was after the same again", [runOf(RATE, NOW)], [runOf(RATE, NOW), runOf(RATE, NOW)], true],
+  ];
+  for (const [name, one, other, same] of rows) {
+    it(name, () => {
+      const [a, b] = [one, other].map((records) => {
+        const runs = new Runs();
+        for (const record of records) {
+          runs.merge(record, NOW);
+          runs.digest();
+        }
+        return runs.digest();
+      });
+      assert.equal(a === b, same);
+    });
+  }
+
+  it("is that of nothing when all are forgotten", () => assert.equal(new Runs().digest(), 0));
+});

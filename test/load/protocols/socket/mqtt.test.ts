@@ -1,0 +1,79 @@
+// Messages to a real MQTT broker, and to something that only looks like one.
+
+import assert from "node:assert/strict";
+import { createServer } from "node:net";
+import { test, type TestContext } from "node:test";
+import { generate } from "mqtt-packet";
+import type { Exchange } from "../../../../node/load/base/driver.ts";
+import { TargetGuard } from "../../../../node/load/base/guard.ts";
+import { OpenCount } from "../../../../node/load/base/open-count.ts";
+import { MessageDriver } from "../../../../node/load/protocols/socket/driver.ts";
+import type { MqttSettings } from "../../../../node/plan/types.ts";
+import { Mosquitto, mosquittoMissing } from "../../../support/mosquitto.ts";
+import { listen, READY } from "../http/h1/servers.ts";
+
+const skip = process.env["CI"] === undefined && mosquittoMissing !== null ? mosquittoMissing : false;
+const LOGIN = { username: "ä user", password: "a secret" };
+
+function setUp(t: TestContext) {
+  const driver = new MessageDriver(new TargetGuard({ loopbackOnly: true }), new OpenCount());
+  t.after(() => driver.close());
+  return (origin: string, body: string, settings: Partial<MqttSettings>, vu = 0, timeoutMs = 5_000) => {
+    const message = {
+      isAnswered: (settings.qos ?? 0) > 0,
+      mqtt: { topic: "a/b", qos: 0 as const, retain: false, ...settings },
+    };
+    const request = { method: "PUBLISH", origin, path: "", headers: [], body, timeoutMs, keepBody: false, message };
+    return new Promise<Exchange>((onSettled) => driver.send(request, { ...READY, onSettled, vu, crowd: "run/0" }));
+  };
+}
+
+test("a topic that MQTT forbids is not sent", async (t) => {
+  const publish = setUp(t);
+  for (const topic of ["", "a/#", "+", "a\0", "ä".repeat(40_000)])
+    assert.equal((await publish("mqtt://127.0.0.1:9", "x", { topic })).error, "other");
+});
+
+test("a broker has every message, with each kind of word for it", { skip }, async (t) => {
+  const publish = setUp(t);
+  await using broker = await Mosquitto.start(LOGIN.username, LOGIN.password);
+  const heard = await broker.listen(LOGIN.username, LOGIN.password);
+  const origin = `mqtt://127.0.0.1:${broker.port}`;
+  for (const qos of [2, 1, 0] as const) {
+    for (const vu of [0, 1]) {
+      const answer = await publish(origin, `${qos} ü ${vu}`, { ...LOGIN, qos, topic: `devices/${vu}` }, vu);
+      assert.deepEqual([answer.error, answer.bytesSent > 10], [null, true]);
+    }
+  }
+  while (heard.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
+  const texts = heard.map(({ topic, text }) => `${topic} ${text}`).sort();
+  assert.deepEqual(
+    texts,
+    [0, 1].flatMap((vu) => [0, 1, 2].map((qos) => `devices/${vu} ${qos} ü ${vu}`)),
+  );
+  assert.equal((await publish(origin, "x", { username: "nobody", password: "x" }, 2)).error, "refused");
+});
+
+const CONNACK = generate({ cmd: "connack", returnCode: 0, sessionPresent: false });
+
+for (const [name, answer, error] of [
+  ["says nothing", Buffer.alloc(0), "timeout"],
+  ["speaks something else", Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n"), "protocol"],
+  ["never says that it has the message", CONNACK, "timeout"],
+  ["says that it has another one", Buffer.concat([CONNACK, generate({ cmd: "puback", messageId: 9 })]), "timeout"],
+  ["welcomes it twice", Buffer.concat([CONNACK, CONNACK]), "protocol"],
+  [
+    "begins something endless",
+    Buffer.concat([Buffer.of(0x30, 0xff, 0xff, 0xff, 0x7f), Buffer.alloc(100_000)]),
+    "too_large",
+  ],
+] as const) {
+  test(`a broker that ${name} ends a message as ${error}`, async (t) => {
+    const publish = setUp(t);
+    await using target = await listen(
+      createServer((socket) => void socket.write(answer)),
+      "mqtt",
+    );
+    assert.equal((await publish(target.origin, "x", { qos: 1 }, 0, 200)).error, error);
+  });
+}

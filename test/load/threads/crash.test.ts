@@ -1,0 +1,53 @@
+// Load threads that crash again and again: what is kept of them, and where the next one begins.
+
+import assert from "node:assert/strict";
+import { EventEmitter } from "node:events";
+import { test } from "node:test";
+import type { Worker } from "node:worker_threads";
+import { Arena } from "../../../node/load/recording/arena.ts";
+import type { StartMessage, ToWorker } from "../../../node/load/threads/messages.ts";
+import { assignmentOf, planOf, rate, scenario, startEngine, step } from "../support.ts";
+
+test("threads that follow one another in a place count in the same memory, and nothing is lost or counted twice", async () => {
+  const starts: StartMessage[] = [];
+  const arenaOf = ({ shape, memory }: StartMessage) => new Arena(shape, memory);
+  /** What each thread does with the run before it crashes. */
+  const lives = [
+    (arena: Arena, { startAtMs }: StartMessage) => {
+      for (let i = 0; i < 3; i++) arena.started(0, 0, 0);
+      arena.completed(0, 5);
+      // The next one of its share; with another share some may be due before.
+      arena.take(0, startAtMs + 30_000);
+    },
+    // It has not come to it.
+    () => {},
+    (arena: Arena) => {
+      arena.started(0, 0, 0);
+      arena.completed(0, 5);
+      arena.started(0, 0, 0);
+    },
+  ];
+  const { promise: over, resolve } = Promise.withResolvers<void>();
+  await using harness = startEngine({}, () => {
+    const worker = Object.assign(new EventEmitter(), {
+      performance: { eventLoopUtilization: () => ({ idle: 1, active: 1, utilization: 0.5 }) },
+      terminate: async () => 0,
+      postMessage(message: ToWorker) {
+        if (message.kind !== "start") return;
+        lives[starts.length]!(arenaOf(message), message);
+        starts.push(message);
+        if (starts.length === lives.length) resolve();
+        else setImmediate(() => worker.emit("exit", 1));
+      },
+    });
+    return worker as unknown as Worker;
+  });
+  harness.engine.assign(assignmentOf(planOf("http://127.0.0.1", scenario(rate(10, 10, 60_000), [step("/")])), 0));
+  await over;
+  await harness.engine.close();
+  const [first, second, third] = starts;
+  assert.ok(starts.every(({ memory }) => memory === first!.memory));
+  const { scheduled, started, completed, interrupted } = (await harness.done).totals.scenarios[0]!;
+  assert.deepEqual([scheduled, started, completed, interrupted], [6, 6, 2, 4]);
+  assert.deepEqual(third!.fromMs, second!.fromMs);
+});

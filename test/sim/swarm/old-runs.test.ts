@@ -1,0 +1,52 @@
+// News of runs that there is no room to remember comes to rest: one such record once went round for ever, and no roll call got through.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { FORGOTTEN_KEPT, RUNS_KEPT } from "../../../node/core/limits.ts";
+import type { RunRecord } from "../../../node/core/records.ts";
+import { Runs } from "../../../node/core/runs/runs.ts";
+import { EPOCH_MS, World } from "../../../sim/world/world.ts";
+import { plan, runOf } from "../../core/support.ts";
+
+const HOUR_MS = 3_600_000;
+/** Three agents that have nothing to tell send each other a dozen a second. */
+const QUIET_FRAMES = 50;
+
+function old(id: string, publishedHoursAgo: number, endedHoursAgo: number): RunRecord {
+  const { spec, control } = runOf(plan(10, 10), EPOCH_MS - publishedHoursAgo * HOUR_MS, id);
+  return {
+    spec: { ...spec, publishedAtMs: control.startAtMs!, notAfterMs: EPOCH_MS - endedHoursAgo * HOUR_MS },
+    control,
+  };
+}
+
+const many = (count: number, make: (id: string) => RunRecord) => Array.from({ length: count }, (_, i) => make(`r${i}`));
+
+describe("a swarm that remembers as many runs as it may falls quiet again after it was told of", () => {
+  const rows: readonly [string, RunRecord[]][] = [
+    ["an older one", [old("r", 5, 5)]],
+    ["one that ended long before it was published", [old("r", 1, 5)]],
+    ["more older ones than it can remember the names of", many(2 * FORGOTTEN_KEPT, (id) => old(id, 5, 5))],
+  ];
+  for (const [name, runs] of rows) {
+    it(name, () => {
+      const world = new World(1);
+      const [first] = [world.join(), world.join(), world.join()];
+      const tell = (told: RunRecord[]) => world.input(first!, { kind: "frame", from: "", frame: { runs: told } });
+      world.runFor(3000);
+      tell(many(RUNS_KEPT, (id) => old(`kept-${id}`, 2, 2)));
+      for (const run of runs) tell([run]);
+      world.runFor(200);
+      const before = world.frames;
+      world.runFor(300);
+      assert.ok(world.frames - before < QUIET_FRAMES, `${world.frames - before} frames`);
+      for (const id of world.living()) assert.equal(world.agent(id).runs.all().length, RUNS_KEPT);
+    });
+  }
+});
+
+it("a run that was forgotten for having ended before it was published does not come back with a later end", () => {
+  const runs = new Runs();
+  for (const run of [...many(RUNS_KEPT, (id) => old(id, 3, 3)), old("r", 2, 5)]) runs.merge(run, EPOCH_MS);
+  assert.equal(runs.merge(old("r", 2, 1), EPOCH_MS), null);
+});
