@@ -5,7 +5,7 @@ import { cores, keepAway } from "./peers/pin.ts";
 import { Target } from "./peers/target.ts";
 
 const SECONDS = 10;
-const MOST_PERCENT = 2;
+const MAX_PERCENT = 2;
 
 export async function runGarbage(flags: SteadyFlags): Promise<boolean> {
   const pins = cores();
@@ -25,8 +25,8 @@ export async function runGarbage(flags: SteadyFlags): Promise<boolean> {
     const sumMs = pausesMs.reduce((sum, ms) => sum + ms, 0);
     const percent = sumMs / 10 / (cost.userSeconds + cost.systemSeconds);
     console.log(`${summary.requests.total} requests; garbage collected ${pausesMs.length} times in all threads, in ${sumMs.toFixed(0)} ms:
-${percent.toFixed(2)} % of the CPU time (limit ${MOST_PERCENT}), ${((sumMs * 1e6) / summary.requests.total).toFixed(0)} ns a request, ${Math.max(...pausesMs).toFixed(1)} ms at most`);
-    return percent < MOST_PERCENT;
+${percent.toFixed(2)} % of the CPU time (limit ${MAX_PERCENT}), ${((sumMs * 1e6) / summary.requests.total).toFixed(0)} ns a request, ${Math.max(...pausesMs).toFixed(1)} ms at most`);
+    return percent < MAX_PERCENT;
   } finally {
     await target.stop();
   }

@@ -7,7 +7,7 @@ import { Target } from "./peers/target.ts";
 const SECONDS = 600;
 /** Buffers and code settle in the first minute, or in the first quarter of a shorter run. */
 const SETTLING_SECONDS = 60;
-const MOST_MB_PER_MINUTE = 1;
+const MAX_MB_PER_MINUTE = 1;
 
 export async function runMemory(flags: SteadyFlags): Promise<boolean> {
   const steady = steadyOf(flags, SECONDS);
@@ -23,8 +23,8 @@ export async function runMemory(flags: SteadyFlags): Promise<boolean> {
     const slope = slopeOf(settled) * 60;
     console.log(`rate ${rate}/s for ${seconds} s: ${summary.requests.total} requests, verdict ${summary.generator.verdict}
 resident, MB, in tenths of the time: ${tenths(resident.slice(0, seconds)).join(" ")}
-slope after the settling: ${slope.toFixed(3)} MB/min (limit ${MOST_MB_PER_MINUTE})`);
-    return slope < MOST_MB_PER_MINUTE;
+slope after the settling: ${slope.toFixed(3)} MB/min (limit ${MAX_MB_PER_MINUTE})`);
+    return slope < MAX_MB_PER_MINUTE;
   } finally {
     await target.stop();
   }

@@ -1,6 +1,6 @@
 // Runs a scenario in a world of its own and judges it: the same seed gives the same outcome, event for event.
 
-import type { Answer } from "../node/core/events.ts";
+import type { Reply } from "../node/core/events.ts";
 import { curveOf } from "../node/plan/schedule/curve.ts";
 import { type Factor, withRates } from "../node/plan/schedule/scaling.ts";
 import type { Agent } from "./agent/agent.ts";
@@ -18,7 +18,7 @@ import { constantRate } from "./world/plan.ts";
 import { World } from "./world/world.ts";
 
 /** Up to as many agents every single arrival is simulated; with more, shares only. */
-const MOST_WITH_ARRIVALS = 60;
+const MAX_WITH_ARRIVALS = 60;
 const RATE = 400;
 /** With more agents: as much for each, as no single arrival is simulated. */
 const RATE_PER_AGENT = 100;
@@ -86,7 +86,7 @@ class Run {
   constructor(options: RunOptions) {
     const { scenario, seed, agents, make } = options;
     this.#options = options;
-    this.#hasArrivals = agents <= MOST_WITH_ARRIVALS && scenario.ratePerAgent === undefined;
+    this.#hasArrivals = agents <= MAX_WITH_ARRIVALS && scenario.ratePerAgent === undefined;
     this.#rate = this.#hasArrivals ? RATE : (scenario.ratePerAgent ?? RATE_PER_AGENT) * agents;
     this.#random = new Random(seed ^ 0xa77ac);
     this.#world = new World(seed, {
@@ -123,7 +123,7 @@ class Run {
       this.#world.at(this.#fromMs + fault.atMs, afterAdmissionMs === null ? apply : applyLater);
     }
     this.#watch(this.#fromMs + 1000 * scenario.seconds);
-    const findings = judge(promisesOf(scenario), this.#conclude(attack));
+    const findings = judge(guaranteesOf(scenario), this.#conclude(attack));
     return {
       scenario,
       agents,
@@ -194,7 +194,7 @@ class Run {
       const fromMs = this.#world.elapsedMs + LEAD_MS;
       this.#loads.push({ series: this.#meter.of(name)!, fromMs, untilMs: fromMs + 1000 * loadS });
     }
-    const published = (answer: Answer): void => {
+    const published = (answer: Reply): void => {
       if (answer.kind === "published") this.#runs.push(answer.run.spec.id);
     };
     this.#world.publish(on.id, plan, published, scenario.sameRun === true ? "key" : null);
@@ -271,7 +271,7 @@ const ALWAYS: readonly Promised[] = [
   { promise: "answers", withinMs: 2000 },
 ];
 
-export function promisesOf(scenario: Scenario): Promised[] {
-  const stated = new Set(scenario.promises.map((one) => one.promise));
-  return [...ALWAYS.filter((one) => !stated.has(one.promise)), ...scenario.promises];
+export function guaranteesOf(scenario: Scenario): Promised[] {
+  const stated = new Set(scenario.guarantees.map((one) => one.promise));
+  return [...ALWAYS.filter((one) => !stated.has(one.promise)), ...scenario.guarantees];
 }

@@ -3,7 +3,7 @@
 import { type Outcome, type RunOptions, runScenario } from "./run.ts";
 
 /** Runs it may take: each costs as much as the one that failed. */
-const MOST_RUNS = 40;
+const MAX_RUNS = 40;
 
 export interface Shrunk {
   /** Numbers of the faults that are not needed. */
@@ -19,7 +19,7 @@ export function shrink(options: RunOptions, failed: Outcome): Shrunk {
   for (let again = true; again;) {
     again = false;
     for (const { number } of best.outcome.faults) {
-      if (runs++ >= MOST_RUNS) return best;
+      if (runs++ >= MAX_RUNS) return best;
       const without = [...best.without, number];
       const outcome = runScenario({ ...options, without: new Set(without) });
       if (!outcome.findings.some((finding) => !finding.held && broken.has(finding.promise))) continue;

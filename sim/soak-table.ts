@@ -2,7 +2,7 @@
 
 import type { Finding } from "./checks/invariants.ts";
 import { value } from "./report.ts";
-import type { PromiseName } from "./scenarios/scenario.ts";
+import type { GuaranteeName } from "./scenarios/scenario.ts";
 
 export interface Job {
   readonly scenario: string;
@@ -22,7 +22,7 @@ export function keyOf({ scenario, agents, seed }: Job): string {
   return `${scenario}/${agents}/${seed}`;
 }
 
-export const COLUMNS: readonly PromiseName[] = [
+export const COLUMNS: readonly GuaranteeName[] = [
   "never more",
   "once again",
   "takes over",
@@ -41,7 +41,7 @@ export const COLUMNS: readonly PromiseName[] = [
 ];
 
 /** How many failures are listed of each scenario. */
-const MOST_LISTED = 5;
+const MAX_LISTED = 5;
 
 /** A row for each scenario and size, or the worst of all sizes in one for each scenario. */
 export function soakTable(results: readonly Result[], skipped: readonly string[], bySize = true): string {
@@ -69,7 +69,7 @@ export function soakTable(results: readonly Result[], skipped: readonly string[]
 }
 
 /** The worst of all seeds; of a promise made twice, the worse one counts. Broken ones are bold. */
-function cell(group: readonly Result[], promise: PromiseName): string {
+function cell(group: readonly Result[], promise: GuaranteeName): string {
   const found = group.flatMap(({ findings }) => findings.filter((one) => one.promise === promise));
   if (found.length === 0) return "";
   const worst = found.reduce(worseOf);
@@ -96,12 +96,12 @@ export function failure({ scenario, agents, seed, findings, error }: Result): st
 
 function failuresOf(group: readonly Result[]): string[] {
   const failed = group.filter(({ held }) => !held);
-  const lines = failed.slice(0, MOST_LISTED).map((result) => `- ${failure(result)}`);
-  const more = failed.length - MOST_LISTED;
+  const lines = failed.slice(0, MAX_LISTED).map((result) => `- ${failure(result)}`);
+  const more = failed.length - MAX_LISTED;
   if (more > 0)
     lines.push(
       `- and ${more} more: seeds ${failed
-        .slice(MOST_LISTED)
+        .slice(MAX_LISTED)
         .map(({ seed }) => seed)
         .join(" ")}`,
     );

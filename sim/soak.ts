@@ -40,7 +40,7 @@ const LAST_SEED = 2 ** 32 - 1;
 /** How often it is told how far it is. */
 const SHOW_EVERY_MS = 10_000;
 
-interface Wishes {
+interface ViewRequests {
   readonly jobs: readonly Job[];
   readonly skipped: readonly string[];
   readonly threads: number;
@@ -64,7 +64,7 @@ const OPTIONS = {
   help: { type: "boolean", short: "h" },
 } satisfies ParseArgsOptionsConfig;
 
-function wishes(argv: readonly string[]): Wishes | null {
+function wishes(argv: readonly string[]): ViewRequests | null {
   const { values } = parseArgs({ args: [...argv], options: OPTIONS });
   if (values.help === true) return null;
   const scenarios = values.scenario?.split(",").map(scenarioNamed) ?? SCENARIOS;
@@ -112,7 +112,7 @@ function run({ scenario, agents, seed }: Job): Result {
   }
 }
 
-function soak({ jobs, skipped, threads, resume }: Wishes): void {
+function soak({ jobs, skipped, threads, resume }: ViewRequests): void {
   if (jobs.length === 0)
     throw new LoadswarmError("USAGE", `nothing to play: ${skipped.join("; ")}`, "Choose another number with --agents.");
   setFlagsFromString(COUNT_ALL_OCTETS);

@@ -27,7 +27,7 @@ interface Descriptor {
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
 /** Files in layers and in the archive have this time: one that does not change. */
 const EPOCH = "1970-01-01T00:00:00Z";
-const LARGEST_LAYER_BYTES = 1 << 30;
+const MAX_LAYER_BYTES = 1 << 30;
 
 const sha256 = (bytes: Uint8Array): string => `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
 
@@ -41,7 +41,7 @@ function fullName(name: string): string {
 /** A tar of the folder's content, in order, owned by root. */
 function tarOf(folder: string): Buffer {
   const same = ["--sort=name", `--mtime=${EPOCH}`, "--owner=0", "--group=0", "--numeric-owner", "--format=gnu"];
-  return execFileSync("tar", [...same, "-C", folder, "-cf", "-", "."], { maxBuffer: LARGEST_LAYER_BYTES });
+  return execFileSync("tar", [...same, "-C", folder, "-cf", "-", "."], { maxBuffer: MAX_LAYER_BYTES });
 }
 
 /**

@@ -253,7 +253,7 @@ export class Agent {
   /** Those in the agreed view, with the share each carries now. */
   members(): MemberView[] {
     const { machine } = this.#shell;
-    return machine.seats().map(({ member: { id, name, zone, state, weight, api }, share }) => ({
+    return machine.memberShares().map(({ member: { id, name, zone, state, weight, api }, share }) => ({
       id,
       name,
       zone,
@@ -287,7 +287,7 @@ export class Agent {
 
   /** Graceful: the share moves on first, iterations in flight end, results are handed over. Alone: at once. */
   async leave(): Promise<void> {
-    if (this.#shell.machine.seats().length > 1) {
+    if (this.#shell.machine.memberShares().length > 1) {
       this.#shell.input({ kind: "leave" });
       await this.#shell.left;
     }
@@ -317,7 +317,7 @@ export class Agent {
       uptimeMs: () => process.uptime() * 1000,
       clockOffsetMs: () => this.#clock.nowMs() - this.#clock.localMs(),
       viewNumber: () => this.#shell.machine.view().number,
-      seats: () => this.#shell.machine.seats(),
+      memberShares: () => this.#shell.machine.memberShares(),
       measure: () => this.#engine.measure(),
       network: () => this.#network.counters(),
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),

@@ -5,7 +5,7 @@ import { LoadswarmError } from "../common/errors.ts";
 import type { RunRecord } from "../core/records.ts";
 import { notAfterOf } from "../core/runs/run-record.ts";
 import { keyedId } from "../core/runs/runs.ts";
-import { LARGEST_FACTOR, whyNotScaled } from "../plan/schedule/scaling.ts";
+import { MAX_FACTOR, whyNotScaled } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import { keyHashOf, type Operators } from "../wire/permit.ts";
 
@@ -50,8 +50,8 @@ export function checkWish(wish: Wish, operators: Operators, nowMs: number, leadM
 
 /** Throws USAGE, RUN_FIXED, or KEY_MISSING: an operator has signed the plan's rate, and nobody else may have more. */
 export function checkFactor({ spec }: RunRecord, factor: number, operators: Operators): void {
-  if (!(factor >= 0 && factor <= LARGEST_FACTOR))
-    throw new LoadswarmError("USAGE", `${factor} is no factor`, `choose one from 0 to ${LARGEST_FACTOR}`);
+  if (!(factor >= 0 && factor <= MAX_FACTOR))
+    throw new LoadswarmError("USAGE", `${factor} is no factor`, `choose one from 0 to ${MAX_FACTOR}`);
   const why = whyNotScaled(spec.plan, factor);
   if (why !== null)
     throw new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled by ${factor}: ${why}`, "publish another plan");

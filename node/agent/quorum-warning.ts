@@ -42,7 +42,7 @@ export class LeaseAlarm {
     )
       return;
     // Who waits to be let in has no lease either.
-    if (!machine.seats().some(({ member, share }) => member.id === machine.self && share > 0)) return;
+    if (!machine.memberShares().some(({ member, share }) => member.id === machine.self && share > 0)) return;
     this.#isRaised = true;
     this.#log.warn({ run }, LOST);
   }

@@ -1,9 +1,9 @@
 // What a user is told when the swarm does not do what it was asked to.
 
 import { LoadswarmError } from "../common/errors.ts";
-import type { Answer } from "../core/events.ts";
+import type { Reply } from "../core/events.ts";
 import { ACTIVE_RUNS } from "../core/limits.ts";
-import { MOST_FACTORS } from "../plan/schedule/scaling.ts";
+import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
 import type { Fault } from "../plan/types.ts";
 
 export const TOO_MANY_RUNS = ofAll(
@@ -31,7 +31,7 @@ export function unknownRun(run: string, known: readonly string[]): LoadswarmErro
   return new LoadswarmError("RUN_UNKNOWN", `there is no run called "${run}"`, hint);
 }
 
-export function notScaled(run: string, because: Extract<Answer, { kind: "notScaled" }>["because"]): LoadswarmError {
+export function notScaled(run: string, because: Extract<Reply, { kind: "notScaled" }>["because"]): LoadswarmError {
   switch (because) {
     case "over":
       return new LoadswarmError(
@@ -42,7 +42,7 @@ export function notScaled(run: string, because: Extract<Answer, { kind: "notScal
     case "tooOften":
       return new LoadswarmError(
         "RUN_FIXED",
-        `the rate of "${run}" was changed ${MOST_FACTORS} times already`,
+        `the rate of "${run}" was changed ${MAX_FACTORS} times already`,
         "stop it and publish a plan with stages",
       );
   }
@@ -52,7 +52,7 @@ export function cutOff(): LoadswarmError {
   return new LoadswarmError("UNREACHABLE", "this agent does not reach most of its swarm", "ask another one");
 }
 
-export function unexpected(answer: Answer): LoadswarmError {
+export function unexpected(answer: Reply): LoadswarmError {
   return new LoadswarmError(
     "INTERNAL",
     `the swarm answered "${answer.kind}" to another question`,

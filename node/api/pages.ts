@@ -14,7 +14,7 @@ const HTML = "text/html; charset=utf-8";
 const REFRESH_S = 5;
 
 /** Rows of a table. A swarm of thousands would keep the agent's only thread from its lease. */
-const MOST_ROWS = 100;
+const MAX_ROWS = 100;
 
 export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
   const summary = "Who this is, its swarm and its runs: plain text, or a page for browsers";
@@ -45,7 +45,7 @@ function frontPage(agent: Agent): string {
   const runs = agent.runs();
   const self = members.find(({ id }) => id === agent.member)?.name ?? agent.member;
   const runRows = runs
-    .slice(0, MOST_ROWS)
+    .slice(0, MAX_ROWS)
     .map(({ run, plan, state, startsAt }) => [
       html`<a href="/api/v1/runs/${encodeURIComponent(run)}/report.html">${run}</a>`,
       plan,
@@ -53,7 +53,7 @@ function frontPage(agent: Agent): string {
       startsAt ?? "-",
     ]);
   const memberRows = members
-    .slice(0, MOST_ROWS)
+    .slice(0, MAX_ROWS)
     .map(({ name, zone, state, share }) => [name, zone || "-", state, percent(share)]);
   const hidden = members.length - memberRows.length;
   return pageOf(`loadswarm: ${self}`, REFRESH_S, [

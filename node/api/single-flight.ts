@@ -3,7 +3,7 @@
 /** How many times as long as it took to make, an answer is given again: making takes a tenth of the time at most. */
 const KEPT_TIMES = 9;
 /** A slow moment must not freeze what is told. */
-const MOST_KEPT_MS = 1000;
+const MAX_KEPT_MS = 1000;
 
 /** `make` behind that bound. What fails is not kept. `now` in milliseconds. */
 export function rationed<T>(make: () => Promise<T>, now: () => number): () => Promise<T> {
@@ -17,7 +17,7 @@ export function rationed<T>(make: () => Promise<T>, now: () => number): () => Pr
     latest = making;
     making.then(
       () => {
-        keptUntilMs = now() + Math.min(MOST_KEPT_MS, KEPT_TIMES * (now() - startMs));
+        keptUntilMs = now() + Math.min(MAX_KEPT_MS, KEPT_TIMES * (now() - startMs));
       },
       () => {
         latest = null;

@@ -10,7 +10,7 @@ import { commandHelp, overallHelp } from "./args/help.ts";
 import { resolveOptions } from "./args/options.ts";
 import type { Invocation } from "./invocation.ts";
 import type { Io } from "./io.ts";
-import { FaultsError } from "./plan-error.ts";
+import { PlanError } from "./plan-error.ts";
 
 type Loader<N extends CommandName> = () => Promise<{ command(invocation: Invocation<N>): Promise<number> }>;
 
@@ -88,7 +88,7 @@ export function reportError(error: unknown, io: Pick<Io, "stderr" | "env">): num
   const known = error instanceof LoadswarmError;
   const message = error instanceof Error ? error.message : String(error);
   const hint = known ? error.hint : "This should not happen. LOADSWARM_DEBUG=1 shows where it did.";
-  if (error instanceof FaultsError) io.stderr.write(`${formatFaults(error.file, error.faults)}\n`);
+  if (error instanceof PlanError) io.stderr.write(`${formatFaults(error.file, error.faults)}\n`);
   io.stderr.write(`loadswarm: ${known ? "" : "internal error: "}${message}\n`);
   if (hint !== "") io.stderr.write(`  ${hint.replaceAll("\n", "\n  ")}\n`);
   if (io.env["LOADSWARM_DEBUG"] === "1") {

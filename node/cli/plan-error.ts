@@ -3,7 +3,7 @@
 import { LoadswarmError } from "../common/errors.ts";
 import type { Fault } from "../plan/types.ts";
 
-export class FaultsError extends LoadswarmError {
+export class PlanError extends LoadswarmError {
   readonly file: string;
   readonly faults: readonly Fault[];
 

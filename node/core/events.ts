@@ -24,7 +24,7 @@ export interface SelfDescription {
 }
 
 /** A member of the agreed view, and the part of the rate it carries now, 0..1. */
-export interface Seat {
+export interface MemberShare {
   readonly member: MemberRecord;
   readonly share: number;
 }
@@ -56,7 +56,7 @@ export type In =
   | { readonly kind: "report"; readonly snapshot: Snapshot }
   | { readonly kind: "leave" };
 
-export type Answer =
+export type Reply =
   | { readonly kind: "published"; readonly run: RunRecord; readonly created: boolean }
   | { readonly kind: "stopped"; readonly runs: readonly RunId[] }
   | { readonly kind: "scaled"; readonly run: RunRecord; readonly fromMs: number | null }
@@ -89,7 +89,7 @@ export type Effect =
   | { readonly kind: "lease"; readonly untilMs: number }
   /** Replaces what the engine was told of this run. */
   | { readonly kind: "assign"; readonly assignment: Assignment }
-  | { readonly kind: "answer"; readonly token: number; readonly answer: Answer }
+  | { readonly kind: "answer"; readonly token: number; readonly reply: Reply }
   | { readonly kind: "emit"; readonly event: SwarmEvent }
   /** The leave is complete: links may be closed. */
   | { readonly kind: "left" };

@@ -4,7 +4,7 @@ import type { Interval, Snapshot, Totals } from "../metrics/results.ts";
 import type { LineageId, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
 
 /** Positions in a view's sorted members, as a set: bit i % 32 of word i >> 5. Never changed once in a frame. */
-export type Positions = Uint32Array;
+export type Bitset = Uint32Array;
 
 export interface Lineage {
   readonly id: LineageId;
@@ -13,7 +13,7 @@ export interface Lineage {
 }
 
 /** Where the sender stands: in every frame of this protocol, so that whoever is behind or elsewhere notices. */
-export interface Standing {
+export interface PeerStatus {
   readonly lineage: LineageId;
   /** When it was founded, by the founder's clock: of two equals the older one is followed. */
   readonly bornMs: number;
@@ -28,7 +28,7 @@ export interface Standing {
   /** Swarm time at which the frame was sent. */
   readonly sentAtMs: number;
   /** First window in which the sender rests, unless it hears that something goes on. */
-  readonly restsFrom: number;
+  readonly idleFrom: number;
 }
 
 export interface ViewMember {
@@ -67,7 +67,7 @@ export interface Commit {
   readonly number: number;
   readonly ballot: number;
   readonly change: ViewChange;
-  readonly locks: Positions;
+  readonly locks: Bitset;
 }
 
 /** For those who cannot follow by commits: an older view in full, and how it became the newest one. */
@@ -77,17 +77,17 @@ export interface Chain {
 }
 
 /** Who has been heard in a window under one view, among those who exclude the same members. */
-export interface RollCall {
+export interface Heartbeat {
   readonly view: number;
   readonly window: number;
-  readonly excluded: Positions;
-  readonly present: Positions;
+  readonly excluded: Bitset;
+  readonly present: Bitset;
 }
 
 /** Members of a view that are known to have adopted it: newcomers were not there to hear them. */
 export interface Adoption {
   readonly view: number;
-  readonly members: Positions;
+  readonly members: Bitset;
   /** By the end of this window all of them had answered a roll call under it. */
   readonly byWindow: number;
 }
@@ -98,16 +98,16 @@ export interface Ballot {
   /** The window in which it was opened; ballots only rise. */
   readonly ballot: number;
   readonly change: ViewChange;
-  readonly votes: Positions;
-  readonly locks: Positions;
+  readonly votes: Bitset;
+  readonly locks: Bitset;
 }
 
 /** What an observer says of a member it watches. The higher version of one observer about one member wins. */
-export interface Accusation {
+export interface Suspicion {
   /** The view in which the positions are meant. */
   readonly view: number;
   readonly target: number;
-  readonly accuser: number;
+  readonly observer: number;
   readonly version: number;
   /** `none` withdraws. `closed`: its link closed without goodbye and dialling again was refused. */
   readonly kind: "none" | "silent" | "closed";
@@ -132,17 +132,17 @@ export interface Scope {
   readonly lineage: LineageId;
   readonly view: number;
   /** Whoever is asked answers for all of these, itself among them or not. */
-  readonly ask: Positions;
+  readonly ask: Bitset;
   /** Nobody asks anybody through these: they have not answered, or are on the way from whom the question came. */
-  readonly avoid: Positions;
+  readonly avoid: Bitset;
   /** Empty: everybody asked tells its own results. Else those that did not answer are asked for, and what others hold of them. */
-  readonly silent: Positions;
+  readonly silent: Bitset;
   /** The asker goes on without an answer after this. */
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
 /** Asks for the results of a run. Without a scope it asks only for the reports that the receiver holds (see replication.ts). */
-export interface Gather {
+export interface Query {
   readonly id: number;
   readonly run: RunId;
   /** What the asker has of members that are gone: only newer reports of them are wanted. */
@@ -157,14 +157,14 @@ export interface Gather {
 /** Results of members of a view as one. The report of each member that has one is in it exactly once. */
 export interface Part {
   /** Of those asked, who has been dealt with. */
-  readonly heard: Positions;
+  readonly heard: Bitset;
   /** Of those, whose own report is in the sums, and who is done with the run. */
-  readonly reported: Positions;
-  readonly done: Positions;
+  readonly reported: Bitset;
+  readonly done: Bitset;
   /** Swarm time of the newest of these reports; 0 if there is none. */
   readonly atMs: number;
   /** Who was asked by a neighbour and gave no answer, or only part of one. */
-  readonly failed: Positions;
+  readonly failed: Bitset;
   readonly totals: Totals;
   readonly intervals: readonly Interval[];
   /** Something has changed before the interval from which the series was wanted. */
@@ -172,7 +172,7 @@ export interface Part {
 }
 
 /** Answers a gather. Reports in the same frame belong to it: of members that did not answer themselves. */
-export interface Gathered {
+export interface QueryResponse {
   readonly id: number;
   /** Not the end of the answer: other reports or another part, which may also come late, after it. */
   readonly more?: boolean;
@@ -187,7 +187,7 @@ export interface ForgottenRun {
 
 /** Absent parts are empty. */
 export interface Frame {
-  readonly standing?: Standing;
+  readonly peerStatus?: PeerStatus;
   readonly members?: readonly MemberRecord[];
   readonly runs?: readonly RunRecord[];
   /** With complete state. */
@@ -202,11 +202,11 @@ export interface Frame {
   readonly goodbye?: boolean;
   readonly chain?: Chain;
   readonly commits?: readonly Commit[];
-  readonly rollCalls?: readonly RollCall[];
+  readonly heartbeats?: readonly Heartbeat[];
   readonly adoptions?: readonly Adoption[];
   readonly ballots?: readonly Ballot[];
-  readonly accusations?: readonly Accusation[];
+  readonly suspicions?: readonly Suspicion[];
   readonly echo?: Echo;
-  readonly gather?: Gather;
-  readonly gathered?: Gathered;
+  readonly query?: Query;
+  readonly queryResponse?: QueryResponse;
 }

@@ -35,15 +35,15 @@ export const ACTIVATION_WINDOWS = 4;
 export const LOSS_ACTIVATION_WINDOWS = 2;
 
 /** Windows after which a ballot that is not decided is tried again, doubling up to the second number. */
-export const PATIENCE_WINDOWS = 3;
-export const LONGEST_PATIENCE_WINDOWS = 12;
+export const TIMEOUT_WINDOWS = 3;
+export const MAX_TIMEOUT_WINDOWS = 12;
 
 /**
  * So many windows after a ballot those who have locked it answer no roll call under the old view any more, and nobody locks it: so those
  * who know the new view can tell when the old one ends, also if nobody of it is left to say so. More than the longest patience, for
  * whoever is only slow has to get on by itself.
  */
-export const LOCKED_WINDOWS = 2 * LONGEST_PATIENCE_WINDOWS;
+export const LOCKED_WINDOWS = 2 * MAX_TIMEOUT_WINDOWS;
 
 /** A wish for another view must last this long before it is voted for, so that changes of one moment make one view … */
 export const STABLE_MS = 100;
@@ -138,7 +138,7 @@ export const CHAIN_KEPT = 10;
  * Windows of roll calls remembered beside the present one: the longest lease and what a frame may be late; what is forgotten goes no
  * further, so as many too as a majority at rest may be on its way.
  */
-export const ROLL_CALLS_KEPT = Math.max(LEASE_WINDOWS + 6, RESTING_MAJORITY_WINDOWS);
+export const HEARTBEATS_KEPT = Math.max(LEASE_WINDOWS + 6, RESTING_MAJORITY_WINDOWS);
 /** Different opinions on who is excluded, per window. More are ignored, which shortens leases but breaks nothing. */
 export const LABELS_PER_WINDOW = 128;
 /** Proposals remembered for one view. */
@@ -149,10 +149,10 @@ export const BALLOTS_KEPT = 64;
  * are told who were not there the oldest is left out. Decoding 10,000 accusations takes 10 to 40 ms, in which nothing else has a turn.
  */
 export const FRAME_LISTS = {
-  rollCalls: 512,
+  heartbeats: 512,
   adoptions: 64,
   ballots: BALLOTS_KEPT,
-  accusations: 10_000,
+  suspicions: 10_000,
   commits: 64,
 } as const;
 
@@ -199,7 +199,7 @@ export const CAUGHT_UP_MS = 5;
 export const CATCH_UP_MS = QUIET_FLUSH_MS + 100;
 
 /** Neighbours that seem to be farther away than this are held to be this far: patience has an end. */
-export const LONGEST_ROUND_TRIP_MS = 500;
+export const MAX_ROUND_TRIP_MS = 500;
 
 /** A link that nobody needs is closed after this; asking again within it needs no new one. */
 export const SPARE_LINK_MS = 10_000;
@@ -233,12 +233,12 @@ export const DRAIN_GRACE_MS = 4000;
 /** A gather answers with what it has after this: time to ask the missing twice in full, and for an answer within 2 s. */
 export const GATHER_TIMEOUT_MS = 1700;
 /** Everybody has so long to answer at first. What then is missing is asked for otherwise, which takes the rest. */
-export const GATHER_PATIENCE_MS = 800;
+export const QUERY_TIMEOUT_MS = 800;
 /**
  * The first question is kept open so many round trips longer: a few hops there and back, at some of which packets are lost. With 8
  * half of 500 members were asked once more for what was under way already, and with 12 two thirds of 1,875 …
  */
-export const PATIENCE_ROUND_TRIPS = 24;
+export const TIMEOUT_ROUND_TRIPS = 24;
 /** … and who is missing after so many is asked otherwise, if nothing has come … */
 export const ASK_AGAIN_ROUND_TRIPS = 12;
 /** … for so many: what lost packets hold up comes in bursts. */
@@ -246,21 +246,21 @@ export const QUIET_ROUND_TRIPS = 4;
 /** Later questions wait so many longer, for they may need new links. */
 export const DIAL_ROUND_TRIPS = 8;
 /** Whoever asks for somebody else has this part of the asker's patience, or its own answer would come too late … */
-export const PATIENCE_PER_HOP = 0.8;
+export const TIMEOUT_PER_HOP = 0.8;
 /** … and with less than this asks nobody. */
-export const LEAST_PATIENCE_MS = 10;
+export const MIN_TIMEOUT_MS = 10;
 /** Such a part of the asker's patience later it tells what has come so far, if that is not all … */
 export const PART_AFTER = 0.25;
 /** … and then what more has come, so often at most. Sooner and more often costs frames at each hop where somebody is late. */
 export const PART_EVERY_MS = 100;
 /** Who is missing has so long when asked again. */
-export const ASK_AGAIN_PATIENCE_MS = 400;
+export const ASK_AGAIN_TIMEOUT_MS = 400;
 /** Members asked again at once without a way over the links, each for its share of the missing. Every one is a dial; later twice as many. */
 export const FAN_OUT = 16;
 /** And so many more for each millisecond of a round trip: where members are far from each other, hops cost more than dials do. */
 export const FAN_OUT_PER_MS = 1 / 3;
 /** Questions of others in hand at once; whoever asks beyond that hears only of this agent. */
-export const OPEN_ERRANDS = 1000;
+export const MAX_PENDING_QUERIES = 1000;
 /** Intervals of a series that are so old are gathered again only if they change after all. */
 export const SETTLED_MS = 5000;
 
@@ -274,7 +274,7 @@ export const JUDGES = 3;
 export const RINGS = 5;
 
 /** Linked neighbours that hold an agent's latest report. A crash loses results only if all of them crash with it. */
-export const HOLDERS = 4;
+export const REPLICAS = 4;
 
 /**
  * Numbers in the reports that an agent hands each of them in a second. Reading a million takes 0.1 s: the report of a plan of 500 requests

@@ -2,18 +2,18 @@
 
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
-import { Judging } from "./control/abort-monitor.ts";
+import { AbortMonitor } from "./control/abort-monitor.ts";
 import { Work } from "./control/assignments.ts";
-import { Leaving } from "./control/graceful-leave.ts";
-import { Publishing } from "./control/publisher.ts";
-import { Weighing } from "./control/weight-controller.ts";
+import { GracefulLeave } from "./control/graceful-leave.ts";
+import { Publisher } from "./control/publisher.ts";
+import { WeightController } from "./control/weight-controller.ts";
 import type { Dropped } from "./dropped.ts";
-import type { Effect, In, Seat, SelfDescription } from "./events.ts";
+import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
 import type { Frame } from "./frame.ts";
 import { Gossip } from "./gossip/gossip.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { TimeSync } from "./gossip/time-sync.ts";
-import { FOLLOW_WINDOWS, LONGEST_ROUND_TRIP_MS, startOf, windowOf } from "./limits.ts";
+import { FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, startOf, windowOf } from "./limits.ts";
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
 import { Outbox } from "./outbox.ts";
@@ -38,13 +38,13 @@ export class SwarmMachine {
   readonly #time = new TimeSync();
   readonly #membership: Membership;
   readonly #gossip: Gossip;
-  readonly #publishing: Publishing;
-  readonly #judging: Judging;
+  readonly #publisher: Publisher;
+  readonly #abortMonitor: AbortMonitor;
   readonly #results: Results;
   readonly #runStates: RunStates;
-  readonly #leaving: Leaving;
+  readonly #leaving: GracefulLeave;
   readonly #work: Work;
-  readonly #weighing: Weighing;
+  readonly #weightController: WeightController;
   #nowMs: number;
   #wakeAtMs = NEVER;
   /** When something other than the swarm's own affairs is due. */
@@ -65,15 +65,15 @@ export class SwarmMachine {
     this.runs = new Runs((run) => {
       this.#results.forget(run);
       this.#runStates.forget(run);
-      this.#judging.forget(run);
-      this.#weighing.forget(run);
+      this.#abortMonitor.forget(run);
+      this.#weightController.forget(run);
     }, this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#runStates = new RunStates(this.runs);
-    this.#publishing = new Publishing(self.id, startLeadMs, this.runs, this.#membership);
-    this.#judging = new Judging(self.id, this.runs, this.#membership);
-    this.#leaving = new Leaving(this.#membership, this.runs, this.#results);
-    this.#weighing = new Weighing(self.id, self.weight, this.#membership, this.runs);
+    this.#publisher = new Publisher(self.id, startLeadMs, this.runs, this.#membership);
+    this.#abortMonitor = new AbortMonitor(self.id, this.runs, this.#membership);
+    this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
+    this.#weightController = new WeightController(self.id, self.weight, this.#membership, this.runs);
     this.#work = new Work(this.#out, this.runs, this.#membership, this.#leaving);
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
       rank: () => this.runs.rank(this.#nowMs),
@@ -106,7 +106,7 @@ export class SwarmMachine {
   }
 
   /** Who sits in the agreed view, in id order. */
-  seats(): Seat[] {
+  memberShares(): MemberShare[] {
     const { chain, view } = this.#membership.agreement;
     const inEffect = chain.all().findLast((one) => startOf(one.fromWindow) <= this.#nowMs) ?? view;
     return view.members.flatMap(({ id }) => {
@@ -153,7 +153,7 @@ export class SwarmMachine {
     const { token } = input;
     switch (input.kind) {
       case "publish": {
-        const published = this.#publishing.publish(
+        const published = this.#publisher.publish(
           input,
           this.#nowMs,
           !this.#gossip.isChangingOver(this.#time.localMs(this.#nowMs)),
@@ -162,13 +162,13 @@ export class SwarmMachine {
         return this.#out.answer(token, published);
       }
       case "stop": {
-        const stopped = this.#publishing.stop(input.run, this.#nowMs);
+        const stopped = this.#publisher.stop(input.run, this.#nowMs);
         if (stopped === null) return this.#out.answer(token, { kind: "unknownRun" });
         this.#work.announce(stopped);
         return this.#out.answer(token, { kind: "stopped", runs: stopped.map((run) => run.spec.id) });
       }
       case "scale": {
-        const scaled = this.#publishing.scale(input.run, input.factor, this.#nowMs);
+        const scaled = this.#publisher.scale(input.run, input.factor, this.#nowMs);
         if (scaled.kind === "scaled") this.#work.announce([scaled.run]);
         return this.#out.answer(token, scaled);
       }
@@ -185,9 +185,9 @@ export class SwarmMachine {
     if (run === undefined) return;
     this.#results.own(snapshot);
     // It may have been the last one that had anything to do, before the planned end.
-    const isLooking = snapshot.done && isActive(run, this.#nowMs) && this.#judging.isJudge(run.spec.id);
+    const isLooking = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isJudge(run.spec.id);
     if (isLooking) this.#results.gather(run, false, this.#nowMs).forJudge = true;
-    this.#weighing.report(snapshot, run.spec.plan, this.#nowMs);
+    this.#weightController.report(snapshot, run.spec.plan, this.#nowMs);
   }
 
   #linkDown(peer: MemberId): void {
@@ -204,27 +204,27 @@ export class SwarmMachine {
     const peer = this.#gossip.peer(from);
     const isOurs =
       peer !== undefined && (this.#gossip.received(peer, frame, localMs) || this.#follows(peer, frame, localMs));
-    if (isOurs && frame.standing !== undefined) {
-      this.#membership.heard(from, this.#nowMs, frame.standing.restsFrom);
+    if (isOurs && frame.peerStatus !== undefined) {
+      this.#membership.heard(from, this.#nowMs, frame.peerStatus.idleFrom);
       if (!this.#membership.hear(frame, from, this.#nowMs)) this.unheard++;
     }
     this.#work.take(frame, from, this.#nowMs);
     const isRoutine = !this.#results.hear(from, frame, this.#nowMs) && frame.runs === undefined;
-    if (peer !== undefined && frame.standing !== undefined) this.#gossip.compare(peer, localMs);
+    if (peer !== undefined && frame.peerStatus !== undefined) this.#gossip.compare(peer, localMs);
     return isRoutine;
   }
 
   /** Complete state of another lineage has come: if mine yields to it, I follow from now on, in its time. */
   #follows(peer: Peer, frame: Frame, localMs: number): boolean {
-    const { standing } = frame;
-    if (standing === undefined || this.runs.hasCeded(standing)) return false;
-    const lineage = { id: standing.lineage, bornMs: standing.bornMs };
+    const { peerStatus } = frame;
+    if (peerStatus === undefined || this.runs.hasCeded(peerStatus)) return false;
+    const lineage = { id: peerStatus.lineage, bornMs: peerStatus.bornMs };
     const isStranger = this.#membership.agreement.view.positionOf(peer.id) < 0;
-    const yields = this.#membership.yieldsTo(standing, this.runs.rank(this.#nowMs));
-    if (!yields || !this.#membership.follow(lineage, frame, peer.id, standing.sentAtMs)) return false;
+    const yields = this.#membership.yieldsTo(peerStatus, this.runs.rank(this.#nowMs));
+    if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return false;
     // Its runs are in the same frame, or were heard of before.
     this.runs.lineage = lineage.id;
-    this.#time.adopt(standing.sentAtMs, localMs);
+    this.#time.adopt(peerStatus.sentAtMs, localMs);
     this.#nowMs = this.#time.swarmMs(localMs);
     this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#window = Number.NEGATIVE_INFINITY;
@@ -240,9 +240,9 @@ export class SwarmMachine {
     const batches = inBatches(this.runs.all());
     const last = batches.pop() ?? [];
     for (const runs of batches) this.#out.send(peer, { runs });
-    const standing = this.#gossip.standing(this.#time.localMs(this.#nowMs));
+    const peerStatus = this.#gossip.peerStatus(this.#time.localMs(this.#nowMs));
     const known = { members: this.#membership.known(), runs: last, forgotten: this.runs.forgotten() };
-    this.#out.send(peer, { hello: true, standing, ...this.#membership.agreement.state(), ...known });
+    this.#out.send(peer, { hello: true, peerStatus, ...this.#membership.agreement.state(), ...known });
   }
 
   // --- what time brings ---
@@ -254,9 +254,9 @@ export class SwarmMachine {
     const decides = this.#gossip.isDue(localMs);
     if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides))
       this.#sharesChanged();
-    if (!this.#membership.isKnocking && this.#time.isSure(localMs)) {
+    if (!this.#membership.hasRequestedJoin && this.#time.isSure(localMs)) {
       this.#followTime(true, localMs);
-      this.#weighing.beforeKnocking(this.#nowMs);
+      this.#weightController.beforeKnocking(this.#nowMs);
       this.#membership.knock();
     }
     for (const gone of this.#membership.takeGone()) this.#results.linkDown(gone);
@@ -271,12 +271,12 @@ export class SwarmMachine {
     const window = windowOf(this.#nowMs);
     if (window <= this.#window) return;
     this.#window = window;
-    if (window % FOLLOW_WINDOWS === 0) this.#roundTripMs = Math.min(this.#time.roundTripMs(), LONGEST_ROUND_TRIP_MS);
+    if (window % FOLLOW_WINDOWS === 0) this.#roundTripMs = Math.min(this.#time.roundTripMs(), MAX_ROUND_TRIP_MS);
     this.#tellResplit();
-    this.#weighing.beginWindow(this.#nowMs);
-    if (this.#time.isFarOff(localMs)) this.#membership.isKnocking = false;
+    this.#weightController.beginWindow(this.#nowMs);
+    if (this.#time.isFarOff(localMs)) this.#membership.hasRequestedJoin = false;
     // Until its share begins, or it may offer it again, nothing hangs on its time.
-    const isFree = !this.#membership.isKnocking || this.#membership.agreement.widthAt(this.#nowMs) === 0;
+    const isFree = !this.#membership.hasRequestedJoin || this.#membership.agreement.widthAt(this.#nowMs) === 0;
     if (!isFree && window % FOLLOW_WINDOWS !== 0) return;
     this.#followTime(isFree, localMs);
   }
@@ -292,8 +292,9 @@ export class SwarmMachine {
   }
 
   #doWhatIsDue(localMs: number): void {
-    if (!this.#gossip.isChangingOver(localMs)) this.#work.announce(this.#publishing.decide(this.#nowMs));
-    for (const run of this.#judging.due(this.#nowMs)) this.#results.gather(run, false, this.#nowMs).forJudge = true;
+    if (!this.#gossip.isChangingOver(localMs)) this.#work.announce(this.#publisher.decide(this.#nowMs));
+    for (const run of this.#abortMonitor.due(this.#nowMs))
+      this.#results.gather(run, false, this.#nowMs).forJudge = true;
     const wasAtMs = this.#leaving.atMs();
     const mayGo = this.#leaving.turn(this.#nowMs);
     if (this.#leaving.atMs() !== wasAtMs) this.#work.assignAll(this.#nowMs);
@@ -309,10 +310,10 @@ export class SwarmMachine {
     for (const event of this.#runStates.changes(this.#nowMs)) this.#out.emit(event);
     this.#dueMs = Math.min(
       this.#results.nextMs(),
-      this.#judging.nextDueMs(this.#nowMs),
+      this.#abortMonitor.nextDueMs(this.#nowMs),
       this.#runStates.nextChangeMs(this.#nowMs),
       this.#leaving.nextMs(this.#nowMs),
-      this.#publishing.nextMs(this.#nowMs),
+      this.#publisher.nextMs(this.#nowMs),
     );
   }
 
@@ -340,7 +341,7 @@ export class SwarmMachine {
       const mayEnd = run?.spec.plan.onMinority === "hold" || this.#results.isOfMajority(gathering);
       // Whoever is told that it is finished may publish its plan again at once, and means another run.
       if (!isUnknown && mayEnd && (gathering.forJudge || summary.state === "finished"))
-        this.#work.change(this.#judging.verdict(run, summary, this.#nowMs), this.#nowMs);
+        this.#work.change(this.#abortMonitor.verdict(run, summary, this.#nowMs), this.#nowMs);
     }
   }
 

@@ -1,7 +1,7 @@
 // The effects of one event, gathered in order, the links over which frames can be spread, and what was let go.
 
 import { nothingDropped } from "./dropped.ts";
-import type { Answer, Effect, SwarmEvent } from "./events.ts";
+import type { Reply, Effect, SwarmEvent } from "./events.ts";
 import type { Frame } from "./frame.ts";
 import type { MemberId } from "./records.ts";
 
@@ -34,8 +34,8 @@ export class Outbox {
     for (const peer of this.links) if (peer !== except) this.send(peer, frame);
   }
 
-  answer(token: number, answer: Answer): void {
-    this.push({ kind: "answer", token, answer });
+  answer(token: number, answer: Reply): void {
+    this.push({ kind: "answer", token, reply: answer });
   }
 
   emit(event: SwarmEvent): void {

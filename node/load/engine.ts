@@ -15,7 +15,7 @@ import type { Arena } from "./recording/arena.ts";
 import { type Measured, RunReport } from "./recording/report.ts";
 import { Precision } from "./threads/precision.ts";
 import { LoadThreads, type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
-import { rehearsalLeadMs } from "./threads/warmup/warmup-plan.ts";
+import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export type { SpawnWorker } from "./threads/thread-pool.ts";
 
@@ -43,7 +43,7 @@ const SAMPLE_DELAY_MS = 5;
  */
 const REPORT_SPREAD_MS = 900;
 /** The last part of a run is judged if it lasted so long; a shorter one says nothing, unless it is all there was. */
-const LEAST_DIAGNOSED_MS = 500;
+const MIN_DIAGNOSED_MS = 500;
 /** Runs that are remembered after their end, so that late news of one does not begin it anew. */
 const FINISHED_RUNS = 1000;
 
@@ -108,7 +108,7 @@ export class LoadEngine {
 
   /** How long before its start the engine has to hear of a run that it is to carry alone, milliseconds; most need no time. */
   leadMs(plan: Plan): number {
-    return Math.max(plan.protos === undefined ? 0 : PROTOS_LEAD_MS, rehearsalLeadMs(plan, this.#threads.count));
+    return Math.max(plan.protos === undefined ? 0 : PROTOS_LEAD_MS, warmupLeadMs(plan, this.#threads.count));
   }
 
   /** Begins a run, or replaces the shares, the rate and the end of one that has begun. */
@@ -257,7 +257,7 @@ export class LoadEngine {
     const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
     const { startAtMs } = run.assignment;
     const isAll = run.diagnosedAtMs === startAtMs && atMs >= startAtMs;
-    if (isAll || atMs >= run.diagnosedAtMs + LEAST_DIAGNOSED_MS) this.#diagnose(run, atMs);
+    if (isAll || atMs >= run.diagnosedAtMs + MIN_DIAGNOSED_MS) this.#diagnose(run, atMs);
     this.#finish(run);
   }
 

@@ -20,7 +20,7 @@ export const MAX_STRANGERS = 128;
 export const STRANGER_MS = 10_000;
 
 /** All times are of one monotonic clock, in ms. */
-export class Strangers {
+export class Admission {
   readonly #addresses = new Map<string, TokenBucket>();
   readonly #handshakes = new TokenBucket(HANDSHAKES.perSecond, HANDSHAKES.burst, 0);
   /** Connections that were not taken, and links that had to make room. */

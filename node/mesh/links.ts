@@ -125,7 +125,7 @@ export class Links {
     return this.#closeWithin(peer, CLOSE_TIMEOUT_MS);
   }
 
-  /** The same for every peer, with some more patience for frames under way. */
+  /** The same for every peer, with some more deadline for frames under way. */
   async closeAll(): Promise<void> {
     await Promise.all(Array.from(this.#links.keys(), (peer) => this.#closeWithin(peer, FLUSH_TIMEOUT_MS)));
   }
@@ -259,9 +259,9 @@ async function end(connection: Connection): Promise<void> {
 function ignored(): void {}
 
 async function within(timeoutMs: number, done: Promise<unknown>): Promise<void> {
-  const patience = Promise.withResolvers<void>();
-  const timer = setTimeout(patience.resolve, timeoutMs);
-  await Promise.race([done, patience.promise]);
+  const deadline = Promise.withResolvers<void>();
+  const timer = setTimeout(deadline.resolve, timeoutMs);
+  await Promise.race([done, deadline.promise]);
   clearTimeout(timer);
 }
 

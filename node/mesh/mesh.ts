@@ -12,7 +12,7 @@ import { decodeInSlices, encodeFrame } from "../wire/codec.ts";
 import type { Operators } from "../wire/permit.ts";
 import { SignedMembers } from "../wire/signing.ts";
 import { addressesToTell } from "./addresses.ts";
-import { Strangers } from "./admission.ts";
+import { Admission } from "./admission.ts";
 import { Dialer } from "./dialer.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
 import { createHost, type Host, TOPIC } from "./host.ts";
@@ -51,7 +51,7 @@ export class Mesh implements Network {
   #events: NetworkEvents | null = null;
   #encoded: { readonly frame: Frame; readonly bytes: Uint8Array } | null = null;
   readonly #limits: PeerLimits;
-  readonly #strangers: Strangers;
+  readonly #admission: Admission;
   readonly #largeFrames = new LargeFrames();
   readonly #signed: SignedMembers;
   readonly #traffic = new Traffic();
@@ -63,13 +63,13 @@ export class Mesh implements Network {
     host: Host,
     key: Ed25519PrivateKey,
     limits: PeerLimits,
-    strangers: Strangers,
+    strangers: Admission,
     options: MeshOptions,
   ) {
     this.#host = host;
     this.#options = options;
     this.#limits = limits;
-    this.#strangers = strangers;
+    this.#admission = strangers;
     this.self = host.peerId.toString();
     this.#signed = new SignedMembers(this.self, key);
     this.addresses = addressesToTell(host.getMultiaddrs().map((address) => address.toString()));
@@ -90,7 +90,7 @@ export class Mesh implements Network {
       const ip = isIP(host) === 0 ? (await lookup(host)).address : host;
       const key = await generateKeyPair("Ed25519");
       const limits = new PeerLimits((peer) => mesh.#refuse(peer));
-      const strangers = new Strangers();
+      const strangers = new Admission();
       // libp2p takes `::` for IPv6 only. Port 0 would be another one for each.
       const ips = ip === "::" && port !== 0 ? [ip, "0.0.0.0"] : [ip];
       const libp2p = await createHost(
@@ -178,7 +178,7 @@ export class Mesh implements Network {
       framesRefused: this.#refusedFrames,
       membersRefused: this.#signed.refused,
       peersRefused: this.#limits.refusals,
-      connectionsRefused: this.#strangers.refused,
+      connectionsRefused: this.#admission.refused,
       links: this.#links.count(),
       traffic: this.#traffic.counts(),
       gossip: { duplicates: this.#repeatedMessages, ...peersOfTopic(this.#host.services.pubsub) },
@@ -264,7 +264,7 @@ export class Mesh implements Network {
     const linked = this.#host.getConnections().filter(({ direction, remotePeer }) => {
       return direction === "inbound" && !this.#isMember(remotePeer.toString());
     });
-    const { isTaken, instead } = this.#strangers.arrives(linked.map((one) => this.#links.ageMs(one)));
+    const { isTaken, instead } = this.#admission.arrives(linked.map((one) => this.#links.ageMs(one)));
     if (instead !== null) this.#links.abort(linked[instead]!.remotePeer.toString());
     return isTaken;
   }

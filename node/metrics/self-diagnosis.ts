@@ -25,7 +25,7 @@ const BOTTLENECK_UTILIZATION = 0.95;
 /** Two ticks of the 1 ms pacer. */
 const STRAINED_PACING_MS = 2;
 /** A percentile of fewer starts is that of a single hiccup. */
-const LEAST_STARTS = 20;
+const MIN_STARTS = 20;
 /** Part of the arrivals. Below it a pause of the garbage collector would do. */
 const BOTTLENECK_MISSED = 0.001;
 
@@ -33,7 +33,7 @@ export function verdictOf(signs: Signs): GeneratorVerdict {
   const { utilization, started, pacingP99Ms, scheduled, missed, throttled } = signs;
   if (utilization > BOTTLENECK_UTILIZATION || throttled > 0 || missed > BOTTLENECK_MISSED * scheduled)
     return "bottleneck";
-  const isLate = started >= LEAST_STARTS && pacingP99Ms > STRAINED_PACING_MS;
+  const isLate = started >= MIN_STARTS && pacingP99Ms > STRAINED_PACING_MS;
   return isLate || utilization > STRAINED_UTILIZATION ? "strained" : "ok";
 }
 

@@ -31,8 +31,8 @@ const RIGHT = 26;
 const TOP = 10;
 const BOTTOM = 24;
 
-const MOST_VALUES = 4;
-const MOST_TIMES = 10;
+const MAX_VALUES = 4;
+const MAX_TIMES = 10;
 const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 28_800, 86_400, 604_800];
 
 /** Whoever points at an interval is told its values. */
@@ -44,7 +44,7 @@ export function lineChart({ title, atS, lines, shown, marks, isWhole }: Chart): 
   const top = step * Math.max(1, Math.ceil(most / step));
   const x = (seconds: number): number => rounded(LEFT + (seconds / endS) * (WIDTH - LEFT - RIGHT));
   const y = (value: number): number => rounded(TOP + (1 - value / top) * (HEIGHT - TOP - BOTTOM));
-  const timeStep = TIME_STEPS_S.find((each) => endS / each <= MOST_TIMES) ?? endS;
+  const timeStep = TIME_STEPS_S.find((each) => endS / each <= MAX_TIMES) ?? endS;
   const values = multiples(step, top).map((value) => {
     const text = html`<text class="value" x="${LEFT - 8}" y="${y(value) + 4}">${shown(value)}</text>`;
     return html`<path class="grid" d="M${LEFT} ${y(value)}H${WIDTH - RIGHT}" />${text}`;
@@ -123,8 +123,8 @@ export function intervalS(atS: readonly number[]): number {
 /** 1, 2 or 5 times a power of ten. */
 function valueStep(most: number): number {
   if (most <= 0) return 1;
-  const power = 10 ** Math.floor(Math.log10(most / MOST_VALUES));
-  return power * [1, 2, 5, 10].find((factor) => most / (factor * power) <= MOST_VALUES)!;
+  const power = 10 ** Math.floor(Math.log10(most / MAX_VALUES));
+  return power * [1, 2, 5, 10].find((factor) => most / (factor * power) <= MAX_VALUES)!;
 }
 
 function multiples(step: number, most: number): number[] {

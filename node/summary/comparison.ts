@@ -18,7 +18,7 @@ export interface Change {
 }
 
 /** Percentiles are right to 0.54 % each, whatever the noise: the width of a sketch's buckets. */
-const LEAST_NOISE = 0.011;
+const MIN_NOISE = 0.011;
 
 /**
  * A run is cut into parts whose means hardly depend on one another, as neighbouring seconds do (batch means: Law, Simulation
@@ -26,7 +26,7 @@ const LEAST_NOISE = 0.011;
  */
 const PARTS = 10;
 /** Intervals of a run that has parts of two at least. With fewer, chance cannot be told. */
-export const LEAST_INTERVALS = 2 * PARTS;
+export const MIN_INTERVALS = 2 * PARTS;
 /** Student's t for as many parts, two-sided: one of a hundred changes that are none is taken for one. */
 const T_99 = 3.25;
 
@@ -95,10 +95,10 @@ function noiseOf(before: Summary, after: Summary, of: "started" | "p50" | "p95" 
     const other = later.get(point.t) ?? 0;
     return point[of] > 0 && other > 0 ? [Math.log(other / point[of])] : [];
   });
-  if (ratios.length < LEAST_INTERVALS) return null;
+  if (ratios.length < MIN_INTERVALS) return null;
   const means = parts(ratios).map(mean);
   const half = T_99 * Math.sqrt(varianceOf(means) / PARTS);
-  return Math.max(LEAST_NOISE, Math.expm1(half + Math.abs(Math.log(ratio) - mean(means))));
+  return Math.max(MIN_NOISE, Math.expm1(half + Math.abs(Math.log(ratio) - mean(means))));
 }
 
 /** Two shares of many, and how far they may be from each other if there is no reason for it. */
@@ -117,7 +117,7 @@ function failures(before: Summary, after: Summary): Change {
 
 /** How many times as much as single failures theirs vary from part to part: they come together. 1 if they do not. */
 function burstsOf({ series, requests }: Summary): number {
-  if (series.length < LEAST_INTERVALS || requests.failed === 0) return 1;
+  if (series.length < MIN_INTERVALS || requests.failed === 0) return 1;
   const rates = parts(series.map(({ failed }: SeriesPoint) => failed)).map(mean);
   // In requests, as those are what is counted.
   const counts = rates.map((rate) => (rate / (mean(rates) || 1)) * (requests.failed / PARTS));

@@ -1,18 +1,18 @@
 // Sets of positions on the wire: a field of bits, or the gaps between them where that is shorter.
 
-import type { Positions } from "../core/frame.ts";
+import type { Bitset } from "../core/frame.ts";
 import { MAX_POSITIONS } from "./bounds.ts";
 import { bytes, invalid, list, type Loose } from "./check.ts";
 
 /** One of the two, or neither for the empty set. */
-export interface WirePositions {
+export interface WireBitset {
   readonly bits: Uint8Array | undefined;
   readonly gaps: readonly number[] | undefined;
 }
 
-const EMPTY: WirePositions = { bits: undefined, gaps: undefined };
+const EMPTY: WireBitset = { bits: undefined, gaps: undefined };
 
-export function positionsToWire(set: Positions): WirePositions {
+export function bitsetToWire(set: Bitset): WireBitset {
   const bitsBytes = Math.ceil(lengthOf(set) / 8);
   if (bitsBytes === 0) return EMPTY;
   const gaps = gapsWithin(set, bitsBytes);
@@ -20,7 +20,7 @@ export function positionsToWire(set: Positions): WirePositions {
 }
 
 /** Reads the set that stands in two fields. Its length is canonical: no words beyond that of the highest position. */
-export function positionsFromWire(wire: Loose, bitsField: string, gapsField: string): Positions {
+export function bitsetFromWire(wire: Loose, bitsField: string, gapsField: string): Bitset {
   const bits = bytes(wire, bitsField);
   const gaps = list(wire, gapsField) as readonly number[];
   if (gaps.length === 0) return setOfBits(bits, bitsField);
@@ -43,14 +43,14 @@ export function ascendingFromGaps(gaps: readonly number[], field: string): numbe
 }
 
 /** Highest position and one. */
-function lengthOf(set: Positions): number {
+function lengthOf(set: Bitset): number {
   let words = set.length;
   while (words > 0 && set[words - 1] === 0) words--;
   return words === 0 ? 0 : 32 * words - Math.clz32(set[words - 1]!);
 }
 
 /** The gaps, if they take less than so many bytes as varints; else null. */
-function gapsWithin(set: Positions, limitBytes: number): number[] | null {
+function gapsWithin(set: Bitset, limitBytes: number): number[] | null {
   // A gap takes a byte at least: the usual full set is seen at once.
   let members = 0;
   for (const word of set) members += bitsIn(word);
@@ -78,13 +78,13 @@ function bitsIn(word: number): number {
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
-function bitsOf(set: Positions, sizeBytes: number): Uint8Array {
+function bitsOf(set: Bitset, sizeBytes: number): Uint8Array {
   const bits = new Uint8Array(sizeBytes);
   for (let i = 0; i < sizeBytes; i++) bits[i] = set[i >> 2]! >>> (8 * (i & 3));
   return bits;
 }
 
-function setOfBits(bits: Uint8Array, field: string): Positions {
+function setOfBits(bits: Uint8Array, field: string): Bitset {
   if (8 * bits.length > MAX_POSITIONS) throw invalid(`${field} has more than ${MAX_POSITIONS} bits`);
   let used = bits.length;
   while (used > 0 && bits[used - 1] === 0) used--;
@@ -93,7 +93,7 @@ function setOfBits(bits: Uint8Array, field: string): Positions {
   return set;
 }
 
-function setOf(ascending: readonly number[]): Positions {
+function setOf(ascending: readonly number[]): Bitset {
   const set = new Uint32Array(((ascending.at(-1) ?? -1) >> 5) + 1);
   for (const position of ascending) set[position >> 5]! |= 1 << (position & 31);
   return set;

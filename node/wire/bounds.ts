@@ -7,7 +7,7 @@ import protobuf from "protobufjs";
 import { FORGOTTEN_KEPT, FRAME_LISTS, MEMBERS_KEPT } from "../core/limits.ts";
 import { DROP_REASONS, ERROR_KINDS, PHASES } from "../metrics/results.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
-import { MOST_FACTORS } from "../plan/schedule/scaling.ts";
+import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
 import { invalid } from "./check.ts";
 
 /** Positions of a view: a set of them takes 2 KiB at most. */
@@ -35,27 +35,27 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Frame.members": MEMBERS_KEPT,
   "Frame.runs": 200,
   "Frame.forgotten": FORGOTTEN_KEPT,
-  "Scaling.factors": MOST_FACTORS,
+  "Scaling.factors": MAX_FACTORS,
   // Agents send one at a time.
   "Frame.reports": 16,
-  "Frame.rollCalls": FRAME_LISTS.rollCalls,
+  "Frame.heartbeats": FRAME_LISTS.heartbeats,
   "Frame.adoptions": FRAME_LISTS.adoptions,
   "Adoption.membersGaps": MAX_POSITIONS,
   "Frame.ballots": FRAME_LISTS.ballots,
-  "Frame.accusations": FRAME_LISTS.accusations,
+  "Frame.suspicions": FRAME_LISTS.suspicions,
   "Frame.commits": FRAME_LISTS.commits,
   "Chain.commits": 64,
   "View.members": MEMBERS_KEPT,
   "Change.removed": MAX_POSITIONS,
   "Change.added": MEMBERS_KEPT,
   "Change.reweighed": MEMBERS_KEPT,
-  "RollCall.presentGaps": MAX_POSITIONS,
-  "RollCall.excludedGaps": MAX_POSITIONS,
+  "Heartbeat.presentGaps": MAX_POSITIONS,
+  "Heartbeat.excludedGaps": MAX_POSITIONS,
   "Ballot.votesGaps": MAX_POSITIONS,
   "Ballot.locksGaps": MAX_POSITIONS,
   "Commit.locksGaps": MAX_POSITIONS,
   "Member.addresses": MAX_ADDRESSES,
-  "Gather.have": MEMBERS_KEPT,
+  "Query.have": MEMBERS_KEPT,
   "Scope.askGaps": MAX_POSITIONS,
   "Scope.avoidGaps": MAX_POSITIONS,
   "Scope.silentGaps": MAX_POSITIONS,

@@ -6,14 +6,14 @@ import type { RunRecord } from "../core/records.ts";
 import { invalid, type Loose, message, messages } from "./check.ts";
 import { memberToWire, membersFromWire } from "./members.ts";
 import type { Operators } from "./permit.ts";
-import { gatheredFromWire, gatheredToWire, gatherFromWire, gatherToWire } from "./queries.ts";
+import { queryResponseFromWire, queryResponseToWire, queryFromWire, queryToWire } from "./queries.ts";
 import { reportFromWire, reportToWire } from "./reports.ts";
 import { forgottenFromWire, runFromWire, runToWire, UnknownPlan } from "./runs.ts";
 import { readFrame, writeFrame } from "./schema.ts";
 import type { Authority } from "./signing.ts";
 import {
-  accusationFromWire,
-  accusationToWire,
+  suspicionFromWire,
+  suspicionToWire,
   ballotFromWire,
   ballotToWire,
   baseOf,
@@ -24,9 +24,9 @@ import {
   echoFromWire,
   adoptionFromWire,
   adoptionToWire,
-  rollCallFromWire,
-  rollCallToWire,
-  standingFromWire,
+  heartbeatFromWire,
+  heartbeatToWire,
+  peerStatusFromWire,
 } from "./views.ts";
 
 /** Largest frame accepted; a hello of 10,000 members needs about 4 MB. */
@@ -38,7 +38,7 @@ type Draft = { -readonly [Part in keyof Frame]: Frame[Part] };
  * With an authority, the own member record is signed and those of others keep their signatures; what has none is not sent.
  */
 export function encodeFrame(frame: Frame, authority: Authority | null = null): Uint8Array {
-  const base = baseOf(frame.standing);
+  const base = baseOf(frame.peerStatus);
   // Lists that are absent or empty are not sent, nor is what is undefined.
   return writeFrame({
     hello: frame.hello || undefined,
@@ -46,15 +46,15 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     runs: frame.runs?.map(runToWire),
     forgotten: frame.forgotten,
     reports: frame.reports?.map(reportToWire),
-    gather: frame.gather && gatherToWire(frame.gather),
-    gathered: frame.gathered && gatheredToWire(frame.gathered),
+    query: frame.query && queryToWire(frame.query),
+    queryResponse: frame.queryResponse && queryResponseToWire(frame.queryResponse),
     pull: frame.pull || undefined,
     goodbye: frame.goodbye || undefined,
-    standing: frame.standing,
-    rollCalls: frame.rollCalls?.map((call) => rollCallToWire(call, base)),
+    peerStatus: frame.peerStatus,
+    heartbeats: frame.heartbeats?.map((call) => heartbeatToWire(call, base)),
     adoptions: frame.adoptions?.map(adoptionToWire),
     ballots: frame.ballots?.map((ballot) => ballotToWire(ballot, base)),
-    accusations: frame.accusations?.map(accusationToWire),
+    suspicions: frame.suspicions?.map(suspicionToWire),
     echo: frame.echo,
     commits: frame.commits?.map((commit) => commitToWire(commit, base)),
     chain: frame.chain && chainToWire(frame.chain, base),
@@ -93,9 +93,9 @@ export function* decodeInSlices(
   }
   const frame: Draft = {};
   // Which window the others are counted from.
-  const standing = message(wire, "standing");
-  if (standing !== null) frame.standing = standingFromWire(standing);
-  addViews(frame, wire, baseOf(frame.standing));
+  const peerStatus = message(wire, "peerStatus");
+  if (peerStatus !== null) frame.peerStatus = peerStatusFromWire(peerStatus);
+  addViews(frame, wire, baseOf(frame.peerStatus));
   addRuns(frame, wire, operators);
   if (wire["hello"] === true) frame.hello = true;
   if (wire["pull"] === true) frame.pull = true;
@@ -106,14 +106,14 @@ export function* decodeInSlices(
 }
 
 function addViews(frame: Draft, wire: Loose, base: number): void {
-  const rollCalls = messages(wire, "rollCalls");
-  if (rollCalls.length > 0) frame.rollCalls = rollCalls.map((call) => rollCallFromWire(call, base));
+  const heartbeats = messages(wire, "heartbeats");
+  if (heartbeats.length > 0) frame.heartbeats = heartbeats.map((call) => heartbeatFromWire(call, base));
   const adoptions = messages(wire, "adoptions");
   if (adoptions.length > 0) frame.adoptions = adoptions.map(adoptionFromWire);
   const ballots = messages(wire, "ballots");
   if (ballots.length > 0) frame.ballots = ballots.map((ballot) => ballotFromWire(ballot, base));
-  const accusations = messages(wire, "accusations");
-  if (accusations.length > 0) frame.accusations = accusations.map(accusationFromWire);
+  const suspicions = messages(wire, "suspicions");
+  if (suspicions.length > 0) frame.suspicions = suspicions.map(suspicionFromWire);
   const echo = message(wire, "echo");
   if (echo !== null) frame.echo = echoFromWire(echo);
   const commits = messages(wire, "commits");
@@ -143,8 +143,8 @@ function addRuns(frame: Draft, wire: Loose, operators: Operators | null): void {
   if (forgotten.length > 0) frame.forgotten = forgotten.map(forgottenFromWire);
   const reports = messages(wire, "reports");
   if (reports.length > 0) frame.reports = reports.map(reportFromWire);
-  const gather = message(wire, "gather");
-  if (gather !== null) frame.gather = gatherFromWire(gather);
-  const gathered = message(wire, "gathered");
-  if (gathered !== null) frame.gathered = gatheredFromWire(gathered);
+  const query = message(wire, "query");
+  if (query !== null) frame.query = queryFromWire(query);
+  const queryResponse = message(wire, "queryResponse");
+  if (queryResponse !== null) frame.queryResponse = queryResponseFromWire(queryResponse);
 }

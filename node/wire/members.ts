@@ -9,7 +9,7 @@ const STATES = ["alive", "left", "lost"] as const;
 /** Checking one costs 0.1-0.2 ms. Honest agents pass on none: a frame with more is refused. */
 const MAX_FORGED = 16;
 /** A worker that has lowered its weight as far as it can keeps a part of it. */
-const LEAST_WEIGHT = 0.001;
+const MIN_WEIGHT = 0.001;
 /** Records read at a time: 10 ms. */
 const SLICE = 64;
 
@@ -50,7 +50,7 @@ function memberFromWire(wire: Loose): MemberRecord {
     zone: text(wire, "zone"),
     addresses: texts(wire, "addresses"),
     api: text(wire, "api"),
-    weight: number(wire, "weight", LEAST_WEIGHT, MAX_WORKERS),
+    weight: number(wire, "weight", MIN_WEIGHT, MAX_WORKERS),
     view: count(wire, "view"),
     fromMs: instant(wire, "fromMs"),
     untilMs: instant(wire, "untilMs"),

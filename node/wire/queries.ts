@@ -1,22 +1,22 @@
 // Questions for results and their answers, to and from their wire form.
 
-import type { Gather, Gathered, Part, Scope } from "../core/frame.ts";
-import { positionsFromWire, positionsToWire } from "./bitset.ts";
+import type { Query, QueryResponse, Part, Scope } from "../core/frame.ts";
+import { bitsetFromWire, bitsetToWire } from "./bitset.ts";
 import { count, identifier, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
 import { intervalFromWire, pointToWire, totalsFromWire, totalsToWire } from "./reports.ts";
 
 /** Nobody waits longer for an answer. */
-const MAX_PATIENCE_MS = 60_000;
+const MAX_TIMEOUT_MS = 60_000;
 
 type Draft<T> = { -readonly [K in keyof T]: T[K] };
 
-export function gatherToWire({ scope, ...gather }: Gather): Loose {
-  return { ...gather, scope: scope && scopeToWire(scope) };
+export function queryToWire({ scope, ...query }: Query): Loose {
+  return { ...query, scope: scope && scopeToWire(scope) };
 }
 
 /** A gather without a scope asks for no series, so `fromPoint` and `sinceMs` stay absent. */
-export function gatherFromWire(wire: Loose): Gather {
-  const gather: Draft<Gather> = {
+export function queryFromWire(wire: Loose): Query {
+  const query: Draft<Query> = {
     id: count(wire, "id"),
     run: identifier(wire, "run"),
     have: messages(wire, "have").map((entry) => {
@@ -24,27 +24,27 @@ export function gatherFromWire(wire: Loose): Gather {
     }),
   };
   const scope = message(wire, "scope");
-  if (scope === null) return gather;
-  gather.scope = scopeFromWire(scope);
-  gather.fromPoint = count(wire, "fromPoint");
-  gather.sinceMs = number(wire, "sinceMs", 0, MAX_TIME_MS);
-  return gather;
+  if (scope === null) return query;
+  query.scope = scopeFromWire(scope);
+  query.fromPoint = count(wire, "fromPoint");
+  query.sinceMs = number(wire, "sinceMs", 0, MAX_TIME_MS);
+  return query;
 }
 
-export function gatheredToWire({ id, more, part }: Gathered): Loose {
+export function queryResponseToWire({ id, more, part }: QueryResponse): Loose {
   return { id, more: more || undefined, part: part && partToWire(part) };
 }
 
-export function gatheredFromWire(wire: Loose): Gathered {
-  const gathered: Draft<Gathered> = { id: count(wire, "id") };
-  if (wire["more"] === true) gathered.more = true;
+export function queryResponseFromWire(wire: Loose): QueryResponse {
+  const queryResponse: Draft<QueryResponse> = { id: count(wire, "id") };
+  if (wire["more"] === true) queryResponse.more = true;
   const part = message(wire, "part");
-  if (part !== null) gathered.part = partFromWire(part);
-  return gathered;
+  if (part !== null) queryResponse.part = partFromWire(part);
+  return queryResponse;
 }
 
-function scopeToWire({ lineage, view, ask, avoid, silent, patienceMs }: Scope): Loose {
-  const [asked, avoided, silenced] = [positionsToWire(ask), positionsToWire(avoid), positionsToWire(silent)];
+function scopeToWire({ lineage, view, ask, avoid, silent, timeoutMs }: Scope): Loose {
+  const [asked, avoided, silenced] = [bitsetToWire(ask), bitsetToWire(avoid), bitsetToWire(silent)];
   return {
     lineage,
     view,
@@ -54,7 +54,7 @@ function scopeToWire({ lineage, view, ask, avoid, silent, patienceMs }: Scope): 
     avoidGaps: avoided.gaps,
     silent: silenced.bits,
     silentGaps: silenced.gaps,
-    patienceMs: Math.ceil(patienceMs),
+    timeoutMs: Math.ceil(timeoutMs),
   };
 }
 
@@ -62,15 +62,15 @@ function scopeFromWire(wire: Loose): Scope {
   return {
     lineage: identifier(wire, "lineage"),
     view: count(wire, "view"),
-    ask: positionsFromWire(wire, "ask", "askGaps"),
-    avoid: positionsFromWire(wire, "avoid", "avoidGaps"),
-    silent: positionsFromWire(wire, "silent", "silentGaps"),
-    patienceMs: count(wire, "patienceMs", MAX_PATIENCE_MS),
+    ask: bitsetFromWire(wire, "ask", "askGaps"),
+    avoid: bitsetFromWire(wire, "avoid", "avoidGaps"),
+    silent: bitsetFromWire(wire, "silent", "silentGaps"),
+    timeoutMs: count(wire, "timeoutMs", MAX_TIMEOUT_MS),
   };
 }
 
 function partToWire({ heard, reported, done, failed, totals, intervals, isStale, atMs }: Part): Loose {
-  const sets = [heard, reported, done, failed].map(positionsToWire);
+  const sets = [heard, reported, done, failed].map(bitsetToWire);
   return {
     heard: sets[0]!.bits,
     heardGaps: sets[0]!.gaps,
@@ -89,10 +89,10 @@ function partToWire({ heard, reported, done, failed, totals, intervals, isStale,
 
 function partFromWire(wire: Loose): Part {
   return {
-    heard: positionsFromWire(wire, "heard", "heardGaps"),
-    reported: positionsFromWire(wire, "reported", "reportedGaps"),
-    done: positionsFromWire(wire, "done", "doneGaps"),
-    failed: positionsFromWire(wire, "failed", "failedGaps"),
+    heard: bitsetFromWire(wire, "heard", "heardGaps"),
+    reported: bitsetFromWire(wire, "reported", "reportedGaps"),
+    done: bitsetFromWire(wire, "done", "doneGaps"),
+    failed: bitsetFromWire(wire, "failed", "failedGaps"),
     totals: totalsFromWire(wire),
     intervals: messages(wire, "intervals").map(intervalFromWire),
     isStale: wire["stale"] === true,

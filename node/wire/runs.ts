@@ -4,7 +4,7 @@ import { LoadswarmError } from "../common/errors.ts";
 import type { ForgottenRun } from "../core/frame.ts";
 import type { RunControl, RunRecord } from "../core/records.ts";
 import { parseCanonical } from "../plan/parse.ts";
-import { LARGEST_FACTOR, whyNotScaled } from "../plan/schedule/scaling.ts";
+import { MAX_FACTOR, whyNotScaled } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import {
   choice,
@@ -80,7 +80,7 @@ function controlFromWire(wire: Loose): RunControl {
 function scalingFromWire(wire: Loose): NonNullable<RunControl["scaling"]> {
   const factors = messages(wire, "factors").map((one) => ({
     fromMs: number(one, "fromMs", 0, MAX_TIME_MS),
-    factor: number(one, "factor", 0, LARGEST_FACTOR),
+    factor: number(one, "factor", 0, MAX_FACTOR),
   }));
   if (factors.some(({ fromMs }, i) => fromMs < (factors[i - 1]?.fromMs ?? 0)))
     throw invalid("changes of a rate are not in order");

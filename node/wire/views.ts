@@ -3,20 +3,20 @@
 // Windows are numbers near 3.4e9. They travel as distances from the window in which their frame was sent, its base.
 
 import type {
-  Accusation,
+  Suspicion,
   Adoption,
   Ballot,
   Chain,
   Commit,
   Echo,
   Frame,
-  RollCall,
-  Standing,
+  Heartbeat,
+  PeerStatus,
   View,
   ViewChange,
   ViewMember,
 } from "../core/frame.ts";
-import { ascendingFromGaps, gapsOf, positionsFromWire, positionsToWire } from "./bitset.ts";
+import { ascendingFromGaps, gapsOf, bitsetFromWire, bitsetToWire } from "./bitset.ts";
 import { MAX_POSITIONS, MAX_WORKERS } from "./bounds.ts";
 import {
   choice,
@@ -42,11 +42,11 @@ const RANKS = [0, 0, 2] as const;
 const KINDS = ["none", "silent", "closed"] as const;
 
 /** The window from which those of a frame are counted. */
-export function baseOf(standing: Frame["standing"]): number {
-  return standing === undefined ? 0 : Math.floor(standing.sentAtMs / BASE_MS);
+export function baseOf(peerStatus: Frame["peerStatus"]): number {
+  return peerStatus === undefined ? 0 : Math.floor(peerStatus.sentAtMs / BASE_MS);
 }
 
-export function standingFromWire(wire: Loose): Standing {
+export function peerStatusFromWire(wire: Loose): PeerStatus {
   const runs = count(wire, "runs");
   return {
     lineage: identifier(wire, "lineage"),
@@ -56,13 +56,13 @@ export function standingFromWire(wire: Loose): Standing {
     digest: count(wire, "digest"),
     ...(runs === 0 ? {} : { runs }),
     sentAtMs: number(wire, "sentAtMs", 0, MAX_TIME_MS),
-    restsFrom: count(wire, "restsFrom"),
+    idleFrom: count(wire, "idleFrom"),
   };
 }
 
-export function rollCallToWire({ view, window, present, excluded }: RollCall, base: number): Loose {
-  const those = positionsToWire(present);
-  const others = positionsToWire(excluded);
+export function heartbeatToWire({ view, window, present, excluded }: Heartbeat, base: number): Loose {
+  const those = bitsetToWire(present);
+  const others = bitsetToWire(excluded);
   return {
     view,
     window: distance(window, base),
@@ -73,27 +73,27 @@ export function rollCallToWire({ view, window, present, excluded }: RollCall, ba
   };
 }
 
-export function rollCallFromWire(wire: Loose, base: number): RollCall {
+export function heartbeatFromWire(wire: Loose, base: number): Heartbeat {
   return {
     view: count(wire, "view"),
     window: windowFrom(wire, "window", base),
-    excluded: positionsFromWire(wire, "excluded", "excludedGaps"),
-    present: positionsFromWire(wire, "present", "presentGaps"),
+    excluded: bitsetFromWire(wire, "excluded", "excludedGaps"),
+    present: bitsetFromWire(wire, "present", "presentGaps"),
   };
 }
 
 export function adoptionToWire({ view, members, byWindow }: Adoption): Loose {
-  const those = positionsToWire(members);
+  const those = bitsetToWire(members);
   return { view, members: those.bits, membersGaps: those.gaps, byWindow };
 }
 
 export function adoptionFromWire(wire: Loose): Adoption {
-  const members = positionsFromWire(wire, "members", "membersGaps");
+  const members = bitsetFromWire(wire, "members", "membersGaps");
   return { view: count(wire, "view"), members, byWindow: count(wire, "byWindow") };
 }
 
 export function ballotToWire({ view, ballot, change, votes, locks }: Ballot, base: number): Loose {
-  const voted = positionsToWire(votes);
+  const voted = bitsetToWire(votes);
   return {
     view,
     ballot: distance(ballot, base),
@@ -109,20 +109,20 @@ export function ballotFromWire(wire: Loose, base: number): Ballot {
     view: count(wire, "view"),
     ballot: windowFrom(wire, "ballot", base),
     change: changeFromWire(required(wire, "change"), base),
-    votes: positionsFromWire(wire, "votes", "votesGaps"),
-    locks: positionsFromWire(wire, "locks", "locksGaps"),
+    votes: bitsetFromWire(wire, "votes", "votesGaps"),
+    locks: bitsetFromWire(wire, "locks", "locksGaps"),
   };
 }
 
-export function accusationToWire(accusation: Accusation): Loose {
-  return { ...accusation, kind: KINDS.indexOf(accusation.kind) };
+export function suspicionToWire(suspicion: Suspicion): Loose {
+  return { ...suspicion, kind: KINDS.indexOf(suspicion.kind) };
 }
 
-export function accusationFromWire(wire: Loose): Accusation {
+export function suspicionFromWire(wire: Loose): Suspicion {
   return {
     view: count(wire, "view"),
     target: count(wire, "target", MAX_POSITIONS - 1),
-    accuser: count(wire, "accuser", MAX_POSITIONS - 1),
+    observer: count(wire, "observer", MAX_POSITIONS - 1),
     version: count(wire, "version"),
     kind: choice(wire, "kind", KINDS),
   };
@@ -141,7 +141,7 @@ export function commitFromWire(wire: Loose, base: number): Commit {
     number: count(wire, "number"),
     ballot: windowFrom(wire, "ballot", base),
     change: changeFromWire(required(wire, "change"), base),
-    locks: positionsFromWire(wire, "locks", "locksGaps"),
+    locks: bitsetFromWire(wire, "locks", "locksGaps"),
   };
 }
 
@@ -215,7 +215,7 @@ function viewMembersFromWire(wire: Loose, field: string, viewFromWindow: number)
 }
 
 function locksToWire(locks: Uint32Array): Loose {
-  const { bits, gaps } = positionsToWire(locks);
+  const { bits, gaps } = bitsetToWire(locks);
   return { locks: bits, locksGaps: gaps };
 }
 

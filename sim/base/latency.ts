@@ -35,7 +35,7 @@ export const CALM: Conditions = {
 /** By how much a frame that is overtaken comes later, at most. */
 const DETOUR_MS = 100;
 /** After that many losses in a row the network is cut, not lossy. */
-const MOST_LOSSES = 6;
+const MAX_LOSSES = 6;
 /** A connection request is sent again after a second (RFC 6298, section 2). */
 const SYN_RETRANSMIT_MS = 1000;
 
@@ -95,7 +95,7 @@ export class Network {
   /** In a row. */
   #losses(): number {
     let losses = 0;
-    while (losses < MOST_LOSSES && this.random.next() < this.#conditions.lossRate) losses++;
+    while (losses < MAX_LOSSES && this.random.next() < this.#conditions.lossRate) losses++;
     return losses;
   }
 }

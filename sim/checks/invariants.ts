@@ -1,7 +1,7 @@
 // Judges a run by its promises: for each the worst value there was, and whether it is within the bound.
 
 import type { Target } from "../agent/target.ts";
-import type { Mark, Promised, PromiseName } from "../scenarios/scenario.ts";
+import type { Mark, Promised, GuaranteeName } from "../scenarios/scenario.ts";
 import type { World } from "../world/world.ts";
 import { leastAverage, type Meter, SAMPLE_MS, type Series, worstAverage } from "./rate-meter.ts";
 import type { Told } from "./summary-queries.ts";
@@ -20,7 +20,7 @@ const EDGE_MS = 100;
 const LAPSE_SAMPLES = 50 / SAMPLE_MS;
 
 export interface Finding {
-  readonly promise: PromiseName;
+  readonly promise: GuaranteeName;
   readonly held: boolean;
   /** null: there was nothing to measure. */
   readonly worst: number | null;
@@ -59,12 +59,12 @@ export interface Seen {
   readonly runs: readonly string[];
 }
 
-type Judge<P extends PromiseName> = (
+type Judge<P extends GuaranteeName> = (
   promised: Extract<Promised, { readonly promise: P }>,
   seen: Seen,
 ) => Omit<Finding, "promise">;
 
-const JUDGES: { readonly [P in PromiseName]: Judge<P> } = {
+const JUDGES: { readonly [P in GuaranteeName]: Judge<P> } = {
   "never more": neverMore,
   "once again": onceAgain,
   "takes over": takesOver,
@@ -87,9 +87,9 @@ const JUDGES: { readonly [P in PromiseName]: Judge<P> } = {
   }),
 };
 
-export function judge(promises: readonly Promised[], seen: Seen): Finding[] {
-  return promises.map((promised) => {
-    const judgeOne = JUDGES[promised.promise] as Judge<PromiseName>;
+export function judge(guarantees: readonly Promised[], seen: Seen): Finding[] {
+  return guarantees.map((promised) => {
+    const judgeOne = JUDGES[promised.promise] as Judge<GuaranteeName>;
     return { promise: promised.promise, ...judgeOne(promised as never, seen) };
   });
 }

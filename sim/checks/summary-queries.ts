@@ -5,10 +5,10 @@ import type { Agent } from "../agent/agent.ts";
 import type { World } from "../world/world.ts";
 
 /** With more agents only some are asked, from the first to the last: each hears from all the others. */
-const MOST_ASKED = 60;
+const MAX_ASKED = 60;
 const SOME = 5;
 /** An answer that has not come then never comes. */
-const PATIENCE_MS = 12_000;
+const TIMEOUT_MS = 12_000;
 const LOOK_EVERY_MS = 50;
 
 /** What an agent says of a run. */
@@ -30,11 +30,11 @@ export function askAgents(world: World, agents: readonly Agent[], run: string): 
       if (answer.kind === "summary") told[index] = { summary: answer.summary, tookMs: world.elapsedMs - askedAtMs };
     });
   });
-  while (open.size > 0 && world.elapsedMs < askedAtMs + PATIENCE_MS) world.runFor(LOOK_EVERY_MS);
+  while (open.size > 0 && world.elapsedMs < askedAtMs + TIMEOUT_MS) world.runFor(LOOK_EVERY_MS);
   return told;
 }
 
 function someOf(agents: readonly Agent[]): readonly Agent[] {
-  if (agents.length <= MOST_ASKED) return agents;
+  if (agents.length <= MAX_ASKED) return agents;
   return Array.from({ length: SOME }, (_, i) => agents[Math.floor((i * (agents.length - 1)) / (SOME - 1))]!);
 }

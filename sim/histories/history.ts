@@ -1,7 +1,7 @@
 // What a history is: runs that are published and stopped, and what befalls the agents meanwhile. Plain data, drawn by the seed.
 
 import { Random } from "../base/random.ts";
-import type { CutStyle } from "../network/partitions.ts";
+import type { PartitionStyle } from "../network/partitions.ts";
 import { type Drawn, drawPlan } from "./plans.ts";
 
 /** `calm`: agents come and go; `crash`, `cut`: they also do that; `apart`: two swarms meet. */
@@ -27,7 +27,7 @@ export type Deed =
       readonly kind: "cut";
       readonly forMs: number;
       readonly part: number;
-      readonly style: CutStyle;
+      readonly style: PartitionStyle;
       readonly seed: number;
     };
 

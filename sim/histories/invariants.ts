@@ -45,7 +45,7 @@ const AFTERMATH_MS = 20_000;
 const UNREPORTED_S = 1.3;
 
 /** Characters: a series may differ in hundreds of places. */
-const MOST_TOLD = 300;
+const MAX_TOLD = 300;
 
 /** What is promised of the swarm. */
 const OF_ALL: Readonly<Record<string, (played: Played) => Verdict>> = {
@@ -140,7 +140,7 @@ function sameSummary({ told }: Run, summary: Summary): Verdict {
   return differing
     .map(([key, one, another]) => `${key} ${one} and ${another}`)
     .join(", ")
-    .slice(0, MOST_TOLD);
+    .slice(0, MAX_TOLD);
 }
 
 /** Thresholds hold unless something came twice, where it may; and of two runs of one plan published at once, one is ended. */

@@ -1,12 +1,12 @@
 // Publishes plans and stops runs as the API does: each plan with a hash of its own, and an answer to everything.
 
-import type { Answer, Effect, In } from "../../node/core/events.ts";
+import type { Reply, Effect, In } from "../../node/core/events.ts";
 import { hash32 } from "../../node/core/view/rings.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import { type MakeMachine, productionCore } from "../agent/inspect.ts";
 import type { World } from "../world/world.ts";
 
-type Heard = (answer: Answer) => void;
+type Heard = (answer: Reply) => void;
 
 export class Requests {
   readonly #heard = new Map<number, Heard>();
@@ -42,7 +42,7 @@ export class Requests {
   #hear(effects: readonly Effect[]): void {
     for (const effect of effects) {
       if (effect.kind !== "answer") continue;
-      this.#heard.get(effect.token)?.(effect.answer);
+      this.#heard.get(effect.token)?.(effect.reply);
       this.#heard.delete(effect.token);
     }
   }

@@ -1,6 +1,6 @@
 // Plays a history in a world of its own, and lets time pass until nothing of it goes on any more.
 
-import type { Answer } from "../../node/core/events.ts";
+import type { Reply } from "../../node/core/events.ts";
 import type { RunId, RunRecord } from "../../node/core/records.ts";
 import { isActive } from "../../node/core/runs/run-record.ts";
 import type { Agent } from "../agent/agent.ts";
@@ -21,11 +21,11 @@ const APART_MS = 5000;
 /** From then until all have one view, and runs that waited for agents have begun. */
 const MEET_MS = 15_000;
 /** No run lasts as long. */
-const LONGEST_MS = 120_000;
+const MAX_MS = 120_000;
 /** From the end of the last run until all reports are in. */
 const AFTER_MS = 16_000;
 /** So many are left at least: with fewer there is no majority of what was. */
-const LEAST_AGENTS = 3;
+const MIN_AGENTS = 3;
 const DRIFT_PPM = 50;
 
 /** By then whoever has started has been let in. */
@@ -60,7 +60,7 @@ export interface Played {
   readonly views: ViewWatch;
   readonly runs: readonly Run[];
   /** Answers to those whose plan was not taken. */
-  readonly refusals: readonly Answer["kind"][];
+  readonly refusals: readonly Reply["kind"][];
   readonly disturbances: readonly Disturbance[];
   /** Whether all runs ended. */
   readonly isOver: boolean;
@@ -78,7 +78,7 @@ class Play {
   readonly #arrivals: Arrivals;
   readonly #views: ViewWatch;
   readonly #runs = new Map<RunId, Run>();
-  readonly #refusals: Answer["kind"][] = [];
+  readonly #refusals: Reply["kind"][] = [];
   readonly #disturbances: Disturbance[] = [];
   readonly #timeline: Line[] = [];
 
@@ -101,7 +101,7 @@ class Play {
     this.#pass(Math.max(HISTORY_MS, ...ends) + APART_MS);
     if (apart > 0) this.#merge();
     this.#pass(MEET_MS);
-    for (let waitedMs = 0; this.#isOn() && waitedMs < LONGEST_MS; waitedMs += 1000) this.#pass(1000);
+    for (let waitedMs = 0; this.#isOn() && waitedMs < MAX_MS; waitedMs += 1000) this.#pass(1000);
     const isOver = !this.#isOn();
     this.#pass(AFTER_MS);
     for (const run of this.#runs.values()) run.told = askAgents(this.#world, this.#world.running(), run.id);
@@ -169,7 +169,7 @@ class Play {
       case "leave":
       case "crash":
       case "unplug":
-        if (able.length <= LEAST_AGENTS) return;
+        if (able.length <= MIN_AGENTS) return;
         this.#say(`${deed.kind}: agent ${on.index}`);
         if (deed.kind === "leave") return this.#leave(on);
         this.#disturb("crash", 0);
@@ -186,7 +186,7 @@ class Play {
 
   #publish(able: readonly Agent[], any: Agent, { drawn, key, on: which }: Extract<Deed, { kind: "publish" }>): void {
     const on = which === "newest" ? able.at(-1)! : any;
-    const leaves = which === "leaver" && able.length > LEAST_AGENTS;
+    const leaves = which === "leaver" && able.length > MIN_AGENTS;
     if (leaves) this.#leave(on);
     this.#requests.publish(this.#world, on.id, drawn.plan, key, (answer) => {
       if (answer.kind !== "published") return void this.#refusals.push(answer.kind);

@@ -9,7 +9,7 @@ import type { Network } from "../base/latency.ts";
 import type { EventQueue } from "../base/queue.ts";
 import type { Directory } from "./directory.ts";
 import type { Links } from "./links.ts";
-import type { Cuts } from "./partitions.ts";
+import type { Partitions } from "./partitions.ts";
 
 /** The figures of mesh/dialer.ts. */
 const ROUND_MS = 1000;
@@ -23,7 +23,7 @@ const ACCEPT_POLL_MS = 100;
 export interface DialerParts {
   readonly queue: EventQueue;
   readonly network: Network;
-  readonly cuts: Cuts;
+  readonly partitions: Partitions;
   readonly links: Links;
   readonly directory: Directory;
   input(agent: Agent, input: In): void;
@@ -82,15 +82,15 @@ export class Dialer {
 
   #answer(agent: Agent, to: MemberId, dial: Dial): void {
     if (!agent.isRunning) return;
-    const { queue, cuts, links, directory } = this.#parts;
+    const { queue, partitions, links, directory } = this.#parts;
     const other = directory.get(to);
-    const path = other === undefined ? "open" : cuts.path(agent.index, other.index);
+    const path = other === undefined ? "open" : partitions.path(agent.index, other.index);
     if (path === "reject") return this.#refused(agent, to, dial);
     if (queue.nowMs >= dial.deadlineMs) return void agent.dialling.delete(to);
     if (
       other?.state === "unplugged" ||
       path === "silent" ||
-      (other && cuts.path(other.index, agent.index) !== "open")
+      (other && partitions.path(other.index, agent.index) !== "open")
     ) {
       return this.#ask(agent, to, dial, ASK_AGAIN_MS);
     }

@@ -7,7 +7,7 @@ import { type Agent, Wire } from "../agent/agent.ts";
 import { KIND } from "../base/event-kinds.ts";
 import { type Network, RETRANSMIT_MS } from "../base/latency.ts";
 import type { EventQueue } from "../base/queue.ts";
-import type { Cuts } from "./partitions.ts";
+import type { Partitions } from "./partitions.ts";
 
 /** How long an end tries before it gives the link up. */
 const GIVE_UP_MS = 15_000;
@@ -28,7 +28,7 @@ export interface LinksHost {
 export class Links {
   readonly #queue: EventQueue;
   readonly #network: Network;
-  readonly #cuts: Cuts;
+  readonly #partitions: Partitions;
   readonly #host: LinksHost;
   /** Frames sent. */
   frames = 0;
@@ -36,10 +36,10 @@ export class Links {
   #lastArrivalMs = new Float64Array(1024);
   #wires = 0;
 
-  constructor(queue: EventQueue, network: Network, cuts: Cuts, host: LinksHost) {
+  constructor(queue: EventQueue, network: Network, partitions: Partitions, host: LinksHost) {
     this.#queue = queue;
     this.#network = network;
-    this.#cuts = cuts;
+    this.#partitions = partitions;
     this.#host = host;
   }
 
@@ -126,7 +126,7 @@ export class Links {
       for (const wire of links.values()) {
         const isBlocked = this.#isBlocked(wire.from, wire.to);
         wire.isHeld = isBlocked || wire.held.length > 0;
-        if (!isBlocked || this.#cuts.path(wire.from.index, wire.to.index) !== "reject") continue;
+        if (!isBlocked || this.#partitions.path(wire.from.index, wire.to.index) !== "reject") continue;
         const atMs = this.#queue.nowMs + this.#network.random.between(0, REJECT_DELAY_MS);
         this.#queue.push(atMs, KIND.turn, wire.from, () => this.#end(wire));
       }
@@ -145,7 +145,7 @@ export class Links {
 
   #isBlocked(from: Agent, to: Agent): boolean {
     if (from.state === "unplugged" || to.state === "unplugged") return true;
-    return this.#cuts.path(from.index, to.index) !== "open";
+    return this.#partitions.path(from.index, to.index) !== "open";
   }
 
   #transmit(wire: Wire, frame: Frame): void {

@@ -6,13 +6,13 @@ import { hash32 } from "../../node/core/view/rings.ts";
  * `silent`: what crosses is lost and nobody is told. `reject`: a firewall answers for the other side; links are reset at
  * once and dialling is refused.
  */
-export type CutStyle = "silent" | "reject";
+export type PartitionStyle = "silent" | "reject";
 
 /** What becomes of a packet from one agent to another. */
-export type Path = "open" | CutStyle;
+export type Path = "open" | PartitionStyle;
 
-export interface CutOptions {
-  readonly style: CutStyle;
+export interface PartitionOptions {
+  readonly style: PartitionStyle;
   /**
    * Only packets that leave side 0 are cut. Silent: side 0 hears but is not heard. Reject: side 0 sees its links reset
    * and is refused, the other sides see silence.
@@ -23,13 +23,13 @@ export interface CutOptions {
 }
 
 /** One partition. Sides are numbered from 0. */
-export class Cut {
-  readonly options: CutOptions;
+export class Partition {
+  readonly options: PartitionOptions;
   readonly #sides = new Map<number, number>();
   readonly #seed: number;
 
   /** `sides[i]` lists the agents, by index, on side i. */
-  constructor(options: CutOptions, sides: readonly (readonly number[])[], seed: number) {
+  constructor(options: PartitionOptions, sides: readonly (readonly number[])[], seed: number) {
     this.options = options;
     this.#seed = seed;
     sides.forEach((agents, side) => agents.forEach((agent) => this.#sides.set(agent, side)));
@@ -64,22 +64,22 @@ export class Cut {
 }
 
 /** All cuts in force. */
-export class Cuts {
-  readonly #cuts: Cut[] = [];
+export class Partitions {
+  readonly #partitions: Partition[] = [];
 
-  add(cut: Cut): void {
-    this.#cuts.push(cut);
+  add(cut: Partition): void {
+    this.#partitions.push(cut);
   }
 
-  remove(cut: Cut): void {
-    const index = this.#cuts.indexOf(cut);
-    if (index >= 0) this.#cuts.splice(index, 1);
+  remove(cut: Partition): void {
+    const index = this.#partitions.indexOf(cut);
+    if (index >= 0) this.#partitions.splice(index, 1);
   }
 
   /** What happens to a packet; a firewall answers before the silence beyond it can. */
   path(from: number, to: number): Path {
     let worst: Path = "open";
-    for (const cut of this.#cuts) {
+    for (const cut of this.#partitions) {
       const path = cut.path(from, to);
       if (path === "reject") return path;
       if (path === "silent") worst = path;

@@ -21,7 +21,7 @@ export const ADMISSIONS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "join", who: { part: 0.75 } } },
       { atS: 4, fault: { kind: "crash", who: { part: 0.25 }, oldestFirst: true }, afterAdmissionMs: MOMENT },
     ],
-    promises: [takesOver("crash", NOBODY_TO_SAY_MS)],
+    guarantees: [takesOver("crash", NOBODY_TO_SAY_MS)],
   },
   {
     name: "admission-crash",
@@ -32,7 +32,7 @@ export const ADMISSIONS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "join", who: { part: 1 } } },
       { atS: 4, fault: { kind: "crash", who: { part: 0.25 } }, afterAdmissionMs: MOMENT },
     ],
-    promises: [takesOver("crash", CLOSED_IN_CHURN_MS)],
+    guarantees: [takesOver("crash", CLOSED_IN_CHURN_MS)],
   },
   {
     name: "admission-split",
@@ -43,6 +43,6 @@ export const ADMISSIONS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "join", who: { part: 1 } } },
       { atS: 4, fault: { kind: "cut", parts: [60, 40], style: "silent", forS: [2, 14] }, afterAdmissionMs: MOMENT },
     ],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
 ];

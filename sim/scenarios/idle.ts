@@ -27,7 +27,7 @@ function atRest(
   least: number,
   seconds: number,
   timeline: readonly Planned[],
-  promises: Scenario["promises"],
+  guarantees: Scenario["guarantees"],
 ): Scenario {
   return {
     name: `rest-${name}`,
@@ -36,7 +36,7 @@ function atRest(
     seconds,
     restS: REST_S,
     timeline,
-    promises,
+    guarantees,
   };
 }
 

@@ -12,7 +12,7 @@ function crash(name: string, what: string, who: HowMany): Scenario {
     least: 3,
     seconds: 25,
     timeline: [{ atS: [4, 6], fault: { kind: "crash", who } }],
-    promises: [takesOver("crash", CLOSED_MS), SAME_SUMMARY],
+    guarantees: [takesOver("crash", CLOSED_MS), SAME_SUMMARY],
   };
 }
 
@@ -23,7 +23,7 @@ function unplug(name: string, what: string, who: HowMany): Scenario {
     least: 3,
     seconds: 28,
     timeline: [{ atS: [4, 6], fault: { kind: "unplug", who } }],
-    promises: [takesOver("unplug", SILENT_MS), SAME_SUMMARY],
+    guarantees: [takesOver("unplug", SILENT_MS), SAME_SUMMARY],
   };
 }
 
@@ -40,7 +40,7 @@ export const LOSSES: readonly Scenario[] = [
     least: 7,
     seconds: 32,
     timeline: [4, 6, 8].map((atS) => ({ atS, fault: { kind: "crash", who: { count: 1 } } as const })),
-    promises: [takesOver("crash", CLOSED_IN_CHURN_MS)],
+    guarantees: [takesOver("crash", CLOSED_IN_CHURN_MS)],
   },
   {
     name: "restart-quarter",
@@ -48,7 +48,7 @@ export const LOSSES: readonly Scenario[] = [
     least: 3,
     seconds: 28,
     timeline: [{ atS: [4, 6], fault: { kind: "restart", who: QUARTER, afterS: [0.5, 2] } }],
-    promises: [takesOver(["crash", "join"], CLOSED_IN_CHURN_MS), NEWCOMERS],
+    guarantees: [takesOver(["crash", "join"], CLOSED_IN_CHURN_MS), NEWCOMERS],
   },
   {
     name: "restart-storm",
@@ -59,7 +59,7 @@ export const LOSSES: readonly Scenario[] = [
       atS,
       fault: { kind: "restart", who: QUARTER, afterS: [0.2, 1] } as const,
     })),
-    promises: [takesOver("join", CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
+    guarantees: [takesOver("join", CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
   },
   {
     name: "restart-generations",
@@ -70,6 +70,6 @@ export const LOSSES: readonly Scenario[] = [
       atS,
       fault: { kind: "restart", who: "minority", afterS: [0.2, 1] } as const,
     })),
-    promises: [takesOver("join", CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
+    guarantees: [takesOver("join", CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
   },
 ];

@@ -49,7 +49,7 @@ function mixture(name: string, says: string, least: number, of: readonly Fault[]
     seconds: 60,
     timeline: [],
     mixture: { of, count: [2, 7], atS: [1, 22] },
-    promises: [{ promise: "recovers", withinMs: HEALED_MS }],
+    guarantees: [{ promise: "recovers", withinMs: HEALED_MS }],
   };
 }
 
@@ -61,7 +61,7 @@ const MEETING: Scenario = {
   ],
   timeline: [{ atS: [1, 20], fault: { kind: "merge" } }],
   // Both go on apart until one of the loads is over, which may be too soon after the last fault to tell whether it recovers.
-  promises: [{ promise: "one view", withinMs: 35_000 }],
+  guarantees: [{ promise: "one view", withinMs: 35_000 }],
 };
 
 export const MIXTURES: readonly Scenario[] = [

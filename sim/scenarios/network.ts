@@ -1,6 +1,6 @@
 // Bad networks without a partition, swarms that meet, and plans published twice.
 
-import type { CutStyle } from "../network/partitions.ts";
+import type { PartitionStyle } from "../network/partitions.ts";
 import { NO_FALSE_LOSSES, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS, STOPS, takesOver } from "./bounds.ts";
 import type { Scenario } from "./scenario.ts";
 
@@ -13,18 +13,18 @@ function loss(percent: number): Scenario {
     least: 2,
     seconds: 85,
     timeline: [{ atS: 4, fault: { kind: "network", change: { lossRate: percent / 100 }, forS: 60 } }],
-    promises: UNMOVED,
+    guarantees: UNMOVED,
   };
 }
 
-function brokenPaths(style: CutStyle): Scenario {
+function brokenPaths(style: PartitionStyle): Scenario {
   return {
     name: `paths-${style}`,
     says: `one agent is cut from three of its neighbours, from one at a time for 4 s: ${style === "reject" ? "links are reset" : "silently"}`,
     least: 3,
     seconds: 30,
     timeline: [{ atS: [3, 4], fault: { kind: "sever", style, peers: 3, eachS: 4 } }],
-    promises: UNMOVED,
+    guarantees: UNMOVED,
   };
 }
 
@@ -50,7 +50,7 @@ export const NETWORK: readonly Scenario[] = [
     // or end 300 ms before the others: a tenth of one second, or 2 % of five. And of 250 some hear of a view only after it has taken
     // effect: until all have, the newcomers' fifth of the rate waits for the next half second.
     // Every lost frame keeps hundreds waiting behind it, until whoever asks thousands waits no longer and says whose results are missing.
-    promises: [
+    guarantees: [
       { promise: "seamless", within: 0.2 },
       NO_FALSE_STOPS,
       NO_FALSE_LOSSES,
@@ -63,7 +63,7 @@ export const NETWORK: readonly Scenario[] = [
     least: 2,
     seconds: 45,
     timeline: [{ atS: 4, fault: { kind: "network", change: { duplicateRate: 0.02, reorderRate: 0.05 }, forS: 20 } }],
-    promises: UNMOVED,
+    guarantees: UNMOVED,
   },
   {
     name: "stop",
@@ -71,7 +71,7 @@ export const NETWORK: readonly Scenario[] = [
     least: 1,
     seconds: 25,
     timeline: [{ atS: [4, 6], fault: { kind: "stop" } }],
-    promises: [STOPS, SAME_SUMMARY],
+    guarantees: [STOPS, SAME_SUMMARY],
   },
   {
     name: "publish-twice",
@@ -79,7 +79,7 @@ export const NETWORK: readonly Scenario[] = [
     least: 2,
     seconds: 22,
     timeline: [{ atS: [-1.99, -1.9], fault: { kind: "republish" } }],
-    promises: [{ promise: "one run" }, SEAMLESS],
+    guarantees: [{ promise: "one run" }, SEAMLESS],
   },
   {
     name: "idle-meets-busy",
@@ -91,7 +91,7 @@ export const NETWORK: readonly Scenario[] = [
       { part: 0.5, loadS: null },
     ],
     timeline: [{ atS: 5, fault: { kind: "merge" } }],
-    promises: [SEAMLESS, NO_FALSE_STOPS],
+    guarantees: [SEAMLESS, NO_FALSE_STOPS],
   },
   {
     name: "busy-meets-busy",
@@ -103,7 +103,7 @@ export const NETWORK: readonly Scenario[] = [
       { part: 0.5, loadS: 50 },
     ],
     timeline: [{ atS: 5, fault: { kind: "merge" } }],
-    promises: [SEAMLESS, NO_FALSE_STOPS, SAME_SUMMARY, { promise: "one view", withinMs: 35_000 }],
+    guarantees: [SEAMLESS, NO_FALSE_STOPS, SAME_SUMMARY, { promise: "one view", withinMs: 35_000 }],
   },
   {
     name: "twice-begun",
@@ -116,7 +116,7 @@ export const NETWORK: readonly Scenario[] = [
     ],
     sameRun: true,
     timeline: [{ atS: 5, fault: { kind: "merge" } }],
-    promises: [
+    guarantees: [
       // Until they meet, nobody can know better.
       { promise: "never more", atMost: 2.1 },
       { promise: "once again", after: "merge", withinMs: 10_000 },
@@ -136,6 +136,6 @@ export const NETWORK: readonly Scenario[] = [
       { atS: 4, fault: { kind: "cut", parts: [80, 20], style: "silent", forS: 10 } },
       { atS: 6, fault: { kind: "join", who: { part: 0.25 } } },
     ],
-    promises: [takesOver("heal", 10_000), { promise: "newcomers", withinMs: 20_000 }],
+    guarantees: [takesOver("heal", 10_000), { promise: "newcomers", withinMs: 20_000 }],
   },
 ];

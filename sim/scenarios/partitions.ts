@@ -3,15 +3,15 @@
 import { AFTER_HEAL, DEAF_MS, SAME_SUMMARY, SILENT_AT_WORST_MS, SILENT_MS, STOPS, takesOver } from "./bounds.ts";
 import type { Fault, Scenario } from "./scenario.ts";
 
-type Cut = Extract<Fault, { readonly kind: "cut" }>;
+type Partition = Extract<Fault, { readonly kind: "cut" }>;
 
-function silent(parts: readonly number[], forS: Cut["forS"], more: Partial<Cut> = {}): Cut {
+function silent(parts: readonly number[], forS: Partition["forS"], more: Partial<Partition> = {}): Partition {
   return { kind: "cut", parts, style: "silent", forS, ...more };
 }
 
-function split(name: string, says: string, parts: readonly number[], promises: Scenario["promises"]): Scenario {
+function split(name: string, says: string, parts: readonly number[], guarantees: Scenario["guarantees"]): Scenario {
   const least = Math.max(2, parts.length);
-  return { name, says, least, seconds: 45, timeline: [{ atS: [4, 5], fault: silent(parts, [14, 20]) }], promises };
+  return { name, says, least, seconds: 45, timeline: [{ atS: [4, 5], fault: silent(parts, [14, 20]) }], guarantees };
 }
 
 const MAJORITY_GOES_ON = [takesOver("cut", SILENT_MS), AFTER_HEAL] as const;
@@ -28,7 +28,7 @@ export const SPLITS: readonly Scenario[] = [
     least: 3,
     seconds: 45,
     timeline: [{ atS: [4, 5], fault: silent([60, 40], [15, 20], { oneWay: true }) }],
-    promises: [takesOver("cut", DEAF_MS), AFTER_HEAL],
+    guarantees: [takesOver("cut", DEAF_MS), AFTER_HEAL],
   },
   {
     name: "split-one-way-tcp",
@@ -36,7 +36,7 @@ export const SPLITS: readonly Scenario[] = [
     least: 3,
     seconds: 45,
     timeline: [{ atS: [4, 5], fault: silent([60, 40], [14, 20], { oneWay: true, bothWaysAfterS: [0.2, 1.2] }) }],
-    promises: ONE_SIDE_GOES_ON,
+    guarantees: ONE_SIDE_GOES_ON,
   },
   {
     name: "split-unheard",
@@ -44,7 +44,7 @@ export const SPLITS: readonly Scenario[] = [
     least: 3,
     seconds: 45,
     timeline: [{ atS: [4, 5], fault: silent([40, 60], [14, 20], { oneWay: true, bothWaysAfterS: [1, 4] }) }],
-    promises: [takesOver("cut", SILENT_MS), AFTER_HEAL],
+    guarantees: [takesOver("cut", SILENT_MS), AFTER_HEAL],
   },
   {
     name: "split-flapping",
@@ -52,7 +52,7 @@ export const SPLITS: readonly Scenario[] = [
     least: 3,
     seconds: 65,
     timeline: [{ atS: [4, 5], fault: silent([60, 40], 40, { flappingS: [2, 10] }) }],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
   {
     name: "split-in-commit",
@@ -63,7 +63,7 @@ export const SPLITS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "crash", who: { count: 1 } } },
       { atS: [4.1, 6.5], fault: silent([60, 40], [8, 15]) },
     ],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
   {
     name: "split-in-join-storm",
@@ -74,7 +74,7 @@ export const SPLITS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "join", who: { part: 0.5 }, overS: 1 } },
       { atS: [4.2, 7], fault: silent([60, 40], [8, 15]) },
     ],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
   {
     name: "split-nested",
@@ -85,7 +85,7 @@ export const SPLITS: readonly Scenario[] = [
       { atS: 4, fault: silent([60, 40], 18) },
       { atS: [5, 12], fault: silent([50, 50], [4, 14]) },
     ],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
   {
     name: "split-consecutive",
@@ -97,7 +97,7 @@ export const SPLITS: readonly Scenario[] = [
       { atS: [11.5, 12.5], fault: silent([55, 45], [5, 7]) },
       { atS: [19.5, 21], fault: silent([70, 30], [5, 7]) },
     ],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
   {
     name: "split-and-crash",
@@ -108,7 +108,7 @@ export const SPLITS: readonly Scenario[] = [
       { atS: 4, fault: silent([70, 30], [12, 18]) },
       { atS: [5, 10], fault: { kind: "crash", who: { part: 0.1 } } },
     ],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
   {
     name: "split-and-stop",
@@ -119,7 +119,7 @@ export const SPLITS: readonly Scenario[] = [
       { atS: 4, fault: silent([60, 40], [14, 18]) },
       { atS: [5, 12], fault: { kind: "stop" } },
     ],
-    promises: [STOPS],
+    guarantees: [STOPS],
   },
   {
     name: "split-and-scale",
@@ -131,6 +131,6 @@ export const SPLITS: readonly Scenario[] = [
       { atS: [4, 12], fault: { kind: "scale", to: 0.5 } },
       { atS: 13, fault: { kind: "scale", to: 1 } },
     ],
-    promises: [AFTER_HEAL, SAME_SUMMARY],
+    guarantees: [AFTER_HEAL, SAME_SUMMARY],
   },
 ];

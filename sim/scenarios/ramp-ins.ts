@@ -14,7 +14,7 @@ export const RAMP_INS: readonly Scenario[] = [
     seconds: 24,
     ratePerAgent: RATE_PER_AGENT,
     timeline: [JOIN],
-    promises: [SEAMLESS, NEWCOMERS, NO_FALSE_STOPS, SAME_SUMMARY],
+    guarantees: [SEAMLESS, NEWCOMERS, NO_FALSE_STOPS, SAME_SUMMARY],
   },
   {
     name: "ramp-in-and-reject",
@@ -23,6 +23,6 @@ export const RAMP_INS: readonly Scenario[] = [
     seconds: 45,
     ratePerAgent: RATE_PER_AGENT,
     timeline: [JOIN, { atS: [6, 14], fault: { kind: "cut", parts: [60, 40], style: "reject", forS: [8, 12] } }],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
 ];

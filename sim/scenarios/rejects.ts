@@ -14,7 +14,7 @@ export const REJECTS: readonly Scenario[] = [
     least: 3,
     seconds: 42,
     timeline: [{ atS: [4, 5], fault: reject([60, 40]) }],
-    promises: [takesOver("cut", SILENT_MS), AFTER_HEAL],
+    guarantees: [takesOver("cut", SILENT_MS), AFTER_HEAL],
   },
   {
     name: "reject-half",
@@ -22,7 +22,7 @@ export const REJECTS: readonly Scenario[] = [
     least: 2,
     seconds: 42,
     timeline: [{ atS: [4, 5], fault: reject([50, 50]) }],
-    promises: [takesOver("cut", SILENT_MS), AFTER_HEAL],
+    guarantees: [takesOver("cut", SILENT_MS), AFTER_HEAL],
   },
   {
     name: "reject-one-side",
@@ -30,7 +30,7 @@ export const REJECTS: readonly Scenario[] = [
     least: 2,
     seconds: 42,
     timeline: [{ atS: [4, 5], fault: reject([60, 40], { oneWay: true }) }],
-    promises: [takesOver("cut", SILENT_AT_WORST_MS), AFTER_HEAL],
+    guarantees: [takesOver("cut", SILENT_AT_WORST_MS), AFTER_HEAL],
   },
   {
     name: "reject-other-side",
@@ -38,7 +38,7 @@ export const REJECTS: readonly Scenario[] = [
     least: 2,
     seconds: 42,
     timeline: [{ atS: [4, 5], fault: reject([40, 60], { oneWay: true }) }],
-    promises: [takesOver("cut", SILENT_AT_WORST_MS), AFTER_HEAL],
+    guarantees: [takesOver("cut", SILENT_AT_WORST_MS), AFTER_HEAL],
   },
   {
     name: "reject-flapping",
@@ -46,7 +46,7 @@ export const REJECTS: readonly Scenario[] = [
     least: 3,
     seconds: 65,
     timeline: [{ atS: [4, 5], fault: reject([60, 40], { forS: 40, flappingS: [2, 10] }) }],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
   {
     name: "reject-in-joins",
@@ -57,7 +57,7 @@ export const REJECTS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "join", who: { part: 1 }, overS: 0.2 } },
       { atS: [4.3, 6.5], fault: reject([60, 40]) },
     ],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
   {
     name: "reject-and-sigstop",
@@ -68,6 +68,6 @@ export const REJECTS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "pause", who: { part: 0.2 }, forS: [3, 8] } },
       { atS: [4, 6], fault: reject([60, 40]) },
     ],
-    promises: [AFTER_HEAL],
+    guarantees: [AFTER_HEAL],
   },
 ];

@@ -15,12 +15,12 @@ const GRACEFUL = [SEAMLESS, NEWCOMERS, CONSERVES, NO_FALSE_STOPS] as const;
 
 function joins(name: string, what: string, who: HowMany): Scenario {
   const timeline: Planned[] = [{ atS: [4, 5], fault: { kind: "join", who, overS: 0.2 } }];
-  return { name, says: `${what} while the load is on`, least: 1, seconds: 24, timeline, promises: GRACEFUL };
+  return { name, says: `${what} while the load is on`, least: 1, seconds: 24, timeline, guarantees: GRACEFUL };
 }
 
 function leaves(name: string, what: string, who: HowMany, least: number): Scenario {
   const timeline: Planned[] = [{ atS: [4, 5], fault: { kind: "leave", who } }];
-  return { name, says: `SIGTERM to ${what}`, least, seconds: 26, timeline, promises: [...GRACEFUL, SAME_SUMMARY] };
+  return { name, says: `SIGTERM to ${what}`, least, seconds: 26, timeline, guarantees: [...GRACEFUL, SAME_SUMMARY] };
 }
 
 /** One batch after another: as many start as leave. */
@@ -39,7 +39,7 @@ export const SCALING: readonly Scenario[] = [
     least: 1,
     seconds: 15,
     timeline: [],
-    promises: [...GRACEFUL, SAME_SUMMARY],
+    guarantees: [...GRACEFUL, SAME_SUMMARY],
   },
   joins("join-one", "one agent starts", { count: 1 }),
   joins("join-quarter", "a quarter more starts", { part: 0.25 }),
@@ -54,7 +54,7 @@ export const SCALING: readonly Scenario[] = [
     most: 200,
     seconds: 30,
     timeline: [{ atS: [4, 5], fault: { kind: "join", who: { count: 500 }, overS: 5 } }],
-    promises: GRACEFUL,
+    guarantees: GRACEFUL,
   },
   leaves("leave-one", "one agent", { count: 1 }, 2),
   leaves("leave-half", "half of the agents", { part: 0.5 }, 2),
@@ -70,7 +70,7 @@ export const SCALING: readonly Scenario[] = [
       { atS: [4, 6.5], fault: { kind: "crash", who: { part: 0.1 } } },
     ],
     // Whoever has started when somebody is killed waits for that one's lease too.
-    promises: [takesOver(["crash", "leave", "join"], CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
+    guarantees: [takesOver(["crash", "leave", "join"], CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
   },
   {
     name: "rolling-restart",
@@ -78,7 +78,7 @@ export const SCALING: readonly Scenario[] = [
     least: 3,
     seconds: 52,
     timeline: rolling(10, 3),
-    promises: GRACEFUL,
+    guarantees: GRACEFUL,
   },
   {
     name: "scale-up-and-down",
@@ -90,7 +90,7 @@ export const SCALING: readonly Scenario[] = [
       { atS: 4, fault: { kind: "join", who: { part: 0.75 }, overS: 1 } },
       { atS: 18, fault: { kind: "leave", who: { part: 0.75 } } },
     ],
-    promises: GRACEFUL,
+    guarantees: GRACEFUL,
   },
   {
     name: "rate-changed",
@@ -105,6 +105,6 @@ export const SCALING: readonly Scenario[] = [
       { atS: [10, 16], fault: { kind: "scale", to: 0 } },
       { atS: 18, fault: { kind: "scale", to: 1 } },
     ],
-    promises: [...GRACEFUL, SAME_SUMMARY],
+    guarantees: [...GRACEFUL, SAME_SUMMARY],
   },
 ];

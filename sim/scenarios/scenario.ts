@@ -1,7 +1,7 @@
 // What a scenario is: agents, faults over time, and the promises that must hold all the same. Plain data.
 
 import type { Conditions } from "../base/latency.ts";
-import type { CutStyle } from "../network/partitions.ts";
+import type { PartitionStyle } from "../network/partitions.ts";
 
 /** A number, or one drawn between two by the seed. */
 export type Drawn = number | readonly [number, number];
@@ -28,7 +28,7 @@ export type Fault =
   | {
       readonly kind: "cut";
       readonly parts: readonly number[];
-      readonly style: CutStyle;
+      readonly style: PartitionStyle;
       readonly oneWay?: boolean;
       /** With `oneWay`: the other way is cut as well after this. */
       readonly bothWaysAfterS?: Drawn;
@@ -37,7 +37,7 @@ export type Fault =
       readonly flappingS?: readonly [number, number];
     }
   /** One agent is cut from `peers` of those it has links to, in turn: from each for `eachS`, with as long a pause between. */
-  | { readonly kind: "sever"; readonly style: CutStyle; readonly peers: number; readonly eachS: number }
+  | { readonly kind: "sever"; readonly style: PartitionStyle; readonly peers: number; readonly eachS: number }
   | { readonly kind: "network"; readonly change: Partial<Conditions>; readonly forS: number }
   /** They can send only this part of what is theirs. */
   | { readonly kind: "saturate"; readonly who: HowMany; readonly to: number; readonly forS: number }
@@ -92,7 +92,7 @@ export type Promised =
   | { readonly promise: "no false losses" }
   | { readonly promise: "one run" };
 
-export type PromiseName = Promised["promise"];
+export type GuaranteeName = Promised["promise"];
 
 /** Moments from which recovery is measured, and after which views may change. */
 export type MarkKind =
@@ -140,5 +140,5 @@ export interface Scenario {
   readonly timeline: readonly Planned[];
   /** Some of these faults besides, each once at most: so many, at such times. */
   readonly mixture?: { readonly of: readonly Fault[]; readonly count: readonly [number, number]; readonly atS: Drawn };
-  readonly promises: readonly Promised[];
+  readonly guarantees: readonly Promised[];
 }

@@ -3,14 +3,14 @@
 import { AFTER_HEAL, AFTER_RESUME, NO_FALSE_LOSSES, NO_FALSE_STOPS, SEAMLESS, SILENT_MS, takesOver } from "./bounds.ts";
 import type { Scenario } from "./scenario.ts";
 
-function sigstop(seconds: number, promises: Scenario["promises"]): Scenario {
+function sigstop(seconds: number, guarantees: Scenario["guarantees"]): Scenario {
   return {
     name: `sigstop-${seconds}`,
     says: `up to 40 % are stopped for ${seconds} s and go on`,
     least: 3,
     seconds: seconds + 26,
     timeline: [{ atS: [4, 5], fault: { kind: "pause", who: { part: 0.4 }, forS: seconds } }],
-    promises: [AFTER_RESUME, ...promises],
+    guarantees: [AFTER_RESUME, ...guarantees],
   };
 }
 
@@ -27,7 +27,7 @@ export const STALLS: readonly Scenario[] = [
     least: 3,
     seconds: 32,
     timeline: [{ atS: [4, 5], fault: { kind: "pause", who: { part: 0.2 }, forS: [0.6, 6], clockToo: true } }],
-    promises: [AFTER_RESUME],
+    guarantees: [AFTER_RESUME],
   },
   {
     name: "sigstop-in-joins",
@@ -38,7 +38,7 @@ export const STALLS: readonly Scenario[] = [
       { atS: [4, 5], fault: { kind: "pause", who: { part: 0.2 }, forS: 6 } },
       { atS: [4, 6], fault: { kind: "join", who: { part: 0.25 }, overS: 1 } },
     ],
-    promises: [AFTER_RESUME],
+    guarantees: [AFTER_RESUME],
   },
   {
     name: "slow-agents",
@@ -47,7 +47,7 @@ export const STALLS: readonly Scenario[] = [
     seconds: 45,
     timeline: [{ atS: 4, fault: { kind: "slow", who: { part: 0.1 }, byMs: [200, 2000], forS: 20 } }],
     // They may have been given up a moment before.
-    promises: [takesOver("resume", SILENT_MS)],
+    guarantees: [takesOver("resume", SILENT_MS)],
   },
   {
     name: "saturated",
@@ -56,7 +56,7 @@ export const STALLS: readonly Scenario[] = [
     seconds: 40,
     timeline: [{ atS: 5, fault: { kind: "saturate", who: { part: 0.2 }, to: 0.5, forS: 15 } }],
     // Shares move to the others, and back until long after.
-    promises: [
+    guarantees: [
       NO_FALSE_STOPS,
       NO_FALSE_LOSSES,
       takesOver("saturate", 10_000),
@@ -70,7 +70,7 @@ export const STALLS: readonly Scenario[] = [
     seconds: 30,
     clocks: { skewMs: 25, driftPpm: 200 },
     timeline: [],
-    promises: [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES],
+    guarantees: [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES],
   },
   {
     name: "clocks-25ms-split",
@@ -79,7 +79,7 @@ export const STALLS: readonly Scenario[] = [
     seconds: 45,
     clocks: { skewMs: 25, driftPpm: 200 },
     timeline: [{ atS: 5, fault: { kind: "cut", parts: [60, 40], style: "silent", forS: [14, 18] } }],
-    promises: [takesOver("cut", SILENT_MS), AFTER_HEAL],
+    guarantees: [takesOver("cut", SILENT_MS), AFTER_HEAL],
   },
   {
     name: "clocks-5min",
@@ -88,7 +88,7 @@ export const STALLS: readonly Scenario[] = [
     seconds: 30,
     clocks: { skewMs: 300_000, driftPpm: 50 },
     timeline: [{ atS: 6, fault: { kind: "join", who: { part: 0.25 } } }],
-    promises: [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES],
+    guarantees: [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES],
   },
   {
     name: "slow-frames",
@@ -96,7 +96,7 @@ export const STALLS: readonly Scenario[] = [
     least: 3,
     seconds: 40,
     timeline: [{ atS: 5, fault: { kind: "network", change: SLOW_FLUSH, forS: 10 } }],
-    promises: [takesOver("network", 15_000)],
+    guarantees: [takesOver("network", 15_000)],
   },
   {
     name: "slow-frames-split",
@@ -107,7 +107,7 @@ export const STALLS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "network", change: SLOW_FLUSH, forS: 20 } },
       { atS: 6, fault: { kind: "cut", parts: [60, 40], style: "silent", forS: 14 } },
     ],
-    promises: [takesOver("network", 15_000)],
+    guarantees: [takesOver("network", 15_000)],
   },
   {
     name: "slow-frames-joins",
@@ -118,6 +118,6 @@ export const STALLS: readonly Scenario[] = [
       { atS: 4, fault: { kind: "network", change: SLOW_FLUSH, forS: 15 } },
       { atS: 6, fault: { kind: "join", who: { part: 0.25 }, overS: 3 } },
     ],
-    promises: [takesOver("network", 15_000)],
+    guarantees: [takesOver("network", 15_000)],
   },
 ];

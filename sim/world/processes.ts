@@ -1,6 +1,6 @@
 // Runs the machines of all agents: hands them what is due, does what they say, and stops them as SIGSTOP would.
 
-import type { Answer, Effect, In, SwarmEvent } from "../../node/core/events.ts";
+import type { Reply, Effect, In, SwarmEvent } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
 import type { Agent, Wire } from "../agent/agent.ts";
 import { EventHash } from "../base/event-hash.ts";
@@ -13,7 +13,7 @@ import type { Links } from "../network/links.ts";
 
 const REPORT_EVERY_MS = 1000;
 /** More events than this at one instant: some agent asks for ever to be woken at once. */
-const MOST_AT_ONCE = 5_000_000;
+const MAX_AT_ONCE = 5_000_000;
 
 export interface ProcessesParts {
   readonly queue: EventQueue;
@@ -25,7 +25,7 @@ export interface ProcessesParts {
 }
 
 export class Processes {
-  readonly answers = new Map<number, (answer: Answer) => void>();
+  readonly answers = new Map<number, (answer: Reply) => void>();
   readonly #parts: ProcessesParts;
   readonly #queue: EventQueue;
   readonly #hash = new EventHash();
@@ -59,7 +59,7 @@ export class Processes {
       this.#dispatch(queue.kind, queue.subject, queue.payload);
       atOnce = queue.nowMs === lastMs ? atOnce + 1 : 0;
       lastMs = queue.nowMs;
-      if (atOnce > MOST_AT_ONCE) throw new Error(`time stands still at ${lastMs} ms`);
+      if (atOnce > MAX_AT_ONCE) throw new Error(`time stands still at ${lastMs} ms`);
     }
   }
 
@@ -175,7 +175,7 @@ export class Processes {
       case "answer": {
         const then = this.answers.get(effect.token);
         this.answers.delete(effect.token);
-        return then?.(effect.answer);
+        return then?.(effect.reply);
       }
       case "emit":
         return event(agent, effect.event);

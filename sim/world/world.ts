@@ -1,6 +1,6 @@
 // A seeded world in virtual time: agents that run the production core, a network between them, and what befalls both.
 
-import type { Answer, In, SwarmEvent } from "../../node/core/events.ts";
+import type { Reply, In, SwarmEvent } from "../../node/core/events.ts";
 import type { SwarmMachine } from "../../node/core/machine.ts";
 import type { Plan } from "../../node/plan/types.ts";
 import { Agent } from "../agent/agent.ts";
@@ -16,7 +16,7 @@ import { Random } from "../base/random.ts";
 import { Dialer } from "../network/dialer.ts";
 import { Directory } from "../network/directory.ts";
 import { Links } from "../network/links.ts";
-import { Cut, type CutOptions, Cuts } from "../network/partitions.ts";
+import { Partition, type PartitionOptions, Partitions } from "../network/partitions.ts";
 import { Processes } from "./processes.ts";
 
 export { EPOCH_MS } from "../agent/clock.ts";
@@ -46,7 +46,7 @@ export class World {
   readonly #random: Random;
   readonly #queue = new EventQueue();
   readonly #directory = new Directory();
-  readonly #cuts = new Cuts();
+  readonly #partitions = new Partitions();
   readonly #links: Links;
   readonly #dialer: Dialer;
   readonly #target = new Target();
@@ -62,8 +62,13 @@ export class World {
     this.network = new Network(this.#random);
     const { event } = this.#options;
     const input = (agent: Agent, what: In): void => this.#processes.input(agent, what);
-    const parts = { queue: this.#queue, network: this.network, cuts: this.#cuts, directory: this.#directory };
-    this.#links = new Links(this.#queue, this.network, this.#cuts, { input });
+    const parts = {
+      queue: this.#queue,
+      network: this.network,
+      partitions: this.#partitions,
+      directory: this.#directory,
+    };
+    this.#links = new Links(this.#queue, this.network, this.#partitions, { input });
     this.#dialer = new Dialer({ ...parts, links: this.#links, input });
     this.#processes = new Processes({ ...parts, links: this.#links, dialer: this.#dialer, event });
   }
@@ -188,20 +193,20 @@ export class World {
   }
 
   /** Cuts the network until the cut is healed. Sides are lists of agents. */
-  cut(options: CutOptions, sides: readonly (readonly string[])[]): Cut {
+  cut(options: PartitionOptions, sides: readonly (readonly string[])[]): Partition {
     const indices = sides.map((side) => side.map((id) => this.#get(id).index));
-    const cut = new Cut(options, indices, this.#random.seed());
-    this.#cuts.add(cut);
+    const cut = new Partition(options, indices, this.#random.seed());
+    this.#partitions.add(cut);
     this.#links.refresh(this.running());
     return cut;
   }
 
-  heal(cut: Cut): void {
-    this.#cuts.remove(cut);
+  heal(cut: Partition): void {
+    this.#partitions.remove(cut);
     this.#links.refresh(this.running());
   }
 
-  publish(id: string, plan: Plan, then: (answer: Answer) => void = () => {}, keyHash: string | null = null): void {
+  publish(id: string, plan: Plan, then: (answer: Reply) => void = () => {}, keyHash: string | null = null): void {
     const token = this.#nextToken++;
     this.#processes.answers.set(token, then);
     this.#processes.input(this.#get(id), {
@@ -219,7 +224,7 @@ export class World {
   }
 
   /** Calls back when it answers. */
-  scale(id: string, run: string, factor: number, then: (answer: Answer) => void): void {
+  scale(id: string, run: string, factor: number, then: (answer: Reply) => void): void {
     const token = this.#nextToken++;
     this.#processes.answers.set(token, then);
     this.#processes.input(this.#get(id), { kind: "scale", token, run, factor });
@@ -231,15 +236,15 @@ export class World {
   }
 
   /** Asks an agent; calls back when it answers. */
-  ask(id: string, run: string, then: (answer: Answer) => void): void {
+  ask(id: string, run: string, then: (answer: Reply) => void): void {
     const token = this.#nextToken++;
     this.#processes.answers.set(token, then);
     this.#processes.input(this.#get(id), { kind: "summarise", token, run });
   }
 
   /** Asks an agent and lets time pass until it has answered. */
-  summary(id: string, run: string): Answer {
-    const found: Answer[] = [];
+  summary(id: string, run: string): Reply {
+    const found: Reply[] = [];
     this.ask(id, run, (answer) => found.push(answer));
     for (let waited = 0; found.length === 0 && waited < 5000; waited += 10) this.runFor(10);
     if (found[0] === undefined) throw new Error(`${id} gave no summary of ${run} within 5 s`);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { Agent } from "../../node/agent/agent.ts";
 import { checkConfig } from "../../node/agent/config/config.ts";
-import { Publishing } from "../../node/core/control/publisher.ts";
+import { Publisher } from "../../node/core/control/publisher.ts";
 import { configOf } from "./support.ts";
 
 const PLAN = JSON.stringify({
@@ -25,7 +25,7 @@ describe("a plan that the swarm does not take", () => {
   for (const [name, kind, message] of rows) {
     it(`because ${name}`, async (t) => {
       // It would take a hundred runs, or minutes.
-      t.mock.method(Publishing.prototype, "publish", () => ({ kind }));
+      t.mock.method(Publisher.prototype, "publish", () => ({ kind }));
       const answer = await agent.publish(PLAN, "key");
       assert.ok(!answer.ok);
       assert.match(answer.faults[0]!.message, message);

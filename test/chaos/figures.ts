@@ -12,9 +12,9 @@ const FULL = 0.99;
 /** Later than this after it was due, a request is not what the plan asked for. */
 const ON_TIME_MS = 1000;
 /** Of a window: what the agents waited is mostly many short waits that cost nothing. */
-const MOST_EXCUSED_MS = 50;
+const MAX_EXCUSED_MS = 50;
 /** Nor may it hide a crash: a window that lacks more than this part of one agent's share is not excused. */
-const MOST_OF_A_SHARE = 0.75;
+const MAX_OF_A_SHARE = 0.75;
 
 /** What the machine took from everybody between two instants, milliseconds: its longest stall, or what all waited. */
 export type TakenMs = (fromMs: number, toMs: number) => number;
@@ -84,7 +84,7 @@ export function recovery(
     if (k >= from && k < to && atMs - dueMs(k) < ON_TIME_MS) kept[k - from] = 1;
   }
   const window = Math.round((rate * WINDOW_MS) / 1000);
-  const mostMs = Math.max(0, Math.min(MOST_EXCUSED_MS, (MOST_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
+  const mostMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
   let count = 0;
   let lowest = 1;
   let lastLow: number | null = null;

@@ -3,9 +3,15 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Ballots } from "../../node/core/agreement/consensus/ballots.ts";
-import { RollCalls } from "../../node/core/agreement/lease/heartbeats.ts";
+import { Heartbeats } from "../../node/core/agreement/lease/heartbeats.ts";
 import { DROPPABLE, type Dropped, nothingDropped } from "../../node/core/dropped.ts";
-import { BALLOTS_KEPT, LABELS_PER_WINDOW, MEMBERS_KEPT, OPEN_ERRANDS, RUNS_KEPT } from "../../node/core/limits.ts";
+import {
+  BALLOTS_KEPT,
+  LABELS_PER_WINDOW,
+  MEMBERS_KEPT,
+  MAX_PENDING_QUERIES,
+  RUNS_KEPT,
+} from "../../node/core/limits.ts";
 import { Members } from "../../node/core/membership/members.ts";
 import { Runs } from "../../node/core/runs/runs.ts";
 import { change, set, viewMember, viewOf } from "./agreement/support.ts";
@@ -28,7 +34,7 @@ const FLOODS: { readonly [what in keyof Dropped]: () => Readonly<Dropped> } = {
   },
   roll_calls() {
     const dropped = nothingDropped();
-    const calls = new RollCalls(dropped);
+    const calls = new Heartbeats(dropped);
     for (let i = 0; i < LABELS_PER_WINDOW + 3; i++) calls.set(viewOf("abcdefghijkl"), W, Uint32Array.of(i), 0);
     return dropped;
   },
@@ -63,10 +69,10 @@ const FLOODS: { readonly [what in keyof Dropped]: () => Readonly<Dropped> } = {
       ask: Uint32Array.of(0b111),
       avoid: nobody,
       silent: nobody,
-      patienceMs: 1000,
+      timeoutMs: 1000,
     };
-    for (let id = 1; id <= OPEN_ERRANDS + 3; id++)
-      results.hear(net.ids[1]!, { gather: { id, run: RUN.spec.id, have: [], scope } }, NOW);
+    for (let id = 1; id <= MAX_PENDING_QUERIES + 3; id++)
+      results.hear(net.ids[1]!, { query: { id, run: RUN.spec.id, have: [], scope } }, NOW);
     return out.dropped;
   },
 };

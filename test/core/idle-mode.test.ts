@@ -25,14 +25,18 @@ const STEP_MS = 10;
 
 describe("an agent at rest speaks", () => {
   /** When it says something to `b`, ms since NOW, while `says` is what `b` says all the time. */
-  function spoken(a: One, forMs: number, says: (a: One) => Frame = (one) => ({ standing: one.standing() })): number[] {
+  function spoken(
+    a: One,
+    forMs: number,
+    says: (a: One) => Frame = (one) => ({ peerStatus: one.peerStatus() }),
+  ): number[] {
     const times: number[] = [];
     for (let ms = 0; ms < forMs; ms += STEP_MS) {
-      a.membership.heard("b", a.nowMs, says(a).standing!.restsFrom);
+      a.membership.heard("b", a.nowMs, says(a).peerStatus!.idleFrom);
       a.hear("b", says(a));
       // As `b` does: otherwise there is no majority.
       const { agreement } = a.membership;
-      const rollCalls = [
+      const heartbeats = [
         {
           view: agreement.view.number,
           window: windowOf(a.nowMs),
@@ -40,7 +44,7 @@ describe("an agent at rest speaks", () => {
           present: set(agreement.view, "b"),
         },
       ];
-      agreement.take({ rollCalls }, a.nowMs);
+      agreement.take({ heartbeats }, a.nowMs);
       a.membership.turn(a.nowMs, a.nowMs, true);
       if (frames(a.turn(STEP_MS), "b").length > 0) times.push(a.nowMs - NOW);
     }
@@ -69,7 +73,7 @@ describe("an agent at rest speaks", () => {
   });
 
   const wakers: readonly [string, (a: One) => Frame][] = [
-    ["is in another lineage", (a) => ({ standing: a.standing({ lineage: "other", bornMs: NOW + 1 }) })],
+    ["is in another lineage", (a) => ({ peerStatus: a.peerStatus({ lineage: "other", bornMs: NOW + 1 }) })],
   ];
   for (const [name, says] of wakers) {
     it(`as often as ever while one of its peers ${name}`, () => {
@@ -91,7 +95,7 @@ describe("a member at rest", () => {
   const view = viewOf("abc", { fromWindow: 0 });
   const at = (window: number) => startOf(window) + 1;
   const present = (window: number): Frame => {
-    return { rollCalls: [{ view: view.number, window, excluded: set(view, ""), present: set(view, "bc") }] };
+    return { heartbeats: [{ view: view.number, window, excluded: set(view, ""), present: set(view, "bc") }] };
   };
 
   it("wakes when it has seen no majority for long, and is no lonelier before", () => {
@@ -100,7 +104,7 @@ describe("a member at rest", () => {
     const until = (window: number) => {
       for (const id of "bc") a.heard(id, at(window), W);
       a.turn(at(window), at(window));
-      return [a.rhythm.isResting(at(window)), a.hasLease(at(window)), a.seesMajority(at(window))];
+      return [a.idleMode.isResting(at(window)), a.hasLease(at(window)), a.seesMajority(at(window))];
     };
     const seen = Array.from({ length: RESTING_MAJORITY_WINDOWS + REST_WINDOWS }, (_, i) => until(W + 1 + i));
     assert.deepEqual(seen[RESTING_MAJORITY_WINDOWS - 1], [true, false, true]);
@@ -117,13 +121,13 @@ describe("a member at rest", () => {
       a.take(present(u), at(u));
       a.turn(at(u), at(u));
     }
-    assert.equal(a.rhythm.isResting(at(window)), true);
+    assert.equal(a.idleMode.isResting(at(window)), true);
     for (const id of "bc") a.heard(id, at(window), W);
     a.takeNews();
     a.disturb(at(window));
     a.turn(at(window), at(window));
     assert.deepEqual(
-      a.takeNews().rollCalls?.map((call) => call.window),
+      a.takeNews().heartbeats?.map((call) => call.window),
       [window],
     );
   });

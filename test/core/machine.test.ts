@@ -50,7 +50,7 @@ describe("agents that are linked", () => {
     assert.deepEqual(
       swarm
         .of("d")
-        .machine.seats()
+        .machine.memberShares()
         .map(({ member, share }) => [member.id, share]),
       [
         ["a", 0.25],
@@ -217,11 +217,11 @@ describe("an agent whose process is gone", () => {
     swarm.input("a", { kind: "refused", peer: "b" });
     swarm.input("a", { kind: "refused", peer: "stranger" });
     swarm.pass(300);
-    const accusations = swarm
+    const suspicions = swarm
       .of("a")
       .sent()
-      .flatMap((frame) => frame.accusations ?? []);
-    assert.deepEqual(accusations, []);
+      .flatMap((frame) => frame.suspicions ?? []);
+    assert.deepEqual(suspicions, []);
   });
 });
 
@@ -253,7 +253,7 @@ describe("an agent that stands still", () => {
     const frame = swarm
       .of("a")
       .sent("b")
-      .findLast((one) => one.rollCalls !== undefined)!;
+      .findLast((one) => one.heartbeats !== undefined)!;
     const localMs = swarm.nowMs + 2 * SILENT_MS;
     const before = frames(b.machine.handle({ kind: "wake" }, swarm.nowMs));
     const inputs =
@@ -267,7 +267,7 @@ describe("an agent that stands still", () => {
   for (const first of ["wake", "frame"] as const) {
     it(`blames nobody for what it did not hear meanwhile, if a ${first} comes first`, () => {
       assert.deepEqual(
-        stalled(first).flatMap((frame) => frame.accusations ?? []),
+        stalled(first).flatMap((frame) => frame.suspicions ?? []),
         [],
       );
     });
@@ -394,7 +394,7 @@ describe("reports of others", () => {
     const nowMs = swarm.nowMs;
     const hear = (frame: Frame, from = "b") => a.handle({ kind: "frame", from, frame }, nowMs);
     const report = { since: 0, snapshot: snapshot("b", 1, { run: "r" }) };
-    const ask: Frame = { gather: { id: 1, run: "r", have: [{ member: "b", sequence: 0 }] } };
+    const ask: Frame = { query: { id: 1, run: "r", have: [{ member: "b", sequence: 0 }] } };
     const held = () => frames(hear(ask, "c"), "c").flatMap((frame) => frame.reports ?? []).length;
     hear({ reports: [report] });
     assert.equal(held(), 0);

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Effect } from "../../node/core/events.ts";
-import type { Frame, Standing } from "../../node/core/frame.ts";
+import type { Frame, PeerStatus } from "../../node/core/frame.ts";
 import { CATCH_UP_MS, SILENT_MS } from "../../node/core/limits.ts";
 import { One } from "./gossip/single-agent.ts";
 import { plan } from "./support.ts";
@@ -12,23 +12,23 @@ import { Swarm } from "./swarm.ts";
 const STILL_MS = 3000;
 
 describe("a frame that was sent later than it comes", () => {
-  const rows: readonly [string, string, (standing: Standing) => Frame, number][] = [
-    ["by a neighbour tells for how long the own clock stood still", "b", (standing) => ({ standing }), STILL_MS],
+  const rows: readonly [string, string, (peerStatus: PeerStatus) => Frame, number][] = [
+    ["by a neighbour tells for how long the own clock stood still", "b", (peerStatus) => ({ peerStatus }), STILL_MS],
     [
       "by an agent of another swarm tells nothing",
       "b",
-      (standing) => ({ standing: { ...standing, lineage: "other" } }),
+      (peerStatus) => ({ peerStatus: { ...peerStatus, lineage: "other" } }),
       0,
     ],
     ["without saying so tells nothing", "b", () => ({}), 0],
-    ["by somebody without a link tells nothing", "c", (standing) => ({ standing }), 0],
-    ["by an agent that is no neighbour tells nothing", "x", (standing) => ({ standing }), 0],
+    ["by somebody without a link tells nothing", "c", (peerStatus) => ({ peerStatus }), 0],
+    ["by an agent that is no neighbour tells nothing", "x", (peerStatus) => ({ peerStatus }), 0],
   ];
   for (const [name, from, frame, expected] of rows) {
     it(name, () => {
       const a = new One("bc").link("b", "x");
-      const standing = a.standing({ sentAtMs: a.nowMs + STILL_MS });
-      assert.equal(a.gossip.catchUp(from, frame(standing), a.nowMs), expected);
+      const peerStatus = a.peerStatus({ sentAtMs: a.nowMs + STILL_MS });
+      assert.equal(a.gossip.catchUp(from, frame(peerStatus), a.nowMs), expected);
       assert.deepEqual(a.out.take(), expected === 0 ? [] : [{ kind: "clock", offsetMs: expected }]);
     });
   }
@@ -51,8 +51,8 @@ describe("an agent whose clock stood still", () => {
     const { machine } = swarm.of("b");
     const { nowMs } = swarm;
     for (const from of "ac") {
-      const { standing } = swarm.of(from).sent("b").at(-1)!;
-      const frame = { standing: { ...standing!, sentAtMs: nowMs + stillMs } };
+      const { peerStatus } = swarm.of(from).sent("b").at(-1)!;
+      const frame = { peerStatus: { ...peerStatus!, sentAtMs: nowMs + stillMs } };
       for (const effect of machine.handle({ kind: "frame", from, frame }, nowMs)) done.push({ atMs: 0, effect });
     }
     for (let atMs = 10; atMs <= CATCH_UP_MS; atMs += 10) {
@@ -85,7 +85,7 @@ describe("an agent whose clock stood still", () => {
     const frames = resumed(STILL_MS).flatMap(({ effect }) => (effect.kind === "send" ? [effect.frame] : []));
     assert.ok(frames.length > 0 && STILL_MS > SILENT_MS);
     assert.deepEqual(
-      frames.flatMap((frame) => frame.accusations ?? []),
+      frames.flatMap((frame) => frame.suspicions ?? []),
       [],
     );
   });

@@ -8,7 +8,7 @@ import { type Metrics, RATE, VictimSwarm } from "./swarm.ts";
 /** Frames of all attacks together; fewer are for trying something out. */
 export const FRAMES = Number(process.env["HOSTILE_FRAMES"] ?? 1_000_000);
 /** Of the timers of an agent's main thread less than 100 ms late. */
-const LEAST_IN_TIME = 0.99;
+const MIN_IN_TIME = 0.99;
 const MAX_GROWTH_BYTES = 64 * 1024 * 1024;
 /** From the end of an attack until its effects would be there. */
 const SETTLE_MS = 3000;
@@ -76,7 +76,7 @@ export class Arena implements AsyncDisposable {
     const told = await swarm.told();
     const hits = swarm.hits;
     const sinceMs = performance.now();
-    const [frames, mostBytes] = await this.#watching(async () => {
+    const [frames, mostBytes] = await this.#failureDetector(async () => {
       const sent = await attack();
       await sleep(SETTLE_MS);
       return sent;
@@ -97,12 +97,12 @@ export class Arena implements AsyncDisposable {
     for (const bytes of growth) assert.ok(bytes <= MAX_GROWTH_BYTES, `${bytes} bytes more`);
     if (!this.#isTimed) return metrics;
     assert.ok(rate > 0.9 * RATE && rate < 1.1 * RATE, `${rate} hits a second`);
-    assert.ok(inTime >= LEAST_IN_TIME, `${inTime} of the timers within 100 ms`);
+    assert.ok(inTime >= MIN_IN_TIME, `${inTime} of the timers within 100 ms`);
     return metrics;
   }
 
   /** Beside what it resolves to: the most memory of each agent meanwhile. */
-  async #watching<T>(action: () => Promise<T>): Promise<[T, number[]]> {
+  async #failureDetector<T>(action: () => Promise<T>): Promise<[T, number[]]> {
     let most = this.swarm.agents.map(() => 0);
     const over = new AbortController();
     const looks = (async () => {
@@ -124,6 +124,6 @@ export class Arena implements AsyncDisposable {
 async function warmUp(swarm: VictimSwarm, at: number, frames: number): Promise<void> {
   const peer = await HostilePeer.start(swarm.key, swarm.address(at));
   await peer.learn();
-  for (let i = 0; i < frames; i++) await peer.send({ standing: peer.standing!, pull: i % 100 === 0 });
+  for (let i = 0; i < frames; i++) await peer.send({ peerStatus: peer.peerStatus!, pull: i % 100 === 0 });
   await peer.stop();
 }

@@ -44,9 +44,14 @@ export const replayed: Attack = (arena, frames) => byStrangers(arena, frames, (p
 /** Questions and news without end, which wait. */
 export const flooding: Attack = (arena, frames) => {
   const ask = (peer: HostilePeer): Frame => {
-    const standing = { ...peer.standing!, digest: random.integer(0, 2 ** 31) };
-    const gather = { id: random.integer(0, 1000), run: arena.swarm.run, have: [] };
-    const asks: Frame[] = [{ standing, pull: true }, { standing, gather }, { standing, hello: true }, { standing }];
+    const peerStatus = { ...peer.peerStatus!, digest: random.integer(0, 2 ** 31) };
+    const query = { id: random.integer(0, 1000), run: arena.swarm.run, have: [] };
+    const asks: Frame[] = [
+      { peerStatus, pull: true },
+      { peerStatus, query: query },
+      { peerStatus, hello: true },
+      { peerStatus },
+    ];
     return random.pick(asks);
   };
   return byStrangers(arena, frames, (peer) => encodeFrame(ask(peer)));
@@ -57,12 +62,12 @@ export const oversized: Attack = async (arena, frames) => {
   let sent = 0;
   for (let round = 0; sent < frames; round++) {
     const peer = await arena.peer(round % arena.swarm.agents.length);
-    const { standing } = peer;
+    const { peerStatus } = peer;
     const snapshot = { ...REPORT.snapshot, run: arena.swarm.run, member: peer.id, sequence: 1, points: [] };
     const large = [
       new Uint8Array(MAX_FRAME_BYTES),
-      encodeFrame({ standing: standing!, reports: new Array(16).fill({ since: 0, snapshot }) }),
-      encodeFrame({ standing: standing!, accusations: accusations(FRAME_LISTS.accusations, standing!.view) }),
+      encodeFrame({ peerStatus: peerStatus!, reports: new Array(16).fill({ since: 0, snapshot }) }),
+      encodeFrame({ peerStatus: peerStatus!, suspicions: suspicions(FRAME_LISTS.suspicions, peerStatus!.view) }),
     ];
     for (const frame of large) if (await peer.send(frame)) sent++;
     for (let i = 0; i < 15; i++) if (await peer.sendRaw(varint(MAX_FRAME_BYTES + 1 + i))) sent++;
@@ -107,6 +112,6 @@ export const identities: Attack = async (arena, frames) => {
   return frames;
 };
 
-function accusations(howMany: number, view: number): NonNullable<Frame["accusations"]> {
-  return Array.from({ length: howMany }, (_, version) => ({ view, target: 9, accuser: 10, version, kind: "silent" }));
+function suspicions(howMany: number, view: number): NonNullable<Frame["suspicions"]> {
+  return Array.from({ length: howMany }, (_, version) => ({ view, target: 9, observer: 10, version, kind: "silent" }));
 }

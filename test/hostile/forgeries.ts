@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { privateKeyFromRaw } from "@libp2p/crypto/keys";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
 import { peerIdFromPrivateKey } from "@libp2p/peer-id";
-import type { Frame, Standing, View } from "../../node/core/frame.ts";
+import type { Frame, PeerStatus, View } from "../../node/core/frame.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { positionsOf } from "../../node/core/view/bitset.ts";
 import { Chain } from "../../node/core/view/chain.ts";
@@ -47,7 +47,10 @@ export async function fakeMembers(
 }
 
 /** Signs whatever it is given, with nobody's key. */
-export const NOBODY: Authority = { signatureOf: () => new Uint8Array(SIGNATURE_BYTES).fill(7), vouches: () => true };
+export const EMPTY_BITSET: Authority = {
+  signatureOf: () => new Uint8Array(SIGNATURE_BYTES).fill(7),
+  vouches: () => true,
+};
 /** Signs nothing. */
 export const UNSIGNED: Authority = { signatureOf: () => new Uint8Array(), vouches: () => true };
 
@@ -73,64 +76,70 @@ export function forgedFates(living: readonly MemberRecord[]): MemberRecord[] {
 }
 
 /** Times and windows far in the future, and lists of impossible things, in the lineage of the agents. */
-export function farFuture(standing: Standing): Frame[] {
-  const far = { ...standing, sentAtMs: FAR_MS, view: standing.view + 1000 };
+export function farFuture(peerStatus: PeerStatus): Frame[] {
+  const far = { ...peerStatus, sentAtMs: FAR_MS, view: peerStatus.view + 1000 };
   const window = Math.floor(FAR_MS / 500);
   const change = { fromWindow: window, removed: [0, 1, 2], added: [], reweighed: [] };
   const nobody = new Uint32Array();
   const everybody = Uint32Array.of(0b111);
   return [
-    { standing: far },
-    { standing: far, echo: { sentAtMs: standing.sentAtMs, heldMs: 0 } },
-    { standing, rollCalls: [{ view: standing.view, window, present: everybody, excluded: nobody }] },
-    { standing, ballots: [{ view: standing.view, ballot: window, change, votes: nobody, locks: nobody }] },
-    { standing, ballots: [{ view: standing.view + 7, ballot: window, change, votes: everybody, locks: everybody }] },
-    { standing, accusations: [{ view: standing.view + 7, target: 0, accuser: 1, version: 2 ** 50, kind: "silent" }] },
-    { standing, accusations: [{ view: standing.view, target: 9, accuser: 8, version: 2 ** 50, kind: "closed" }] },
-    { standing, adoptions: [{ view: 2 ** 50, members: everybody, byWindow: 2 ** 40 }] },
-    { standing, commits: [{ number: standing.view + 7, ballot: window, change, locks: everybody }] },
+    { peerStatus: far },
+    { peerStatus: far, echo: { sentAtMs: peerStatus.sentAtMs, heldMs: 0 } },
+    { peerStatus, heartbeats: [{ view: peerStatus.view, window, present: everybody, excluded: nobody }] },
+    { peerStatus, ballots: [{ view: peerStatus.view, ballot: window, change, votes: nobody, locks: nobody }] },
+    {
+      peerStatus,
+      ballots: [{ view: peerStatus.view + 7, ballot: window, change, votes: everybody, locks: everybody }],
+    },
+    {
+      peerStatus,
+      suspicions: [{ view: peerStatus.view + 7, target: 0, observer: 1, version: 2 ** 50, kind: "silent" }],
+    },
+    { peerStatus, suspicions: [{ view: peerStatus.view, target: 9, observer: 8, version: 2 ** 50, kind: "closed" }] },
+    { peerStatus, adoptions: [{ view: 2 ** 50, members: everybody, byWindow: 2 ** 40 }] },
+    { peerStatus, commits: [{ number: peerStatus.view + 7, ballot: window, change, locks: everybody }] },
   ];
 }
 
 /** A lineage that claims to be older than theirs and as busy, in which the peer is alone. */
-export function foreignLineage(peer: HostilePeer, rank: Standing["rank"]): Frame {
-  const standing = {
+export function foreignLineage(peer: HostilePeer, rank: PeerStatus["rank"]): Frame {
+  const peerStatus = {
     lineage: "0000000000000000",
     bornMs: 1,
     rank,
     view: 9,
     digest: 1,
-    sentAtMs: peer.standing!.sentAtMs,
-    restsFrom: 2 ** 40,
+    sentAtMs: peer.peerStatus!.sentAtMs,
+    idleFrom: 2 ** 40,
   };
-  const fromWindow = Math.floor(standing.sentAtMs / 500) - 100;
+  const fromWindow = Math.floor(peerStatus.sentAtMs / 500) - 100;
   const base: View = { number: 9, fromWindow, members: [{ id: peer.id, incarnation: 1, weight: 100, fromWindow }] };
-  return { hello: true, standing, chain: { base, commits: [] }, members: [] };
+  return { hello: true, peerStatus, chain: { base, commits: [] }, members: [] };
 }
 
 /** What only members may say, in the lineage of the agents and of this very moment: that all but the first are to go. */
 export function forgedViews(peer: HostilePeer): Frame[] {
-  const standing = peer.standing!;
+  const peerStatus = peer.peerStatus!;
   const view = Chain.of(peer.chain!)!.current;
-  const window = Math.floor(standing.sentAtMs / 500);
+  const window = Math.floor(peerStatus.sentAtMs / 500);
   const all = positionsOf(view.members.keys(), view.size);
   const nobody = new Uint32Array();
   const others = [...view.members.keys()].slice(1);
   const change = { fromWindow: window + 2, removed: others, added: [], reweighed: [] };
   const commit = { number: view.number + 1, ballot: window, change, locks: all };
-  const pairs = others.flatMap((target) => [...view.members.keys()].map((accuser) => ({ target, accuser })));
+  const pairs = others.flatMap((target) => [...view.members.keys()].map((observer) => ({ target, observer })));
   const closed = pairs.map((pair) => ({ view: view.number, ...pair, version: 2 ** 50, kind: "closed" as const }));
   const only = { id: peer.id, incarnation: 1, weight: 100, fromWindow: window };
   const newer: View = { number: view.number + 100, fromWindow: window, members: [only] };
   const bits = Array.from({ length: 10 }, (_, i) => ({ view: view.number, window: window - i, present: all }));
   return [
-    { standing, accusations: closed },
-    { standing, rollCalls: bits.map((call) => ({ ...call, excluded: positionsOf(others, view.size) })) },
-    { standing, ballots: [{ view: view.number, ballot: window, change, votes: all, locks: all }] },
-    { standing, commits: [commit] },
-    { standing, hello: true, chain: { base: peer.chain!.base, commits: [...peer.chain!.commits, commit] } },
-    { standing: { ...standing, view: newer.number }, hello: true, chain: { base: newer, commits: [] } },
-    { standing, adoptions: [{ view: view.number, members: nobody, byWindow: 2 ** 40 }] },
+    { peerStatus, suspicions: closed },
+    { peerStatus, heartbeats: bits.map((call) => ({ ...call, excluded: positionsOf(others, view.size) })) },
+    { peerStatus, ballots: [{ view: view.number, ballot: window, change, votes: all, locks: all }] },
+    { peerStatus, commits: [commit] },
+    { peerStatus, hello: true, chain: { base: peer.chain!.base, commits: [...peer.chain!.commits, commit] } },
+    { peerStatus: { ...peerStatus, view: newer.number }, hello: true, chain: { base: newer, commits: [] } },
+    { peerStatus, adoptions: [{ view: view.number, members: nobody, byWindow: 2 ** 40 }] },
   ];
 }
 

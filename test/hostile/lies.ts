@@ -13,7 +13,7 @@ import {
   forgedRuns,
   forgedViews,
   manyRuns,
-  NOBODY,
+  EMPTY_BITSET,
   UNSIGNED,
 } from "./forgeries.ts";
 import type { HostilePeer } from "./peer.ts";
@@ -45,15 +45,15 @@ export const runOf = (arena: Arena, peer: HostilePeer): RunRecord => peer.runs.g
 export const records: Attack = (arena) =>
   byStranger(arena, async (peer) => {
     for (const record of forgedRecords(living(peer))) {
-      const frame = { standing: peer.standing!, members: [record] };
-      for (const authority of [NOBODY, UNSIGNED]) await peer.send(frame, authority);
+      const frame = { peerStatus: peer.peerStatus!, members: [record] };
+      for (const authority of [EMPTY_BITSET, UNSIGNED]) await peer.send(frame, authority);
     }
   });
 
 /** Times and windows of the far future, and votes on what is not. */
 export const times: Attack = (arena) =>
   byStranger(arena, async (peer) => {
-    for (const frame of farFuture(peer.standing!)) await peer.send(frame);
+    for (const frame of farFuture(peer.peerStatus!)) await peer.send(frame);
   });
 
 /** What members say to agree on a view: that all but one are to go, and that they have agreed on it. */
@@ -70,7 +70,8 @@ export const lineages: Attack = (arena) =>
 /** That living members are gone, or had shares at other times. */
 export const fates: Attack = (arena) =>
   byStranger(arena, async (peer) => {
-    for (const record of forgedFates(living(peer))) await peer.send({ standing: peer.standing!, members: [record] });
+    for (const record of forgedFates(living(peer)))
+      await peer.send({ peerStatus: peer.peerStatus!, members: [record] });
   });
 
 /** Of members that do not exist, 16 in a frame. */
@@ -80,7 +81,7 @@ export const reports: Attack = (arena, frames) =>
       const told = Array.from({ length: 16 }, (_, j) => {
         return { since: 0, snapshot: { ...REPORT.snapshot, run: arena.swarm.run, member: `nobody-${i}-${j}` } };
       });
-      await peer.send({ standing: peer.standing!, reports: told });
+      await peer.send({ peerStatus: peer.peerStatus!, reports: told });
     }
   });
 
@@ -88,7 +89,8 @@ export const reports: Attack = (arena, frames) =>
 export const runs: Attack = (arena) =>
   byStranger(arena, async (peer) => {
     const run = runOf(arena, peer);
-    for (const forged of forgedRuns(run, targetOf(run))) await peer.send({ standing: peer.standing!, runs: [forged] });
+    for (const forged of forgedRuns(run, targetOf(run)))
+      await peer.send({ peerStatus: peer.peerStatus!, runs: [forged] });
   });
 
 /** 20 in a frame, waiting for more agents than there will be; of the far future; ended a moment ago. */
@@ -97,16 +99,16 @@ export const floodOfRuns: Attack = (arena, frames) =>
     const run = runOf(arena, peer);
     for (let i = 0; i < frames; i++) {
       const ids = Array.from({ length: 20 }, (_, j) => `flood-${i}-${j}`);
-      await peer.send({ standing: peer.standing!, runs: manyRuns(run, targetOf(run), ids, i) });
+      await peer.send({ peerStatus: peer.peerStatus!, runs: manyRuns(run, targetOf(run), ids, i) });
     }
   });
 
 /** Members that nobody is linked to, with keys of their own and without. */
 export const fakes: Attack = (arena, howMany) =>
   byStranger(arena, async (peer) => {
-    const { records: fake, authority } = await fakeMembers(howMany, peer.standing!.view);
+    const { records: fake, authority } = await fakeMembers(howMany, peer.peerStatus!.view);
     for (let i = 0; i < fake.length; i += 500) {
-      await peer.send({ standing: peer.standing!, members: fake.slice(i, i + 500) }, authority);
-      await peer.send({ standing: peer.standing!, members: fake.slice(i, i + 500) }, UNSIGNED);
+      await peer.send({ peerStatus: peer.peerStatus!, members: fake.slice(i, i + 500) }, authority);
+      await peer.send({ peerStatus: peer.peerStatus!, members: fake.slice(i, i + 500) }, UNSIGNED);
     }
   });

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { generateKeyPair } from "@libp2p/crypto/keys";
 import type { Connection, Ed25519PrivateKey, Stream } from "@libp2p/interface";
 import { multiaddr } from "@multiformats/multiaddr";
-import type { Chain, Frame, Standing } from "../../node/core/frame.ts";
+import type { Chain, Frame, PeerStatus } from "../../node/core/frame.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { readFrames } from "../../node/mesh/frame-reader.ts";
 import { createHost, type Host, TOPIC } from "../../node/mesh/host.ts";
@@ -14,7 +14,7 @@ import { type Authority, SignedMembers } from "../../node/wire/signing.ts";
 
 const PROTOCOL = "/loadswarm/frames/1";
 /** A peer that is refused, or whose frames are not read any more, gives up after this. */
-const PATIENCE_MS = 3000;
+const TIMEOUT_MS = 3000;
 
 export class HostilePeer {
   readonly id: string;
@@ -27,7 +27,7 @@ export class HostilePeer {
   readonly heard: Uint8Array[] = [];
   readonly members = new Map<string, MemberRecord>();
   readonly runs = new Map<string, RunRecord>();
-  standing: Standing | null = null;
+  peerStatus: PeerStatus | null = null;
   chain: Chain | null = null;
   /** Frames handed to the connection; connections that the agents closed or refused. */
   sent = 0;
@@ -59,7 +59,7 @@ export class HostilePeer {
   async connect(): Promise<boolean> {
     if (this.#stream?.status === "open" && this.#stream.writeStatus === "writable") return true;
     try {
-      const signal = AbortSignal.timeout(PATIENCE_MS);
+      const signal = AbortSignal.timeout(TIMEOUT_MS);
       if (this.#connection?.status !== "open")
         this.#connection = await this.#host.dial(multiaddr(this.#at), { signal });
       this.#stream = await this.#connection.newStream(PROTOCOL, { signal });
@@ -97,7 +97,7 @@ export class HostilePeer {
         await Promise.race([
           once(stream, "drain"),
           once(stream, "close").then(() => Promise.reject(new Error("closed"))),
-          sleep(PATIENCE_MS, null, { ref: false }).then(() => Promise.reject(new Error("not read"))),
+          sleep(TIMEOUT_MS, null, { ref: false }).then(() => Promise.reject(new Error("not read"))),
         ]);
       }
       return true;
@@ -117,7 +117,7 @@ export class HostilePeer {
   /** Resolves when the agent has told everything there is to know. */
   async learn(): Promise<void> {
     for (let i = 0; i < 100 && (this.chain === null || this.runs.size === 0); i++) {
-      await this.send({ ...(this.standing === null ? {} : { standing: this.standing }), pull: true });
+      await this.send({ ...(this.peerStatus === null ? {} : { peerStatus: this.peerStatus }), pull: true });
       await sleep(100);
     }
     if (this.chain === null) throw new Error("no agent has said anything");
@@ -139,7 +139,7 @@ export class HostilePeer {
   #heard(bytes: Uint8Array): void {
     const frame = decodeFrame(bytes, this.signed);
     if (this.heard.length < 500) this.heard.push(Uint8Array.from(bytes));
-    this.standing = frame.standing ?? this.standing;
+    this.peerStatus = frame.peerStatus ?? this.peerStatus;
     this.chain = frame.chain ?? this.chain;
     for (const member of frame.members ?? []) this.members.set(member.id, member);
     for (const run of frame.runs ?? []) this.runs.set(run.spec.id, run);

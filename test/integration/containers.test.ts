@@ -20,7 +20,7 @@ import { NameServer } from "../support/dns.ts";
 import { Netns } from "../support/netns.ts";
 import { Metronome } from "../support/stall-detector.ts";
 
-const LARGEST_BYTES = 250e6;
+const MAX_BYTES = 250e6;
 const RATE = 200;
 const SECONDS = 12;
 const STOP_AT_S = 6;
@@ -34,7 +34,7 @@ const LATE_MS = 50;
 /** Of a second: with less than this taken from them nothing can be LATE_MS late, and nothing is excused. */
 const CALM_MS = 25;
 /** Of a second: beyond this the machine is no place to judge, and nothing more is excused. */
-const MOST_EXCUSED_MS = 100;
+const MAX_EXCUSED_MS = 100;
 const FIND = { encoding: "utf8", maxBuffer: 64 << 20 } as const;
 /** Played again only where arrivals are missing. */
 const ATTEMPTS = 3;
@@ -54,9 +54,9 @@ describe("the image", { skip }, () => {
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it(`has ${LARGEST_BYTES / 1e6} MB at most`, () => {
+  it(`has ${MAX_BYTES / 1e6} MB at most`, () => {
     const sizeBytes = Number(execFileSync("du", ["-sb", rootfs], { encoding: "utf8" }).split("\t")[0]);
-    assert.ok(sizeBytes <= LARGEST_BYTES, `${sizeBytes}`);
+    assert.ok(sizeBytes <= MAX_BYTES, `${sizeBytes}`);
   });
 
   it("has what it runs, a list of it, and compiled code; no shell, no npm, no compiler, no tests", () => {
@@ -145,7 +145,7 @@ describe("the image", { skip }, () => {
       // The mean of the agents: one of them may have waited for all.
       const waitedMs = starvation.waitedMs(fromMs - LATE_MS, fromMs + 1000);
       const tookMs = Math.max(stallMs, containers.length * waitedMs) < CALM_MS ? 0 : Math.max(stallMs, waitedMs);
-      return Math.ceil((RATE * Math.min(tookMs, MOST_EXCUSED_MS)) / 1000);
+      return Math.ceil((RATE * Math.min(tookMs, MAX_EXCUSED_MS)) / 1000);
     }
 
     /** What the target did not see and no machine took, in words. */

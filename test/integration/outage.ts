@@ -112,7 +112,7 @@ async function judge(played: Played, prometheus: Prometheus, target: CountingTar
   const before = target.rate(startS + 2, downS);
   const meanwhile = target.rate(downS, upS);
   const change = 100 * (meanwhile / before - 1);
-  const promises: readonly (readonly [promise: string, what: string, isKept: boolean])[] = [
+  const guarantees: readonly (readonly [promise: string, what: string, isKept: boolean])[] = [
     [
       "no gap in any counter",
       `${missing.length} pushes and ${gaps.length} samples missing in ${counters} counters; pushes of the outage: ${during.join(", ")}`,
@@ -131,8 +131,8 @@ async function judge(played: Played, prometheus: Prometheus, target: CountingTar
       goneS <= 15.5,
     ],
   ];
-  for (const [promise, what, isKept] of promises) console.log(`${isKept ? "kept  " : "BROKEN"}  ${promise}: ${what}`);
-  return promises.every(([, , isKept]) => isKept);
+  for (const [promise, what, isKept] of guarantees) console.log(`${isKept ? "kept  " : "BROKEN"}  ${promise}: ${what}`);
+  return guarantees.every(([, , isKept]) => isKept);
 }
 
 const { values } = parseArgs({ options: { seconds: { type: "string", default: "60" } } });

@@ -8,7 +8,7 @@ import { RAMP_IN } from "../../node/core/limits.ts";
 import { Nginx, nginxMissing } from "../support/nginx.ts";
 
 const RATE = 2 * RAMP_IN.fromPerSecond;
-const PATIENCE_MS = 40_000;
+const TIMEOUT_MS = 40_000;
 /** Longer: the end of the run would give it all its weight, too. */
 const SECONDS = 120;
 
@@ -36,7 +36,7 @@ it("a newcomer begins with a quarter of its weight, and goes on to more than hal
 
   // Not "all of it": on a busy machine it may find that it can carry less.
   const weights = new Set<number>();
-  for (const endMs = performance.now() + PATIENCE_MS; Math.max(...weights) <= 0.5; await sleep(100)) {
+  for (const endMs = performance.now() + TIMEOUT_MS; Math.max(...weights) <= 0.5; await sleep(100)) {
     assert.ok(performance.now() < endMs, `weights so far: ${[...weights].join(", ")}`);
     const { members } = (await (await fetch(`${first.apiUrl}/api/v1/members`)).json()) as {
       members: { name: string; weight: number }[];

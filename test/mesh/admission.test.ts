@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
-import { MAX_STRANGERS, STRANGER_MS, Strangers } from "../../node/mesh/admission.ts";
+import { MAX_STRANGERS, STRANGER_MS, Admission } from "../../node/mesh/admission.ts";
 import { startNode, until } from "./support.ts";
 
 const BURST = 300;
 
 /** How many of so many connections of one address are answered. */
-function answered(strangers: Strangers, times: number, nowMs: number, ip = "10.0.0.1"): number {
+function answered(strangers: Admission, times: number, nowMs: number, ip = "10.0.0.1"): number {
   let yes = 0;
   for (let i = 0; i < times; i++) if (strangers.connects(ip, nowMs) !== null) yes++;
   return yes;
@@ -17,7 +17,7 @@ function answered(strangers: Strangers, times: number, nowMs: number, ip = "10.0
 
 describe("connections of one address", () => {
   it("are answered up to a burst, then 20 a second; the rest is counted", () => {
-    const strangers = new Strangers();
+    const strangers = new Admission();
     assert.equal(answered(strangers, 1000, 0), BURST);
     assert.equal(strangers.refused, 1000 - BURST);
     assert.equal(answered(strangers, 1000, 10_000), 200);
@@ -34,14 +34,14 @@ describe("connections of one address", () => {
   ];
   for (const [a, b, isSame] of networks) {
     it(`${a} and ${b} are ${isSame ? "one" : "two"}`, () => {
-      const strangers = new Strangers();
+      const strangers = new Admission();
       assert.equal(answered(strangers, BURST + 1, 0, a), BURST);
       assert.equal(answered(strangers, BURST, 5000, b), isSame ? 100 : BURST);
     });
   }
 
   it("begin their handshakes one after the other, wherever they come from", () => {
-    const strangers = new Strangers();
+    const strangers = new Admission();
     const waits = (nowMs: number) => Array.from({ length: 7 }, (_, i) => strangers.connects(`10.0.0.${i}`, nowMs));
     assert.deepEqual(waits(1000), [0, 0, 0, 0, 10, 20, 30]);
     assert.deepEqual(waits(1010), [30, 40, 50, 60, 70, 80, 90]);
@@ -49,7 +49,7 @@ describe("connections of one address", () => {
   });
 
   it("are not answered by anybody who has too many of them to answer, until those are done", () => {
-    const strangers = new Strangers();
+    const strangers = new Admission();
     const many = (nowMs: number) =>
       Array.from({ length: 1000 }, (_, i) => strangers.connects(`10.${i % 250}.0.1`, nowMs));
     const waits = many(0).filter((waitMs) => waitMs !== null);
@@ -86,14 +86,14 @@ describe("one more stranger", () => {
   ];
   for (const [name, agesMs, isTaken, instead] of rows) {
     it(name, () => {
-      const strangers = new Strangers();
+      const strangers = new Admission();
       assert.deepEqual(strangers.arrives(agesMs), { isTaken, instead });
       assert.equal(strangers.refused, agesMs.length < MAX_STRANGERS ? 0 : 1);
     });
   }
 
   it("finds the others as old as they are, also where the wall clock was set back", async (t) => {
-    const arrives = t.mock.method(Strangers.prototype, "arrives");
+    const arrives = t.mock.method(Admission.prototype, "arrives");
     await using node = await startNode();
     await using first = await startNode({ join: [node.at] });
     await until("the first one is linked", () => node.links.has(first.mesh.self));

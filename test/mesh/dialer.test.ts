@@ -20,7 +20,7 @@ const MINUTE_MS = 60_000;
 const addresses = Array.from({ length: PODS }, (_, i) => `10.${128 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}`);
 const multiaddrOf = (ip: string): string => `/ip4/${ip}/tcp/7400`;
 
-const NOBODY = {
+const EMPTY_BITSET = {
   join: [],
   joinNames: [],
   log: pino({ level: "silent" }),
@@ -39,7 +39,7 @@ function dialerThatNotes(joinNames: readonly HostPort[], links: number): { diale
     },
     getConnections: () => [],
   } as unknown as Host;
-  const rest = { ...NOBODY, joinNames };
+  const rest = { ...EMPTY_BITSET, joinNames };
   return { dialer: new Dialer(host, { has: () => false, count: () => links } as unknown as Links, rest), knocked };
 }
 
@@ -164,7 +164,7 @@ describe("a place where somebody has answered", () => {
     };
     const getMultiaddrs = () => ["/ip4/192.0.2.7/tcp/7400/p2p/a"];
     const host = { dial, getConnections: () => [], getMultiaddrs } as unknown as Host;
-    const options = { ...NOBODY, join: [{ host: "192.0.2.1", port: 7400 }], ...more };
+    const options = { ...EMPTY_BITSET, join: [{ host: "192.0.2.1", port: 7400 }], ...more };
     const dialer = new Dialer(host, { has: () => false, count: () => links } as unknown as Links, options);
     dialer.start();
     for (; nowMs < 10 * MINUTE_MS; nowMs += 500) {
@@ -217,7 +217,7 @@ for (const [host, shown] of [
     t.mock.timers.enable({ apis: ["setTimeout"] });
     const said: string[] = [];
     const warn = (_: object, text: string) => said.push(text);
-    const log = { ...NOBODY.log, debug: () => {}, warn } as unknown as typeof NOBODY.log;
+    const log = { ...EMPTY_BITSET.log, debug: () => {}, warn } as unknown as typeof EMPTY_BITSET.log;
     const failed = (name: string) => Object.assign(new Error("read ECONNRESET"), { name });
     const network = {
       dial: async (address: { toString(): string }) => {
@@ -227,7 +227,7 @@ for (const [host, shown] of [
     } as unknown as Host;
     const join = [7401, 7402].map((port) => ({ host, port }));
     const links = { has: () => false, count: () => 0 } as unknown as Links;
-    const dialer = new Dialer(network, links, { ...NOBODY, log, join });
+    const dialer = new Dialer(network, links, { ...EMPTY_BITSET, log, join });
     const later = performance.now() + MINUTE_MS;
     t.mock.method(performance, "now", () => later);
     dialer.start();

@@ -10,9 +10,9 @@ import { listenOn, type Node, startNode, startSilence, startWire, until } from "
 
 const linked = (a: Node, b: Node) =>
   until("linked both ways", () => a.links.has(b.mesh.self) && b.links.has(a.mesh.self));
-const gather = (id: number): Frame => ({ gather: { id, run: "r", have: [] } });
+const gather = (id: number): Frame => ({ query: { id, run: "r", have: [] } });
 const gathersOf = (node: Node) =>
-  node.frames.flatMap(({ frame }) => (frame.gather === undefined ? [] : [frame.gather.id]));
+  node.frames.flatMap(({ frame }) => (frame.query === undefined ? [] : [frame.query.id]));
 const told = (node: Node, what: string) => node.told.filter((one) => one === what).length;
 
 /** A frame of that size. */

@@ -19,9 +19,9 @@ const swarmKey = () => new TextEncoder().encode(`/key/swarm/psk/1.0.0/\n/base16/
 const linked = (a: Node, b: Node) =>
   until("linked both ways", () => a.links.has(b.mesh.self) && b.links.has(a.mesh.self));
 
-const gather = (id: number) => ({ gather: { id, run: "r", have: [] } });
+const query = (id: number) => ({ query: { id, run: "r", have: [] } });
 const gathersOf = (node: Node) =>
-  node.frames.flatMap(({ frame }) => (frame.gather === undefined ? [] : [frame.gather.id]));
+  node.frames.flatMap(({ frame }) => (frame.query === undefined ? [] : [frame.query.id]));
 
 describe("links", () => {
   it("go both ways, and frames arrive in order", async () => {
@@ -29,8 +29,8 @@ describe("links", () => {
     await using b = await startNode({ join: [a.at] });
     await linked(a, b);
     for (let i = 0; i < 100; i++) {
-      a.mesh.send(b.record, gather(i));
-      b.mesh.send(a.record, gather(1000 + i));
+      a.mesh.send(b.record, query(i));
+      b.mesh.send(a.record, query(1000 + i));
     }
     await until("all frames are there", () => gathersOf(a).length === 100 && gathersOf(b).length === 100);
     assert.deepEqual(
@@ -48,7 +48,7 @@ describe("links", () => {
     await using a = await startNode();
     await using b = await startNode();
     a.mesh.probe(b.record);
-    for (let i = 0; i < 3; i++) a.mesh.send(b.record, gather(i));
+    for (let i = 0; i < 3; i++) a.mesh.send(b.record, query(i));
     await until("all frames are there", () => gathersOf(b).length === 3);
     assert.deepEqual(gathersOf(b), [0, 1, 2]);
   });
@@ -57,7 +57,7 @@ describe("links", () => {
     const other = await createHost(["/ip4/127.0.0.1/tcp/0"], null);
     await using a = await startNode();
     try {
-      a.mesh.send({ id: other.peerId.toString(), addresses: other.getMultiaddrs().map(String) }, gather(1));
+      a.mesh.send({ id: other.peerId.toString(), addresses: other.getMultiaddrs().map(String) }, query(1));
       await until("dropped", () => a.mesh.counters().framesDropped === 1);
     } finally {
       await other.stop();
@@ -76,7 +76,7 @@ describe("links", () => {
       return Array.prototype.push.call(a.frames, one);
     };
     for (const id of [1, 2]) {
-      b.mesh.send(a.record, gather(id));
+      b.mesh.send(a.record, query(id));
       await until(`frame ${id}`, () => gathersOf(a).includes(id));
     }
   });
@@ -296,7 +296,7 @@ describe("a peer that does not behave", () => {
       } finally {
         await bad.stop();
       }
-      friend.mesh.send(a.record, gather(7));
+      friend.mesh.send(a.record, query(7));
       await until("the friend's frame", () => gathersOf(a).includes(7));
       assert.deepEqual(
         a.frames.filter(({ from }) => from !== friend.mesh.self),
@@ -326,7 +326,7 @@ describe("a peer that does not behave", () => {
     } finally {
       await bad.stop();
     }
-    friend.mesh.send(a.record, gather(8));
+    friend.mesh.send(a.record, query(8));
     await until("the friend's frame", () => gathersOf(a).includes(8));
   });
 
@@ -342,7 +342,7 @@ describe("a peer that does not behave", () => {
     );
     const forged = { ...a.record, incarnation: a.record.incarnation + 1 };
     b.mesh.send(a.record, { members: [forged] });
-    b.mesh.send(a.record, gather(9));
+    b.mesh.send(a.record, query(9));
     await until("the frame after it", () => gathersOf(a).includes(9));
     assert.equal(a.frames.flatMap(({ frame }) => frame.members ?? []).length, 1);
   });
@@ -350,7 +350,7 @@ describe("a peer that does not behave", () => {
   it("a member whose id is none is not dialled, and does no harm", async () => {
     await using a = await startNode();
     a.mesh.probe({ id: "not a peer id", addresses: ["/ip4/127.0.0.1/tcp/1"] });
-    a.mesh.send({ id: peerIdFromString(a.mesh.self).toString(), addresses: ["not an address"] }, gather(1));
+    a.mesh.send({ id: peerIdFromString(a.mesh.self).toString(), addresses: ["not an address"] }, query(1));
     await until("both were given up", () => a.logged.filter(({ msg }) => msg === "member not reached").length === 2);
     assert.ok(!a.told.some((text) => text.startsWith("refused")));
   });

@@ -10,7 +10,7 @@ import { notRunnable } from "../../node/plan/runnable.ts";
 import { csvReferences } from "../../node/plan/schema/data.ts";
 import { protoPaths } from "../../node/plan/schema/protos.ts";
 import { formatFaults } from "../../node/plan/syntax/diagnostics.ts";
-import { SCHEMA_FILE, planJsonSchema } from "./json-schema.ts";
+import { render as planJsonSchema } from "../docs/plan-schema-page.ts";
 
 const EXAMPLES = new URL("../../examples/", import.meta.url);
 const FILES = readdirSync(EXAMPLES).filter((name) => name.endsWith(".yaml"));
@@ -18,10 +18,6 @@ const FILES = readdirSync(EXAMPLES).filter((name) => name.endsWith(".yaml"));
 const matchesSchema = new Ajv2020({ strict: false, validateFormats: false }).compile(
   JSON.parse(planJsonSchema()) as object,
 );
-
-test("docs/plan.schema.json is what `npm run schema` writes", () => {
-  assert.equal(readFileSync(SCHEMA_FILE, "utf8"), planJsonSchema());
-});
 
 test("there are examples", () => assert.ok(FILES.length >= 4));
 

@@ -1,6 +1,6 @@
 // Machines that are no swarm, to try the simulator and those who judge: one that only talks, and one that agrees on nothing.
 
-import type { Answer, Effect, In } from "../../node/core/events.ts";
+import type { Reply, Effect, In } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
 import type { MemberId, RunControl, RunRecord, RunSpec } from "../../node/core/records.ts";
 import { cut } from "../../node/plan/schedule/stripe.ts";
@@ -49,11 +49,13 @@ export class Recorder implements Machine {
 
   /** Kinds of inputs, with frames told by their `gathered` id. */
   heard(): string[] {
-    return this.log.map(({ input }) => (input.kind === "frame" ? `frame ${input.frame.gathered?.id}` : input.kind));
+    return this.log.map(({ input }) =>
+      input.kind === "frame" ? `frame ${input.frame.queryResponse?.id}` : input.kind,
+    );
   }
 }
 
-export const numbered = (id: number): Frame => ({ gathered: { id } });
+export const numbered = (id: number): Frame => ({ queryResponse: { id } });
 
 /**
  * A swarm that agrees on nothing: each splits the rate among those it has links to, at once, and takes any closed link
@@ -92,7 +94,7 @@ export class Naive implements Machine {
       case "publish":
         this.#run = { spec: specOf(input, this.#self, localMs), control: controlOf(this.#self, localMs + 2000) };
         return [
-          { kind: "answer", token: input.token, answer: published(this.#run) },
+          { kind: "answer", token: input.token, reply: published(this.#run) },
           ...this.#tellAll(),
           ...this.#assign(),
         ];
@@ -145,6 +147,6 @@ function controlOf(author: MemberId, startAtMs: number): RunControl {
   return { sequence: 0, author, startAtMs, lineage: null, stopAtMs: null, stopReason: null };
 }
 
-function published(run: RunRecord): Answer {
+function published(run: RunRecord): Reply {
   return { kind: "published", run, created: true };
 }

@@ -28,8 +28,8 @@ const MUTATIONS: readonly Mutation[] = [
   {
     name: "no lease",
     file: "agreement/lease/lease.ts",
-    from: "return Math.min(this.untilMs(window), nowMs",
-    to: "return Math.min(nowMs",
+    from: "      this.untilMs(window),\n",
+    to: "",
     also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), uneasyFromMs)", "Number.POSITIVE_INFINITY"],
     scenario: "reject",
     breaks: /never more/,
@@ -47,7 +47,7 @@ const MUTATIONS: readonly Mutation[] = [
   {
     name: "accusations are never withdrawn",
     file: "agreement/failure-detector/failure-detector.ts",
-    from: "this.#accused.delete(target) ?",
+    from: "this.#suspected.delete(target) ?",
     to: "false ?",
     scenario: "paths-reject",
     agents: 3,

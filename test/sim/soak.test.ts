@@ -9,7 +9,7 @@ import process from "node:process";
 import { after, describe, it } from "node:test";
 import type { Finding } from "../../sim/checks/invariants.ts";
 import { appendResult, readResults, resumeFrom } from "../../sim/resume-file.ts";
-import { promisesOf } from "../../sim/run.ts";
+import { guaranteesOf } from "../../sim/run.ts";
 import { SCENARIOS } from "../../sim/scenarios/all.ts";
 import { COLUMNS, type Result, worseOf } from "../../sim/soak-table.ts";
 
@@ -133,7 +133,7 @@ describe("a soak that keeps its results", () => {
 });
 
 it("the table has a column for each promise there is", () => {
-  const promised = new Set(SCENARIOS.flatMap((scenario) => promisesOf(scenario).map(({ promise }) => promise)));
+  const promised = new Set(SCENARIOS.flatMap((scenario) => guaranteesOf(scenario).map(({ promise }) => promise)));
   assert.deepEqual([...promised].sort(), [...COLUMNS].sort());
 });
 

@@ -2,25 +2,25 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Positions } from "../../node/core/frame.ts";
-import { ascendingFromGaps, gapsOf, positionsFromWire, positionsToWire } from "../../node/wire/bitset.ts";
+import type { Bitset } from "../../node/core/frame.ts";
+import { ascendingFromGaps, gapsOf, bitsetFromWire, bitsetToWire } from "../../node/wire/bitset.ts";
 import { MAX_POSITIONS } from "../../node/wire/bounds.ts";
 import { forSeeds } from "../support/random.ts";
 import { everybody, positions } from "./frames.ts";
 
 const NONE = new Uint8Array();
 
-function received(bits: Uint8Array = NONE, gaps: readonly number[] = []): Positions {
-  return positionsFromWire({ set: bits, setGaps: gaps }, "set", "setGaps");
+function received(bits: Uint8Array = NONE, gaps: readonly number[] = []): Bitset {
+  return bitsetFromWire({ set: bits, setGaps: gaps }, "set", "setGaps");
 }
 
-function roundtrip(set: Positions): Positions {
-  const { bits, gaps } = positionsToWire(set);
+function roundtrip(set: Bitset): Bitset {
+  const { bits, gaps } = bitsetToWire(set);
   return received(bits, gaps);
 }
 
 describe("a set of positions", () => {
-  const cases: readonly [string, Positions, bits: number | null, gaps: readonly number[] | null][] = [
+  const cases: readonly [string, Bitset, bits: number | null, gaps: readonly number[] | null][] = [
     ["nobody", positions(), null, null],
     ["the first", positions(0), 1, null],
     ["the eighth", positions(7), 1, null],
@@ -34,7 +34,7 @@ describe("a set of positions", () => {
   ];
   for (const [name, set, bits, gaps] of cases) {
     it(`arrives as it was sent, in the shorter form: ${name}`, () => {
-      const wire = positionsToWire(set);
+      const wire = bitsetToWire(set);
       assert.equal(wire.bits?.length ?? null, bits);
       assert.deepEqual(wire.gaps ?? null, gaps);
       assert.deepEqual(roundtrip(set), set);
@@ -48,7 +48,7 @@ describe("a set of positions", () => {
       const members = Array.from({ length: size }, (_, i) => i).filter(() => random.next() < share);
       const set = positions(...members);
       assert.deepEqual(roundtrip(set), set);
-      const { bits, gaps } = positionsToWire(set);
+      const { bits, gaps } = bitsetToWire(set);
       const bitsBytes = Math.ceil(((members.at(-1) ?? -1) + 1) / 8);
       const gapsBytes = gapsOf(members).reduce((sum, gap) => sum + (gap < 128 ? 1 : gap < 16_384 ? 2 : 3), 0);
       assert.equal(gaps === undefined ? (bits?.length ?? 0) : gapsBytes, Math.min(bitsBytes, gapsBytes));

@@ -41,13 +41,13 @@ function at(path: string, ...parts: Uint8Array[]): Uint8Array {
 }
 
 /** What stands in a decoded message. */
-function standing(type: protobuf.Type, message: object, tally: Tally): Tally {
+function peerStatus(type: protobuf.Type, message: object, tally: Tally): Tally {
   tally.messages++;
   for (const { name, repeated, resolvedType } of type.fieldsArray) {
     const value = (message as Record<string, unknown>)[name];
     const values = repeated ? (value as unknown[]) : value === null || value === undefined ? [] : [value];
     if (repeated) assert.ok(values.length <= LIMITS[`${type.name}.${name}`]!, `${type.name}.${name}`);
-    if (resolvedType instanceof protobuf.Type) for (const one of values) standing(resolvedType, one as object, tally);
+    if (resolvedType instanceof protobuf.Type) for (const one of values) peerStatus(resolvedType, one as object, tally);
     else if (repeated && typeof values[0] === "number") tally.numbers += values.length;
   }
   return tally;
@@ -64,7 +64,7 @@ describe("what is counted before decoding", () => {
       const bytes = i < valid.length ? valid[i]! : mutated(random, valid);
       try {
         const tally = checkBounds(bytes, shape);
-        assert.deepEqual(tally, standing(type, type.decode(bytes), { messages: 0, numbers: 0 }));
+        assert.deepEqual(tally, peerStatus(type, type.decode(bytes), { messages: 0, numbers: 0 }));
         compared++;
       } catch (error) {
         if (error instanceof assert.AssertionError) throw error;
@@ -91,24 +91,24 @@ describe("lists are limited", () => {
   const cases: readonly [string, Uint8Array, RegExp | null][] = [
     ["10,000 view members", at("chain.base", times(10_000, field(3))), /id is empty/],
     ["10,001 view members", at("chain.base", times(10_001, field(3))), /View.members/],
-    ["512 roll calls", times(512, at("rollCalls", NOTHING)), null],
-    ["513 roll calls", times(513, at("rollCalls", NOTHING)), /Frame.rollCalls/],
+    ["512 roll calls", times(512, at("heartbeats", NOTHING)), null],
+    ["513 roll calls", times(513, at("heartbeats", NOTHING)), /Frame.heartbeats/],
     ["257 ballots", times(257, at("ballots", NOTHING)), /Frame.ballots/],
-    ["10,000 accusations", times(10_000, at("accusations", NOTHING)), null],
-    ["10,001 accusations", times(10_001, at("accusations", NOTHING)), /Frame.accusations/],
+    ["10,000 accusations", times(10_000, at("suspicions", NOTHING)), null],
+    ["10,001 accusations", times(10_001, at("suspicions", NOTHING)), /Frame.suspicions/],
     ["65 commits", times(65, at("commits", NOTHING)), /Frame.commits/],
     ["65 commits of a chain", at("chain", times(65, field(2))), /Chain.commits/],
     ["10,001 members added", at("ballots.change", times(10_001, field(3))), /Change.added/],
     ["10,001 members reweighed", at("ballots.change", times(10_001, field(4))), /Change.reweighed/],
     ["16,385 members removed", at("commits.change.removed", new Uint8Array(16_385)), /Change.removed/],
-    ["16,385 gaps", at("rollCalls.presentGaps", new Uint8Array(16_385)), /presentGaps/],
-    ["16,385 gaps in two parts", at("rollCalls", field(4, gaps), field(4), field(4, Uint8Array.of(0))), /presentGaps/],
-    ["16,385 gaps one by one", at("rollCalls", times(16_385, Uint8Array.of(0x20, 0))), /presentGaps/],
-    ["16,384 gaps that leap", at("rollCalls.presentGaps", new Uint8Array(16_384).fill(127)), /presentGaps/],
-    ["a set of 16,392 positions", at("rollCalls.present", new Uint8Array(2049).fill(255)), /present/],
+    ["16,385 gaps", at("heartbeats.presentGaps", new Uint8Array(16_385)), /presentGaps/],
+    ["16,385 gaps in two parts", at("heartbeats", field(4, gaps), field(4), field(4, Uint8Array.of(0))), /presentGaps/],
+    ["16,385 gaps one by one", at("heartbeats", times(16_385, Uint8Array.of(0x20, 0))), /presentGaps/],
+    ["16,384 gaps that leap", at("heartbeats.presentGaps", new Uint8Array(16_384).fill(127)), /presentGaps/],
+    ["a set of 16,392 positions", at("heartbeats.present", new Uint8Array(2049).fill(255)), /present/],
     ["seventeen addresses", at("members", times(17, field(6))), /Member.addresses/],
-    ["16,385 gaps of those who are asked", at("gather.scope.askGaps", new Uint8Array(16_385)), /Scope.askGaps/],
-    ["1,001 intervals of many agents", at("gathered.part", times(1001, field(15))), /Part.intervals/],
+    ["16,385 gaps of those who are asked", at("query.scope.askGaps", new Uint8Array(16_385)), /Scope.askGaps/],
+    ["1,001 intervals of many agents", at("queryResponse.part", times(1001, field(15))), /Part.intervals/],
     ["2,305 buckets", at("reports.points.duration.gap", new Uint8Array(2305)), /Sketch.gap/],
     ["a sub-message twice", times(2, at("echo", NOTHING)), /Frame.echo/],
     ["a value twice", at("members", times(2, field(4))), /Member.name/],
@@ -156,7 +156,7 @@ describe("a frame as large as can be costs little to refuse", () => {
     ["points of empty sketches", () => fill(at("reports", times(1000, field(12, field(6)))))],
     ["empty names", () => at("members", fill(field(4)))],
     ["empty addresses", () => at("members", fill(field(6)))],
-    ["gaps", () => fill(at("rollCalls.presentGaps", new Uint8Array(16_384)))],
+    ["gaps", () => fill(at("heartbeats.presentGaps", new Uint8Array(16_384)))],
     ["numbers in one sketch", () => at("reports.points.duration.gap", new Uint8Array(MAX_FRAME_BYTES - 64).fill(1))],
     ["numbers in many sketches", () => fill(at("reports.points.duration.count", new Uint8Array(2304)))],
   ];

@@ -126,8 +126,8 @@ describe("what is impossible is refused", () => {
     return report({ points: [{ ...point!, duration: { ...point!.duration, ...more } }] });
   };
   const scope = (more: Partial<Scope>): Frame => {
-    const { gather } = FRAMES["a gather of many"]!;
-    return { gather: { ...gather!, scope: { ...gather!.scope!, ...more } } };
+    const { query } = FRAMES["a gather of many"]!;
+    return { query: { ...query!, scope: { ...query!.scope!, ...more } } };
   };
   const planned = (text: string): Frame => spec({ document: text, planHash: planHash(text) });
   const YEAR_2201 = Date.UTC(2202, 0);
@@ -187,7 +187,7 @@ describe("what is impossible is refused", () => {
       report({ totals: { ...REPORT.snapshot.totals, errors: new Array(99).fill(1) } }),
       /errors/,
     ],
-    ["endless patience", scope({ patienceMs: 60_001 }), /patienceMs/],
+    ["endless patience", scope({ timeoutMs: 60_001 }), /timeoutMs/],
     ["a gather in no lineage", scope({ lineage: "" }), /lineage/],
     ["too many points", report({ points: new Array(1001).fill(REPORT.snapshot.points[0]) }), /points/],
     ["an interval beyond any run", report({ points: [{ ...REPORT.snapshot.points[0]!, index: 100_001 }] }), /index/],
@@ -197,10 +197,10 @@ describe("what is impossible is refused", () => {
     ["a sketch with more counts than buckets", sketch({ index: [1], count: [1, 1] }), /buckets/],
     ["a sketch with a negative sum", sketch({ sum: -1 }), /sum/],
     ["a sketch with a maximum that is not a number", sketch({ max: NaN }), /max/],
-    ["a gather of no run", { gather: { id: 1, run: "", have: [] } }, /run/],
+    ["a gather of no run", { query: { id: 1, run: "", have: [] } }, /run/],
     [
       "a gather that knows too many",
-      { gather: { id: 1, run: "r", have: new Array(10_001).fill({ member: "a", sequence: 1 }) } },
+      { query: { id: 1, run: "r", have: new Array(10_001).fill({ member: "a", sequence: 1 }) } },
       /have/,
     ],
   ];

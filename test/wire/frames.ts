@@ -6,9 +6,9 @@ import type {
   Commit,
   Frame,
   Part,
-  Positions,
+  Bitset,
   Report,
-  Standing,
+  PeerStatus,
   ViewChange,
 } from "../../node/core/frame.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
@@ -134,25 +134,25 @@ const NOW = 1_790_000_000_123.25;
 /** The window that contains NOW. */
 export const WINDOW = 3_580_000_000;
 
-export const STANDING: Standing = {
+export const PEER_STATUS: PeerStatus = {
   lineage: "0123456789abcdef",
   bornMs: NOW - 1e6,
   rank: 2,
   view: 41,
   digest: 2 ** 32 - 1,
   sentAtMs: NOW,
-  restsFrom: WINDOW + 20,
+  idleFrom: WINDOW + 20,
 };
 
 /** The set of these positions. */
-export function positions(...members: number[]): Positions {
+export function positions(...members: number[]): Bitset {
   const set = new Uint32Array(Math.ceil((Math.max(-1, ...members) + 1) / 32));
   for (const position of members) set[position >> 5]! |= 1 << (position & 31);
   return set;
 }
 
 /** All positions of a view of this size. */
-export function everybody(size: number): Positions {
+export function everybody(size: number): Bitset {
   return positions(...Array.from({ length: size }, (_, i) => i));
 }
 
@@ -231,8 +231,8 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
   },
   "a stop by a person": { runs: [{ ...STOPPED, control: { ...STOPPED.control, stopReason: "stopped" } }] },
   reports: { reports: [REPORT, { ...REPORT, since: 0 }] },
-  gather: {
-    gather: {
+  query: {
+    query: {
       id: 5,
       run: "wire-1",
       have: [
@@ -241,9 +241,9 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
       ],
     },
   },
-  gathered: { gathered: { id: 5 } },
+  queryResponse: { queryResponse: { id: 5 } },
   "a gather of many": {
-    gather: {
+    query: {
       id: 2 ** 32 - 1,
       run: "wire-1",
       have: [],
@@ -253,26 +253,26 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
         ask: everybody(3000),
         avoid: positions(0, 16_383),
         silent: positions(),
-        patienceMs: 680,
+        timeoutMs: 680,
       },
       fromPoint: 2 ** 32 - 1,
       sinceMs: NOW,
     },
   },
-  "a part of an answer": { reports: [REPORT], gathered: { id: 5, more: true } },
-  "the last part of an answer": { gathered: { id: 5, part: PART } },
+  "a part of an answer": { reports: [REPORT], queryResponse: { id: 5, more: true } },
+  "the last part of an answer": { queryResponse: { id: 5, part: PART } },
   "a member that nobody has admitted": { members: [{ ...ALIVE, fromMs: Infinity, untilMs: Infinity }] },
   "a member that left before": { members: [{ ...ALIVE, state: "left", fromMs: Infinity, untilMs: Infinity }] },
   goodbye: { goodbye: true },
   pull: { pull: true },
   "a quiet frame": {
-    standing: STANDING,
-    rollCalls: [{ view: 41, window: WINDOW, excluded: positions(), present: everybody(200) }],
+    peerStatus: PEER_STATUS,
+    heartbeats: [{ view: 41, window: WINDOW, excluded: positions(), present: everybody(200) }],
     echo: { sentAtMs: NOW - 2.5, heldMs: 0.125 },
   },
   agreement: {
-    standing: { ...STANDING, rank: 0 },
-    rollCalls: [
+    peerStatus: { ...PEER_STATUS, rank: 0 },
+    heartbeats: [
       { view: 41, window: WINDOW - 12, excluded: positions(3, 199), present: everybody(3) },
       { view: 40, window: WINDOW + 1, excluded: positions(), present: positions(31, 32, 8191) },
     ],
@@ -281,15 +281,15 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
       { view: 40, members: positions(7), byWindow: 1 },
     ],
     ballots: [BALLOT, { ...BALLOT, ballot: WINDOW - 3, locks: positions(5) }],
-    accusations: [
-      { view: 41, target: 3, accuser: 5, version: 1, kind: "silent" },
-      { view: 41, target: 0, accuser: 16_383, version: 2 ** 50, kind: "closed" },
-      { view: 0, target: 3, accuser: 0, version: 2, kind: "none" },
+    suspicions: [
+      { view: 41, target: 3, observer: 5, version: 1, kind: "silent" },
+      { view: 41, target: 0, observer: 16_383, version: 2 ** 50, kind: "closed" },
+      { view: 0, target: 3, observer: 0, version: 2, kind: "none" },
     ],
     commits: [COMMIT, { ...COMMIT, number: 43, change: { fromWindow: 0, removed: [], added: [], reweighed: [] } }],
     chain: CHAIN,
   },
   "windows without a standing": {
-    rollCalls: [{ view: 1, window: -(2 ** 40), excluded: positions(), present: positions(0) }],
+    heartbeats: [{ view: 1, window: -(2 ** 40), excluded: positions(), present: positions(0) }],
   },
 };

@@ -20,8 +20,8 @@ const CASES = 1500;
 const BY_PART = new Map<keyof Frame, Uint8Array[]>();
 const collect = (frame: Frame) => {
   for (const part of Object.keys(frame) as (keyof Frame)[]) {
-    const { standing } = frame;
-    const only: Frame = { ...(standing === undefined ? {} : { standing }), [part]: frame[part] };
+    const { peerStatus } = frame;
+    const only: Frame = { ...(peerStatus === undefined ? {} : { peerStatus }), [part]: frame[part] };
     BY_PART.set(part, [...(BY_PART.get(part) ?? []), encodeFrame(only)]);
   }
 };
@@ -42,7 +42,7 @@ function isTaken(decode: () => unknown): boolean {
 describe("the decoder of each part survives changed bytes", () => {
   it("is tested here, whichever part it is", () => {
     const all: Record<keyof Frame, true> = {
-      standing: true,
+      peerStatus: true,
       members: true,
       runs: true,
       reports: true,
@@ -51,13 +51,13 @@ describe("the decoder of each part survives changed bytes", () => {
       goodbye: true,
       chain: true,
       commits: true,
-      rollCalls: true,
+      heartbeats: true,
       adoptions: true,
       ballots: true,
-      accusations: true,
+      suspicions: true,
       echo: true,
-      gather: true,
-      gathered: true,
+      query: true,
+      queryResponse: true,
       forgotten: true,
     };
     assert.deepEqual([...BY_PART.keys()].sort(), Object.keys(all).sort());

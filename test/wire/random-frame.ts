@@ -1,16 +1,16 @@
 // Frames with random valid values in every field, as the core could make them.
 
 import type {
-  Accusation,
+  Suspicion,
   Ballot,
   Commit,
   Frame,
-  Gather,
+  Query,
   Part,
-  Positions,
+  Bitset,
   Report,
-  RollCall,
-  Standing,
+  Heartbeat,
+  PeerStatus,
   ViewChange,
   ViewMember,
 } from "../../node/core/frame.ts";
@@ -25,7 +25,7 @@ const MAX_TIME_MS = 7.3e12;
 export function randomFrame(random: Random): Frame {
   const maybe = <Part extends object>(make: () => Part): Part | object => (random.next() < 0.4 ? make() : {});
   return {
-    ...maybe(() => ({ standing: standing(random) })),
+    ...maybe(() => ({ peerStatus: peerStatus(random) })),
     ...maybe(() => ({ members: some(random, 4, () => randomMember(random)) })),
     ...maybe(() => ({ runs: some(random, 2, () => run(random)) })),
     ...maybe(() => ({ forgotten: some(random, 4, () => ({ id: name(random, 1), endedMs: ms(random) })) })),
@@ -33,13 +33,15 @@ export function randomFrame(random: Random): Frame {
     ...maybe(() => ({ hello: true })),
     ...maybe(() => ({ pull: true })),
     ...maybe(() => ({ goodbye: true })),
-    ...maybe(() => ({ rollCalls: some(random, 5, () => rollCall(random)) })),
+    ...maybe(() => ({ heartbeats: some(random, 5, () => heartbeat(random)) })),
     ...maybe(() => ({ ballots: some(random, 3, () => ballot(random)) })),
-    ...maybe(() => ({ accusations: some(random, 9, () => accusation(random)) })),
+    ...maybe(() => ({ suspicions: some(random, 9, () => suspicion(random)) })),
     ...maybe(() => ({ commits: some(random, 3, () => commit(random)) })),
     ...maybe(() => ({ echo: { sentAtMs: ms(random), heldMs: random.next() * 1000 } })),
-    ...maybe(() => ({ gather: gather(random) })),
-    ...maybe(() => ({ gathered: random.next() < 0.5 ? { id: id(random) } : { id: id(random), part: part(random) } })),
+    ...maybe(() => ({ query: query(random) })),
+    ...maybe(() => ({
+      queryResponse: random.next() < 0.5 ? { id: id(random) } : { id: id(random), part: part(random) },
+    })),
     ...maybe(() => ({
       chain: {
         base: { number: whole(random), fromWindow: window(random), members: viewMembers(random, 1) },
@@ -65,10 +67,10 @@ export function randomMember(random: Random): MemberRecord {
   };
 }
 
-function standing(random: Random): Standing {
+function peerStatus(random: Random): PeerStatus {
   const rank = random.pick([0, 2] as const);
   const digest = id(random);
-  const restsFrom = whole(random);
+  const idleFrom = whole(random);
   return {
     lineage: name(random, 1),
     bornMs: ms(random),
@@ -76,7 +78,7 @@ function standing(random: Random): Standing {
     view: whole(random),
     digest,
     sentAtMs: ms(random),
-    restsFrom,
+    idleFrom: idleFrom,
   };
 }
 
@@ -130,7 +132,7 @@ function sketch(random: Random): SketchData {
   return { index, count, sum: random.next() * 1e21, min: random.next(), max: random.next() * 1e9 };
 }
 
-function rollCall(random: Random): RollCall {
+function heartbeat(random: Random): Heartbeat {
   return { view: whole(random), window: window(random), excluded: someOf(random), present: someOf(random) };
 }
 
@@ -159,17 +161,17 @@ function viewMembers(random: Random, least: number): ViewMember[] {
   });
 }
 
-function accusation(random: Random): Accusation {
+function suspicion(random: Random): Suspicion {
   const kind = random.pick(["none", "silent", "closed"] as const);
-  const [target, accuser] = [random.integer(0, 16_383), random.integer(0, 16_383)];
-  return { view: whole(random), target, accuser, version: whole(random), kind };
+  const [target, observer] = [random.integer(0, 16_383), random.integer(0, 16_383)];
+  return { view: whole(random), target, observer, version: whole(random), kind };
 }
 
-function gather(random: Random): Gather {
+function query(random: Random): Query {
   const question = { id: id(random), run: name(random, 1), have: upTo(random, 3, () => have(random)) };
   if (random.next() < 0.5) return question;
   const sets = { ask: someOf(random), avoid: someOf(random), silent: someOf(random) };
-  const scope = { lineage: name(random, 1), view: whole(random), ...sets, patienceMs: random.integer(0, 2000) };
+  const scope = { lineage: name(random, 1), view: whole(random), ...sets, timeoutMs: random.integer(0, 2000) };
   return { ...question, scope, fromPoint: id(random), sinceMs: ms(random) };
 }
 
@@ -184,7 +186,7 @@ function have(random: Random) {
   return { member: name(random, 1), sequence: id(random) };
 }
 
-function someOf(random: Random): Positions {
+function someOf(random: Random): Bitset {
   return positions(...ascending(random, random.pick([0, 3, 400]), random.pick([7, 200, 3000, 16_383])));
 }
 

@@ -2,60 +2,63 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Accusation, Ballot, Commit, Frame, RollCall, Standing, ViewMember } from "../../node/core/frame.ts";
+import type { Suspicion, Ballot, Commit, Frame, Heartbeat, PeerStatus, ViewMember } from "../../node/core/frame.ts";
 import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
-import { everybody, FRAMES, positions, STANDING, WINDOW } from "./frames.ts";
+import { everybody, FRAMES, positions, PEER_STATUS, WINDOW } from "./frames.ts";
 
 describe("sizes", () => {
-  const bare = encodeFrame({ standing: STANDING }).length;
+  const bare = encodeFrame({ peerStatus: PEER_STATUS }).length;
   /** Bytes of one roll call in a frame with a standing. */
-  const rollCall = (present: Uint32Array, window: number) =>
-    encodeFrame({ standing: STANDING, rollCalls: [{ view: 41, window, excluded: positions(), present }] }).length -
-    bare;
+  const heartbeat = (present: Uint32Array, window: number) =>
+    encodeFrame({ peerStatus: PEER_STATUS, heartbeats: [{ view: 41, window, excluded: positions(), present }] })
+      .length - bare;
 
   it("a roll call of 200 agents takes 25 bytes and a few", () => {
-    assert.equal(rollCall(everybody(200), WINDOW), 25 + 6);
-    assert.equal(rollCall(everybody(200), WINDOW - 14), 25 + 6 + 2);
+    assert.equal(heartbeat(everybody(200), WINDOW), 25 + 6);
+    assert.equal(heartbeat(everybody(200), WINDOW - 14), 25 + 6 + 2);
   });
 
   it("one of 3,000 takes 375 bytes and a few", () => {
-    assert.equal(rollCall(everybody(3000), WINDOW), 375 + 8);
+    assert.equal(heartbeat(everybody(3000), WINDOW), 375 + 8);
   });
 
   it("one in which a single member of 3,000 has been heard takes a few bytes", () => {
-    assert.equal(rollCall(positions(2999), WINDOW), 8);
+    assert.equal(heartbeat(positions(2999), WINDOW), 8);
   });
 });
 
 it("rank 1, which the first release sends while a run waits for agents, is read as 0", () => {
-  const bytes = encodeFrame({ standing: { ...STANDING, rank: 1 as never } });
-  assert.equal(decodeFrame(bytes).standing?.rank, 0);
+  const bytes = encodeFrame({ peerStatus: { ...PEER_STATUS, rank: 1 as never } });
+  assert.equal(decodeFrame(bytes).peerStatus?.rank, 0);
 });
 
 describe("what is impossible about views is refused", () => {
-  const [rollCall] = FRAMES["agreement"]!.rollCalls!;
+  const [heartbeat] = FRAMES["agreement"]!.heartbeats!;
   const [ballot] = FRAMES["agreement"]!.ballots!;
-  const [accusation] = FRAMES["agreement"]!.accusations!;
+  const [suspicion] = FRAMES["agreement"]!.suspicions!;
   const { chain } = FRAMES["agreement"]!;
-  const standing = (more: object): Frame => ({ standing: { ...STANDING, ...more } as Standing });
-  const called = (more: Partial<RollCall>): Frame => ({ standing: STANDING, rollCalls: [{ ...rollCall!, ...more }] });
-  const balloted = (more: Partial<Ballot>): Frame => ({ standing: STANDING, ballots: [{ ...ballot!, ...more }] });
+  const peerStatus = (more: object): Frame => ({ peerStatus: { ...PEER_STATUS, ...more } as PeerStatus });
+  const called = (more: Partial<Heartbeat>): Frame => ({
+    peerStatus: PEER_STATUS,
+    heartbeats: [{ ...heartbeat!, ...more }],
+  });
+  const balloted = (more: Partial<Ballot>): Frame => ({ peerStatus: PEER_STATUS, ballots: [{ ...ballot!, ...more }] });
   const changed = (more: Partial<Ballot["change"]>) => balloted({ change: { ...ballot!.change, ...more } });
-  const accused = (more: object): Frame => ({ accusations: [{ ...accusation!, ...more } as Accusation] });
+  const suspected = (more: object): Frame => ({ suspicions: [{ ...suspicion!, ...more } as Suspicion] });
   const committed = (more: Partial<Commit>): Frame => ({ commits: [{ ...chain!.commits[0]!, ...more }] });
   const based = (...members: ViewMember[]): Frame => ({ chain: { commits: [], base: { ...chain!.base, members } } });
   const [first, second] = chain!.base.members as [ViewMember, ViewMember];
 
   const cases: readonly [string, Frame, RegExp][] = [
-    ["a standing in no lineage", standing({ lineage: "" }), /lineage/],
-    ["a lineage of a kilobyte", standing({ lineage: "x".repeat(1024) }), /lineage/],
-    ["a birth that is not a number", standing({ bornMs: NaN }), /bornMs/],
-    ["a birth in infinity", standing({ bornMs: Infinity }), /bornMs/],
-    ["a fourth rank", standing({ rank: 3 }), /rank/],
-    ["a view number beyond 2^53", standing({ view: 2 ** 60 }), /view/],
-    ["a frame sent in infinity", standing({ sentAtMs: Infinity }), /sentAtMs/],
-    ["a rest beyond 2^53", standing({ restsFrom: 2 ** 60 }), /restsFrom/],
-    ["a frame sent before time", standing({ sentAtMs: -1 }), /sentAtMs/],
+    ["a standing in no lineage", peerStatus({ lineage: "" }), /lineage/],
+    ["a lineage of a kilobyte", peerStatus({ lineage: "x".repeat(1024) }), /lineage/],
+    ["a birth that is not a number", peerStatus({ bornMs: NaN }), /bornMs/],
+    ["a birth in infinity", peerStatus({ bornMs: Infinity }), /bornMs/],
+    ["a fourth rank", peerStatus({ rank: 3 }), /rank/],
+    ["a view number beyond 2^53", peerStatus({ view: 2 ** 60 }), /view/],
+    ["a frame sent in infinity", peerStatus({ sentAtMs: Infinity }), /sentAtMs/],
+    ["a rest beyond 2^53", peerStatus({ idleFrom: 2 ** 60 }), /idleFrom/],
+    ["a frame sent before time", peerStatus({ sentAtMs: -1 }), /sentAtMs/],
     ["a roll call beyond all windows", called({ window: 2 ** 40 + 1 }), /window/],
     ["a roll call before all windows", called({ window: -(2 ** 40) - 1 }), /window/],
     ["a roll call of a position too many", called({ present: positions(16_384) }), /present/],
@@ -78,10 +81,10 @@ describe("what is impossible about views is refused", () => {
     ],
     ["a member reweighed to nothing", changed({ reweighed: [{ position: 2, weight: 0 }] }), /weight/],
     ["a reweighed position too many", changed({ reweighed: [{ position: 16_384, weight: 1 }] }), /position/],
-    ["an accusation of nobody", accused({ target: 16_384 }), /target/],
-    ["an accusation by nobody", accused({ accuser: 16_384 }), /accuser/],
-    ["an accusation of a fourth kind", accused({ kind: "odd" }), /kind/],
-    ["a version beyond 2^53", accused({ version: 2 ** 60 }), /version/],
+    ["an accusation of nobody", suspected({ target: 16_384 }), /target/],
+    ["an accusation by nobody", suspected({ observer: 16_384 }), /observer/],
+    ["an accusation of a fourth kind", suspected({ kind: "odd" }), /kind/],
+    ["a version beyond 2^53", suspected({ version: 2 ** 60 }), /version/],
     ["an echo that is not a number", { echo: { sentAtMs: NaN, heldMs: 0 } }, /sentAtMs/],
     ["an echo held for ever", { echo: { sentAtMs: 1, heldMs: Infinity } }, /heldMs/],
     ["a commit beyond 2^53", committed({ number: 2 ** 60 }), /number/],

@@ -1,7 +1,7 @@
 // Everything an agent exports, read when somebody asks: a scraper, or the push every few seconds.
 
 import type { Dropped } from "../../core/dropped.ts";
-import type { Seat, SwarmEvent } from "../../core/events.ts";
+import type { MemberShare, SwarmEvent } from "../../core/events.ts";
 import type { RunRecord } from "../../core/records.ts";
 import type { OpenCounts } from "../../load/base/open-count.ts";
 import type { Measured } from "../../load/recording/report.ts";
@@ -30,7 +30,7 @@ export interface MetricsSources {
   clockOffsetMs(): number;
   /** The agreed view: its number and its members with their shares. */
   viewNumber(): number;
-  seats(): readonly Seat[];
+  memberShares(): readonly MemberShare[];
   readonly self: string;
   /** Of the runs that are on. */
   measure(): readonly Measured[];
@@ -110,7 +110,7 @@ export class AgentMetrics {
   }
 
   read(): Reading[] {
-    const { seats, now } = this.#sources;
+    const { memberShares, now } = this.#sources;
     const nowMs = now();
     this.#forgetFinished(nowMs);
     const running = this.#sources.measure();
@@ -118,7 +118,7 @@ export class AgentMetrics {
     const measured = [...ended, ...running];
     for (const run of this.#details.keys())
       if (!measured.some((one) => one.assignment.run === run)) this.#details.delete(run);
-    const all = seats();
+    const all = memberShares();
     const share = all.find(({ member }) => member.id === this.#sources.self)?.share ?? 0;
     return [
       ...measured.flatMap((one) => this.#ofRun(one, all.length)),
@@ -153,13 +153,13 @@ export class AgentMetrics {
       : [{ meter: RUN_METERS.planVersion, labels: [run], value: record.control.sequence, startMs }];
   }
 
-  #ofSwarm(seats: readonly Seat[], share: number): Reading[] {
+  #ofSwarm(memberShares: readonly MemberShare[], share: number): Reading[] {
     const { version, clockOffsetMs, viewNumber, network, unmetPerSecond, dropped, framesUnheard, runsRefused } =
       this.#sources;
     const counters = network();
     const connections = this.#sources.openCounts();
     const states = new Map<string, number>();
-    for (const { member } of seats) states.set(member.state, (states.get(member.state) ?? 0) + 1);
+    for (const { member } of memberShares) states.set(member.state, (states.get(member.state) ?? 0) + 1);
     const reading = (meter: Meter, value: number, ...labels: string[]): Reading => ({
       meter,
       labels,

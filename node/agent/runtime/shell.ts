@@ -1,7 +1,7 @@
 // The shell around the swarm machine: feeds it what happens, with the time, and does what it says.
 
 import { LoadswarmError } from "../../common/errors.ts";
-import type { Answer, Effect, In, SelfDescription, SwarmEvent } from "../../core/events.ts";
+import type { Reply, Effect, In, SelfDescription, SwarmEvent } from "../../core/events.ts";
 import type { Frame } from "../../core/frame.ts";
 import { SwarmMachine } from "../../core/machine.ts";
 import type { Logger } from "../../mesh/logger.ts";
@@ -23,7 +23,7 @@ export interface ShellOptions {
 }
 
 /** setTimeout fires at once for longer delays. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 /** An input that is answered, without the token that finds its way back. */
 type Question =
@@ -34,7 +34,7 @@ type Question =
 
 /** Whoever waits for an answer. */
 interface Asked {
-  resolve(answer: Answer): void;
+  resolve(answer: Reply): void;
   reject(error: Error): void;
 }
 
@@ -84,7 +84,7 @@ export class Shell implements NetworkEvents {
   }
 
   /** An input that is answered, now or when others have answered. Rejects with UNREACHABLE if the shell is stopped before. */
-  ask(question: Question): Promise<Answer> {
+  ask(question: Question): Promise<Reply> {
     if (this.#stopped) return Promise.reject(closing());
     const token = this.#nextToken++;
     return new Promise((resolve, reject) => {
@@ -157,7 +157,7 @@ export class Shell implements NetworkEvents {
       case "answer": {
         const asked = this.#asked.get(effect.token);
         this.#asked.delete(effect.token);
-        return asked?.resolve(effect.answer);
+        return asked?.resolve(effect.reply);
       }
       case "emit":
         return this.#options.event(effect.event);
@@ -175,7 +175,7 @@ export class Shell implements NetworkEvents {
   #lookIn(waitMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#looksAtMs = this.#wakeAtMs;
-    this.#timer = setTimeout(this.#look, Math.min(Math.max(0, Math.ceil(waitMs)), LONGEST_TIMER_MS));
+    this.#timer = setTimeout(this.#look, Math.min(Math.max(0, Math.ceil(waitMs)), MAX_TIMER_MS));
   }
 
   readonly #look = (): void => {

@@ -1,6 +1,6 @@
 // Every command with its arguments and options. Parsing and help are both made from these tables.
 
-import { LARGEST_FACTOR } from "../../plan/schedule/scaling.ts";
+import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, TARGET_URL, TO } from "./common-options.ts";
 import type { CommandTable } from "./options.ts";
 import { PUSH } from "./push-options.ts";
@@ -185,7 +185,7 @@ export const TABLES = {
         type: "number",
         default: null,
         min: 0,
-        max: LARGEST_FACTOR,
+        max: MAX_FACTOR,
         value: "F",
         help: "times what the plan says: 2 is twice as much, 0 a pause",
       },

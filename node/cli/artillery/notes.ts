@@ -10,7 +10,7 @@ interface Book {
 }
 
 /** Places that are named beside a message; there may be one for each request. */
-const MOST_PLACES = 3;
+const MAX_PLACES = 3;
 
 export class Notes {
   readonly #at: string;
@@ -53,8 +53,8 @@ export class Notes {
   all(): string[] {
     const { places, environment } = this.#book;
     const lines = Array.from(places, ([message, all]) => {
-      const more = all.length > MOST_PLACES ? ` and ${all.length - MOST_PLACES} more` : "";
-      return `${all.slice(0, MOST_PLACES).join(", ")}${more}: ${message}`;
+      const more = all.length > MAX_PLACES ? ` and ${all.length - MAX_PLACES} more` : "";
+      return `${all.slice(0, MAX_PLACES).join(", ")}${more}: ${message}`;
     });
     const names = Array.from(environment, (name) => `$${name}`).join(" ");
     return names === ""

@@ -7,7 +7,7 @@ const NAME = /^[A-Za-z_]\w*$/;
 const ENVIRONMENT = /^\$(?:processEnvironment|env)\.([A-Za-z_]\w*)$/;
 const RANDOM_NUMBER = /^\$randomNumber\(\s*(-?\d+)\s*,\s*(-?\d+)\s*\)$/;
 /** A column has so many rows at most. */
-const LONGEST_RANGE = 1000;
+const MAX_RANGE = 1000;
 
 /** Text with its references replaced; those that mean nothing in a plan are noted and stay, so that `validate` finds them. */
 export function template(text: string, notes: Notes): string {
@@ -35,7 +35,7 @@ function referenceOf(inside: string, notes: Notes): string | null {
   const range = RANDOM_NUMBER.exec(inside);
   if (range === null) return null;
   const [first, last] = [Number(range[1]), Number(range[2])];
-  if (last >= first && last - first < LONGEST_RANGE) return `{{ ${notes.range(first, last)} }}`;
+  if (last >= first && last - first < MAX_RANGE) return `{{ ${notes.range(first, last)} }}`;
   notes.add(`${inside} is any whole number, not one of that range`);
   return "{{ randomInt }}";
 }

@@ -55,7 +55,7 @@ const HEADROOM = 0.7;
 /** Fewer cannot tell a dead agent from a cut network. */
 const FEWEST_AGENTS = 3;
 /** Largest swarm that was simulated. */
-const MOST_AGENTS = 3000;
+const MAX_AGENTS = 3000;
 /** Linux keeps the port of a closed connection for 60 s, and its conntrack entry for 120 s. */
 const TIME_WAIT_S = 60;
 const CONNTRACK_TIME_WAIT_S = 120;
@@ -155,6 +155,6 @@ function limitsOf(demand: Demand, machines: Machines, workers: number, agents: n
       nodeGbps * 1000,
       "computed: --exchange-bytes",
     ),
-    limit(MEMBERS, agents, MOST_AGENTS, "simulated"),
+    limit(MEMBERS, agents, MAX_AGENTS, "simulated"),
   ];
 }

@@ -91,7 +91,7 @@ export async function call(
 ): Promise<Record<string, unknown>> {
   let status: number;
   let text: string;
-  const patience = isGathered
+  const liveness = isGathered
     ? whileAlive(base, TIMEOUT_MS)
     : { signal: AbortSignal.timeout(TIMEOUT_MS), end: () => undefined };
   try {
@@ -100,14 +100,14 @@ export async function call(
       ...(headers === undefined ? {} : { headers }),
       ...(body === undefined ? {} : { body }),
       redirect: "error",
-      signal: patience.signal,
+      signal: liveness.signal,
     });
     status = response.status;
     text = await boundedText(response);
   } catch (error) {
     throw unreachable(base, reasonOf(error), error);
   } finally {
-    patience.end();
+    liveness.end();
   }
   const answer = parseObject(text);
   if (status >= 200 && status < 300 && answer !== null) return answer;

@@ -2,7 +2,7 @@
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { type Change, compare, LEAST_INTERVALS } from "../../summary/comparison.ts";
+import { type Change, compare, MIN_INTERVALS } from "../../summary/comparison.ts";
 import { duration, printable, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/text.ts";
 import { summaryOf } from "../client/summary-source.ts";
@@ -37,8 +37,8 @@ function assertComparable({ run, requests, series }: Summary, isJudged: boolean)
       `run ${run} has no requests to compare`,
       "See what it came to: loadswarm report RUN|FILE",
     );
-  if (!isJudged || series.length >= LEAST_INTERVALS) return;
-  const hint = `Let it last ${LEAST_INTERVALS} s at least, or leave out --max-worse.`;
+  if (!isJudged || series.length >= MIN_INTERVALS) return;
+  const hint = `Let it last ${MIN_INTERVALS} s at least, or leave out --max-worse.`;
   throw new LoadswarmError("USAGE", `run ${run} is too short to tell a change from chance`, hint);
 }
 

@@ -137,7 +137,7 @@ async function settled(agent: AgentProcess, run: string): Promise<Summary> {
 /** Says what held and what did not, and returns the exit code. */
 function judge(summary: Summary, stats: TargetStats, hits: readonly number[], say: (line: string) => void): number {
   const problems: string[] = [];
-  const busy = { late: summary.iterations.dropped.late ?? 0, mostLate: demo.MOST_LATE };
+  const busy = { late: summary.iterations.dropped.late ?? 0, mostLate: demo.MAX_LATE };
   const spans = judgeSpans(hits, demo.RATE_PER_SECOND, demo.demoSpans(hits.length), demo.TOLERANCE, busy);
   for (const { name, rate, held, tooBusyFor } of spans) {
     const remark = tooBusyFor === 0 ? "" : `; this machine was too busy for the other ${tooBusyFor}, dropped as late`;

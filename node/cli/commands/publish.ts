@@ -9,7 +9,7 @@ import { follower } from "../client/follow.ts";
 import { permitFor, readKeyFile } from "../client/permit.ts";
 import { swarmSource, watchingClient } from "../client/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
-import { FaultsError } from "../plan-error.ts";
+import { PlanError } from "../plan-error.ts";
 import { type LoadedPlan, loadPlan } from "../plan-loading/plan-file.ts";
 
 /** What arrives in a header as it was written: HTTP cuts spaces off at the ends, and clients differ beyond ASCII. */
@@ -76,7 +76,7 @@ async function publish(
     });
     if (typeof answer["run"] === "string") return answer as unknown as PublishResponse;
   } catch (error) {
-    if (error instanceof RefusedError && error.faults.length > 0) throw new FaultsError(file, error.faults, error);
+    if (error instanceof RefusedError && error.faults.length > 0) throw new PlanError(file, error.faults, error);
     throw error;
   }
   throw new LoadswarmError(

@@ -5,7 +5,7 @@ import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import type { Invocation } from "../invocation.ts";
 
-const PROMISE_BROKEN = EXIT.internal;
+const GUARANTEE_VIOLATED = EXIT.internal;
 
 export async function command({ values, io }: Invocation<"sim">): Promise<number> {
   // Loaded here, for no other command needs it.
@@ -18,7 +18,7 @@ export async function command({ values, io }: Invocation<"sim">): Promise<number
   const simulation = simulate({ scenario: values.scenario, agents: values.agents, seed: values.seed, without });
   io.stdout.write(values.json ? `${JSON.stringify(simulation.json)}\n` : simulation.text);
   if (values.html !== null) writePage(values.html, simulation.page());
-  return simulation.held ? EXIT.pass : PROMISE_BROKEN;
+  return simulation.held ? EXIT.pass : GUARANTEE_VIOLATED;
 }
 
 function faultNumber(text: string): number {

@@ -3,7 +3,7 @@
 import { EXIT } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
 import { describePlan, descriptionText } from "../output/describe-plan.ts";
-import { FaultsError } from "../plan-error.ts";
+import { PlanError } from "../plan-error.ts";
 import { loadPlan } from "../plan-loading/plan-file.ts";
 
 export async function command({ values, positionals, io }: Invocation<"validate">): Promise<number> {
@@ -14,7 +14,7 @@ export async function command({ values, positionals, io }: Invocation<"validate"
     io.stdout.write(values.json ? `${json}\n` : descriptionText(file, description));
     return EXIT.pass;
   } catch (error) {
-    if (!(values.json && error instanceof FaultsError)) throw error;
+    if (!(values.json && error instanceof PlanError)) throw error;
     io.stdout.write(`${JSON.stringify({ ok: false, faults: error.faults })}\n`);
     return error.exitCode;
   }

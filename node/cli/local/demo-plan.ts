@@ -17,7 +17,7 @@ const JOINED_AT_S = 17;
 export const TOLERANCE = 0.03;
 
 /** And how far below, where that many arrivals were dropped because the machine had no time for them, and counted as that. */
-export const MOST_LATE = 0.1;
+export const MAX_LATE = 0.1;
 
 export function demoPlan(target: string): string {
   return JSON.stringify({

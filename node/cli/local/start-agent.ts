@@ -4,7 +4,7 @@ import type { AgentConfig } from "../../agent/config/config.ts";
 import type { Logger } from "../../agent/log.ts";
 import type { PlanAtStart } from "../../agent/publish-at-start.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { FaultsError } from "../plan-error.ts";
+import { PlanError } from "../plan-error.ts";
 
 export interface RunningAgent {
   readonly member: string;
@@ -36,7 +36,7 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
     listen: agent.addresses.map(hostPort).find((each) => each !== null) ?? null,
     async publish(text, file) {
       const published = await agent.publish(text, null);
-      if (!published.ok) throw new FaultsError(file, published.faults);
+      if (!published.ok) throw new PlanError(file, published.faults);
       return published.run.spec.id;
     },
     publishAtStart: async (plan, signal) => {

@@ -10,7 +10,7 @@ import { csvReferences, withTables } from "../../plan/schema/data.ts";
 import { methodsCalled, protoPaths, withProtos } from "../../plan/schema/protos.ts";
 import { readYaml } from "../../plan/syntax/source.ts";
 import type { DataTable, Fault, Plan } from "../../plan/types.ts";
-import { FaultsError } from "../plan-error.ts";
+import { PlanError } from "../plan-error.ts";
 import { readBounded } from "./bounded-file.ts";
 import { parseCsv } from "./csv.ts";
 import { descriptorOf } from "./proto-descriptor.ts";
@@ -44,7 +44,7 @@ export function loadPlan(file: string, defaultTarget: string | null): LoadedPlan
     throw tooLarge(`${file} with the files it names has ${sizeBytes} bytes, more than ${LIMITS.textBytes}`);
   }
   const parsed = parsePlan(document);
-  if (!parsed.ok) throw new FaultsError(file, placedIn(text, parsed.faults));
+  if (!parsed.ok) throw new PlanError(file, placedIn(text, parsed.faults));
   return parsed;
 }
 
@@ -87,7 +87,7 @@ export function parseOrThrow(text: string, file: string, defaultTarget: string |
   // LOADSWARM_TARGET_URL may have a path, for POST /tests; a plan's target has none. Credentials stay, to be refused there.
   const target = defaultTarget === null ? null : (URL.parse("/", defaultTarget)?.href ?? defaultTarget);
   const parsed = parsePlan(text, target === null ? {} : { defaultTarget: target });
-  if (!parsed.ok) throw new FaultsError(file, parsed.faults);
+  if (!parsed.ok) throw new PlanError(file, parsed.faults);
   return parsed;
 }
 

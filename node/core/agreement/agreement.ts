@@ -3,43 +3,43 @@
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
-import type { Accusation, Commit, Frame, Lineage, ViewChange } from "../frame.ts";
+import type { Suspicion, Commit, Frame, Lineage, ViewChange } from "../frame.ts";
 import { MUTE_WINDOWS, windowOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
-import { count, has, isEmpty, NOBODY } from "../view/bitset.ts";
+import { count, has, isEmpty, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
 import type { Adopted, AgreedView } from "../view/view.ts";
 import { Ballots } from "./consensus/ballots.ts";
-import { isAcceptable, type Wishes } from "./consensus/candidate.ts";
+import { isAcceptable, type ViewRequests } from "./consensus/candidate.ts";
 import { Proposer } from "./consensus/proposer.ts";
-import { OwnWord, Watching } from "./failure-detector/failure-detector.ts";
-import { Accusations } from "./failure-detector/suspicions.ts";
+import { LocalSuspicions, FailureDetector } from "./failure-detector/failure-detector.ts";
+import { Suspicions } from "./failure-detector/suspicions.ts";
 import { Acks } from "./lease/acks.ts";
-import { Growth } from "./lease/handoff-barrier.ts";
-import { Opinion } from "./lease/heartbeat-debounce.ts";
-import { RollCalls } from "./lease/heartbeats.ts";
-import { Rhythm, slackOf } from "./lease/idle-mode.ts";
+import { HandoffBarrier } from "./lease/handoff-barrier.ts";
+import { HeartbeatDebounce } from "./lease/heartbeat-debounce.ts";
+import { Heartbeats } from "./lease/heartbeats.ts";
+import { IdleMode, slackOf } from "./lease/idle-mode.ts";
 import { Lease } from "./lease/lease.ts";
-import { Attendance } from "./lease/liveness.ts";
+import { Liveness } from "./lease/liveness.ts";
 import { Timeline } from "./lease/timeline.ts";
 
 export class Agreement {
   readonly lineage: Lineage;
-  readonly rhythm: Rhythm;
+  readonly idleMode: IdleMode;
   readonly chain: Chain;
   readonly #self: MemberId;
-  readonly #wishes: Wishes;
+  readonly #wishes: ViewRequests;
   readonly #acks: Acks;
   readonly #dropped: Dropped;
-  readonly #rollCalls: RollCalls;
-  readonly #accusations: Accusations;
+  readonly #heartbeats: Heartbeats;
+  readonly #suspicions: Suspicions;
   readonly #lease = new Lease();
-  readonly #attendance: Attendance;
+  readonly #liveness: Liveness;
   readonly #timeline: Timeline;
-  readonly #growth: Growth;
-  readonly #watching: Watching;
-  readonly #ownWord: OwnWord;
-  readonly #opinion = new Opinion();
+  readonly #handoffBarrier: HandoffBarrier;
+  readonly #failureDetector: FailureDetector;
+  readonly #localSuspicions: LocalSuspicions;
+  readonly #heartbeatDebounce = new HeartbeatDebounce();
   readonly #proposer: Proposer;
   #ballots: Ballots;
   #commits: Commit[] = [];
@@ -58,27 +58,27 @@ export class Agreement {
     self: MemberId,
     lineage: Lineage,
     chain: Chain,
-    wishes: Wishes,
+    wishes: ViewRequests,
     nowMs: number,
     dropped = nothingDropped(),
   ) {
     this.lineage = lineage;
-    this.rhythm = new Rhythm(nowMs);
+    this.idleMode = new IdleMode(nowMs);
     this.#self = self;
     this.#wishes = wishes;
     this.chain = chain;
     this.#dropped = dropped;
-    this.#rollCalls = new RollCalls(dropped);
+    this.#heartbeats = new Heartbeats(dropped);
     this.#acks = new Acks(chain);
-    this.#attendance = new Attendance(chain, this.#rollCalls, this.#acks, this.#lease);
-    this.#accusations = new Accusations(chain);
+    this.#liveness = new Liveness(chain, this.#heartbeats, this.#acks, this.#lease);
+    this.#suspicions = new Suspicions(chain);
     this.#timeline = new Timeline(self);
-    this.#growth = new Growth(self, chain, this.#acks, this.#rollCalls, this.#accusations);
-    this.#watching = new Watching(nowMs);
+    this.#handoffBarrier = new HandoffBarrier(self, chain, this.#acks, this.#heartbeats, this.#suspicions);
+    this.#failureDetector = new FailureDetector(nowMs);
     this.#proposer = new Proposer(wishes);
     this.#position = chain.current.positionOf(self);
     this.#hearsSinceWindow = windowOf(nowMs);
-    this.#ownWord = new OwnWord(self, chain, nowMs);
+    this.#localSuspicions = new LocalSuspicions(self, chain, nowMs);
     this.#ballots = new Ballots(chain.current, this.#position, dropped);
     this.#watchNeighbours(nowMs);
   }
@@ -93,13 +93,13 @@ export class Agreement {
 
   /** Something else than quiet is spoken of. */
   isUnquiet(nowMs: number): boolean {
-    const hasNews = this.#commits.length > 0 || this.#ballots.hasNews() || this.#accusations.hasNews();
-    return hasNews || this.#lease.isInTrouble(windowOf(nowMs)) || this.rhythm.isWaking(nowMs);
+    const hasNews = this.#commits.length > 0 || this.#ballots.hasNews() || this.#suspicions.hasNews();
+    return hasNews || this.#lease.isInTrouble(windowOf(nowMs)) || this.idleMode.isWaking(nowMs);
   }
 
   /** Something goes on for which nobody may rest. */
   disturb(nowMs: number): void {
-    if (this.rhythm.disturb(nowMs)) this.#wake(nowMs);
+    if (this.idleMode.disturb(nowMs)) this.#wake(nowMs);
   }
 
   /** True while it sees a majority that does not exclude it: what it decides, no other part of the swarm decides too. */
@@ -109,7 +109,7 @@ export class Agreement {
 
   /** The same for those who offer none: at rest roll calls come seldom, and from afar only after some of them. */
   seesMajority(nowMs: number): boolean {
-    return this.hasLease(nowMs) || (this.rhythm.isResting(nowMs) && this.hearsMajority(nowMs));
+    return this.hasLease(nowMs) || (this.idleMode.isResting(nowMs) && this.hearsMajority(nowMs));
   }
 
   /** Whether the members have one, be this agent among them or not. */
@@ -121,7 +121,7 @@ export class Agreement {
   leaseUntilMs(nowMs: number): number {
     if (!this.isMember() && this.widthAt(nowMs) === 0) return Number.NEGATIVE_INFINITY;
     if (this.isMember() && this.view.size === 1) return Number.POSITIVE_INFINITY;
-    return this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#watching.uneasyFromMs());
+    return this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#failureDetector.uneasyFromMs());
   }
 
   /** Width of this agent's stripe at an instant. */
@@ -140,21 +140,21 @@ export class Agreement {
 
   isExcluded(id: MemberId): boolean {
     const position = this.view.positionOf(id);
-    return position >= 0 && has(this.#accusations.excluded(), position);
+    return position >= 0 && has(this.#suspicions.excluded(), position);
   }
 
   /** Those it watches and has not heard for too long, accused or not. */
   unheard(nowMs: number): MemberId[] {
-    return this.#watching.unheard(nowMs);
+    return this.#failureDetector.unheard(nowMs);
   }
 
   // --- what happens ---
 
-  /** Any frame of this lineage came from a peer; `restsFrom` as in its Standing. */
-  heard(peer: MemberId, nowMs: number, restsFrom: number): void {
-    if (this.rhythm.hear(restsFrom, nowMs)) this.#wake(nowMs);
-    this.#watching.heard(peer, nowMs, slackOf(restsFrom, nowMs));
-    this.#takeAccusation(this.#ownWord.withdraw(peer), nowMs);
+  /** Any frame of this lineage came from a peer; `idleFrom` as in its Standing. */
+  heard(peer: MemberId, nowMs: number, idleFrom: number): void {
+    if (this.idleMode.hear(idleFrom, nowMs)) this.#wake(nowMs);
+    this.#failureDetector.heard(peer, nowMs, slackOf(idleFrom, nowMs));
+    this.#takeSuspicion(this.#localSuspicions.withdraw(peer), nowMs);
   }
 
   /** Its link closed, without goodbye. */
@@ -164,7 +164,7 @@ export class Agreement {
 
   /** There is no link to it, and dialling it was refused. */
   refused(peer: MemberId, nowMs: number): void {
-    if (this.#watching.refused(peer)) this.#takeAccusation(this.#ownWord.accuse(peer, "closed"), nowMs);
+    if (this.#failureDetector.refused(peer)) this.#takeSuspicion(this.#localSuspicions.suspect(peer, "closed"), nowMs);
   }
 
   /** Takes in what another agent of the lineage says. */
@@ -175,11 +175,11 @@ export class Agreement {
       const view = this.chain.at(number);
       if (view !== undefined && this.#acks.note(view, members, Math.min(window, byWindow))) this.#isStale = true;
     }
-    if (this.#attendance.take(frame.rollCalls ?? NOTHING, window, this.#position)) this.#isStale = true;
+    if (this.#liveness.take(frame.heartbeats ?? NOTHING, window, this.#position)) this.#isStale = true;
     for (const ballot of frame.ballots ?? NOTHING) {
       if (ballot.view === this.view.number && this.#ballots.merge(ballot, window)) this.#isStale = true;
     }
-    for (const accusation of frame.accusations ?? NOTHING) this.#takeAccusation(accusation, nowMs);
+    for (const suspicion of frame.suspicions ?? NOTHING) this.#takeSuspicion(suspicion, nowMs);
   }
 
   /** What an agent says of itself has changed: it wants to come in, or leaves, or carries another weight. */
@@ -201,23 +201,25 @@ export class Agreement {
   turn(dueMs: number, nowMs: number, roundTripMs = 0, decides = true): boolean {
     if (!(this.#isStale && decides) && nowMs < this.#nextTurnMs) return false;
     const window = windowOf(nowMs);
-    if (this.#watching.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#watching.uneasyFromMs())
+    if (this.#failureDetector.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#failureDetector.uneasyFromMs())
       this.#lease.trouble(window);
-    for (const id of this.#watching.silent(nowMs, this.#lease.majorityWindow >= window - 1))
-      this.#takeAccusation(this.#ownWord.accuse(id, "silent"), nowMs);
-    if (this.#accusations.refute(() => this.#attendance.answering(window))) this.#proposer.review();
+    for (const id of this.#failureDetector.silent(nowMs, this.#lease.majorityWindow >= window - 1))
+      this.#takeSuspicion(this.#localSuspicions.suspect(id, "silent"), nowMs);
+    if (this.#suspicions.refute(() => this.#liveness.answering(window))) this.#proposer.review();
     if (this.#isDisturbed(window, nowMs)) this.disturb(nowMs);
     if (window > this.#window) this.#beginWindow(window);
-    if (nowMs >= this.#opinion.dueMs()) this.#answerRollCall();
+    if (nowMs >= this.#heartbeatDebounce.dueMs()) this.#answerHeartbeat();
     this.#isStale = false;
     this.#decide(window, nowMs);
     // For the next window, at whose start shares may grow.
-    this.#growth.observe(window + 1, nowMs);
-    const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) => this.#growth.isAllowed(view, at));
+    this.#handoffBarrier.observe(window + 1, nowMs);
+    const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) =>
+      this.#handoffBarrier.isAllowed(view, at),
+    );
     this.#nextTurnMs = Math.min(
-      this.#opinion.dueMs(),
-      this.rhythm.nextBeatMs(nowMs),
-      this.#watching.nextMs(nowMs),
+      this.#heartbeatDebounce.dueMs(),
+      this.idleMode.nextBeatMs(nowMs),
+      this.#failureDetector.nextMs(nowMs),
       this.#proposer.nextMs(nowMs),
       this.#timeline.nextMs(nowMs),
     );
@@ -232,7 +234,7 @@ export class Agreement {
 
   hasNews(): boolean {
     return (
-      this.#commits.length > 0 || this.#rollCalls.hasNews() || this.#ballots.hasNews() || this.#accusations.hasNews()
+      this.#commits.length > 0 || this.#heartbeats.hasNews() || this.#ballots.hasNews() || this.#suspicions.hasNews()
     );
   }
 
@@ -247,25 +249,25 @@ export class Agreement {
     this.#commits = [];
     return parts({
       commits,
-      rollCalls: this.#rollCalls.takeNews(),
+      heartbeats: this.#heartbeats.takeNews(),
       ballots: this.#ballots.takeNews(),
-      accusations: this.#accusations.takeNews(),
+      suspicions: this.#suspicions.takeNews(),
     });
   }
 
   /** Complete state, for those who know nothing. */
   state(): Frame {
-    const agreed = { rollCalls: this.#rollCalls.all(), adoptions: this.#acks.all() };
+    const agreed = { heartbeats: this.#heartbeats.all(), adoptions: this.#acks.all() };
     return {
       chain: this.chain.data(),
-      ...parts({ ...agreed, ballots: this.#ballots.all(), accusations: this.#accusations.all() }),
+      ...parts({ ...agreed, ballots: this.#ballots.all(), suspicions: this.#suspicions.all() }),
     };
   }
 
   /** What is not decided yet, for a neighbour that may have missed some of it; empty in quiet times. */
   undecided(nowMs: number): Frame {
-    const open = parts({ ballots: this.#ballots.all(), accusations: this.#accusations.open(nowMs) });
-    return Object.keys(open).length === 0 ? open : { ...open, rollCalls: this.#rollCalls.all() };
+    const open = parts({ ballots: this.#ballots.all(), suspicions: this.#suspicions.open(nowMs) });
+    return Object.keys(open).length === 0 ? open : { ...open, heartbeats: this.#heartbeats.all() };
   }
 
   /** Views adopted since the last call. */
@@ -278,14 +280,14 @@ export class Agreement {
   #beginWindow(window: number): void {
     this.#window = window;
     this.#proposer.review();
-    this.#rollCalls.forgetBefore(window);
+    this.#heartbeats.forgetBefore(window);
     this.#lookWhoIsThere();
-    this.#opinion.isAsked(this.rhythm.isBeat(window) ? window : null);
+    this.#heartbeatDebounce.isAsked(this.idleMode.isBeat(window) ? window : null);
   }
 
   /** What happened while it rested is not known yet: roll calls begin anew. */
   #wake(nowMs: number): void {
-    this.#watching.wake(nowMs);
+    this.#failureDetector.wake(nowMs);
     this.#window = Number.NEGATIVE_INFINITY;
     this.#nextTurnMs = Number.NEGATIVE_INFINITY;
   }
@@ -293,40 +295,38 @@ export class Agreement {
   /** Something is undecided, or looks amiss. */
   #isDisturbed(window: number, nowMs: number): boolean {
     if (!this.isMember() || !this.#proposer.isContent() || this.#timeline.at(nowMs) !== this.view) return true;
-    return (
-      this.#lease.isInTrouble(window) || !isEmpty(this.#accusations.excluded()) || !this.#lease.isFairlyNew(window)
-    );
+    return this.#lease.isInTrouble(window) || !isEmpty(this.#suspicions.excluded()) || !this.#lease.isFairlyNew(window);
   }
 
   /** Nobody can tell at rest, nor soon after all have been woken or this agent has come. */
   #lookWhoIsThere(): void {
     const window = this.#window;
-    if (window >= this.rhythm.restsFrom) return this.#accusations.presence(null, NOBODY);
-    const sinceWindow = Math.max(this.#hearsSinceWindow, this.rhythm.wokenWindow);
-    const present = this.#attendance.presentOfLate(window, sinceWindow);
+    if (window >= this.idleMode.idleFrom) return this.#suspicions.presence(null, EMPTY_BITSET);
+    const sinceWindow = Math.max(this.#hearsSinceWindow, this.idleMode.wokenWindow);
+    const present = this.#liveness.presentOfLate(window, sinceWindow);
     const mute =
-      present !== null && count(present) === this.view.size ? NOBODY : this.#attendance.mute(window, sinceWindow);
-    this.#accusations.presence(present, mute, window >= this.view.fromWindow + MUTE_WINDOWS);
+      present !== null && count(present) === this.view.size ? EMPTY_BITSET : this.#liveness.mute(window, sinceWindow);
+    this.#suspicions.presence(present, mute, window >= this.view.fromWindow + MUTE_WINDOWS);
   }
 
-  #answerRollCall(): void {
-    this.#opinion.isAsked(null);
+  #answerHeartbeat(): void {
+    this.#heartbeatDebounce.isAsked(null);
     if (this.#position < 0 || this.#ballots.isBound(this.#window)) return;
-    if (this.#attendance.answer(this.#window, this.#accusations.excluded(), this.#position)) this.#isStale = true;
+    if (this.#liveness.answer(this.#window, this.#suspicions.excluded(), this.#position)) this.#isStale = true;
   }
 
-  #takeAccusation(accusation: Accusation | null, nowMs: number): void {
-    if (accusation === null || !this.#accusations.take(accusation, nowMs)) return;
-    if (accusation.kind === "closed") this.#lease.trouble(windowOf(nowMs));
-    this.#opinion.mayChange(nowMs);
+  #takeSuspicion(suspicion: Suspicion | null, nowMs: number): void {
+    if (suspicion === null || !this.#suspicions.take(suspicion, nowMs)) return;
+    if (suspicion.kind === "closed") this.#lease.trouble(windowOf(nowMs));
+    this.#heartbeatDebounce.mayChange(nowMs);
     this.#proposer.review();
     this.#isStale = true;
   }
 
   #decide(window: number, nowMs: number): void {
     for (;;) {
-      const mayPass = (change: ViewChange) => isAcceptable(change, this.view, this.#accusations, this.#wishes);
-      const excluded = this.#accusations.excluded();
+      const mayPass = (change: ViewChange) => isAcceptable(change, this.view, this.#suspicions, this.#wishes);
+      const excluded = this.#suspicions.excluded();
       const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs);
       this.#ballots.vote(wanted, window, mayPass, excluded, mayOpen);
       this.#ballots.lock(window);
@@ -346,21 +346,21 @@ export class Agreement {
     if (!wasMember) this.#hearsSinceWindow = windowOf(nowMs);
     this.#ballots = new Ballots(view, this.#position, this.#dropped);
     this.#acks.prune();
-    this.#accusations.viewChanged();
+    this.#suspicions.viewChanged();
     this.#lookWhoIsThere();
     this.#watchNeighbours(nowMs);
-    for (const { id } of commit.change.added) this.#watching.absolve(id, nowMs);
+    for (const { id } of commit.change.added) this.#failureDetector.absolve(id, nowMs);
     this.wishesChanged();
     // Shares may have to shrink at once.
     this.#nextTurnMs = Number.NEGATIVE_INFINITY;
     // In the window of a turn that is over this view was not adopted yet; the next turn answers.
-    if (this.#window === windowOf(nowMs)) this.#answerRollCall();
+    if (this.#window === windowOf(nowMs)) this.#answerHeartbeat();
     return true;
   }
 
   #watchNeighbours(nowMs: number): void {
     const watched = this.#position < 0 ? [] : this.view.neighboursOf(this.#position);
-    this.#watching.watch(
+    this.#failureDetector.watch(
       watched.map((one) => this.view.members[one]!.id),
       nowMs,
     );
@@ -371,14 +371,14 @@ export class Agreement {
 export const NOTHING: readonly never[] = [];
 
 /** Without the lists that are empty. */
-export function parts(lists: Pick<Frame, "commits" | "rollCalls" | "adoptions" | "ballots" | "accusations">): Frame {
-  const { commits, rollCalls, adoptions, ballots, accusations } = lists;
+export function parts(lists: Pick<Frame, "commits" | "heartbeats" | "adoptions" | "ballots" | "suspicions">): Frame {
+  const { commits, heartbeats, adoptions, ballots, suspicions } = lists;
   const frame: { -readonly [K in keyof typeof lists]: (typeof lists)[K] } = {};
   if (isSome(commits)) frame.commits = commits;
-  if (isSome(rollCalls)) frame.rollCalls = rollCalls;
+  if (isSome(heartbeats)) frame.heartbeats = heartbeats;
   if (isSome(adoptions)) frame.adoptions = adoptions;
   if (isSome(ballots)) frame.ballots = ballots;
-  if (isSome(accusations)) frame.accusations = accusations;
+  if (isSome(suspicions)) frame.suspicions = suspicions;
   return frame;
 }
 

@@ -11,7 +11,7 @@ import type { Runs } from "../runs/runs.ts";
 import type { Summary } from "../summary-type.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 
-export class Judging {
+export class AbortMonitor {
   readonly #self: MemberId;
   readonly #runs: Runs;
   readonly #membership: Membership;

@@ -9,17 +9,17 @@ import type { MemberId, RunRecord } from "../records.ts";
 import { inBatches } from "../runs/batches.ts";
 import { endAtMs, isActive, isEnding, stoppedByNow, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
-import type { Leaving } from "./graceful-leave.ts";
+import type { GracefulLeave } from "./graceful-leave.ts";
 
 export class Work {
   readonly #out: Outbox;
   readonly #runs: Runs;
   readonly #membership: Membership;
-  readonly #leaving: Leaving;
+  readonly #leaving: GracefulLeave;
   /** What was told last, by the agent's own clock. */
   #leaseMs = Number.NEGATIVE_INFINITY;
 
-  constructor(out: Outbox, runs: Runs, membership: Membership, leaving: Leaving) {
+  constructor(out: Outbox, runs: Runs, membership: Membership, leaving: GracefulLeave) {
     this.#out = out;
     this.#runs = runs;
     this.#membership = membership;
@@ -90,8 +90,8 @@ export class Work {
 
   /** Tells the load threads how long they may offer it, where that has changed: not before I know the time well enough. */
   renewLease(time: TimeSync, nowMs: number): void {
-    const { agreement, isKnocking } = this.#membership;
-    const knowsTime = isKnocking && !time.isCatchingUp(time.localMs(nowMs));
+    const { agreement, hasRequestedJoin } = this.#membership;
+    const knowsTime = hasRequestedJoin && !time.isCatchingUp(time.localMs(nowMs));
     const until = knowsTime
       ? Math.max(agreement.leaseUntilMs(nowMs), this.#leaving.drainsUntilMs(nowMs))
       : Number.NEGATIVE_INFINITY;

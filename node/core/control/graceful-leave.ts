@@ -9,7 +9,7 @@ import type { Runs } from "../runs/runs.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-export class Leaving {
+export class GracefulLeave {
   readonly #membership: Membership;
   readonly #runs: Runs;
   readonly #results: Results;

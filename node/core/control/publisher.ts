@@ -1,9 +1,9 @@
 // How a run comes to be, gets its start, has its rate changed, and is stopped.
 
 import { durationMs } from "../../plan/schedule/duration.ts";
-import { MOST_FACTORS } from "../../plan/schedule/scaling.ts";
+import { MAX_FACTORS } from "../../plan/schedule/scaling.ts";
 import type { Plan } from "../../plan/types.ts";
-import type { Answer, In } from "../events.ts";
+import type { Reply, In } from "../events.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LineageId, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
@@ -11,7 +11,7 @@ import { endAtMs, firstControl, isActive, notAfterOf, withdrawn } from "../runs/
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom } from "../runs/scale-factors.ts";
 
-export class Publishing {
+export class Publisher {
   readonly #self: MemberId;
   readonly #startLeadMs: number;
   readonly #runs: Runs;
@@ -32,7 +32,7 @@ export class Publishing {
     input: Extract<In, { kind: "publish" }>,
     nowMs: number,
     stays: boolean,
-  ): Extract<Answer, { kind: "published" | "tooManyRuns" | "keySpent" }> {
+  ): Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" }> {
     const { plan, document, planHash, keyHash, permit } = input;
     const startAtMs = nowMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
     const id = this.#runs.idFor(plan.name, planHash, keyHash, nowMs);
@@ -81,7 +81,7 @@ export class Publishing {
     which: RunId,
     factor: number,
     nowMs: number,
-  ): Extract<Answer, { kind: "scaled" | "notScaled" | "cutOff" | "unknownRun" }> {
+  ): Extract<Reply, { kind: "scaled" | "notScaled" | "cutOff" | "unknownRun" }> {
     const run = this.#runs.get(which);
     if (run === undefined || !this.#runs.isOurs(run)) return { kind: "unknownRun" };
     const { scaling, startAtMs } = run.control;
@@ -98,7 +98,7 @@ export class Publishing {
       factor,
       sinceMs(nowMs + this.#startLeadMs / 4),
     );
-    if (factors.length > MOST_FACTORS) return { kind: "notScaled", because: "tooOften" };
+    if (factors.length > MAX_FACTORS) return { kind: "notScaled", because: "tooOften" };
     const orderedAtMs = Math.max(nowMs, (scaling?.orderedAtMs ?? 0) + 1);
     return { kind: "scaled", run: this.#amend(run, { scaling: { orderedAtMs, factors } }, nowMs), fromMs };
   }

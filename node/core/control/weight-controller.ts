@@ -15,7 +15,7 @@ import type { Runs } from "../runs/runs.ts";
 import { factorNow } from "../runs/scale-factors.ts";
 import { Capacity } from "./capacity.ts";
 
-export class Weighing {
+export class WeightController {
   readonly #self: MemberId;
   readonly #membership: Membership;
   readonly #runs: Runs;

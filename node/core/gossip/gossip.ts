@@ -1,6 +1,6 @@
 // What goes over the links: news in batches, where everybody stands, and complete state for those who have missed something.
 
-import type { Frame, Standing } from "../frame.ts";
+import type { Frame, PeerStatus } from "../frame.ts";
 import {
   APART_KEPT,
   FLUSH_LATE_FACTOR,
@@ -21,8 +21,8 @@ import { LONG_AGO, newPeer, type Peer } from "./peer.ts";
 import type { TimeSync } from "./time-sync.ts";
 
 /** What `Gossip` has to know of the rest of the machine. */
-export interface Surroundings {
-  rank(): Standing["rank"];
+export interface Deps {
+  rank(): PeerStatus["rank"];
   /** These are the digests of all known runs and of the runs of this lineage. */
   runsDigest(): number;
   lineageRunsDigest(): number;
@@ -35,7 +35,7 @@ export class Gossip {
   readonly #out: Outbox;
   readonly #membership: Membership;
   readonly #time: TimeSync;
-  readonly #surroundings: Surroundings;
+  readonly #deps: Deps;
   readonly #peers = new Map<MemberId, Peer>();
   #flushedMs = LONG_AGO;
   #flushAtMs = Number.POSITIVE_INFINITY;
@@ -56,31 +56,31 @@ export class Gossip {
   readonly #apart = new Map<LineageId, number>();
   #askedApartMs = LONG_AGO;
 
-  constructor(out: Outbox, membership: Membership, time: TimeSync, surroundings: Surroundings) {
+  constructor(out: Outbox, membership: Membership, time: TimeSync, deps: Deps) {
     this.#out = out;
     this.#membership = membership;
     this.#time = time;
-    this.#surroundings = surroundings;
+    this.#deps = deps;
   }
 
   /** Where I stand; every frame of the swarm's own affairs begins with it. */
-  standing(localMs: number): Standing {
-    const { lineage, view, rhythm } = this.#membership.agreement;
+  peerStatus(localMs: number): PeerStatus {
+    const { lineage, view, idleMode } = this.#membership.agreement;
     return {
       lineage: lineage.id,
       bornMs: lineage.bornMs,
-      rank: this.#surroundings.rank(),
+      rank: this.#deps.rank(),
       view: view.number,
       digest: this.#digest(),
-      runs: this.#surroundings.runsDigest(),
+      runs: this.#deps.runsDigest(),
       sentAtMs: this.#time.stamp(localMs),
-      restsFrom: rhythm.restsFrom,
+      idleFrom: idleMode.idleFrom,
     };
   }
 
   linkUp(peer: MemberId, localMs: number): void {
     this.#peers.set(peer, newPeer(peer, this.#time.linkUp(localMs), localMs));
-    this.#out.send(peer, { standing: this.standing(localMs) });
+    this.#out.send(peer, { peerStatus: this.peerStatus(localMs) });
   }
 
   /** Returns whether the link was closed on purpose. */
@@ -97,11 +97,11 @@ export class Gossip {
   }
 
   /** Looks whether the own clock has stood still, by that of a neighbour that sent this. Returns for how long, else 0. */
-  catchUp(from: MemberId, { standing }: Frame, localMs: number): number {
+  catchUp(from: MemberId, { peerStatus }: Frame, localMs: number): number {
     const peer = this.#peers.get(from);
-    if (peer === undefined || standing === undefined || !this.#isMine(standing)) return 0;
+    if (peer === undefined || peerStatus === undefined || !this.#isMine(peerStatus)) return 0;
     const clocks = () => this.#membership.neighbours.flatMap((id) => this.#peers.get(id)?.clock ?? []);
-    const missedMs = this.#time.catchUp(peer.clock, clocks, standing.sentAtMs, localMs);
+    const missedMs = this.#time.catchUp(peer.clock, clocks, peerStatus.sentAtMs, localMs);
     if (missedMs > 0) this.#out.push({ kind: "clock", offsetMs: this.#time.offsetMs });
     return missedMs;
   }
@@ -110,64 +110,65 @@ export class Gossip {
   received(peer: Peer, frame: Frame, localMs: number): boolean {
     peer.heardMs = localMs;
     if (frame.goodbye === true) peer.isLeaving = true;
-    if (frame.gather !== undefined || frame.gathered !== undefined || frame.reports !== undefined)
+    if (frame.query !== undefined || frame.queryResponse !== undefined || frame.reports !== undefined)
       peer.usedMs = localMs;
     if (frame.pull === true && localMs >= peer.toldMs + PULL_EVERY_MS / 2) {
       peer.toldMs = localMs;
-      this.#surroundings.tellAll(peer.id);
+      this.#deps.tellAll(peer.id);
     }
-    if (frame.standing === undefined) return false;
-    const { standing, echo } = frame;
-    const isFirst = peer.standing === null;
-    if (peer.standing?.lineage !== standing.lineage || peer.standing.view !== standing.view) peer.inVain = 0;
-    peer.standing = standing;
-    if (!this.#isMine(standing)) {
+    if (frame.peerStatus === undefined) return false;
+    const { peerStatus, echo } = frame;
+    const isFirst = peer.peerStatus === null;
+    if (peer.peerStatus?.lineage !== peerStatus.lineage || peer.peerStatus.view !== peerStatus.view) peer.inVain = 0;
+    peer.peerStatus = peerStatus;
+    if (!this.#isMine(peerStatus)) {
       this.#membership.agreement.disturb(this.#time.swarmMs(localMs));
       return false;
     }
-    if (isFirst && this.#isSpare(peer)) peer.leftOutIn = standing.view;
+    if (isFirst && this.#isSpare(peer)) peer.leftOutIn = peerStatus.view;
     else if (isFirst) this.#tellUndecided(peer, localMs);
-    peer.clock.sentAtMs = standing.sentAtMs;
+    peer.clock.sentAtMs = peerStatus.sentAtMs;
     peer.clock.receivedMs = localMs;
     // Whoever is still coming in has no share to keep in step with, and perhaps a clock that is hours off; of many that come in
     // together each would hold the time of the others to be the swarm's.
     const seat = this.#membership.agreement.view.memberOf(peer.id);
     if (echo === undefined || seat === undefined) return true;
     const isSettled = seat.fromWindow <= windowOf(this.#time.swarmMs(localMs));
-    this.#time.echoed(peer.clock, echo, standing.sentAtMs, localMs, isSettled);
+    this.#time.echoed(peer.clock, echo, peerStatus.sentAtMs, localMs, isSettled);
     return true;
   }
 
   /** Another lineage is to be followed, and has just been asked for what it knows: in a moment I may be in that one. */
   isChangingOver(localMs: number): boolean {
-    const rank = this.#surroundings.rank();
-    const isAsked = ({ standing, inVain, pulledMs }: Peer) =>
+    const rank = this.#deps.rank();
+    const isAsked = ({ peerStatus, inVain, pulledMs }: Peer) =>
       inVain === 1 &&
       localMs < pulledMs + PULL_EVERY_MS &&
-      standing !== null &&
-      this.#membership.yieldsTo(standing, rank);
+      peerStatus !== null &&
+      this.#membership.yieldsTo(peerStatus, rank);
     return [...this.#peers.values()].some(isAsked);
   }
 
   /** After a frame was dealt with: asks its sender for what that did not make clear. */
   compare(peer: Peer, localMs: number): void {
-    const { standing } = peer;
-    if (standing === null) return;
-    if (!this.#isMine(standing)) {
-      const rank = this.#surroundings.rank();
-      if (this.#membership.yieldsTo(standing, rank)) {
+    const { peerStatus } = peer;
+    if (peerStatus === null) return;
+    if (!this.#isMine(peerStatus)) {
+      const rank = this.#deps.rank();
+      if (this.#membership.yieldsTo(peerStatus, rank)) {
         if (this.#pull(peer, localMs, Math.min(PULL_APART_EVERY_MS, PULL_EVERY_MS * 2 ** peer.inVain))) peer.inVain++;
-      } else if (rank === 2 && standing.rank === 2) this.#askApart(peer, standing, localMs);
+      } else if (rank === 2 && peerStatus.rank === 2) this.#askApart(peer, peerStatus, localMs);
       if (rank === 2) this.#missDeserter(peer.id, this.#time.swarmMs(localMs));
       return;
     }
     // The first exchange at once: a newcomer has to know the time before it may come in.
     const echo = peer.clock.echoes === 0 ? this.#time.echo(peer.clock, localMs) : null;
-    if (echo !== null) this.#out.send(peer.id, { standing: this.standing(localMs), echo });
+    if (echo !== null) this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), echo });
     const mine = this.#membership.agreement.view.number;
-    const runs = this.#surroundings.runsDigest();
-    if (standing.view > mine) return void this.#pull(peer, localMs);
-    const isSame = standing.view < mine || (standing.digest === this.#digest() && (standing.runs ?? runs) === runs);
+    const runs = this.#deps.runsDigest();
+    if (peerStatus.view > mine) return void this.#pull(peer, localMs);
+    const isSame =
+      peerStatus.view < mine || (peerStatus.digest === this.#digest() && (peerStatus.runs ?? runs) === runs);
     if (isSame) peer.differsMs = Number.POSITIVE_INFINITY;
     else if (peer.differsMs === Number.POSITIVE_INFINITY) peer.differsMs = localMs;
     else if (
@@ -199,7 +200,7 @@ export class Gossip {
   }
 
   /** Both have runs on, so that neither follows the other: each is to know at least of the other's runs. */
-  #askApart(peer: Peer, { lineage, digest }: Standing, localMs: number): void {
+  #askApart(peer: Peer, { lineage, digest }: PeerStatus, localMs: number): void {
     if (localMs < this.#askedApartMs + PULL_APART_EVERY_MS || this.#apart.get(lineage) === digest) return;
     if (!this.#apart.has(lineage)) this.#out.emit({ type: "apart", lineage, atMs: this.#time.swarmMs(localMs) });
     if (this.#apart.size >= APART_KEPT) this.#apart.clear();
@@ -223,7 +224,7 @@ export class Gossip {
     const isUrgent = this.#isUrgent(nowMs);
     if (isUrgent) agreement.disturb(nowMs);
     const wasResting = this.#isResting;
-    this.#isResting = agreement.rhythm.isResting(nowMs);
+    this.#isResting = agreement.idleMode.isResting(nowMs);
     if (this.#isResting) this.#flushAtBeat(nowMs, localMs);
     else this.#flushInTurn(wasResting, isUrgent, localMs);
     if (localMs >= this.#tendedMs + WINDOW_MS) this.#tend(localMs);
@@ -261,16 +262,16 @@ export class Gossip {
   /** At the same instant everywhere, so that the frames of all neighbours wake an agent once. */
   #flushAtBeat(nowMs: number, localMs: number): void {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    const beatMs = this.#membership.agreement.rhythm.lastBeatMs(nowMs);
+    const beatMs = this.#membership.agreement.idleMode.lastBeatMs(nowMs);
     if (this.#time.swarmMs(this.#flushedMs) < beatMs) this.#flush(localMs);
   }
 
   #digest(): number {
-    return (this.#membership.members.digest ^ this.#surroundings.lineageRunsDigest()) >>> 0;
+    return (this.#membership.members.digest ^ this.#deps.lineageRunsDigest()) >>> 0;
   }
 
-  #isMine(standing: Standing): boolean {
-    return standing.lineage === this.#membership.agreement.lineage.id;
+  #isMine(peerStatus: PeerStatus): boolean {
+    return peerStatus.lineage === this.#membership.agreement.lineage.id;
   }
 
   #hasNews(): boolean {
@@ -290,17 +291,17 @@ export class Gossip {
     this.#lateMs = 0;
     const members = this.#membership.takeNews();
     if (members.length > 0) this.#newsMs = localMs;
-    const standing = this.standing(localMs);
+    const peerStatus = this.peerStatus(localMs);
     const news = this.#membership.agreement.takeNews();
-    const frame: Frame = members.length === 0 ? { standing, ...news } : { standing, ...news, members };
+    const frame: Frame = members.length === 0 ? { peerStatus, ...news } : { peerStatus, ...news, members };
     for (const peer of this.#peers.values()) {
       const echo = this.#time.echo(peer.clock, localMs);
       const isSpare = this.#isSpare(peer);
       // It stands in for a neighbour now, over a link that was there before.
-      if (!isSpare && peer.leftOutIn === standing.view && this.#membership.neighbours.includes(peer.id))
+      if (!isSpare && peer.leftOutIn === peerStatus.view && this.#membership.neighbours.includes(peer.id))
         this.#tellUndecided(peer, localMs);
-      peer.leftOutIn = isSpare ? standing.view : 0;
-      if (echo !== null) this.#out.send(peer.id, isSpare ? { standing, echo } : { ...frame, echo });
+      peer.leftOutIn = isSpare ? peerStatus.view : 0;
+      if (echo !== null) this.#out.send(peer.id, isSpare ? { peerStatus, echo } : { ...frame, echo });
       else if (!isSpare) this.#out.send(peer.id, frame);
     }
   }
@@ -308,14 +309,15 @@ export class Gossip {
   /** News goes out once, over the links there are to neighbours: over a new one goes what its other end may have missed. */
   #tellUndecided(peer: Peer, localMs: number): void {
     const undecided = this.#membership.agreement.undecided(this.#time.swarmMs(localMs));
-    if (Object.keys(undecided).length > 0) this.#out.send(peer.id, { standing: this.standing(localMs), ...undecided });
+    if (Object.keys(undecided).length > 0)
+      this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), ...undecided });
   }
 
   /** A member that is no neighbour: we were linked once, to gather results or because the view was another. */
-  #isSpare({ id, standing }: Peer): boolean {
+  #isSpare({ id, peerStatus }: Peer): boolean {
     const { agreement, neighbours } = this.#membership;
-    if (neighbours.includes(id) || standing === null || !this.#isMine(standing)) return false;
-    return standing.view === agreement.view.number && agreement.view.positionOf(id) >= 0 && agreement.isMember();
+    if (neighbours.includes(id) || peerStatus === null || !this.#isMine(peerStatus)) return false;
+    return peerStatus.view === agreement.view.number && agreement.view.positionOf(id) >= 0 && agreement.isMember();
   }
 
   #tend(localMs: number): void {
@@ -343,7 +345,7 @@ export class Gossip {
   #pull(peer: Peer, localMs: number, everyMs = PULL_EVERY_MS): boolean {
     if (localMs < peer.pulledMs + everyMs) return false;
     peer.pulledMs = localMs;
-    this.#out.send(peer.id, { standing: this.standing(localMs), pull: true });
+    this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), pull: true });
     return true;
   }
 }

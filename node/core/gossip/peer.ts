@@ -1,6 +1,6 @@
 // A linked agent, as this one remembers what was said over their link.
 
-import type { Standing } from "../frame.ts";
+import type { PeerStatus } from "../frame.ts";
 import type { MemberId } from "../records.ts";
 import type { Neighbour } from "./time-sync.ts";
 
@@ -11,7 +11,7 @@ export interface Peer {
   readonly id: MemberId;
   readonly clock: Neighbour;
   /** As it last said; null if it has not. */
-  standing: Standing | null;
+  peerStatus: PeerStatus | null;
   heardMs: number;
   pulledMs: number;
   /** How often it was asked for a lineage that I was to follow, and did not: there may be no majority there. */
@@ -34,7 +34,7 @@ export function newPeer(id: MemberId, clock: Neighbour, localMs: number): Peer {
   return {
     id,
     clock,
-    standing: null,
+    peerStatus: null,
     heardMs: localMs,
     pulledMs: LONG_AGO,
     inVain: 0,

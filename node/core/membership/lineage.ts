@@ -17,7 +17,7 @@ export function comesFirst(one: Lineage, other: Lineage): boolean {
   return one.bornMs !== other.bornMs ? one.bornMs < other.bornMs : one.id < other.id;
 }
 
-export class Left {
+export class FormerLineages {
   /** The last one that was left comes last. */
   readonly #kept = new Map<LineageId, Agreement>();
 

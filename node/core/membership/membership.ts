@@ -2,31 +2,31 @@
 
 import { Agreement } from "../agreement/agreement.ts";
 import { showsMajority } from "../agreement/lease/heartbeats.ts";
-import type { Chain as ChainData, Frame, Lineage, Standing } from "../frame.ts";
+import type { Chain as ChainData, Frame, Lineage, PeerStatus } from "../frame.ts";
 import { DISSOLVE_MS, startOf, windowOf } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord } from "../records.ts";
 import { Chain } from "../view/chain.ts";
 import { type Adopted, AgreedView } from "../view/view.ts";
 import { Damping } from "./flap-damping.ts";
-import { comesFirst, Left, newLineage } from "./lineage.ts";
+import { comesFirst, FormerLineages, newLineage } from "./lineage.ts";
 import { asAgreed, type Ids, Members, PLAIN_TABLES, revised, unknown, wasLostElsewhere } from "./members.ts";
 import { Neighbours } from "./neighbours.ts";
-import { OpenWishes, weightOf } from "./pending-changes.ts";
+import { PendingChanges, weightOf } from "./pending-changes.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
 /** What only members may say. */
-const WORDS_OF_MEMBERS = ["commits", "chain", "rollCalls", "adoptions", "ballots", "accusations"] as const;
+const WORDS_OF_MEMBERS = ["commits", "chain", "heartbeats", "adoptions", "ballots", "suspicions"] as const;
 
 export class Membership {
   readonly members: Members;
   /** Others may hear of me, and I may offer load: not before I know the time. */
-  isKnocking = true;
+  hasRequestedJoin = true;
   readonly #self: MemberId;
   readonly #out: Outbox;
   #agreement: Agreement;
-  readonly #left = new Left();
+  readonly #left = new FormerLineages();
   #foundings = 0;
   /** When this agent last saw a majority, or began to wait for one. */
   #majorityMs: number;
@@ -40,13 +40,13 @@ export class Membership {
   readonly #damping = new Damping();
   /** When I ask to be let in again; Infinity if I do not wait for that. */
   #comeBackMs = NEVER;
-  readonly #wishes: OpenWishes;
+  readonly #wishes: PendingChanges;
 
   constructor(self: MemberRecord, out: Outbox, nowMs: number, tables = PLAIN_TABLES) {
     this.#self = self.id;
     this.#out = out;
     this.members = new Members(out.dropped, tables.records(), self.id);
-    this.#wishes = new OpenWishes(this.members, tables.ids());
+    this.#wishes = new PendingChanges(this.members, tables.ids());
     this.#news = tables.ids();
     this.#majorityMs = nowMs;
     this.#neighbours = new Neighbours(self.id, this.members, out);
@@ -146,7 +146,7 @@ export class Membership {
   }
 
   /** Whether a peer's lineage is to be followed instead of mine; `rank` as in Standing. A run that waits is everybody's, and counts for neither. */
-  yieldsTo(peer: Standing, rank: Standing["rank"]): boolean {
+  yieldsTo(peer: PeerStatus, rank: PeerStatus["rank"]): boolean {
     const { lineage } = this.#agreement;
     if (rank === 2 || peer.lineage === lineage.id || this.own().state === "left") return false;
     return peer.rank === 2 || comesFirst({ id: peer.lineage, bornMs: peer.bornMs }, lineage);
@@ -161,7 +161,7 @@ export class Membership {
     if (chain === null) return false;
     const isHome = chain.current.positionOf(this.#self) >= 0;
     // Without a majority nobody is let in there, and agents would bring each other back for ever; but a run may need me for one.
-    if (!showsMajority(chain, state.rollCalls ?? []) && !(isHome && state.standing?.rank === 2)) return false;
+    if (!showsMajority(chain, state.heartbeats ?? []) && !(isHome && state.peerStatus?.rank === 2)) return false;
     if (isHome) return this.#comeHome(lineage, state.members ?? [], from, nowMs);
     // Whoever tells me of it lags: I might vote there once more. In newer views I may, and what I remember is not all any more.
     if (chain.current.number < (this.#left.find(lineage)?.view.number ?? 0)) return false;
@@ -201,24 +201,24 @@ export class Membership {
     this.#left.forget(agreement.lineage);
     this.#agreement = agreement;
     this.#majorityMs = nowMs;
-    this.isKnocking = false;
+    this.hasRequestedJoin = false;
     this.#wishes.follow(agreement.chain);
   }
 
   /** Asks to be let in, or shows that I am back, once the time of the lineage is known well enough to act by. */
   knock(): void {
-    this.isKnocking = true;
+    this.hasRequestedJoin = true;
     this.#news.add(this.#self);
   }
 
   /** Records to tell others: mine only if it may be heard. */
   known(): MemberRecord[] {
-    return this.members.all().filter(({ id }) => id !== this.#self || this.isKnocking);
+    return this.members.all().filter(({ id }) => id !== this.#self || this.hasRequestedJoin);
   }
 
-  /** A frame of my lineage came from it; `restsFrom` as in its Standing. */
-  heard(peer: MemberId, nowMs: number, restsFrom: number): void {
-    this.#agreement.heard(peer, nowMs, restsFrom);
+  /** A frame of my lineage came from it; `idleFrom` as in its Standing. */
+  heard(peer: MemberId, nowMs: number, idleFrom: number): void {
+    this.#agreement.heard(peer, nowMs, idleFrom);
     this.#neighbours.heard(peer);
   }
 
@@ -293,7 +293,7 @@ export class Membership {
     if (isBound || mayComeIn || nowMs < this.#majorityMs + DISSOLVE_MS || this.own().state === "left") return changed;
     this.#majorityMs = nowMs;
     this.#forgetLineage();
-    this.isKnocking = true;
+    this.hasRequestedJoin = true;
     this.#agreement = this.#found(nowMs);
     this.#agreement.turn(nowMs, nowMs);
     this.#neighbours.choose(this.#agreement.view);
@@ -317,7 +317,7 @@ export class Membership {
 
   /** What I know of its members is true of that lineage only. Those who were gone from it stay known: they are history. */
   #forgetLineage(): void {
-    this.#left.leave(this.#agreement, this.isKnocking);
+    this.#left.leave(this.#agreement, this.hasRequestedJoin);
     this.members.leaveLineage(this.#self);
     this.#news.clear();
   }
@@ -367,7 +367,7 @@ export class Membership {
   #renew(change: Partial<MemberRecord>, incarnation = this.own().incarnation + 1): void {
     const record = { ...this.own(), ...change, incarnation };
     this.members.replace(record);
-    if (this.isKnocking) this.#news.add(this.#self);
+    if (this.hasRequestedJoin) this.#news.add(this.#self);
     if (this.#agreement === undefined) return;
     this.#wishes.review(record);
     this.#agreement.wishesChanged();

@@ -1,6 +1,6 @@
 // Agents whose words ask for another view: they want to come in, or to go, or carry another weight.
 
-import type { Wishes } from "../agreement/consensus/candidate.ts";
+import type { ViewRequests } from "../agreement/consensus/candidate.ts";
 import type { ViewMember } from "../frame.ts";
 import { WEIGHT_UNITS } from "../limits.ts";
 import type { MemberId, MemberRecord } from "../records.ts";
@@ -8,7 +8,7 @@ import type { Chain } from "../view/chain.ts";
 import type { AgreedView } from "../view/view.ts";
 import { type Ids, type Members, PLAIN_TABLES } from "./members.ts";
 
-export class OpenWishes implements Wishes {
+export class PendingChanges implements ViewRequests {
   readonly #members: Members;
   readonly #open: Ids;
   #chain: Chain | null = null;

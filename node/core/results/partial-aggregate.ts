@@ -3,11 +3,11 @@
 
 import { intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import type { Interval, Totals } from "../../metrics/results.ts";
-import type { Part, Positions } from "../frame.ts";
+import type { Part, Bitset } from "../frame.ts";
 import {
   copyOf,
   count,
-  emptyPositions,
+  emptyBitset,
   fits,
   insert,
   insertAll,
@@ -19,13 +19,13 @@ import {
 import type { OwnReport } from "./reports.ts";
 
 /** Parts that are kept apart at most. Each holds a series; those beyond are added up at once, and cannot give way to larger ones. */
-export const MOST_APART = 128;
+export const MAX_APART = 128;
 
-export class Collected implements Part {
-  readonly heard: Positions;
-  readonly reported: Positions;
-  readonly done: Positions;
-  readonly failed: Positions;
+export class PartialAggregate implements Part {
+  readonly heard: Bitset;
+  readonly reported: Bitset;
+  readonly done: Bitset;
+  readonly failed: Bitset;
   atMs = 0;
   totals: Totals = NO_TOTALS;
   intervals: readonly Interval[] = [];
@@ -34,16 +34,16 @@ export class Collected implements Part {
   /** In the sets already, and not yet in the sums; null while all are added up as they come. */
   #apart: Part[] | null = null;
   /** Whose results have given way, and are in no other part: they are missing, like those that were never heard. */
-  readonly #displaced: Positions;
+  readonly #displaced: Bitset;
 
   /** For a view of this size. */
   constructor(size: number) {
     this.#size = size;
-    this.heard = emptyPositions(size);
-    this.reported = emptyPositions(size);
-    this.done = emptyPositions(size);
-    this.failed = emptyPositions(size);
-    this.#displaced = emptyPositions(size);
+    this.heard = emptyBitset(size);
+    this.reported = emptyBitset(size);
+    this.done = emptyBitset(size);
+    this.failed = emptyBitset(size);
+    this.#displaced = emptyBitset(size);
   }
 
   /**
@@ -70,7 +70,7 @@ export class Collected implements Part {
   }
 
   /** What somebody answers for these members. Returns whether it was taken: all of it or nothing. */
-  add(part: Part, asked: Positions): boolean {
+  add(part: Part, asked: Bitset): boolean {
     const { heard, reported, done, failed } = part;
     const isSound = isWithin(heard, asked) && isWithin(reported, heard) && isWithin(done, reported);
     if (!isSound || !fits(failed, this.#size)) return false;
@@ -82,15 +82,15 @@ export class Collected implements Part {
     removeAll(this.#displaced, reported);
     removeAll(this.heard, this.#displaced);
     if (isEmpty(reported)) return true;
-    if (this.#apart !== null && this.#apart.length < MOST_APART) this.#apart.push(part);
+    if (this.#apart !== null && this.#apart.length < MAX_APART) this.#apart.push(part);
     else this.#sum(part);
     return true;
   }
 
   /** Takes out the parts that have some of these members, if all of them are kept apart and together are of fewer. */
-  #makesWayFor(members: Positions): boolean {
+  #makesWayFor(members: Bitset): boolean {
     if (this.#apart === null) return false;
-    const rivals = emptyPositions(this.#size);
+    const rivals = emptyBitset(this.#size);
     for (const { reported } of this.#apart) if (!isDisjoint(reported, members)) insertAll(rivals, reported);
     const staying = copyOf(this.reported, this.#size);
     removeAll(staying, rivals);

@@ -1,20 +1,20 @@
 // Questions under way: whom this agent has asked for results, for itself or for somebody else, and what has come back.
 
-import type { Gather, Gathered, Part, Report, Scope } from "../frame.ts";
+import type { Query, QueryResponse, Part, Report, Scope } from "../frame.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId } from "../records.ts";
 import { copyOf, has, insert, isEmpty, removeAll } from "../view/bitset.ts";
 import type { AgreedView } from "../view/view.ts";
-import { Collected } from "./partial-aggregate.ts";
+import { PartialAggregate } from "./partial-aggregate.ts";
 
 /** What is asked, of whomever. */
-export type Question = Required<Pick<Gather, "run" | "have" | "fromPoint" | "sinceMs">>;
+export type Question = Required<Pick<Query, "run" | "have" | "fromPoint" | "sinceMs">>;
 
 /** Results to be collected from members of a view. */
-export class Errand {
+export class PendingQuery {
   readonly view: AgreedView;
   readonly question: Question;
-  collected: Collected;
+  collected: PartialAggregate;
   /** The newest report heard of each member that did not answer itself. */
   readonly held = new Map<MemberId, Report>();
   /** Questions whose answers are still waited for. */
@@ -25,13 +25,13 @@ export class Errand {
   constructor(view: AgreedView, question: Question) {
     this.view = view;
     this.question = question;
-    this.collected = new Collected(view.size);
+    this.collected = new PartialAggregate(view.size);
   }
 
   /** What has come since the last call. */
   takePart(): Part {
     const part = this.collected;
-    this.collected = new Collected(this.view.size);
+    this.collected = new PartialAggregate(this.view.size);
     return part;
   }
 
@@ -44,7 +44,7 @@ export class Errand {
 
 /** One question to one member. */
 interface Task {
-  readonly errand: Errand;
+  readonly pendingQuery: PendingQuery;
   readonly to: MemberId;
   /** Asked and not heard yet. */
   readonly left: Scope["ask"];
@@ -53,7 +53,7 @@ interface Task {
   isOpen: boolean;
 }
 
-export class Errands {
+export class PendingQueries {
   readonly #out: Outbox;
   readonly #tasks = new Map<number, Task>();
   #nextId = 1;
@@ -62,22 +62,22 @@ export class Errands {
     this.#out = out;
   }
 
-  ask(errand: Errand, to: MemberId, scope: Scope, nowMs: number): void {
+  ask(pendingQuery: PendingQuery, to: MemberId, scope: Scope, nowMs: number): void {
     const id = this.#nextId++;
-    const left = copyOf(scope.ask, errand.view.size);
-    this.#tasks.set(id, { errand, to, left, deadlineMs: nowMs + scope.patienceMs, isOpen: true });
-    errand.open++;
-    this.#out.send(to, { gather: { id, ...errand.question, scope } });
+    const left = copyOf(scope.ask, pendingQuery.view.size);
+    this.#tasks.set(id, { pendingQuery, to, left, deadlineMs: nowMs + scope.timeoutMs, isOpen: true });
+    pendingQuery.open++;
+    this.#out.send(to, { query: { id, ...pendingQuery.question, scope } });
   }
 
-  answered(from: MemberId, { id, more, part }: Gathered, reports: readonly Report[], nowMs: number): void {
+  answered(from: MemberId, { id, more, part }: QueryResponse, reports: readonly Report[], nowMs: number): void {
     const task = this.#tasks.get(id);
     if (task === undefined || task.to !== from) return;
-    const { errand, left } = task;
-    for (const report of reports) errand.hold(report);
-    if (part !== undefined && errand.collected.add(part, left)) {
+    const { pendingQuery, left } = task;
+    for (const report of reports) pendingQuery.hold(report);
+    if (part !== undefined && pendingQuery.collected.add(part, left)) {
       removeAll(left, part.heard);
-      if (!isEmpty(part.heard)) errand.heardMs = nowMs;
+      if (!isEmpty(part.heard)) pendingQuery.heardMs = nowMs;
     }
     if (more !== true) this.#close(task, part !== undefined);
   }
@@ -93,19 +93,20 @@ export class Errands {
   }
 
   /** Waits for none of its questions any more; what still comes is taken. */
-  close(errand: Errand): void {
-    for (const task of this.#tasks.values()) if (task.errand === errand) this.#close(task, false);
+  close(pendingQuery: PendingQuery): void {
+    for (const task of this.#tasks.values()) if (task.pendingQuery === pendingQuery) this.#close(task, false);
   }
 
   /** Everybody who was asked for it has been heard. */
-  isComplete(errand: Errand): boolean {
-    for (const task of this.#tasks.values()) if (task.errand === errand && !isEmpty(task.left)) return false;
+  isComplete(pendingQuery: PendingQuery): boolean {
+    for (const task of this.#tasks.values())
+      if (task.pendingQuery === pendingQuery && !isEmpty(task.left)) return false;
     return true;
   }
 
   /** Nothing more is taken for it. */
-  end(errand: Errand): void {
-    for (const [id, task] of this.#tasks) if (task.errand === errand) this.#tasks.delete(id);
+  end(pendingQuery: PendingQuery): void {
+    for (const [id, task] of this.#tasks) if (task.pendingQuery === pendingQuery) this.#tasks.delete(id);
   }
 
   nextMs(): number {
@@ -117,10 +118,10 @@ export class Errands {
   #close(task: Task, hasAnswered: boolean): void {
     if (!task.isOpen) return;
     task.isOpen = false;
-    const { errand, to, left } = task;
-    errand.open--;
-    const position = errand.view.positionOf(to);
+    const { pendingQuery, to, left } = task;
+    pendingQuery.open--;
+    const position = pendingQuery.view.positionOf(to);
     // Nor does it count as an answer if it does not know the view that it was asked about.
-    if (position >= 0 && (!hasAnswered || has(left, position))) insert(errand.collected.failed, position);
+    if (position >= 0 && (!hasAnswered || has(left, position))) insert(pendingQuery.collected.failed, position);
   }
 }

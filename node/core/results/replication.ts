@@ -2,21 +2,21 @@
 
 import type { Snapshot } from "../../metrics/results.ts";
 import type { Report } from "../frame.ts";
-import { ACTIVE_RUNS, HANDED_AT_ONCE, HANDED_PER_SECOND, HOLDERS } from "../limits.ts";
+import { ACTIVE_RUNS, HANDED_AT_ONCE, HANDED_PER_SECOND, REPLICAS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId } from "../records.ts";
 import { firstInHashOrder } from "../view/rings.ts";
-import type { Surroundings } from "./coordinator.ts";
+import type { Deps } from "./coordinator.ts";
 import type { Reports } from "./reports.ts";
 
 type Handed = Pick<Snapshot, "sequence" | "atMs">;
 
 /** A question with this is answered with reports, and no errand waits for the end of them. */
-const NO_ERRAND = 0;
+const NO_QUERY = 0;
 
-export class Handing {
+export class Replication {
   readonly #self: MemberId;
-  readonly #membership: Surroundings;
+  readonly #membership: Deps;
   readonly #out: Outbox;
   readonly #reports: Reports;
   readonly #isKnown: (run: RunId) => boolean;
@@ -27,13 +27,7 @@ export class Handing {
   /** Runs that were not known here when peers handed over reports on them. */
   readonly #missed = new Map<RunId, Set<MemberId>>();
 
-  constructor(
-    self: MemberId,
-    membership: Surroundings,
-    out: Outbox,
-    reports: Reports,
-    isKnown: (run: RunId) => boolean,
-  ) {
+  constructor(self: MemberId, membership: Deps, out: Outbox, reports: Reports, isKnown: (run: RunId) => boolean) {
     this.#self = self;
     this.#membership = membership;
     this.#out = out;
@@ -142,7 +136,7 @@ export class Handing {
     const have = this.#reports
       .members(run)
       .map((member) => ({ member, sequence: this.#reports.sequence(run, member) }));
-    this.#out.send(peer, { gather: { id: NO_ERRAND, run, have } });
+    this.#out.send(peer, { query: { id: NO_QUERY, run, have } });
   }
 
   /** Links to neighbours last. */
@@ -150,7 +144,7 @@ export class Handing {
     const { members, neighbours } = this.#membership;
     const linked = [...this.#out.links].filter((peer) => members.get(peer)?.state === "alive");
     const lasting = linked.filter((peer) => neighbours.includes(peer));
-    return firstInHashOrder(this.#self, lasting.length > 0 ? lasting : linked, HOLDERS);
+    return firstInHashOrder(this.#self, lasting.length > 0 ? lasting : linked, REPLICAS);
   }
 }
 

@@ -1,23 +1,23 @@
 // Answering those who ask for results: my own, those of the members asked through me, and what I hold of those who do not answer.
 
-import type { Gather, Report, Scope } from "../frame.ts";
-import { LEAST_PATIENCE_MS, OPEN_ERRANDS, PART_AFTER, PART_EVERY_MS, PATIENCE_PER_HOP } from "../limits.ts";
+import type { Query, Report, Scope } from "../frame.ts";
+import { MIN_TIMEOUT_MS, MAX_PENDING_QUERIES, PART_AFTER, PART_EVERY_MS, TIMEOUT_PER_HOP } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId } from "../records.ts";
-import { copyOf, emptyPositions, fits, has, insert, insertAll, isEmpty, remove } from "../view/bitset.ts";
+import { copyOf, emptyBitset, fits, has, insert, insertAll, isEmpty, remove } from "../view/bitset.ts";
 import type { AgreedView } from "../view/view.ts";
-import type { Surroundings } from "./coordinator.ts";
-import type { Delegating } from "./fan-out.ts";
-import { Errand, type Errands } from "./pending-queries.ts";
+import type { Deps } from "./coordinator.ts";
+import type { FanOut } from "./fan-out.ts";
+import { PendingQuery, type PendingQueries } from "./pending-queries.ts";
 import type { Reports } from "./reports.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
 /** What somebody else has asked of this agent. */
 interface Service {
-  readonly errand: Errand;
+  readonly pendingQuery: PendingQuery;
   readonly from: MemberId;
-  readonly gather: Gather;
+  readonly gather: Query;
   readonly scope: Scope;
   /** Members whose results were told already, and when more of them may be. */
   readonly told: Uint32Array;
@@ -26,35 +26,35 @@ interface Service {
   overMs: number;
 }
 
-export class Answering {
+export class Responder {
   readonly #self: MemberId;
-  readonly #membership: Surroundings;
+  readonly #membership: Deps;
   readonly #out: Outbox;
   readonly #reports: Reports;
-  readonly #errands: Errands;
-  readonly #delegating: Delegating;
+  readonly #pendingQueries: PendingQueries;
+  readonly #delegating: FanOut;
   readonly #services = new Set<Service>();
 
   constructor(
     self: MemberId,
-    membership: Surroundings,
+    membership: Deps,
     out: Outbox,
     reports: Reports,
-    errands: Errands,
-    delegating: Delegating,
+    pendingQueries: PendingQueries,
+    delegating: FanOut,
   ) {
     this.#self = self;
     this.#membership = membership;
     this.#out = out;
     this.#reports = reports;
-    this.#errands = errands;
+    this.#pendingQueries = pendingQueries;
     this.#delegating = delegating;
   }
 
   /** Time passes: what is complete is answered, and of what takes long the part that has come. */
   turn(nowMs: number): void {
     for (const service of this.#services) {
-      if (service.overMs === NEVER && service.errand.open === 0) this.#answer(service, nowMs);
+      if (service.overMs === NEVER && service.pendingQuery.open === 0) this.#answer(service, nowMs);
       else if (nowMs >= service.nextPartMs && hasPart(service)) this.#tellPart(service, nowMs);
       if (nowMs >= service.overMs) this.#end(service);
     }
@@ -68,43 +68,43 @@ export class Answering {
   }
 
   /** Somebody asks for my results, and perhaps for those of others. */
-  asked(from: MemberId, gather: Gather, nowMs: number): void {
+  asked(from: MemberId, gather: Query, nowMs: number): void {
     const { scope } = gather;
     if (scope === undefined) return this.#answerAlone(from, gather, false);
     const view = this.#viewOf(scope);
-    const isTooMany = this.#services.size >= OPEN_ERRANDS;
+    const isTooMany = this.#services.size >= MAX_PENDING_QUERIES;
     if (isTooMany) this.#out.dropped.gathers++;
     if (view === null || isTooMany) return this.#answerAlone(from, gather, true);
     const { run, have, fromPoint = 0, sinceMs = 0 } = gather;
-    const errand = new Errand(view, { run, have, fromPoint, sinceMs });
-    const nextPartMs = nowMs + PART_AFTER * scope.patienceMs;
-    this.#services.add({ errand, from, gather, scope, told: emptyPositions(view.size), nextPartMs, overMs: NEVER });
+    const pendingQuery = new PendingQuery(view, { run, have, fromPoint, sinceMs });
+    const nextPartMs = nowMs + PART_AFTER * scope.timeoutMs;
+    this.#services.add({ pendingQuery, from, gather, scope, told: emptyBitset(view.size), nextPartMs, overMs: NEVER });
     const others = copyOf(scope.ask, view.size);
     const position = view.positionOf(this.#self);
     if (position >= 0 && has(others, position)) {
       const isWanted = isEmpty(scope.silent) || has(scope.silent, position);
-      errand.collected.addOwn(position, isWanted ? this.#reports.own(run, this.#self, fromPoint, sinceMs) : null);
+      pendingQuery.collected.addOwn(position, isWanted ? this.#reports.own(run, this.#self, fromPoint, sinceMs) : null);
       remove(others, position);
     }
-    const patienceMs = scope.patienceMs * PATIENCE_PER_HOP;
-    if (patienceMs < LEAST_PATIENCE_MS || isEmpty(others)) return;
+    const timeoutMs = scope.timeoutMs * TIMEOUT_PER_HOP;
+    if (timeoutMs < MIN_TIMEOUT_MS || isEmpty(others)) return;
     const avoid = copyOf(scope.avoid, view.size);
     const asker = view.positionOf(from);
     if (asker >= 0) insert(avoid, asker);
-    this.#delegating.overLinks(errand, scope.lineage, { ...scope, ask: others, avoid, patienceMs }, nowMs);
+    this.#delegating.overLinks(pendingQuery, scope.lineage, { ...scope, ask: others, avoid, timeoutMs }, nowMs);
   }
 
   // --- inside ---
 
   /** Everything asked for has come, or is late: what was lost on the way is sent again, and told when it comes after all. */
   #answer(service: Service, nowMs: number): void {
-    const { errand, from, gather, scope } = service;
-    service.overMs = this.#errands.isComplete(errand) ? nowMs : nowMs + scope.patienceMs;
-    for (const report of this.#reportsFor(service)) errand.hold(report);
+    const { pendingQuery, from, gather, scope } = service;
+    service.overMs = this.#pendingQueries.isComplete(pendingQuery) ? nowMs : nowMs + scope.timeoutMs;
+    for (const report of this.#reportsFor(service)) pendingQuery.hold(report);
     // One frame each: together those of many dead members might be too much for one.
-    for (const report of errand.held.values())
-      this.#out.send(from, { reports: [report], gathered: { id: gather.id, more: true } });
-    this.#out.send(from, { gathered: { id: gather.id, part: errand.takePart() } });
+    for (const report of pendingQuery.held.values())
+      this.#out.send(from, { reports: [report], queryResponse: { id: gather.id, more: true } });
+    this.#out.send(from, { queryResponse: { id: gather.id, part: pendingQuery.takePart() } });
   }
 
   /**
@@ -112,21 +112,21 @@ export class Answering {
    * Reports held for those who do not answer come with the end: until then they may.
    */
   #tellPart(service: Service, nowMs: number): void {
-    const { errand, from, gather, told } = service;
-    const part = errand.takePart();
+    const { pendingQuery, from, gather, told } = service;
+    const part = pendingQuery.takePart();
     insertAll(told, part.heard);
     service.nextPartMs = nowMs + PART_EVERY_MS;
-    this.#out.send(from, { gathered: { id: gather.id, more: true, part } });
+    this.#out.send(from, { queryResponse: { id: gather.id, more: true, part } });
   }
 
   #end(service: Service): void {
     this.#services.delete(service);
-    this.#errands.end(service.errand);
+    this.#pendingQueries.end(service.pendingQuery);
   }
 
   /** What I hold of members that do not answer themselves. */
-  #reportsFor({ errand, gather, scope, told }: Service): Report[] {
-    const { view, collected } = errand;
+  #reportsFor({ pendingQuery, gather, scope, told }: Service): Report[] {
+    const { view, collected } = pendingQuery;
     const { agreement } = this.#membership;
     const own = view.positionOf(this.#self);
     const neighbours = own < 0 ? [] : view.neighboursOf(own);
@@ -138,21 +138,21 @@ export class Answering {
     });
   }
 
-  #heldFor(gather: Gather, isWanted: (member: MemberId) => boolean): Report[] {
+  #heldFor(gather: Query, isWanted: (member: MemberId) => boolean): Report[] {
     const known = new Map(gather.have.map(({ member, sequence }) => [member, sequence]));
     const members = this.#reports.members(gather.run).filter((member) => member !== this.#self && isWanted(member));
     return members.flatMap((member) => this.#reports.after(gather.run, member, known.get(member) ?? 0) ?? []);
   }
 
   /** A gather without a scope, or one that I cannot pass on, gets my own report and what I hold of members that are gone. */
-  #answerAlone(from: MemberId, gather: Gather, isTagged: boolean): void {
+  #answerAlone(from: MemberId, gather: Query, isTagged: boolean): void {
     const { members } = this.#membership;
     const known = gather.have.find(({ member }) => member === this.#self)?.sequence ?? 0;
     const own = this.#reports.after(gather.run, this.#self, known);
     const held = this.#heldFor(gather, (member) => members.get(member)?.state !== "alive");
-    const tag = isTagged ? { gathered: { id: gather.id, more: true } } : {};
+    const tag = isTagged ? { queryResponse: { id: gather.id, more: true } } : {};
     for (const report of own === null ? held : [own, ...held]) this.#out.send(from, { reports: [report], ...tag });
-    this.#out.send(from, { gathered: { id: gather.id } });
+    this.#out.send(from, { queryResponse: { id: gather.id } });
   }
 
   /** The view that is asked about; null if this agent does not know it. */
@@ -164,6 +164,6 @@ export class Answering {
 }
 
 /** Something that was not told yet. */
-function hasPart({ errand }: Service): boolean {
-  return !isEmpty(errand.collected.heard);
+function hasPart({ pendingQuery }: Service): boolean {
+  return !isEmpty(pendingQuery.collected.heard);
 }

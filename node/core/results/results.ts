@@ -8,71 +8,71 @@ import type { MemberId, RunId, RunRecord } from "../records.ts";
 import type { Summary } from "../summary-type.ts";
 import { summarise } from "../summary/summary.ts";
 import { isWithin, listed } from "../view/bitset.ts";
-import { type Gathering, Gathers, type Surroundings } from "./coordinator.ts";
-import { Delegating } from "./fan-out.ts";
-import { Errands } from "./pending-queries.ts";
-import { Handing } from "./replication.ts";
+import { type Gathering, Coordinator, type Deps } from "./coordinator.ts";
+import { FanOut } from "./fan-out.ts";
+import { PendingQueries } from "./pending-queries.ts";
+import { Replication } from "./replication.ts";
 import { Reports } from "./reports.ts";
-import { Answering } from "./responder.ts";
+import { Responder } from "./responder.ts";
 import { NO_SERIES, Series } from "./series.ts";
 
 export class Results {
   readonly #self: MemberId;
-  readonly #membership: Surroundings;
+  readonly #membership: Deps;
   readonly #reports = new Reports();
-  readonly #errands: Errands;
-  readonly #gathers: Gathers;
-  readonly #answering: Answering;
+  readonly #pendingQueries: PendingQueries;
+  readonly #gathers: Coordinator;
+  readonly #responder: Responder;
   readonly #series = new Series();
-  readonly #handing: Handing;
+  readonly #replication: Replication;
 
   /** `isKnown`: whether this agent knows a run; of others nothing is kept. `roundTripMs`: to a middling neighbour and back. */
   constructor(
     self: MemberId,
-    membership: Surroundings,
+    membership: Deps,
     out: Outbox,
     isKnown: (run: RunId) => boolean,
     roundTripMs: () => number,
   ) {
     this.#self = self;
     this.#membership = membership;
-    this.#errands = new Errands(out);
-    const delegating = new Delegating(self, out, this.#errands);
-    this.#gathers = new Gathers(self, membership, this.#errands, delegating, roundTripMs);
-    this.#answering = new Answering(self, membership, out, this.#reports, this.#errands, delegating);
-    this.#handing = new Handing(self, membership, out, this.#reports, isKnown);
+    this.#pendingQueries = new PendingQueries(out);
+    const delegating = new FanOut(self, out, this.#pendingQueries);
+    this.#gathers = new Coordinator(self, membership, this.#pendingQueries, delegating, roundTripMs);
+    this.#responder = new Responder(self, membership, out, this.#reports, this.#pendingQueries, delegating);
+    this.#replication = new Replication(self, membership, out, this.#reports, isKnown);
   }
 
   /** From the own engine: kept, and handed to a few linked neighbours so that a crash loses a second at most. */
   own(snapshot: Snapshot): void {
     const { run } = snapshot;
     if (!this.#reports.add({ since: this.#reports.sequence(run, this.#self), snapshot })) return;
-    this.#handing.hand(run);
+    this.#replication.hand(run);
   }
 
   /** My share has changed: perhaps I was away. */
   resplit(): void {
-    this.#handing.handUnheld();
+    this.#replication.handUnheld();
   }
 
   /** Before going: nobody might be left to answer for me, and for others of whom only I hold reports. */
   handOver(): void {
-    this.#handing.handAll();
+    this.#replication.handAll();
   }
 
   /** What a frame says of results; its runs have been taken in before. Returns whether there was anything. */
-  hear(from: MemberId, { runs, reports, gather, gathered }: Frame, nowMs: number): boolean {
-    for (const { spec } of runs ?? []) this.#handing.learnt(spec.id);
-    if (gathered !== undefined) this.#errands.answered(from, gathered, reports ?? [], nowMs);
-    else if (reports !== undefined) this.#handing.take(reports, from);
-    if (gather !== undefined) this.#answering.asked(from, gather, nowMs);
-    return reports !== undefined || gather !== undefined || gathered !== undefined;
+  hear(from: MemberId, { runs, reports, query, queryResponse }: Frame, nowMs: number): boolean {
+    for (const { spec } of runs ?? []) this.#replication.learnt(spec.id);
+    if (queryResponse !== undefined) this.#pendingQueries.answered(from, queryResponse, reports ?? [], nowMs);
+    else if (reports !== undefined) this.#replication.take(reports, from);
+    if (query !== undefined) this.#responder.asked(from, query, nowMs);
+    return reports !== undefined || query !== undefined || queryResponse !== undefined;
   }
 
   /** Nobody waits for a peer whose link has closed or that cannot be reached; another one holds my reports in its place. */
   linkDown(peer: MemberId): void {
-    this.#errands.lost(peer);
-    this.#handing.linkDown(peer);
+    this.#pendingQueries.lost(peer);
+    this.#replication.linkDown(peer);
   }
 
   isDone(run: RunId, member: MemberId): boolean {
@@ -86,7 +86,7 @@ export class Results {
   forget(run: RunId): void {
     this.#reports.forget(run);
     this.#series.forget(run);
-    this.#handing.forget(run);
+    this.#replication.forget(run);
   }
 
   /** Asks everybody; a gathering of this run already under way serves as well. A judge needs no series. */
@@ -103,13 +103,13 @@ export class Results {
 
   /** Time passes: what is complete is answered. Returns own gatherings that are over. */
   turn(nowMs: number): Gathering[] {
-    this.#errands.giveUp(nowMs);
-    this.#answering.turn(nowMs);
+    this.#pendingQueries.giveUp(nowMs);
+    this.#responder.turn(nowMs);
     return this.#gathers.finished(nowMs);
   }
 
   nextMs(): number {
-    return Math.min(this.#errands.nextMs(), this.#answering.nextMs(), this.#gathers.nextMs());
+    return Math.min(this.#pendingQueries.nextMs(), this.#responder.nextMs(), this.#gathers.nextMs());
   }
 
   /** Whether it may end a run for everybody. */
@@ -119,9 +119,10 @@ export class Results {
 
   /** What a gathering has brought; null if it has to go on, because what was kept of the series is no longer true. */
   summary(gathering: Gathering, run: RunRecord, nowMs: number): Summary | null {
-    const { errand, wanted, withSeries, askedAtMs } = gathering;
-    const { view, collected, question } = errand;
-    for (const report of errand.held.values()) if (report.snapshot.member !== this.#self) this.#reports.add(report);
+    const { pendingQuery, wanted, withSeries, askedAtMs } = gathering;
+    const { view, collected, question } = pendingQuery;
+    for (const report of pendingQuery.held.values())
+      if (report.snapshot.member !== this.#self) this.#reports.add(report);
     const idsOf = (set: typeof collected.done) => new Set(listed(set).map((position) => view.members[position]!.id));
     const reported = idsOf(collected.reported);
     const all = withSeries

@@ -3,26 +3,21 @@
 // Members hold links to their neighbours in the view's rings, so a question can reach everybody without a single new
 // connection, in about log N steps. Every step splits the members to be asked among the asker's own links.
 
-import type { Positions } from "../frame.ts";
-import { count, emptyPositions, has, insert } from "../view/bitset.ts";
+import type { Bitset } from "../frame.ts";
+import { count, emptyBitset, has, insert } from "../view/bitset.ts";
 import type { AgreedView } from "../view/view.ts";
 
 /** For each of these sources the members that are nearest to it; whoever cannot be reached from any is in none. */
-export function routes(
-  view: AgreedView,
-  ask: Positions,
-  sources: readonly number[],
-  avoid: Positions,
-): Map<number, Positions> {
-  const groups = new Map<number, Positions>();
-  const via = new Int32Array(view.size).fill(NOBODY);
+export function routes(view: AgreedView, ask: Bitset, sources: readonly number[], avoid: Bitset): Map<number, Bitset> {
+  const groups = new Map<number, Bitset>();
+  const via = new Int32Array(view.size).fill(EMPTY_BITSET);
   const queue: number[] = [];
   const reach = (position: number, source: number): boolean => {
-    if (via[position] !== NOBODY) return false;
+    if (via[position] !== EMPTY_BITSET) return false;
     via[position] = source;
     if (!has(avoid, position)) queue.push(position);
     if (!has(ask, position)) return false;
-    const group = groups.get(source) ?? emptyPositions(view.size);
+    const group = groups.get(source) ?? emptyBitset(view.size);
     insert(group, position);
     groups.set(source, group);
     return true;
@@ -36,7 +31,7 @@ export function routes(
   return groups;
 }
 
-const NOBODY = -1;
+const EMPTY_BITSET = -1;
 
 /** These positions in at most so many groups of consecutive ones. */
 export function ranges(positions: readonly number[], most: number): number[][] {

@@ -1,7 +1,7 @@
 // Plans in force: a replicated map of immutable run specs, each with a control register that only moves forward.
 
 import { type Dropped, nothingDropped } from "../dropped.ts";
-import type { ForgottenRun, Standing } from "../frame.ts";
+import type { ForgottenRun, PeerStatus } from "../frame.ts";
 import {
   ACTIVE_RUNS,
   ENDED_RUNS,
@@ -83,7 +83,7 @@ export class Runs {
    * As in Standing. Asked with every frame. While a run that was ceded goes on elsewhere, this agent keeps away: it has done
    * with that run, so that a share of it would not be offered.
    */
-  rank(nowMs: number): Standing["rank"] {
+  rank(nowMs: number): PeerStatus["rank"] {
     for (const run of this.#runs.values())
       if (this.#isConcern(run) && isActive(run, nowMs) && run.control.startAtMs !== null) return 2;
     return 0;
@@ -99,7 +99,7 @@ export class Runs {
    * Whether a run that was ceded to the lineage of a peer goes on there, by its own time: whoever has done with a run must not
    * get a share of it.
    */
-  hasCeded({ lineage, sentAtMs }: Standing): boolean {
+  hasCeded({ lineage, sentAtMs }: PeerStatus): boolean {
     for (const id of this.#ceded) {
       const run = this.#runs.get(id);
       if (run?.control.lineage === lineage && isActive(run, sentAtMs)) return true;

@@ -1,24 +1,24 @@
 // Sets of positions in a view, as bits: who is present, who voted, who is excluded.
 
-import type { Positions } from "../frame.ts";
+import type { Bitset } from "../frame.ts";
 
-export const NOBODY: Positions = new Uint32Array(0);
+export const EMPTY_BITSET: Bitset = new Uint32Array(0);
 
-export function emptyPositions(size: number): Positions {
+export function emptyBitset(size: number): Bitset {
   return new Uint32Array((size + 31) >>> 5);
 }
 
-export function has(set: Positions, position: number): boolean {
+export function has(set: Bitset, position: number): boolean {
   return (((set[position >>> 5] ?? 0) >>> (position & 31)) & 1) === 1;
 }
 
 /** Only ever on a set of one's own, made by `emptyPositions`. */
-export function insert(set: Positions, position: number): void {
+export function insert(set: Bitset, position: number): void {
   set[position >>> 5]! |= 1 << (position & 31);
 }
 
 /** Adds to a set of one's own what it has room for. Returns whether anything was new. */
-export function insertAll(set: Positions, from: Positions): boolean {
+export function insertAll(set: Bitset, from: Bitset): boolean {
   const words = Math.min(set.length, from.length);
   let changed = 0;
   for (let i = 0; i < words; i++) {
@@ -28,7 +28,7 @@ export function insertAll(set: Positions, from: Positions): boolean {
   return changed !== 0;
 }
 
-export function count(set: Positions): number {
+export function count(set: Bitset): number {
   let total = 0;
   for (let i = 0; i < set.length; i++) total += bitsOf(set[i]!);
   return total;
@@ -41,27 +41,27 @@ export function bitsOf(word: number): number {
   return Math.imul((fours + (fours >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }
 
-export function isEmpty(set: Positions): boolean {
+export function isEmpty(set: Bitset): boolean {
   for (let i = 0; i < set.length; i++) if (set[i] !== 0) return false;
   return true;
 }
 
 /** Sets that are the same have the same; trailing zeros do not matter. */
-export function hashOf(set: Positions): number {
+export function hashOf(set: Bitset): number {
   let hash = 0;
   for (let i = 0; i < set.length; i++) hash = (hash + Math.imul(set[i]! ^ (set[i]! >>> 15), 0x9e3779b1 + 2 * i)) | 0;
   return hash;
 }
 
 /** Equal as sets: trailing zeros do not matter. */
-export function isSame(a: Positions, b: Positions): boolean {
+export function isSame(a: Bitset, b: Bitset): boolean {
   const words = Math.max(a.length, b.length);
   for (let i = 0; i < words; i++) if ((a[i] ?? 0) !== (b[i] ?? 0)) return false;
   return true;
 }
 
 /** True if no position is `size` or more. */
-export function fits(set: Positions, size: number): boolean {
+export function fits(set: Bitset, size: number): boolean {
   const last = size >>> 5;
   for (let i = last; i < set.length; i++) {
     const allowed = i === last ? 2 ** (size & 31) - 1 : 0;
@@ -71,7 +71,7 @@ export function fits(set: Positions, size: number): boolean {
 }
 
 /** Ascending. */
-export function listed(set: Positions): number[] {
+export function listed(set: Bitset): number[] {
   const positions: number[] = [];
   for (let i = 0; i < set.length; i++) {
     for (let word = set[i]!; word !== 0; word &= word - 1) positions.push(i * 32 + (31 - Math.clz32(word & -word)));
@@ -79,21 +79,21 @@ export function listed(set: Positions): number[] {
   return positions;
 }
 
-export function positionsOf(positions: Iterable<number>, size: number): Positions {
-  const set = emptyPositions(size);
+export function positionsOf(positions: Iterable<number>, size: number): Bitset {
+  const set = emptyBitset(size);
   for (const position of positions) insert(set, position);
   return set;
 }
 
 /** A copy of one's own, with room for a view of this size. */
-export function copyOf(set: Positions, size: number): Positions {
-  const copy = emptyPositions(size);
+export function copyOf(set: Bitset, size: number): Bitset {
+  const copy = emptyBitset(size);
   insertAll(copy, set);
   return copy;
 }
 
 /** All positions below `size` but those; in a set of one's own of that size, whatever it held before. */
-export function everybodyBut(those: Positions, size: number, set = emptyPositions(size)): Uint32Array {
+export function complement(those: Bitset, size: number, set = emptyBitset(size)): Uint32Array {
   for (let i = 0; i < set.length; i++) {
     const all = i === size >>> 5 ? 2 ** (size & 31) - 1 : 0xffffffff;
     set[i] = ~(those[i] ?? 0) & all;
@@ -102,21 +102,21 @@ export function everybodyBut(those: Positions, size: number, set = emptyPosition
 }
 
 /** Takes these out of a set of one's own. */
-export function removeAll(set: Positions, those: Positions): void {
+export function removeAll(set: Bitset, those: Bitset): void {
   for (let i = 0; i < set.length; i++) set[i]! &= ~(those[i] ?? 0);
 }
 
 /** Takes one out of a set of one's own. */
-export function remove(set: Positions, position: number): void {
+export function remove(set: Bitset, position: number): void {
   set[position >>> 5]! &= ~(1 << (position & 31));
 }
 
-export function isWithin(set: Positions, other: Positions): boolean {
+export function isWithin(set: Bitset, other: Bitset): boolean {
   for (let i = 0; i < set.length; i++) if ((set[i]! & ~(other[i] ?? 0)) !== 0) return false;
   return true;
 }
 
-export function isDisjoint(set: Positions, other: Positions): boolean {
+export function isDisjoint(set: Bitset, other: Bitset): boolean {
   for (let i = 0; i < set.length; i++) if ((set[i]! & (other[i] ?? 0)) !== 0) return false;
   return true;
 }

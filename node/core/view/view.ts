@@ -1,7 +1,7 @@
 // An agreed view with everything that follows from it: shares, quorums, who watches whom.
 
 import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
-import type { Positions, View, ViewChange, ViewMember } from "../frame.ts";
+import type { Bitset, View, ViewChange, ViewMember } from "../frame.ts";
 import { RINGS } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 import { count, has } from "./bitset.ts";
@@ -99,7 +99,7 @@ export class AgreedView {
    * More than half of the members, or exactly half with the first one among them. Heads are counted, not weights: any
    * two quorums share a member, whatever the members say of their capacity.
    */
-  isQuorum(set: Positions): boolean {
+  isQuorum(set: Bitset): boolean {
     const doubled = 2 * count(set);
     return doubled > this.size || (doubled === this.size && has(set, 0));
   }

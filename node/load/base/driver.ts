@@ -106,13 +106,13 @@ export interface Sink {
   /** Of messages: whose connection they go on. Each virtual user of a scenario has its own. */
   readonly vu?: number;
   /** Run and scenario. */
-  readonly crowd?: string;
+  readonly scenarioKey?: string;
   /** Called exactly once for a request that was not aborted, perhaps before `send` has returned. */
   onSettled(exchange: Exchange): void;
   /** Asked just before a request is written that could not be written at once, such as one that had to connect first. */
   mayBegin(): boolean;
   /** It might not: nothing of it was written, the call is over, and `onSettled` will not be called. */
-  onHeld(): void;
+  onDeferred(): void;
 }
 
 export interface Call {
@@ -122,7 +122,7 @@ export interface Call {
 
 export interface Driver {
   /** Of this crowd these virtual users live elsewhere now; absent where users have nothing to themselves. */
-  forget?(crowd: string, vus: readonly number[]): void;
+  forget?(scenarioKey: string, vus: readonly number[]): void;
   /** `nowMs` is this instant on the monotonic clock, from whoever has just looked. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call;
   /** Closes every connection at once. */

@@ -8,7 +8,7 @@ import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Scenario } from "../../plan/types.ts";
 import { Bag } from "../base/bag.ts";
 import type { Gate } from "../base/gate.ts";
-import { Iteration, type IterationContext, crowdOf } from "../flow/iteration.ts";
+import { Iteration, type IterationContext, scenarioKeyOf } from "../flow/iteration.ts";
 import type { Arena } from "../recording/arena.ts";
 
 /** Iterations of the whole worker, all runs together: in flight now, and started since it began. */
@@ -116,7 +116,7 @@ export class InFlight {
 
   /** These virtual users live elsewhere now. */
   forget(vus: readonly number[]): void {
-    if (vus.length > 0) this.#context.driver.forget?.(crowdOf(this.#context), vus);
+    if (vus.length > 0) this.#context.driver.forget?.(scenarioKeyOf(this.#context), vus);
   }
 
   /** Numbers of their virtual users. */

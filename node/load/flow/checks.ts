@@ -7,7 +7,7 @@ import { unpacked } from "../protocols/http/content-coding.ts";
 import type { Scope } from "./variables.ts";
 
 /** A captured value longer than this is no identifier; the capture fails. */
-const LONGEST_CAPTURE = 65_536;
+const MAX_CAPTURE = 65_536;
 
 /** A number of so many digits may be larger than a double holds exactly. Fractions, and text that begins with digits, are no such. */
 const MANY_DIGITS = /(?<![\d."])\d{16}/;
@@ -196,7 +196,7 @@ function jsonOf(value: unknown): string | null {
     // With a function V8 bounds the depth; without one the time grows with its square.
     return JSON.stringify(value, (_, each: unknown) => {
       // Each takes a character at least.
-      if (++values > LONGEST_CAPTURE) throw new RangeError("too long for a capture");
+      if (++values > MAX_CAPTURE) throw new RangeError("too long for a capture");
       return each;
     });
   } catch {
@@ -205,5 +205,5 @@ function jsonOf(value: unknown): string | null {
 }
 
 function bounded(text: string | null): string | null {
-  return text === null || text.length > LONGEST_CAPTURE ? null : text;
+  return text === null || text.length > MAX_CAPTURE ? null : text;
 }

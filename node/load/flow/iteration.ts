@@ -32,7 +32,7 @@ export interface IterationContext {
 }
 
 /** Whose virtual users the drivers tell apart by their numbers. */
-export function crowdOf({ run, scenario }: IterationContext): string {
+export function scenarioKeyOf({ run, scenario }: IterationContext): string {
   return `${run}/${scenario}`;
 }
 
@@ -87,8 +87,8 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     this.#http = http === null ? null : keepsCookies ? { http, cookies: new CookieJar() } : { http };
   }
 
-  get crowd(): string {
-    return crowdOf(this.#context);
+  get scenarioKey(): string {
+    return scenarioKeyOf(this.#context);
   }
 
   get run(): string {
@@ -143,7 +143,7 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     return this.#context.gate.isOpen();
   }
 
-  onHeld(): void {
+  onDeferred(): void {
     if (this.#ended) return;
     this.#request = null;
     this.#call = null;

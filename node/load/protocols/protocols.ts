@@ -44,8 +44,8 @@ export class Protocols implements Driver {
   }
 
   /** Of a run's scenario these virtual users live elsewhere now. */
-  forget(crowd: string, vus: readonly number[]): void {
-    this.#messages?.forget(crowd, vus);
+  forget(scenarioKey: string, vus: readonly number[]): void {
+    this.#messages?.forget(scenarioKey, vus);
   }
 
   /** A run is over, and with it the connections that its virtual users had to themselves. */

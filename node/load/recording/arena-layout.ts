@@ -25,7 +25,7 @@ export const RESUME_AT = 3;
 export const KEPT = 4;
 export const WHOLE = 5;
 /** 1 while what was taken is neither started nor dropped yet. */
-export const IN_HAND = 6;
+export const CLAIMED = 6;
 export const DROPPED = 7;
 export const SCENARIO_FIELDS = DROPPED + DROP_REASONS.length;
 

@@ -19,7 +19,7 @@ import {
   DROPPED,
   ERROR,
   FAILED,
-  IN_HAND,
+  CLAIMED,
   INTERRUPTED,
   INTERVAL_DROPPED,
   INTERVAL_FAILED,
@@ -101,7 +101,7 @@ export class Arena {
   started(scenario: number, interval: number, pacingMs: number | null): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + STARTED]!++;
-    this.#numbers[at + IN_HAND] = 0;
+    this.#numbers[at + CLAIMED] = 0;
     if (pacingMs !== null) this.#scenarioSketches[scenario]![1].record(pacingMs);
     this.#count(interval, INTERVAL_STARTED);
   }
@@ -110,7 +110,7 @@ export class Arena {
   dropped(scenario: number, interval: number, reason: number, times = 1): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + DROPPED + reason]! += times;
-    this.#numbers[at + IN_HAND] = 0;
+    this.#numbers[at + CLAIMED] = 0;
     this.#count(interval, INTERVAL_DROPPED, times);
   }
 
@@ -201,7 +201,7 @@ export class Arena {
   take(scenario: number, resumeAtMs = 0): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + RESUME_AT] = resumeAtMs;
-    this.#numbers[at + IN_HAND] = 1;
+    this.#numbers[at + CLAIMED] = 1;
   }
 
   /** The writer is gone: what it had in hand was started, and what it had in flight counts as interrupted. */
@@ -209,8 +209,8 @@ export class Arena {
     for (let scenario = 0; scenario < this.shape.scenarios; scenario++) {
       const at = scenario * SCENARIO_FIELDS;
       const numbers = this.#numbers;
-      numbers[at + STARTED]! += numbers[at + IN_HAND]!;
-      numbers[at + IN_HAND] = 0;
+      numbers[at + STARTED]! += numbers[at + CLAIMED]!;
+      numbers[at + CLAIMED] = 0;
       numbers[at + INTERRUPTED] = numbers[at + STARTED]! - numbers[at + COMPLETED]!;
     }
   }

@@ -8,7 +8,7 @@ import { monotonicMs } from "../base/clock.ts";
 /** Shortest sleep of the pacer thread. Shorter costs it more CPU (0.15 of a core at 0.2 ms), and gains little. */
 const TICK_MS = 0.2;
 /** Longest sleep, so that a thread that has nothing to do is seen to live. */
-const LONGEST_MS = 100;
+const MAX_MS = 100;
 
 /** Int32 fields: the bell of the pacer thread, then how often each load thread was woken. */
 const BELL = 0;
@@ -94,7 +94,7 @@ export class Ringer {
     times[0] = Number.POSITIVE_INFINITY;
     const bell = fence(signals);
     const nowMs = monotonicMs();
-    let nextMs = nowMs + LONGEST_MS;
+    let nextMs = nowMs + MAX_MS;
     for (let i = 1; i < times.length; i++) {
       const dueMs = times[i]!;
       if (dueMs > nowMs) {

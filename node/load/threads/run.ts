@@ -23,7 +23,7 @@ import type { RetargetMessage, StartMessage } from "./messages.ts";
 const CLOSING_TICK_MS = 10;
 
 /** What a run needs of the worker it is in. */
-export interface RunSurroundings {
+export interface RunDeps {
   readonly driver: Driver;
   readonly counts: OpenCount;
   readonly worker: WorkerLoad;
@@ -40,7 +40,7 @@ interface Part {
 
 export class RunLoad {
   readonly #start: StartMessage;
-  readonly #surroundings: RunSurroundings;
+  readonly #deps: RunDeps;
   readonly #arena: Arena;
   readonly #widthMs: number;
   readonly #gate: Gate;
@@ -48,12 +48,12 @@ export class RunLoad {
   /** The lease had lapsed in the latest turn. */
   #lapsed = false;
 
-  constructor(start: StartMessage, surroundings: RunSurroundings) {
+  constructor(start: StartMessage, deps: RunDeps) {
     this.#start = start;
-    this.#surroundings = surroundings;
+    this.#deps = deps;
     this.#arena = new Arena(start.shape, start.memory);
     this.#widthMs = intervalMs(durationMs(start.plan));
-    const { clock, wake } = surroundings;
+    const { clock, wake } = deps;
     this.#gate = new Gate(start.ignoresLease ? () => true : (monotonic) => clock.isLeased(monotonic), wake);
     const flows = compileFlows(start.plan);
     for (const step of flows.flatMap(({ steps }) => steps)) {
@@ -128,12 +128,12 @@ export class RunLoad {
   }
 
   #lease(): Lease {
-    return this.#start.ignoresLease ? UNBOUNDED : this.#surroundings.clock.lease();
+    return this.#start.ignoresLease ? UNBOUNDED : this.#deps.clock.lease();
   }
 
   #part(index: number, flow: Flow): Part {
     const { plan, run, startAtMs, endAtMs, graceMs, segments } = this.#start;
-    const { driver, counts, worker, clock } = this.#surroundings;
+    const { driver, counts, worker, clock } = this.#deps;
     const arena = this.#arena;
     const gate = this.#gate;
     const intervalAt = (swarmMs: number) => Math.floor((swarmMs - startAtMs) / this.#widthMs);

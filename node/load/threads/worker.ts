@@ -8,7 +8,7 @@ import { Alarm } from "./alarm.ts";
 import type { FromWorker, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
 import { warmUp } from "./warmup/first-requests.ts";
-import { REHEARSAL, Rehearsal } from "./warmup/warmup-run.ts";
+import { WARMUP, WarmupRun } from "./warmup/warmup-run.ts";
 import { PULSE_MS } from "./watchdog.ts";
 
 /** Timers have a resolution of a millisecond; what falls due between two of them is caught up with. */
@@ -16,7 +16,7 @@ const TICK_MS = 1;
 /** The timer waits so much longer where an alarm is set: it is there in case that nobody rings. */
 const ALARM_GRACE_MS = 2;
 /** Longest sleep, so that a timer far ahead cannot overflow. */
-const LONGEST_SLEEP_MS = 60_000;
+const MAX_SLEEP_MS = 60_000;
 
 const port = parentPort!;
 const { clockBaseMs, clock: memory, guard, pulse, connections, index, alarms } = workerData as WorkerSettings;
@@ -34,9 +34,9 @@ firstDriver.close();
 const beats = new Int32Array(pulse);
 setInterval(() => beats[0]!++, PULSE_MS).unref();
 
-const surroundings = { driver, counts, worker: { inFlight: 0, starts: 0 }, clock, wake };
+const deps = { driver, counts, worker: { inFlight: 0, starts: 0 }, clock, wake };
 const runs = new Map<string, RunLoad>();
-const rehearsal = new Rehearsal({ clock, runs, wake });
+const warmup = new WarmupRun({ clock, runs, wake });
 const alarm = new Alarm(alarms, index, loop);
 let timer: NodeJS.Timeout | null = null;
 let immediate: NodeJS.Immediate | null = null;
@@ -46,7 +46,7 @@ function loop(): void {
   if (immediate !== null) clearImmediate(immediate);
   timer = null;
   immediate = null;
-  rehearsal.look(now());
+  warmup.look(now());
   let more = false;
   let nextMs = Number.POSITIVE_INFINITY;
   let preciseMs = Number.POSITIVE_INFINITY;
@@ -72,11 +72,11 @@ function wake(): void {
 }
 
 function sleepMs(untilDueMs: number): number {
-  return Math.min(LONGEST_SLEEP_MS, Math.max(TICK_MS, Math.floor(untilDueMs)));
+  return Math.min(MAX_SLEEP_MS, Math.max(TICK_MS, Math.floor(untilDueMs)));
 }
 
 function finish(run: RunLoad): void {
-  if (run.run === REHEARSAL) return rehearsal.endAct();
+  if (run.run === WARMUP) return warmup.endAct();
   runs.delete(run.run);
   driver.end(run.run);
   if (runs.size === 0) driver.close();
@@ -86,8 +86,8 @@ function finish(run: RunLoad): void {
 function start(message: StartMessage): void {
   // Before the first arrival is due, which would wait for it.
   driver.load(message.plan);
-  runs.set(message.run, new RunLoad(message, surroundings));
-  rehearsal.prepare(message);
+  runs.set(message.run, new RunLoad(message, deps));
+  warmup.prepare(message);
 }
 
 port.on("message", (message: ToWorker) => {

@@ -5,7 +5,7 @@ import { RUN_METERS as M } from "./meters.ts";
 import type { Reading } from "./reading.ts";
 
 /** More threads are told as one, by the worst of them: each is two series of every run that is on. */
-export const MOST_THREADS = 32;
+export const MAX_THREADS = 32;
 
 export interface Thread {
   readonly verdict: GeneratorVerdict;
@@ -15,7 +15,7 @@ export interface Thread {
 /** Threads are numbered from 1, as in the log. */
 export function threadReadings(run: string, threads: readonly Thread[], startMs: number): Reading[] {
   const told: readonly (readonly [label: string, thread: Thread])[] =
-    threads.length > MOST_THREADS ? [["worst", worstOf(threads)]] : threads.map((thread, i) => [String(i + 1), thread]);
+    threads.length > MAX_THREADS ? [["worst", worstOf(threads)]] : threads.map((thread, i) => [String(i + 1), thread]);
   return told.flatMap(([label, { verdict, utilization }]) => [
     { meter: M.generatorVerdict, labels: [run, label], value: GENERATOR_VERDICTS.indexOf(verdict), startMs },
     { meter: M.threadUtilization, labels: [run, label], value: utilization, startMs },

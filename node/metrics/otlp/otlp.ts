@@ -30,7 +30,7 @@ const DRAIN_MS = 3000;
 /** An export with all its retries. */
 const TIMEOUT_MS = 10_000;
 /** A collector that has not taken these will not take a third; it is given up at once instead of waiting in memory. */
-const MOST_AT_ONCE = 2;
+const MAX_AT_ONCE = 2;
 const REASON_LENGTH = 300;
 
 export class OtlpExport {
@@ -49,7 +49,7 @@ export class OtlpExport {
     this.#exporter = new OTLPMetricExporter({
       url: options.url,
       timeoutMillis: TIMEOUT_MS,
-      concurrencyLimit: MOST_AT_ONCE,
+      concurrencyLimit: MAX_AT_ONCE,
     });
     const named = Object.entries(options.resource).filter(([, value]) => value !== "");
     this.#resource = resourceFromAttributes(Object.fromEntries(named));

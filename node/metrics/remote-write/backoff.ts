@@ -11,9 +11,9 @@ export interface BackoffLimits {
 export const BACKOFF: BackoffLimits = { firstMs: 500, mostMs: 30_000 };
 
 /** Jitter may come out near 0; a receiver in trouble is not asked again at once. */
-const LEAST_MS = 50;
+const MIN_MS = 50;
 /** A longer Retry-After is a mistake, or as good as a refusal. */
-const LONGEST_RETRY_AFTER_MS = 300_000;
+const MAX_RETRY_AFTER_MS = 300_000;
 
 /**
  * Full jitter (Brooker, "Exponential Backoff And Jitter"): anything between nothing and the bound, so that agents who failed
@@ -21,8 +21,8 @@ const LONGEST_RETRY_AFTER_MS = 300_000;
  */
 export function backoffMs(attempt: number, random: number, retryAfterMs: number | null, limits = BACKOFF): number {
   const bound = Math.min(limits.mostMs, limits.firstMs * 2 ** Math.min(attempt, 30));
-  const jitterMs = Math.max(Math.min(LEAST_MS, limits.firstMs), random * bound);
-  return retryAfterMs === null ? jitterMs : Math.min(retryAfterMs, LONGEST_RETRY_AFTER_MS) + jitterMs;
+  const jitterMs = Math.max(Math.min(MIN_MS, limits.firstMs), random * bound);
+  return retryAfterMs === null ? jitterMs : Math.min(retryAfterMs, MAX_RETRY_AFTER_MS) + jitterMs;
 }
 
 /** Milliseconds of a Retry-After header, in seconds or as a date; null if there is none or it means nothing. */

@@ -28,7 +28,7 @@ interface CallContext {
 }
 
 /** The most digits of a `grpc-timeout`. */
-const MOST_TIMEOUT = 99_999_999;
+const MAX_TIMEOUT = 99_999_999;
 
 export function call(step: CallOptions, name: string, path: Path, context: CallContext): RequestStep {
   const { targets, problems } = context;
@@ -68,7 +68,7 @@ function typeOf(method: string, path: Path, { protos, problems }: CallContext): 
 }
 
 function timeoutText(timeoutMs: number): string {
-  return timeoutMs <= MOST_TIMEOUT ? `${Math.ceil(timeoutMs)}m` : `${Math.ceil(timeoutMs / 1000)}S`;
+  return timeoutMs <= MAX_TIMEOUT ? `${Math.ceil(timeoutMs)}m` : `${Math.ceil(timeoutMs / 1000)}S`;
 }
 
 function callChecksOf(step: string, { status, ...others }: NonNullable<CallOptions["expect"]>): Check[] {

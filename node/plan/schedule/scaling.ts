@@ -10,8 +10,8 @@ export interface Factor {
 }
 
 /** Changes of one run: a hello has those of a hundred runs, and may have 50,000 messages (`node/wire/bounds.ts`). */
-export const MOST_FACTORS = 200;
-export const LARGEST_FACTOR = 1000;
+export const MAX_FACTORS = 200;
+export const MAX_FACTOR = 1000;
 
 export function factorAt(factors: readonly Factor[], elapsedMs: number): number {
   return factors.findLast(({ fromMs }) => fromMs <= elapsedMs)?.factor ?? 1;

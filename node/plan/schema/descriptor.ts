@@ -8,8 +8,8 @@ import { isMap } from "../syntax/schema-kit.ts";
 /** No name of a field, but one of every object. */
 const NAME = /^(?!__proto__$)[A-Za-z_]\w{0,199}$/;
 const TYPE = /^\.?[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*$/;
-const MOST_NUMBER = 536_870_911;
-const MOST_INT32 = 2_147_483_647;
+const MAX_NUMBER = 536_870_911;
+const MAX_INT32 = 2_147_483_647;
 
 type Values = Readonly<Record<string, unknown>>;
 type Judge = (value: unknown) => boolean;
@@ -37,7 +37,7 @@ const OPTIONS = isLike({
   features: isFeatures,
 });
 const FIELD = isLike({
-  id: isWithin(1, MOST_NUMBER),
+  id: isWithin(1, MAX_NUMBER),
   type: isType,
   keyType: isType,
   rule: (value) => value === "repeated",
@@ -49,7 +49,7 @@ const METHOD = isLike({ requestType: isType, responseType: isType, requestStream
 const PARTS: Readonly<Record<string, Judge>> = {
   fields: isEach((value) => FIELD(value) && isMap(value) && "id" in value && "type" in value),
   oneofs: isEach(isLike({ oneof: (value) => Array.isArray(value) && value.every(isName) })),
-  values: isEach(isWithin(-MOST_INT32 - 1, MOST_INT32)),
+  values: isEach(isWithin(-MAX_INT32 - 1, MAX_INT32)),
   methods: isEach(METHOD),
   edition: (value) => value === "2023",
 };

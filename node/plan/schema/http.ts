@@ -4,11 +4,11 @@ import { bad, good, shown } from "../syntax/read-result.ts";
 import { type Schema, leaf, optional, readInteger, readMatch, struct } from "../syntax/schema-kit.ts";
 
 /** Deeper pipelines measure the queue of the target, not the target. */
-const PIPELINING_MOST = 100;
+const MAX_PIPELINING = 100;
 /** Every frame looks for its stream among those that are open. Targets allow 100 to 250, unless told otherwise. */
-const STREAMS_MOST = 1_000;
+const MAX_STREAMS = 1_000;
 /** As browsers follow at most. */
-const REDIRECTS_MOST = 20;
+const MAX_REDIRECTS = 20;
 
 function word(words: readonly string[], description: string): Schema {
   return leaf(readMatch(new RegExp(`^(${words.join("|")})$`), words.join(" or ")), { enum: words }, description);
@@ -48,11 +48,11 @@ const ENTRIES = {
     ),
   ),
   streams: optional(
-    integer(1, STREAMS_MOST, "HTTP/2: requests at a time on a connection, as far as the target allows; default 1"),
+    integer(1, MAX_STREAMS, "HTTP/2: requests at a time on a connection, as far as the target allows; default 1"),
   ),
   client: optional(word(["own", "undici"], "own (default), or undici, which costs twice as much")),
   pipelining: optional(
-    integer(1, PIPELINING_MOST, "requests on a connection before their answers have come; default 1"),
+    integer(1, MAX_PIPELINING, "requests on a connection before their answers have come; default 1"),
   ),
   close: optional(
     word(
@@ -61,7 +61,7 @@ const ENTRIES = {
     ),
   ),
   redirects: optional(
-    integer(0, REDIRECTS_MOST, "most redirects followed by a request, to targets of the plan only; default 0"),
+    integer(0, MAX_REDIRECTS, "most redirects followed by a request, to targets of the plan only; default 0"),
   ),
   cookies: optional(
     leaf(

@@ -8,7 +8,7 @@ import { readOrigin } from "../syntax/url.ts";
 import { CHECKS, captures } from "./expect.ts";
 import { TIMEOUT, nameOfStep, template } from "./request.ts";
 
-const LONGEST_TEXT = 1_000;
+const MAX_TEXT = 1_000;
 
 const TO = leaf(
   readOrigin,
@@ -43,7 +43,7 @@ export const SEND = struct(
 );
 
 function readTopic(input: unknown): Read<unknown> {
-  const text = readText(LONGEST_TEXT)(input);
+  const text = readText(MAX_TEXT)(input);
   const read = text.ok ? parseTemplate(text.value) : text;
   if (!read.ok) return read;
   const literal = read.value.filter((part) => typeof part === "string").join("");
@@ -78,7 +78,7 @@ export const PUBLISH = struct("a message to a topic of an MQTT broker (3.1.1), o
 });
 
 function readClientId(input: unknown): Read<unknown> {
-  const text = readText(LONGEST_TEXT)(input);
+  const text = readText(MAX_TEXT)(input);
   const read = text.ok ? parseTemplate(text.value) : text;
   if (!read.ok || read.value.some((part) => typeof part !== "string")) return read;
   return bad(
@@ -96,8 +96,8 @@ export const MQTT = struct(
         "name of the client, a template such as device-{{ vu }}; default: one that is made up",
       ),
     ),
-    username: optional(template("user name, a template", LONGEST_TEXT)),
-    password: optional(template("password, a template; keep it out of the file with envsubst", LONGEST_TEXT)),
+    username: optional(template("user name, a template", MAX_TEXT)),
+    password: optional(template("password, a template; keep it out of the file with envsubst", MAX_TEXT)),
   },
   (input) => (present(input, ["username", "password"]).join() === "password" ? ["has a password for no username"] : []),
 );

@@ -9,7 +9,7 @@ const protobuf = (): typeof import("protobufjs") => require("protobufjs");
 const protojson = (): typeof import("protobufjs/ext/protojson.js") => require("protobufjs/ext/protojson.js");
 
 /** Values in an answer that whoever looks at it waits for: a short message may have many that do not travel. */
-const MOST_VALUES = 100_000;
+const MAX_VALUES = 100_000;
 /** So many digits every float has, and so many tell it from its neighbours. */
 const FLOAT_DIGITS = { least: 6, most: 9 } as const;
 /** Around a variable that stands for true or false. */
@@ -37,7 +37,7 @@ export function messageType(type: Type): MessageType {
     prepare: () => prepare(type),
     encode: (json) => type.encode(fromJson(type, JSON.parse(json))).finish(),
     decode(octets) {
-      const values = { left: MOST_VALUES };
+      const values = { left: MAX_VALUES };
       const whole = withDefaults(type, toJson(type, type.decode(octets)), values);
       return values.left < 0 ? null : JSON.stringify(whole);
     },

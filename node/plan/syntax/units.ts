@@ -7,7 +7,7 @@ const MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 const DURATION = /^(?:\d{1,15}(?:\.\d{1,9})?(?:ms|s|m|h|d))+$/;
 const DURATION_PART = /(\d+(?:\.\d+)?)(ms|s|m|h|d)/g;
 const RATE = /^(\d{1,15}(?:\.\d{1,9})?)(k|M)?(?:\/(s|m|h))?$/;
-const LONGEST_TEXT = 64;
+const MAX_TEXT = 64;
 
 export const DURATION_PATTERN = DURATION.source;
 export const RATE_PATTERN = RATE.source;
@@ -31,7 +31,7 @@ export function readPositiveDuration(input: unknown, maxMs: number = LIMITS.dura
 
 function durationMsOf(input: unknown): number | null {
   if (typeof input === "number") return input >= 0 && Number.isFinite(input) ? wholeMicroseconds(input) : null;
-  if (typeof input !== "string" || input.length > LONGEST_TEXT || !DURATION.test(input)) return null;
+  if (typeof input !== "string" || input.length > MAX_TEXT || !DURATION.test(input)) return null;
   let ms = 0;
   for (const [, amount, unit] of input.matchAll(DURATION_PART)) ms += Number(amount) * MS[unit as keyof typeof MS];
   return wholeMicroseconds(ms);
@@ -58,7 +58,7 @@ export function readRate(input: unknown): Read<Rate> {
 
 function rateOf(input: unknown): Rate | null {
   if (typeof input === "number") return input >= 0 && Number.isFinite(input) ? { amount: input, perMs: null } : null;
-  const match = typeof input === "string" && input.length <= LONGEST_TEXT ? RATE.exec(input) : null;
+  const match = typeof input === "string" && input.length <= MAX_TEXT ? RATE.exec(input) : null;
   if (match === null) return null;
   const factor = match[2] === "k" ? 1_000 : match[2] === "M" ? 1_000_000 : 1;
   const perMs = match[3] === undefined ? null : MS[match[3] as "s" | "m" | "h"];

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { AgentMetrics, LEAN_ABOVE_MEMBERS } from "../../../node/agent/metrics/agent-metrics.ts";
 import type { Gathered } from "../../../node/agent/metrics/swarm-metrics.ts";
 import { nothingDropped } from "../../../node/core/dropped.ts";
-import type { Seat } from "../../../node/core/events.ts";
+import type { MemberShare } from "../../../node/core/events.ts";
 import type { RunRecord } from "../../../node/core/records.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import { type Measured, RunReport } from "../../../node/load/recording/report.ts";
@@ -30,7 +30,7 @@ let asked: string[] = [];
 let records = new Map<string, RunRecord>();
 let steps: Gathered["steps"] = {};
 
-const seat = (id: string): Seat => ({ member: { id, state: "alive" }, share: 0.25 }) as unknown as Seat;
+const seat = (id: string): MemberShare => ({ member: { id, state: "alive" }, share: 0.25 }) as unknown as MemberShare;
 const record = (author: string, publishedAtMs: number, sequence: number): RunRecord =>
   ({ spec: { author, publishedAtMs }, control: { sequence } }) as unknown as RunRecord;
 const stepOf = (requests: number, failed: number): Gathered["steps"][string] =>
@@ -59,7 +59,7 @@ beforeEach(() => {
     uptimeMs: () => UPTIME_MS,
     clockOffsetMs: () => 0,
     viewNumber: () => 4,
-    seats: () => Array.from({ length: members }, (_, i) => seat(`m${i}`)),
+    memberShares: () => Array.from({ length: members }, (_, i) => seat(`m${i}`)),
     measure: () => running,
     network: () => ({
       framesDropped: 1,

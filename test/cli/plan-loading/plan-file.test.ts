@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { FaultsError } from "../../../node/cli/plan-error.ts";
+import { PlanError } from "../../../node/cli/plan-error.ts";
 import { loadPlan, parseOrThrow } from "../../../node/cli/plan-loading/plan-file.ts";
 import { LIMITS } from "../../../node/plan/defaults.ts";
 
@@ -14,14 +14,14 @@ after(() => rmSync(folder, { recursive: true }));
 writeFileSync(join(folder, "texts.csv"), "text,vu\na,b\n");
 
 /** What is wrong with the plan `plan.yaml` of these steps and the table above. */
-function faultsOf(flow: string): FaultsError {
+function faultsOf(flow: string): PlanError {
   const file = join(folder, "plan.yaml");
   const scenario = `  s:\n    executor: constant-vus\n    vus: 1\n    duration: 1s\n    flow:\n${flow}`;
   writeFileSync(file, `name: p\ntarget: http://x\nscenarios:\n${scenario}data:\n  texts: { csv: texts.csv }\n`);
   try {
     loadPlan(file, null);
   } catch (error) {
-    if (error instanceof FaultsError) return error;
+    if (error instanceof PlanError) return error;
     throw error;
   }
   throw new Error("the plan has no faults");
@@ -54,7 +54,7 @@ test("credentials in the target for a plan that names none are refused as those 
     try {
       return parseOrThrow(text, "plan.yaml", target).document;
     } catch (error) {
-      return (error as FaultsError).faults.map(({ path, message }) => `${path}: ${message}`).join();
+      return (error as PlanError).faults.map(({ path, message }) => `${path}: ${message}`).join();
     }
   });
   const refused = "target: must not carry credentials: send them as a header of the step instead";

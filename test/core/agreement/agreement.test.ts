@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Agreement } from "../../../node/core/agreement/agreement.ts";
-import type { Accusation, Frame } from "../../../node/core/frame.ts";
+import type { Suspicion, Frame } from "../../../node/core/frame.ts";
 import {
   ACTIVATION_WINDOWS,
   LEASE_RENEWAL_MS,
@@ -24,7 +24,7 @@ import { change, chainOf, commitOf, idsOf, letters, set, viewOf } from "./suppor
 
 function present(view: AgreedView, ids: string, more: { window?: number; excluded?: string } = {}): Frame {
   const { window = W, excluded = "" } = more;
-  return { rollCalls: [{ view: view.number, window, excluded: set(view, excluded), present: set(view, ids) }] };
+  return { heartbeats: [{ view: view.number, window, excluded: set(view, excluded), present: set(view, ids) }] };
 }
 
 describe("the lease of a member", () => {
@@ -41,7 +41,7 @@ describe("the lease of a member", () => {
     ["does not come of the future", present(view, "bcd", { window: W + 2 }), false],
     [
       "does not come of a view that is not known",
-      { rollCalls: [{ ...present(view, "bcd").rollCalls![0]!, view: 2 }] },
+      { heartbeats: [{ ...present(view, "bcd").heartbeats![0]!, view: 2 }] },
       false,
     ],
   ];
@@ -140,8 +140,8 @@ describe("trouble", () => {
   const signs: readonly [string, (a: Agreement, nowMs: number) => void, boolean][] = [
     ["a link that closed", (a, nowMs) => a.cut("b", nowMs), true],
     ["a link to a stranger that closed", (a, nowMs) => a.cut("x", nowMs), false],
-    ["somebody who says that a link closed", (a, nowMs) => a.take({ accusations: [said("closed")] }, nowMs), true],
-    ["somebody who says that another is silent", (a, nowMs) => a.take({ accusations: [said("silent")] }, nowMs), false],
+    ["somebody who says that a link closed", (a, nowMs) => a.take({ suspicions: [said("closed")] }, nowMs), true],
+    ["somebody who says that another is silent", (a, nowMs) => a.take({ suspicions: [said("silent")] }, nowMs), false],
     ["a neighbour that is silent for a while", (a, nowMs) => a.turn(nowMs + UNEASY_MS, nowMs + UNEASY_MS), true],
     [
       "a neighbour that is silent for a moment",
@@ -150,8 +150,8 @@ describe("trouble", () => {
     ],
     ["standing still", (a, nowMs) => a.turn(nowMs + 1, nowMs + 1 + STALL_MS), true],
   ];
-  function said(kind: Accusation["kind"]): Accusation {
-    return { view: 1, target: view.positionOf("b"), accuser: view.positionOf("c"), version: 1, kind };
+  function said(kind: Suspicion["kind"]): Suspicion {
+    return { view: 1, target: view.positionOf("b"), observer: view.positionOf("c"), version: 1, kind };
   }
   for (const [name, sign, expected] of signs) {
     it(`${expected ? "is" : "is not"} ${name}: ${expected ? "the lease gets shorter" : "the lease stays as long"}`, () => {
@@ -212,7 +212,7 @@ describe("adopting a view", () => {
     const told = a.takeNews();
     assert.deepEqual(told.commits, [commit]);
     assert.deepEqual(
-      told.rollCalls!.map((call) => [call.view, call.window, listed(call.present)]),
+      told.heartbeats!.map((call) => [call.view, call.window, listed(call.present)]),
       [[2, W, [0]]],
     );
     assert.deepEqual(
@@ -320,9 +320,9 @@ describe("accusing", () => {
     const laterMs = startOf(W + 10);
     a.takeNews();
     a.turn(startOf(W) + 50, laterMs);
-    assert.equal(a.takeNews().accusations, undefined);
+    assert.equal(a.takeNews().suspicions, undefined);
     a.turn(laterMs, laterMs + SILENT_MS - 1);
-    assert.equal(a.takeNews().accusations, undefined);
+    assert.equal(a.takeNews().suspicions, undefined);
   });
 });
 
@@ -372,8 +372,8 @@ describe("complete state", () => {
     assert.equal(newcomer.isExcluded("d"), true);
     assert.deepEqual(
       { ...newcomer.state(), chain: 0 },
-      { ...state, chain: 0, accusations: newcomer.state().accusations },
+      { ...state, chain: 0, suspicions: newcomer.state().suspicions },
     );
-    assert.equal(idsOf(newcomer.view, listed(state.rollCalls![0]!.present)).includes("a"), true);
+    assert.equal(idsOf(newcomer.view, listed(state.heartbeats![0]!.present)).includes("a"), true);
   });
 });

@@ -1,7 +1,7 @@
 // Members of one lineage that hear each other at once, for the tests of the agreement.
 
 import { Agreement } from "../../../node/core/agreement/agreement.ts";
-import type { Wishes } from "../../../node/core/agreement/consensus/candidate.ts";
+import type { ViewRequests } from "../../../node/core/agreement/consensus/candidate.ts";
 import { startOf } from "../../../node/core/limits.ts";
 import { Chain } from "../../../node/core/view/chain.ts";
 import type { AgreedView } from "../../../node/core/view/view.ts";
@@ -18,7 +18,7 @@ export interface Will {
   leaving: string;
 }
 
-export function wishesOf(will: Will): Wishes {
+export function wishesOf(will: Will): ViewRequests {
   return {
     areNone: () => will.joining === "" && will.leaving === "",
     wantsIn: ({ id, incarnation }) => will.joining.includes(id) && incarnation === 1,

@@ -1,7 +1,7 @@
 // Views, changes and chains of single-letter members for the tests of the agreement.
 
-import { Accusations } from "../../../node/core/agreement/failure-detector/suspicions.ts";
-import type { Accusation, Commit, Positions, View, ViewChange, ViewMember } from "../../../node/core/frame.ts";
+import { Suspicions } from "../../../node/core/agreement/failure-detector/suspicions.ts";
+import type { Suspicion, Commit, Bitset, View, ViewChange, ViewMember } from "../../../node/core/frame.ts";
 import { ACTIVATION_WINDOWS, WEIGHT_UNITS } from "../../../node/core/limits.ts";
 import { listed, positionsOf } from "../../../node/core/view/bitset.ts";
 import { Chain } from "../../../node/core/view/chain.ts";
@@ -23,7 +23,7 @@ export function viewOf(ids: string, more: Partial<View> = {}): AgreedView {
 }
 
 /** Positions of these members. */
-export function set(view: AgreedView, ids: string): Positions {
+export function set(view: AgreedView, ids: string): Bitset {
   return positionsOf(
     [...ids].map((id) => view.positionOf(id)),
     view.size,
@@ -63,31 +63,31 @@ export function chainOf(first: AgreedView, ...steps: readonly (readonly [string,
   return chain;
 }
 
-export type Kind = Accusation["kind"];
+export type Kind = Suspicion["kind"];
 
-export function accusation(
+export function suspicion(
   view: AgreedView,
   target: string,
-  accuser: string,
+  observer: string,
   kind: Kind = "silent",
   version = 1,
-): Accusation {
-  return { view: view.number, target: view.positionOf(target), accuser: view.positionOf(accuser), version, kind };
+): Suspicion {
+  return { view: view.number, target: view.positionOf(target), observer: view.positionOf(observer), version, kind };
 }
 
 /** Each of these has accused the target. */
-export function accusing(
+export function suspecting(
   chain: Chain,
   target: string,
-  accusers: string,
+  observers: string,
   kind: Kind = "silent",
   version = 1,
-): Accusations {
-  const accusations = new Accusations(chain);
-  for (const accuser of accusers) accusations.take(accusation(chain.current, target, accuser, kind, version), NOW);
-  return accusations;
+): Suspicions {
+  const suspicions = new Suspicions(chain);
+  for (const observer of observers) suspicions.take(suspicion(chain.current, target, observer, kind, version), NOW);
+  return suspicions;
 }
 
-export function excludedIn(chain: Chain, accusations: Accusations): string {
-  return idsOf(chain.current, listed(accusations.excluded()));
+export function excludedIn(chain: Chain, suspicions: Suspicions): string {
+  return idsOf(chain.current, listed(suspicions.excluded()));
 }

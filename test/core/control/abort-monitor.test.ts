@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Judging } from "../../../node/core/control/abort-monitor.ts";
+import { AbortMonitor } from "../../../node/core/control/abort-monitor.ts";
 import type { Frame } from "../../../node/core/frame.ts";
-import { GATHER_PATIENCE_MS, GATHER_TIMEOUT_MS, JUDGE_EVERY_MS, JUDGES } from "../../../node/core/limits.ts";
+import { QUERY_TIMEOUT_MS, GATHER_TIMEOUT_MS, JUDGE_EVERY_MS, JUDGES } from "../../../node/core/limits.ts";
 import { Membership } from "../../../node/core/membership/membership.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
 import { Runs } from "../../../node/core/runs/runs.ts";
@@ -33,17 +33,17 @@ const counted = (of: string, completed: number, run = "r") =>
   });
 
 /** The judge of a swarm of one, and a run that began at NOW. */
-function judging(of = plan(10, 60, { thresholds: [FEWER()] }), startAtMs: number | null = NOW) {
+function abortMonitor(of = plan(10, 60, { thresholds: [FEWER()] }), startAtMs: number | null = NOW) {
   const runs = new Runs();
   const run = runOf(of, startAtMs);
   runs.merge(run, NOW);
   const membership = new Membership(member("a", { incarnation: 0, fromMs: Infinity }), new Outbox(), NOW);
-  return { run, judging: new Judging("a", runs, membership) };
+  return { run, abortMonitor: new AbortMonitor("a", runs, membership) };
 }
 
 describe("a judge", () => {
   it("looks every two seconds from the start on, as long as the run lasts", () => {
-    const { judging: one } = judging();
+    const { abortMonitor: one } = abortMonitor();
     const looks: number[] = [];
     for (let ms = 0; ms <= 70_000; ms += 100) if (one.due(NOW + ms).length > 0) looks.push(ms);
     assert.deepEqual(
@@ -53,7 +53,7 @@ describe("a judge", () => {
   });
 
   it("can tell when it looks next", () => {
-    const { judging: one } = judging();
+    const { abortMonitor: one } = abortMonitor();
     assert.equal(one.nextDueMs(NOW), NOW + JUDGE_EVERY_MS);
     one.due(NOW + JUDGE_EVERY_MS + 30);
     assert.equal(one.nextDueMs(NOW + JUDGE_EVERY_MS + 30), NOW + 2 * JUDGE_EVERY_MS + 30);
@@ -66,7 +66,7 @@ describe("a judge", () => {
   ];
   for (const [name, of, startAtMs] of idle) {
     it(`does not look at a run ${name}`, () => {
-      const { judging: one } = judging(of, startAtMs);
+      const { abortMonitor: one } = abortMonitor(of, startAtMs);
       assert.deepEqual([one.due(NOW + 10_000), one.nextDueMs(NOW + 10_000)], [[], Infinity]);
     });
   }
@@ -80,7 +80,7 @@ describe("a judge", () => {
   ];
   for (const [name, completed, delayMs, atMs, aborts] of verdicts) {
     it(name, () => {
-      const { run, judging: one } = judging(plan(10, 60, { thresholds: [FEWER(delayMs)] }));
+      const { run, abortMonitor: one } = abortMonitor(plan(10, 60, { thresholds: [FEWER(delayMs)] }));
       const summary = summarise(run, membersOf(member("a")), [counted("a", completed)], NOW + atMs);
       const aborted = one.verdict(run, summary, NOW + atMs);
       if (!aborts) return assert.equal(aborted, null);
@@ -97,7 +97,7 @@ describe("a judge", () => {
   ];
   for (const [name, atMs, completed, aborts] of rates) {
     it(name, () => {
-      const { run, judging: one } = judging(
+      const { run, abortMonitor: one } = abortMonitor(
         plan(10, 60, { thresholds: [threshold("rate>=9.5", "iterations", { abortOnFail: true })] }),
       );
       const summary = summarise(run, membersOf(member("a")), [counted("a", completed)], NOW + atMs);
@@ -106,7 +106,9 @@ describe("a judge", () => {
   }
 
   it("judges only what aborts: another threshold may fail", () => {
-    const { run, judging: one } = judging(plan(10, 60, { thresholds: [threshold("count>99", "iterations"), FEWER()] }));
+    const { run, abortMonitor: one } = abortMonitor(
+      plan(10, 60, { thresholds: [threshold("count>99", "iterations"), FEWER()] }),
+    );
     const summary = summarise(run, membersOf(member("a")), [counted("a", 9)], NOW + 5000);
     assert.deepEqual(
       summary.thresholds.map(({ ok }) => ok),
@@ -130,13 +132,13 @@ describe("the judges of a run", () => {
     )!;
     const runs = new Runs();
     runs.merge(runOf(of, NOW, id), NOW);
-    const one = new Judging("a", runs, membership);
+    const one = new AbortMonitor("a", runs, membership);
     assert.deepEqual(one.due(NOW + JUDGE_EVERY_MS), []);
     const judges = firstInHashOrder(id, view.ids, JUDGES).map((judge) => view.positionOf(judge));
-    const accusations = judges.flatMap((target) =>
-      view.neighboursOf(target).map((accuser) => ({ view: 2, target, accuser, version: 1, kind: "silent" as const })),
+    const suspicions = judges.flatMap((target) =>
+      view.neighboursOf(target).map((observer) => ({ view: 2, target, observer, version: 1, kind: "silent" as const })),
     );
-    agreement.take({ accusations: accusations.filter(({ accuser }) => !judges.includes(accuser)) }, NOW);
+    agreement.take({ suspicions: suspicions.filter(({ observer }) => !judges.includes(observer)) }, NOW);
     assert.deepEqual(
       judges.map((position) => agreement.isExcluded(view.ids[position]!)),
       [true, true, true],
@@ -213,7 +215,7 @@ describe("a swarm", () => {
   it("has few judges, and others when they are gone", () => {
     const { swarm } = withRun("abcdef");
     // Whoever passes a question on has less patience.
-    const gathers = (frame: Frame) => (frame.gather?.scope?.patienceMs ?? 0) >= GATHER_PATIENCE_MS;
+    const gathers = (frame: Frame) => (frame.query?.scope?.timeoutMs ?? 0) >= QUERY_TIMEOUT_MS;
     const judges = () => [...swarm.agents.values()].filter((agent) => agent.sent().some(gathers));
     swarm.pass(JUDGE_EVERY_MS + 100);
     const first = judges().map(({ id }) => id);

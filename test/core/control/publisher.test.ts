@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Publishing } from "../../../node/core/control/publisher.ts";
-import type { Answer, Effect } from "../../../node/core/events.ts";
+import { Publisher } from "../../../node/core/control/publisher.ts";
+import type { Reply, Effect } from "../../../node/core/events.ts";
 import {
   ACTIVE_RUNS,
   FORGET_AFTER_MS,
@@ -20,16 +20,16 @@ import { change, commitOf, set } from "../agreement/support.ts";
 import { assignments, machine, member, NOW, plan, publish, runOf } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
-function answer(effects: readonly Effect[]): Answer {
+function answer(effects: readonly Effect[]): Reply {
   const found = effects.find((effect) => effect.kind === "answer");
   assert.ok(found !== undefined);
-  return found.answer;
+  return found.reply;
 }
 
 function published(effects: readonly Effect[]): { run: RunRecord; created: boolean } {
   const found = answer(effects);
   assert.equal(found.kind, "published");
-  return found as Extract<Answer, { kind: "published" }>;
+  return found as Extract<Reply, { kind: "published" }>;
 }
 
 const start = (minAgents: number, delayMs = 0) => ({ start: { minAgents, delayMs } });
@@ -125,11 +125,11 @@ describe("a run that waits for agents", () => {
     membership.turn(NOW, NOW, true);
     const runs = new Runs();
     runs.merge(runOf(plan(10, 60, start(3)), null), NOW);
-    const publishing = new Publishing("a", 2000, runs, membership);
+    const publishing = new Publisher("a", 2000, runs, membership);
     assert.deepEqual(publishing.decide(NOW), []);
     const { view } = agreement;
     const present = set(view, "b");
-    agreement.take({ rollCalls: [{ view: 2, window: windowOf(NOW), excluded: set(view, ""), present }] }, NOW);
+    agreement.take({ heartbeats: [{ view: 2, window: windowOf(NOW), excluded: set(view, ""), present }] }, NOW);
     assert.deepEqual(
       publishing.decide(NOW).map(({ control }) => [control.startAtMs, control.lineage]),
       [[NOW + 2000, agreement.lineage.id]],
@@ -140,16 +140,16 @@ describe("a run that waits for agents", () => {
   it("gets none for a moment by who is about to go over to another swarm: the others may have gone already", () => {
     const a = machine("a");
     a.handle({ kind: "linkUp", peer: "x" }, NOW);
-    const standing = {
+    const peerStatus = {
       lineage: "other",
       bornMs: 0,
       rank: 2,
       view: 1,
       digest: 0,
       sentAtMs: NOW,
-      restsFrom: Infinity,
+      idleFrom: Infinity,
     } as const;
-    const hear = (nowMs: number) => a.handle({ kind: "frame", from: "x", frame: { standing } }, nowMs);
+    const hear = (nowMs: number) => a.handle({ kind: "frame", from: "x", frame: { peerStatus } }, nowMs);
     hear(NOW);
     const { id } = published(publish(a, plan(10, 10))).run.spec;
     const startAtMs = (nowMs: number) => (
@@ -269,7 +269,7 @@ describe("stopping", () => {
     assert.equal(assignments(effects)[0]!.endAtMs, NOW + 3000);
   });
 
-  const none: readonly [string, string, number, Answer][] = [
+  const none: readonly [string, string, number, Reply][] = [
     [
       "a run that is over",
       `p-hash-${Math.floor(NOW / 2000).toString(36)}`,

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Frame, Standing } from "../../../node/core/frame.ts";
+import type { Frame, PeerStatus } from "../../../node/core/frame.ts";
 import {
   AWAKE_WINDOWS,
   ECHO_EVERY_MS,
@@ -26,7 +26,7 @@ describe("a link that is new", () => {
   it("begins with where one stands, and nothing else", () => {
     const a = new One();
     a.gossip.linkUp("b", NOW);
-    assert.deepEqual(a.sent(), [{ standing: a.standing() }]);
+    assert.deepEqual(a.sent(), [{ peerStatus: a.peerStatus() }]);
   });
 
   it("tells lineage, age, rank, view, digest and time", () => {
@@ -35,8 +35,8 @@ describe("a link that is new", () => {
     a.time.adopt(NOW + 5000, NOW);
     const { id, bornMs } = a.membership.agreement.lineage;
     const digest = a.membership.members.digest;
-    const restsFrom = windowOf(NOW) + AWAKE_WINDOWS;
-    assert.deepEqual(a.standing(), {
+    const idleFrom = windowOf(NOW) + AWAKE_WINDOWS;
+    assert.deepEqual(a.peerStatus(), {
       lineage: id,
       bornMs,
       rank: 2,
@@ -44,17 +44,17 @@ describe("a link that is new", () => {
       digest,
       runs: 0,
       sentAtMs: NOW + 5000,
-      restsFrom,
+      idleFrom,
     });
     a.runsDigest = -1;
-    assert.equal(a.standing().digest, ~digest >>> 0, "32 bits, without a sign");
+    assert.equal(a.peerStatus().digest, ~digest >>> 0, "32 bits, without a sign");
   });
 });
 
 describe("a frame", () => {
   it("concerns an agent if it is of its lineage", () => {
     const a = new One().link("b");
-    const heard = [{ standing: a.standing() }, { standing: a.standing({ lineage: "other" }) }, {}];
+    const heard = [{ peerStatus: a.peerStatus() }, { peerStatus: a.peerStatus({ lineage: "other" }) }, {}];
     assert.deepEqual(
       heard.map((frame) => a.hear("b", frame)),
       [true, false, false],
@@ -63,7 +63,7 @@ describe("a frame", () => {
 
   it("that asks for everything is answered, whoever asks, but not again and again", () => {
     const a = new One().link("b");
-    a.hear("b", { pull: true, standing: a.standing({ lineage: "other" }) });
+    a.hear("b", { pull: true, peerStatus: a.peerStatus({ lineage: "other" }) });
     a.hear("b", { pull: true });
     assert.deepEqual(a.told, ["b"]);
     a.nowMs += PULL_EVERY_MS;
@@ -74,12 +74,12 @@ describe("a frame", () => {
   it("with a timestamp is answered at once the first time, then now and then", () => {
     const a = new One().link("b");
     a.turn();
-    a.hear("b", { standing: a.standing({ sentAtMs: NOW - 7 }) });
+    a.hear("b", { peerStatus: a.peerStatus({ sentAtMs: NOW - 7 }) });
     assert.deepEqual(
       a.sent("b").map((frame) => frame.echo),
       [{ sentAtMs: NOW - 7, heldMs: 0 }],
     );
-    a.hear("b", { standing: a.standing() });
+    a.hear("b", { peerStatus: a.peerStatus() });
     assert.deepEqual(a.sent("b"), []);
     const echoes: number[] = [];
     for (let ms = 0; ms < 2 * ECHO_EVERY_MS; ms += 50) {
@@ -100,16 +100,16 @@ describe("a frame", () => {
       const { agreement } = a.membership;
       const fromWindow = windowOf(a.nowMs) + 1;
       agreement.take({ commits: [commitOf(agreement.view, change(agreement.view, "", "c", { fromWindow }))] }, a.nowMs);
-      const { sentAtMs } = a.standing();
+      const { sentAtMs } = a.peerStatus();
       a.nowMs += 10;
-      a.hear(peer, { standing: a.standing(), echo: { sentAtMs, heldMs: 2 } });
+      a.hear(peer, { peerStatus: a.peerStatus(), echo: { sentAtMs, heldMs: 2 } });
       assert.deepEqual([a.time.isSure(a.nowMs), a.time.roundTripMs()], [isSure, roundTripMs]);
     }
   });
 });
 
 describe("everything is asked for", () => {
-  const rows: readonly [string, Partial<Standing>, number][] = [
+  const rows: readonly [string, Partial<PeerStatus>, number][] = [
     ["from who has a newer view", { view: 3 }, 1],
     ["not from who has an older one", { view: 1, digest: 1 }, 0],
     ["not from who knows the same", {}, 0],
@@ -119,7 +119,7 @@ describe("everything is asked for", () => {
   for (const [name, part, expected] of rows) {
     it(name, () => {
       const a = new One("b").link("b");
-      a.hear("b", { standing: a.standing(part) });
+      a.hear("b", { peerStatus: a.peerStatus(part) });
       assert.equal(pulls(a.sent("b")), expected);
     });
   }
@@ -128,7 +128,7 @@ describe("everything is asked for", () => {
     const a = new One("b").link("b");
     a.rank = 2;
     const heard = (digest: number, lineage = "other") => {
-      a.hear("b", { standing: a.standing({ lineage, bornMs: 0, rank: 2, digest }) });
+      a.hear("b", { peerStatus: a.peerStatus({ lineage, bornMs: 0, rank: 2, digest }) });
       const effects = a.out.take();
       const met = effects.filter((one) => one.kind === "emit" && one.event.type === "apart").length;
       return [effects.filter((one) => one.kind === "send" && one.frame.pull === true).length, met];
@@ -169,10 +169,10 @@ describe("everything is asked for", () => {
 
   it("from who knows other things for a while", () => {
     const a = new One("b").link("b");
-    const other = { digest: a.standing().digest ^ 1 };
+    const other = { digest: a.peerStatus().digest ^ 1 };
     const asked: number[] = [];
     for (let ms = 0; ms <= 3 * PULL_EVERY_MS; ms += 100) {
-      a.hear("b", { standing: a.standing(other) });
+      a.hear("b", { peerStatus: a.peerStatus(other) });
       if (pulls(a.sent("b")) > 0) asked.push(ms);
       a.nowMs += 100;
     }
@@ -189,7 +189,7 @@ describe("everything is asked for", () => {
       // For a second members have something new to say.
       if (ms <= PULL_EVERY_MS) a.membership.take([member("x", { incarnation: ms + 1 })], a.nowMs);
       a.turn(ms === 0 ? 0 : 100);
-      for (const from of "bcd") a.hear(from, { standing: a.standing({ digest: a.standing().digest ^ 1 }) });
+      for (const from of "bcd") a.hear(from, { peerStatus: a.peerStatus({ digest: a.peerStatus().digest ^ 1 }) });
       asked.push(...Array<number>(pulls(a.sent())).fill(ms));
     }
     assert.ok(asked[0]! >= 2 * PULL_EVERY_MS, String(asked));
@@ -202,8 +202,8 @@ describe("everything is asked for", () => {
   it("not from who knows other things for a moment only", () => {
     const a = new One("b").link("b");
     for (let ms = 0; ms <= 3 * PULL_EVERY_MS; ms += 100) {
-      const { digest } = a.standing();
-      a.hear("b", { standing: a.standing({ digest: ms % 900 === 0 ? digest : digest ^ 1 }) });
+      const { digest } = a.peerStatus();
+      a.hear("b", { peerStatus: a.peerStatus({ digest: ms % 900 === 0 ? digest : digest ^ 1 }) });
       a.nowMs += 100;
     }
     assert.equal(pulls(a.sent("b")), 0);
@@ -211,10 +211,10 @@ describe("everything is asked for", () => {
 
   it("of one peer not again and again, of another at once", () => {
     const a = new One("bc").link("b", "c");
-    for (const from of ["b", "b", "c"]) a.hear(from, { standing: a.standing({ view: 3 }) });
+    for (const from of ["b", "b", "c"]) a.hear(from, { peerStatus: a.peerStatus({ view: 3 }) });
     assert.deepEqual([pulls(frames(a.out.take()))], [2]);
     a.nowMs += PULL_EVERY_MS;
-    a.hear("b", { standing: a.standing({ view: 3 }) });
+    a.hear("b", { peerStatus: a.peerStatus({ view: 3 }) });
     assert.equal(pulls(a.sent("b")), 1);
   });
 });
@@ -349,14 +349,14 @@ describe("a link", () => {
 
   it("that nobody needs is closed after a while, with a word", () => {
     const { a, x } = spare();
-    const closedMs = closes(a, x, () => ({ standing: a.standing() }));
+    const closedMs = closes(a, x, () => ({ peerStatus: a.peerStatus() }));
     assert.ok(closedMs >= SPARE_LINK_MS && closedMs <= SPARE_LINK_MS + 2 * WINDOW_MS, String(closedMs));
     assert.equal(a.gossip.linkDown(x), true, "on purpose");
   });
 
   it("says goodbye before it is closed", () => {
     const { a, x } = spare();
-    a.hear(x, { standing: a.standing() });
+    a.hear(x, { peerStatus: a.peerStatus() });
     const effects = a.turn(SPARE_LINK_MS + WINDOW_MS);
     const kinds = effects.map((one) => (one.kind === "send" && one.frame.goodbye === true ? "goodbye" : one.kind));
     assert.deepEqual(kinds.slice(-2), ["goodbye", "unlink"]);
@@ -364,7 +364,7 @@ describe("a link", () => {
 
   it("that nobody needs carries no news", () => {
     const { a, x } = spare();
-    a.hear(x, { standing: a.standing() });
+    a.hear(x, { peerStatus: a.peerStatus() });
     a.out.take();
     a.membership.take([member("zz")], a.nowMs);
     assert.deepEqual(
@@ -374,9 +374,9 @@ describe("a link", () => {
   });
 
   const stays: readonly [string, (a: One) => Frame][] = [
-    ["over which results are asked for", (a) => ({ standing: a.standing(), gather: { id: 1, run: "r", have: [] } })],
-    ["to who has another view", (a) => ({ standing: a.standing({ view: 1 }) })],
-    ["to who is in another lineage", (a) => ({ standing: a.standing({ lineage: "other" }) })],
+    ["over which results are asked for", (a) => ({ peerStatus: a.peerStatus(), query: { id: 1, run: "r", have: [] } })],
+    ["to who has another view", (a) => ({ peerStatus: a.peerStatus({ view: 1 }) })],
+    ["to who is in another lineage", (a) => ({ peerStatus: a.peerStatus({ lineage: "other" }) })],
   ];
   for (const [name, says] of stays) {
     it(`${name} stays`, () => {
@@ -391,7 +391,7 @@ describe("a link", () => {
   it("to a neighbour stays as long as anything is heard, and is closed when nothing is, also after a goodbye", () => {
     const a = new One("b").link("b");
     assert.equal(
-      closes(a, "b", () => ({ standing: a.standing(), goodbye: true })),
+      closes(a, "b", () => ({ peerStatus: a.peerStatus(), goodbye: true })),
       Infinity,
     );
     const effects = Array.from({ length: 70 }, () => a.turn(100).some((one) => one.kind === "unlink"));

@@ -32,10 +32,10 @@ function ballotsTo(a: One, peer: string): Ballot[] {
 describe("what is not decided yet", () => {
   it("is told over a new link, once, by an agent of the same lineage", () => {
     const a = undecided("bc").link("b", "c");
-    a.hear("b", { standing: a.standing({ lineage: "other" }) });
+    a.hear("b", { peerStatus: a.peerStatus({ lineage: "other" }) });
     assert.deepEqual(ballotsTo(a, "b"), []);
-    a.hear("c", { standing: a.standing() });
-    a.hear("c", { standing: a.standing() });
+    a.hear("c", { peerStatus: a.peerStatus() });
+    a.hear("c", { peerStatus: a.peerStatus() });
     const known = a.membership.agreement.undecided(NOW).ballots;
     assert.equal(known?.length, 1);
     assert.deepEqual(ballotsTo(a, "c"), known);
@@ -47,7 +47,7 @@ describe("what is not decided yet", () => {
     const isNear = (id: string) => a.membership.neighbours.includes(id);
     const [near, far] = [[...ids].find(isNear)!, [...ids].find((id) => !isNear(id))!];
     a.link(near, far);
-    for (const peer of [near, far]) a.hear(peer, { standing: a.standing() });
+    for (const peer of [near, far]) a.hear(peer, { peerStatus: a.peerStatus() });
     const effects = a.out.take();
     const told = (peer: string) =>
       effects.some((one) => one.kind === "send" && one.to === peer && one.frame.ballots !== undefined);
@@ -71,7 +71,7 @@ describe("what is not decided yet", () => {
         a.gossip.tellNews(NOW);
         return ballotsTo(a, standIn).length;
       };
-      a.link(standIn).hear(standIn, { standing: a.standing() });
+      a.link(standIn).hear(standIn, { peerStatus: a.peerStatus() });
       for (let i = 0; i < flushes; i++) assert.equal(ballotsTold(), 0);
       for (const id of gone) a.membership.refused(id, NOW);
       a.membership.turn(NOW, NOW, true);

@@ -1,7 +1,7 @@
 // One agent's side of its links, for tests of what goes over them.
 
 import type { Effect } from "../../../node/core/events.ts";
-import type { Frame, Standing } from "../../../node/core/frame.ts";
+import type { Frame, PeerStatus } from "../../../node/core/frame.ts";
 import { Gossip } from "../../../node/core/gossip/gossip.ts";
 import { TimeSync } from "../../../node/core/gossip/time-sync.ts";
 import { windowOf } from "../../../node/core/limits.ts";
@@ -16,7 +16,7 @@ export class One {
   readonly membership = new Membership(member("a", { incarnation: 0, fromMs: Infinity }), this.out, NOW);
   readonly time = new TimeSync();
   readonly gossip: Gossip;
-  rank: Standing["rank"] = 0;
+  rank: PeerStatus["rank"] = 0;
   runsDigest = 0;
   nowMs = NOW;
   readonly told: string[] = [];
@@ -54,15 +54,15 @@ export class One {
     return this;
   }
 
-  standing(more: Partial<Standing> = {}): Standing {
-    return { ...this.gossip.standing(this.nowMs), ...more };
+  peerStatus(more: Partial<PeerStatus> = {}): PeerStatus {
+    return { ...this.gossip.peerStatus(this.nowMs), ...more };
   }
 
   /** A frame comes; whether it is of this lineage. */
   hear(from: string, frame: Frame): boolean {
     const peer = this.gossip.peer(from)!;
     const isMine = this.gossip.received(peer, frame, this.nowMs);
-    if (frame.standing !== undefined) this.gossip.compare(peer, this.nowMs);
+    if (frame.peerStatus !== undefined) this.gossip.compare(peer, this.nowMs);
     return isMine;
   }
 

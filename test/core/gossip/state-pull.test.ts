@@ -15,11 +15,11 @@ describe("of neighbours who know other things", () => {
       const asked: string[] = [];
       for (let ms = 0; ms <= 10 * Math.max(everyMs, PULL_EVERY_MS); ms += everyMs) {
         for (const from of "bcd") {
-          a.hear(from, { standing: a.standing({ digest: a.standing().digest ^ 1 }) });
+          a.hear(from, { peerStatus: a.peerStatus({ digest: a.peerStatus().digest ^ 1 }) });
           if (pulls(a.sent(from)) > 0) asked.push(from);
           a.nowMs++;
         }
-        a.hear("e", { standing: a.standing() });
+        a.hear("e", { peerStatus: a.peerStatus() });
         a.nowMs += everyMs - 3;
       }
       assert.ok(asked.length >= 6, asked.join(""));
@@ -29,7 +29,7 @@ describe("of neighbours who know other things", () => {
 
   it("one that has fallen silent keeps nobody else from being asked", () => {
     const a = new One("bc").link("b", "c");
-    const other = () => ({ standing: a.standing({ digest: a.standing().digest ^ 1 }) });
+    const other = () => ({ peerStatus: a.peerStatus({ digest: a.peerStatus().digest ^ 1 }) });
     a.hear("c", other());
     let asked = 0;
     for (let i = 0; i < 10; i++) {

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Chain as ChainData, Standing } from "../../../node/core/frame.ts";
+import type { Chain as ChainData, PeerStatus } from "../../../node/core/frame.ts";
 import { MEMBERS_KEPT, startOf, WEIGHT_UNITS } from "../../../node/core/limits.ts";
 import { Membership } from "../../../node/core/membership/membership.ts";
 import type { MemberRecord } from "../../../node/core/records.ts";
-import { accusation, chainOf, set, viewOf } from "../agreement/support.ts";
+import { suspicion, chainOf, set, viewOf } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
 import { One, others, outsider, NEVER, told, W } from "./single-agent.ts";
 
@@ -22,7 +22,7 @@ describe("an agent that starts", () => {
 });
 
 describe("whom one follows", () => {
-  const rows: readonly [string, Partial<Standing>, Standing["rank"], boolean][] = [
+  const rows: readonly [string, Partial<PeerStatus>, PeerStatus["rank"], boolean][] = [
     ["the older one, idle both", {}, 0, true],
     ["not the younger one, idle both", { bornMs: NOW + 1 }, 0, false],
     ["the busier one, however young", { bornMs: NOW + 1, rank: 2 }, 0, true],
@@ -30,14 +30,14 @@ describe("whom one follows", () => {
     ["of two as old that with the lower name", { bornMs: NOW, lineage: "0000000000000000" }, 0, true],
     ["of two as old not that with the higher name", { bornMs: NOW, lineage: "ffffffffffffffff" }, 0, false],
   ];
-  const theirs: Standing = {
+  const theirs: PeerStatus = {
     lineage: "0",
     bornMs: NOW - 1,
     rank: 0,
     view: 1,
     digest: 0,
     sentAtMs: NOW,
-    restsFrom: Infinity,
+    idleFrom: Infinity,
   };
   for (const [name, part, rank, expected] of rows) {
     it(name, () => assert.equal(new One("a").membership.yieldsTo({ ...theirs, ...part }, rank), expected));
@@ -45,7 +45,7 @@ describe("whom one follows", () => {
 
   it("of two exactly one follows the other, unless both are busy", () => {
     const [a, b] = [new One("a").membership, new One("b").membership];
-    const standing = (of: Membership, rank: Standing["rank"]) => ({
+    const peerStatus = (of: Membership, rank: PeerStatus["rank"]) => ({
       ...theirs,
       lineage: of.agreement.lineage.id,
       bornMs: of.agreement.lineage.bornMs,
@@ -53,7 +53,8 @@ describe("whom one follows", () => {
     });
     for (const mine of [0, 2] as const) {
       for (const yours of [0, 2] as const) {
-        const yielding = Number(a.yieldsTo(standing(b, yours), mine)) + Number(b.yieldsTo(standing(a, mine), yours));
+        const yielding =
+          Number(a.yieldsTo(peerStatus(b, yours), mine)) + Number(b.yieldsTo(peerStatus(a, mine), yours));
         assert.equal(yielding, mine === 2 && yours === 2 ? 0 : 1, `${mine} and ${yours}`);
       }
     }
@@ -140,8 +141,8 @@ describe("following another lineage", () => {
     const x = new One("x");
     const { lineage, data } = others("abc");
     const adoptions = [{ view: 1, members: set(viewOf("abc"), "ac"), byWindow: W - 3 }];
-    const accusations = [accusation(viewOf("abc"), "b", "a")];
-    assert.equal(x.membership.follow(lineage, { ...told(data, "ac", W - 3), adoptions, accusations }, "y", NOW), true);
+    const suspicions = [suspicion(viewOf("abc"), "b", "a")];
+    assert.equal(x.membership.follow(lineage, { ...told(data, "ac", W - 3), adoptions, suspicions }, "y", NOW), true);
     assert.deepEqual(x.membership.agreement.state().adoptions, adoptions);
     assert.equal(x.membership.agreement.hasNews(), false);
   });

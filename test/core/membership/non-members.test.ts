@@ -10,7 +10,7 @@ import { change, commitOf, set } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
 import { insider, type One, outsider, W } from "./single-agent.ts";
 
-const accusation = { view: 2, target: 1, version: 9, kind: "silent" } as const;
+const suspicion = { view: 2, target: 1, version: 9, kind: "silent" } as const;
 
 /** By part of a frame: what changes the mind of c, whose view 2 has the members a, b and c, if it comes from a member. */
 const WORDS: Readonly<Record<string, (view: AgreedView, c: One) => Frame>> = {
@@ -21,7 +21,7 @@ const WORDS: Readonly<Record<string, (view: AgreedView, c: One) => Frame>> = {
     return { chain: chain.data() };
   },
   "a chain that leaves out views": (_view, c) => ({ chain: later(c.membership.agreement.chain, "", "").data() }),
-  rollCalls: (view) => ({ rollCalls: [{ view: 2, window: W, present: set(view, "ab"), excluded: set(view, "") }] }),
+  heartbeats: (view) => ({ heartbeats: [{ view: 2, window: W, present: set(view, "ab"), excluded: set(view, "") }] }),
   adoptions: (view) => ({ adoptions: [{ view: 2, members: set(view, "ab"), byWindow: Infinity }] }),
   ballots: (view) => {
     const all = set(view, "abc");
@@ -29,10 +29,10 @@ const WORDS: Readonly<Record<string, (view: AgreedView, c: One) => Frame>> = {
       ballots: [{ view: 2, ballot: W, change: change(view, "b", "", { fromWindow: W + 2 }), votes: all, locks: all }],
     };
   },
-  accusations: () => ({
-    accusations: [
-      { ...accusation, accuser: 0 },
-      { ...accusation, accuser: 2 },
+  suspicions: () => ({
+    suspicions: [
+      { ...suspicion, observer: 0 },
+      { ...suspicion, observer: 2 },
     ],
   }),
 };
@@ -86,7 +86,7 @@ describe("a member's mind is changed", () => {
     const c = insider();
     const { agreement } = c.membership;
     const [everybody, nobody] = [set(agreement.view, "abc"), set(agreement.view, "")];
-    c.membership.hear({ rollCalls: [{ view: 2, window: W, present: everybody, excluded: nobody }] }, "a", NOW);
+    c.membership.hear({ heartbeats: [{ view: 2, window: W, present: everybody, excluded: nobody }] }, "a", NOW);
     const chain = later(agreement.chain, "", "").data();
     c.turn();
     assert.ok(agreement.hasLease(NOW));

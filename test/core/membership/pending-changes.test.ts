@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { WEIGHT_UNITS } from "../../../node/core/limits.ts";
-import { OpenWishes, weightOf } from "../../../node/core/membership/pending-changes.ts";
+import { PendingChanges, weightOf } from "../../../node/core/membership/pending-changes.ts";
 import type { MemberRecord } from "../../../node/core/records.ts";
 import { change, chainOf, commitOf, viewMember, viewOf } from "../agreement/support.ts";
 import { member, membersOf, NOW } from "../support.ts";
@@ -11,13 +11,13 @@ import { member, membersOf, NOW } from "../support.ts";
 /** a and b are members; c was, until view 2 removed it. */
 const CHAIN = chainOf(viewOf("abc"), ["c", "", 0]);
 
-function wishesOf(...records: MemberRecord[]): OpenWishes {
-  const wishes = new OpenWishes(membersOf(member("a"), member("b"), ...records));
+function wishesOf(...records: MemberRecord[]): PendingChanges {
+  const wishes = new PendingChanges(membersOf(member("a"), member("b"), ...records));
   wishes.follow(CHAIN);
   return wishes;
 }
 
-const joiners = (wishes: OpenWishes) =>
+const joiners = (wishes: PendingChanges) =>
   wishes
     .joiners(CHAIN.current)
     .map(({ id }) => id)
@@ -58,7 +58,7 @@ describe("open wishes", () => {
 
   it("follow what is said", () => {
     const members = membersOf(member("a"), member("b"));
-    const wishes = new OpenWishes(members);
+    const wishes = new PendingChanges(members);
     wishes.follow(CHAIN);
     const hear = (record: MemberRecord) => wishes.review(members.merge(record)!);
     hear(asks("x"));
@@ -73,7 +73,7 @@ describe("open wishes", () => {
 
   it("end when a view fulfils them", () => {
     const chain = chainOf(viewOf("ab"));
-    const wishes = new OpenWishes(membersOf(member("a"), member("b"), asks("x")));
+    const wishes = new PendingChanges(membersOf(member("a"), member("b"), asks("x")));
     wishes.follow(chain);
     chain.adopt(commitOf(chain.current, change(chain.current, "", "x")));
     wishes.reviewAll();

@@ -7,7 +7,7 @@ import { LEASE_WINDOWS, STABLE_MS, windowOf } from "../../../node/core/limits.ts
 import { Membership } from "../../../node/core/membership/membership.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
 import type { MemberRecord } from "../../../node/core/records.ts";
-import { emptyPositions } from "../../../node/core/view/bitset.ts";
+import { emptyBitset } from "../../../node/core/view/bitset.ts";
 import { Chain } from "../../../node/core/view/chain.ts";
 import { AgreedView } from "../../../node/core/view/view.ts";
 import { change, chainOf, commitOf, set, viewMember, viewOf } from "../agreement/support.ts";
@@ -75,7 +75,7 @@ export function told(data: ChainData, ids?: string, window = W - LEASE_WINDOWS -
   const present = set(current, ids ?? current.ids.join(""));
   return {
     chain: data,
-    rollCalls: [{ view: current.number, window, excluded: emptyPositions(current.size), present }],
+    heartbeats: [{ view: current.number, window, excluded: emptyBitset(current.size), present }],
   };
 }
 

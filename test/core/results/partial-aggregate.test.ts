@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Part } from "../../../node/core/frame.ts";
-import { Collected, MOST_APART } from "../../../node/core/results/partial-aggregate.ts";
-import { NOBODY, positionsOf } from "../../../node/core/view/bitset.ts";
+import { PartialAggregate, MAX_APART } from "../../../node/core/results/partial-aggregate.ts";
+import { EMPTY_BITSET, positionsOf } from "../../../node/core/view/bitset.ts";
 import { point, scenarioTotals, totals } from "../support.ts";
 
 const SIZE = 40;
@@ -25,8 +25,8 @@ function part(more: Partial<Part> = {}): Part {
 }
 
 /** One that has the member at position 1, which started 5. */
-function collected(): Collected {
-  const one = new Collected(SIZE);
+function collected(): PartialAggregate {
+  const one = new PartialAggregate(SIZE);
   const own = {
     totals: totals({ scenarios: [scenarioTotals({ started: 5 })] }),
     points: [point(0, 5)],
@@ -56,7 +56,7 @@ describe("a part", () => {
   it("makes everything stale that it is added to", () => {
     const one = collected();
     one.add(part({ isStale: true }), set(2, 3, 4));
-    one.add(part({ heard: set(6), reported: NOBODY, done: NOBODY }), set(6));
+    one.add(part({ heard: set(6), reported: EMPTY_BITSET, done: EMPTY_BITSET }), set(6));
     assert.equal(one.isStale, true);
   });
 
@@ -121,17 +121,17 @@ describe("of members that are asked twice", () => {
       [2, 3, 4],
     ])
       one.add(partOf(members), set(...members));
-    one.add(part({ heard: set(9), reported: NOBODY, done: NOBODY }), set(9));
+    one.add(part({ heard: set(9), reported: EMPTY_BITSET, done: EMPTY_BITSET }), set(9));
     assert.deepEqual(one.heard, set(1, 2, 3, 4));
   });
 
   it("only so many parts are kept apart", () => {
-    const size = MOST_APART + 1;
-    const one = new Collected(size);
+    const size = MAX_APART + 1;
+    const one = new PartialAggregate(size);
     one.keepApart();
     for (let position = 0; position < size; position++) {
       const heard = positionsOf([position], size);
-      one.add(part({ heard, reported: heard, done: NOBODY }), heard);
+      one.add(part({ heard, reported: heard, done: EMPTY_BITSET }), heard);
     }
     assert.equal(one.totals.scenarios[0]!.started, 20);
     one.settle();

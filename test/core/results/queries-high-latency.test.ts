@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { DIAL_ROUND_TRIPS, GATHER_TIMEOUT_MS, PATIENCE_ROUND_TRIPS } from "../../../node/core/limits.ts";
+import { DIAL_ROUND_TRIPS, GATHER_TIMEOUT_MS, TIMEOUT_ROUND_TRIPS } from "../../../node/core/limits.ts";
 import { forSeeds } from "../../support/random.ts";
 import { GatherNet, isComplete, reported } from "./query-network.ts";
 
@@ -17,7 +17,7 @@ for (const [name, knownMs, missing] of [
     net.roundTripMs = knownMs;
     const { summary, tookMs } = net.gather(net.ids[0]!);
     assert.equal(Math.sign(summary.agents.planned - summary.agents.reported), missing);
-    assert.ok(tookMs <= GATHER_TIMEOUT_MS + (PATIENCE_ROUND_TRIPS + DIAL_ROUND_TRIPS) * knownMs, `${tookMs} ms`);
+    assert.ok(tookMs <= GATHER_TIMEOUT_MS + (TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS) * knownMs, `${tookMs} ms`);
   });
 }
 

@@ -45,7 +45,7 @@ describe("a swarm of", () => {
     assert.equal(summary.agents.reported, 3000);
     assert.ok(tookMs <= 100 && net.hops <= 5, `${tookMs} ms, ${net.hops} hops`);
     assert.equal(net.sent.flatMap(({ reports }) => reports ?? []).length, 0, "nobody's report travels alone");
-    const widest = Math.max(...net.sent.map(({ gathered }) => gathered?.part?.intervals.length ?? 0));
+    const widest = Math.max(...net.sent.map(({ queryResponse }) => queryResponse?.part?.intervals.length ?? 0));
     assert.equal(widest, 10);
   });
 });
@@ -245,11 +245,11 @@ describe("a question without a scope", () => {
     const net = new GatherNet(5, 7);
     reported(net);
     const node = net.of(net.ids[2]!);
-    node.results.hear("asker", { gather: { id: 9, run: RUN.spec.id, have: [] } }, net.nowMs);
+    node.results.hear("asker", { query: { id: 9, run: RUN.spec.id, have: [] } }, net.nowMs);
     const frames = node.out.take().flatMap((effect) => (effect.kind === "send" ? [effect.frame] : []));
-    assert.deepEqual(frames.at(-1), { gathered: { id: 9 } });
+    assert.deepEqual(frames.at(-1), { queryResponse: { id: 9 } });
     assert.deepEqual(
-      frames.slice(0, -1).map(({ reports, gathered }) => [reports?.[0]?.snapshot.member, gathered]),
+      frames.slice(0, -1).map(({ reports, queryResponse }) => [reports?.[0]?.snapshot.member, queryResponse]),
       [[node.id, undefined]],
     );
   });
@@ -272,7 +272,7 @@ describe("the series", () => {
     return { net, asker: net.ids[0]! };
   }
   const asked = (net: GatherNet) =>
-    new Set(net.sent.map(({ gather }) => gather?.fromPoint).filter((from) => from !== undefined));
+    new Set(net.sent.map(({ query }) => query?.fromPoint).filter((from) => from !== undefined));
   const fresh = (net: GatherNet) => net.gather(net.ids[20]!).summary.series;
 
   it("is gathered from where it may still change", () => {
@@ -329,7 +329,7 @@ describe("the series", () => {
     net.pass(1000);
     assert.equal(found[0]?.iterations.started, started);
     assert.deepEqual(
-      net.sent.flatMap(({ gathered }) => gathered?.part?.intervals ?? []),
+      net.sent.flatMap(({ queryResponse }) => queryResponse?.part?.intervals ?? []),
       [],
     );
   });

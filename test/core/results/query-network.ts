@@ -5,7 +5,7 @@ import type { Effect } from "../../../node/core/events.ts";
 import type { Frame } from "../../../node/core/frame.ts";
 import { Members } from "../../../node/core/membership/members.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
-import type { Surroundings } from "../../../node/core/results/coordinator.ts";
+import type { Deps } from "../../../node/core/results/coordinator.ts";
 import { Results } from "../../../node/core/results/results.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
 import { Chain } from "../../../node/core/view/chain.ts";
@@ -36,12 +36,12 @@ export class Node {
     const { excluded } = this;
     const chain = new Chain(view);
     const position = view.positionOf(id);
-    const surroundings: Surroundings = {
+    const deps: Deps = {
       agreement: { lineage: { id: "lineage", bornMs: 0 }, view, chain, isExcluded: (other) => excluded.has(other) },
       members,
       neighbours: view.neighboursOf(position).map((one) => view.members[one]!.id),
     };
-    this.results = new Results(id, surroundings, this.out, () => true, roundTripMs);
+    this.results = new Results(id, deps, this.out, () => true, roundTripMs);
   }
 }
 
@@ -195,7 +195,7 @@ export class GatherNet {
     if (effect.kind !== "send") return;
     const { to, frame } = effect;
     this.sent.push(frame);
-    if (frame.gather !== undefined) {
+    if (frame.query !== undefined) {
       const hops = (this.#hopsTo.get(from.id) ?? 0) + 1;
       this.#hopsTo.set(to, hops);
       this.hops = Math.max(this.hops, hops);

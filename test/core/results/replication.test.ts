@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Frame, Gather, Report } from "../../../node/core/frame.ts";
-import { ACTIVE_RUNS, HANDED_AT_ONCE, HANDED_PER_SECOND, HOLDERS } from "../../../node/core/limits.ts";
+import type { Frame, Query, Report } from "../../../node/core/frame.ts";
+import { ACTIVE_RUNS, HANDED_AT_ONCE, HANDED_PER_SECOND, REPLICAS } from "../../../node/core/limits.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
-import { Handing } from "../../../node/core/results/replication.ts";
+import { Replication } from "../../../node/core/results/replication.ts";
 import { Reports } from "../../../node/core/results/reports.ts";
 import { Chain } from "../../../node/core/view/chain.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
@@ -21,9 +21,9 @@ function agent(known: Set<string> = new Set(["r"])) {
   const agreement = { lineage: { id: "l", bornMs: 0 }, view, chain: new Chain(view), isExcluded: () => false };
   for (const id of IDS.slice(1)) out.links.add(id);
   const neighbours = IDS.slice(1);
-  const handing = new Handing("a", { agreement, members, neighbours }, out, reports, (run) => known.has(run));
+  const replication = new Replication("a", { agreement, members, neighbours }, out, reports, (run) => known.has(run));
   const sent = (): [string, Frame][] => out.take().flatMap((one) => (one.kind === "send" ? [[one.to, one.frame]] : []));
-  return { out, reports, members, handing, sent, known };
+  return { out, reports, members, replication, sent, known };
 }
 
 const delta = (of: string, since: number, sequence: number, run = "r"): Report => ({
@@ -33,13 +33,13 @@ const delta = (of: string, since: number, sequence: number, run = "r"): Report =
 const toldOf = ([to, { reports = [] }]: [string, Frame]) =>
   reports.map(({ since, snapshot: { member: of, sequence } }) => `${to} ${of} ${since}-${sequence}`);
 const asked = (frames: [string, Frame][]) =>
-  frames.flatMap(([to, { gather }]): [string, Gather][] => (gather === undefined ? [] : [[to, gather]]));
+  frames.flatMap(([to, { query }]): [string, Query][] => (query === undefined ? [] : [[to, query]]));
 
 /** The own reports up to a sequence, each handed over. */
 function tell(one: ReturnType<typeof agent>, upTo: number, run = "r"): void {
   for (let sequence = one.reports.sequence(run, "a") + 1; sequence <= upTo; sequence++) {
     one.reports.add(delta("a", sequence - 1, sequence, run));
-    one.handing.hand(run);
+    one.replication.hand(run);
   }
 }
 
@@ -54,7 +54,7 @@ describe("what a peer hands over", () => {
     it(name, () => {
       const one = agent();
       one.members.merge(member("n", { fromMs: Infinity }));
-      one.handing.take([delta(of, 0, 1)], from);
+      one.replication.take([delta(of, 0, 1)], from);
       assert.equal(one.reports.sequence("r", of) === 1, isKept);
     });
   }
@@ -62,10 +62,10 @@ describe("what a peer hands over", () => {
 
 it("what an agent told of itself it goes on telling when its lineage was left for another one, and nobody else does", () => {
   const one = agent();
-  one.handing.take([delta("b", 0, 1)], "b");
+  one.replication.take([delta("b", 0, 1)], "b");
   const [view, members] = [viewOf(["a", "x"], 1), membersOf(member("a"), member("x"))];
   const agreement = { lineage: { id: "other", bornMs: 0 }, view, chain: new Chain(view), isExcluded: () => false };
-  const later = new Handing("a", { agreement, members, neighbours: [] }, one.out, one.reports, () => true);
+  const later = new Replication("a", { agreement, members, neighbours: [] }, one.out, one.reports, () => true);
   later.take([delta("b", 1, 2)], "c");
   later.take([delta("c", 0, 1)], "c");
   assert.deepEqual(
@@ -77,7 +77,7 @@ it("what an agent told of itself it goes on telling when its lineage was left fo
 });
 
 describe("what an agent has counted", () => {
-  const holders = firstInHashOrder("a", IDS.slice(1), HOLDERS);
+  const holders = firstInHashOrder("a", IDS.slice(1), REPLICAS);
 
   it("goes to a few neighbours, to each what is new to it", () => {
     const one = agent();
@@ -86,7 +86,7 @@ describe("what an agent has counted", () => {
       ...holders.map((to) => `${to} a 0-1`),
       ...holders.map((to) => `${to} a 1-2`),
     ]);
-    one.handing.hand("r");
+    one.replication.hand("r");
     assert.deepEqual(one.sent(), [], "nothing is new");
   });
 
@@ -108,8 +108,8 @@ describe("what an agent has counted", () => {
         done: second === 10,
       });
       one.reports.add({ since: second - 1, snapshot: snapshotThen });
-      one.handing.hand("r");
-      if (one.sent().length === HOLDERS) handedAtSeconds.push(second);
+      one.replication.hand("r");
+      if (one.sent().length === REPLICAS) handedAtSeconds.push(second);
     }
     assert.equal((2 * 100 * 1000) / HANDED_PER_SECOND, 2, "seconds between two of them");
     assert.deepEqual(handedAtSeconds, [1, 3, 5, 7, 9, 10]);
@@ -120,8 +120,8 @@ describe("what an agent has counted", () => {
     tell(one, 3);
     one.sent();
     one.out.links.delete(holders[0]!);
-    one.handing.linkDown(holders[0]!);
-    const next = firstInHashOrder("a", [...one.out.links], HOLDERS).at(-1);
+    one.replication.linkDown(holders[0]!);
+    const next = firstInHashOrder("a", [...one.out.links], REPLICAS).at(-1);
     assert.deepEqual(one.sent().flatMap(toldOf), [`${next} a 0-3`]);
   });
 
@@ -131,12 +131,12 @@ describe("what an agent has counted", () => {
     one.out.links.clear();
     tell(one, 3);
     for (const id of links) one.out.links.add(id);
-    one.handing.handUnheld();
+    one.replication.handUnheld();
     assert.deepEqual(
       one.sent().flatMap(toldOf),
       holders.map((to) => `${to} a 0-3`),
     );
-    one.handing.handUnheld();
+    one.replication.handUnheld();
     assert.deepEqual(one.sent(), []);
   });
 
@@ -144,10 +144,10 @@ describe("what an agent has counted", () => {
     const one = agent();
     one.members.replace(member("a", { fromMs: Infinity }));
     tell(one, 3);
-    one.handing.handUnheld();
-    assert.equal(one.sent().length, 3 * HOLDERS);
+    one.replication.handUnheld();
+    assert.equal(one.sent().length, 3 * REPLICAS);
     one.members.replace(member("a"));
-    one.handing.handUnheld();
+    one.replication.handUnheld();
     assert.deepEqual(
       one.sent().flatMap(toldOf),
       holders.map((to) => `${to} a 0-3`),
@@ -159,10 +159,10 @@ describe("what an agent has counted", () => {
     tell(one, 3);
     one.members.merge(member("a", { incarnation: 2, state: "left" }));
     one.members.merge(member("g", { incarnation: 2, state: "lost" }));
-    for (const id of ["f", "g"]) one.handing.take([delta(id, 0, 5)], id);
+    for (const id of ["f", "g"]) one.replication.take([delta(id, 0, 5)], id);
     one.sent();
-    one.handing.handAll();
-    const to = firstInHashOrder("a", IDS.slice(1, -1), HOLDERS);
+    one.replication.handAll();
+    const to = firstInHashOrder("a", IDS.slice(1, -1), REPLICAS);
     assert.deepEqual(
       one.sent().flatMap(toldOf),
       to.flatMap((peer) => [`${peer} a 0-3`, `${peer} g 0-5`]),
@@ -188,9 +188,9 @@ describe("what an agent has counted", () => {
       ["new", NOW + 1],
     ] as const) {
       for (const id of ["f", "g"])
-        one.handing.take([{ since: 0, snapshot: snapshot(id, 1, { run, atMs, totals: totals({ steps }) }) }], id);
+        one.replication.take([{ since: 0, snapshot: snapshot(id, 1, { run, atMs, totals: totals({ steps }) }) }], id);
     }
-    one.handing.handAll();
+    one.replication.handAll();
     const told = new Set(
       one.sent().flatMap(([, { reports = [] }]) => reports.map(({ snapshot: { run, member: of } }) => `${run} ${of}`)),
     );
@@ -201,22 +201,22 @@ describe("what an agent has counted", () => {
 describe("a holder", () => {
   it("asks for everything since what it holds when a report leaves a gap", () => {
     const one = agent();
-    one.handing.take([delta("b", 0, 2)], "b");
+    one.replication.take([delta("b", 0, 2)], "b");
     assert.deepEqual(one.sent(), [], "there was no gap");
-    one.handing.take([delta("b", 4, 5)], "b");
+    one.replication.take([delta("b", 4, 5)], "b");
     assert.deepEqual(asked(one.sent()), [["b", { id: 0, run: "r", have: [{ member: "b", sequence: 2 }] }]]);
-    one.handing.take([delta("b", 2, 5)], "b");
+    one.replication.take([delta("b", 2, 5)], "b");
     assert.equal(one.reports.sequence("r", "b"), 5);
   });
 
   it("asks for what it has missed as soon as it knows the run", () => {
     const one = agent(new Set());
-    one.handing.take([delta("b", 0, 5), delta("c", 0, 1, "other")], "b");
-    one.handing.take([delta("c", 0, 5)], "c");
-    one.handing.learnt("r");
+    one.replication.take([delta("b", 0, 5), delta("c", 0, 1, "other")], "b");
+    one.replication.take([delta("c", 0, 5)], "c");
+    one.replication.learnt("r");
     assert.deepEqual(one.sent(), [], "it does not know it yet");
     one.known.add("r");
-    one.handing.learnt("r");
+    one.replication.learnt("r");
     assert.deepEqual(
       asked(one.sent()).map(([to, { run }]) => [to, run]),
       [
@@ -224,35 +224,35 @@ describe("a holder", () => {
         ["c", "r"],
       ],
     );
-    one.handing.learnt("r");
+    one.replication.learnt("r");
     assert.deepEqual(one.sent(), [], "once");
   });
 
   it("asks nobody whose link has closed: that would be a dial", () => {
     const one = agent(new Set());
-    one.handing.take([delta("b", 0, 5)], "b");
+    one.replication.take([delta("b", 0, 5)], "b");
     one.out.links.delete("b");
-    one.handing.linkDown("b");
+    one.replication.linkDown("b");
     one.known.add("r");
-    one.handing.learnt("r");
-    one.handing.take([delta("b", 4, 5)], "b");
+    one.replication.learnt("r");
+    one.replication.take([delta("b", 4, 5)], "b");
     assert.deepEqual(one.sent(), []);
   });
 
   it("keeps nothing of runs it does not know, and of few that it has missed something", () => {
     const one = agent(new Set());
-    for (let i = 0; i <= ACTIVE_RUNS; i++) one.handing.take([delta("b", 0, 1, `r${i}`)], "b");
+    for (let i = 0; i <= ACTIVE_RUNS; i++) one.replication.take([delta("b", 0, 1, `r${i}`)], "b");
     assert.deepEqual(one.reports.all(), []);
     for (let i = 0; i <= ACTIVE_RUNS; i++) {
       one.known.add(`r${i}`);
-      one.handing.learnt(`r${i}`);
+      one.replication.learnt(`r${i}`);
     }
     assert.equal(asked(one.sent()).length, ACTIVE_RUNS);
   });
 
   it("takes nobody's word for its own results", () => {
     const one = agent();
-    one.handing.take([delta("a", 0, 9), delta("a", 5, 9)], "b");
+    one.replication.take([delta("a", 0, 9), delta("a", 5, 9)], "b");
     assert.deepEqual([one.reports.all(), one.sent()], [[], []]);
   });
 });

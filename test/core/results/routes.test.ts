@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ranges, routes } from "../../../node/core/results/routes.ts";
-import { emptyPositions, has, insert, listed, positionsOf } from "../../../node/core/view/bitset.ts";
+import { emptyBitset, has, insert, listed, positionsOf } from "../../../node/core/view/bitset.ts";
 import { forSeeds } from "../../support/random.ts";
 import { viewOf } from "./query-network.ts";
 
@@ -12,7 +12,7 @@ const view = (size: number) =>
     Array.from({ length: size }, (_, i) => `m${1000 + i}`),
     1,
   );
-const NOBODY = emptyPositions(0);
+const EMPTY_BITSET = emptyBitset(0);
 
 describe("routes", () => {
   it("part those to be asked among the sources", () => {
@@ -50,7 +50,7 @@ describe("routes", () => {
     const of = view(100);
     const avoid = positionsOf([0, ...of.neighboursOf(50)], of.size);
     const sources = of.neighboursOf(0).filter((position) => !has(avoid, position));
-    const everybody = emptyPositions(of.size);
+    const everybody = emptyBitset(of.size);
     for (let i = 1; i < of.size; i++) insert(everybody, i);
     const asked = [...routes(of, everybody, sources, avoid).values()].flatMap((group) => listed(group));
     assert.ok(!asked.includes(50), "all ways to it are avoided");
@@ -58,7 +58,7 @@ describe("routes", () => {
   });
 
   it("do not exist without a source", () => {
-    assert.equal(routes(view(5), positionsOf([1, 2], 5), [], NOBODY).size, 0);
+    assert.equal(routes(view(5), positionsOf([1, 2], 5), [], EMPTY_BITSET).size, 0);
   });
 });
 

@@ -43,17 +43,17 @@ describe("complete state that was asked for", () => {
   it("comes in several frames if need be, the one that says so last", () => {
     const a = machine("a");
     a.handle({ kind: "linkUp", peer: "b" }, NOW);
-    const standing = {
+    const peerStatus = {
       lineage: "other",
       bornMs: NOW,
       rank: 0,
       view: 1,
       digest: 0,
       sentAtMs: NOW,
-      restsFrom: Infinity,
+      idleFrom: Infinity,
     } as const;
     a.handle({ kind: "frame", from: "b", frame: { runs: runsOf(0.6, 0.6, 0.6) } }, NOW);
-    const effects = a.handle({ kind: "frame", from: "b", frame: { standing, pull: true } }, NOW);
+    const effects = a.handle({ kind: "frame", from: "b", frame: { peerStatus, pull: true } }, NOW);
     const told = effects.flatMap((one) => (one.kind === "send" && one.frame.runs !== undefined ? [one.frame] : []));
     assert.deepEqual(
       told.map((frame) => [frame.hello ?? false, ids([frame.runs!])]),
@@ -63,7 +63,7 @@ describe("complete state that was asked for", () => {
         [true, ["2"]],
       ],
     );
-    const { chain, members, standing: own } = told.at(-1)!;
+    const { chain, members, peerStatus: own } = told.at(-1)!;
     assert.deepEqual([chain?.base.number, members?.map(({ id }) => id), own?.view], [1, ["a"], 1]);
   });
 });

@@ -73,21 +73,21 @@ describe("runs and lineages", () => {
     const ours = { ...of("mine"), control: { ...of("mine").control, startAtMs: NOW } };
     runs.merge(ours, NOW);
     runs.merge({ ...ours, control: { ...ours.control, lineage: "theirs", startAtMs: NOW - 1000 } }, NOW);
-    const standing = {
+    const peerStatus = {
       lineage: "theirs",
       bornMs: 0,
       rank: 2,
       view: 1,
       digest: 0,
       sentAtMs: NOW,
-      restsFrom: Infinity,
+      idleFrom: Infinity,
     } as const;
-    const kept = (lineage: string, sentAtMs: number) => runs.hasCeded({ ...standing, lineage, sentAtMs });
+    const kept = (lineage: string, sentAtMs: number) => runs.hasCeded({ ...peerStatus, lineage, sentAtMs });
     assert.deepEqual(
       [kept("theirs", NOW), kept("theirs", NOW + 8999), kept("theirs", NOW + 9000), kept("other", NOW)],
       [true, true, false, false],
     );
-    assert.equal(inLineage("mine").hasCeded(standing), false);
+    assert.equal(inLineage("mine").hasCeded(peerStatus), false);
   });
 
   it("a run that waited here and was started elsewhere is known, but not active here", () => {

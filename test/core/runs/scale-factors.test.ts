@@ -2,18 +2,18 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Answer } from "../../../node/core/events.ts";
+import type { Reply } from "../../../node/core/events.ts";
 import type { RunControl } from "../../../node/core/records.ts";
 import { firstControl, mergeControl } from "../../../node/core/runs/run-record.ts";
 import { Runs } from "../../../node/core/runs/runs.ts";
 import { withScaling } from "../../../node/core/runs/scale-factors.ts";
-import { MOST_FACTORS } from "../../../node/plan/schedule/scaling.ts";
+import { MAX_FACTORS } from "../../../node/plan/schedule/scaling.ts";
 import { NOW, plan, runOf } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
 describe("changing the rate of a run", () => {
-  const answerOf = (swarm: Swarm, id: string, input: Parameters<Swarm["input"]>[1]): Answer => {
-    const [answer] = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.answer] : []));
+  const answerOf = (swarm: Swarm, id: string, input: Parameters<Swarm["input"]>[1]): Reply => {
+    const [answer] = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []));
     return answer!;
   };
   const scale = (swarm: Swarm, id: string, run: string, factor: number) =>
@@ -112,7 +112,7 @@ describe("changing the rate of a run", () => {
   });
 
   it("is refused when it has been changed as often as may be", () => {
-    const all = Array.from({ length: MOST_FACTORS }, (_, i) => ({ fromMs: i, factor: i % 2 }));
+    const all = Array.from({ length: MAX_FACTORS }, (_, i) => ({ fromMs: i, factor: i % 2 }));
     const swarm = Swarm.of("a");
     const run = publishAt(swarm, "a", 1);
     swarm.pass(5000);

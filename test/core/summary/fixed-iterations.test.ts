@@ -169,7 +169,7 @@ describe("a swarm with dealt iterations", () => {
     swarm.input(asked.id, { kind: "summarise", token: 2, run });
     swarm.pass(20);
     swarm.input(asked.id, publish);
-    const [summary, again] = asked.effects.flatMap((effect) => (effect.kind === "answer" ? [effect.answer] : []));
+    const [summary, again] = asked.effects.flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []));
     assert.ok(summary?.kind === "summary" && again?.kind === "published");
     assert.deepEqual([summary.summary.state, again.created], ["finished", true]);
   });

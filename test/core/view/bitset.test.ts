@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   count,
-  emptyPositions,
+  emptyBitset,
   fits,
   has,
   hashOf,
@@ -14,7 +14,7 @@ import {
   isSame,
   isWithin,
   listed,
-  NOBODY,
+  EMPTY_BITSET,
   positionsOf,
 } from "../../../node/core/view/bitset.ts";
 import { forSeeds, type Random } from "../../support/random.ts";
@@ -30,7 +30,7 @@ describe("positions", () => {
     for (const size of SIZES) {
       forSeeds(20, (random) => {
         const model = new Set(some(random, size));
-        const positions = emptyPositions(size);
+        const positions = emptyBitset(size);
         for (const one of model) insert(positions, one);
         assert.deepEqual(listed(positions), [...model]);
         assert.equal(count(positions), model.size);
@@ -67,7 +67,7 @@ describe("positions", () => {
   });
 
   it("take from a longer set what they have room for", () => {
-    const small = emptyPositions(32);
+    const small = emptyBitset(32);
     assert.equal(insertAll(small, positionsOf([3, 40], 64)), true);
     assert.deepEqual(listed(small), [3]);
     assert.equal(insertAll(small, positionsOf([40], 64)), false);
@@ -91,7 +91,7 @@ describe("positions", () => {
       for (let position = 0; position < size + 70; position++) {
         assert.equal(fits(positionsOf([position], size + 70), size), position < size, `${position} in ${size}`);
       }
-      assert.equal(fits(NOBODY, size), true);
+      assert.equal(fits(EMPTY_BITSET, size), true);
     }
   });
 });

@@ -32,7 +32,7 @@ it("connections are counted when they are made and when they go, and seen from e
       driver.send(request, {
         onSettled: () => resolve(),
         mayBegin: () => true,
-        onHeld: () => reject(new Error("held")),
+        onDeferred: () => reject(new Error("held")),
       });
     });
   const numbers = () => [elsewhere.made, elsewhere.open];

@@ -269,7 +269,7 @@ test("a request that the driver holds back waits at the gate and is sent anew, c
   const outcome = iterate([step("/open"), step("/b")], { "/b": {} }, true, gate);
   open = false;
   assert.equal(outcome().iteration.mayBegin(), false);
-  outcome().iteration.onHeld();
+  outcome().iteration.onDeferred();
   assert.equal(gate.waiting, 1);
   assert.equal(outcome().totals.steps[0]!.requests, 0);
   open = true;

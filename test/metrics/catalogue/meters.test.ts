@@ -1,14 +1,8 @@
 // The catalogue keeps to Prometheus' conventions, and its documentation to it.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { it } from "node:test";
 import { COMMON_LABELS, METERS } from "../../../node/metrics/catalogue/meters.ts";
-import { catalogue, FILE } from "./metrics-doc.ts";
-
-it("docs/metrics.md is current (npm run metrics-doc)", () => {
-  assert.equal(readFileSync(FILE, "utf8"), catalogue());
-});
 
 it("every name is there once, says its unit, and ends in _total just where it counts", () => {
   assert.equal(new Set(METERS.map(({ name }) => name)).size, METERS.length);

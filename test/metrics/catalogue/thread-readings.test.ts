@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { MOST_THREADS, type Thread, threadReadings } from "../../../node/metrics/catalogue/thread-readings.ts";
+import { MAX_THREADS, type Thread, threadReadings } from "../../../node/metrics/catalogue/thread-readings.ts";
 
 const told = (threads: readonly Thread[]) =>
   threadReadings("r-1", threads, 5).map(({ meter, labels, value }) => [meter.name, ...labels, value]);
@@ -28,13 +28,13 @@ it("each thread has a verdict and a utilization", () => {
 });
 
 it("many threads are told by the worst of them", () => {
-  const threads = Array.from({ length: MOST_THREADS + 1 }, (_, i): Thread => ({
+  const threads = Array.from({ length: MAX_THREADS + 1 }, (_, i): Thread => ({
     verdict: i === 7 ? "strained" : "ok",
     utilization: i / 100,
   }));
   assert.deepEqual(told(threads), [
     [VERDICT, "r-1", "worst", 1],
-    [UTILIZATION, "r-1", "worst", MOST_THREADS / 100],
+    [UTILIZATION, "r-1", "worst", MAX_THREADS / 100],
   ]);
 });
 

@@ -7,20 +7,20 @@ import { leastAverage, worstAverage } from "../../../sim/checks/rate-meter.ts";
 import { runScenario } from "../../../sim/run.ts";
 import { SCENARIOS, scenarioNamed, whyNot } from "../../../sim/scenarios/all.ts";
 import { sides } from "../../../sim/scenarios/expand.ts";
-import type { PromiseName, Scenario } from "../../../sim/scenarios/scenario.ts";
+import type { GuaranteeName, Scenario } from "../../../sim/scenarios/scenario.ts";
 import { shrink } from "../../../sim/shrink.ts";
 import { Flood, Naive } from "../fakes.ts";
 
 const naive: MakeMachine = (self) => new Naive(self.id);
 const flood: MakeMachine = (_, localMs) => new Flood(localMs);
 
-function broken(scenario: Scenario, make: MakeMachine, agents = 10): PromiseName[] {
+function broken(scenario: Scenario, make: MakeMachine, agents = 10): GuaranteeName[] {
   const { findings } = runScenario({ scenario, agents, seed: 1, make });
   return findings.filter(({ held }) => !held).map(({ promise }) => promise);
 }
 
 describe("a swarm that agrees on nothing", () => {
-  const cases: readonly [string, PromiseName, string][] = [
+  const cases: readonly [string, GuaranteeName, string][] = [
     ["reject", "never more", "two halves, each with the whole rate"],
     ["split-60-40", "never more", "the same, once links are given up"],
     ["split-60-40", "no forks", "views of one size and different members"],
@@ -37,7 +37,7 @@ describe("a swarm that agrees on nothing", () => {
   }
 
   it("keeps its promises where nothing happens that needs agreement, but for answers, which it never gives", () => {
-    const calm: Scenario = { ...scenarioNamed("calm"), promises: [{ promise: "seamless", within: 0.01 }] };
+    const calm: Scenario = { ...scenarioNamed("calm"), guarantees: [{ promise: "seamless", within: 0.01 }] };
     assert.deepEqual(broken(calm, naive, 1), ["answers"]);
   });
 });

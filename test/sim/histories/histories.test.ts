@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import type { Answer } from "../../../node/core/events.ts";
+import type { Reply } from "../../../node/core/events.ts";
 import type { Plan } from "../../../node/plan/types.ts";
 import { askAgents } from "../../../sim/checks/summary-queries.ts";
 import { drawHistory, KINDS } from "../../../sim/histories/history.ts";
@@ -28,7 +28,7 @@ describe("random histories break no promise", () => {
 /** Publishes a plan; the run's id is there once the agent has answered. */
 function published(world: World, on: string, plan: Plan): { id: string } {
   const run = { id: "" };
-  world.publish(on, plan, (answer: Answer) => {
+  world.publish(on, plan, (answer: Reply) => {
     if (answer.kind === "published") run.id = answer.run.spec.id;
   });
   return run;

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { FRAME_LISTS } from "../../../node/core/limits.ts";
 import type { MemberRecord } from "../../../node/core/records.ts";
-import type { CutOptions } from "../../../sim/network/partitions.ts";
+import type { PartitionOptions } from "../../../sim/network/partitions.ts";
 import { World } from "../../../sim/world/world.ts";
 import { numbered, Recorder } from "../fakes.ts";
 
@@ -53,8 +53,8 @@ function send({ world, a, b, ra }: Pair, numbers: readonly number[], everyMs: nu
   }
 }
 
-const SILENT: CutOptions = { style: "silent", oneWay: false, parts: [1, 1] };
-const REJECT: CutOptions = { ...SILENT, style: "reject" };
+const SILENT: PartitionOptions = { style: "silent", oneWay: false, parts: [1, 1] };
+const REJECT: PartitionOptions = { ...SILENT, style: "reject" };
 
 /** The world when the first input of this kind came, as elapsed milliseconds; Infinity if none did. */
 function first(recorder: Recorder, kind: string): number {

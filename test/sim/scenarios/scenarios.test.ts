@@ -7,7 +7,7 @@ import { productionCore } from "../../../sim/agent/inspect.ts";
 import { Random } from "../../../sim/base/random.ts";
 import { SAMPLE_MS } from "../../../sim/checks/rate-meter.ts";
 import { outcomeText, replay } from "../../../sim/report.ts";
-import { type Outcome, promisesOf, runScenario } from "../../../sim/run.ts";
+import { type Outcome, guaranteesOf, runScenario } from "../../../sim/run.ts";
 import { SCENARIOS, scenarioNamed, whyNot } from "../../../sim/scenarios/all.ts";
 import { CLOSED_IN_CHURN_MS } from "../../../sim/scenarios/bounds.ts";
 import type { Scenario } from "../../../sim/scenarios/scenario.ts";
@@ -62,7 +62,14 @@ it("nobody is lost for having had observers who left long ago", () => {
   ];
   const says = "most agents are replaced, and later a tenth of all packets is lost";
   keepsAll(
-    { name: "replaced-then-lossy", says, least: 3, seconds: 45, timeline, promises: [{ promise: "no false losses" }] },
+    {
+      name: "replaced-then-lossy",
+      says,
+      least: 3,
+      seconds: 45,
+      timeline,
+      guarantees: [{ promise: "no false losses" }],
+    },
     80,
     2,
   );
@@ -108,7 +115,7 @@ function keepsAll(scenario: Scenario, agents: number, seed: number, make = produ
   const judged = outcome.findings.map(({ promise }) => promise);
   assert.deepEqual(
     judged,
-    promisesOf(scenario).map(({ promise }) => promise),
+    guaranteesOf(scenario).map(({ promise }) => promise),
   );
   assert.ok(outcome.held, `${outcomeText(outcome)}\n${replay(outcome)}`);
   return outcome;

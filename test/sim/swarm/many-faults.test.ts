@@ -57,7 +57,7 @@ function shareOf(world: World, agent: string): number {
   return (
     world
       .agent(world.living()[0]!)
-      .seats()
+      .memberShares()
       .find(({ member }) => member.id === agent)?.share ?? 0
   );
 }

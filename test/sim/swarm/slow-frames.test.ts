@@ -12,12 +12,12 @@ const AGENTS = 60;
  * For each agent, in 40 s. When everybody accused everybody there were 10,500 and 14,000, and of 1,500 agents each was told of some
  * hundred thousand accusations a second.
  */
-const MOST = { accusations: 2000, rollCalls: 8000 } as const;
+const MOST = { suspicions: 2000, heartbeats: 8000 } as const;
 
 it("slow frames make no storm of accusations and opinions", () => {
-  const told = { accusations: 0, rollCalls: 0 };
+  const told = { suspicions: 0, heartbeats: 0 };
   const count = (frame: Frame) => {
-    for (const list of ["accusations", "rollCalls"] as const) told[list] += frame[list]?.length ?? 0;
+    for (const list of ["suspicions", "heartbeats"] as const) told[list] += frame[list]?.length ?? 0;
   };
   const make: MakeMachine = (...self) => {
     const machine = productionCore(...self);
@@ -30,7 +30,7 @@ it("slow frames make no storm of accusations and opinions", () => {
   };
   const { held } = runScenario({ scenario: scenarioNamed("slow-frames"), agents: AGENTS, seed: 1, make });
   assert.equal(held, true);
-  for (const list of ["accusations", "rollCalls"] as const) {
+  for (const list of ["suspicions", "heartbeats"] as const) {
     const each = told[list] / AGENTS;
     assert.ok(each > 0 && each < MOST[list], `each agent was told ${Math.round(each)} ${list}`);
   }

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Answer, In } from "../../../node/core/events.ts";
+import type { Reply, In } from "../../../node/core/events.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
 
@@ -14,7 +14,7 @@ function met(): { world: World; here: string[]; there: string[]; runs: string[] 
   const here = world.living().slice(0, 3);
   world.runFor(5000);
   const runs: string[] = [];
-  const published = (answer: Answer): void => {
+  const published = (answer: Reply): void => {
     if (answer.kind === "published") runs.push(answer.run.spec.id);
   };
   world.publish(here[0]!, constantRate("short", 100, 20), published);

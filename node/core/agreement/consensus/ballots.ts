@@ -1,24 +1,24 @@
 // Agreeing on the next view: a leaderless Paxos. A quorum of votes lets members lock a proposal, a quorum of locks commits it.
 
 import { type Dropped, nothingDropped } from "../../dropped.ts";
-import type { Ballot, Commit, Positions, ViewChange } from "../../frame.ts";
+import type { Ballot, Commit, Bitset, ViewChange } from "../../frame.ts";
 import {
   ACTIVATION_WINDOWS,
   BALLOTS_KEPT,
   LOCKED_WINDOWS,
-  LONGEST_PATIENCE_WINDOWS,
-  PATIENCE_WINDOWS,
+  MAX_TIMEOUT_WINDOWS,
+  TIMEOUT_WINDOWS,
 } from "../../limits.ts";
 import {
   count,
-  emptyPositions,
-  everybodyBut,
+  emptyBitset,
+  complement,
   fits,
   has,
   insert,
   insertAll,
   isEmpty,
-  NOBODY,
+  EMPTY_BITSET,
 } from "../../view/bitset.ts";
 import { type AgreedView, hasSameMembers, keyOf } from "../../view/view.ts";
 
@@ -53,7 +53,7 @@ export class Ballots {
   /** When the last vote or lock was given, and when the next one may be for the same. */
   #votedWindow = 0;
   #retryWindow = 0;
-  #patienceWindows = PATIENCE_WINDOWS;
+  #timeoutWindows = TIMEOUT_WINDOWS;
 
   /** No room was found for a ballot this low. */
   #fullUpTo = Number.NEGATIVE_INFINITY;
@@ -89,7 +89,7 @@ export class Ballots {
     wanted: ViewChange | null,
     window: number,
     isAcceptable: (change: ViewChange) => boolean,
-    absent: Positions = NOBODY,
+    absent: Bitset = EMPTY_BITSET,
     mayOpen = true,
   ): void {
     if (this.#self < 0) return;
@@ -109,9 +109,9 @@ export class Ballots {
     insert(choice.votes, this.#self);
     this.#isNews(choice);
     const isAgain = this.#vote !== null && hasSameMembers(choice.change, this.#vote.change);
-    this.#patienceWindows = isAgain ? Math.min(LONGEST_PATIENCE_WINDOWS, 2 * this.#patienceWindows) : PATIENCE_WINDOWS;
+    this.#timeoutWindows = isAgain ? Math.min(MAX_TIMEOUT_WINDOWS, 2 * this.#timeoutWindows) : TIMEOUT_WINDOWS;
     this.#votedWindow = window;
-    this.#retryWindow = window + this.#patienceWindows;
+    this.#retryWindow = window + this.#timeoutWindows;
     this.#vote = choice;
     this.#floor = choice.ballot;
   }
@@ -129,7 +129,7 @@ export class Ballots {
       this.#floor = proposal.ballot;
       this.#vote = proposal;
       this.#votedWindow = window;
-      this.#retryWindow = window + this.#patienceWindows;
+      this.#retryWindow = window + this.#timeoutWindows;
       this.#isNews(proposal);
     }
   }
@@ -174,19 +174,19 @@ export class Ballots {
    * First time; or a higher ballot wants the same members; or mine cannot win any more; or it takes too long, which what
    * is no longer wanted does sooner than what is.
    */
-  #mayVote(window: number, wanted: ViewChange, absent: Positions): boolean {
+  #mayVote(window: number, wanted: ViewChange, absent: Bitset): boolean {
     const mine = this.#vote;
     if (mine === null) return true;
     for (const { ballot, change } of this.#proposals) {
       if (ballot > this.#floor && ballot >= window - 1 && hasSameMembers(change, mine.change)) return true;
     }
     if (window <= this.#floor) return false;
-    const isOutdated = !hasSameMembers(wanted, mine.change) && window >= this.#votedWindow + PATIENCE_WINDOWS;
+    const isOutdated = !hasSameMembers(wanted, mine.change) && window >= this.#votedWindow + TIMEOUT_WINDOWS;
     return isOutdated || window >= this.#retryWindow || !this.#canWin(mine, absent);
   }
 
-  #canWin(proposal: Proposal, absent: Positions): boolean {
-    const possible = everybodyBut(absent, this.#view.size);
+  #canWin(proposal: Proposal, absent: Bitset): boolean {
+    const possible = complement(absent, this.#view.size);
     insertAll(possible, proposal.votes);
     for (const other of this.#proposals) {
       if (other === proposal || other.ballot < proposal.ballot) continue;
@@ -223,7 +223,7 @@ export class Ballots {
       this.#forget(lowest);
     }
     const { size } = this.#view;
-    const sets = { votes: emptyPositions(size), locks: emptyPositions(size) };
+    const sets = { votes: emptyBitset(size), locks: emptyBitset(size) };
     const proposal = { ballot, change, key, ...sets, isLocked: false, isNews: false };
     this.#proposals.add(proposal);
     const same = this.#byKey.get(key);

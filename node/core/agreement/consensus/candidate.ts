@@ -1,14 +1,14 @@
 // The change of the view that this agent wishes for, and when it has wished for it long enough to vote.
 
-import type { Positions, ViewChange, ViewMember } from "../../frame.ts";
+import type { Bitset, ViewChange, ViewMember } from "../../frame.ts";
 import { ACTIVATION_WINDOWS, LOSS_ACTIVATION_WINDOWS, STABLE_MS, UNSTABLE_MS } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import { has, isEmpty, listed } from "../../view/bitset.ts";
 import { type AgreedView, hasSameMembers } from "../../view/view.ts";
-import type { Accusations } from "../failure-detector/suspicions.ts";
+import type { Suspicions } from "../failure-detector/suspicions.ts";
 
 /** What agents say of themselves. */
-export interface Wishes {
+export interface ViewRequests {
   /** True if nobody wants anything. */
   areNone(): boolean;
   /** Those who want to come in, ascending by id; their `fromWindow` does not matter. */
@@ -20,7 +20,7 @@ export interface Wishes {
 }
 
 /** Those who are lost go, and nothing else changes. */
-export const NO_WISHES: Wishes = {
+export const NO_WISHES: ViewRequests = {
   areNone: () => true,
   joiners: () => [],
   wantsIn: () => false,
@@ -29,7 +29,12 @@ export const NO_WISHES: Wishes = {
 };
 
 /** Null if everything may stay as it is. Joins, leaves and weights wait until the last change has taken effect. */
-export function candidateOf(view: AgreedView, excluded: Positions, window: number, wishes: Wishes): ViewChange | null {
+export function candidateOf(
+  view: AgreedView,
+  excluded: Bitset,
+  window: number,
+  wishes: ViewRequests,
+): ViewChange | null {
   if (wishes.areNone() || window < view.fromWindow) {
     if (isEmpty(excluded)) return null;
     return { fromWindow: window + LOSS_ACTIVATION_WINDOWS, removed: listed(excluded), added: [], reweighed: [] };
@@ -50,29 +55,34 @@ export function candidateOf(view: AgreedView, excluded: Positions, window: numbe
 
 /** The same object for the same joiner and window: all members wish for the same. */
 function seated(joiner: ViewMember, fromWindow: number): ViewMember {
-  const known = seats.get(joiner);
+  const known = memberShares.get(joiner);
   if (known?.fromWindow === fromWindow) return known;
   const seat = { ...joiner, fromWindow };
-  seats.set(joiner, seat);
+  memberShares.set(joiner, seat);
   return seat;
 }
 
-const seats = new WeakMap<ViewMember, ViewMember>();
+const memberShares = new WeakMap<ViewMember, ViewMember>();
 
 /** Nobody goes without a reason that is known here, nobody stays whom this agent excludes, and who comes is known. */
-export function isAcceptable(change: ViewChange, view: AgreedView, accusations: Accusations, wishes: Wishes): boolean {
-  const excluded = accusations.excluded();
+export function isAcceptable(
+  change: ViewChange,
+  view: AgreedView,
+  suspicions: Suspicions,
+  wishes: ViewRequests,
+): boolean {
+  const excluded = suspicions.excluded();
   const gone = new Set(change.removed);
   if (listed(excluded).some((position) => !gone.has(position))) return false;
   const hasReason = (position: number) => {
     const { id } = view.members[position]!;
-    return has(excluded, position) || wishes.isLeaving(id) || accusations.isAccused(id);
+    return has(excluded, position) || wishes.isLeaving(id) || suspicions.isSuspected(id);
   };
   return change.removed.every(hasReason) && change.added.every((joiner) => wishes.wantsIn(joiner));
 }
 
 /** A wish becomes a vote once it has been the same for a while: what happens at one moment should be one change. */
-export class Patience {
+export class Timeout {
   #wish: ViewChange | null = null;
   #sinceMs = 0;
   #firstMs = 0;

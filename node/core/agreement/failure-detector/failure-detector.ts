@@ -1,6 +1,6 @@
 // What this agent, as an observer, thinks of the members it watches: heard, silent, or closed.
 
-import type { Accusation } from "../../frame.ts";
+import type { Suspicion } from "../../frame.ts";
 import {
   DEAF_BELOW,
   HEARD_LATELY_MS,
@@ -19,10 +19,10 @@ import type { Chain } from "../../view/chain.ts";
 interface Watched {
   /** From when on its silence counts. */
   heardMs: number;
-  said: Accusation["kind"];
+  said: Suspicion["kind"];
 }
 
-export class Watching {
+export class FailureDetector {
   readonly #watched = new Map<MemberId, Watched>();
   #lastTurnMs: number;
   /** How late this agent's own turns come, recently: a slow one must not blame others (Lifeguard, arXiv 1707.00788). */
@@ -92,7 +92,7 @@ export class Watching {
    */
   silent(nowMs: number, hearsMajority = false): MemberId[] {
     const found: MemberId[] = [];
-    const sinceMs = nowMs - this.#patienceMs();
+    const sinceMs = nowMs - this.#timeoutMs();
     if (hearsMajority) {
       // A bare majority is complete only late in each window: that was no deafness. After a longer one links need their time.
       if (this.#majorityMs > sinceMs && this.#majorityMs <= this.#deafMs) this.#deafMs = Number.NEGATIVE_INFINITY;
@@ -110,7 +110,7 @@ export class Watching {
   /** Those who are silent, whoever is to blame for it. */
   unheard(nowMs: number): MemberId[] {
     const found: MemberId[] = [];
-    const sinceMs = nowMs - this.#patienceMs();
+    const sinceMs = nowMs - this.#timeoutMs();
     for (const [id, { heardMs }] of this.#watched) if (heardMs <= sinceMs) found.push(id);
     return found;
   }
@@ -128,7 +128,7 @@ export class Watching {
     const uneasyMs = this.#uneasyMs();
     for (const { heardMs, said } of this.#watched.values()) {
       if (nowMs < heardMs + uneasyMs) next = Math.min(next, heardMs + uneasyMs);
-      else if (said === "none") next = Math.min(next, Math.max(heardMs, this.#deafMs) + this.#patienceMs());
+      else if (said === "none") next = Math.min(next, Math.max(heardMs, this.#deafMs) + this.#timeoutMs());
     }
     return next;
   }
@@ -155,7 +155,7 @@ export class Watching {
   }
 
   /** Of two members one alone decides on the other: there is nobody whose links it could be compared with. */
-  #patienceMs(): number {
+  #timeoutMs(): number {
     return (
       (this.#watched.size === 1 ? SILENT_ALONE_MS : SILENT_MS) +
       LAG_FACTOR * this.#lagMs +
@@ -164,13 +164,13 @@ export class Watching {
   }
 }
 
-export class OwnWord {
+export class LocalSuspicions {
   readonly #self: MemberId;
   readonly #chain: Chain;
   /** Of the last one; by the clock, so that they rise also for an agent that began anew. */
   #version: number;
   /** Members that stand accused, whether or not they are watched still. */
-  readonly #accused = new Set<MemberId>();
+  readonly #suspected = new Set<MemberId>();
 
   constructor(self: MemberId, chain: Chain, nowMs: number) {
     this.#self = self;
@@ -179,20 +179,20 @@ export class OwnWord {
   }
 
   /** Null if there is no view in which this agent watches it. */
-  accuse(target: MemberId, kind: "silent" | "closed"): Accusation | null {
-    this.#accused.add(target);
+  suspect(target: MemberId, kind: "silent" | "closed"): Suspicion | null {
+    this.#suspected.add(target);
     return this.#say(target, kind);
   }
 
   /** It was heard. Null if it does not stand accused. */
-  withdraw(target: MemberId): Accusation | null {
-    return this.#accused.size > 0 && this.#accused.delete(target) ? this.#say(target, "none") : null;
+  withdraw(target: MemberId): Suspicion | null {
+    return this.#suspected.size > 0 && this.#suspected.delete(target) ? this.#say(target, "none") : null;
   }
 
-  #say(target: MemberId, kind: Accusation["kind"]): Accusation | null {
+  #say(target: MemberId, kind: Suspicion["kind"]): Suspicion | null {
     const view = this.#chain.all().findLast((one) => one.watches(this.#self, target));
     if (view === undefined) return null;
-    const positions = { target: view.positionOf(target), accuser: view.positionOf(this.#self) };
+    const positions = { target: view.positionOf(target), observer: view.positionOf(this.#self) };
     return { view: view.number, ...positions, version: ++this.#version, kind };
   }
 }

@@ -1,19 +1,19 @@
 // What is kept of one member that somebody has accused: the newest word of each accuser, and what follows from these.
 
-import type { Accusation, ViewMember } from "../../frame.ts";
+import type { Suspicion, ViewMember } from "../../frame.ts";
 import { WITHDRAWAL_TOLD_MS } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import type { Tally } from "./tally.ts";
 
 export interface Entry {
-  readonly accusation: Accusation;
+  readonly suspicion: Suspicion;
   /** Of the target, when it was accused: a newer one voids it. */
   readonly incarnation: number;
   readonly heardMs: number;
 }
 
 /** A member that somebody has accused. */
-export interface Accused {
+export interface Suspect {
   /** In the current view; -1 if it is in it no longer. */
   position: number;
   /** Accuser -> the newest of it. */
@@ -29,33 +29,33 @@ export interface Accused {
 }
 
 export interface Told {
-  readonly list: readonly Accusation[];
+  readonly list: readonly Suspicion[];
   /** Then something of it need not be told any more. */
   readonly untilMs: number;
 }
 
-export function accuses(entry: Entry | undefined, target: ViewMember | undefined): boolean {
-  return entry !== undefined && entry.accusation.kind !== "none" && entry.incarnation >= (target?.incarnation ?? 0);
+export function suspects(entry: Entry | undefined, target: ViewMember | undefined): boolean {
+  return entry !== undefined && entry.suspicion.kind !== "none" && entry.incarnation >= (target?.incarnation ?? 0);
 }
 
 /** By anybody who has not taken it back, and since it last came in. */
-export function isSaidClosed({ entries }: Accused, member: ViewMember): boolean {
-  for (const entry of entries.values()) if (entry.accusation.kind === "closed" && accuses(entry, member)) return true;
+export function isSaidClosed({ entries }: Suspect, member: ViewMember): boolean {
+  for (const entry of entries.values()) if (entry.suspicion.kind === "closed" && suspects(entry, member)) return true;
   return false;
 }
 
 /** Until when new neighbours are told of it: of what was taken back not for ever. */
-export function toldUntilMs({ accusation, heardMs }: Entry): number {
-  return accusation.kind === "none" ? heardMs + WITHDRAWAL_TOLD_MS : Number.POSITIVE_INFINITY;
+export function toldUntilMs({ suspicion, heardMs }: Entry): number {
+  return suspicion.kind === "none" ? heardMs + WITHDRAWAL_TOLD_MS : Number.POSITIVE_INFINITY;
 }
 
-export function toldOf({ entries }: Accused, nowMs: number): Told {
-  const list: Accusation[] = [];
+export function toldOf({ entries }: Suspect, nowMs: number): Told {
+  const list: Suspicion[] = [];
   let untilMs = Number.POSITIVE_INFINITY;
   for (const entry of entries.values()) {
     const until = toldUntilMs(entry);
     if (nowMs >= until) continue;
-    list.push(entry.accusation);
+    list.push(entry.suspicion);
     untilMs = Math.min(untilMs, until);
   }
   return { list, untilMs };

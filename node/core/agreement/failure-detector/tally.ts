@@ -1,6 +1,6 @@
 // The observers of a member counted: how many there are, and how many of them say something of it.
 
-import type { Positions } from "../../frame.ts";
+import type { Bitset } from "../../frame.ts";
 import type { MemberId } from "../../records.ts";
 import { bitsOf, has } from "../../view/bitset.ts";
 import type { AgreedView } from "../../view/view.ts";
@@ -41,7 +41,7 @@ export function note(counted: Tally, observer: number, says: boolean): boolean {
 }
 
 /** None counts of the observers that the member at `position` has in `view`. Whoever was not in it (-1), or alone, had none to lose. */
-export function isUnobserved(view: AgreedView, position: number, current: AgreedView, counting: Positions): boolean {
+export function isUnobserved(view: AgreedView, position: number, current: AgreedView, counting: Bitset): boolean {
   if (position < 0) return false;
   const there = view.positionsIn(current);
   const observers = view.neighboursOf(position);
@@ -60,7 +60,7 @@ export function areTooFew({ positions, saying }: Tally, isAbsent = false): boole
  * suffices where there are others, unless the member observed was absent as well: that nobody at all has heard its answers is
  * a second witness.
  */
-export function isOutvoted(counted: Tally, counting: Positions | null, isAbsent = false): boolean {
+export function isOutvoted(counted: Tally, counting: Bitset | null, isAbsent = false): boolean {
   if (areTooFew(counted, isAbsent)) return false;
   const { positions, saying } = counted;
   let observers = 0;

@@ -1,6 +1,6 @@
 // Which word of each observer about each member is the newest: nearly all accusations that are heard are known already.
 
-import type { Accusation } from "../../frame.ts";
+import type { Suspicion } from "../../frame.ts";
 import { RINGS } from "../../limits.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
@@ -13,9 +13,9 @@ export class Versions {
   readonly #newest = new Map<AgreedView, Float64Array>();
 
   /** Takes note of one. Returns the newest before it; Infinity if its accuser does not observe the target, so that it is no news either. */
-  note({ target, accuser, version }: Accusation, view: AgreedView): number {
+  note({ target, observer, version }: Suspicion, view: AgreedView): number {
     // Nobody but the observers is heard: the rest has no link to judge by, and the list stays short.
-    const slot = view.neighboursOf(target).indexOf(accuser);
+    const slot = view.neighboursOf(target).indexOf(observer);
     if (slot < 0) return Number.POSITIVE_INFINITY;
     let newest = this.#newest.get(view);
     if (newest === undefined) this.#newest.set(view, (newest = new Float64Array(OBSERVERS * view.size)));
@@ -25,12 +25,12 @@ export class Versions {
   }
 
   /** The same word was the last also on what its accuser said in the views before. */
-  noteInOlder(accusation: Accusation, view: AgreedView): void {
+  noteInOlder(suspicion: Suspicion, view: AgreedView): void {
     for (const older of this.#newest.keys()) {
       if (older.number >= view.number) continue;
       const there = view.positionsIn(older);
-      const [target, accuser] = [there[accusation.target]!, there[accusation.accuser]!];
-      if (target >= 0 && accuser >= 0) this.note({ ...accusation, target, accuser }, older);
+      const [target, observer] = [there[suspicion.target]!, there[suspicion.observer]!];
+      if (target >= 0 && observer >= 0) this.note({ ...suspicion, target, observer }, older);
     }
   }
 

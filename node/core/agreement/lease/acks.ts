@@ -1,8 +1,8 @@
 // Which view each member has adopted, and since when: a bit in a roll call under a view says that its owner adopted it.
 
-import type { Adoption, Positions } from "../../frame.ts";
+import type { Adoption, Bitset } from "../../frame.ts";
 import type { MemberId } from "../../records.ts";
-import { emptyPositions, fits, insert, insertAll, listed } from "../../view/bitset.ts";
+import { emptyBitset, fits, insert, insertAll, listed } from "../../view/bitset.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
 import { boundFrom } from "../consensus/ballots.ts";
@@ -38,14 +38,14 @@ export class Acks {
   /** Rises with everything that makes a difference here. */
   changes = 0;
   /** What `movedOn` has found since anything changed, by view and window. */
-  readonly #movedOn = new Map<number, Positions>();
+  readonly #movedOn = new Map<number, Bitset>();
 
   constructor(chain: Chain) {
     this.#chain = chain;
   }
 
   /** These members of the view were heard under it in a window. Returns whether any of them had not been before. */
-  note(view: AgreedView, present: Positions, window: number): boolean {
+  note(view: AgreedView, present: Bitset, window: number): boolean {
     const shown = this.#of(view);
     const since = Math.min(65_535, Math.max(1, window - shown.baseWindow));
     if ((shown.missing === 0 && since >= shown.latest) || !fits(present, view.size)) return false;
@@ -103,15 +103,15 @@ export class Acks {
   }
 
   /** Members of `view` that had adopted a newer one before a window, or were bound to: they could not renew anybody's lease in it. */
-  movedOn(view: AgreedView, beforeWindow: number): Positions {
+  movedOn(view: AgreedView, beforeWindow: number): Bitset {
     const key = (view.number % KEY_VIEWS) * KEY_WINDOWS + beforeWindow;
     let moved = this.#movedOn.get(key);
     if (moved === undefined) this.#movedOn.set(key, (moved = this.#whoMovedOn(view, beforeWindow)));
     return moved;
   }
 
-  #whoMovedOn(view: AgreedView, beforeWindow: number): Positions {
-    const moved = emptyPositions(view.size);
+  #whoMovedOn(view: AgreedView, beforeWindow: number): Bitset {
+    const moved = emptyBitset(view.size);
     const next = this.#chain.commitAfter(view);
     if (next !== undefined && beforeWindow >= boundFrom(next.ballot)) insertAll(moved, next.locks);
     for (const newer of this.#chain.all()) {
@@ -148,7 +148,7 @@ export class Acks {
     if (shown === undefined) {
       const baseWindow = view.fromWindow - EARLY_WINDOWS;
       shown = {
-        positions: emptyPositions(view.size),
+        positions: emptyBitset(view.size),
         since: new Uint16Array(view.size),
         baseWindow,
         missing: view.size,

@@ -5,28 +5,28 @@ import { EXCESS, LEASE_WINDOWS, LONELY_WINDOWS, SHORT_LEASE_WINDOWS } from "../.
 import type { MemberId } from "../../records.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
-import type { Accusations } from "../failure-detector/suspicions.ts";
+import type { Suspicions } from "../failure-detector/suspicions.ts";
 import type { Acks } from "./acks.ts";
-import type { RollCalls } from "./heartbeats.ts";
+import type { Heartbeats } from "./heartbeats.ts";
 import { Renewals } from "./renewals.ts";
 
 /** What the others may still be offering beyond their shares in a view. */
-export class Growth {
+export class HandoffBarrier {
   readonly #self: MemberId;
   readonly #chain: Chain;
   readonly #acks: Acks;
   readonly #renewals: Renewals;
-  readonly #accusations: Accusations;
+  readonly #suspicions: Suspicions;
   /** Members whose links closed: the window before which even the short lease had ended for certain. */
   readonly #ended = new Map<MemberId, number>();
   #seenAcks = -1;
 
-  constructor(self: MemberId, chain: Chain, acks: Acks, rollCalls: RollCalls, accusations: Accusations) {
+  constructor(self: MemberId, chain: Chain, acks: Acks, heartbeats: Heartbeats, suspicions: Suspicions) {
     this.#self = self;
     this.#chain = chain;
     this.#acks = acks;
-    this.#renewals = new Renewals(acks, rollCalls);
-    this.#accusations = accusations;
+    this.#renewals = new Renewals(acks, heartbeats);
+    this.#suspicions = suspicions;
   }
 
   /**
@@ -34,8 +34,8 @@ export class Growth {
    * that has ended stays ended until a majority renews it.
    */
   observe(window: number, nowMs: number): void {
-    for (const id of this.#accusations.closed(nowMs)) {
-      if (this.#ended.has(id) || this.#isUndoubted(id, window - 1) || !this.#accusations.isClosed(id, nowMs)) continue;
+    for (const id of this.#suspicions.closed(nowMs)) {
+      if (this.#ended.has(id) || this.#isUndoubted(id, window - 1) || !this.#suspicions.isClosed(id, nowMs)) continue;
       const held = this.#held(id, this.#chain.all());
       const isLonely = held.some((view) => view.size === 2);
       const since = window - SHORT_LEASE_WINDOWS - (isLonely ? LONELY_WINDOWS : 0);

@@ -5,7 +5,7 @@
 
 import { STABLE_MS, startOf, UNSTABLE_MS } from "../../limits.ts";
 
-export class Opinion {
+export class HeartbeatDebounce {
   /** Of the roll call that is yet to be answered. */
   #window: number | null = null;
   #changedMs = Number.NEGATIVE_INFINITY;

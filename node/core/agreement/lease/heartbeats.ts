@@ -1,11 +1,11 @@
 // Roll calls: in every window each member sets its bit, and whoever sees a majority of bits holds the lease.
 
 import { type Dropped, nothingDropped } from "../../dropped.ts";
-import type { Positions, RollCall } from "../../frame.ts";
-import { FRAME_LISTS, LABELS_PER_WINDOW, ROLL_CALLS_KEPT } from "../../limits.ts";
+import type { Bitset, Heartbeat } from "../../frame.ts";
+import { FRAME_LISTS, LABELS_PER_WINDOW, HEARTBEATS_KEPT } from "../../limits.ts";
 import {
   count,
-  emptyPositions,
+  emptyBitset,
   fits,
   has,
   hashOf,
@@ -22,14 +22,14 @@ import type { AgreedView } from "../../view/view.ts";
 export interface Label {
   readonly view: AgreedView;
   readonly window: number;
-  readonly excluded: Positions;
+  readonly excluded: Bitset;
   present: Uint32Array;
   /** How many those are. */
   count: number;
   /** What its window's count was when it changed last. */
   countedIn: number;
   /** As it was told or heard last, while that is all there is to tell: `present` is shared with it then, and copied before it changes. */
-  told: RollCall | null;
+  told: Heartbeat | null;
   /** It has bits that the neighbours were not told of. */
   isNews: boolean;
 }
@@ -43,7 +43,7 @@ interface Window {
   count: number;
 }
 
-export class RollCalls {
+export class Heartbeats {
   readonly #dropped: Dropped;
   readonly #windows = new Map<number, Window>();
   /** The last two that were asked for, even and odd: nearly all frames are of these. */
@@ -56,7 +56,7 @@ export class RollCalls {
   }
 
   /** Takes bits in, of a view that is known. Returns the label if there was anything new; what is forgotten is not. */
-  merge(call: RollCall, view: AgreedView): Label | null {
+  merge(call: Heartbeat, view: AgreedView): Label | null {
     if (call.window < this.#oldestWindow) return null;
     const known = this.#known(view, call.window, call.excluded);
     // Nearly all that is heard is known: the rest of the call is looked at only if it is not.
@@ -71,7 +71,7 @@ export class RollCalls {
   }
 
   /** I am here. Returns the label if I had not said so. */
-  set(view: AgreedView, window: number, excluded: Positions, position: number): Label | null {
+  set(view: AgreedView, window: number, excluded: Bitset, position: number): Label | null {
     const label = this.#known(view, window, excluded) ?? this.#add(view, window, excluded);
     if (label === null || has(label.present, position)) return null;
     insert(own(label), position);
@@ -89,7 +89,7 @@ export class RollCalls {
   }
 
   /** Those present under a view in a window, but for those who exclude `position`. */
-  presentFor(position: number, view: AgreedView, window: number): Positions {
+  presentFor(position: number, view: AgreedView, window: number): Bitset {
     let only: Label | null = null;
     let all: Uint32Array | null = null;
     for (const label of this.in(window)) {
@@ -100,12 +100,12 @@ export class RollCalls {
         insertAll(all, label.present);
       }
     }
-    return all ?? only?.present ?? emptyPositions(view.size);
+    return all ?? only?.present ?? emptyBitset(view.size);
   }
 
   /** Members of a view who were present in any window from `fromWindow` on, before `beforeWindow`, under that or another view. */
   presentIn(view: AgreedView, fromWindow: number, beforeWindow: number): Uint32Array {
-    const present = emptyPositions(view.size);
+    const present = emptyBitset(view.size);
     const others = new Map<AgreedView, Uint32Array>();
     for (let window = fromWindow; window < beforeWindow; window++) {
       for (const label of this.in(window)) {
@@ -121,10 +121,10 @@ export class RollCalls {
   }
 
   /** What the neighbours have not been told: the newest windows first, if that is too much for a frame. */
-  takeNews(): RollCall[] {
+  takeNews(): Heartbeat[] {
     if (this.#news.length === 0) return [];
-    if (this.#news.length > FRAME_LISTS.rollCalls) this.#news.sort((a, b) => b.window - a.window);
-    const news = this.#news.splice(0, FRAME_LISTS.rollCalls);
+    if (this.#news.length > FRAME_LISTS.heartbeats) this.#news.sort((a, b) => b.window - a.window);
+    const news = this.#news.splice(0, FRAME_LISTS.heartbeats);
     for (const label of news) label.isNews = false;
     return news.map(plain);
   }
@@ -134,29 +134,29 @@ export class RollCalls {
   }
 
   /** For those who were not there: of the newest windows, if that is too much. */
-  all(): RollCall[] {
+  all(): Heartbeat[] {
     const windows = [...this.#windows.keys()].sort((a, b) => b - a);
     return windows
       .flatMap((window) => this.in(window))
-      .slice(0, FRAME_LISTS.rollCalls)
+      .slice(0, FRAME_LISTS.heartbeats)
       .map(plain);
   }
 
   /** What is forgotten is not told any more, nor taken in again: it would go round for ever. */
   forgetBefore(window: number): void {
-    this.#oldestWindow = window - ROLL_CALLS_KEPT;
+    this.#oldestWindow = window - HEARTBEATS_KEPT;
     for (const old of this.#windows.keys()) if (old < this.#oldestWindow) this.#windows.delete(old);
     if (this.#news.length > 0) this.#news = this.#news.filter((label) => label.window >= this.#oldestWindow);
     this.#recent.length = 0;
   }
 
   /** One that is not known. Null if there are too many. */
-  #add(view: AgreedView, window: number, excluded: Positions): Label | null {
+  #add(view: AgreedView, window: number, excluded: Bitset): Label | null {
     if (this.in(window).length >= LABELS_PER_WINDOW) {
       this.#dropped.roll_calls++;
       return null;
     }
-    const nobody = { present: emptyPositions(view.size), count: 0, countedIn: 0, told: null, isNews: false };
+    const nobody = { present: emptyBitset(view.size), count: 0, countedIn: 0, told: null, isNews: false };
     const label: Label = { view, window, excluded, ...nobody };
     const found: Window = this.#window(window) ?? { number: window, labels: [], alike: new Map(), count: 0 };
     if (found.labels.length === 0) this.#windows.set(window, found);
@@ -168,7 +168,7 @@ export class RollCalls {
     return label;
   }
 
-  #known(view: AgreedView, window: number, excluded: Positions): Label | undefined {
+  #known(view: AgreedView, window: number, excluded: Bitset): Label | undefined {
     const found = this.#window(window);
     const first = found?.labels[0];
     // In quiet times there is no other.
@@ -198,7 +198,7 @@ export class RollCalls {
 
 /** The one of this view; an empty one if there is none yet. */
 function emptySetOf(sets: Map<AgreedView, Uint32Array>, view: AgreedView): Uint32Array {
-  const known = sets.get(view) ?? emptyPositions(view.size);
+  const known = sets.get(view) ?? emptyBitset(view.size);
   sets.set(view, known);
   return known;
 }
@@ -206,13 +206,13 @@ function emptySetOf(sets: Map<AgreedView, Uint32Array>, view: AgreedView): Uint3
 const NO_LABELS: readonly Label[] = [];
 
 /** What is in a frame never changes. */
-function plain(label: Label): RollCall {
+function plain(label: Label): Heartbeat {
   const { view, window, excluded, present } = label;
   return (label.told ??= { view: view.number, window, excluded, present });
 }
 
 /** The call tells all that is known: where opinions are many, most of what is kept and told is the same everywhere. */
-function share(label: Label, call: RollCall): void {
+function share(label: Label, call: Heartbeat): void {
   label.told = call;
   label.present = call.present;
 }
@@ -225,11 +225,11 @@ function own(label: Label): Uint32Array {
 }
 
 /** Whether a majority of one of its views was there in a window that somebody tells of. */
-export function showsMajority(chain: Chain, calls: readonly RollCall[]): boolean {
+export function showsMajority(chain: Chain, calls: readonly Heartbeat[]): boolean {
   return calls.some(({ view: number, window }) => {
     const view = chain.at(number);
     if (view === undefined) return false;
-    const present = emptyPositions(view.size);
+    const present = emptyBitset(view.size);
     for (const call of calls) if (call.view === number && call.window === window) insertAll(present, call.present);
     return view.isQuorum(present);
   });

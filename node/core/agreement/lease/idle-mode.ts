@@ -11,17 +11,17 @@ const REST_SLACK_MS = (REST_WINDOWS - 1) * WINDOW_MS;
 const EARLY_MS = SURE_MS + WINDOW_MS;
 
 /** Times are of the lineage whose rhythm it is. */
-export class Rhythm {
-  #restsFrom: number;
+export class IdleMode {
+  #idleFrom: number;
   #wokenWindow = Number.NEGATIVE_INFINITY;
 
   constructor(nowMs: number) {
-    this.#restsFrom = windowOf(nowMs) + AWAKE_WINDOWS;
+    this.#idleFrom = windowOf(nowMs) + AWAKE_WINDOWS;
   }
 
   /** First window at rest, if nothing more is heard of. */
-  get restsFrom(): number {
-    return this.#restsFrom;
+  get idleFrom(): number {
+    return this.#idleFrom;
   }
 
   /** The last window in which it woke. */
@@ -30,7 +30,7 @@ export class Rhythm {
   }
 
   isResting(nowMs: number): boolean {
-    return windowOf(nowMs) >= this.#restsFrom;
+    return windowOf(nowMs) >= this.#idleFrom;
   }
 
   /** Everybody has just been woken, and waits for a majority. */
@@ -44,19 +44,19 @@ export class Rhythm {
   }
 
   /** What another agent tells. Returns whether that wakes this one. */
-  hear(restsFrom: number, nowMs: number): boolean {
+  hear(idleFrom: number, nowMs: number): boolean {
     const window = windowOf(nowMs);
-    const until = Math.min(restsFrom, window + AWAKE_WINDOWS);
-    if (until <= this.#restsFrom) return false;
+    const until = Math.min(idleFrom, window + AWAKE_WINDOWS);
+    if (until <= this.#idleFrom) return false;
     const wakes = this.isResting(nowMs) && until > window;
-    this.#restsFrom = until;
+    this.#idleFrom = until;
     if (wakes) this.#wokenWindow = window;
     return wakes;
   }
 
   /** Roll calls are answered in this window, and everybody is told at its start. */
   isBeat(window: number): boolean {
-    return window < this.#restsFrom || window % REST_WINDOWS === 0;
+    return window < this.#idleFrom || window % REST_WINDOWS === 0;
   }
 
   /** When there was, or will be, the last such window at rest. */
@@ -68,11 +68,11 @@ export class Rhythm {
   /** The start of the next one. */
   nextBeatMs(nowMs: number): number {
     const next = windowOf(nowMs) + 1;
-    return next < this.#restsFrom ? startOf(next) : this.lastBeatMs(nowMs) + REST_WINDOWS * WINDOW_MS;
+    return next < this.#idleFrom ? startOf(next) : this.lastBeatMs(nowMs) + REST_WINDOWS * WINDOW_MS;
   }
 }
 
 /** How much later than usual the next word of an agent may come that told this in a frame of now. */
-export function slackOf(restsFrom: number, nowMs: number): number {
-  return windowOf(nowMs + EARLY_MS) + 1 >= restsFrom ? REST_SLACK_MS : 0;
+export function slackOf(idleFrom: number, nowMs: number): number {
+  return windowOf(nowMs + EARLY_MS) + 1 >= idleFrom ? REST_SLACK_MS : 0;
 }

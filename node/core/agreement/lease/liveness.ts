@@ -1,11 +1,11 @@
 // Roll calls answered and heard: who has adopted which view, and in which windows a majority was there for this agent.
 
-import type { Positions, RollCall } from "../../frame.ts";
+import type { Bitset, Heartbeat } from "../../frame.ts";
 import { MUTE_WINDOWS, PRESENCE_WINDOWS, RINGS } from "../../limits.ts";
-import { everybodyBut, has, insert, NOBODY } from "../../view/bitset.ts";
+import { complement, has, insert, EMPTY_BITSET } from "../../view/bitset.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { Acks } from "./acks.ts";
-import type { Label, RollCalls } from "./heartbeats.ts";
+import type { Label, Heartbeats } from "./heartbeats.ts";
 import type { Lease } from "./lease.ts";
 
 /** Each hop passes news on to so many, the one it came from left out. */
@@ -22,15 +22,15 @@ export function presenceWindows(size: number): number {
   return hops <= PRESENCE_WINDOWS ? PRESENCE_WINDOWS : hops + 1;
 }
 
-export class Attendance {
+export class Liveness {
   readonly #chain: Chain;
-  readonly #rollCalls: RollCalls;
+  readonly #heartbeats: Heartbeats;
   readonly #acks: Acks;
   readonly #lease: Lease;
 
-  constructor(chain: Chain, rollCalls: RollCalls, acks: Acks, lease: Lease) {
+  constructor(chain: Chain, heartbeats: Heartbeats, acks: Acks, lease: Lease) {
     this.#chain = chain;
-    this.#rollCalls = rollCalls;
+    this.#heartbeats = heartbeats;
     this.#acks = acks;
     this.#lease = lease;
   }
@@ -39,12 +39,12 @@ export class Attendance {
    * What others tell; `position` is this agent's own in the current view. Returns whether anybody adopted a view sooner than was known.
    * Majorities are looked for once it is all in: where opinions are many one frame tells hundreds of each window.
    */
-  take(calls: readonly RollCall[], nowWindow: number, position: number): boolean {
+  take(calls: readonly Heartbeat[], nowWindow: number, position: number): boolean {
     const windows: number[] = [];
     let isNews = false;
     for (const call of calls) {
       const view = call.window > nowWindow + 1 ? undefined : this.#chain.at(call.view);
-      const label = view === undefined ? null : this.#rollCalls.merge(call, view);
+      const label = view === undefined ? null : this.#heartbeats.merge(call, view);
       if (label === null) continue;
       if (this.#notes(label)) isNews = true;
       if (this.#matters(label, position) && !windows.includes(label.window)) windows.push(label.window);
@@ -54,8 +54,8 @@ export class Attendance {
   }
 
   /** I am here. Returns the same. */
-  answer(window: number, excluded: Positions, position: number): boolean {
-    const label = this.#rollCalls.set(this.#chain.current, window, excluded, position);
+  answer(window: number, excluded: Bitset, position: number): boolean {
+    const label = this.#heartbeats.set(this.#chain.current, window, excluded, position);
     if (label === null) return false;
     if (this.#matters(label, position)) this.#lookForMajority(window, position);
     return this.#notes(label);
@@ -67,7 +67,7 @@ export class Attendance {
    * while this agent cannot tell: it hears roll calls since `sinceWindow` only, or hears no majority, which then is not gone but out of
    * its reach. Where frames take seconds each would else hold others to be gone, and all would be told every such opinion.
    */
-  presentOfLate(window: number, sinceWindow: number): Positions | null {
+  presentOfLate(window: number, sinceWindow: number): Bitset | null {
     const windows = presenceWindows(this.#chain.current.size);
     if (window < sinceWindow + 2 * windows) return null;
     const present = this.#present(window, windows);
@@ -75,22 +75,22 @@ export class Attendance {
   }
 
   /** Members whose answer in this window or the last is known: nobody who hears them has had time to find them silent. */
-  answering(window: number): Positions {
-    return this.#rollCalls.presentIn(this.#chain.current, window - 1, window + 1);
+  answering(window: number): Bitset {
+    return this.#heartbeats.presentIn(this.#chain.current, window - 1, window + 1);
   }
 
   /** Members who have answered in none of very many. Whoever sees no majority cannot tell: it may be itself that is not heard. */
-  mute(window: number, sinceWindow: number): Positions {
+  mute(window: number, sinceWindow: number): Bitset {
     const { size } = this.#chain.current;
     const seesMajority = window <= this.#lease.majorityWindow + presenceWindows(size);
-    if (!seesMajority || window < sinceWindow + MUTE_WINDOWS) return NOBODY;
-    return everybodyBut(this.#present(window, MUTE_WINDOWS), size);
+    if (!seesMajority || window < sinceWindow + MUTE_WINDOWS) return EMPTY_BITSET;
+    return complement(this.#present(window, MUTE_WINDOWS), size);
   }
 
   /** In so many windows before this one. */
-  #present(window: number, windows: number): Positions {
+  #present(window: number, windows: number): Bitset {
     const { current } = this.#chain;
-    const present = this.#rollCalls.presentIn(current, window - windows, window);
+    const present = this.#heartbeats.presentIn(current, window - windows, window);
     const isNew = (seatWindow: number) => window < seatWindow + windows;
     if (!isNew(current.newestSeatWindow)) return present;
     current.members.forEach(({ fromWindow }, position) => {
@@ -111,6 +111,6 @@ export class Attendance {
   #lookForMajority(window: number, position: number): void {
     const view = this.#chain.current;
     if (window <= this.#lease.majorityWindow) return;
-    if (view.isQuorum(this.#rollCalls.presentFor(position, view, window))) this.#lease.sawMajority(window);
+    if (view.isQuorum(this.#heartbeats.presentFor(position, view, window))) this.#lease.sawMajority(window);
   }
 }

@@ -1,10 +1,10 @@
 // Whether a member's lease can have been renewed: only by a majority of those who held the same view, and did not exclude it.
 
-import type { Positions } from "../../frame.ts";
-import { count, emptyPositions, everybodyBut, has, insertAll, isEmpty, removeAll } from "../../view/bitset.ts";
+import type { Bitset } from "../../frame.ts";
+import { count, emptyBitset, complement, has, insertAll, isEmpty, removeAll } from "../../view/bitset.ts";
 import type { AgreedView } from "../../view/view.ts";
 import type { Acks } from "./acks.ts";
-import type { RollCalls } from "./heartbeats.ts";
+import type { Heartbeats } from "./heartbeats.ts";
 
 /**
  * What was found out of one member under one view. It stays true: of those who have moved on or exclude it, more may become known,
@@ -32,16 +32,16 @@ interface Open {
 
 export class Renewals {
   readonly #acks: Acks;
-  readonly #rollCalls: RollCalls;
+  readonly #heartbeats: Heartbeats;
   /** Of the last window asked for. */
   readonly #open = new WeakMap<AgreedView, Open>();
   /** By position. */
   readonly #found = new WeakMap<AgreedView, Map<number, Found>>();
   #scratch: Uint32Array = new Uint32Array(0);
 
-  constructor(acks: Acks, rollCalls: RollCalls) {
+  constructor(acks: Acks, heartbeats: Heartbeats) {
     this.#acks = acks;
-    this.#rollCalls = rollCalls;
+    this.#heartbeats = heartbeats;
   }
 
   /** True if nothing can have renewed the lease of the member at this position of a view in these windows. */
@@ -62,7 +62,7 @@ export class Renewals {
 
   /** Whether there is anybody whose lease under a view cannot have been renewed in a window: while few have doubts, there is nobody. */
   mayRuleOut(view: AgreedView, window: number): boolean {
-    const count = this.#rollCalls.countIn(window);
+    const count = this.#heartbeats.countIn(window);
     const { changes } = this.#acks;
     const known = this.#open.get(view);
     if (known?.window === window && known.count === count && known.changes === changes) return known.is;
@@ -77,34 +77,34 @@ export class Renewals {
     const stayed = this.#stayed(view, window, known);
     if (!view.isQuorum(stayed)) return false;
     // This is asked of many members many times while there may be hundreds of opinions: not before they can make a difference.
-    const unseen = this.#rollCalls.countIn(window) - (known === null ? 0 : found.count);
+    const unseen = this.#heartbeats.countIn(window) - (known === null ? 0 : found.count);
     if (2 * (count(stayed) - unseen) > view.size) return true;
     removeAll(stayed, this.#excluders(view, position, window, found));
     return view.isQuorum(stayed);
   }
 
-  #stayed(view: AgreedView, window: number, excluders: Positions | null): Uint32Array {
+  #stayed(view: AgreedView, window: number, excluders: Bitset | null): Uint32Array {
     const moved = this.#acks.movedOn(view, window);
-    if (this.#scratch.length !== moved.length) this.#scratch = emptyPositions(view.size);
-    const stayed = everybodyBut(moved, view.size, this.#scratch);
+    if (this.#scratch.length !== moved.length) this.#scratch = emptyBitset(view.size);
+    const stayed = complement(moved, view.size, this.#scratch);
     if (excluders !== null) removeAll(stayed, excluders);
     return stayed;
   }
 
-  #excluders(view: AgreedView, position: number, window: number, found: Found): Positions {
+  #excluders(view: AgreedView, position: number, window: number, found: Found): Bitset {
     // Asked of hundreds at a time in each of three windows: one set does for all of them.
-    const excluders = (found.excluders ??= emptyPositions(view.size));
+    const excluders = (found.excluders ??= emptyBitset(view.size));
     if (found.window !== window) {
       excluders.fill(0);
       found.window = window;
       found.count = 0;
     }
-    for (const label of this.#rollCalls.in(window)) {
+    for (const label of this.#heartbeats.in(window)) {
       if (label.countedIn <= found.count || label.view !== view) continue;
       if (position === ANYBODY ? isEmpty(label.excluded) : !has(label.excluded, position)) continue;
       insertAll(excluders, label.present);
     }
-    found.count = this.#rollCalls.countIn(window);
+    found.count = this.#heartbeats.countIn(window);
     return excluders;
   }
 

@@ -32,7 +32,7 @@ export class GrpcDriver implements Driver {
     const answered: Sink = {
       onSettled: (exchange) => sink.onSettled(new Answered(exchange, keepBody ? rpc.answer : null)),
       mayBegin: () => sink.mayBegin(),
-      onHeld: () => sink.onHeld(),
+      onDeferred: () => sink.onDeferred(),
     };
     return this.#http2.send({ ...request, octets, keepBody: true }, answered, nowMs);
   }

@@ -56,7 +56,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     if (this.#sink.mayBegin()) return true;
     // What was written once cannot be held back any more.
     if (this.isRepeated) this.fail("reset");
-    else if (this.settle(null)) this.#sink.onHeld();
+    else if (this.settle(null)) this.#sink.onDeferred();
     return false;
   }
 

@@ -24,7 +24,7 @@ const UNPACK: ReadonlyMap<string, (body: Buffer) => Buffer> = new Map([
 ]);
 
 /** More of them nobody applies to one body, but for whoever wants it to take long. */
-const MOST_CODINGS = 3;
+const MAX_CODINGS = 3;
 
 /**
  * `coding` is the value of `content-encoding`: what was applied, in that order. The body is returned as it came if there
@@ -37,7 +37,7 @@ export function unpacked(body: Buffer, coding: string | null): Buffer {
     .toLowerCase()
     .split(",")
     .map((one) => UNPACK.get(one.trim()));
-  if (applied.length > MOST_CODINGS || applied.includes(undefined)) return body;
+  if (applied.length > MAX_CODINGS || applied.includes(undefined)) return body;
   try {
     return applied.reduceRight((packed, unpack) => unpack!(packed), body);
   } catch {

@@ -5,7 +5,7 @@ import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../../bas
 import type { TargetGuard } from "../../base/guard.ts";
 import { OpenCount } from "../../base/open-count.ts";
 import { Http1Client } from "./h1/client.ts";
-import { Visit } from "./redirect-chain.ts";
+import { RedirectChain } from "./redirect-chain.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -29,7 +29,7 @@ export class HttpDriver implements Driver {
     if (http === undefined && cookies === undefined) return this.#first.send(request, sink, nowMs);
     const client = this.clientOf(http);
     if (http?.redirects === undefined && cookies === undefined) return client.send(request, sink, nowMs);
-    return new Visit(client, request, sink);
+    return new RedirectChain(client, request, sink);
   }
 
   /** The one that a scenario with these options uses. Asked for before it is needed, it is loaded before. */

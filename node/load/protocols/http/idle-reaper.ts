@@ -25,7 +25,7 @@ export interface Pool {
  * A moment in which many requests waited leaves as many connections, and the next one may be long in coming. Requests pay
  * nothing for their being closed but a mark that is taken back: what still has its mark at the next look is closed.
  */
-export class Sweep {
+export class IdleReaper {
   readonly #pools: () => Iterable<Pool>;
   #spare: Idling[] = [];
   #timer: NodeJS.Timeout | null = null;

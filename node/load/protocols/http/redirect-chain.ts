@@ -7,7 +7,7 @@ import { LastExchange } from "./last-exchange.ts";
 import { redirected } from "./redirect.ts";
 
 /** One exchange of many: of the last answer, with the time from the first request on and the traffic of all. */
-export class Visit extends LastExchange implements Call, Sink {
+export class RedirectChain extends LastExchange implements Call, Sink {
   readonly #driver: Driver;
   readonly #sink: Sink;
   #request: PreparedRequest;
@@ -67,11 +67,11 @@ export class Visit extends LastExchange implements Call, Sink {
     return this.#sink.mayBegin();
   }
 
-  onHeld(): void {
+  onDeferred(): void {
     if (this.#isOver) return;
     if (this.last !== null) return this.#finish();
     this.#isOver = true;
-    this.#sink.onHeld();
+    this.#sink.onDeferred();
   }
 
   abort(): Exchange {

@@ -9,7 +9,7 @@ export interface StepFacts {
   readonly closesAfter: boolean;
 }
 
-export class StepMemo<T extends StepFacts> {
+export class StepCache<T extends StepFacts> {
   readonly #compose: (request: PreparedRequest) => T | null;
   readonly #known = new WeakMap<object, T>();
 

@@ -12,7 +12,7 @@ import { classify, RequestError } from "../../base/outcome.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { RESPONSE_BYTES } from "../../limits.ts";
 import { KeptBody } from "./body.ts";
-import { type Idling, type Pool, Sweep } from "./idle-reaper.ts";
+import { type Idling, type Pool, IdleReaper } from "./idle-reaper.ts";
 import { SWEEP_MS } from "./limits.ts";
 
 const NO_BODY = Buffer.alloc(0);
@@ -47,7 +47,7 @@ export class UndiciDriver implements Driver, Pool {
   readonly #guard: TargetGuard;
   readonly #origins = new Map<string, Origin>();
   readonly #open = new Bag<Connection>();
-  readonly #sweep = new Sweep(() => [this]);
+  readonly #idleReaper = new IdleReaper(() => [this]);
 
   constructor(guard: TargetGuard) {
     this.#guard = guard;
@@ -65,7 +65,7 @@ export class UndiciDriver implements Driver, Pool {
   close(): void {
     for (const connection of this.#open.all()) this.discard(connection);
     this.#origins.clear();
-    this.#sweep.stop();
+    this.#idleReaper.stop();
   }
 
   /** The connection is free for the next request. */
@@ -129,7 +129,7 @@ export class UndiciDriver implements Driver, Pool {
     const close = () => this.discard(connection);
     const connection: Connection = { client, origin, socket: null, load: 0, wasIdle: false, place: -1, close };
     this.#open.add(connection);
-    this.#sweep.watch();
+    this.#idleReaper.watch();
     return connection;
   }
 }
@@ -207,7 +207,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
       this.#settle();
       controller.abort(new RequestError("other", "held back"));
       this.#driver.discard(this.#connection);
-      this.#sink.onHeld();
+      this.#sink.onDeferred();
       return;
     }
     this.#sentBefore = socket.bytesWritten;

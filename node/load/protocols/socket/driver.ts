@@ -11,8 +11,8 @@ import { type Endpoint, endpointOf } from "../../base/socket.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { MessageCall } from "./call.ts";
 import { Channel } from "./channel.ts";
-import { StreamWire } from "./tcp-transport.ts";
-import { DatagramWire } from "./udp-transport.ts";
+import { TcpTransport } from "./tcp-transport.ts";
+import { UdpTransport } from "./udp-transport.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -48,7 +48,7 @@ export class MessageDriver implements Driver {
   send(request: PreparedRequest, sink: Sink, nowMs = monotonicMs()): Call {
     const mqtt = request.message?.mqtt;
     if (mqtt !== undefined && !this.loadMqtt().isSendable(mqtt)) return new Unsent("other", sink);
-    const pool = this.#poolOf(`${sink.crowd ?? ""} ${request.origin}`, request.origin);
+    const pool = this.#poolOf(`${sink.scenarioKey ?? ""} ${request.origin}`, request.origin);
     const refusal = this.#guard.refusalOfHost(pool.endpoint.host);
     if (refusal !== null) return new Unsent(refusal.kind, sink);
     const call = new MessageCall(request, sink, this.#deadlines, nowMs);
@@ -62,9 +62,9 @@ export class MessageDriver implements Driver {
   }
 
   /** These virtual users live elsewhere now. */
-  forget(crowd: string, vus: readonly number[]): void {
+  forget(scenarioKey: string, vus: readonly number[]): void {
     for (const [key, { channels }] of this.#pools) {
-      if (key.startsWith(`${crowd} `)) for (const vu of vus) channels.get(vu)?.end();
+      if (key.startsWith(`${scenarioKey} `)) for (const vu of vus) channels.get(vu)?.end();
     }
   }
 
@@ -109,8 +109,8 @@ export class MessageDriver implements Driver {
     const guard = this.#guard;
     const channel: Channel = new Channel(
       (line) => {
-        if (mqtt !== undefined) return new (this.loadMqtt().MqttWire)(endpoint, guard, line, mqtt);
-        return endpoint.isDatagram ? new DatagramWire(endpoint, guard, line) : new StreamWire(endpoint, guard, line);
+        if (mqtt !== undefined) return new (this.loadMqtt().MqttTransport)(endpoint, guard, line, mqtt);
+        return endpoint.isDatagram ? new UdpTransport(endpoint, guard, line) : new TcpTransport(endpoint, guard, line);
       },
       () => {
         this.#count.end();

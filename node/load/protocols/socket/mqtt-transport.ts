@@ -11,21 +11,21 @@ import type { Line, Wire } from "./channel.ts";
 import { openStream } from "./tcp-transport.ts";
 
 /** Octets that may have come of one packet: of all that a broker tells a publisher none is longer than a few. */
-const MOST_BYTES = 65_536;
-const MOST_ID = 65_535;
+const MAX_BYTES = 65_536;
+const MAX_ID = 65_535;
 /** Of a topic, a client's name and the like (MQTT 3.1.1, section 1.5.3). */
-const LONGEST_BYTES = 65_535;
+const MAX_STRING_BYTES = 65_535;
 
 // Else it writes down all numbers there are before the first packet: 74 ms and 21 MB in each thread.
 writeToStream.cacheNumbers = false;
 
 /** Whether MQTT can carry what the variables have made of the texts. */
 export function isSendable({ topic, clientId = "", username = "", password = "" }: MqttSettings): boolean {
-  const isShort = [topic, clientId, username, password].every((text) => Buffer.byteLength(text) <= LONGEST_BYTES);
+  const isShort = [topic, clientId, username, password].every((text) => Buffer.byteLength(text) <= MAX_STRING_BYTES);
   return isShort && topic !== "" && !/[+#\0]/.test(topic);
 }
 
-export class MqttWire implements Wire {
+export class MqttTransport implements Wire {
   readonly #socket: Socket;
   readonly #line: Line;
   #id = 0;
@@ -39,14 +39,14 @@ export class MqttWire implements Wire {
     this.#socket = openStream(endpoint, guard, line, () => void this.#socket.write(connectOf(login)));
     this.#socket.on("data", (bytes: Buffer) => {
       line.came(bytes.length);
-      if (parser.parse(bytes) > MOST_BYTES) line.lost("too_large");
+      if (parser.parse(bytes) > MAX_BYTES) line.lost("too_large");
     });
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
     const { body, message } = call.request;
     const { topic, qos, retain } = message!.mqtt!;
-    this.#id = (this.#id % MOST_ID) + 1;
+    this.#id = (this.#id % MAX_ID) + 1;
     const octets = generate({
       cmd: "publish",
       topic,

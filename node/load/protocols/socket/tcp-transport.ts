@@ -30,7 +30,7 @@ export function openStream(endpoint: Endpoint, guard: TargetGuard, line: Line, o
   return socket;
 }
 
-export class StreamWire implements Wire {
+export class TcpTransport implements Wire {
   readonly #socket: Socket;
 
   constructor(endpoint: Endpoint, guard: TargetGuard, line: Line) {

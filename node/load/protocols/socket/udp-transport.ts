@@ -7,7 +7,7 @@ import type { Endpoint } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { Line, Wire } from "./channel.ts";
 
-export class DatagramWire implements Wire {
+export class UdpTransport implements Wire {
   #socket: Socket | null = null;
   #isClosed = false;
 

@@ -22,6 +22,6 @@ export async function warmUp(driver: Driver): Promise<void> {
 function once(driver: Driver, origin: string): Promise<void> {
   const request = { origin, path: "/", method: "GET", headers: [], body: null, timeoutMs: TIMEOUT_MS, keepBody: false };
   return new Promise((resolve) =>
-    driver.send(request, { onSettled: () => resolve(), mayBegin: () => true, onHeld: resolve }),
+    driver.send(request, { onSettled: () => resolve(), mayBegin: () => true, onDeferred: resolve }),
   );
 }

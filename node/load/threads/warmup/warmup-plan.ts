@@ -10,7 +10,7 @@ export const ACT_MS = 150;
 /** Between its end and the start of the run: for what it leaves behind to be closed and compiled. */
 export const REST_MS = 100;
 /** From the start of a rehearsal to that of its run. */
-export const REHEARSAL_LEAD_MS = ACTS * ACT_MS + REST_MS;
+export const WARMUP_LEAD_MS = ACTS * ACT_MS + REST_MS;
 
 /** A worker that is to send fewer requests per second as a run begins needs none: slow code is fast enough. */
 const SLOW_PER_SECOND = 2_000;
@@ -18,24 +18,24 @@ const SLOW_PER_SECOND = 2_000;
  * Requests per second of a rehearsal at most, at its end; it begins with a fifth. A thread that answers itself cannot do
  * much more while its code is slow, and a compiler that gets no time makes it no faster.
  */
-const MOST_PER_SECOND = 5_000;
+const MAX_PER_SECOND = 5_000;
 const FIRST_PART = 0.2;
 /** What is due in so long a time from its start is what a scenario begins with. */
 const BEGINNING_MS = 1000;
 
 /** Whether a worker rehearses a run of which it has this share, 0 to 1. Closed models drop nothing: they warm up as they go. */
-export function isRehearsed(plan: Plan, share: number): boolean {
+export function needsWarmup(plan: Plan, share: number): boolean {
   return share * requestsAtFirst(plan) >= SLOW_PER_SECOND;
 }
 
 /** How long before its start so many workers that share a run evenly have to know of it. */
-export function rehearsalLeadMs(plan: Plan, workers: number): number {
-  return isRehearsed(plan, 1 / workers) ? REHEARSAL_LEAD_MS : 0;
+export function warmupLeadMs(plan: Plan, workers: number): number {
+  return needsWarmup(plan, 1 / workers) ? WARMUP_LEAD_MS : 0;
 }
 
 /** The plan of one act, to be given the same share. */
-export function rehearsalOf(plan: Plan, share: number, origin: string): Plan {
-  const slower = Math.min(1, MOST_PER_SECOND / (share * requestsAtFirst(plan)));
+export function warmupOf(plan: Plan, share: number, origin: string): Plan {
+  const slower = Math.min(1, MAX_PER_SECOND / (share * requestsAtFirst(plan)));
   const scenarios = plan.scenarios.flatMap((scenario): Scenario[] => {
     const perSecond = slower * iterationsAtFirst(scenario);
     if (perSecond === 0) return [];

@@ -11,12 +11,12 @@ import { shapeOf } from "../../recording/shape.ts";
 import type { StartMessage } from "../messages.ts";
 import { RunLoad } from "../run.ts";
 import { type OwnTarget, ownTarget } from "./stub-server.ts";
-import { ACTS, isRehearsed, REHEARSAL_LEAD_MS, rehearsalOf, REST_MS } from "./warmup-plan.ts";
+import { ACTS, needsWarmup, WARMUP_LEAD_MS, warmupOf, REST_MS } from "./warmup-plan.ts";
 
 /** Stands for the rehearsal among the runs of a worker; no run is called so. */
-export const REHEARSAL = "";
+export const WARMUP = "";
 /** Longest wait at a time, so that a timer far ahead cannot overflow. */
-const LONGEST_WAIT_MS = 86_400_000;
+const MAX_WAIT_MS = 86_400_000;
 
 /** The worker it takes place in. */
 export interface Stage {
@@ -30,7 +30,7 @@ export interface Stage {
  * At most one at a time, and none while a run is on. Nothing of it is counted anywhere, nothing of it reaches a target, and
  * it is over before any run starts.
  */
-export class Rehearsal {
+export class WarmupRun {
   readonly #stage: Stage;
   #isOn = false;
   /** Swarm time at which it has to be over. */
@@ -44,7 +44,7 @@ export class Rehearsal {
   /** The worker has just been told of a run. */
   prepare(start: StartMessage): void {
     if (this.#isOn) this.#untilMs = Math.min(this.#untilMs, start.startAtMs - REST_MS);
-    if (isRehearsed(start.plan, shareOf(start))) this.#await(start);
+    if (needsWarmup(start.plan, shareOf(start))) this.#await(start);
   }
 
   /** To be called before every turn: ends it when its time has come. */
@@ -59,14 +59,14 @@ export class Rehearsal {
   }
 
   #await(start: StartMessage): void {
-    const waitMs = start.startAtMs - REHEARSAL_LEAD_MS - this.#stage.clock.nowMs();
+    const waitMs = start.startAtMs - WARMUP_LEAD_MS - this.#stage.clock.nowMs();
     setTimeout(
       () => {
-        if (waitMs > LONGEST_WAIT_MS) this.#await(start);
+        if (waitMs > MAX_WAIT_MS) this.#await(start);
         // What goes wrong here will go wrong once more where it is told; all that is missing is warmth.
         else this.#play(start).catch(() => {});
       },
-      Math.min(LONGEST_WAIT_MS, Math.max(0, waitMs)),
+      Math.min(MAX_WAIT_MS, Math.max(0, waitMs)),
     );
   }
 
@@ -95,12 +95,12 @@ export class Rehearsal {
   /** Resolves when nothing of it is left. */
   #act(start: StartMessage, target: OwnTarget): Promise<void> {
     const { clock, runs, wake } = this.#stage;
-    const plan = rehearsalOf(start.plan, shareOf(start), target.origin);
+    const plan = warmupOf(start.plan, shareOf(start), target.origin);
     const shape = shapeOf(plan);
     const startAtMs = clock.nowMs();
     const own: StartMessage = {
       kind: "start",
-      run: REHEARSAL,
+      run: WARMUP,
       plan,
       startAtMs,
       endAtMs: this.#untilMs,
@@ -116,12 +116,12 @@ export class Rehearsal {
     const load = new RunLoad(own, { driver, counts: new OpenCount(), worker: { inFlight: 0, starts: 0 }, clock, wake });
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#endAct = () => {
-      runs.delete(REHEARSAL);
+      runs.delete(WARMUP);
       load.interrupt();
       driver.close();
       resolve();
     };
-    runs.set(REHEARSAL, load);
+    runs.set(WARMUP, load);
     wake();
     return promise;
   }

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Ballots } from "../../../../node/core/agreement/consensus/ballots.ts";
 import type { Ballot, Commit, ViewChange } from "../../../../node/core/frame.ts";
-import { ACTIVATION_WINDOWS, LONGEST_PATIENCE_WINDOWS } from "../../../../node/core/limits.ts";
+import { ACTIVATION_WINDOWS, MAX_TIMEOUT_WINDOWS } from "../../../../node/core/limits.ts";
 import { listed } from "../../../../node/core/view/bitset.ts";
 import { type AgreedView, keyOf } from "../../../../node/core/view/view.ts";
 import { forSeeds, type Random } from "../../../support/random.ts";
@@ -121,7 +121,7 @@ describe("voters who hear each other in any order, or not at all", () => {
       const assembly = new Assembly(random);
       assembly.riot(300, 0.5);
       const before = assembly.decided();
-      for (let i = 0; i < 3 * LONGEST_PATIENCE_WINDOWS; i++) {
+      for (let i = 0; i < 3 * MAX_TIMEOUT_WINDOWS; i++) {
         assembly.window++;
         assembly.meet();
       }

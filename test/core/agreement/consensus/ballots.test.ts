@@ -7,10 +7,10 @@ import type { Ballot, ViewChange } from "../../../../node/core/frame.ts";
 import {
   ACTIVATION_WINDOWS,
   BALLOTS_KEPT,
-  LONGEST_PATIENCE_WINDOWS,
-  PATIENCE_WINDOWS,
+  MAX_TIMEOUT_WINDOWS,
+  TIMEOUT_WINDOWS,
 } from "../../../../node/core/limits.ts";
-import { listed, NOBODY } from "../../../../node/core/view/bitset.ts";
+import { listed, EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
 import { change, idsOf, set, viewMember, viewOf } from "../support.ts";
 
 const VIEW = viewOf("abcde");
@@ -49,18 +49,18 @@ describe("a vote", () => {
 
   it("opens none if others shall, and joins theirs", () => {
     const a = voter("a");
-    a.vote(without("e"), W, any, NOBODY, false);
+    a.vote(without("e"), W, any, EMPTY_BITSET, false);
     assert.deepEqual(stand(a), []);
     a.merge(ballot(without("d"), "b"), W);
-    a.vote(without("e"), W, any, NOBODY, false);
+    a.vote(without("e"), W, any, EMPTY_BITSET, false);
     assert.deepEqual(stand(a), ["100 -d ab/"]);
   });
 
   it("opens one all the same for what is locked, which is the same for all", () => {
     const a = voter("a", ballot(without("e", W - 1), "bcd", "b", W - 1));
-    a.vote(without("d"), W, none, NOBODY, false);
-    const later = W + PATIENCE_WINDOWS;
-    a.vote(without("d", later), later, none, NOBODY, false);
+    a.vote(without("d"), W, none, EMPTY_BITSET, false);
+    const later = W + TIMEOUT_WINDOWS;
+    a.vote(without("d", later), later, none, EMPTY_BITSET, false);
     assert.deepEqual(stand(a), ["99 -e abcd/b", `${later} -e a/`]);
   });
 
@@ -135,17 +135,17 @@ describe("voting again", () => {
   it("comes after a while, and then after longer and longer ones", () => {
     const a = stuck();
     for (let window = W; window < W + 60; window++) a.vote(without("e", window), window, any);
-    const [first, second] = [PATIENCE_WINDOWS, PATIENCE_WINDOWS + 2 * PATIENCE_WINDOWS];
-    const third = second + LONGEST_PATIENCE_WINDOWS;
-    assert.deepEqual(mine(a).slice(0, 5), [0, first, second, third, third + LONGEST_PATIENCE_WINDOWS]);
+    const [first, second] = [TIMEOUT_WINDOWS, TIMEOUT_WINDOWS + 2 * TIMEOUT_WINDOWS];
+    const third = second + MAX_TIMEOUT_WINDOWS;
+    assert.deepEqual(mine(a).slice(0, 5), [0, first, second, third, third + MAX_TIMEOUT_WINDOWS]);
   });
 
   it("comes sooner for something else, which is wanted instead", () => {
     const a = stuck();
-    const last = PATIENCE_WINDOWS + 2 * PATIENCE_WINDOWS;
+    const last = TIMEOUT_WINDOWS + 2 * TIMEOUT_WINDOWS;
     for (let window = W; window <= W + last; window++) a.vote(without("e", window), window, any);
     for (let window = W + last + 1; window < W + 20; window++) a.vote(without("d", window), window, any);
-    assert.deepEqual(mine(a).slice(2, 5), [last, last + PATIENCE_WINDOWS, last + 2 * PATIENCE_WINDOWS]);
+    assert.deepEqual(mine(a).slice(2, 5), [last, last + TIMEOUT_WINDOWS, last + 2 * TIMEOUT_WINDOWS]);
   });
 
   const carriers = [
@@ -205,7 +205,7 @@ describe("voting again", () => {
     for (let window = W; window < W + 2 * BALLOTS_KEPT; window++) {
       a.merge(ballot(without("d", window), "b", "", window), window);
     }
-    const later = W + 2 * BALLOTS_KEPT + LONGEST_PATIENCE_WINDOWS;
+    const later = W + 2 * BALLOTS_KEPT + MAX_TIMEOUT_WINDOWS;
     a.vote(without("e", later), later, any);
     assert.equal(mine(a).at(-1), later - W);
   });
@@ -252,8 +252,8 @@ describe("a lock", () => {
   it("is tried again in a higher ballot, for the same change, if it is not enough", () => {
     const a = voter("a", ballot(without("e"), "bcd"));
     a.lock(W);
-    for (let window = W + 1; window <= W + PATIENCE_WINDOWS; window++) a.vote(without("d", window), window, any);
-    assert.deepEqual(stand(a), ["100 -e bcd/a", `${W + PATIENCE_WINDOWS} -e a/`]);
+    for (let window = W + 1; window <= W + TIMEOUT_WINDOWS; window++) a.vote(without("d", window), window, any);
+    assert.deepEqual(stand(a), ["100 -e bcd/a", `${W + TIMEOUT_WINDOWS} -e a/`]);
   });
 });
 

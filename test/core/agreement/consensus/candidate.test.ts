@@ -2,17 +2,17 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { candidateOf, Patience, type Wishes } from "../../../../node/core/agreement/consensus/candidate.ts";
+import { candidateOf, Timeout, type ViewRequests } from "../../../../node/core/agreement/consensus/candidate.ts";
 import type { ViewChange } from "../../../../node/core/frame.ts";
 import { ACTIVATION_WINDOWS, LOSS_ACTIVATION_WINDOWS, STABLE_MS, UNSTABLE_MS } from "../../../../node/core/limits.ts";
-import { NOBODY } from "../../../../node/core/view/bitset.ts";
+import { EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
 import { NOW } from "../../support.ts";
 import { change, idsOf, set, viewMember, viewOf } from "../support.ts";
 
 const W = 100;
 const VIEW = viewOf("abcde", { fromWindow: W });
 
-function wishes(joining: string, leaving: string, weights: Record<string, number> = {}): Wishes {
+function wishes(joining: string, leaving: string, weights: Record<string, number> = {}): ViewRequests {
   return {
     areNone: () => joining === "" && leaving === "" && Object.keys(weights).length === 0,
     wantsIn: ({ id }) => joining.includes(id),
@@ -31,7 +31,7 @@ function text(of: ViewChange | null): string | null {
 
 describe("a wish", () => {
   const some = wishes("xy", "b", { c: 5 });
-  const rows: readonly [string, string, number, Wishes, string | null][] = [
+  const rows: readonly [string, string, number, ViewRequests, string | null][] = [
     ["is none if all is well", "", W, wishes("", ""), null],
     ["has joiners, leavers and weights", "", W, some, `-b +xy ~c5 @${ACTIVATION_WINDOWS}`],
     ["has those who are excluded", "de", W, wishes("", ""), `-de + ~ @${LOSS_ACTIVATION_WINDOWS}`],
@@ -58,7 +58,7 @@ describe("a wish", () => {
   ];
   for (const [name, excluded, window, of, expected] of rows) {
     it(name, () => {
-      assert.equal(text(candidateOf(VIEW, excluded === "" ? NOBODY : set(VIEW, excluded), window, of)), expected);
+      assert.equal(text(candidateOf(VIEW, excluded === "" ? EMPTY_BITSET : set(VIEW, excluded), window, of)), expected);
     });
   }
 
@@ -75,66 +75,66 @@ describe("a wish", () => {
 
 describe("a wish is ripe", () => {
   const without = (id: string, fromWindow = 0) => change(VIEW, id, "", { fromWindow });
-  const isRipe = (patience: Patience, wish: ViewChange | null, laterMs: number) =>
-    patience.ripe(wish, NOW + laterMs) !== null;
+  const isRipe = (timeout: Timeout, wish: ViewChange | null, laterMs: number) =>
+    timeout.ripe(wish, NOW + laterMs) !== null;
 
   it("when it has been the same for a while", () => {
-    const patience = new Patience();
+    const timeout = new Timeout();
     assert.deepEqual(
-      [0, STABLE_MS - 1, STABLE_MS].map((ms) => isRipe(patience, without("e"), ms)),
+      [0, STABLE_MS - 1, STABLE_MS].map((ms) => isRipe(timeout, without("e"), ms)),
       [false, false, true],
     );
   });
 
   it("whenever it would take effect: that is no other wish, and the newest is the one returned", () => {
-    const patience = new Patience();
-    patience.ripe(without("e", 4), NOW);
-    assert.equal(patience.ripe(without("e", 5), NOW + STABLE_MS)?.fromWindow, 5);
+    const timeout = new Timeout();
+    timeout.ripe(without("e", 4), NOW);
+    assert.equal(timeout.ripe(without("e", 5), NOW + STABLE_MS)?.fromWindow, 5);
   });
 
   it("later if it changes", () => {
-    const patience = new Patience();
-    patience.ripe(without("e"), NOW);
-    assert.equal(isRipe(patience, without("de"), STABLE_MS), false);
-    assert.equal(isRipe(patience, without("de"), 2 * STABLE_MS), true);
+    const timeout = new Timeout();
+    timeout.ripe(without("e"), NOW);
+    assert.equal(isRipe(timeout, without("de"), STABLE_MS), false);
+    assert.equal(isRipe(timeout, without("de"), 2 * STABLE_MS), true);
   });
 
   it("at last, also if it never stays the same", () => {
-    const patience = new Patience();
+    const timeout = new Timeout();
     for (let ms = 0; ms < UNSTABLE_MS; ms += STABLE_MS / 2) {
-      assert.equal(isRipe(patience, without(ms % STABLE_MS === 0 ? "d" : "e"), ms), false);
+      assert.equal(isRipe(timeout, without(ms % STABLE_MS === 0 ? "d" : "e"), ms), false);
     }
-    assert.equal(isRipe(patience, without("de"), UNSTABLE_MS), true);
+    assert.equal(isRipe(timeout, without("de"), UNSTABLE_MS), true);
   });
 
   it("only after it has lasted again if it was given up meanwhile", () => {
-    const patience = new Patience();
-    patience.ripe(without("e"), NOW);
-    assert.equal(isRipe(patience, null, 50), false);
-    assert.equal(isRipe(patience, without("e"), STABLE_MS), false);
-    assert.equal(isRipe(patience, without("e"), 2 * STABLE_MS), true);
+    const timeout = new Timeout();
+    timeout.ripe(without("e"), NOW);
+    assert.equal(isRipe(timeout, null, 50), false);
+    assert.equal(isRipe(timeout, without("e"), STABLE_MS), false);
+    assert.equal(isRipe(timeout, without("e"), 2 * STABLE_MS), true);
   });
 
   it("at a time that can be told before", () => {
-    const patience = new Patience();
-    assert.equal(patience.nextMs(NOW), Infinity);
-    patience.ripe(without("e"), NOW);
-    assert.equal(patience.nextMs(NOW), NOW + STABLE_MS);
-    assert.equal(patience.nextMs(NOW + STABLE_MS - 1), NOW + STABLE_MS);
-    assert.equal(patience.nextMs(NOW + STABLE_MS), Infinity);
+    const timeout = new Timeout();
+    assert.equal(timeout.nextMs(NOW), Infinity);
+    timeout.ripe(without("e"), NOW);
+    assert.equal(timeout.nextMs(NOW), NOW + STABLE_MS);
+    assert.equal(timeout.nextMs(NOW + STABLE_MS - 1), NOW + STABLE_MS);
+    assert.equal(timeout.nextMs(NOW + STABLE_MS), Infinity);
   });
 
   it("and, if that was because it never stayed the same, looked at again when it has settled", () => {
-    const patience = new Patience();
+    const timeout = new Timeout();
     let ms = 0;
-    for (; ms < UNSTABLE_MS; ms += STABLE_MS / 2) patience.ripe(without(ms % STABLE_MS === 0 ? "d" : "e"), NOW + ms);
-    assert.equal(isRipe(patience, without("de"), ms), true);
+    for (; ms < UNSTABLE_MS; ms += STABLE_MS / 2) timeout.ripe(without(ms % STABLE_MS === 0 ? "d" : "e"), NOW + ms);
+    assert.equal(isRipe(timeout, without("de"), ms), true);
     assert.deepEqual(
-      [0, STABLE_MS].map((laterMs) => patience.isSettled(NOW + ms + laterMs)),
+      [0, STABLE_MS].map((laterMs) => timeout.isSettled(NOW + ms + laterMs)),
       [false, true],
     );
     assert.deepEqual(
-      [0, STABLE_MS].map((laterMs) => patience.nextMs(NOW + ms + laterMs)),
+      [0, STABLE_MS].map((laterMs) => timeout.nextMs(NOW + ms + laterMs)),
       [NOW + ms + STABLE_MS, Infinity],
     );
   });

@@ -56,7 +56,7 @@ describe("an agent that is bound", () => {
     for (let nowMs = startOf(W); nowMs < startOf(toldWindow + 3); nowMs += 50) {
       if (nowMs === startOf(toldWindow)) a.take({ commits: [commitOf(VIEW, WITHOUT_E)] }, nowMs);
       a.turn(nowMs, nowMs);
-      for (const { view, window } of a.takeNews().rollCalls ?? []) answered[view - 1]!.push(window);
+      for (const { view, window } of a.takeNews().heartbeats ?? []) answered[view - 1]!.push(window);
     }
     const all = Array.from({ length: LOCKED_WINDOWS }, (_, i) => W + i);
     assert.deepEqual(answered, [all, [toldWindow, toldWindow + 1, toldWindow + 2]]);

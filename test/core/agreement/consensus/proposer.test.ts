@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Proposal, Proposer } from "../../../../node/core/agreement/consensus/proposer.ts";
-import type { Positions } from "../../../../node/core/frame.ts";
+import type { Bitset } from "../../../../node/core/frame.ts";
 import { OPENING_ROUNDS, STABLE_MS, startOf, UNSTABLE_MS } from "../../../../node/core/limits.ts";
-import { NOBODY } from "../../../../node/core/view/bitset.ts";
+import { EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
 import { wishesOf } from "../local-swarm.ts";
 import { idsOf, set, viewOf } from "../support.ts";
 
@@ -16,12 +16,12 @@ const VIEW = viewOf(MEMBERS, { fromWindow: W });
 interface When {
   /** For how long somebody new has been coming all the time, in windows, before it is ripe. */
   readonly windows?: number;
-  readonly excluded?: Positions;
+  readonly excluded?: Bitset;
   readonly laterMs?: number;
 }
 
 /** What a member wants at last, and may do. */
-function proposal(self: number, { windows = 0, excluded = NOBODY, laterMs = 0 }: When): Proposal {
+function proposal(self: number, { windows = 0, excluded = EMPTY_BITSET, laterMs = 0 }: When): Proposal {
   const will = { joining: "", leaving: "" };
   const proposer = new Proposer(wishesOf(will));
   const endMs = startOf(W + windows) + UNSTABLE_MS;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Agreement } from "../../../../node/core/agreement/agreement.ts";
-import type { Accusation, ViewChange } from "../../../../node/core/frame.ts";
+import type { Suspicion, ViewChange } from "../../../../node/core/frame.ts";
 import { ACTIVATION_WINDOWS, STABLE_MS, startOf } from "../../../../node/core/limits.ts";
 import { has } from "../../../../node/core/view/bitset.ts";
 import { agreementOf, W } from "../local-swarm.ts";
@@ -24,11 +24,11 @@ describe("a change that is open is joined", () => {
     const told = a.takeNews().ballots!.find((ballot) => ballot.change === open)!;
     return has(told.votes, 0);
   }
-  const accuse = (target: string, accusers: string) => (a: Agreement) => {
-    const accusations = [...accusers].map((id): Accusation => {
-      return { view: 1, target: view.positionOf(target), accuser: view.positionOf(id), version: 1, kind: "silent" };
+  const suspect = (target: string, observers: string) => (a: Agreement) => {
+    const suspicions = [...observers].map((id): Suspicion => {
+      return { view: 1, target: view.positionOf(target), observer: view.positionOf(id), version: 1, kind: "silent" };
     });
-    a.take({ accusations }, nowMs);
+    a.take({ suspicions }, nowMs);
   };
   const nothing = () => {};
   const rows: readonly [string, ViewChange, (a: Agreement) => void, string, boolean][] = [
@@ -43,9 +43,9 @@ describe("a change that is open is joined", () => {
     ],
     ["that removes somebody without a reason", change(view, "f", "x", { fromWindow }), nothing, "", false],
     ["that removes who leaves", change(view, "f", "", { fromWindow }), nothing, "f", true],
-    ["that removes who is accused by one", change(view, "f", "", { fromWindow }), accuse("f", "b"), "", true],
-    ["that removes who is excluded", change(view, "f", "", { fromWindow }), accuse("f", "abcde"), "", true],
-    ["that keeps who is excluded", change(view, "", "x", { fromWindow }), accuse("f", "abcde"), "", false],
+    ["that removes who is accused by one", change(view, "f", "", { fromWindow }), suspect("f", "b"), "", true],
+    ["that removes who is excluded", change(view, "f", "", { fromWindow }), suspect("f", "abcde"), "", true],
+    ["that keeps who is excluded", change(view, "", "x", { fromWindow }), suspect("f", "abcde"), "", false],
   ];
   for (const [name, open, prepare, leaving, expected] of rows) {
     it(`${name}: ${expected ? "yes" : "no"}`, () => assert.equal(joins(open, prepare, leaving), expected));
@@ -56,13 +56,13 @@ describe("what was heard", () => {
   const view = viewOf("abcd", { fromWindow: 0 });
   const nowMs = startOf(W) + 1;
   const later = nowMs + STABLE_MS;
-  const accusations = [...view.neighboursOf(3)].map((accuser): Accusation => {
-    return { view: 1, target: 3, accuser, version: 1, kind: "silent" };
+  const suspicions = [...view.neighboursOf(3)].map((observer): Suspicion => {
+    return { view: 1, target: 3, observer, version: 1, kind: "silent" };
   });
 
   it("is thought about when the agent is about to speak, not before", () => {
     const a = agreementOf("a", view, nowMs);
-    a.take({ accusations }, nowMs);
+    a.take({ suspicions }, nowMs);
     a.takeNews();
     assert.equal(a.turn(nowMs, nowMs, 0, false), false);
     assert.equal(a.isUndecided(), true);

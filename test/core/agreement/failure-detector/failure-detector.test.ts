@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Watching } from "../../../../node/core/agreement/failure-detector/failure-detector.ts";
+import { FailureDetector } from "../../../../node/core/agreement/failure-detector/failure-detector.ts";
 import {
   LAG_FACTOR,
   SILENT_ALONE_MS,
@@ -15,19 +15,19 @@ import {
 } from "../../../../node/core/limits.ts";
 import { NOW } from "../../support.ts";
 
-function watching(ids: string, atMs = NOW): Watching {
-  const one = new Watching(atMs);
+function watching(ids: string, atMs = NOW): FailureDetector {
+  const one = new FailureDetector(atMs);
   one.watch([...ids], atMs);
   return one;
 }
 
 /** Those it accuses while it hears "x". */
-function silent(one: Watching, nowMs: number): string[] {
+function silent(one: FailureDetector, nowMs: number): string[] {
   one.heard("x", nowMs);
   return one.silent(nowMs);
 }
 
-function isUneasy(one: Watching, nowMs: number): boolean {
+function isUneasy(one: FailureDetector, nowMs: number): boolean {
   return nowMs >= one.uneasyFromMs();
 }
 
@@ -143,7 +143,7 @@ describe("a dial that is refused", () => {
 
 describe("an agent that hears hardly anybody", () => {
   const nine = "abcdefghi";
-  const isHeard = (one: Watching, ids: string, atMs: number) => [...ids].forEach((id) => one.heard(id, atMs));
+  const isHeard = (one: FailureDetector, ids: string, atMs: number) => [...ids].forEach((id) => one.heard(id, atMs));
 
   it("accuses nobody, however long it lasts", () => {
     const one = watching(nine);
@@ -163,14 +163,14 @@ describe("an agent that hears hardly anybody", () => {
     ["at once after a moment", SILENT_MS / 2, "cdefghi"],
     ["not yet after a long time", 2 * SILENT_MS, ""],
   ] as const;
-  for (const [name, forMs, accused] of gaps) {
+  for (const [name, forMs, suspected] of gaps) {
     it(`accuses ${name} without a majority`, () => {
       const one = watching(nine);
       const againMs = NOW + SILENT_MS / 2 + forMs;
       one.silent(againMs - forMs, true);
       isHeard(one, "ab", againMs - 1);
       assert.deepEqual(one.silent(againMs - 1), []);
-      for (const ms of [0, 1]) assert.deepEqual(one.silent(againMs + ms, true), ms === 0 ? [...accused] : []);
+      for (const ms of [0, 1]) assert.deepEqual(one.silent(againMs + ms, true), ms === 0 ? [...suspected] : []);
     });
   }
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { OwnWord } from "../../../../node/core/agreement/failure-detector/failure-detector.ts";
+import { LocalSuspicions } from "../../../../node/core/agreement/failure-detector/failure-detector.ts";
 import { Chain } from "../../../../node/core/view/chain.ts";
 import { change, commitOf, viewOf } from "../support.ts";
 
@@ -10,29 +10,29 @@ describe("an agent's own word", () => {
   const view = viewOf("abc");
 
   it("names both as they sit in the view, newer than whatever it said before it began anew", () => {
-    const word = new OwnWord("b", new Chain(view), 5000.7);
-    assert.deepEqual(word.accuse("c", "silent"), { view: 1, target: 2, accuser: 1, version: 5001, kind: "silent" });
-    assert.equal(word.accuse("c", "closed")!.version, 5002);
+    const word = new LocalSuspicions("b", new Chain(view), 5000.7);
+    assert.deepEqual(word.suspect("c", "silent"), { view: 1, target: 2, observer: 1, version: 5001, kind: "silent" });
+    assert.equal(word.suspect("c", "closed")!.version, 5002);
   });
 
   it("is taken back once, and only if it was given", () => {
-    const word = new OwnWord("b", new Chain(view), 0);
+    const word = new LocalSuspicions("b", new Chain(view), 0);
     assert.equal(word.withdraw("c"), null);
-    word.accuse("c", "closed");
+    word.suspect("c", "closed");
     assert.equal(word.withdraw("a"), null);
     assert.equal(word.withdraw("c")!.kind, "none");
     assert.equal(word.withdraw("c"), null);
   });
 
   it("is given of nobody whom it watches in no view", () => {
-    assert.equal(new OwnWord("b", new Chain(view), 0).accuse("x", "silent"), null);
-    assert.equal(new OwnWord("x", new Chain(view), 0).accuse("b", "silent"), null);
+    assert.equal(new LocalSuspicions("b", new Chain(view), 0).suspect("x", "silent"), null);
+    assert.equal(new LocalSuspicions("x", new Chain(view), 0).suspect("b", "silent"), null);
   });
 
   it("is in the newest view in which it watches the other: of somebody removed, in the one before", () => {
     const chain = new Chain(view);
     chain.adopt(commitOf(view, change(view, "c")));
-    assert.equal(new OwnWord("b", chain, 0).accuse("c", "silent")!.view, 1);
-    assert.equal(new OwnWord("b", chain, 0).accuse("a", "silent")!.view, 2);
+    assert.equal(new LocalSuspicions("b", chain, 0).suspect("c", "silent")!.view, 1);
+    assert.equal(new LocalSuspicions("b", chain, 0).suspect("a", "silent")!.view, 2);
   });
 });

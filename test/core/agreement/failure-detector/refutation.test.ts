@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Accusations } from "../../../../node/core/agreement/failure-detector/suspicions.ts";
+import type { Suspicions } from "../../../../node/core/agreement/failure-detector/suspicions.ts";
 import { startOf } from "../../../../node/core/limits.ts";
 import type { Chain } from "../../../../node/core/view/chain.ts";
 import { NOW } from "../../support.ts";
 import { agreementOf, W } from "../local-swarm.ts";
 import {
-  accusation,
-  accusing,
+  suspicion,
+  suspecting,
   chainOf,
   change,
   commitOf,
@@ -20,23 +20,23 @@ import {
   viewOf,
 } from "../support.ts";
 
-type Step = (accusations: Accusations, chain: Chain) => unknown;
+type Step = (suspicions: Suspicions, chain: Chain) => unknown;
 
 const answer =
   (ids: string): Step =>
-  (accusations, { current }) =>
-    accusations.refute(() => set(current, ids));
+  (suspicions, { current }) =>
+    suspicions.refute(() => set(current, ids));
 const says =
-  (accuser: string, kind: Kind): Step =>
-  (accusations, { current }) =>
-    accusations.take(accusation(current, "a", accuser, kind, 2), NOW);
+  (observer: string, kind: Kind): Step =>
+  (suspicions, { current }) =>
+    suspicions.take(suspicion(current, "a", observer, kind, 2), NOW);
 const present =
   (ids: string): Step =>
-  (accusations, { current }) =>
-    accusations.presence(set(current, ids));
-const joins: Step = (accusations, chain) => {
+  (suspicions, { current }) =>
+    suspicions.presence(set(current, ids));
+const joins: Step = (suspicions, chain) => {
   chain.adopt(commitOf(chain.current, change(chain.current, "", "x")));
-  accusations.viewChanged();
+  suspicions.viewChanged();
 };
 
 describe("a member that two of its three observers accuse of silence", () => {
@@ -55,40 +55,40 @@ describe("a member that two of its three observers accuse of silence", () => {
   for (const [name, steps, isOut] of rows) {
     it(name, () => {
       const chain = chainOf(viewOf("abcd"));
-      const accusations = accusing(chain, "a", "bc");
+      const suspicions = suspecting(chain, "a", "bc");
       for (const step of steps) {
         // What was found out before must not be told again.
-        accusations.excluded();
-        step(accusations, chain);
+        suspicions.excluded();
+        step(suspicions, chain);
       }
-      assert.deepEqual([excludedIn(chain, accusations), accusations.isAccused("a")], [isOut ? "a" : "", isOut]);
+      assert.deepEqual([excludedIn(chain, suspicions), suspicions.isSuspected("a")], [isOut ? "a" : "", isOut]);
     });
   }
 });
 
 it("a refutation is news once", () => {
   const chain = chainOf(viewOf("abcd"));
-  const accusations = accusing(chain, "a", "bc");
+  const suspicions = suspecting(chain, "a", "bc");
   assert.deepEqual(
-    ["b", "a", "a"].map((ids) => answer(ids)(accusations, chain)),
+    ["b", "a", "a"].map((ids) => answer(ids)(suspicions, chain)),
     [false, true, false],
   );
 });
 
 it("that its links closed before it came back keeps no member from refuting", () => {
   const chain = chainOf(viewOf("abcd"));
-  const accusations = accusing(chain, "a", "d", "closed");
+  const suspicions = suspecting(chain, "a", "d", "closed");
   for (const [removed, added] of [
     ["a", []],
     ["", [viewMember("a", { incarnation: 9 })]],
   ] as const) {
     assert.equal(chain.adopt(commitOf(chain.current, change(chain.current, removed, "", { added }))), true);
-    accusations.viewChanged();
+    suspicions.viewChanged();
   }
-  for (const accuser of "bc") says(accuser, "silent")(accusations, chain);
-  assert.equal(excludedIn(chain, accusations), "a");
-  answer("a")(accusations, chain);
-  assert.equal(excludedIn(chain, accusations), "");
+  for (const observer of "bc") says(observer, "silent")(suspicions, chain);
+  assert.equal(excludedIn(chain, suspicions), "a");
+  answer("a")(suspicions, chain);
+  assert.equal(excludedIn(chain, suspicions), "");
 });
 
 describe("the answer that refutes is", () => {
@@ -101,8 +101,8 @@ describe("the answer that refutes is", () => {
     it(name, () => {
       const view = viewOf("abcd");
       const agreement = agreementOf("d", view, startOf(W));
-      const rollCalls = [{ view: view.number, window, excluded: set(view, ""), present: set(view, "a") }];
-      agreement.take({ rollCalls, accusations: [accusation(view, "a", "b"), accusation(view, "a", "c")] }, startOf(W));
+      const heartbeats = [{ view: view.number, window, excluded: set(view, ""), present: set(view, "a") }];
+      agreement.take({ heartbeats, suspicions: [suspicion(view, "a", "b"), suspicion(view, "a", "c")] }, startOf(W));
       agreement.turn(startOf(W), startOf(W));
       assert.equal(agreement.isExcluded("a"), isOut);
     });

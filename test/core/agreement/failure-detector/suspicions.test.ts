@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Accusations } from "../../../../node/core/agreement/failure-detector/suspicions.ts";
-import type { Accusation } from "../../../../node/core/frame.ts";
+import { Suspicions } from "../../../../node/core/agreement/failure-detector/suspicions.ts";
+import type { Suspicion } from "../../../../node/core/frame.ts";
 import { CLOSED_HINT_MS } from "../../../../node/core/limits.ts";
-import { listed, NOBODY } from "../../../../node/core/view/bitset.ts";
+import { listed, EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
 import type { AgreedView } from "../../../../node/core/view/view.ts";
 import { forSeeds } from "../../../support/random.ts";
 import { NOW } from "../../support.ts";
 import {
-  accusation,
-  accusing,
+  suspicion,
+  suspecting,
   change,
   chainOf,
   commitOf,
@@ -37,24 +37,24 @@ describe("an accusation", () => {
   const view = chain.current;
   const [observer] = observersOf(view, "k");
   const stranger = view.ids.find((id) => id !== "k" && !observersOf(view, "k").includes(id))!;
-  const good = accusation(view, "k", observer!);
-  const cases: readonly [string, Accusation, boolean][] = [
+  const good = suspicion(view, "k", observer!);
+  const cases: readonly [string, Suspicion, boolean][] = [
     ["of an observer", good, true],
-    ["of somebody who does not watch it", accusation(view, "k", stranger), false],
-    ["of itself", accusation(view, "k", "k"), false],
+    ["of somebody who does not watch it", suspicion(view, "k", stranger), false],
+    ["of itself", suspicion(view, "k", "k"), false],
     ["in a view that is not known", { ...good, view: 2 }, false],
     ["of a member that there is not", { ...good, target: 26 }, false],
-    ["by a member that there is not", { ...good, accuser: 26 }, false],
+    ["by a member that there is not", { ...good, observer: 26 }, false],
   ];
   for (const [name, one, expected] of cases) {
     it(`${name} is ${expected ? "heard" : "not heard"}`, () => {
-      const accusations = new Accusations(chain);
-      assert.equal(accusations.take(one, NOW), expected);
+      const suspicions = new Suspicions(chain);
+      assert.equal(suspicions.take(one, NOW), expected);
       assert.deepEqual(
-        [accusations.hasNews(), accusations.takeNews(), accusations.all()],
+        [suspicions.hasNews(), suspicions.takeNews(), suspicions.all()],
         expected ? [true, [one], [one]] : [false, [], []],
       );
-      assert.equal(accusations.isAccused("k"), expected);
+      assert.equal(suspicions.isSuspected("k"), expected);
     });
   }
 
@@ -65,37 +65,34 @@ describe("an accusation", () => {
   ];
   for (const [name, version, stays] of versions) {
     it(`${stays ? "stays after" : "is withdrawn by"} a withdrawal of ${name === "newer" ? "a" : "an"} ${name} version`, () => {
-      const accusations = accusing(chain, "k", observer!, "silent", 3);
-      assert.equal(accusations.take(accusation(view, "k", observer!, "none", version), NOW), !stays);
-      assert.equal(accusations.isAccused("k"), stays);
+      const suspicions = suspecting(chain, "k", observer!, "silent", 3);
+      assert.equal(suspicions.take(suspicion(view, "k", observer!, "none", version), NOW), !stays);
+      assert.equal(suspicions.isSuspected("k"), stays);
     });
   }
 
   it("ends with its accuser's membership, and counts no more when that is back; what it says then is heard", () => {
     const steps = chainOf(viewOf("abcd"));
     const first = steps.current;
-    const accusations = accusing(steps, "a", "bc");
-    assert.equal(excludedIn(steps, accusations), "a");
+    const suspicions = suspecting(steps, "a", "bc");
+    assert.equal(excludedIn(steps, suspicions), "a");
     for (const [removed, added] of [
       ["bc", ""],
       ["", "bc"],
     ] as const) {
       assert.equal(steps.adopt(commitOf(steps.current, change(steps.current, removed, added))), true);
-      accusations.viewChanged();
-      assert.deepEqual(
-        [excludedIn(steps, accusations), accusations.isAccused("a"), accusations.all()],
-        ["", false, []],
-      );
+      suspicions.viewChanged();
+      assert.deepEqual([excludedIn(steps, suspicions), suspicions.isSuspected("a"), suspicions.all()], ["", false, []]);
     }
-    assert.equal(accusations.take(accusation(first, "a", "b", "silent", 2), NOW), false, "said before it went");
-    assert.equal(accusations.take(accusation(steps.current, "a", "b", "silent", 3), NOW), true);
+    assert.equal(suspicions.take(suspicion(first, "a", "b", "silent", 2), NOW), false, "said before it went");
+    assert.equal(suspicions.take(suspicion(steps.current, "a", "b", "silent", 3), NOW), true);
   });
 
   it("is told once", () => {
-    const accusations = accusing(chain, "k", observer!);
-    assert.equal(accusations.takeNews().length, 1);
-    assert.equal(accusations.take(good, NOW), false);
-    assert.deepEqual([accusations.hasNews(), accusations.takeNews()], [false, []]);
+    const suspicions = suspecting(chain, "k", observer!);
+    assert.equal(suspicions.takeNews().length, 1);
+    assert.equal(suspicions.take(good, NOW), false);
+    assert.deepEqual([suspicions.hasNews(), suspicions.takeNews()], [false, []]);
   });
 });
 
@@ -107,16 +104,20 @@ describe("the excluded", () => {
         const observers = observersOf(chain.current, target);
         const half = observers.length / 2;
         const more = observers.slice(0, Math.floor(half) + 1);
-        assert.equal(excludedIn(chain, accusing(chain, target, more)), target, `${more.length} of ${observers.length}`);
+        assert.equal(
+          excludedIn(chain, suspecting(chain, target, more)),
+          target,
+          `${more.length} of ${observers.length}`,
+        );
         const fewer = observers.slice(0, Math.ceil(half) - 1);
-        assert.equal(excludedIn(chain, accusing(chain, target, fewer)), "", `${fewer.length} of ${observers.length}`);
+        assert.equal(excludedIn(chain, suspecting(chain, target, fewer)), "", `${fewer.length} of ${observers.length}`);
       }
     }
   });
 
   it("where observers are few, are not those whom just half of them accuse", () => {
     const chain = chainOf(viewOf("abcde"));
-    assert.equal(excludedIn(chain, accusing(chain, "e", "ab")), "");
+    assert.equal(excludedIn(chain, suspecting(chain, "e", "ab")), "");
   });
 
   it("do not shrink because observers are not there: those who are decide", () => {
@@ -124,60 +125,60 @@ describe("the excluded", () => {
     const { current } = chain;
     const observers = observersOf(current, "h");
     const [one, two] = observers;
-    const accusations = accusing(chain, "h", one! + two!);
-    assert.equal(excludedIn(chain, accusations), "", `two of ${observers.length}`);
-    accusations.presence(set(current, `${one}${two}${observers[2]}`));
-    assert.equal(excludedIn(chain, accusations), "h", "two of three");
-    accusations.presence(set(current, observers));
-    assert.equal(excludedIn(chain, accusations), "");
-    accusations.presence(set(current, `${one}${two}`));
-    assert.equal(excludedIn(chain, accusations), "h");
-    accusations.presence(null);
-    assert.equal(excludedIn(chain, accusations), "", "all count while it is not known");
+    const suspicions = suspecting(chain, "h", one! + two!);
+    assert.equal(excludedIn(chain, suspicions), "", `two of ${observers.length}`);
+    suspicions.presence(set(current, `${one}${two}${observers[2]}`));
+    assert.equal(excludedIn(chain, suspicions), "h", "two of three");
+    suspicions.presence(set(current, observers));
+    assert.equal(excludedIn(chain, suspicions), "");
+    suspicions.presence(set(current, `${one}${two}`));
+    assert.equal(excludedIn(chain, suspicions), "h");
+    suspicions.presence(null);
+    assert.equal(excludedIn(chain, suspicions), "", "all count while it is not known");
   });
 
   it("are never those whom one observer of several accuses, however few are there", () => {
     const chain = chainOf(viewOf("abcd"));
-    const accusations = accusing(chain, "d", "a");
-    accusations.presence(set(chain.current, "ad"));
-    assert.equal(excludedIn(chain, accusations), "");
+    const suspicions = suspecting(chain, "d", "a");
+    suspicions.presence(set(chain.current, "ad"));
+    assert.equal(excludedIn(chain, suspicions), "");
   });
 
   it("are those whom the one observer that is there accuses if nobody has heard them answer either", () => {
     const chain = chainOf(viewOf("abcd"));
-    const accusations = accusing(chain, "d", "a");
-    assert.equal(excludedIn(chain, accusations), "", "not while it is not known who answers");
-    accusations.presence(set(chain.current, "a"));
-    assert.equal(excludedIn(chain, accusations), "d");
-    accusations.presence(set(chain.current, "abc"));
-    assert.equal(excludedIn(chain, accusations), "", "nor one of three");
+    const suspicions = suspecting(chain, "d", "a");
+    assert.equal(excludedIn(chain, suspicions), "", "not while it is not known who answers");
+    suspicions.presence(set(chain.current, "a"));
+    assert.equal(excludedIn(chain, suspicions), "d");
+    suspicions.presence(set(chain.current, "abc"));
+    assert.equal(excludedIn(chain, suspicions), "", "nor one of three");
   });
 
   it("in a new view all observers count until it is known who is there", () => {
     const chain = chainOf(viewOf("abcdefgh"));
     const [one, two] = observersOf(chain.current, "h");
-    const accusations = accusing(chain, "h", one! + two!);
-    accusations.presence(set(chain.current, one! + two!));
+    const suspicions = suspecting(chain, "h", one! + two!);
+    suspicions.presence(set(chain.current, one! + two!));
     assert.equal(chain.adopt(commitOf(chain.current, change(chain.current, "", "x"))), true);
-    accusations.viewChanged();
-    assert.equal(excludedIn(chain, accusations), "");
+    suspicions.viewChanged();
+    assert.equal(excludedIn(chain, suspicions), "");
   });
 
   it("are let in again when an observer takes back what it said", () => {
     const chain = chainOf(viewOf("abcd"));
-    const accusations = accusing(chain, "d", "ab");
-    assert.equal(excludedIn(chain, accusations), "d", "two of three");
-    accusations.take(accusation(chain.current, "d", "a", "none", 2), NOW);
-    assert.equal(excludedIn(chain, accusations), "");
+    const suspicions = suspecting(chain, "d", "ab");
+    assert.equal(excludedIn(chain, suspicions), "d", "two of three");
+    suspicions.take(suspicion(chain.current, "d", "a", "none", 2), NOW);
+    assert.equal(excludedIn(chain, suspicions), "");
   });
 
   for (const [first, second] of ["de", "ed"]) {
     it(`do not count as observers themselves: two cut-off members do not shield each other (${first}, then ${second})`, () => {
       const chain = chainOf(viewOf("abcde"));
-      const both = (accusers: string) => {
-        const accusations = accusing(chain, first!, "abc");
-        for (const id of accusers) accusations.take(accusation(chain.current, second!, id), NOW);
-        return excludedIn(chain, accusations);
+      const both = (observers: string) => {
+        const suspicions = suspecting(chain, first!, "abc");
+        for (const id of observers) suspicions.take(suspicion(chain.current, second!, id), NOW);
+        return excludedIn(chain, suspicions);
       };
       // Two of the three that are left to watch it: of all four they would not be more than half.
       assert.equal(both("ab"), "de");
@@ -187,19 +188,19 @@ describe("the excluded", () => {
 
   it("have no say themselves", () => {
     const chain = chainOf(viewOf("abcde"));
-    const accusations = accusing(chain, "e", "abc");
-    for (const accuser of "be") accusations.take(accusation(chain.current, "d", accuser), NOW);
-    assert.equal(excludedIn(chain, accusations), "e", "b alone is not more than half of a, b and c");
+    const suspicions = suspecting(chain, "e", "abc");
+    for (const observer of "be") suspicions.take(suspicion(chain.current, "d", observer), NOW);
+    assert.equal(excludedIn(chain, suspicions), "e", "b alone is not more than half of a, b and c");
   });
 
   it("of two who accuse each other one stays, the same for all", () => {
     const chain = chainOf(viewOf("ab"));
     const [one, other] = ["ab", "ba"].map((order) => {
-      const accusations = new Accusations(chain);
-      for (const accuser of order) {
-        accusations.take(accusation(chain.current, accuser === "a" ? "b" : "a", accuser), NOW);
+      const suspicions = new Suspicions(chain);
+      for (const observer of order) {
+        suspicions.take(suspicion(chain.current, observer === "a" ? "b" : "a", observer), NOW);
       }
-      return excludedIn(chain, accusations);
+      return excludedIn(chain, suspicions);
     });
     assert.equal(one, other);
     assert.equal(one!.length, 1);
@@ -212,15 +213,15 @@ describe("the excluded", () => {
       const said = view.ids.flatMap((target) =>
         [...observersOf(view, target)]
           .filter(() => random.next() < 0.5)
-          .map((accuser) => accusation(view, target, accuser)),
+          .map((observer) => suspicion(view, target, observer)),
       );
       const found = new Set<string>();
       for (let round = 0; round < 5; round++) {
-        const accusations = new Accusations(chain);
-        for (const one of shuffled(said, () => random.next())) accusations.take(one, NOW);
-        found.add(excludedIn(chain, accusations));
+        const suspicions = new Suspicions(chain);
+        for (const one of shuffled(said, () => random.next())) suspicions.take(one, NOW);
+        found.add(excludedIn(chain, suspicions));
       }
-      const text = said.map((one) => `${view.ids[one.accuser]}>${view.ids[one.target]}`).join(" ");
+      const text = said.map((one) => `${view.ids[one.observer]}>${view.ids[one.target]}`).join(" ");
       assert.equal(
         found.size,
         1,
@@ -231,47 +232,47 @@ describe("the excluded", () => {
 
   it("are those of the newest view: whoever came back with a newer incarnation is not accused of old", () => {
     const chain = chainOf(viewOf("abcd"));
-    const accusations = accusing(chain, "d", "abc");
+    const suspicions = suspecting(chain, "d", "abc");
     chain.adopt(commitOf(chain.current, change(chain.current, "d")));
-    accusations.viewChanged();
-    assert.equal(excludedIn(chain, accusations), "");
+    suspicions.viewChanged();
+    assert.equal(excludedIn(chain, suspicions), "");
     chain.adopt(
       commitOf(chain.current, change(chain.current, "", "", { added: [viewMember("d", { incarnation: 2 })] })),
     );
-    accusations.viewChanged();
-    assert.equal(excludedIn(chain, accusations), "");
-    assert.equal(accusations.isAccused("d"), false);
+    suspicions.viewChanged();
+    assert.equal(excludedIn(chain, suspicions), "");
+    assert.equal(suspicions.isSuspected("d"), false);
   });
 
   it("stay excluded in the view after: nobody has to say it again", () => {
     const chain = chainOf(viewOf("abcd"));
-    const accusations = accusing(chain, "d", "abc");
+    const suspicions = suspecting(chain, "d", "abc");
     chain.adopt(commitOf(chain.current, change(chain.current, "", "x")));
-    accusations.viewChanged();
-    assert.equal(excludedIn(chain, accusations), "d");
+    suspicions.viewChanged();
+    assert.equal(excludedIn(chain, suspicions), "d");
   });
 
   it("may be accused by their observers of the view before, as long as those are still members", () => {
-    const accused = (removed: string) => {
+    const suspected = (removed: string) => {
       const chain = chainOf(viewOf("abcd"));
-      const accusations = accusing(chain, "d", "abc");
+      const suspicions = suspecting(chain, "d", "abc");
       const added = letters(26).slice(4);
       assert.equal(chain.adopt(commitOf(chain.current, change(chain.current, removed, added))), true);
-      accusations.viewChanged();
+      suspicions.viewChanged();
       assert.ok(observersOf(chain.current, "d").length > 6, "many new ones, who have said nothing");
-      return excludedIn(chain, accusations);
+      return excludedIn(chain, suspicions);
     };
-    assert.equal(accused(""), "d");
-    assert.equal(accused("abc"), "");
+    assert.equal(suspected(""), "d");
+    assert.equal(suspected("abc"), "");
   });
 
   it("are not those whom the one other member of the view before accuses, now that there are more", () => {
     const chain = chainOf(viewOf("ab"));
-    const accusations = accusing(chain, "b", "a");
-    assert.equal(excludedIn(chain, accusations), "b");
+    const suspicions = suspecting(chain, "b", "a");
+    assert.equal(excludedIn(chain, suspicions), "b");
     chain.adopt(commitOf(chain.current, change(chain.current, "", "cd")));
-    accusations.viewChanged();
-    assert.equal(excludedIn(chain, accusations), "");
+    suspicions.viewChanged();
+    assert.equal(excludedIn(chain, suspicions), "");
   });
 });
 
@@ -284,22 +285,22 @@ describe("whose links were seen to close", () => {
     ["it was a while ago", "ab", "closed", CLOSED_HINT_MS - 1, true],
     ["it was too long ago", "ab", "closed", CLOSED_HINT_MS, false],
   ];
-  for (const [name, accusers, kind, laterMs, expected] of hints) {
+  for (const [name, observers, kind, laterMs, expected] of hints) {
     it(`${expected ? "is taken for gone" : "is not taken for gone"} if ${name}`, () => {
-      assert.equal(accusing(chain, "d", accusers, kind).isClosed("d", NOW + laterMs), expected);
+      assert.equal(suspecting(chain, "d", observers, kind).isClosed("d", NOW + laterMs), expected);
     });
   }
 
   it("is taken for gone also when a view without it is agreed already", () => {
     const chain = chainOf(viewOf("abcd"));
-    const accusations = accusing(chain, "d", "ab", "closed");
+    const suspicions = suspecting(chain, "d", "ab", "closed");
     chain.adopt(commitOf(chain.current, change(chain.current, "d")));
-    accusations.viewChanged();
-    assert.equal(accusations.isClosed("d", NOW), true);
+    suspicions.viewChanged();
+    assert.equal(suspicions.isClosed("d", NOW), true);
   });
 
   it("is not taken for gone if nobody remembers it", () => {
-    assert.equal(accusing(chain, "d", "ab", "closed").isClosed("stranger", NOW), false);
+    assert.equal(suspecting(chain, "d", "ab", "closed").isClosed("stranger", NOW), false);
   });
 });
 
@@ -318,16 +319,16 @@ describe("a member that was in no roll call of late, like all who observe it, an
   ];
   for (const [name, absent, excluded] of rows) {
     it(name, () => {
-      const accusations = accusing(chain, other, observersOf(view, other)[0]!);
-      accusations.presence(absent === null ? null : without(absent));
+      const suspicions = suspecting(chain, other, observersOf(view, other)[0]!);
+      suspicions.presence(absent === null ? null : without(absent));
       assert.equal(
         idsOf(
           view,
-          listed(accusations.excluded()).filter((one) => view.ids[one] === "k"),
+          listed(suspicions.excluded()).filter((one) => view.ids[one] === "k"),
         ),
         excluded,
       );
-      assert.equal(accusations.isAccused("k"), false);
+      assert.equal(suspicions.isSuspected("k"), false);
     });
   }
 });
@@ -341,18 +342,18 @@ describe("a member that was in no roll call of late, and whose observers have al
   for (const [name, isViewOld, excluded] of rows) {
     it(name, () => {
       const chain = chainOf(before);
-      const accusations = new Accusations(chain);
-      accusations.presence(set(before, letters(26)), NOBODY, true);
+      const suspicions = new Suspicions(chain);
+      suspicions.presence(set(before, letters(26)), EMPTY_BITSET, true);
       assert.equal(chain.adopt(commitOf(before, change(before, observersOf(before, "k"), ""))), true);
-      accusations.viewChanged();
+      suspicions.viewChanged();
       const { current } = chain;
       const all = current.ids.join("");
       const others = all.replace("k", "");
-      accusations.take(accusation(current, others[0]!, observersOf(current, others[0]!)[0]!), NOW);
+      suspicions.take(suspicion(current, others[0]!, observersOf(current, others[0]!)[0]!), NOW);
       // At first the roll calls from before the loss are still those of late.
-      accusations.presence(set(current, all));
-      accusations.presence(set(current, others), NOBODY, isViewOld);
-      assert.equal(excludedIn(chain, accusations), excluded);
+      suspicions.presence(set(current, all));
+      suspicions.presence(set(current, others), EMPTY_BITSET, isViewOld);
+      assert.equal(excludedIn(chain, suspicions), excluded);
     });
   }
 });
@@ -360,8 +361,8 @@ describe("a member that was in no roll call of late, and whose observers have al
 describe("the founder of a swarm", () => {
   it("had nobody to observe it before the others came, and is not taken for left alone if it was in no roll call of late", () => {
     const chain = chainOf(viewOf("a"), ["", letters(26).slice(1), 4]);
-    const accusations = accusing(chain, "k", observersOf(chain.current, "k")[0]!);
-    accusations.presence(set(chain.current, letters(26).slice(1)));
-    assert.equal(excludedIn(chain, accusations), "");
+    const suspicions = suspecting(chain, "k", observersOf(chain.current, "k")[0]!);
+    suspicions.presence(set(chain.current, letters(26).slice(1)));
+    assert.equal(excludedIn(chain, suspicions), "");
   });
 });

@@ -6,11 +6,11 @@ import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { boundFrom } from "../../../../node/core/agreement/consensus/ballots.ts";
-import { Accusations } from "../../../../node/core/agreement/failure-detector/suspicions.ts";
+import { Suspicions } from "../../../../node/core/agreement/failure-detector/suspicions.ts";
 import { Acks } from "../../../../node/core/agreement/lease/acks.ts";
-import { Growth } from "../../../../node/core/agreement/lease/handoff-barrier.ts";
-import { RollCalls } from "../../../../node/core/agreement/lease/heartbeats.ts";
-import type { Accusation } from "../../../../node/core/frame.ts";
+import { HandoffBarrier } from "../../../../node/core/agreement/lease/handoff-barrier.ts";
+import { Heartbeats } from "../../../../node/core/agreement/lease/heartbeats.ts";
+import type { Suspicion } from "../../../../node/core/frame.ts";
 import {
   ACTIVATION_WINDOWS,
   CHAIN_KEPT,
@@ -29,15 +29,15 @@ import { change, chainOf, commitOf, letters, set, viewMember, viewOf } from "../
 class Known {
   readonly chain: Chain;
   readonly acks: Acks;
-  readonly rollCalls = new RollCalls();
-  readonly accusations: Accusations;
-  readonly growth: Growth;
+  readonly heartbeats = new Heartbeats();
+  readonly suspicions: Suspicions;
+  readonly growth: HandoffBarrier;
 
   constructor(self: string, chain: Chain) {
     this.chain = chain;
     this.acks = new Acks(chain);
-    this.accusations = new Accusations(chain);
-    this.growth = new Growth(self, chain, this.acks, this.rollCalls, this.accusations);
+    this.suspicions = new Suspicions(chain);
+    this.growth = new HandoffBarrier(self, chain, this.acks, this.heartbeats, this.suspicions);
   }
 
   /** These were first heard under a view in this window. */
@@ -50,15 +50,15 @@ class Known {
   /** In this window these were present under view 1 and excluded those. */
   excluding(excluded: string, present: string, window: number): this {
     const view = this.chain.at(1)!;
-    this.rollCalls.merge({ view: 1, window, excluded: set(view, excluded), present: set(view, present) }, view);
+    this.heartbeats.merge({ view: 1, window, excluded: set(view, excluded), present: set(view, present) }, view);
     return this;
   }
 
-  accuse(target: string, accusers: string, kind: Accusation["kind"], atMs: number): this {
+  suspect(target: string, observers: string, kind: Suspicion["kind"], atMs: number): this {
     const view = this.chain.oldest;
-    for (const accuser of accusers) {
-      const positions = { target: view.positionOf(target), accuser: view.positionOf(accuser) };
-      this.accusations.take({ view: view.number, ...positions, version: 1, kind }, atMs);
+    for (const observer of observers) {
+      const positions = { target: view.positionOf(target), observer: view.positionOf(observer) };
+      this.suspicions.take({ view: view.number, ...positions, version: 1, kind }, atMs);
     }
     return this;
   }
@@ -89,17 +89,17 @@ describe("after a loss", () => {
   });
 
   it("one waits less if enough observers saw its links close, but for the short lease", () => {
-    const known = lost().accuse("e", "abcd", "closed", startOf(101)).heard(2, "abc", 100);
+    const known = lost().suspect("e", "abcd", "closed", startOf(101)).heard(2, "abc", 100);
     assert.equal(known.first(101), 101 + SHORT_LEASE_WINDOWS);
   });
 
   it("of two one waits longer: the other one may not see that its links closed, and notices silence late", () => {
-    const known = lost("ab").accuse("b", "a", "closed", startOf(101)).heard(2, "a", 100);
+    const known = lost("ab").suspect("b", "a", "closed", startOf(101)).heard(2, "a", 100);
     assert.equal(known.first(101), 101 + SHORT_LEASE_WINDOWS + LONELY_WINDOWS);
   });
 
   it("a short lease that ends with this window has not ended in it", () => {
-    const { growth, chain } = lost().accuse("e", "abcd", "closed", startOf(101)).heard(2, "abc", 100);
+    const { growth, chain } = lost().suspect("e", "abcd", "closed", startOf(101)).heard(2, "abc", 100);
     const ended = 101 + SHORT_LEASE_WINDOWS;
     growth.observe(ended, startOf(ended) - 1);
     assert.deepEqual(
@@ -110,14 +110,14 @@ describe("after a loss", () => {
 
   it("a short lease that has ended stays ended when the links' closing is long ago", () => {
     const closedMs = startOf(101) - 10;
-    const known = lost().accuse("e", "abcd", "closed", closedMs).heard(2, "abc", 100);
+    const known = lost().suspect("e", "abcd", "closed", closedMs).heard(2, "abc", 100);
     for (let window = 101; window < 106; window++) known.mayGrow(window);
     assert.ok(startOf(109) - 1 - closedMs >= CLOSED_HINT_MS && 109 < 101 + LEASE_WINDOWS);
     assert.equal(known.mayGrow(109), true);
   });
 
   it("a short lease that has ended may have been renewed by a majority since", () => {
-    const known = lost().accuse("e", "abcd", "closed", startOf(95)).heard(2, "ab", 94);
+    const known = lost().suspect("e", "abcd", "closed", startOf(95)).heard(2, "ab", 94);
     for (let window = 95; window <= 120; window++) if (window !== 105) known.excluding("e", "c", window);
     for (let window = 95; window <= 105; window++) known.mayGrow(window);
     assert.equal(known.mayGrow(105), true);
@@ -128,7 +128,7 @@ describe("after a loss", () => {
 
   it("one does not wait less for what was seen too long ago", () => {
     const known = lost()
-      .accuse("e", "abcd", "closed", startOf(101) - CLOSED_HINT_MS)
+      .suspect("e", "abcd", "closed", startOf(101) - CLOSED_HINT_MS)
       .heard(2, "abc", 100);
     assert.equal(known.first(101), 101 + LEASE_WINDOWS);
   });

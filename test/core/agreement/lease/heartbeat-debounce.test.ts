@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Opinion } from "../../../../node/core/agreement/lease/heartbeat-debounce.ts";
+import { HeartbeatDebounce } from "../../../../node/core/agreement/lease/heartbeat-debounce.ts";
 import { STABLE_MS, startOf, UNSTABLE_MS, WINDOW_MS } from "../../../../node/core/limits.ts";
 import { listed } from "../../../../node/core/view/bitset.ts";
 import { agreementOf, W } from "../local-swarm.ts";
-import { accusation, idsOf, viewOf } from "../support.ts";
+import { suspicion, idsOf, viewOf } from "../support.ts";
 
 const AT = startOf(W);
 
@@ -20,7 +20,7 @@ describe("a roll call is answered", () => {
   ];
   for (const [name, heardMs, expected] of rows) {
     it(name, () => {
-      const opinion = new Opinion();
+      const opinion = new HeartbeatDebounce();
       opinion.isAsked(W);
       for (const ms of heardMs) opinion.mayChange(ms);
       // What is due earlier is due at the start, since nobody asks before.
@@ -31,7 +31,7 @@ describe("a roll call is answered", () => {
   it("within its own window", () => assert.ok(UNSTABLE_MS < WINDOW_MS));
 
   it("once", () => {
-    const opinion = new Opinion();
+    const opinion = new HeartbeatDebounce();
     assert.equal(opinion.dueMs(), Infinity);
     opinion.isAsked(W);
     opinion.isAsked(null);
@@ -44,11 +44,11 @@ describe("a member that hears of a loss", () => {
     const view = viewOf("abcdef", { fromWindow: W - 100 });
     const a = agreementOf("a", view, AT - 10);
     const answers = () =>
-      (a.takeNews().rollCalls ?? [])
+      (a.takeNews().heartbeats ?? [])
         .filter(({ window }) => window === W)
         .map(({ excluded }) => idsOf(view, listed(excluded)));
     const hear = (ids: string, atMs: number) =>
-      a.take({ accusations: [...ids].map((id) => accusation(view, "f", id, "closed")) }, atMs);
+      a.take({ suspicions: [...ids].map((id) => suspicion(view, "f", id, "closed")) }, atMs);
     hear("b", AT - 10);
     a.turn(AT, AT);
     assert.deepEqual(answers(), []);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Rhythm, slackOf } from "../../../../node/core/agreement/lease/idle-mode.ts";
+import { IdleMode, slackOf } from "../../../../node/core/agreement/lease/idle-mode.ts";
 import { AWAKE_WINDOWS, REST_WINDOWS, startOf, WAKING_WINDOWS, WINDOW_MS } from "../../../../node/core/limits.ts";
 
 /** A beat. */
@@ -12,8 +12,8 @@ const at = (window: number) => startOf(window) + 1;
 
 describe("an agent rests", () => {
   it("when nothing has gone on for a while, and not before", () => {
-    const one = new Rhythm(at(W));
-    assert.equal(one.restsFrom, LATER);
+    const one = new IdleMode(at(W));
+    assert.equal(one.idleFrom, LATER);
     assert.deepEqual(
       [LATER - 1, LATER].map((window) => one.isResting(at(window))),
       [false, true],
@@ -21,9 +21,9 @@ describe("an agent rests", () => {
   });
 
   it("later, whenever something goes on", () => {
-    const one = new Rhythm(at(W));
+    const one = new IdleMode(at(W));
     assert.equal(one.disturb(at(W + 7)), false, "it was awake");
-    assert.equal(one.restsFrom, LATER + 7);
+    assert.equal(one.idleFrom, LATER + 7);
   });
 
   const heard: readonly [string, number, number][] = [
@@ -33,15 +33,15 @@ describe("an agent rests", () => {
   ];
   for (const [name, told, expected] of heard) {
     it(name, () => {
-      const one = new Rhythm(at(W));
+      const one = new IdleMode(at(W));
       assert.equal(one.hear(told, at(W + 5)), false);
-      assert.equal(one.restsFrom, expected);
+      assert.equal(one.idleFrom, expected);
     });
   }
 });
 
 describe("an agent at rest", () => {
-  const resting = () => new Rhythm(at(W));
+  const resting = () => new IdleMode(at(W));
 
   it("wakes when something goes on, here or elsewhere", () => {
     assert.equal(resting().disturb(at(LATER)), true);

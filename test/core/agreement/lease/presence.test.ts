@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Agreement } from "../../../../node/core/agreement/agreement.ts";
 import { Acks } from "../../../../node/core/agreement/lease/acks.ts";
-import { RollCalls } from "../../../../node/core/agreement/lease/heartbeats.ts";
+import { Heartbeats } from "../../../../node/core/agreement/lease/heartbeats.ts";
 import { Lease } from "../../../../node/core/agreement/lease/lease.ts";
-import { Attendance, presenceWindows } from "../../../../node/core/agreement/lease/liveness.ts";
+import { Liveness, presenceWindows } from "../../../../node/core/agreement/lease/liveness.ts";
 import { AWAKE_WINDOWS, MUTE_WINDOWS, startOf } from "../../../../node/core/limits.ts";
 import { listed } from "../../../../node/core/view/bitset.ts";
 import { Chain } from "../../../../node/core/view/chain.ts";
@@ -33,8 +33,8 @@ describe("present of late", () => {
   const before = viewOf("abcd");
   const chain = new Chain(before);
   chain.adopt(commitOf(before, change(before, "b", "x", { fromWindow: W + 4 })));
-  const calls = new RollCalls();
-  const attendance = new Attendance(chain, calls, new Acks(chain), new Lease());
+  const calls = new Heartbeats();
+  const liveness = new Liveness(chain, calls, new Acks(chain), new Lease());
   for (const [view, ids, window] of [
     [before, "abd", W + 3],
     [before, "c", W + 4],
@@ -51,7 +51,7 @@ describe("present of late", () => {
   ];
   for (const [name, window, sinceWindow, expected] of rows) {
     it(name, () => {
-      const present = attendance.presentOfLate(window, sinceWindow);
+      const present = liveness.presentOfLate(window, sinceWindow);
       assert.equal(present === null ? null : idsOf(chain.current, listed(present)), expected);
     });
   }
@@ -70,8 +70,8 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
     function agent(id = self!): Agreement {
       const one = agreementOf(id, view, startOf(W));
       const target = view.positionOf(heard.at(-1)!);
-      const accuser = view.neighboursOf(target).find((position) => position !== view.positionOf(self!))!;
-      one.take({ accusations: [{ view: view.number, target, accuser, version: 1, kind: "silent" }] }, startOf(W));
+      const observer = view.neighboursOf(target).find((position) => position !== view.positionOf(self!))!;
+      one.take({ suspicions: [{ view: view.number, target, observer, version: 1, kind: "silent" }] }, startOf(W));
       return one;
     }
 
@@ -143,22 +143,22 @@ describe("a member that answers no roll call though its links are well", () => {
   for (const [name, ids, windows, expected] of rows) {
     it(name, () => {
       const one = agreementOf(self!, view, startOf(W));
-      const restsFrom = W + 2 * AWAKE_WINDOWS;
-      hears(one, view, ids, W, W + windows, restsFrom);
+      const idleFrom = W + 2 * AWAKE_WINDOWS;
+      hears(one, view, ids, W, W + windows, idleFrom);
       assert.equal(one.isExcluded(last), expected);
       // What it says last counts: it is there.
-      hears(one, view, others, W + windows, W + windows + 1, restsFrom);
+      hears(one, view, others, W + windows, W + windows + 1, idleFrom);
       assert.equal(one.isExcluded(last), false);
     });
   }
 
   it("has the time from when it came in", () => {
     const one = agreementOf(self!, view, startOf(W));
-    const [inWindow, restsFrom] = [W + 4, W + 4 * AWAKE_WINDOWS];
+    const [inWindow, idleFrom] = [W + 4, W + 4 * AWAKE_WINDOWS];
     one.take({ commits: [commitOf(view, change(view, "", "Z", { fromWindow: inWindow + 4 }))] }, startOf(inWindow));
-    hears(one, one.view, others, inWindow, inWindow + 4 + MUTE_WINDOWS, restsFrom);
+    hears(one, one.view, others, inWindow, inWindow + 4 + MUTE_WINDOWS, idleFrom);
     assert.equal(one.isExcluded("Z"), false);
-    hears(one, one.view, others, inWindow + 4 + MUTE_WINDOWS, inWindow + 5 + MUTE_WINDOWS, restsFrom);
+    hears(one, one.view, others, inWindow + 4 + MUTE_WINDOWS, inWindow + 5 + MUTE_WINDOWS, idleFrom);
     assert.equal(one.isExcluded("Z"), true);
   });
 });
@@ -170,14 +170,14 @@ function hears(
   ids: readonly string[],
   from: number,
   before: number,
-  restsFrom = W + AWAKE_WINDOWS,
+  idleFrom = W + AWAKE_WINDOWS,
 ): void {
   const present = set(view, ids.join(""));
   for (let window = from; window < before; window++) {
     const nowMs = startOf(window) + 1;
-    one.take({ rollCalls: [{ view: view.number, window: window - 1, excluded: set(view, ""), present }] }, nowMs);
+    one.take({ heartbeats: [{ view: view.number, window: window - 1, excluded: set(view, ""), present }] }, nowMs);
     // As it says itself from when on it would rest, if nothing goes on.
-    for (const id of view.ids) if (id !== view.ids[0]) one.heard(id, nowMs, restsFrom);
+    for (const id of view.ids) if (id !== view.ids[0]) one.heard(id, nowMs, idleFrom);
     one.turn(nowMs, nowMs);
   }
 }

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Acks } from "../../../../node/core/agreement/lease/acks.ts";
-import { RollCalls } from "../../../../node/core/agreement/lease/heartbeats.ts";
+import { Heartbeats } from "../../../../node/core/agreement/lease/heartbeats.ts";
 import { Renewals } from "../../../../node/core/agreement/lease/renewals.ts";
 import { has } from "../../../../node/core/view/bitset.ts";
 import type { AgreedView } from "../../../../node/core/view/view.ts";
@@ -21,7 +21,7 @@ function some(random: Random, ids: string, probability: number): string {
 /** By its definition: in none of the windows is there a quorum of those who have not moved on and do not exclude it. */
 function byDefinition(
   acks: Acks,
-  rollCalls: RollCalls,
+  heartbeats: Heartbeats,
   view: AgreedView,
   position: number,
   from: number,
@@ -29,7 +29,7 @@ function byDefinition(
 ): boolean {
   for (let window = from; window < before; window++) {
     const moved = acks.movedOn(view, window);
-    const against = rollCalls.in(window).filter((label) => label.view === view && has(label.excluded, position));
+    const against = heartbeats.in(window).filter((label) => label.view === view && has(label.excluded, position));
     const stayed = view.ids.filter((_, one) => !has(moved, one) && !against.some(({ present }) => has(present, one)));
     if (view.isQuorum(set(view, stayed.join("")))) return false;
   }
@@ -42,8 +42,8 @@ describe("renewals of a lease are ruled out", () => {
     forSeeds(200, (random) => {
       const ids = letters(random.integer(2, 20));
       const chain = chainOf(viewOf(ids), [ids.at(-1)!, "", FIRST]);
-      const [acks, rollCalls] = [new Acks(chain), new RollCalls()];
-      const renewals = new Renewals(acks, rollCalls);
+      const [acks, heartbeats] = [new Acks(chain), new Heartbeats()];
+      const renewals = new Renewals(acks, heartbeats);
       const [old, current] = [chain.oldest, chain.current];
       // A few opinions come again and again, with more and more of those who are of them.
       const opinions = Array.from({ length: 4 }, () => set(old, some(random, ids, 0.5)));
@@ -53,16 +53,16 @@ describe("renewals of a lease are ruled out", () => {
         const stays = present.replace(ids.at(-1)!, "");
         const excluded = random.pick(opinions);
         const kind = random.next();
-        if (kind < 0.6) rollCalls.merge({ view: old.number, window, excluded, present: set(old, present) }, old);
+        if (kind < 0.6) heartbeats.merge({ view: old.number, window, excluded, present: set(old, present) }, old);
         else if (kind < 0.8)
-          rollCalls.merge(
+          heartbeats.merge(
             { view: current.number, window, excluded: set(current, stays), present: set(current, stays) },
             current,
           );
         else if (kind < 0.9) acks.note(current, set(current, stays), window);
         const from = FIRST + random.integer(0, WINDOWS - 1);
         const [position, before] = [random.integer(0, ids.length - 1), from + random.integer(0, WINDOWS)];
-        const expected = byDefinition(acks, rollCalls, old, position, from, before);
+        const expected = byDefinition(acks, heartbeats, old, position, from, before);
         assert.equal(
           renewals.areRuledOut(old, position, from, before),
           expected,
@@ -72,7 +72,7 @@ describe("renewals of a lease are ruled out", () => {
         if (renewals.mayRuleOut(old, window)) continue;
         nobody++;
         assert.deepEqual(
-          old.ids.filter((_, one) => byDefinition(acks, rollCalls, old, one, window, window + 1)),
+          old.ids.filter((_, one) => byDefinition(acks, heartbeats, old, one, window, window + 1)),
           [],
         );
       }
@@ -82,12 +82,12 @@ describe("renewals of a lease are ruled out", () => {
 
   it("still when the roll calls are forgotten from which that was known", () => {
     const view = viewOf("abc");
-    const rollCalls = new RollCalls();
-    const renewals = new Renewals(new Acks(chainOf(view)), rollCalls);
-    rollCalls.merge({ view: 1, window: FIRST, excluded: set(view, "c"), present: set(view, "ab") }, view);
+    const heartbeats = new Heartbeats();
+    const renewals = new Renewals(new Acks(chainOf(view)), heartbeats);
+    heartbeats.merge({ view: 1, window: FIRST, excluded: set(view, "c"), present: set(view, "ab") }, view);
     assert.equal(renewals.areRuledOut(view, 2, FIRST, FIRST + 1), true);
-    rollCalls.forgetBefore(FIRST + 1000);
-    assert.deepEqual(rollCalls.in(FIRST), []);
+    heartbeats.forgetBefore(FIRST + 1000);
+    assert.deepEqual(heartbeats.in(FIRST), []);
     assert.equal(renewals.areRuledOut(view, 2, FIRST, FIRST + 1), true);
     assert.equal(renewals.areRuledOut(view, 2, FIRST, FIRST + 2), false);
   });

@@ -68,15 +68,15 @@ describe("growing", () => {
   });
 
   describe("goes to a view before the newest while that may not be followed yet, as those do who were cut off before it", () => {
-    const crowd = viewOf("abcd", { number: 1, fromWindow: W });
+    const scenarioKey = viewOf("abcd", { number: 1, fromWindow: W });
     const rows: readonly [string, AgreedView, number][] = [
       ["if it promised as much with the newest", viewOf("ab", { number: 3, fromWindow: W + 10 }), 2],
       ["but not to more than that", viewOf("abcde", { number: 3, fromWindow: W + 10 }), 3],
     ];
     for (const [name, newest, followed] of rows) {
       it(name, () => {
-        const timeline = planned([crowd], [W - 3], yes);
-        timeline.plan([crowd, third, newest], mid(W + 9), ({ number }) => number === 2);
+        const timeline = planned([scenarioKey], [W - 3], yes);
+        timeline.plan([scenarioKey, third, newest], mid(W + 9), ({ number }) => number === 2);
         assert.deepEqual(numbers(timeline, startOf(W + 10)), [followed]);
       });
     }

@@ -32,7 +32,7 @@ function lineOf(isTls = true) {
 
 function callOf(kinds: unknown[] = []): Http1Call {
   const onSettled = (call: { error: unknown }) => void kinds.push(call.error);
-  const sink = { onSettled, mayBegin: () => true, onHeld: () => {} };
+  const sink = { onSettled, mayBegin: () => true, onDeferred: () => {} };
   return new Http1Call(requestTo("https://shop.test", { timeoutMs: 60_000 }), MESSAGE, sink, new Deadlines());
 }
 

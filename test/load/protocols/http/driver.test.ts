@@ -53,7 +53,7 @@ function test(name: string, run: () => Promise<void>): void {
 }
 
 /** Of a sink: its requests may go whenever they can. */
-const READY = { mayBegin: () => true, onHeld: () => assert.fail("held") };
+const READY = { mayBegin: () => true, onDeferred: () => assert.fail("held") };
 
 function settle(driver: HttpDriver, request: PreparedRequest): Promise<Exchange> {
   return new Promise((onSettled) => driver.send(request, { ...READY, onSettled }));
@@ -241,7 +241,7 @@ test("a request that may not begin any more when its connection is there is not 
     driver.send(request, {
       onSettled: () => told.push("settled"),
       mayBegin: () => false,
-      onHeld: () => void (told.push("held"), held()),
+      onDeferred: () => void (told.push("held"), held()),
     });
     assert.deepEqual(told, [], "before it was connected");
   });

@@ -11,7 +11,7 @@ import type { Exchange, HttpOptions } from "../../../../node/load/base/driver.ts
 import { TargetGuard } from "../../../../node/load/base/guard.ts";
 import { OpenCount } from "../../../../node/load/base/open-count.ts";
 import { HttpDriver } from "../../../../node/load/protocols/http/driver.ts";
-import { type Idling, Sweep } from "../../../../node/load/protocols/http/idle-reaper.ts";
+import { type Idling, IdleReaper } from "../../../../node/load/protocols/http/idle-reaper.ts";
 import { CLOSES_PER_TURN, CLOSING_TICK_MS, SWEEP_MS } from "../../../../node/load/protocols/http/limits.ts";
 import { CERTIFICATE, KEY } from "../../certificate.ts";
 import { requestTo } from "./h1/servers.ts";
@@ -58,7 +58,7 @@ async function pair(scheme: string, http: HttpOptions, serverOf: (listener: Requ
   };
   const send = (): Promise<Exchange> =>
     new Promise((onSettled) =>
-      driver.send(request, { onSettled, mayBegin: () => true, onHeld: () => assert.fail("held") }),
+      driver.send(request, { onSettled, mayBegin: () => true, onDeferred: () => assert.fail("held") }),
     );
   const answer = (): void => {
     for (const each of held.splice(0)) each();
@@ -175,7 +175,7 @@ describe("a look at very many connections", () => {
       open.add(connection);
     }
     const pool = { connections: () => [...open], tidy: () => void tidied++ };
-    return { open, sweep: new Sweep(() => [pool]), tidied: () => tidied };
+    return { open, sweep: new IdleReaper(() => [pool]), tidied: () => tidied };
   }
 
   it("closes a few of them a turn, but for those that are used meanwhile, and then rests until there are new ones", (t) => {

@@ -21,7 +21,7 @@ function setUp(t: TestContext) {
   const count = new OpenCount();
   const driver = new MessageDriver(new TargetGuard({ loopbackOnly: true }), count);
   t.after(() => driver.close());
-  const send = (origin: string, body: string, more: Partial<PreparedRequest> = {}, vu = 0, crowd = "run/0") => {
+  const send = (origin: string, body: string, more: Partial<PreparedRequest> = {}, vu = 0, scenarioKey = "run/0") => {
     const request = {
       method: "SEND",
       origin,
@@ -33,7 +33,7 @@ function setUp(t: TestContext) {
       message: ASKING,
       ...more,
     };
-    return new Promise<Exchange>((onSettled) => driver.send(request, { ...READY, onSettled, vu, crowd }));
+    return new Promise<Exchange>((onSettled) => driver.send(request, { ...READY, onSettled, vu, scenarioKey }));
   };
   return { driver, count, send };
 }

@@ -24,7 +24,9 @@ function setUp(t: TestContext) {
       mqtt: { topic: "a/b", qos: 0 as const, retain: false, ...settings },
     };
     const request = { method: "PUBLISH", origin, path: "", headers: [], body, timeoutMs, keepBody: false, message };
-    return new Promise<Exchange>((onSettled) => driver.send(request, { ...READY, onSettled, vu, crowd: "run/0" }));
+    return new Promise<Exchange>((onSettled) =>
+      driver.send(request, { ...READY, onSettled, vu, scenarioKey: "run/0" }),
+    );
   };
 }
 

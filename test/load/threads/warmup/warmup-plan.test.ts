@@ -5,10 +5,10 @@ import { it } from "node:test";
 import { compileFlows } from "../../../../node/load/flow/flow.ts";
 import {
   ACT_MS,
-  isRehearsed,
-  REHEARSAL_LEAD_MS,
-  rehearsalLeadMs,
-  rehearsalOf,
+  needsWarmup,
+  WARMUP_LEAD_MS,
+  warmupLeadMs,
+  warmupOf,
 } from "../../../../node/load/threads/warmup/warmup-plan.ts";
 import { RateCurve } from "../../../../node/plan/schedule/curve.ts";
 import type { ArrivalRateExecutor, Executor, Step } from "../../../../node/plan/types.ts";
@@ -35,15 +35,15 @@ const ROWS: readonly (readonly [string, Executor, number, number, boolean])[] = 
 for (const [what, executor, steps, share, expected] of ROWS) {
   it(`${what}: ${expected ? "rehearsed" : "not rehearsed"}`, () => {
     const flow = Array.from({ length: steps }, (_, i) => step(`/${i}`));
-    assert.equal(isRehearsed(planOf(TARGET, scenario(executor, flow)), share), expected);
+    assert.equal(needsWarmup(planOf(TARGET, scenario(executor, flow)), share), expected);
   });
 }
 
 it("asks for time before the start only where each of the workers has something to rehearse", () => {
   const plan = planOf(TARGET, scenario(rate(6_000, 6_000, 60_000), [step("/")]));
   assert.deepEqual(
-    [1, 3, 4].map((workers) => rehearsalLeadMs(plan, workers)),
-    [REHEARSAL_LEAD_MS, REHEARSAL_LEAD_MS, 0],
+    [1, 3, 4].map((workers) => warmupLeadMs(plan, workers)),
+    [WARMUP_LEAD_MS, WARMUP_LEAD_MS, 0],
   );
 });
 
@@ -53,7 +53,7 @@ it("keeps what a scenario sends, and nothing that waits, leads elsewhere or take
   const http = { version: 2, client: "undici", cookies: true } as const;
   const open = { ...scenario(rate(40_000, 40_000, 60_000), flow, { http, startTimeMs: 500 }), name: "open" };
   const closed = { ...scenario(vus, flow), name: "closed" };
-  const rehearsed = rehearsalOf(planOf(TARGET, closed, open), 0.5, OWN);
+  const rehearsed = warmupOf(planOf(TARGET, closed, open), 0.5, OWN);
   assert.deepEqual(rehearsed.targets, [OWN]);
   assert.equal(rehearsed.scenarios.length, 1);
   const [{ name, flow: steps, http: left, startTimeMs, gracefulStopMs, executor } = assert.fail()] =
@@ -80,7 +80,7 @@ it("tells messages to itself, and asks for something else where only a server of
     ...scenario(executor, [published]),
     name: "all",
   });
-  const { scenarios } = rehearsalOf(plan, 1, OWN);
+  const { scenarios } = warmupOf(plan, 1, OWN);
   const { grpc: _, ...asked } = called;
   const moved = [
     { ...told, url: OWN.replace("http:", "tcp:"), message: { isAnswered: false } },
@@ -91,19 +91,19 @@ it("tells messages to itself, and asks for something else where only a server of
     scenarios.map(({ flow }) => flow),
     [moved],
   );
-  assert.doesNotThrow(() => compileFlows(rehearsalOf(plan, 1, OWN)));
+  assert.doesNotThrow(() => compileFlows(warmupOf(plan, 1, OWN)));
   assert.equal((scenarios[0]!.executor as ArrivalRateExecutor).connections, 7);
 });
 
 it("is no faster than the run", () => {
   const executor = rate(3_000, 3_000, 60_000);
-  const { scenarios } = rehearsalOf(planOf(TARGET, scenario(executor, [step("/")])), 1, OWN);
+  const { scenarios } = warmupOf(planOf(TARGET, scenario(executor, [step("/")])), 1, OWN);
   assert.equal((scenarios[0]!.executor as ArrivalRateExecutor).curve.stages[0]!.targetPerSecond, 3_000);
 });
 
 it("a path that begins like a target is none, and a longer host is not the target", () => {
   const flow = [step("http://127.0.0.1:80800/"), step("/http://127.0.0.1:8080/")];
-  const { scenarios } = rehearsalOf(planOf(TARGET, scenario(rate(9_000, 9_000, 1_000), flow)), 1, OWN);
+  const { scenarios } = warmupOf(planOf(TARGET, scenario(rate(9_000, 9_000, 1_000), flow)), 1, OWN);
   assert.deepEqual(
     scenarios[0]!.flow.map((one) => one.kind === "http" && one.url),
     flow.map(({ url }) => url),

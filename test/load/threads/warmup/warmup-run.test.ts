@@ -13,8 +13,8 @@ import { allocateArena } from "../../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../../node/load/recording/shape.ts";
 import type { StartMessage } from "../../../../node/load/threads/messages.ts";
 import { RunLoad } from "../../../../node/load/threads/run.ts";
-import { ACTS, REHEARSAL_LEAD_MS, REST_MS } from "../../../../node/load/threads/warmup/warmup-plan.ts";
-import { REHEARSAL, Rehearsal } from "../../../../node/load/threads/warmup/warmup-run.ts";
+import { ACTS, WARMUP_LEAD_MS, REST_MS } from "../../../../node/load/threads/warmup/warmup-plan.ts";
+import { WARMUP, WarmupRun } from "../../../../node/load/threads/warmup/warmup-run.ts";
 import type { Plan } from "../../../../node/plan/types.ts";
 import { ALL, assignmentOf, CLOCK_BASE_MS, planOf, rate, run, scenario, startTarget, step } from "../../support.ts";
 
@@ -30,25 +30,25 @@ function worker() {
   const ended = Promise.withResolvers<void>();
   class Runs extends Map<string, RunLoad> {
     override set(key: string, load: RunLoad): this {
-      if (key === REHEARSAL) acts.push(load);
+      if (key === WARMUP) acts.push(load);
       return super.set(key, load);
     }
 
     override delete(key: string): boolean {
-      if (key === REHEARSAL && acts.length === ACTS) ended.resolve();
+      if (key === WARMUP && acts.length === ACTS) ended.resolve();
       return super.delete(key);
     }
   }
   const runs = new Runs();
   const loop = (): void => {
-    rehearsal.look(clock.nowMs());
-    const act = runs.get(REHEARSAL);
+    warmup.look(clock.nowMs());
+    const act = runs.get(WARMUP);
     if (act === undefined) return;
     act.turn(clock.nowMs());
-    if (act.isFinished(clock.nowMs())) rehearsal.endAct();
+    if (act.isFinished(clock.nowMs())) warmup.endAct();
     else setTimeout(loop, 1);
   };
-  const rehearsal = new Rehearsal({ clock, runs, wake: () => void setImmediate(loop) });
+  const warmup = new WarmupRun({ clock, runs, wake: () => void setImmediate(loop) });
   const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }));
   const counts = new OpenCount();
   /** As a worker does when it is told of a run that begins `inMs` from now. */
@@ -69,10 +69,10 @@ function worker() {
     };
     const start: StartMessage = { kind: "start", ...common, shape, memory: allocateArena(shape) };
     runs.set(id, new RunLoad(start, { driver, counts, worker: { inFlight: 0, starts: 0 }, clock, wake: () => {} }));
-    rehearsal.prepare(start);
+    warmup.prepare(start);
     return start;
   };
-  return { clock, runs, acts, rehearsal, tell, ended: ended.promise };
+  return { clock, runs, acts, warmup, tell, ended: ended.promise };
 }
 
 /** Every socket of this process from now on, whichever side it is on. */
@@ -107,7 +107,7 @@ it(
   async () => {
     const opened = sockets();
     const { runs, acts, tell, ended } = worker();
-    tell(FAST, REHEARSAL_LEAD_MS);
+    tell(FAST, WARMUP_LEAD_MS);
     await ended;
     assert.equal(acts.length, ACTS);
     assert.deepEqual([...runs.keys()], ["run-1"]);
@@ -122,26 +122,26 @@ it(
 );
 
 it("is over as soon as its time is: another run that begins earlier, or now, waits for nothing", async () => {
-  const { clock, runs, acts, rehearsal, tell } = worker();
-  tell(FAST, REHEARSAL_LEAD_MS);
+  const { clock, runs, acts, warmup, tell } = worker();
+  tell(FAST, WARMUP_LEAD_MS);
   while (acts.length === 0) await later(1);
-  assert.ok(runs.has(REHEARSAL));
+  assert.ok(runs.has(WARMUP));
   tell(FAST, 0, "run-2");
-  rehearsal.look(clock.nowMs());
-  assert.ok(!runs.has(REHEARSAL));
+  warmup.look(clock.nowMs());
+  assert.ok(!runs.has(WARMUP));
   // Nor does a second act begin.
   await later(50);
   assert.equal(acts.length, 1);
 });
 
 it("ends without a word from the load itself, once the rest before the start begins", async () => {
-  const { runs, acts, rehearsal, tell } = worker();
-  const { startAtMs } = tell(FAST, REHEARSAL_LEAD_MS);
+  const { runs, acts, warmup, tell } = worker();
+  const { startAtMs } = tell(FAST, WARMUP_LEAD_MS);
   while (acts.length === 0) await later(1);
-  rehearsal.look(startAtMs - REST_MS - 0.001);
-  assert.ok(runs.has(REHEARSAL));
-  rehearsal.look(startAtMs - REST_MS);
-  assert.ok(!runs.has(REHEARSAL));
+  warmup.look(startAtMs - REST_MS - 0.001);
+  assert.ok(runs.has(WARMUP));
+  warmup.look(startAtMs - REST_MS);
+  assert.ok(!runs.has(WARMUP));
 });
 
 /** [why, what the worker is told] */
@@ -149,14 +149,11 @@ const ROWS: readonly (readonly [
   string,
   (tell: ReturnType<typeof worker>["tell"], runs: Map<string, RunLoad>) => void,
 ])[] = [
-  ["another run is on", (tell) => void [tell(FAST, -1000, "run-0"), tell(FAST, REHEARSAL_LEAD_MS)]],
+  ["another run is on", (tell) => void [tell(FAST, -1000, "run-0"), tell(FAST, WARMUP_LEAD_MS)]],
   ["the run has begun", (tell) => void tell(FAST, -1000)],
   ["there is no time for it", (tell) => void tell(FAST, REST_MS)],
-  [
-    "the run is slow",
-    (tell) => void tell(planOf(TARGET, scenario(rate(10, 10, 60_000), [step("/")])), REHEARSAL_LEAD_MS),
-  ],
-  ["the run has been stopped meanwhile", (tell, runs) => void [tell(FAST, REHEARSAL_LEAD_MS), runs.delete("run-1")]],
+  ["the run is slow", (tell) => void tell(planOf(TARGET, scenario(rate(10, 10, 60_000), [step("/")])), WARMUP_LEAD_MS)],
+  ["the run has been stopped meanwhile", (tell, runs) => void [tell(FAST, WARMUP_LEAD_MS), runs.delete("run-1")]],
 ];
 
 for (const [why, told] of ROWS) {
@@ -180,7 +177,7 @@ it("one that is a month ahead is waited for in pieces that a timer can hold", (t
 it("what was rehearsed is neither counted nor sent: the target and the report know of the run alone", async () => {
   await using target = await startTarget();
   const flow = [step("/{{ iterationInTest }}")];
-  const { last } = await run(planOf(target.url, scenario(rate(2_000, 2_000, 400), flow)), {}, REHEARSAL_LEAD_MS + 100);
+  const { last } = await run(planOf(target.url, scenario(rate(2_000, 2_000, 400), flow)), {}, WARMUP_LEAD_MS + 100);
   const [{ scheduled, started, completed } = assert.fail()] = last.totals.scenarios;
   assert.equal(scheduled, 800);
   assert.equal(started, target.seen.length);

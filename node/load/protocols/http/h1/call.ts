@@ -4,7 +4,7 @@ import type { Deadlines } from "../../../base/deadlines.ts";
 import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
-import type { AnswerParser, AnswerSink } from "./parser.ts";
+import type { ResponseParser, ResponseSink } from "./parser.ts";
 import type { Message } from "./request.ts";
 
 /** Methods that may be sent twice without more effect than once (RFC 9110, 9.2.2). */
@@ -15,7 +15,7 @@ export interface Carrier {
   abandon(call: Http1Call): void;
 }
 
-export class Http1Call extends HttpCall implements AnswerSink {
+export class Http1Call extends HttpCall implements ResponseSink {
   readonly message: Message;
   carrier: Carrier | null = null;
   /** The last of it is handed over to the system. */
@@ -57,7 +57,7 @@ export class Http1Call extends HttpCall implements AnswerSink {
     this.carrier = null;
   }
 
-  onHead(parser: AnswerParser): boolean {
+  onHead(parser: ResponseParser): boolean {
     if (this.isSettled) return true;
     this.status = parser.status;
     if (this.keepsHead) this.#head = parser.head;

@@ -5,7 +5,7 @@ import type { Call, Driver, PreparedRequest, Sink } from "../../../base/driver.t
 import type { TargetGuard } from "../../../base/guard.ts";
 import { OpenCount } from "../../../base/open-count.ts";
 import { Unsent } from "../../../base/unsent-exchange.ts";
-import { Sweep } from "../idle-reaper.ts";
+import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
 import { Http1Call } from "./call.ts";
 import { Origin } from "./origin.ts";
@@ -15,7 +15,7 @@ export class Http1Client implements Driver {
   readonly #count: OpenCount;
   readonly #origins = new Map<string, Origin>();
   readonly #deadlines = new Deadlines();
-  readonly #sweep = new Sweep(() => this.#origins.values());
+  readonly #idleReaper = new IdleReaper(() => this.#origins.values());
   /** Reads are dealt with before the next one: no two connections need it at the same time. */
   readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
@@ -39,11 +39,17 @@ export class Http1Client implements Driver {
   close(): void {
     for (const origin of this.#origins.values()) origin.close();
     this.#origins.clear();
-    this.#sweep.stop();
+    this.#idleReaper.stop();
   }
 
   #addOrigin(key: string, url: string, depth: number): Origin {
-    const options = { guard: this.#guard, count: this.#count, sweep: this.#sweep, readBuffer: this.#readBuffer, depth };
+    const options = {
+      guard: this.#guard,
+      count: this.#count,
+      sweep: this.#idleReaper,
+      readBuffer: this.#readBuffer,
+      depth,
+    };
     const origin = new Origin(url, options);
     this.#origins.set(key, origin);
     return origin;

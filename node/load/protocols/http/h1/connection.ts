@@ -7,16 +7,16 @@ import { classify } from "../../../base/outcome.ts";
 import { Opening } from "../connect-timings.ts";
 import type { Idling } from "../idle-reaper.ts";
 import type { Carrier, Http1Call } from "./call.ts";
-import type { HeadMemo } from "./head-cache.ts";
+import type { HeadCache } from "./head-cache.ts";
 import { BIG_REQUEST_BYTES, KEEP_ALIVE_MARGIN_MS } from "./limits.ts";
-import { AnswerParser } from "./parser.ts";
+import { ResponseParser } from "./parser.ts";
 
 /** Whose connection it is. */
 export interface Owner {
   /** Memory to read into. */
   readonly readBuffer: Buffer;
   /** Shared by all connections to the same target. */
-  readonly memo: HeadMemo;
+  readonly memo: HeadCache;
   /** Begins to connect. */
   open(onread: OnReadOpts): Socket;
   /** There is room for a request again. */
@@ -43,7 +43,7 @@ export class Connection implements Carrier, Idling {
   readonly #owner: Owner;
   readonly #isTls: boolean;
   readonly #socket: Socket;
-  readonly #parser: AnswerParser;
+  readonly #parser: ResponseParser;
   /** Those waiting for the connection or for their answer, in order. */
   readonly #calls: Http1Call[] = [];
   readonly #opening: Opening;
@@ -55,7 +55,7 @@ export class Connection implements Carrier, Idling {
   constructor(owner: Owner, isTls: boolean) {
     this.#owner = owner;
     this.#isTls = isTls;
-    this.#parser = new AnswerParser(owner.memo);
+    this.#parser = new ResponseParser(owner.memo);
     const callback = (count: number, bytes: Uint8Array): boolean => {
       this.#read(count, bytes as Buffer);
       return true;

@@ -18,7 +18,7 @@ export interface HeadFacts {
 /** Longer heads are read every time. */
 const LONGEST = 1024;
 /** A target that has so often said something new is looked at only now and then. */
-const PATIENCE = 32;
+const TIMEOUT = 32;
 
 function copyFacts(from: HeadFacts, to: HeadFacts): void {
   to.status = from.status;
@@ -31,7 +31,7 @@ function copyFacts(from: HeadFacts, to: HeadFacts): void {
 }
 
 /** For all connections to one origin. */
-export class HeadMemo implements HeadFacts {
+export class HeadCache implements HeadFacts {
   status = 0;
   minor = 1;
   contentLength = -1;
@@ -79,6 +79,6 @@ export class HeadMemo implements HeadFacts {
   }
 
   #isWorthwhile(): boolean {
-    return this.#misses < PATIENCE || this.#misses % PATIENCE === 0;
+    return this.#misses < TIMEOUT || this.#misses % TIMEOUT === 0;
   }
 }

@@ -2,7 +2,7 @@
 
 import { COLON, CR, LF, listOf, SPACE, TAB, TOKEN, trimmed, VALUE } from "../grammar.ts";
 import { HEAD_BYTES } from "../limits.ts";
-import type { HeadFacts, HeadMemo } from "./head-cache.ts";
+import type { HeadFacts, HeadCache } from "./head-cache.ts";
 
 /** What can be wrong with an answer. All of it is an error of kind "protocol". */
 export type Fault =
@@ -49,7 +49,7 @@ const NAMES: readonly (readonly [Buffer, number])[] = [
 ];
 const PERSISTENT = Buffer.from("keep-alive");
 const VERSION = Buffer.from("HTTP/1.");
-const LENGTH_MOST = Number.MAX_SAFE_INTEGER;
+const MAX_LENGTH = Number.MAX_SAFE_INTEGER;
 
 /** Whether these octets are the lower-case ones, in whatever case. Only for octets of a token: CR and `-` differ in one bit. */
 function same(bytes: Buffer, from: number, to: number, lower: Buffer): boolean {
@@ -87,9 +87,9 @@ export class HeadParser implements HeadFacts {
   /** What came of a name, or of a value that matters, before the bytes at hand. */
   #before = "";
   #octets = 0;
-  readonly #memo: HeadMemo;
+  readonly #memo: HeadCache;
 
-  constructor(memo: HeadMemo) {
+  constructor(memo: HeadCache) {
     this.#memo = memo;
   }
 
@@ -249,7 +249,7 @@ export class HeadParser implements HeadFacts {
     let length = this.contentLength;
     for (; at < to && isDigit(bytes[at]!); at++) {
       length = (length < 0 ? 0 : length * 10) + bytes[at]! - 0x30;
-      if (length > LENGTH_MOST) return this.#fail("content-length", at);
+      if (length > MAX_LENGTH) return this.#fail("content-length", at);
     }
     this.contentLength = length;
     if (at === to) return at;

@@ -9,16 +9,16 @@ import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";
 import { type Endpoint, endpointOf, openSocket } from "../../../base/socket.ts";
 import { Line } from "../connect-queue.ts";
-import type { Pool, Sweep } from "../idle-reaper.ts";
+import type { Pool, IdleReaper } from "../idle-reaper.ts";
 import type { Http1Call } from "./call.ts";
 import { Connection, type Owner } from "./connection.ts";
-import { HeadMemo } from "./head-cache.ts";
+import { HeadCache } from "./head-cache.ts";
 import { RequestEncoder } from "./request.ts";
 
 export interface OriginOptions {
   readonly guard: TargetGuard;
   readonly count: OpenCount;
-  readonly sweep: Sweep;
+  readonly sweep: IdleReaper;
   readonly readBuffer: Buffer;
   /** Requests on a connection before their answers have come. */
   readonly depth: number;
@@ -26,13 +26,13 @@ export interface OriginOptions {
 
 export class Origin implements Owner, Pool {
   readonly readBuffer: Buffer;
-  readonly memo = new HeadMemo();
+  readonly memo = new HeadCache();
   readonly encoder: RequestEncoder;
   /** Addresses are decided about here, because they never reach the guard's `lookup`; names are decided about there. */
   readonly refusal: RequestError | null;
   readonly #guard: TargetGuard;
   readonly #count: OpenCount;
-  readonly #sweep: Sweep;
+  readonly #idleReaper: IdleReaper;
   readonly #endpoint: Endpoint;
   readonly #depth: number;
   /** Connections with room for a request; those that were closed meanwhile are among them until they are met. */
@@ -49,7 +49,7 @@ export class Origin implements Owner, Pool {
     this.refusal = guard.refusalOfHost(parsed.hostname);
     this.#guard = guard;
     this.#count = count;
-    this.#sweep = sweep;
+    this.#idleReaper = sweep;
     this.#endpoint = endpointOf(parsed);
     this.#depth = depth;
     this.#line = new Line(this.#endpoint.isTls, (call) => this.#give(this.#connect(), call));
@@ -155,7 +155,7 @@ export class Origin implements Owner, Pool {
     const connection = new Connection(this, this.#endpoint.isTls);
     this.#open.add(connection);
     this.#count.begin();
-    this.#sweep.watch();
+    this.#idleReaper.watch();
     return connection;
   }
 }

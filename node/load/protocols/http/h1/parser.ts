@@ -1,13 +1,13 @@
 // Reads answers from the bytes of a connection, wherever they are cut: head, body by whatever framing, trailer.
 
 import { ChunkParser } from "./chunks.ts";
-import type { HeadMemo } from "./head-cache.ts";
+import type { HeadCache } from "./head-cache.ts";
 import { type Fault, HeadParser } from "./head.ts";
 
 /** Whom a parser tells what it reads. Both say whether to go on; after false the connection is of no more use. */
-export interface AnswerSink {
+export interface ResponseSink {
   /** The head is complete: `status` and `length` of the parser are those of the final answer. */
-  onHead(parser: AnswerParser): boolean;
+  onHead(parser: ResponseParser): boolean;
   /** A piece of the body, in memory that is used again afterwards. */
   onData(bytes: Buffer, from: number, to: number): boolean;
 }
@@ -22,7 +22,7 @@ const STOPPED = 6;
 
 const SWITCHING_PROTOCOLS = 101;
 
-export class AnswerParser {
+export class ResponseParser {
   /** What is wrong; the connection is of no more use. */
   fault: Fault | null = null;
   /** Octets of the body that the head promises; -1 if it does not say. */
@@ -36,13 +36,13 @@ export class AnswerParser {
   readonly #head: HeadParser;
   readonly #chunks = new ChunkParser();
   readonly #onData = (bytes: Buffer, from: number, to: number): boolean => this.#tell(bytes, from, to);
-  #sink: AnswerSink | null = null;
+  #sink: ResponseSink | null = null;
   #phase = END;
   #keepsHead = false;
   #answersHead = false;
   #remaining = 0;
 
-  constructor(memo: HeadMemo) {
+  constructor(memo: HeadCache) {
     this.#head = new HeadParser(memo);
   }
 
@@ -65,7 +65,7 @@ export class AnswerParser {
   }
 
   /** The next answer, to a request of this method. */
-  begin(sink: AnswerSink, method: string, keepsHead: boolean): void {
+  begin(sink: ResponseSink, method: string, keepsHead: boolean): void {
     this.#sink = sink;
     this.#answersHead = method === "HEAD";
     this.#keepsHead = keepsHead;

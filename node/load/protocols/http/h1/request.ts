@@ -3,7 +3,7 @@
 import { IS_VALUE, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
 import { IS_PATH, IS_TOKEN, listOf, WITH_BODY } from "../grammar.ts";
-import { closesAfterAnswer, type StepFacts, StepMemo } from "../step-cache.ts";
+import { closesAfterAnswer, type StepFacts, StepCache } from "../step-cache.ts";
 
 /** A request as it goes on the wire. */
 export interface Message {
@@ -31,7 +31,7 @@ interface Common extends StepFacts {
 /** Requests to one origin. */
 export class RequestEncoder {
   readonly #host: string;
-  readonly #steps = new StepMemo<Common>((request) => this.#compose(request));
+  readonly #steps = new StepCache<Common>((request) => this.#compose(request));
   /** A request that was asked for again, perhaps as the same object every time. */
   #constant: PreparedRequest | null = null;
   #message: Message | null = null;

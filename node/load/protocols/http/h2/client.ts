@@ -5,7 +5,7 @@ import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../../../
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import { Unsent } from "../../../base/unsent-exchange.ts";
-import { Sweep } from "../idle-reaper.ts";
+import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
 import { Http2Call } from "./call.ts";
 import { Origin } from "./origin.ts";
@@ -15,7 +15,7 @@ export class Http2Client implements Driver {
   readonly #count: OpenCount;
   readonly #origins = new Map<string, Origin>();
   readonly #deadlines = new Deadlines();
-  readonly #sweep = new Sweep(() => this.#origins.values());
+  readonly #idleReaper = new IdleReaper(() => this.#origins.values());
   /** What was asked for last: scenarios ask for the same over and over. */
   #latest: Origin | null = null;
   #latestUrl = "";
@@ -41,7 +41,7 @@ export class Http2Client implements Driver {
   close(): void {
     for (const origin of this.#origins.values()) origin.close();
     this.#origins.clear();
-    this.#sweep.stop();
+    this.#idleReaper.stop();
     this.#latest = null;
   }
 
@@ -62,7 +62,7 @@ export class Http2Client implements Driver {
     const origin = new Origin(url, {
       guard: this.#guard,
       count: this.#count,
-      sweep: this.#sweep,
+      sweep: this.#idleReaper,
       readBuffer: this.#readBuffer,
       streams,
       protocols,

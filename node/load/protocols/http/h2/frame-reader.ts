@@ -4,7 +4,7 @@ import {
   DATA,
   FRAME_SIZE_ERROR,
   HEAD_LENGTH,
-  MOST_31_BITS,
+  MAX_31_BITS,
   PADDED,
   PROTOCOL_ERROR,
   read32,
@@ -93,7 +93,7 @@ export class FrameReader {
     if (length > USUAL_FRAME_BYTES) return this.#fail(FRAME_SIZE_ERROR);
     this.#type = head[at + 3]!;
     this.#flags = head[at + 4]!;
-    this.#stream = read32(head, at + 5) & MOST_31_BITS;
+    this.#stream = read32(head, at + 5) & MAX_31_BITS;
     this.#remaining = length;
     if (this.#type !== DATA) {
       this.#phase = PAYLOAD;

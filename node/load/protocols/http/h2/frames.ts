@@ -43,7 +43,7 @@ export const USUAL_FRAME_BYTES = 16_384;
 /** What a peer that says nothing lets us send on a stream, and on the connection. */
 export const USUAL_WINDOW_BYTES = 65_535;
 /** Windows and stream identifiers end here. */
-export const MOST_31_BITS = 0x7fff_ffff;
+export const MAX_31_BITS = 0x7fff_ffff;
 
 /** What a client says first (RFC 9113, 3.4). */
 export const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";

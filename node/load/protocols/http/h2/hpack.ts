@@ -9,7 +9,7 @@ const TABLE_BYTES = 4096;
 const ENTRY_BYTES = 32;
 const RING = TABLE_BYTES / ENTRY_BYTES;
 /** No number in a block is larger: a longer one is meant to overflow. */
-const MOST_OCTETS_OF_A_NUMBER = 4;
+const MAX_OCTETS_OF_A_NUMBER = 4;
 
 const NOTHING: readonly string[] = [];
 
@@ -165,7 +165,7 @@ export class HpackDecoder {
   #number(mask: number): number {
     let value = this.#octet() & mask;
     if (value < mask) return value;
-    for (let i = 0; i < MOST_OCTETS_OF_A_NUMBER; i++) {
+    for (let i = 0; i < MAX_OCTETS_OF_A_NUMBER; i++) {
       const octet = this.#octet();
       value += (octet & 0x7f) * 2 ** (7 * i);
       if (octet < 0x80) return value;

@@ -37,7 +37,7 @@ export class Offer extends LastExchange implements Call, Sink {
     if (this.#isDeclined || exchange.error !== "version") return this.#sink.onSettled(this);
     this.#isDeclined = true;
     this.#onDeclined();
-    if (!this.#sink.mayBegin()) return this.#sink.onHeld();
+    if (!this.#sink.mayBegin()) return this.#sink.onDeferred();
     const timeoutMs = Math.max(1, Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs()));
     this.#send(this.#older, { ...this.#request, timeoutMs });
   }
@@ -46,8 +46,8 @@ export class Offer extends LastExchange implements Call, Sink {
     return this.#sink.mayBegin();
   }
 
-  onHeld(): void {
-    this.#sink.onHeld();
+  onDeferred(): void {
+    this.#sink.onDeferred();
   }
 
   abort(): Exchange {

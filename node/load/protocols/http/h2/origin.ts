@@ -9,7 +9,7 @@ import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";
 import { type Endpoint, endpointOf, openSocket } from "../../../base/socket.ts";
 import { Line } from "../connect-queue.ts";
-import type { Pool, Sweep } from "../idle-reaper.ts";
+import type { Pool, IdleReaper } from "../idle-reaper.ts";
 import type { Http2Call } from "./call.ts";
 import { Connection, type Owner } from "./connection.ts";
 import { MOVES } from "./limits.ts";
@@ -18,7 +18,7 @@ import { RequestEncoder } from "./request.ts";
 export interface OriginOptions {
   readonly guard: TargetGuard;
   readonly count: OpenCount;
-  readonly sweep: Sweep;
+  readonly sweep: IdleReaper;
   readonly readBuffer: Buffer;
   /** Streams that the plan allows on a connection. */
   readonly streams: number;

@@ -18,7 +18,7 @@ import {
   INITIAL_WINDOW_SIZE,
   MAX_CONCURRENT_STREAMS,
   MAX_FRAME_SIZE,
-  MOST_31_BITS,
+  MAX_31_BITS,
   PADDED,
   PING,
   PRIORITY,
@@ -110,7 +110,7 @@ export class Intake implements FrameSink {
       case GOAWAY:
         if (to - from < 8) return this.onFault(FRAME_SIZE_ERROR);
         if (stream !== 0) return this.onFault(PROTOCOL_ERROR);
-        this.#to.onGoodbye(read32(bytes, from) & MOST_31_BITS, read32(bytes, from + 4));
+        this.#to.onGoodbye(read32(bytes, from) & MAX_31_BITS, read32(bytes, from + 4));
         break;
       case PING:
         if (to - from !== 8) return this.onFault(FRAME_SIZE_ERROR);
@@ -213,7 +213,7 @@ export class Intake implements FrameSink {
       if (id === MAX_FRAME_SIZE && (value < USUAL_FRAME_BYTES || value > 0xff_ffff)) {
         return this.onFault(PROTOCOL_ERROR);
       }
-      if (id === INITIAL_WINDOW_SIZE && (value > MOST_31_BITS || !this.#to.onSetting(id, value))) {
+      if (id === INITIAL_WINDOW_SIZE && (value > MAX_31_BITS || !this.#to.onSetting(id, value))) {
         return this.onFault(FLOW_CONTROL_ERROR);
       }
       if (id === MAX_CONCURRENT_STREAMS) this.#to.onSetting(id, value);
@@ -225,7 +225,7 @@ export class Intake implements FrameSink {
 
   #windowUpdate(stream: number, bytes: Buffer, from: number, to: number): boolean {
     if (to - from !== 4) return this.onFault(FRAME_SIZE_ERROR);
-    if (!this.#to.onWindow(stream, read32(bytes, from) & MOST_31_BITS)) return this.onFault(PROTOCOL_ERROR);
+    if (!this.#to.onWindow(stream, read32(bytes, from) & MAX_31_BITS)) return this.onFault(PROTOCOL_ERROR);
     return !this.#to.isClosed;
   }
 }

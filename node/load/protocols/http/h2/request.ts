@@ -6,7 +6,7 @@
 import { IS_VALUE, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
 import { IS_PATH, IS_TOKEN, listOf, trimmed, WITH_BODY } from "../grammar.ts";
-import { closesAfterAnswer, type StepFacts, StepMemo } from "../step-cache.ts";
+import { closesAfterAnswer, type StepFacts, StepCache } from "../step-cache.ts";
 import { STATIC } from "./static-table.ts";
 
 export interface Message {
@@ -30,11 +30,11 @@ interface Common extends StepFacts {
 }
 
 /** Of a number up to 2^28. */
-const MOST_OCTETS_OF_A_LENGTH = 5;
+const MAX_OCTETS_OF_A_LENGTH = 5;
 /** More than "content-length" and its value take. */
 const CONTENT_LENGTH_BYTES = 32;
 /** No value in the static table is longer. */
-const LONGEST_KNOWN = 13;
+const MAX_KNOWN = 13;
 const NAME_INDEX = new Map<string, number>();
 const FIELD_INDEX = new Map<string, number>();
 for (let i = STATIC.length - 2; i >= 0; i -= 2) {
@@ -46,7 +46,7 @@ for (let i = STATIC.length - 2; i >= 0; i -= 2) {
 export class RequestEncoder {
   readonly #scheme: string;
   readonly #authority: string;
-  readonly #steps = new StepMemo<Common>((request) => this.#compose(request));
+  readonly #steps = new StepCache<Common>((request) => this.#compose(request));
 
   constructor(url: URL) {
     this.#scheme = url.protocol.slice(0, -1);
@@ -128,12 +128,12 @@ export function blockOf(fields: readonly string[]): Buffer {
 
 /** With an octet that says what it is, and two lengths. */
 function mostBytesOf(name: string, value: string): number {
-  return 1 + name.length + value.length + 2 * MOST_OCTETS_OF_A_LENGTH;
+  return 1 + name.length + value.length + 2 * MAX_OCTETS_OF_A_LENGTH;
 }
 
 /** By its number if it is in the static table, else as it is, and never to be put into a table. */
 function writeField(to: Buffer, from: number, name: string, value: string): number {
-  const whole = value.length <= LONGEST_KNOWN ? FIELD_INDEX.get(`${name} ${value}`) : undefined;
+  const whole = value.length <= MAX_KNOWN ? FIELD_INDEX.get(`${name} ${value}`) : undefined;
   if (whole !== undefined) {
     to[from] = 0x80 | whole;
     return from + 1;

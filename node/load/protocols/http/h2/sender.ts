@@ -16,7 +16,7 @@ import {
   HEADERS,
   INITIAL_WINDOW_SIZE,
   MAX_HEADER_LIST_SIZE,
-  MOST_31_BITS,
+  MAX_31_BITS,
   PING,
   PREFACE,
   RST_STREAM,
@@ -162,13 +162,13 @@ export class Sender {
   /** The target takes so much more on the connection. False if that is more than there is. */
   widen(bytes: number): boolean {
     this.#window += bytes;
-    return this.#window <= MOST_31_BITS;
+    return this.#window <= MAX_31_BITS;
   }
 
   /** The same on a stream. */
   widenStream(call: Http2Call, bytes: number): boolean {
     call.sendWindow += bytes;
-    return call.sendWindow <= MOST_31_BITS;
+    return call.sendWindow <= MAX_31_BITS;
   }
 
   /** Streams begin with another window, and those that are open are changed by as much. False if one gets too wide. */

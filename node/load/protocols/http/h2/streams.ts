@@ -1,7 +1,7 @@
 // The open streams of a connection, found by their number.
 
 import type { Http2Call } from "./call.ts";
-import { MOST_31_BITS } from "./frames.ts";
+import { MAX_31_BITS } from "./frames.ts";
 
 export class Streams {
   readonly #open: Http2Call[] = [];
@@ -21,7 +21,7 @@ export class Streams {
 
   /** There are no further numbers. */
   get areUsedUp(): boolean {
-    return this.#next > MOST_31_BITS;
+    return this.#next > MAX_31_BITS;
   }
 
   /** Its number. */

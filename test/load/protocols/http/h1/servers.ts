@@ -70,7 +70,7 @@ export function requestTo(origin: string, more: Partial<PreparedRequest> = {}): 
 }
 
 /** Of a sink: its requests may go whenever they can. */
-export const READY: Omit<Sink, "onSettled"> = { mayBegin: () => true, onHeld: () => assert.fail("held") };
+export const READY: Omit<Sink, "onSettled"> = { mayBegin: () => true, onDeferred: () => assert.fail("held") };
 
 export interface Client extends Driver, Disposable {
   settle(request: PreparedRequest): Promise<Exchange>;

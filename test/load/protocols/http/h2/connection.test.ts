@@ -189,7 +189,7 @@ describe("a request that nobody waits for any more", () => {
       client.send(request2(target.origin), {
         onSettled: () => told.push("settled"),
         mayBegin: () => false,
-        onHeld: () => void (told.push("held"), held()),
+        onDeferred: () => void (told.push("held"), held()),
       });
     });
     assert.equal((await client.settle(request2(target.origin))).status, 200);
@@ -364,7 +364,7 @@ it("connections are counted when they are asked for, and counted out when they a
   const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }), count);
   const settle = (): Promise<Exchange> =>
     new Promise((onSettled) =>
-      driver.send(request2(target.origin), { onSettled, mayBegin: () => true, onHeld: () => assert.fail("held") }),
+      driver.send(request2(target.origin), { onSettled, mayBegin: () => true, onDeferred: () => assert.fail("held") }),
     );
   assert.deepEqual(kinds([await settle(), await settle(), await settle()]), [null, null, "reset"]);
   assert.deepEqual([count.made, count.open], [1, 0]);

@@ -126,11 +126,11 @@ it("a request that has to look for another connection and may not begin any more
   );
   using client = clientOf();
   const first = client.settle(request2(target.origin, { ...streams(2), path: "/first" }));
-  await new Promise<void>((onHeld) => {
+  await new Promise<void>((onDeferred) => {
     client.send(request2(target.origin, { ...streams(2), path: "/second" }), {
       onSettled: () => assert.fail("settled"),
       mayBegin: () => false,
-      onHeld,
+      onDeferred,
     });
   });
   assert.equal((await first).error, null);
@@ -155,7 +155,7 @@ it("a request that the target gives back when nothing may begin any more fails, 
     client.send(request2(target.origin, { path: "/hold" }), {
       onSettled,
       mayBegin: () => isOpen,
-      onHeld: () => assert.fail("held"),
+      onDeferred: () => assert.fail("held"),
     });
   });
   assert.equal((await client.settle(request2(target.origin, { path: "/other" }))).error, null);

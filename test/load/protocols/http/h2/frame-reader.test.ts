@@ -67,13 +67,13 @@ const TOLD = [
   `1 0 1 ${"x".repeat(16_384)}`,
 ];
 
-function read(bytes: Buffer, cuts: readonly number[]): string[] {
+function read(bytes: Buffer, partitions: readonly number[]): string[] {
   const notes = new Notes();
   const reader = new FrameReader(notes);
   // In memory that is used again for each read, as the connection's is.
   const memory = Buffer.alloc(bytes.length);
   let from = 0;
-  for (const to of [...cuts, bytes.length]) {
+  for (const to of [...partitions, bytes.length]) {
     bytes.copy(memory, 0, from, to);
     reader.read(memory, 0, to - from);
     from = to;
@@ -96,8 +96,8 @@ it("all at once, octet by octet, and cut anywhere in two", () => {
 it("cut at random", () => {
   const random = new Random(7541);
   for (let round = 0; round < 500; round++) {
-    const cuts = Array.from({ length: 20 }, () => random.integer(1, FRAMES.length - 1)).sort((a, b) => a - b);
-    assert.deepEqual(read(FRAMES, cuts), TOLD, cuts.join());
+    const partitions = Array.from({ length: 20 }, () => random.integer(1, FRAMES.length - 1)).sort((a, b) => a - b);
+    assert.deepEqual(read(FRAMES, partitions), TOLD, partitions.join());
   }
 });
 

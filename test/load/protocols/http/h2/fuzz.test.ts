@@ -205,7 +205,7 @@ it("whatever frames are changed, put in another order and cut, every request end
       const { error, endMs, startMs } = await new Promise<Exchange>((resolve) => {
         client.send(request, {
           mayBegin: () => true,
-          onHeld: () => assert.fail("held"),
+          onDeferred: () => assert.fail("held"),
           onSettled: (exchange) => void (ended++, resolve(exchange)),
         });
       });

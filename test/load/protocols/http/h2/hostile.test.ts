@@ -39,7 +39,7 @@ import {
 const MEMORY_BYTES = 96 * 1024 * 1024;
 /** For those that never answer; the others have time, however busy the machine is. */
 const TIMEOUT_MS = 400;
-const PATIENCE_MS = 10_000;
+const WAIT_MS = 10_000;
 const MEGABYTE = 1024 * 1024;
 
 /** Sends a piece over and over, as fast as it is taken. */
@@ -310,7 +310,7 @@ async function judge(server: Server, { kind, scheme, more }: Row): Promise<void>
   using client = clientOf();
   const before = memory();
   const exchange = await client.settle(
-    request2(target.origin, { timeoutMs: kind === "timeout" ? TIMEOUT_MS : PATIENCE_MS, ...more }),
+    request2(target.origin, { timeoutMs: kind === "timeout" ? TIMEOUT_MS : WAIT_MS, ...more }),
   );
   const grown = memory() - before;
   assert.equal(exchange.error, kind);

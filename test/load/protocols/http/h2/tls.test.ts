@@ -132,8 +132,8 @@ describe("over TLS", () => {
   it("an offer that is declined when nothing may begin any more is not made good, and its sink hears of it once", async () => {
     await using target = await listen(secure(["http/1.1"]), "https", "localhost");
     using client = clientOf();
-    await new Promise<void>((onHeld) => {
-      client.send(auto(target.origin), { onSettled: () => assert.fail("settled"), mayBegin: () => false, onHeld });
+    await new Promise<void>((onDeferred) => {
+      client.send(auto(target.origin), { onSettled: () => assert.fail("settled"), mayBegin: () => false, onDeferred });
     });
     assert.equal(target.connections(), 1);
   });

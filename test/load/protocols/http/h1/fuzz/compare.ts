@@ -1,8 +1,8 @@
 // Where our client may judge otherwise than undici, each with its reason. Anything else is a bug of one of them.
 
-import { HeadMemo } from "../../../../../../node/load/protocols/http/h1/head-cache.ts";
+import { HeadCache } from "../../../../../../node/load/protocols/http/h1/head-cache.ts";
 import type { Fault } from "../../../../../../node/load/protocols/http/h1/head.ts";
-import { AnswerParser } from "../../../../../../node/load/protocols/http/h1/parser.ts";
+import { ResponseParser } from "../../../../../../node/load/protocols/http/h1/parser.ts";
 import { Oracle } from "./oracle.ts";
 import { ours } from "./ours.ts";
 import type { Conversation, Outcome } from "./outcome.ts";
@@ -115,7 +115,7 @@ function same(our: Outcome, theirs: Outcome): boolean {
 
 /** What our parser alone finds wrong. */
 function faultOf({ method, pieces }: Conversation): Fault | null {
-  const parser = new AnswerParser(new HeadMemo());
+  const parser = new ResponseParser(new HeadCache());
   parser.begin({ onHead: () => true, onData: () => true }, method, false);
   for (const piece of pieces) if (!parser.isEnd && parser.fault === null) parser.parse(piece, 0, piece.length);
   return parser.fault;
@@ -134,6 +134,8 @@ export function compare(oracle: Oracle, conversation: Conversation): string | nu
   const each = { text, method, theirs, our, fault };
   const reason = OTHERWISE.find(([, applies]) => applies(each));
   if (reason !== undefined) return reason[0];
-  const cuts = pieces.map((piece) => piece.length).join("+");
-  throw new Error(`${method} ${JSON.stringify(text)} in pieces of ${cuts}: ${JSON.stringify({ theirs, our, fault })}`);
+  const partitions = pieces.map((piece) => piece.length).join("+");
+  throw new Error(
+    `${method} ${JSON.stringify(text)} in pieces of ${partitions}: ${JSON.stringify({ theirs, our, fault })}`,
+  );
 }

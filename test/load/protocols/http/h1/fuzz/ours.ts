@@ -7,7 +7,7 @@ import { monotonicMs } from "../../../../../../node/load/base/clock.ts";
 import { Deadlines } from "../../../../../../node/load/base/deadlines.ts";
 import { Http1Call } from "../../../../../../node/load/protocols/http/h1/call.ts";
 import { Connection, type Owner } from "../../../../../../node/load/protocols/http/h1/connection.ts";
-import { HeadMemo } from "../../../../../../node/load/protocols/http/h1/head-cache.ts";
+import { HeadCache } from "../../../../../../node/load/protocols/http/h1/head-cache.ts";
 import { RequestEncoder } from "../../../../../../node/load/protocols/http/h1/request.ts";
 import { READ_BYTES } from "../../../../../../node/load/protocols/http/limits.ts";
 import { type Conversation, headOf, type Outcome } from "./outcome.ts";
@@ -33,7 +33,7 @@ const deadlines = new Deadlines();
 
 /** Whole and in pieces, with a head that is new and one that is known: it must all come to the same. */
 export function ours(conversation: Conversation): Outcome {
-  const memo = new HeadMemo();
+  const memo = new HeadCache();
   const whole = judge({ ...conversation, pieces: [Buffer.concat(conversation.pieces)] }, memo);
   const cut = judge(conversation, memo);
   assert.deepEqual(cut, whole, "cut otherwise");
@@ -45,7 +45,7 @@ export function ours(conversation: Conversation): Outcome {
   return cut;
 }
 
-function judge({ method, pieces }: Conversation, memo: HeadMemo): Outcome {
+function judge({ method, pieces }: Conversation, memo: HeadCache): Outcome {
   let socket: FakeSocket | null = null;
   let read: OnReadOpts["callback"] | null = null;
   const owner: Owner = {
@@ -77,7 +77,7 @@ function judge({ method, pieces }: Conversation, memo: HeadMemo): Outcome {
   const call = new Http1Call(
     request,
     encoder.encode(request)!,
-    { onSettled: () => settled++, mayBegin: () => true, onHeld() {} },
+    { onSettled: () => settled++, mayBegin: () => true, onDeferred() {} },
     deadlines,
   );
   connection.carry(call, false);

@@ -1,19 +1,18 @@
-// docs/metrics.md, made of the catalogue. Run as a program it writes the file: npm run metrics-doc.
+// docs/metrics.md, made of the catalogue.
 
-import { writeFileSync } from "node:fs";
 import {
   COMMON_LABELS,
   HEALTH_METERS,
   type Meter,
   RUN_METERS,
   SWARM_METERS,
-} from "../../../node/metrics/catalogue/meters.ts";
+} from "../../node/metrics/catalogue/meters.ts";
 
-export const FILE = new URL("../../../docs/metrics.md", import.meta.url);
+export const FILE = "docs/metrics.md";
 
 const INTRODUCTION = `# Metrics
 
-Made of \`node/metrics/catalogue/meters.ts\` by \`npm run metrics-doc\`; a test keeps both the same.
+Made of \`node/metrics/catalogue/meters.ts\` by \`npm run docs\`; a test keeps both the same.
 
 Every agent pushes these by Prometheus remote write where \`--remote-write-url\` says, and serves them on \`/metrics\`
 (OpenMetrics). Pushed series also have the labels ${COMMON_LABELS.map((name) => `\`${name}\``).join(", ")}; a scraper adds its own.
@@ -48,7 +47,7 @@ const GROUPS: readonly (readonly [string, Readonly<Record<string, Meter>>])[] = 
   ["Of the process and the push", HEALTH_METERS],
 ];
 
-export function catalogue(): string {
+export function render(): string {
   const tables = GROUPS.map(([title, meters]) => {
     const rows = Object.values(meters).map(({ name, type, unit, labels, help }) => {
       return `| \`${name}\` | ${type} | ${unit} | ${labels.map((label) => `\`${label}\``).join(" ")} | ${help} |`;
@@ -57,5 +56,3 @@ export function catalogue(): string {
   });
   return INTRODUCTION + tables.join("");
 }
-
-if (import.meta.main) writeFileSync(FILE, catalogue());
