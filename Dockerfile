@@ -6,7 +6,7 @@ ARG NODE=26-slim
 ARG DEBIAN=trixie-slim
 
 FROM node:${NODE} AS build
-# strip takes a fifth off Node; npm needs nothing to be built.
+# strip makes the Node binary a fifth smaller. No npm package needs a compiler.
 RUN apt-get update && apt-get install -y --no-install-recommends binutils && rm -rf /var/lib/apt/lists/*
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
@@ -15,19 +15,19 @@ COPY . .
 RUN node k8s/image/assemble.ts /app && cp "$(command -v node)" /node && strip -s /node
 
 FROM debian:${DEBIAN}
-# What Node links to beside the base image's own libraries.
+# Node links to libatomic, which the base image lacks.
 RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/* \
   && groupadd --gid 65532 loadswarm \
   && useradd --uid 65532 --gid 65532 --home-dir /tmp --no-create-home --shell /usr/sbin/nologin loadswarm
 COPY --from=build /node /usr/local/bin/node
 COPY --from=build /app /app
 WORKDIR /app
-# Compiled code is read from there; the file system may be read-only. What malloc is told: node/cli/heap.ts.
+# The compile cache is only read, so the file system may be read-only. node/cli/heap.ts explains the malloc setting.
 ENV NODE_COMPILE_CACHE=/app/.cache NODE_COMPILE_CACHE_PORTABLE=1 NODE_ENV=production MALLOC_MMAP_THRESHOLD_=32768
 USER 65532:65532
-# mesh, API (loopback unless told otherwise), probes and metrics
+# The ports are for the mesh, the API (on loopback by default), and probes with metrics.
 EXPOSE 7400 7480 7481
-# Kubernetes has probes of its own. LOADSWARM_HEALTH says where they answer; without it they are the API's.
+# Kubernetes uses its own probes. This check uses the address in LOADSWARM_HEALTH, or else the API's.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=10s --retries=6 \
   CMD ["node", "-e", "fetch('http://'+(process.env.LOADSWARM_HEALTH||process.env.LOADSWARM_API||'127.0.0.1:7480').replace(/\\[([\\d.]+)\\]/,'$1')+'/livez').then(r=>process.exit(r.ok?0:1),()=>process.exit(1))"]
 ENTRYPOINT ["node", "node/main.ts"]

@@ -1,4 +1,4 @@
-// What an agent costs when it does nothing, and how soon a one-agent run sends its first request.
+// Measures what an idle agent costs, and how soon a one-agent run sends its first request.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -9,26 +9,29 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 const MAIN = fileURLToPath(new URL("../node/main.ts", import.meta.url));
-/** As `npm run loadswarm` sets it. With a filled cache no type stripper is loaded: 100 ms and 30 MB less. */
+/**
+ * The launcher sets the same environment. With a warm compile cache Node does not load the type stripper, which saves
+ * 100 ms and 30 MB.
+ */
 const ENVIRONMENT = {
   ...process.env,
   MALLOC_MMAP_THRESHOLD_: "32768",
   NODE_COMPILE_CACHE: fileURLToPath(new URL("../node_modules/.cache/node", import.meta.url)),
 };
 const IDLE_MS = 20_000;
-/** Until the swarm rests. */
+/** The measurement waits this long, so that the swarm has entered idle mode. */
 const SETTLE_MS = 20_000;
 const RUNS = 7;
-/** Clock ticks per second in /proc (USER_HZ), 100 on every Linux. */
+/** The CPU times in /proc count this many ticks per second (USER_HZ) on every Linux. */
 const USER_HZ = 100;
 
 export interface IdleCost {
-  /** Per cent of one core, mean over the agents. */
+  /** This is the mean CPU use of an agent, in percent of one core. */
   readonly cpuPercent: number;
   readonly rssMB: number;
 }
 
-/** Three agents in one swarm, no run: mean cost of each over 20 seconds. */
+/** Measures the mean cost of each agent in an idle swarm of three over 20 seconds. */
 export async function measureIdle(): Promise<IdleCost> {
   const first = await startAgent([]);
   const children = [first, await startAgent(["--join", first.listen]), await startAgent(["--join", first.listen])];
@@ -60,11 +63,11 @@ async function startAgent(flags: string[]): Promise<{ pid: number; listen: strin
   return { pid: child.pid!, listen, stop: () => child.kill("SIGKILL") };
 }
 
-/** From starting the process to its first request on the target, milliseconds: median and best of several. */
+/** Measures the time from starting the process until the target receives its first request, over several runs. */
 export async function measureFirstRequest(): Promise<{ medianMs: number; bestMs: number }> {
   const times: number[] = [];
   for (let run = 0; run < RUNS; run++) times.push(await firstRequestMs());
-  // The very first start fills the compile cache; every later one profits.
+  // The first run is left out because it fills the compile cache.
   const sorted = times.slice(1).sort((a, b) => a - b);
   return { medianMs: sorted[sorted.length >> 1]!, bestMs: sorted[0]! };
 }

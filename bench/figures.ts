@@ -1,4 +1,5 @@
-// `npm run bench -- figures`: those of the README and of docs/metrics.md, and what they depend on, measured on this machine now.
+// Implements `npm run bench -- figures`, which measures the costs of splitting, recording, starting, idling, gathering
+// and pushing on this machine.
 
 import { measureFirstRequest, measureIdle } from "./agent.ts";
 import { measureGather } from "./gather.ts";

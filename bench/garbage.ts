@@ -1,7 +1,7 @@
-// What part of its CPU time a run spends collecting garbage, as V8 itself tells.
+// Measures the fraction of a run's CPU time that goes into garbage collection, from V8's own trace.
 
 import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
-import { cores, keepAway } from "./peers/pin.ts";
+import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { Target } from "./peers/target.ts";
 
 const SECONDS = 10;
@@ -9,7 +9,7 @@ const MAX_PERCENT = 2;
 
 export async function runGarbage(flags: SteadyFlags): Promise<boolean> {
   const pins = cores();
-  keepAway(pins);
+  pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);
   let text = "";
   try {
@@ -20,8 +20,8 @@ export async function runGarbage(flags: SteadyFlags): Promise<boolean> {
       text.matchAll(/ ms: (?:Scavenge|Mark-Compact|Minor).*?, ([\d.]+) \/ [\d.]+ ms/g),
       ([, ms]) => Number(ms),
     );
-    // None at all at such rates: V8 words it otherwise now.
-    if (pausesMs.length === 0) throw new Error("nothing that --trace-gc prints could be read");
+    // A run at this rate always collects garbage, so finding no pause means that V8 changed its trace format.
+    if (pausesMs.length === 0) throw new Error("The output of --trace-gc could not be parsed.");
     const sumMs = pausesMs.reduce((sum, ms) => sum + ms, 0);
     const percent = sumMs / 10 / (cost.userSeconds + cost.systemSeconds);
     console.log(`${summary.requests.total} requests; garbage collected ${pausesMs.length} times in all threads, in ${sumMs.toFixed(0)} ms:

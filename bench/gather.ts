@@ -1,4 +1,5 @@
-// How long a summary of a large swarm takes, in simulated time: production results over links of 1 to 7 ms, all in one view.
+// Measures in simulated time how long a large swarm takes to produce a summary. The production code gathers results
+// over links with 1 to 7 ms of latency.
 
 import { Members } from "../node/core/membership/members.ts";
 import { Outbox } from "../node/core/outbox.ts";
@@ -15,13 +16,13 @@ import type { Plan } from "../node/plan/types.ts";
 
 const STARTED_MS = 1_700_000_000_000;
 const SECONDS = 60;
-const LATENCY_MS = { least: 1, most: 7 } as const;
+const LATENCY_MS = { min: 1, max: 7 } as const;
 
 export interface GatherCost {
   readonly simulatedMs: number;
   readonly cpuMs: number;
   readonly frames: number;
-  /** Agents whose results are in the summary. */
+  /** This many agents have their results in the summary. */
   readonly reported: number;
 }
 
@@ -32,7 +33,10 @@ interface Node {
   isUp: boolean;
 }
 
-/** Every agent has reported; one in `crashedEvery` (0: none) has crashed since, and its links have closed. */
+/**
+ * Gathers a summary after every agent has reported and one in `crashedEvery` has then crashed. With 0, no agent
+ * crashes.
+ */
 export function measureGather(agents: number, crashedEvery: number): GatherCost {
   const swarm = new Swarm(agents);
   swarm.report();
@@ -47,7 +51,7 @@ class Swarm {
   readonly #nodes = new Map<string, Node>();
   readonly #view: AgreedView;
   readonly #run = runOf();
-  /** What happens, by the millisecond. */
+  /** Pending events are kept by the millisecond in which they are due. */
   readonly #due = new Map<number, (() => void)[]>();
   #summary: Summary | null = null;
   #nowMs = STARTED_MS + 1000 * SECONDS + 10_000;
@@ -117,7 +121,7 @@ class Swarm {
     return { simulatedMs: this.#nowMs - fromMs, summary: this.#summary! };
   }
 
-  /** In the order of time; what does not come over links takes as long as there and back to be refused. */
+  /** Schedules the frames that a node sends. A frame to a crashed node fails after one round trip. */
   #deliver(node: Node): void {
     for (const gathering of node.results.turn(this.#nowMs)) {
       this.#summary = node.results.summary(gathering, this.#run, this.#nowMs);
@@ -126,7 +130,7 @@ class Swarm {
       if (effect.kind !== "send") continue;
       this.frames++;
       const { to, frame } = effect;
-      const latencyMs = LATENCY_MS.least + (this.frames % (LATENCY_MS.most - LATENCY_MS.least + 1));
+      const latencyMs = LATENCY_MS.min + (this.frames % (LATENCY_MS.max - LATENCY_MS.min + 1));
       const other = this.#nodes.get(to)!;
       if (other.isUp) this.#at(latencyMs, other, () => other.results.hear(node.id, frame, this.#nowMs));
       else this.#at(2 * latencyMs, node, () => node.results.linkDown(to));
@@ -172,7 +176,9 @@ function recordOf(id: string): MemberRecord {
   };
 }
 
-/** As much as an agent has to tell after a minute: a latency of every size, and a point for every second. */
+/**
+ * Builds a report as large as a real one after a minute, with a wide range of latencies and a point for every second.
+ */
 function snapshotOf(member: string): Snapshot {
   const sketch = Sketch.create();
   for (let ms = 1; ms < 1000; ms *= 1.05) sketch.record(ms);

@@ -1,4 +1,4 @@
-// `npm run bench`: what the load costs beside the peers; with a word, other figures.
+// Implements `npm run bench`, which compares loadswarm with other load generators or runs one of the other benchmarks.
 
 import { parseArgs } from "node:util";
 import { printFigures } from "./figures.ts";
@@ -8,15 +8,19 @@ import { runPeers, type PeersFlags, writeDocs } from "./peers/command.ts";
 import { runReceiver } from "./receiver.ts";
 import { runSteady } from "./steady.ts";
 
-const USAGE = `npm run bench [-- WHAT] [flags]
-  peers     (default) ours and every peer that is installed, against the same nginx: requests per CPU-second
-              --only bare,tls,open,h2   columns      --tools loadswarm,wrk,…   --rounds 5   --seconds 10   --json FILE
-  docs FILE   makes docs/benchmarks.md and its chart of what peers wrote to FILE
-  steady      --rate 20000 --seconds 60 --precision normal|high   counts, pacing and evenness by nginx's log
-  memory      --rate 20000 --seconds 600   the slope of resident memory
-  garbage     --rate 20000 --seconds 10    what part of its CPU time goes into garbage
-  receiver    200 agents push into one Prometheus for 50 s: its CPU and memory, and the senders'
-  figures     those of the README and of docs/metrics.md: splitting, starting, an idle agent, summaries, pushes`;
+const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
+
+  peers       Compare requests per CPU-second with every installed load generator. This is the default.
+              --only bare,tls,open,h2  --tools loadswarm,wrk,…  --rounds 5  --seconds 10  --json FILE
+  docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
+  steady      Check counts and pacing at a constant rate against nginx's log.
+              --rate 20000  --seconds 60  --precision normal|high
+  memory      Measure how resident memory grows at a constant rate.
+              --rate 20000  --seconds 600
+  garbage     Measure the CPU time that goes into garbage collection.
+              --rate 20000  --seconds 10
+  receiver    Measure what 200 agents cost one Prometheus, over 50 s.
+  figures     Measure splitting, recording, start-up, an idle agent, summaries and metrics pushes.`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

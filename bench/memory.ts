@@ -1,11 +1,14 @@
-// Does memory stay flat at a constant rate? The slope of what is resident, once the first part is over.
+// Checks that memory stays flat at a constant rate, by the slope of resident memory after start-up.
 
 import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
-import { cores, keepAway } from "./peers/pin.ts";
+import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { Target } from "./peers/target.ts";
 
 const SECONDS = 600;
-/** Buffers and code settle in the first minute, or in the first quarter of a shorter run. */
+/**
+ * Buffers and compiled code settle in the first minute, or in the first quarter of a shorter run, so that part is left
+ * out.
+ */
 const SETTLING_SECONDS = 60;
 const MAX_MB_PER_MINUTE = 1;
 
@@ -13,7 +16,7 @@ export async function runMemory(flags: SteadyFlags): Promise<boolean> {
   const steady = steadyOf(flags, SECONDS);
   const { rate, seconds } = steady;
   const pins = cores();
-  keepAway(pins);
+  pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);
   const resident: number[] = [];
   try {
@@ -30,7 +33,7 @@ slope after the settling: ${slope.toFixed(3)} MB/min (limit ${MAX_MB_PER_MINUTE}
   }
 }
 
-/** Of the line with the least squares, by step. */
+/** Returns the slope of the least-squares line through the values, per sample. */
 function slopeOf(values: readonly number[]): number {
   const middle = (values.length - 1) / 2;
   const mean = values.reduce((sum, value) => sum + value, 0) / values.length;

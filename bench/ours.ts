@@ -1,4 +1,4 @@
-// `loadswarm run` as a process of its own against the bench's nginx: what it reports, and what it cost.
+// Runs `loadswarm run` as a separate process against the benchmark's nginx, and returns its summary and its cost.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,11 +22,11 @@ export interface Steady {
 export interface OursOptions extends Listener {
   readonly target: Target;
   readonly pin: Pin;
-  /** For node itself. */
+  /** These flags are passed to Node and not to loadswarm. */
   readonly nodeFlags?: readonly string[];
 }
 
-/** As the command line gives them. */
+/** These are the flags of a constant-rate benchmark, as text from the command line. */
 export interface SteadyFlags {
   readonly rate: string;
   readonly seconds?: string;
@@ -37,7 +37,7 @@ export function steadyOf({ rate, seconds, precision }: SteadyFlags, usualSeconds
   return { rate: positive(rate, "--rate"), seconds: positive(seconds ?? String(usualSeconds), "--seconds"), precision };
 }
 
-/** One worker, a constant rate. */
+/** Runs a constant rate on one load thread. */
 export async function runOurs(
   load: Steady,
   options: OursOptions,
@@ -61,6 +61,6 @@ export async function runOurs(
   try {
     return { summary: JSON.parse(readFileSync(json, "utf8")) as Summary, cost };
   } catch (cause) {
-    throw new Error(`loadswarm run gave no summary: ${cost.said}`, { cause });
+    throw new Error(`loadswarm run gave no summary: ${cost.output}`, { cause });
   }
 }

@@ -1,5 +1,5 @@
-// `npm run bench -- receiver`: what 200 agents cost one Prometheus: each pushes 250 series, a fifth of them native histograms, every
-// five seconds, by the sender that agents have. Prints the receiver's CPU and memory, and the senders'.
+// Implements `npm run bench -- receiver`, which measures what 200 agents cost one Prometheus. Each pushes 250 series
+// every five seconds through the production sender, and a fifth of the series are native histograms.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -14,13 +14,13 @@ import { busySketch, COUNTERS, HISTOGRAMS, read } from "./remote-write.ts";
 
 const AGENTS = 200;
 const INTERVAL_MS = 5000;
-/** The first one makes the series, which costs several times as much as adding to them. */
+/** The first rounds are not measured, because creating a series costs several times as much as appending to it. */
 const WARM_UP_ROUNDS = 2;
 const ROUNDS = 8;
-/** Of each histogram between two pushes. */
+/** Each histogram gets this many observations between two pushes. */
 const OBSERVATIONS = 50;
 const READY_TRIES = 200;
-/** Of the kernel's clock, per second. */
+/** The CPU times in /proc count this many ticks per second. */
 const TICKS = 100;
 
 const BINARY = [process.env["PROMETHEUS"] ?? "", "/usr/bin/prometheus", "/usr/local/bin/prometheus"].find((path) =>
@@ -44,14 +44,14 @@ async function startPrometheus(folder: string): Promise<{ url: string; child: Ch
       () => false,
     );
     if (ready) return { url, child };
-    if (tries === READY_TRIES || child.exitCode !== null) throw new Error("Prometheus does not come up");
+    if (tries === READY_TRIES || child.exitCode !== null) throw new Error("Prometheus did not start");
     await sleep(50);
   }
 }
 
-/** Seconds of CPU so far, and resident megabytes (10^6). */
+/** Returns the CPU seconds that a process has used so far, and its resident memory in units of 10^6 bytes. */
 function costOf(pid: number): { cpuS: number; residentMB: number } {
-  // The name in brackets may hold blanks.
+  // The process name in parentheses may contain spaces, so it is removed before splitting.
   const fields = readFileSync(`/proc/${pid}/stat`, "utf8")
     .replace(/^.*\) /, "")
     .split(" ");

@@ -1,4 +1,4 @@
-// What it costs to count: one duration in a sketch, and all that is counted of a request that succeeds.
+// Measures the cost of recording one duration in a sketch, and of recording everything about one successful request.
 
 import { allocateArena, Arena } from "../node/load/recording/arena.ts";
 import { BUCKETS, Sketch, STATS } from "../node/metrics/sketch.ts";
@@ -9,12 +9,14 @@ const TURNS = 60;
 const ROUNDS = 9;
 
 export interface RecordingCost {
-  /** Nanoseconds beyond those of the loop, medians of rounds. */
+  /** The costs are medians over several rounds, without the cost of the measuring loop. */
   readonly sketchNs: number;
   readonly requestNs: number;
 }
 
-/** Durations as of requests: log-normal around a millisecond, so that the buckets are not guessed. */
+/**
+ * The durations are log-normal around a millisecond, like real ones, so that the processor cannot predict the bucket.
+ */
 const durations = Float64Array.from({ length: VALUES }, () => {
   const normal = Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(2 * Math.PI * Math.random());
   return Math.exp(0.5 * normal);
@@ -36,7 +38,7 @@ export function measureRecording(): RecordingCost {
   return { sketchNs: median(sketches), requestNs: median(requests) };
 }
 
-/** As an iteration of one request does. */
+/** Records what an iteration with one request records. */
 function count(arena: Arena, ms: number): void {
   arena.started(0, 3, ms / 10);
   arena.request(0, 3, false, 90, 220, 200);
@@ -46,7 +48,7 @@ function count(arena: Arena, ms: number): void {
   arena.completed(0, ms);
 }
 
-/** Of this thread's own CPU time, so that it says something on a busy machine, too. */
+/** Measures one call in this thread's own CPU time, so that the result also holds on a busy machine. */
 function nsEach(record: (ms: number) => void): number {
   const from = process.threadCpuUsage();
   for (let turn = 0; turn < TURNS; turn++) for (let i = 0; i < VALUES; i++) record(durations[i]!);

@@ -1,4 +1,5 @@
-// What a push of metrics costs: reading 250 series, a fifth of them histograms, encoding and compressing them.
+// Measures the cost of one metrics push: reading 250 series, a fifth of them histograms, and encoding and compressing
+// them.
 
 import type { Arena } from "../node/load/recording/arena.ts";
 import { RunReport } from "../node/load/recording/report.ts";
@@ -16,17 +17,17 @@ import { median } from "./peers/results.ts";
 
 export const COUNTERS = 200;
 export const HISTOGRAMS = 50;
-/** As by default. */
+/** This is the default interval between two pushes. */
 const INTERVAL_MS = 5000;
 const PUSHES = 500;
 const WARM_UP = 200;
 const BATCH = 20;
-/** Observations of each histogram: about 130 buckets that are not empty, as after some minutes of API traffic. */
+/** This many observations fill about 130 buckets of a histogram, as some minutes of API traffic do. */
 const OBSERVATIONS = 20_000;
 
 export interface PushCost {
   readonly protocol: string;
-  /** User and system time of a push, milliseconds. */
+  /** This is the user and system time of one push. */
   readonly cpuMs: number;
   readonly bytes: number;
   readonly corePercent: number;
@@ -42,7 +43,7 @@ export function measurePush(): PushCost[] {
     const table = new SeriesTable(["loadswarm", "loadswarm-7f6d9", "node-12", "zone-a"], "native");
     const cardinality = new Cardinality();
     let bytes = 0;
-    // The middle one of several batches: what else the machine does disturbs some of them.
+    // The result is the median of several batches, because other work on the machine disturbs some of them.
     const batches: number[] = [];
     let before = process.cpuUsage();
     for (let push = 1; push <= WARM_UP + PUSHES; push++) {
@@ -58,7 +59,7 @@ export function measurePush(): PushCost[] {
   });
 }
 
-/** `startMs` is when they began to count. */
+/** Builds the readings of one push, for counters that started at `startMs`. */
 export function read(sketches: readonly Sketch[], push: number, startMs = 1): Reading[] {
   const labels = (i: number) => ["shop-1f2e3d-abc123", "browse", `GET /api/items/${i}`];
   return [
@@ -71,7 +72,7 @@ export function read(sketches: readonly Sketch[], push: number, startMs = 1): Re
   ];
 }
 
-/** Log-normal, roughly: a sum of uniform numbers in the exponent. */
+/** Returns a sketch of roughly log-normal values, made by summing uniform numbers in the exponent. */
 export function busySketch(seed: number): Sketch {
   const sketch = Sketch.create();
   let state = seed + 1;
@@ -80,12 +81,12 @@ export function busySketch(seed: number): Sketch {
   return sketch;
 }
 
-/** Load threads whose counts are added up before every push. */
+/** The counts of this many load threads are merged before every push. */
 const THREADS = 4;
 const REQUESTS = 20;
 const READS = 60;
 
-/** User and system time of adding up what the load threads have counted of a plan of 20 requests, milliseconds. */
+/** Measures the CPU time of merging the load threads' counts for a plan of 20 requests. */
 export function measureReading(): { readonly cpuMs: number; readonly series: number } {
   const flow = Array.from({ length: REQUESTS }, (_, i) => ({ get: `/items/${i}` }));
   const scenarios = { browse: { executor: "constant-arrival-rate", rate: 100, duration: "10m", flow } };

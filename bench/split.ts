@@ -1,4 +1,5 @@
-// Cost of finding the next own arrival: stripe walk alone, and with its time on a ramp.
+// Measures the cost of finding a thread's next arrival, for the stripe walk alone and with the arrival's time on a
+// ramp.
 
 import { RateCurve } from "../node/plan/schedule/curve.ts";
 import { OwnArrivals } from "../node/plan/schedule/schedule.ts";
@@ -8,12 +9,12 @@ const STEPS = 5_000_000;
 const ROUNDS = 5;
 
 export interface SplitCost {
-  /** Medians of interleaved rounds, nanoseconds per owned arrival. */
+  /** The costs are per owned arrival, as medians of interleaved rounds. */
   readonly walkNs: number;
   readonly scheduleNs: number;
 }
 
-/** One of 200 equal members with 16 workers each. */
+/** Measures one load thread in a swarm of 200 equal members with 16 threads each. */
 export function measureSplit(): SplitCost {
   const stripe = cut(new Array<number>(3200).fill(1))[1234]!;
   const walks: number[] = [];

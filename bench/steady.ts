@@ -1,21 +1,22 @@
-// A constant rate for a while: is what the target counted what was scheduled and reported, and how evenly did it come?
+// Runs a constant rate, checks that the target counted what was scheduled and reported, and measures how evenly it
+// arrived.
 
 import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
 import { binned, pacingOf, variationOf } from "./peers/pacing.ts";
-import { cores, keepAway } from "./peers/pin.ts";
+import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
 import { Target } from "./peers/target.ts";
 import { stolenSeconds } from "./stolen.ts";
 
 const SECONDS = 60;
-/** What the pacing error may be at its 99th percentile, milliseconds. */
+/** The 99th percentile of the pacing error must stay within these limits, by precision. */
 const LIMITS_MS: Readonly<Record<string, number>> = { normal: 1.5, high: 0.9 };
 
-/** True if every count is the same, nothing was dropped, and the pacing error is within its limit. */
+/** Returns true if all counts are equal, nothing was dropped and the pacing error is within its limit. */
 export async function runSteady(flags: SteadyFlags): Promise<boolean> {
   const steady = steadyOf(flags, SECONDS);
   const { rate, seconds, precision } = steady;
   const pins = cores();
-  keepAway(pins);
+  pinSelfToTargetCore(pins);
   const target = await Target.start(pins.target);
   try {
     const load = { url: target.urls.logged, ...steady };
@@ -31,9 +32,9 @@ export async function runSteady(flags: SteadyFlags): Promise<boolean> {
     const byLog = pacingOf(times, rate);
     console.log(`rate ${rate}/s for ${seconds} s, one worker, precision ${precision}
 scheduled ${scheduled}, started ${started}, dropped ${lost}; requests reported ${summary.requests.total}, failed ${summary.requests.failed}; in the access log ${times.length}
-pacing error      p(99) ${pacing["p(99)"].toFixed(3)} ms (limit ${limitMs}), median ${pacing.med.toFixed(3)}, most ${pacing.max.toFixed(3)}
-10 ms of the log  ${bins.length} of them, ${(rate / 100).toFixed(0)} due in each, least ${Math.min(...bins)}, most ${Math.max(...bins)}, coefficient of variation ${variationOf(bins).toFixed(4)}
-late by the log   p(50) ${byLog?.p50Ms.toFixed(2)} ms, p(99) ${byLog?.p99Ms.toFixed(2)} ms, most ${byLog?.maxMs.toFixed(2)} ms
+pacing error      p(99) ${pacing["p(99)"].toFixed(3)} ms (limit ${limitMs}), median ${pacing.med.toFixed(3)}, max ${pacing.max.toFixed(3)}
+10 ms of the log  ${bins.length} of them, ${(rate / 100).toFixed(0)} due in each, min ${Math.min(...bins)}, max ${Math.max(...bins)}, coefficient of variation ${variationOf(bins).toFixed(4)}
+late by the log   p(50) ${byLog?.p50Ms.toFixed(2)} ms, p(99) ${byLog?.p99Ms.toFixed(2)} ms, max ${byLog?.maxMs.toFixed(2)} ms
 cost              ${(times.length / (cost.userSeconds + cost.systemSeconds)).toFixed(0)} requests/CPU-s, ${cost.peakMB.toFixed(0)} MB at most; verdict ${summary.generator.verdict}
 stolen            ${stolen} of the generator's core by the hypervisor: in that time nothing can be sent`);
     const isExact =

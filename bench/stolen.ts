@@ -1,13 +1,19 @@
-// What the hypervisor keeps from a core: no generator can be on time while it does not run.
+// Reads the CPU time that the hypervisor took from a core, during which no generator can be on time.
 
 import { readFileSync } from "node:fs";
 import type { Pin } from "./peers/pin.ts";
 
-/** Of a line of /proc/stat, after its name: user, nice, system, idle, iowait, irq, softirq, steal (proc(5)), in hundredths of a second. */
+/**
+ * This is the index of steal time in a CPU line of /proc/stat, after user, nice, system, idle, iowait, irq and softirq
+ * (proc(5)).
+ */
 const STEAL = 7;
 const TICKS_PER_SECOND = 100;
 
-/** Seconds since the machine began; of all cores if there is no pin. Null where the kernel does not tell. */
+/**
+ * Returns the stolen seconds since boot, for one core or for all of them. Returns null if the kernel does not report
+ * it.
+ */
 export function stolenSeconds(pin: Pin): number | null {
   try {
     const name = pin === null ? "cpu" : `cpu${pin}`;

@@ -1,4 +1,5 @@
-// Bars of requests per CPU-second, a group for each column, on a scale by tens: peers differ by a factor of a hundred.
+// Draws requests per CPU-second as bars, grouped by workload. The scale is logarithmic because the tools differ by a
+// factor of a hundred.
 
 import { type Comparison, figuresOf, OURS } from "./results.ts";
 import { TITLES } from "./table.ts";
@@ -10,19 +11,22 @@ const RIGHT = 120;
 const BAR = 18;
 const GAP = 5;
 const TITLE = 34;
-/** Where bars begin. */
-const LEAST = 1000;
+/** The bars begin at this value, since a logarithmic scale has no zero. */
+const MIN_VALUE = 1000;
 
 export function chart(comparison: Comparison): string {
   const groups = COLUMNS.map((column) => ({ column, figures: figuresOf(comparison, column) })).filter(
     ({ figures }) => figures.length > 0,
   );
-  const most = Math.max(
-    LEAST * 10,
+  const max = Math.max(
+    MIN_VALUE * 10,
     ...groups.flatMap(({ figures }) => figures.map(({ perCpuSecond }) => perCpuSecond)),
   );
   const length = (value: number) =>
-    Math.max(2, ((WIDTH - LEFT - RIGHT) * Math.log(Math.max(value, LEAST) / LEAST)) / Math.log(most / LEAST));
+    Math.max(
+      2,
+      ((WIDTH - LEFT - RIGHT) * Math.log(Math.max(value, MIN_VALUE) / MIN_VALUE)) / Math.log(max / MIN_VALUE),
+    );
   let y = 0;
   const parts: string[] = [];
   for (const { column, figures } of groups) {
@@ -44,7 +48,7 @@ export function chart(comparison: Comparison): string {
 <style>text { font: 12px system-ui, sans-serif; fill: #24292f } .title { font-weight: 600 } .ours { fill: #1a7f64 } .peer { fill: #b8c4ce }</style>
 <rect width="100%" height="100%" fill="#ffffff"/>
 ${parts.join("\n")}
-<text x="${LEFT}" y="${y + 20}">requests per CPU-second; logarithmic, bars begin at ${LEAST.toLocaleString("en-US")}</text>
+<text x="${LEFT}" y="${y + 20}">requests per CPU-second; logarithmic, bars begin at ${MIN_VALUE.toLocaleString("en-US")}</text>
 </svg>
 `;
 }

@@ -1,4 +1,5 @@
-// `npm run bench -- peers`: options in, table and JSON out; and the documentation of a comparison.
+// Implements `npm run bench -- peers`, which prints a comparison, and `npm run bench -- docs`, which puts one into the
+// manual.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -19,6 +20,7 @@ export interface PeersFlags {
 
 const DOCUMENT = fileURLToPath(new URL("../../docs/benchmarks.md", import.meta.url));
 const CHART = fileURLToPath(new URL("../../docs/benchmarks.svg", import.meta.url));
+const GENERATED = /(?<=<!-- generated: results -->).*(?=<!-- end: results -->)/s;
 const SECONDS = 10;
 
 export async function runPeers(flags: PeersFlags): Promise<void> {
@@ -31,10 +33,15 @@ export async function runPeers(flags: PeersFlags): Promise<void> {
   if (flags.json !== undefined) writeFileSync(flags.json, `${JSON.stringify(comparison, null, 1)}\n`);
 }
 
-/** Of what `runPeers` wrote. */
+/** Writes the results that `runPeers` saved as JSON into docs/benchmarks.md and its chart. */
 export function writeDocs(file: string): void {
   const comparison = JSON.parse(readFileSync(file, "utf8")) as Comparison;
-  writeFileSync(DOCUMENT, documentOf(comparison));
+  const page = readFileSync(DOCUMENT, "utf8");
+  if (!GENERATED.test(page)) throw new Error(`${DOCUMENT} has no generated section for the results.`);
+  writeFileSync(
+    DOCUMENT,
+    page.replace(GENERATED, () => `\n\n${documentOf(comparison)}\n`),
+  );
   writeFileSync(CHART, chart(comparison));
 }
 
@@ -51,7 +58,7 @@ function choiceOf({ only, tools, rounds, seconds }: PeersFlags): Choice {
 function among<T extends string>(list: string, known: readonly T[], flag: string): T[] {
   return list.split(",").map((word) => {
     const found = known.find((each) => each === word);
-    if (found === undefined) throw new Error(`${flag}: ${word} is none of ${known.join(", ")}`);
+    if (found === undefined) throw new Error(`${flag}: ${word} is not one of ${known.join(", ")}`);
     return found;
   });
 }
@@ -59,6 +66,6 @@ function among<T extends string>(list: string, known: readonly T[], flag: string
 export function positive(text: string, flag: string): number {
   const value = Number(text);
   if (!Number.isInteger(value) || value < 1)
-    throw new Error(`${flag} must be a whole number of at least 1, is ${text}`);
+    throw new Error(`${flag} must be a whole number of at least 1, but is ${text}`);
   return value;
 }

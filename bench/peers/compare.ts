@@ -1,9 +1,9 @@
-// Runs every generator in turn, round after round, each time in another order, and notes what each of them cost.
+// Runs every load generator once per round, in a different order each round, and records what each one cost.
 
 import { cpus, loadavg, release } from "node:os";
 import { measure } from "./measure.ts";
 import { pacingOf } from "./pacing.ts";
-import { cores, keepAway, type Pin, pinned } from "./pin.ts";
+import { cores, pinSelfToTargetCore, type Pin, pinned } from "./pin.ts";
 import { type Comparison, perCpuSecond, type Sample } from "./results.ts";
 import { Target } from "./target.ts";
 import { type Column, COLUMNS, type Task } from "./task.ts";
@@ -11,15 +11,15 @@ import { commandOf, CONNECTIONS, findTool, type Tool, TOOLS, versionOf } from ".
 
 export interface Choice {
   readonly columns: readonly Column[];
-  /** Names; null: all. */
+  /** These are the names of the tools to run. Null selects all of them. */
   readonly tools: readonly string[] | null;
   readonly rounds: number;
   readonly seconds: number;
 }
 
-/** Beyond the time that was asked for: starting, and ending. */
+/** A tool may take this much longer than the requested duration, to start and to exit. */
 const GRACE_MS = 30_000;
-/** What starting and ending take on the average, for the estimate. */
+/** Starting and exiting take about this long per run, which goes into the estimate of the total time. */
 const AROUND_SECONDS = 1.7;
 
 interface Candidate {
@@ -34,10 +34,11 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
     return path === null ? [] : [{ tool, path }];
   });
   const missing = wanted.filter((tool) => findTool(tool) === null).map(({ name }) => name);
-  if (missing.length > 0) note(`not installed, left out: ${missing.join(", ")} (bench/peers/install.sh gets them)`);
+  if (missing.length > 0)
+    note(`These tools are not installed and are skipped: ${missing.join(", ")}. bench/peers/install.sh installs them.`);
   const pins = cores();
-  keepAway(pins);
-  if (pins.generator === null) note("target and generators share the cores: the figures say little");
+  pinSelfToTargetCore(pins);
+  if (pins.generator === null) note("The target and the generators share their cores, so the figures are unreliable.");
   const target = await Target.start(pins.target);
   const startedAt = new Date().toISOString();
   const loadBefore = loadavg()[0]!;
@@ -81,7 +82,7 @@ export async function compare(choice: Choice, note: (line: string) => void): Pro
   };
 }
 
-/** Ours once, unmeasured: the first start of a new version fills the compile cache, every later one profits. */
+/** Runs loadswarm once without measuring it, because the first start of a new version fills the compile cache. */
 async function warmUp(candidates: readonly Candidate[], target: Target): Promise<void> {
   const ours = candidates.find(({ tool }) => tool.binary === null);
   if (ours === undefined) return;
@@ -89,7 +90,7 @@ async function warmUp(candidates: readonly Candidate[], target: Target): Promise
   await measure(commandOf(ours.tool, ours.path, task), GRACE_MS);
 }
 
-/** Each round has another one first, so that nobody is always the first or always behind the same. */
+/** Rotates the order of the tools in each round, so that no tool always runs first. */
 function planned({ columns, rounds }: Choice, candidates: readonly Candidate[]) {
   return Array.from({ length: rounds }, (_, i) => i + 1).flatMap((round) =>
     COLUMNS.filter((column) => columns.includes(column)).flatMap((column) => {
@@ -119,11 +120,11 @@ async function once(
   const times = target.takeLog();
   if (cost.exitCode === null || requests < seconds || Number.isNaN(cost.userSeconds)) {
     note(
-      `${tool.name}, ${column}: of no use (exit code ${cost.exitCode}, ${requests} requests): ${lastOf(cost.said, 3)}`,
+      `${tool.name}, ${column}: discarded (exit code ${cost.exitCode}, ${requests} requests): ${lastOf(cost.output, 3)}`,
     );
     return null;
   }
-  if (cost.exitCode !== 0) note(`${tool.name}, ${column}: exit code ${cost.exitCode}: ${lastOf(cost.said, 1)}`);
+  if (cost.exitCode !== 0) note(`${tool.name}, ${column}: exit code ${cost.exitCode}: ${lastOf(cost.output, 1)}`);
   const { userSeconds, systemSeconds, peakMB, exitCode } = cost;
   const pacing = column === "open" && task.rate > 0 ? pacingOf(times, task.rate) : null;
   return {
@@ -140,8 +141,8 @@ async function once(
   };
 }
 
-function lastOf(said: string, lines: number): string {
-  return said.trim().split("\n").slice(-lines).join(" | ");
+function lastOf(output: string, lines: number): string {
+  return output.trim().split("\n").slice(-lines).join(" | ");
 }
 
 function shown(sample: Sample): string {

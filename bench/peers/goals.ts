@@ -1,4 +1,4 @@
-// What we want to reach beside each peer: how many times its requests per CPU-second ours should be.
+// Lists our goal against each tool, as a multiple of that tool's requests per CPU-second.
 
 import type { Column } from "./task.ts";
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Gets the load generators that `npm run bench` compares with, one after the other and at low priority, into
-# ${LOADSWARM_BENCH:-~/.cache/loadswarm-bench}/bin. With names as arguments, only those; what is there already stays.
-# Needs apt-get for nginx, wrk, ab and h2load, Go for hey, vegeta and k6, Rust for oha, npm for autocannon and artillery,
-# Python for locust. Versions are fixed here, so that figures of different days mean the same programs.
+# Installs the load generators that `npm run bench` compares with into ${LOADSWARM_BENCH:-~/.cache/loadswarm-bench}/bin.
+# Arguments select some of them by name, and tools that are already installed are kept. It needs apt-get for nginx, wrk,
+# ab and h2load, Go for hey, vegeta and k6, Rust for oha, npm for autocannon and artillery, and Python for locust.
+# Versions are pinned so that figures from different days are comparable.
 set -uo pipefail
 root="${LOADSWARM_BENCH:-$HOME/.cache/loadswarm-bench}"
 bin="$root/bin"
@@ -14,7 +14,7 @@ as_root() { if [ "$(id -u)" = 0 ]; then "$@"; else sudo -E "$@"; fi; }
 
 from_debian() { command -v "$1" >/dev/null || as_root nice -n 19 apt-get install -y -qq --no-install-recommends "$2" >>"$log" 2>&1; }
 
-# Built in its own module, so that what it pins in go.mod counts.
+# Each Go tool is built in its own module, so that the versions pinned in its go.mod apply.
 from_go() {
   local dir
   [ -x "$bin/$1" ] && return

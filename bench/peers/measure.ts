@@ -1,17 +1,17 @@
-// What a command costs: CPU time of the whole process tree as the kernel counts it, and the most memory it had.
+// Measures the CPU time of a command's whole process tree, as the kernel counts it, and its peak memory.
 
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 
 export interface Cost {
-  /** User and system time, also of processes that it started and waited for. */
+  /** The CPU times include the child processes that the command waited for. */
   readonly userSeconds: number;
   readonly systemSeconds: number;
-  /** Most resident memory of each process, added up; looked at four times a second. */
+  /** This is the sum of each process's peak resident memory, sampled four times a second. */
   readonly peakMB: number;
   readonly exitCode: number | null;
-  /** The end of what it printed. */
-  readonly said: string;
+  /** This is the last part of what the command printed. */
+  readonly output: string;
 }
 
 export interface Command {
@@ -20,19 +20,19 @@ export interface Command {
   readonly cwd: string;
 }
 
-const LOOKS_PER_SECOND = 4;
-const SAID_CHARACTERS = 2000;
+const SAMPLES_PER_SECOND = 4;
+const MAX_OUTPUT_CHARACTERS = 2000;
 
 export interface Listener {
-  /** Hears once a second what is resident in all of its processes, MB. */
+  /** This callback gets the resident memory of all the command's processes once a second. */
   readonly onMemory?: (residentMB: number) => void;
-  /** Hears all that it prints. */
+  /** This callback gets everything that the command prints. */
   readonly onText?: (text: string) => void;
 }
 
-/** Killed, and judged by what it did until then, if it takes longer. */
+/** Runs a command and returns its cost. The command is killed if it exceeds the timeout. */
 export async function measure(command: Command, timeoutMs: number, { onMemory, onText }: Listener = {}): Promise<Cost> {
-  // The shell's `time` asks the kernel what its children used, to the millisecond.
+  // The shell's `time` gets the children's CPU time from the kernel, to the millisecond.
   const script = `exec 3>&2; TIMEFORMAT='cpu %3U %3S'; { time "$@" 2>&3; } 2>&1 >&3`;
   const child = spawn("bash", ["-c", script, "bash", ...command.argv], {
     cwd: command.cwd,
@@ -41,24 +41,24 @@ export async function measure(command: Command, timeoutMs: number, { onMemory, o
     detached: true,
   });
   let times = "";
-  let said = "";
+  let output = "";
   child.stdout.setEncoding("utf8").on("data", (text: string) => (times += text));
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    said = (said + text).slice(-SAID_CHARACTERS);
+    output = (output + text).slice(-MAX_OUTPUT_CHARACTERS);
     onText?.(text);
   });
   const peaks = new Map<number, number>();
-  let looks = 0;
-  const looking = setInterval(() => {
-    const residentKB = look(child.pid!, peaks);
-    if (++looks % LOOKS_PER_SECOND === 0) onMemory?.(residentKB / 1024);
-  }, 1000 / LOOKS_PER_SECOND);
+  let samples = 0;
+  const sampler = setInterval(() => {
+    const residentKB = sampleMemory(child.pid!, peaks);
+    if (++samples % SAMPLES_PER_SECOND === 0) onMemory?.(residentKB / 1024);
+  }, 1000 / SAMPLES_PER_SECOND);
   const late = setTimeout(() => process.kill(-child.pid!, "SIGKILL"), timeoutMs);
   const exitCode = await new Promise<number | null>((resolve, reject) => {
     child.once("error", reject);
     child.once("close", resolve);
   });
-  clearInterval(looking);
+  clearInterval(sampler);
   clearTimeout(late);
   const [, user, system] = /cpu ([\d.]+) ([\d.]+)/.exec(times) ?? [];
   const peakKB = [...peaks.values()].reduce((sum, peak) => sum + peak, 0);
@@ -67,18 +67,21 @@ export async function measure(command: Command, timeoutMs: number, { onMemory, o
     systemSeconds: Number(system ?? NaN),
     peakMB: peakKB / 1024,
     exitCode,
-    said,
+    output,
   };
 }
 
-/** Every process below this one; not itself, which is only the shell that measures. Returns what is resident in all, kB. */
-function look(parent: number, peaks: Map<number, number>): number {
+/**
+ * Records the peak memory of every descendant of a process and returns their current resident memory in kB. The parent
+ * is left out because it is only the measuring shell.
+ */
+function sampleMemory(parent: number, peaks: Map<number, number>): number {
   let residentKB = 0;
   for (const pid of childrenOf(parent)) {
     const status = readIf(`/proc/${pid}/status`);
     const peak = /^VmHWM:\s+(\d+) kB/m.exec(status);
     if (peak !== null) peaks.set(pid, Number(peak[1]));
-    residentKB += Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) + look(pid, peaks);
+    residentKB += Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? 0) + sampleMemory(pid, peaks);
   }
   return residentKB;
 }
@@ -90,7 +93,7 @@ function childrenOf(pid: number): number[] {
     .map(Number);
 }
 
-/** Empty if the process has gone. */
+/** Reads a file of /proc, and returns an empty string if the process has exited. */
 function readIf(file: string): string {
   try {
     return readFileSync(file, "utf8");

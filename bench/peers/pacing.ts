@@ -1,20 +1,20 @@
-// How evenly requests came, by the target's own clock.
+// Measures how evenly requests arrived, by the target's own clock.
 
 export interface Pacing {
   /**
-   * How long after its time on an even schedule each request was answered: percentiles and the most, milliseconds. The
-   * schedule is the latest one that is ahead of none of them, so an even stream has zero and every unevenness counts.
+   * These percentiles say how far each response lagged behind an even schedule. The schedule is the latest one that no
+   * response precedes, so an even stream has zero lag.
    */
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly maxMs: number;
-  /** Standard deviation by mean of the requests in each 10 ms, but for the first and the last; 0 is perfectly even. */
+  /** This is the coefficient of variation of the request counts per 10 ms. A perfectly even stream has 0. */
   readonly variation: number;
 }
 
 const BIN_SECONDS = 0.01;
 
-/** `times` ascending, seconds; null if there are too few to say. */
+/** Computes the pacing of ascending times in seconds. Returns null if there are too few of them. */
 export function pacingOf(times: readonly number[], perSecond: number): Pacing | null {
   if (times.length < perSecond / 10 || times.length < 10) return null;
   let ahead = Number.POSITIVE_INFINITY;
@@ -24,7 +24,7 @@ export function pacingOf(times: readonly number[], perSecond: number): Pacing | 
   return { p50Ms: at(0.5), p99Ms: at(0.99), maxMs: late.at(-1)!, variation: variationOf(binned(times)) };
 }
 
-/** Requests in each whole 10 ms between the first and the last of them. */
+/** Counts the requests in each whole 10 ms bin between the first and the last request. */
 export function binned(times: readonly number[]): number[] {
   const first = Math.floor(times[0]! / BIN_SECONDS) + 1;
   const last = Math.floor(times.at(-1)! / BIN_SECONDS);

@@ -1,9 +1,9 @@
-// Who runs on which core: the target on the first, whoever makes the load on the second.
+// Pins the target to the first core and the load generator to the second.
 
 import { execFileSync } from "node:child_process";
 import { availableParallelism } from "node:os";
 
-/** A core by number; null where there is only one, or no taskset. */
+/** A pin is the number of a core. It is null on a machine with one core or without taskset. */
 export type Pin = number | null;
 
 export interface Cores {
@@ -25,8 +25,8 @@ export function cores(): Cores {
   }
 }
 
-/** Whoever measures shares the target's core from now on, so that the generator has its own to itself. */
-export function keepAway({ target }: Cores): void {
+/** Moves the measuring process to the target's core, so that the generator has a core to itself. */
+export function pinSelfToTargetCore({ target }: Cores): void {
   if (target !== null) execFileSync("taskset", ["-acp", String(target), String(process.pid)], { stdio: "ignore" });
 }
 

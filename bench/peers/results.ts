@@ -1,4 +1,4 @@
-// What a comparison found, as it is written to JSON, and the figures that follow from it.
+// Defines the JSON result of a comparison and computes the figures that follow from it.
 
 import type { Pacing } from "./pacing.ts";
 import type { Column } from "./task.ts";
@@ -7,14 +7,14 @@ export interface Sample {
   readonly round: number;
   readonly column: Column;
   readonly tool: string;
-  /** As the target counted them. */
+  /** The target counted this many requests. */
   readonly requests: number;
   readonly wallSeconds: number;
   readonly userSeconds: number;
   readonly systemSeconds: number;
   readonly peakMB: number;
   readonly exitCode: number | null;
-  /** Of the column `open`, for those that keep to a rate. */
+  /** Pacing is measured only in the open-loop workload, and only for tools that hold a rate. */
   readonly pacing: Pacing | null;
 }
 
@@ -27,9 +27,9 @@ export interface Comparison {
     readonly kernel: string;
     readonly node: string;
     readonly nginx: string;
-    /** Target and generator each have a core to themselves. */
+    /** This is true if the target and the generator each had a core to themselves. */
     readonly pinned: boolean;
-    /** Load average of the minute before. */
+    /** This is the load average of the minute before the comparison. */
     readonly loadBefore: number;
   };
   readonly settings: { readonly rounds: number; readonly seconds: number; readonly connections: number };
@@ -45,10 +45,13 @@ export interface Comparison {
 
 export interface Figure {
   readonly tool: string;
-  /** Medians over the rounds. */
+  /** This and the other figures are medians over the rounds. */
   readonly perCpuSecond: number;
-  /** Ours by theirs, each from the same round: median, least and most; null for ours, or where we have no sample. */
-  readonly ratio: { readonly median: number; readonly least: number; readonly most: number } | null;
+  /**
+   * The ratio divides our figure by the tool's figure of the same round. It is null for loadswarm itself and where no
+   * round has both.
+   */
+  readonly ratio: { readonly median: number; readonly min: number; readonly max: number } | null;
   readonly userMicros: number;
   readonly systemMicros: number;
   readonly perSecond: number;
@@ -63,7 +66,7 @@ export function perCpuSecond({ requests, userSeconds, systemSeconds }: Sample): 
   return requests / (userSeconds + systemSeconds);
 }
 
-/** Of one column; ours first, then the others by what they cost. */
+/** Returns the figures of one workload, with loadswarm first and the other tools from cheapest to most expensive. */
 export function figuresOf({ samples, settings }: Comparison, column: Column): Figure[] {
   const own = new Map(
     samples.filter((one) => one.column === column && one.tool === OURS).map((one) => [one.round, perCpuSecond(one)]),
@@ -74,7 +77,7 @@ export function figuresOf({ samples, settings }: Comparison, column: Column): Fi
     const ratios = all.flatMap((one) => (own.has(one.round) ? [own.get(one.round)! / perCpuSecond(one)] : []));
     const of = (value: (one: Sample) => number) => median(all.map(value));
     const paced = all.flatMap((one) => (one.pacing === null ? [] : [one.pacing]));
-    const ratio = { median: median(ratios), least: Math.min(...ratios), most: Math.max(...ratios) };
+    const ratio = { median: median(ratios), min: Math.min(...ratios), max: Math.max(...ratios) };
     return {
       tool,
       perCpuSecond: of(perCpuSecond),
@@ -100,7 +103,7 @@ function medianPacing(all: readonly Pacing[]): Pacing {
   };
 }
 
-/** NaN of none. */
+/** Returns the median, or NaN for an empty list. */
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = sorted.length >> 1;

@@ -1,22 +1,25 @@
-// The same test in every generator's own words.
+// Writes the same test in the script format of each load generator.
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { NEEDLE } from "./target.ts";
 import type { Task } from "./task.ts";
 
-/** Over HTTP/2 so many connections carry all requests that are under way. */
+/** With HTTP/2, all concurrent requests are multiplexed over this many connections. */
 export const H2_CONNECTIONS = 4;
 
-/** Puts a file where the target keeps its own; returns its path. */
+/** Writes a file into the target's temporary folder and returns its path. */
 export function write(folder: string, name: string, text: string): string {
   const file = join(folder, name);
   writeFileSync(file, text);
   return file;
 }
 
-/** `path` with a value in it that every request has anew, as each generator writes it. */
-function asked({ column, url }: Task, value: string): string {
+/**
+ * Returns the URL to request. In the open-loop workload it contains `value`, the tool's expression for a value that
+ * changes with every request.
+ */
+function urlOf({ column, url }: Task, value: string): string {
   return column === "open" ? `${url}/movies/${value}` : `${url}/`;
 }
 
@@ -26,7 +29,7 @@ export function ourPlan(task: Task, connections: number): string {
     column === "open"
       ? { executor: "constant-arrival-rate", rate, duration: `${seconds}s` }
       : { executor: "constant-vus", vus: connections, duration: `${seconds}s` };
-  const get = asked(task, "{{ iterationInTest }}").slice(url.length);
+  const get = urlOf(task, "{{ iterationInTest }}").slice(url.length);
   const step = column === "open" ? { get, expect: { status: 200, body: { contains: NEEDLE } } } : { get };
   const http = column === "h2" ? { http: { version: 2, streams: connections / H2_CONNECTIONS } } : {};
   return JSON.stringify({
@@ -39,11 +42,11 @@ export function ourPlan(task: Task, connections: number): string {
 export function k6Script(task: Task, connections: number): string {
   const { column, seconds, rate } = task;
   const open = column === "open";
-  const most = { preAllocatedVUs: connections, maxVUs: connections };
+  const max = { preAllocatedVUs: connections, maxVUs: connections };
   const scenario = open
-    ? { executor: "constant-arrival-rate", rate, duration: `${seconds}s`, ...most }
+    ? { executor: "constant-arrival-rate", rate, duration: `${seconds}s`, ...max }
     : { executor: "constant-vus", vus: connections, duration: `${seconds}s` };
-  const path = asked(task, "${exec.scenario.iterationInTest}");
+  const path = urlOf(task, "${exec.scenario.iterationInTest}");
   const body = open
     ? `check(http.get(\`${path}\`, { tags: { name: "movie" } }), { title: (r) => r.status === 200 && r.body.includes("${NEEDLE}") });`
     : `http.get("${path}");`;
@@ -56,7 +59,7 @@ export default function () { ${body} }
 }
 
 export function locustScript(task: Task): string {
-  const path = new URL(asked(task, "x")).pathname;
+  const path = new URL(urlOf(task, "x")).pathname;
   const once =
     task.column === "open"
       ? `        self.n += 1
@@ -76,14 +79,16 @@ ${once}
 `;
 }
 
-/** Artillery has no closed loop: users arrive, as many as it can serve, and each repeats itself. */
+/**
+ * Artillery has no closed loop, so its script lets users arrive up to a limit and has each of them repeat the request.
+ */
 export function artilleryScript(task: Task, connections: number): string {
   const { column, url, seconds, rate } = task;
   const open = column === "open";
   const phase = open
     ? { duration: seconds, arrivalRate: rate }
     : { duration: seconds, arrivalRate: 30, maxVusers: connections };
-  const get = { url: asked(task, "{{ $randomNumber(1, 1000000) }}").slice(url.length) };
+  const get = { url: urlOf(task, "{{ $randomNumber(1, 1000000) }}").slice(url.length) };
   const expect = [{ statusCode: 200 }, { hasProperty: "title" }];
   const flow = open ? [{ get: { ...get, expect } }] : [{ loop: [{ get }], count: 50 }];
   const plugins = open ? { plugins: { expect: { outputFormat: "silent" } } } : {};

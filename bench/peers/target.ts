@@ -1,4 +1,4 @@
-// The target of all comparisons: nginx with one worker, pinned to a core of its own. It counts the requests.
+// Runs the target of all comparisons, an nginx with one worker on a core of its own, and reads its request count.
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
@@ -9,13 +9,13 @@ import { type Pin, pinned } from "./pin.ts";
 
 const BINARY = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].find((path) => existsSync(path));
 
-/** What every answer carries; a body check looks for `NEEDLE`. */
+/** Every response has this body, in which a body check looks for `NEEDLE`. */
 const BODY = '{"id":"tt0133093","title":"The Matrix","year":1999}';
 export const NEEDLE = "The Matrix";
 
 export interface Urls {
   readonly plain: string;
-  /** With an access log: when each request came, to the millisecond. */
+  /** Requests to this URL go into an access log, with their time to the millisecond. */
   readonly logged: string;
   readonly tls: string;
   readonly h2: string;
@@ -23,7 +23,7 @@ export interface Urls {
 
 export class Target {
   readonly urls: Urls;
-  /** Signs the certificate of the TLS ports. */
+  /** This is the path of the CA certificate that signed the certificate of the TLS ports. */
   readonly authority: string;
   readonly folder: string;
   readonly body = BODY;
@@ -56,7 +56,7 @@ export class Target {
     const at = (scheme: string, port: number) => `${scheme}://127.0.0.1:${port}`;
     const urls = { plain: at("http", plain), logged: at("http", logged), tls: at("https", tls), h2: at("https", h2) };
     const target = new Target(folder, urls, child);
-    await target.#answers();
+    await target.#waitUntilReady();
     return target;
   }
 
@@ -64,13 +64,13 @@ export class Target {
     return spawnSync(BINARY!, ["-v"], { encoding: "utf8" }).stderr.replace("nginx version: ", "").trim();
   }
 
-  /** Requests answered so far, over all ports; this one is the last of them. */
+  /** Returns the number of requests served on all ports so far, including the request that asks for it. */
   async counted(): Promise<number> {
     const text = await (await fetch(`${this.urls.plain}/status`)).text();
     return Number(/^\s*\d+ \d+ (\d+)/m.exec(text)![1]);
   }
 
-  /** When requests of the log were answered, seconds since the epoch, ascending; and empties the log. */
+  /** Returns the times of the logged requests in ascending seconds since the epoch, and empties the log. */
   takeLog(): number[] {
     const file = join(this.folder, "access.log");
     const times = readFileSync(file, "latin1").split("\n").slice(0, -1).map(Number);
@@ -85,22 +85,22 @@ export class Target {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  async #answers(): Promise<void> {
+  async #waitUntilReady(): Promise<void> {
     for (let tries = 0; ; tries++) {
       try {
         await this.counted();
         return;
       } catch (cause) {
-        if (tries === 100 || this.#process.exitCode !== null) throw new Error("nginx does not answer", { cause });
+        if (tries === 100 || this.#process.exitCode !== null) throw new Error("nginx does not respond", { cause });
         await new Promise((resolve) => setTimeout(resolve, 50));
       }
     }
   }
 }
 
-/** The log is written without a buffer: what is answered is there at once. */
+/** Returns nginx's configuration. The access log is unbuffered, so a request appears in it at once. */
 function configuration(folder: string, [plain, logged, tls, h2]: readonly [number, number, number, number]): string {
-  const answer = `default_type application/json; return 200 '${BODY}';`;
+  const response = `default_type application/json; return 200 '${BODY}';`;
   const secured = `ssl_certificate ${folder}/server.pem; ssl_certificate_key ${folder}/server.key;`;
   return `
     worker_processes 1;
@@ -119,20 +119,20 @@ function configuration(folder: string, [plain, logged, tls, h2]: readonly [numbe
       keepalive_timeout 600s;
       server {
         listen 127.0.0.1:${plain} backlog=4096;
-        location / { ${answer} }
+        location / { ${response} }
         location /status { stub_status; }
       }
       server {
         listen 127.0.0.1:${logged} backlog=4096;
         access_log ${folder}/access.log instant;
-        location / { ${answer} }
+        location / { ${response} }
       }
-      server { listen 127.0.0.1:${tls} ssl backlog=4096; ${secured} location / { ${answer} } }
-      server { listen 127.0.0.1:${h2} ssl http2 backlog=4096; ${secured} location / { ${answer} } }
+      server { listen 127.0.0.1:${tls} ssl backlog=4096; ${secured} location / { ${response} } }
+      server { listen 127.0.0.1:${h2} ssl http2 backlog=4096; ${secured} location / { ${response} } }
     }`;
 }
 
-/** An authority of this run alone, and a certificate of it for 127.0.0.1. */
+/** Creates a throwaway CA and uses it to sign a certificate for 127.0.0.1. */
 function makeCertificates(folder: string): void {
   const openssl = (...args: string[]) =>
     execFileSync("openssl", args, { cwd: folder, stdio: ["ignore", "ignore", "pipe"] });
@@ -166,7 +166,7 @@ function makeCertificates(folder: string): void {
   openssl("x509", "-req", "-in", "server.csr", ...signed, "-out", "server.pem");
 }
 
-/** A port that was free a moment ago. */
+/** Returns a port that was free a moment ago. */
 export async function freePort(): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

@@ -7,10 +7,10 @@ export type Column = (typeof COLUMNS)[number];
 
 export interface Task {
   readonly column: Column;
-  /** Without a path. */
+  /** This is the target's origin, without a path. */
   readonly url: string;
   readonly seconds: number;
-  /** Requests per second asked for, in the column `open`. */
+  /** The open-loop workload asks for this many requests per second. */
   readonly rate: number;
   readonly target: Target;
 }

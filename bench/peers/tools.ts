@@ -1,4 +1,4 @@
-// The load generators that are compared, and how each of them is told to do the same.
+// Lists the load generators that are compared, and the command line that gives each the same work.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
@@ -9,17 +9,20 @@ import type { Command } from "./measure.ts";
 import { artilleryScript, H2_CONNECTIONS, k6Script, locustScript, ourPlan, write } from "./scripts.ts";
 import type { Column, Task } from "./task.ts";
 
-/** Connections, or virtual users with one each. */
+/** Every tool uses this many connections, or this many VUs with one connection each. */
 export const CONNECTIONS = 64;
 
 export interface Tool {
   readonly name: string;
-  /** The program; null for ours. */
+  /** This is the name of the tool's executable, or null for loadswarm. */
   readonly binary: string | null;
   readonly columns: readonly Column[];
-  /** In the column `open`: about as much as it can do on a core of its own with room to spare; 0: as much as it can. */
+  /**
+   * In the open-loop workload the tool is given this rate, which it can hold on one core with some headroom. With 0 it
+   * runs as fast as it can.
+   */
   readonly rate?: number;
-  /** What it leaves out of what the column `open` asks for. */
+  /** This text names the parts of the open-loop workload that the tool does not support. */
   readonly without?: string;
   command(task: Task): readonly string[];
   env?(task: Task): Readonly<Record<string, string>>;
@@ -45,7 +48,7 @@ const OURS: Tool = {
     const plan = script(task, "plan.yaml", ourPlan(task, CONNECTIONS));
     return [process.execPath, join(ROOT, "node/main.ts"), "run", plan, "--workers", "1"];
   },
-  // As `npm run loadswarm` sets it.
+  // The launcher sets the same compile cache.
   env: ({ target }) => ({
     NODE_COMPILE_CACHE: join(ROOT, "node_modules/.cache/node"),
     NODE_EXTRA_CA_CERTS: target.authority,
@@ -73,7 +76,7 @@ const PEERS: readonly Tool[] = [
     name: "h2load",
     binary: "h2load",
     columns: ["bare", "h2"],
-    // Over HTTP/2 as many requests at once, on fewer connections.
+    // With HTTP/2 the same number of concurrent requests goes over fewer connections.
     command: ({ column, url, seconds }) =>
       column === "h2"
         ? ["-t1", `-c${H2_CONNECTIONS}`, `-m${CONNECTIONS / H2_CONNECTIONS}`, "-D", String(seconds), `${url}/`]
@@ -101,8 +104,8 @@ const PEERS: readonly Tool[] = [
     command: (task) => {
       const targets = script(task, "vegeta.txt", `GET ${task.url}/\n`);
       const pace = task.column === "open" ? ["-rate", `${task.rate}/1s`] : ["-rate", "0"];
-      const most = ["-workers", C, "-max-workers", C, "-connections", C];
-      return ["attack", "-duration", `${task.seconds}s`, ...pace, ...most, "-targets", targets, "-output", "/dev/null"];
+      const max = ["-workers", C, "-max-workers", C, "-connections", C];
+      return ["attack", "-duration", `${task.seconds}s`, ...pace, ...max, "-targets", targets, "-output", "/dev/null"];
     },
   },
   {
@@ -157,14 +160,14 @@ const PEERS: readonly Tool[] = [
 
 export const TOOLS: readonly Tool[] = [OURS, ...PEERS];
 
-/** Where its program is; null if it is not installed. */
+/** Returns the path of a tool's executable, or null if it is not installed. */
 export function findTool({ binary }: Tool): string | null {
   if (binary === null) return process.execPath;
   const places = [...PLACES, ...(process.env["PATH"] ?? "").split(delimiter)];
   return places.map((place) => join(place, binary)).find((path) => existsSync(path)) ?? null;
 }
 
-/** As it says itself, or as it was asked for where it says nothing. */
+/** Returns the version that a tool prints, or the one that install.sh pins if the tool cannot print it. */
 export function versionOf(tool: Tool, path: string): string {
   if (tool.versionArgs === undefined)
     return new RegExp(` ${tool.binary} \\S+ v(\\S+)`).exec(readFileSync(INSTALL, "utf8"))?.[1] ?? "";

@@ -1,4 +1,4 @@
-# Options of every agent, as LOADSWARM_<OPTION>. Agents read them at their start:
+# These are the options of every agent, as LOADSWARM_<OPTION>. Agents read them at start-up, so apply a change with:
 # kubectl -n loadswarm rollout restart daemonset/loadswarm deployment/loadswarm-extra
 apiVersion: v1
 kind: ConfigMap
@@ -8,8 +8,8 @@ metadata:
     app.kubernetes.io/name: loadswarm
     app.kubernetes.io/part-of: loadswarm
 data:
-  # Addresses, CIDR blocks and host names that plans may load; set it to yours. As it stands: the pod itself only.
+  # Set this to the addresses, CIDR blocks and host names that plans may load. The default allows only the pod itself.
   LOADSWARM_ALLOW_TARGET: "127.0.0.1"
   LOADSWARM_LOG_LEVEL: "info"
-  # LOADSWARM_OPERATORS: public keys of those whose plans agents run, made by `loadswarm keygen --operator`. Without it: those of
-  # everybody who may forward a port to an agent.
+  # Set LOADSWARM_OPERATORS to the public keys from `loadswarm keygen --operator` to run signed plans only. Without it,
+  # anyone who may forward a port to an agent can run plans.

@@ -1,4 +1,4 @@
-# What every way of running loadswarm shares. Not applied alone: choose an overlay.
+# All overlays share these objects. Apply an overlay and not this folder.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: loadswarm

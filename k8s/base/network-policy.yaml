@@ -1,5 +1,5 @@
-# Agents meet each other, are scraped, and load targets. The swarm key decides who may join and the agents' allow-list
-# what may be loaded; this repeats the latter's "never" where the agent's own code cannot be at fault.
+# Agents may connect to each other, be scraped and load targets. The agents' allow-list already refuses metadata
+# services, and this policy refuses them again in case that code has a bug.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -21,7 +21,7 @@ spec:
               app.kubernetes.io/name: loadswarm
       ports:
         - port: mesh
-    # Probes and /metrics: nothing there takes a command. Kubelets and scrapers of any namespace.
+    # Kubelets and scrapers in any namespace may reach the probes and /metrics, which accept no commands.
     - ports:
         - port: health
   egress:
@@ -35,7 +35,7 @@ spec:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: kube-system
-        # NodeLocal DNSCache.
+        # This is the address of NodeLocal DNSCache.
         - ipBlock:
             cidr: 169.254.20.10/32
       ports:
@@ -43,11 +43,11 @@ spec:
           protocol: UDP
         - port: 53
           protocol: TCP
-    # Targets, and where metrics are written to: anything but link-local addresses and the clouds' metadata services.
-    # Narrow it to your targets.
+    # This rule covers targets and metrics receivers. It allows everything except link-local addresses and cloud
+    # metadata services, so narrow it to your targets.
     - to:
-        # Pods: Cilium, and so AKS and GKE with it, takes no address block to mean them. (Nor nodes: a target with hostNetwork
-        # wants a rule without `to`.)
+        # Pods need a selector, because Cilium (used on AKS and GKE) does not match them by address block. It does not
+        # match nodes that way either, so a target with hostNetwork needs a rule without `to`.
         - namespaceSelector: {}
         - ipBlock:
             cidr: 0.0.0.0/0

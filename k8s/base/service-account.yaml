@@ -1,4 +1,4 @@
-# Agents never speak to the API server: no role is bound to it and no token mounted.
+# Agents never call the API server, so this account has no role and mounts no token.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,5 +1,5 @@
-# Headless: its name resolves to the addresses of all agents. Those that are not ready count as well: that is how
-# they find each other in the first place.
+# The name of this headless Service resolves to all agents. It includes pods that are not ready, because agents use it
+# to find each other while they start.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: loadswarm
-description: A load-testing swarm with no orchestrator. The same objects as kubectl apply -k k8s, set by values.
+description: A load-testing swarm with no orchestrator. The chart makes the same objects as kubectl apply -k k8s.
 type: application
 version: 0.1.0
 appVersion: 0.1.0

@@ -1,72 +1,72 @@
-# What can be chosen. One release per namespace: agents find each other by the name of the Service there.
+# Install one release per namespace, because agents find each other by the name of the Service in it.
 
 image:
   repository: loadswarm
-  # The chart's own version if empty.
+  # An empty tag means the chart's own version.
   tag: ""
   pullPolicy: IfNotPresent
 
 agents:
-  # daemonset: one per node that nodeSelector names, and the Deployment loadswarm-extra to scale by hand.
-  # deployment: only a Deployment, to scale by hand.
+  # The mode "daemonset" runs one agent on each selected node, beside the Deployment loadswarm-extra, which you scale by
+  # hand. The mode "deployment" runs only a Deployment.
   mode: daemonset
-  # Of the Deployment; an upgrade sets it back to this.
+  # This is the size of the Deployment in "deployment" mode. An upgrade resets it to this value.
   replicas: 3
-  # Of loadswarm-extra; likewise.
+  # This is the size of loadswarm-extra. An upgrade resets it to this value.
   extraReplicas: 0
-  # Labels of the nodes that agents may be on, in either mode. If empty: for the DaemonSet loadswarm.io/pool=true, for
-  # Deployments any node.
+  # Agents run on nodes with these labels. If this is empty, the DaemonSet selects loadswarm.io/pool=true and
+  # Deployments may use any node.
   nodeSelector: {}
   tolerations:
     - key: loadswarm.io/pool
       operator: Exists
 
-# Requests and limits of every agent. Whole cores; there is one load thread per core.
+# These are both the requests and the limits of every agent. Use whole cores, since there is one load thread per core.
 resources:
   cpu: 2
   memory: 1Gi
 
-# The Secret that holds swarm.key, made by `loadswarm keygen`. It must be there.
+# This Secret must exist and hold swarm.key, which `loadswarm keygen` creates.
 swarmKey:
   secret: loadswarm-swarm-key
 
-# Public keys of those whose plans agents run, made by `loadswarm keygen --operator`: ed25519:… As it stands: everybody's who
-# may forward a port to an agent.
+# Agents run only plans signed by these public keys from `loadswarm keygen --operator`. If the list is empty, anyone who
+# may forward a port to an agent can run plans.
 operators: []
 
-# Addresses, CIDR blocks and host names that plans may load. As it stands: the pod itself only.
+# Plans may load these addresses, CIDR blocks and host names. The default allows only the pod itself.
 allowTargets: ["127.0.0.1"]
 
 logLevel: info
 
 remoteWrite:
-  # Where metrics are written to; nowhere if empty.
+  # Agents push metrics to this URL. If it is empty, they push nothing.
   url: ""
 
 target:
-  # What POST /tests loads.
+  # POST /tests sends its load to this URL.
   url: ""
 
-# Further options of the agent, by their names in the environment: LOADSWARM_… Refused are those that every pod sets itself.
+# Set further agent options here as LOADSWARM_<OPTION>. Options that every pod sets itself are refused.
 options: {}
 
-# A Secret whose keys become files in /etc/loadswarm/secrets, for options that name files:
-# LOADSWARM_REMOTE_WRITE_TOKEN_FILE: /etc/loadswarm/secrets/token. It need not be there.
+# The keys of this optional Secret become files in /etc/loadswarm/secrets, for options such as
+# LOADSWARM_REMOTE_WRITE_TOKEN_FILE: /etc/loadswarm/secrets/token.
 secrets: loadswarm-secrets
 
-# A plan in YAML, published once as soon as its start.minAgents are there.
+# This YAML plan is published once, as soon as its start.minAgents agents have joined.
 plan: ""
 
-# The domain of the cluster's DNS names.
+# This is the domain of the cluster's DNS names.
 clusterDomain: cluster.local
 
-# Has the Prometheus operator scrape every agent; wants its CustomResourceDefinitions.
+# This lets the Prometheus operator scrape every agent, and it needs the operator's CustomResourceDefinitions.
 podMonitor: false
 
-# Agents are scheduled before ordinary pods and not evicted for them.
+# With this, agents are scheduled before ordinary pods and are not evicted for them.
 priorityClass: false
 
-# A target to load, counting hits in a Redis of its own or the one given.
+# The demo target counts hits in its own Redis, or in the one given here.
 demo:
   enabled: false
   redisHost: ""

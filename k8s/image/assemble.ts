@@ -1,5 +1,6 @@
-// Puts into a folder what an agent needs to run, and nothing else: sources, packages, a list of them, compiled code.
-// node k8s/image/assemble.ts FOLDER
+// Copies what an agent needs to run into a folder: the sources, the packages, a bill of materials and the compile
+// cache.
+// Run it as `node k8s/image/assemble.ts FOLDER`.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -9,13 +10,13 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-/** What the program reads of the repository. */
+/** The program reads only these parts of the repository. */
 const PARTS = ["LICENSE", "package.json", "node", "proto", "sim", "examples/target"];
-/** What people and editors read in packages, and Node does not: half of their size. */
+/** Node never reads these files of a package, and they make up half of its size. */
 const UNREAD = /\.(d\.[cm]?ts|map|md|markdown|tsbuildinfo)$|\/\.[^/]+$/;
-/** Where the image expects compiled code (NODE_COMPILE_CACHE). */
+/** The image expects the compile cache in this folder (NODE_COMPILE_CACHE). */
 const CACHE = ".cache";
-/** Of the agent that is started so that what it loads is compiled. */
+/** The agent that fills the compile cache must be done within this time. */
 const READY_MS = 120_000;
 
 interface Locked {
@@ -25,7 +26,7 @@ interface Locked {
   readonly peer?: boolean;
 }
 
-/** Folders of the packages that the lock says are needed to run. */
+/** Returns the folders of the packages that the lock file lists as production dependencies. */
 function packages(): string[] {
   const lock = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as {
     packages: Record<string, Locked>;
@@ -35,7 +36,7 @@ function packages(): string[] {
     .map(([path]) => path);
 }
 
-/** Copies one package without those nested in it, which the lock names themselves. */
+/** Copies one package without the packages nested in it, which the lock file lists separately. */
 function copyPackage(path: string, to: string): void {
   const nested = join(ROOT, path, "node_modules");
   cpSync(join(ROOT, path), join(to, path), {
@@ -44,7 +45,7 @@ function copyPackage(path: string, to: string): void {
   });
 }
 
-/** CycloneDX, as npm makes it from the lock. */
+/** Returns the CycloneDX bill of materials that npm generates from the lock file. */
 function billOfMaterials(): string {
   const omit = ["dev", "optional", "peer"].flatMap((kind) => ["--omit", kind]);
   const args = ["sbom", "--package-lock-only", "--sbom-format", "cyclonedx", ...omit];
@@ -56,7 +57,7 @@ function billOfMaterials(): string {
   });
 }
 
-/** Runs an agent in the folder until it is up, so that what it has loaded is compiled there. */
+/** Starts an agent in the folder once, so that the modules it loads end up in the compile cache. */
 async function compile(to: string): Promise<void> {
   const places = ["listen", "api", "health"].flatMap((option) => [`--${option}`, "127.0.0.1:0"]);
   const child = spawn(
@@ -64,7 +65,7 @@ async function compile(to: string): Promise<void> {
     ["node/main.ts", "agent", ...places, "--workers", "1", "--log-level", "error", "--json"],
     {
       cwd: to,
-      // Portable: the cache names files relative to itself, so that it may be used where the image has it.
+      // A portable cache names files relative to itself, so it stays valid at its path in the image.
       env: { PATH: process.env["PATH"], NODE_COMPILE_CACHE: join(to, CACHE), NODE_COMPILE_CACHE_PORTABLE: "1" },
       stdio: ["ignore", "pipe", "inherit"],
       timeout: READY_MS,
@@ -73,13 +74,16 @@ async function compile(to: string): Promise<void> {
   const gone = once(child, "exit");
   const ready = once(createInterface(child.stdout), "line") as Promise<[string]>;
   const [line] = await Promise.race([ready, gone.then(() => Promise.reject(new Error("the agent did not start")))]);
-  // Publishing refuses this plan, after everything that publishing needs is loaded.
+  // The agent refuses this empty plan, but only after it has loaded the modules that publishing needs.
   await fetch(`${(JSON.parse(line) as { api: string }).api}/api/v1/runs`, { method: "POST", body: "{}" });
   child.kill("SIGTERM");
   await gone;
 }
 
-/** `to` need not be there. @throws when npm is missing, a package is not installed, or the agent does not start */
+/**
+ * Fills the folder `to` and creates it if needed. Throws if npm or a package is missing, or if the agent does not
+ * start.
+ */
 export async function assemble(to: string): Promise<void> {
   for (const part of PARTS) {
     mkdirSync(dirname(join(to, part)), { recursive: true });

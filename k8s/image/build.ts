@@ -1,8 +1,8 @@
-// The image without a Docker daemon: a root of a few Debian packages, this Node, and the agent, as an OCI archive.
+// Builds the image as an OCI archive without a Docker daemon, from a few Debian packages, this Node and the agent:
 // npm run -s image -- --out loadswarm.tar [--name loadswarm:0.1.0]
 //
-// Wants Debian (apt-get, dpkg) of this machine's kind of processor. What the Dockerfile takes from base images is made
-// here of the packages that Node links to: the image has no shell and no package manager, and is otherwise used alike.
+// It needs Debian's apt-get and dpkg, and it builds for this machine's architecture. Unlike the Dockerfile's image, the
+// result has no shell and no package manager.
 
 import { execFileSync } from "node:child_process";
 import {
@@ -24,11 +24,11 @@ import { parseArgs } from "node:util";
 import { assemble } from "./assemble.ts";
 import { type ImageConfig, writeImage } from "./oci.ts";
 
-/** What Node links to, and what tells names and zones. */
+/** These packages hold the libraries that Node links to and the base files in /etc. */
 const PACKAGES = ["base-files", "libc6", "libgcc-s1", "libstdc++6", "libatomic1", "gcc-12-base", "netbase"];
 const USER = 65532;
 
-/** As in the Dockerfile; a test compares them. */
+/** These settings equal the Dockerfile's, and a test compares the two. */
 export const CONFIG: ImageConfig = {
   User: `${USER}:${USER}`,
   ExposedPorts: { "7400/tcp": {}, "7480/tcp": {}, "7481/tcp": {} },
@@ -45,7 +45,7 @@ export const CONFIG: ImageConfig = {
   Labels: { "org.opencontainers.image.title": "loadswarm", "org.opencontainers.image.licenses": "MIT" },
 };
 
-/** Packages as they are downloaded, unpacked without their scripts. */
+/** Downloads the base packages and unpacks them without running their install scripts. */
 function base(root: string, work: string): void {
   const debs = join(work, "debs");
   mkdirSync(debs);
@@ -54,17 +54,17 @@ function base(root: string, work: string): void {
   mkdirSync(status, { recursive: true });
   for (const deb of readdirSync(debs)) {
     execFileSync("dpkg-deb", ["-x", join(debs, deb), root]);
-    // Where scanners look for what is installed.
+    // Vulnerability scanners look in this folder to learn which packages are installed.
     writeFileSync(join(status, deb.split("_")[0]!), execFileSync("dpkg-deb", ["-f", join(debs, deb)]));
   }
   for (const unread of ["usr/share/doc", "usr/share/man", "usr/share/locale", "usr/share/lintian"]) {
     rmSync(join(root, unread), { recursive: true, force: true });
   }
   mkdirSync(join(root, "etc"), { recursive: true });
-  const nobody = "/nonexistent:/usr/sbin/nologin";
+  const noLogin = "/nonexistent:/usr/sbin/nologin";
   writeFileSync(
     join(root, "etc/passwd"),
-    `root:x:0:0:root:${nobody}\nloadswarm:x:${USER}:${USER}:loadswarm:${nobody}\n`,
+    `root:x:0:0:root:${noLogin}\nloadswarm:x:${USER}:${USER}:loadswarm:${noLogin}\n`,
   );
   writeFileSync(join(root, "etc/group"), `root:x:0:\nloadswarm:x:${USER}:\n`);
   writeFileSync(join(root, "etc/nsswitch.conf"), "passwd: files\ngroup: files\nhosts: files dns\n");
@@ -72,7 +72,7 @@ function base(root: string, work: string): void {
   chmodSync(join(root, "tmp"), 0o1777);
 }
 
-/** This process's own Node, without what debuggers read, if strip is there. */
+/** Copies the running Node into the image, without its debug symbols if `strip` is installed. */
 function node(root: string): void {
   const to = join(root, "usr/local/bin/node");
   mkdirSync(join(root, "usr/local/bin"), { recursive: true });
@@ -81,11 +81,13 @@ function node(root: string): void {
   try {
     execFileSync("strip", ["-s", to], { stdio: ["ignore", "ignore", "pipe"] });
   } catch {
-    process.stderr.write("strip is missing (apt-get install binutils): the image is 33 MB larger than it need be\n");
+    process.stderr.write("strip is missing (apt-get install binutils), so the image is 33 MB larger than necessary.\n");
   }
 }
 
-/** Debian moved /bin, /lib and /sbin into /usr; packages of either age must land in the same place. */
+/**
+ * Links /bin, /lib and /sbin into /usr as Debian does, so that packages with either layout end up in the same place.
+ */
 function mergeUsr(root: string): void {
   for (const name of ["bin", "sbin", "lib", "lib64"]) {
     const [old, now] = [join(root, name), join(root, "usr", name)];
@@ -98,7 +100,7 @@ function mergeUsr(root: string): void {
   }
 }
 
-/** Builds `archive`; returns the image's digest. */
+/** Builds the image into `archive` and returns its digest. */
 export async function build(archive: string, name: string): Promise<string> {
   const work = mkdtempSync(join(tmpdir(), "loadswarm-image-"));
   try {
@@ -109,7 +111,7 @@ export async function build(archive: string, name: string): Promise<string> {
     mergeUsr(first);
     node(second);
     await assemble(join(third, "app"));
-    // Whoever packs runs as somebody else than who reads.
+    // The container runs as a different user than the build, so every file must be world-readable.
     execFileSync("chmod", ["-R", "a+rX", ...layers]);
     return writeImage({ layers, config: CONFIG, name, work: join(work, "layout"), archive });
   } finally {

@@ -1,5 +1,5 @@
-// Writes an image as the OCI image layout says (github.com/opencontainers/image-spec), in a tar that `ctr image import`,
-// `podman load`, `skopeo copy oci-archive:` and `kind load image-archive` take. The same input gives the same bytes.
+// Writes an image in the OCI image layout (github.com/opencontainers/image-spec), as a tar that `ctr image import`,
+// `podman load`, `skopeo copy oci-archive:` and `kind load image-archive` accept. The same input gives the same bytes.
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 
-/** What a container gets unless told otherwise; names as in the specification. */
+/** These are a container's default settings, under the names of the OCI specification. */
 export interface ImageConfig {
   readonly User: string;
   readonly ExposedPorts: Readonly<Record<string, object>>;
@@ -25,28 +25,28 @@ interface Descriptor {
 }
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "arm64" };
-/** Files in layers and in the archive have this time: one that does not change. */
+/** Every file gets this fixed modification time, so that builds are reproducible. */
 const EPOCH = "1970-01-01T00:00:00Z";
 const MAX_LAYER_BYTES = 1 << 30;
 
 const sha256 = (bytes: Uint8Array): string => `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
 
-/** As kubelets ask for it: where a name says no registry, it is Docker's. */
+/** Returns the name by which the kubelet asks for an image. A name without a registry means Docker's registry. */
 function fullName(name: string): string {
   const [first, ...path] = name.split("/") as [string, ...string[]];
   if (path.length === 0) return `docker.io/library/${name}`;
   return /[.:]|^localhost$/.test(first) ? name : `docker.io/${name}`;
 }
 
-/** A tar of the folder's content, in order, owned by root. */
+/** Returns a tar of the folder's content, sorted by name and owned by root. */
 function tarOf(folder: string): Buffer {
   const same = ["--sort=name", `--mtime=${EPOCH}`, "--owner=0", "--group=0", "--numeric-owner", "--format=gnu"];
   return execFileSync("tar", [...same, "-C", folder, "-cf", "-", "."], { maxBuffer: MAX_LAYER_BYTES });
 }
 
 /**
- * `layers` are folders, the lowest first; `work` is an empty folder for the layout. Returns the image's digest.
- * Each layer is held in memory for a moment.
+ * Writes the archive and returns the image's digest. `layers` are folders with the lowest first, and `work` is an empty
+ * folder for the layout. Each layer is briefly held in memory.
  */
 export function writeImage(options: {
   readonly layers: readonly string[];
@@ -74,7 +74,8 @@ export function writeImage(options: {
   const rootfs = { type: "layers", diff_ids: diffIds };
   const image = json("config.v1+json", { created: EPOCH, ...platform, config, rootfs });
   const manifest = json("manifest.v1+json", { schemaVersion: 2, mediaType: MANIFEST, config: image, layers: packed });
-  // containerd, and so kind, stores the latter as it stands; without it, the former, by which no kubelet asks.
+  // containerd, which kind uses, needs the full name in its own annotation. Otherwise it stores the short name, by
+  // which no kubelet asks.
   const annotations = { "org.opencontainers.image.ref.name": name, "io.containerd.image.name": fullName(name) };
   writeFileSync(join(work, "oci-layout"), JSON.stringify({ imageLayoutVersion: "1.0.0" }));
   const index = { schemaVersion: 2, mediaType: INDEX, manifests: [{ ...manifest, platform, annotations }] };
@@ -87,7 +88,9 @@ export function writeImage(options: {
 const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 const INDEX = "application/vnd.oci.image.index.v1+json";
 
-/** Puts the layers of an archive on top of each other, as a container runtime would. @returns the image's config */
+/**
+ * Unpacks the layers of an archive on top of each other, as a container runtime would, and returns the image's config.
+ */
 export function unpackImage(archive: string, work: string, rootfs: string): ImageConfig {
   mkdirSync(work, { recursive: true });
   mkdirSync(rootfs, { recursive: true });

@@ -1,4 +1,4 @@
-// The arithmetic of the comparison with other load generators; the measuring itself is not a test.
+// Tests the arithmetic of the comparison with other load generators. The measurements themselves are not tests.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -10,7 +10,7 @@ import { documentOf } from "../../bench/peers/table.ts";
 const RATE = 1000;
 const even = Array.from({ length: 5 * RATE }, (_, i) => 1_000 + i / RATE);
 
-describe("how evenly requests came", () => {
+describe("the pacing of requests", () => {
   it("an even stream is never late and does not vary", () => {
     const { p50Ms, maxMs, variation } = pacingOf(even, RATE)!;
     assert.ok(p50Ms < 0.001 && maxMs < 0.001, `${p50Ms}, ${maxMs}`);
@@ -25,13 +25,13 @@ describe("how evenly requests came", () => {
     assert.ok(variation > 0.4, String(variation));
   });
 
-  it("a slower stream than asked for falls behind more and more", () => {
+  it("a stream that is slower than requested falls further and further behind", () => {
     assert.ok(pacingOf(even, RATE * 2)!.maxMs > 2_000);
   });
 
-  it("next to nothing says nothing", () => assert.equal(pacingOf(even.slice(0, 5), RATE), null));
+  it("too few requests give no result", () => assert.equal(pacingOf(even.slice(0, 5), RATE), null));
 
-  it("bins are whole ones, and a half of twice and none at all varies by 1", () => {
+  it("only whole bins count, and bins that alternate between double and nothing vary by 1", () => {
     assert.deepEqual(new Set(binned(even)), new Set([10]));
     assert.equal(variationOf([2, 0, 2, 0]), 1);
   });
@@ -57,7 +57,7 @@ const comparison: Comparison = {
   settings: { rounds: 3, seconds: 10, connections: 64 },
   tools: [{ name: "wrk", version: "4.1.0", rate: 0, without: "closed loop" }],
   missing: ["oha"],
-  // The machine was half as fast in the second round; of the third, ours is missing.
+  // The machine was half as fast in the second round, and loadswarm has no sample in the third.
   samples: [
     sample(1, "wrk", 100),
     sample(1, "loadswarm", 90),
@@ -68,26 +68,21 @@ const comparison: Comparison = {
 };
 
 describe("a comparison", () => {
-  it("takes ratios within a round only, so that a slow minute of the machine is in both", () => {
+  it("takes ratios within a round only, so that a slow minute of the machine affects both tools", () => {
     const [ours, wrk] = figuresOf(comparison, "bare");
     assert.equal(ours!.ratio, null);
-    assert.deepEqual(wrk!.ratio, { median: 0.9, least: 0.9, most: 0.9 });
+    assert.deepEqual(wrk!.ratio, { median: 0.9, min: 0.9, max: 0.9 });
     assert.deepEqual([ours!.perCpuSecond, wrk!.perCpuSecond, wrk!.rounds], [67.5, 50, 3]);
     assert.deepEqual(figuresOf(comparison, "tls"), []);
   });
 
-  it("the median of an even number is between the two in the middle", () => assert.equal(median([4, 1, 3, 2]), 2.5));
+  it("takes the median of an even number of values between the two in the middle", () =>
+    assert.equal(median([4, 1, 3, 2]), 2.5));
 
-  it("as a page names what was measured, on what, and who was missing; as a chart has a bar for each", () => {
+  it("names the date, the results and the missing tools in its page, and has a bar for each tool in its chart", () => {
     const page = documentOf(comparison);
-    for (const said of [
-      "2026-01-02",
-      "| wrk | 50 | 0.90x | 0.90x–0.90x | 0.95 missed |",
-      "oha",
-      "wrk 4.1.0",
-      "Loopback",
-    ])
-      assert.ok(page.includes(said), said);
+    for (const output of ["2026-01-02", "| wrk | 50 | 0.90x | 0.90x–0.90x | 5000.0 | 15000.0 |", "oha", "wrk 4.1.0"])
+      assert.ok(page.includes(output), output);
     assert.equal(chart(comparison).match(/class="(ours|peer)"/g)!.length, 2);
   });
 });

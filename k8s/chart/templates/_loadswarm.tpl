@@ -1,6 +1,6 @@
-{{/* files/ links to the Kustomize folders: the chart reads the very same objects, and sets in them what values say. */}}
+{{/* files/ links to the Kustomize folders, so the chart reads the same objects and applies its values to them. */}}
 
-{{/* One object of a file, in the release's namespace. Takes {root, file}. */}}
+{{/* Renders the object of one file in the release's namespace. It takes {root, file}. */}}
 {{- define "loadswarm.read" -}}
 {{- $object := required (printf "%s is empty" .file) (.root.Files.Get (printf "files/%s" .file)) | fromYaml -}}
 {{- $_ := set $object.metadata "namespace" .root.Release.Namespace -}}
@@ -11,7 +11,7 @@
 {{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
 {{- end -}}
 
-{{/* A DaemonSet or Deployment of agents. Takes {root, file} and optionally {replicas}. */}}
+{{/* Renders a DaemonSet or Deployment of agents. It takes {root, file} and optionally {replicas}. */}}
 {{- define "loadswarm.agents" -}}
 {{- $values := .root.Values -}}
 {{- $pod := .root.Files.Get "files/components/pod/pod.yaml" | fromYaml -}}

@@ -1,4 +1,5 @@
-# Publishes plan.yaml once as soon as its start.minAgents are there. Copy this folder, and put your plan into it.
+# This publishes plan.yaml once, as soon as its start.minAgents agents have joined. Copy the folder and put your plan in
+# it.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 configMapGenerator:

@@ -1,6 +1,6 @@
 name: at-start
 target: http://loadswarm-target.loadswarm.svc.cluster.local:8080
-# More than half of the agents there will be: fewer could be two halves that do not see each other.
+# Set minAgents to more than half of the agents, so that two sides of a partition cannot both start the plan.
 start: { minAgents: 2 }
 scenarios:
   browse:

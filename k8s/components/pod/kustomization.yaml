@@ -1,4 +1,4 @@
-# The agent's pod, put into whatever is labelled loadswarm.io/agent: "true", DaemonSet and Deployment alike.
+# This puts the agent's pod into every DaemonSet and Deployment that is labelled loadswarm.io/agent: "true".
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -3,15 +3,16 @@ kind: any
 metadata:
   name: any
 spec:
-  # New pods have found the others before the next ones are taken away.
+  # The delay lets new pods join the swarm before a rollout removes the next ones.
   minReadySeconds: 10
   template:
     spec:
       serviceAccountName: loadswarm
       automountServiceAccountToken: false
-      # Services would otherwise appear as LOADSWARM_… in the environment, which are options.
+      # Service links would add LOADSWARM_* variables to the environment, which the agent would read as options.
       enableServiceLinks: false
-      # SIGTERM: at most 8 s to be let go by the others, 5 s for iterations in flight, then what is left is written out.
+      # After SIGTERM an agent needs up to 8 s to hand over its share and 5 s for iterations in flight, and then it
+      # flushes its metrics.
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
@@ -20,7 +21,7 @@ spec:
         fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
-        # From 28,232 to 64,512 connections at once per target address; both are safe sysctls.
+        # These safe sysctls raise the concurrent connections per target address from 28,232 to 64,512.
         sysctls:
           - name: net.ipv4.ip_local_port_range
             value: 1024 65535
@@ -43,15 +44,15 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            # In brackets, which an IPv6 address needs and an IPv4 address may have.
+            # An IPv6 address needs the brackets, and the agent also accepts them around an IPv4 address.
             - name: LOADSWARM_LISTEN
               value: "[$(POD_IP)]:7400"
-            # Commands are taken on loopback only: kubectl port-forward reaches it, and so RBAC says who may.
+            # The API listens on loopback only. kubectl port-forward reaches it there, so RBAC decides who may use it.
             - name: LOADSWARM_API
               value: 127.0.0.1:7480
             - name: LOADSWARM_HEALTH
               value: "[$(POD_IP)]:7481"
-            # The dot at the end: one question instead of one per search domain.
+            # The trailing dot makes one DNS query instead of one for each search domain.
             - name: LOADSWARM_JOIN_DNS
               value: loadswarm.$(POD_NAMESPACE).svc.cluster.local.:7400
             - name: LOADSWARM_SWARM_KEY
@@ -64,7 +65,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: spec.nodeName
-            # Kubernetes 1.35 copies this label from the node to the pod; before, it is empty unless you set it.
+            # Kubernetes 1.35 and later copy this label from the node to the pod. In earlier versions it is empty unless
+            # you set it.
             - name: LOADSWARM_ZONE
               valueFrom:
                 fieldRef:
@@ -79,7 +81,8 @@ spec:
               containerPort: 7400
             - name: health
               containerPort: 7481
-          # Whole cores, limits as requests: the pod is Guaranteed, and with the static CPU manager the cores are its own.
+          # Whole cores with equal requests and limits make the pod Guaranteed, so the static CPU manager gives it its
+          # own cores.
           resources:
             requests:
               cpu: "2"
@@ -92,8 +95,8 @@ spec:
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-          # Answered by the control thread, not by those that make the load. None depends on load or on other agents: a
-          # swarm that loses its network must not lose its pods as well.
+          # The main thread serves the probes. They depend neither on load nor on other agents, because a swarm that
+          # loses its network must not lose its pods as well.
           startupProbe:
             httpGet:
               path: /livez
@@ -131,16 +134,17 @@ spec:
         - name: swarm-key
           secret:
             secretName: loadswarm-swarm-key
-            # 0440
+            # This mode is 0440 in octal.
             defaultMode: 288
-        # Files that options name, such as LOADSWARM_REMOTE_WRITE_TOKEN_FILE=/etc/loadswarm/secrets/token.
+        # This volume holds the files that options name, such as
+        # LOADSWARM_REMOTE_WRITE_TOKEN_FILE=/etc/loadswarm/secrets/token.
         - name: secrets
           secret:
             secretName: loadswarm-secrets
             optional: true
-            # 0440
+            # This mode is 0440 in octal.
             defaultMode: 288
-        # Only components/plan fills it.
+        # This volume is empty unless components/plan is used.
         - name: plan
           configMap:
             name: loadswarm-plan

@@ -1,4 +1,4 @@
-# Agents are scheduled before ordinary pods and not evicted for them; they evict nobody themselves.
+# With this, agents are scheduled before ordinary pods and are not evicted for them. They never evict other pods.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

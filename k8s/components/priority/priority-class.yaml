@@ -7,4 +7,4 @@ metadata:
     app.kubernetes.io/part-of: loadswarm
 value: 1000000
 preemptionPolicy: Never
-description: Load generators. A run whose agents are evicted measures the eviction.
+description: This class protects load generators from eviction, which would distort a run.

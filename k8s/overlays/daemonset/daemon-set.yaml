@@ -1,4 +1,4 @@
-# A DaemonSet has no scale subresource: it grows with the label. `kubectl scale` works on deployment/loadswarm-extra.
+# A DaemonSet grows with the nodes that have its label. Use `kubectl scale` on deployment/loadswarm-extra instead.
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:

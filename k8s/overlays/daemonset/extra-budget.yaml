@@ -1,4 +1,4 @@
-# Draining nodes takes a tenth of the extra agents at a time. (Drains pass over DaemonSets; no budget counts them.)
+# Draining nodes evicts a tenth of the extra agents at a time. Drains skip DaemonSets, so those need no budget.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

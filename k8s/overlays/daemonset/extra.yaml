@@ -1,5 +1,5 @@
-# The same pod in the same swarm, none at first: kubectl -n loadswarm scale deployment/loadswarm-extra --replicas=50
-# Applying this file again sets it back to none.
+# These pods join the DaemonSet's swarm. Add some with `kubectl -n loadswarm scale deployment/loadswarm-extra
+# --replicas=50`. Applying this file again resets them to zero.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,5 @@
-# The default: one agent on every node labelled loadswarm.io/pool=true, and loadswarm-extra to scale by hand.
+# The default overlay runs one agent on every node labelled loadswarm.io/pool=true, and has loadswarm-extra to scale by
+# hand.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: loadswarm

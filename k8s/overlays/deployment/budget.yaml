@@ -1,4 +1,4 @@
-# Draining nodes takes a tenth of the agents at a time.
+# Draining nodes evicts a tenth of the agents at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

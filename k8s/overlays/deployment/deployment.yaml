@@ -1,4 +1,4 @@
-# Three to begin with: two that lose each other cannot tell who should go on. Applying this file again sets it back.
+# Three replicas are the fewest that survive the loss of any one agent. Applying this file again resets the number.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# No DaemonSet: agents wherever there is room. kubectl -n loadswarm scale deployment/loadswarm --replicas=50
+# This overlay has no DaemonSet. Scale it with `kubectl -n loadswarm scale deployment/loadswarm --replicas=50`.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: loadswarm

@@ -1,4 +1,4 @@
-# Shows what Prometheus has, to anybody who forwards the port. Nothing is kept.
+# This Grafana shows the dashboards to anyone who forwards its port. It keeps no data.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -73,7 +73,7 @@ spec:
         - name: provisioning
           configMap:
             name: loadswarm-grafana
-        # Made by dashboards/kustomization.yaml.
+        # dashboards/kustomization.yaml generates this ConfigMap.
         - name: dashboards
           projected:
             sources:

@@ -1,4 +1,4 @@
-# For kind, k3d and the like: three small agents and, beside them, a target, Prometheus and Grafana.
+# This overlay for kind and k3d runs three small agents, the demo target, Prometheus and Grafana.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: loadswarm

@@ -1,4 +1,4 @@
-# Takes what the agents write. Its data goes with the pod.
+# This Prometheus receives the agents' remote writes. Its data is lost with the pod.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -31,7 +31,7 @@ spec:
             - --storage.tsdb.path=/prometheus
             - --storage.tsdb.retention.time=2h
             - --web.enable-remote-write-receiver
-            # Without effect from 3.9 on, where they are always on.
+            # From Prometheus 3.9 on, native histograms are always enabled and this flag has no effect.
             - --enable-feature=native-histograms
           ports:
             - name: http

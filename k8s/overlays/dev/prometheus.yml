@@ -1,6 +1,7 @@
-# Agents write their metrics here; nothing is scraped.
+# The agents push their metrics, so this Prometheus scrapes nothing.
 global: {}
 storage:
   tsdb:
-    # Longer than agents keep what they could not push (12 minutes): others may have pushed newer samples meanwhile.
+    # The window exceeds the 12 minutes for which agents queue samples, because other agents may have pushed newer ones
+    # meanwhile.
     out_of_order_time_window: 15m

@@ -1,4 +1,4 @@
-# Where the demo target counts its hits. Nothing is kept.
+# The demo target counts its hits in this Redis, which keeps no data.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# Something to load: the demo target of the agents' own image, counting hits in Redis.
+# This runs the demo target from the agents' own image. It counts hits in Redis.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
