@@ -1,9 +1,13 @@
-// What an agent let go because of a bound of its own (limits.ts), counted since its start: nothing is lost silently.
+// Counts what an agent has discarded since its start because of a bound in limits.ts, so that nothing is lost silently.
 
 /**
- * ballots: proposals for the next view. roll_calls: opinions on who is excluded. members: records of agents, mostly long gone.
- * runs: ended ones, forgotten. reports: results of other agents, by those who are no members, or on runs not known here.
- * gathers: questions for others' results, answered with what is here.
+ * These are the kinds of data that an agent may discard.
+ * - ballots: proposals for the next view.
+ * - roll_calls: heartbeats with one more distinct set of excluded members.
+ * - members: member records, mostly of agents that left long ago.
+ * - runs: ended runs that were forgotten.
+ * - reports: results from non-members, or for unknown runs.
+ * - gathers: queries for other agents' results that got only the local results in response.
  */
 export const DROPPABLE = ["ballots", "roll_calls", "members", "runs", "reports", "gathers"] as const;
 

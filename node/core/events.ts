@@ -1,7 +1,7 @@
-// Everything that enters the swarm machine (In) and everything that leaves it (Effect). Plain data.
+// Defines the inputs (`In`) and outputs (`Effect`) of the swarm machine as plain data.
 //
-// Times are swarm time, milliseconds since the Unix epoch on a clock that the agents share, unless called local: those are
-// on the agent's own monotonic clock, which only the machine knows how to turn into swarm time.
+// Times are in swarm time (milliseconds since the Unix epoch on a clock that the agents share) unless they are called
+// local. Local times are on the agent's monotonic clock, and only the machine can convert them to swarm time.
 
 import type { Snapshot } from "../metrics/results.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
@@ -10,20 +10,23 @@ import type { Frame } from "./frame.ts";
 import type { LineageId, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
 import type { Summary } from "./summary-type.ts";
 
-/** What an agent is when it starts. */
+/** An agent describes itself with these values when it starts. */
 export interface SelfDescription {
   readonly id: MemberId;
   readonly name: string;
   readonly zone: string;
   readonly addresses: readonly string[];
   readonly api: string;
-  /** Capacity relative to other agents: its number of workers. */
+  /** The weight is the agent's capacity relative to other agents, measured in worker threads. */
   readonly weight: number;
-  /** From publishing to the first arrival at least: the plan must have reached everybody. 0 for a swarm of one. */
+  /**
+   * This is the minimum time from publishing to the first arrival, in which the plan must reach all members. It is 0
+   * for a standalone agent.
+   */
   readonly startLeadMs: number;
 }
 
-/** A member of the agreed view, and the part of the rate it carries now, 0..1. */
+/** This pairs a member of the agreed view with its current share of the rate, from 0 to 1. */
 export interface MemberShare {
   readonly member: MemberRecord;
   readonly share: number;
@@ -32,7 +35,7 @@ export interface MemberShare {
 export type In =
   | { readonly kind: "linkUp"; readonly peer: MemberId }
   | { readonly kind: "linkDown"; readonly peer: MemberId }
-  /** The link closed without goodbye and dialling again was refused. */
+  /** The link to the peer closed without a goodbye, and the redial was refused. */
   | { readonly kind: "refused"; readonly peer: MemberId }
   | { readonly kind: "frame"; readonly from: MemberId; readonly frame: Frame }
   | { readonly kind: "wake" }
@@ -42,17 +45,22 @@ export type In =
       readonly plan: Plan;
       readonly document: string;
       readonly planHash: string;
-      /** Hash of the idempotency key: same key, same run, for ever. Without one, a plan is one run until that has ended. */
+      /**
+       * This is the hash of the idempotency key. The same key always names the same run. Without a key, a plan maps to
+       * one run until that run ends.
+       */
       readonly keyHash: string | null;
       readonly permit?: string;
-      /** At least so long before it starts, milliseconds: its load engines need the time. */
+      /** The run starts at least this many milliseconds after publishing, so that the load engines can prepare. */
       readonly leadMs?: number;
     }
   | { readonly kind: "stop"; readonly token: number; readonly run: RunId | "all" }
-  /** `factor` times what the plan says, from the moment on by which all have heard of it. */
+  /**
+   * This input multiplies the planned rate by `factor`, starting once all members have had time to receive the change.
+   */
   | { readonly kind: "scale"; readonly token: number; readonly run: RunId; readonly factor: number }
   | { readonly kind: "summarise"; readonly token: number; readonly run: RunId }
-  /** From the own load engine, about once a second while a run lasts. */
+  /** This agent's load engine sends a report about once a second during a run. */
   | { readonly kind: "report"; readonly snapshot: Snapshot }
   | { readonly kind: "leave" };
 
@@ -60,41 +68,47 @@ export type Reply =
   | { readonly kind: "published"; readonly run: RunRecord; readonly created: boolean }
   | { readonly kind: "stopped"; readonly runs: readonly RunId[] }
   | { readonly kind: "scaled"; readonly run: RunRecord; readonly fromMs: number | null }
-  /** It will have ended by then, or has been changed as often as may be. */
+  /** The run ends before the change would take effect, or it has reached the limit of rate changes. */
   | { readonly kind: "notScaled"; readonly because: "over" | "tooOften" }
-  /** This agent sees no majority of its swarm, which would not hear of it. */
+  /** This agent sees no majority of its swarm, so the majority would not receive the change. */
   | { readonly kind: "cutOff" }
   | { readonly kind: "summary"; readonly summary: Summary }
   | { readonly kind: "unknownRun" }
   | { readonly kind: "tooManyRuns" }
-  /** The key named a run that ended so long ago that nothing is known of it any more. */
+  /** The idempotency key belongs to a run that ended so long ago that its record was discarded. */
   | { readonly kind: "keySpent" };
 
 export type Effect =
-  /** To a linked peer, or to any member: the shell dials where there is no link. */
+  /** The shell sends the frame to a linked peer or to any member, and dials first if there is no link. */
   | { readonly kind: "send"; readonly to: MemberId; readonly frame: Frame }
-  /** To everybody at once (gossipsub): rare and urgent things. */
+  /** The shell sends the frame to all agents at once through gossipsub. This is for rare, urgent messages. */
   | { readonly kind: "broadcast"; readonly frame: Frame }
-  /** Hold links to these members; the shell redials for ever. Others may stay linked. */
+  /** The shell keeps links to these members and redials them indefinitely. Other links may stay open. */
   | { readonly kind: "neighbours"; readonly members: readonly MemberRecord[] }
-  /** Its link closed: dial it again at once, to learn whether the network failed or the process is gone. */
+  /**
+   * The link to this member closed. The shell redials at once to learn whether the network failed or the process is
+   * gone.
+   */
   | { readonly kind: "probe"; readonly member: MemberRecord }
-  /** A link that is not needed any more: close it once what was sent before has gone. */
+  /** The shell closes this unneeded link after sending the frames that are already queued. */
   | { readonly kind: "unlink"; readonly peer: MemberId }
-  /** Call with `wake` at this local time; replaces the instant asked for before. */
+  /** The shell delivers a `wake` input at this local time. The request replaces the previous one. */
   | { readonly kind: "wakeAt"; readonly atMs: number }
-  /** Swarm time is local time plus this from now on. */
+  /** From now on, swarm time is local time plus this offset. */
   | { readonly kind: "clock"; readonly offsetMs: number }
-  /** No load is offered after this local time, whatever else was said; Infinity: no bound. Often renewed. */
+  /**
+   * The engine generates no load after this local time, whatever its assignments say. Infinity means no limit. The
+   * lease is renewed often.
+   */
   | { readonly kind: "lease"; readonly untilMs: number }
-  /** Replaces what the engine was told of this run. */
+  /** The assignment replaces the engine's previous assignment for the same run. */
   | { readonly kind: "assign"; readonly assignment: Assignment }
   | { readonly kind: "answer"; readonly token: number; readonly reply: Reply }
   | { readonly kind: "emit"; readonly event: SwarmEvent }
-  /** The leave is complete: links may be closed. */
+  /** The graceful leave is complete, so the shell may close the links. */
   | { readonly kind: "left" };
 
-/** What the API streams and the log records. */
+/** The API streams these events, and the log records them. */
 export type SwarmEvent =
   | {
       readonly type: "joined" | "left" | "lost";
@@ -103,7 +117,7 @@ export type SwarmEvent =
       readonly atMs: number;
     }
   | { readonly type: "resplit"; readonly atMs: number; readonly members: number; readonly share: number }
-  /** Another swarm was met that has runs on as well: both go on apart until one of them has none. */
+  /** This swarm met another one while both have active runs. They stay separate until one of them has none. */
   | { readonly type: "apart"; readonly lineage: LineageId; readonly atMs: number }
   | { readonly type: "run"; readonly run: RunId; readonly state: RunState; readonly atMs: number };
 

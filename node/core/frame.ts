@@ -1,82 +1,108 @@
-// What two agents say to each other over a link. Plain data; whoever receives a frame never changes it.
+// Defines the frames that two agents exchange over a link. Frames are plain data, and a receiver never modifies one.
 
 import type { Interval, Snapshot, Totals } from "../metrics/results.ts";
 import type { LineageId, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
 
-/** Positions in a view's sorted members, as a set: bit i % 32 of word i >> 5. Never changed once in a frame. */
+/**
+ * A bitset holds positions in a view's sorted member list: position i is bit i % 32 of word i >> 5. It is never
+ * modified once it is in a frame.
+ */
 export type Bitset = Uint32Array;
 
 export interface Lineage {
   readonly id: LineageId;
-  /** When it was founded, by the founder's clock. */
+  /** The lineage was founded at this time, by its founder's clock. */
   readonly bornMs: number;
 }
 
-/** Where the sender stands: in every frame of this protocol, so that whoever is behind or elsewhere notices. */
+/**
+ * The sender's status is part of every membership frame, so that a peer notices when it is behind or in another
+ * lineage.
+ */
 export interface PeerStatus {
   readonly lineage: LineageId;
-  /** When it was founded, by the founder's clock: of two equals the older one is followed. */
+  /**
+   * The lineage was founded at this time, by its founder's clock. Of two idle lineages, agents follow the older one.
+   */
   readonly bornMs: number;
-  /** It is 2 while a run is scheduled or on, and 0 otherwise. A busy lineage never yields. */
+  /**
+   * This is the sender's activity: 2 while a run is scheduled or running, and 0 otherwise. A busy lineage never yields
+   * to another.
+   */
   readonly rank: 0 | 2;
-  /** Number of the newest view the sender has adopted. */
+  /** This is the number of the newest view that the sender has adopted. */
   readonly view: number;
-  /** Of the members and runs it knows: where it stays different, something was missed. 32 bits. */
+  /**
+   * This 32-bit digest covers the members and runs that the sender knows. A lasting difference between two peers means
+   * that an update was missed.
+   */
   readonly digest: number;
-  /** Of who has started and stopped which run, and when. It is 0 if the sender knows no run, and 0 is decoded as absent. */
+  /**
+   * This digest covers who started and stopped each run, and when. It is 0 if the sender knows no run, and 0 is decoded
+   * as absent.
+   */
   readonly runs?: number;
-  /** Swarm time at which the frame was sent. */
+  /** The frame was sent at this swarm time. */
   readonly sentAtMs: number;
-  /** First window in which the sender rests, unless it hears that something goes on. */
+  /** The sender enters idle mode in this window unless it learns of activity first. */
   readonly idleFrom: number;
 }
 
 export interface ViewMember {
   readonly id: MemberId;
-  /** The member's own; a removed member comes back with a higher one. */
+  /** Only the member raises its incarnation. A removed member rejoins with a higher one. */
   readonly incarnation: number;
-  /** Whole units of capacity, 1 at least. */
+  /** The weight is the member's capacity in whole units, and is at least 1. */
   readonly weight: number;
-  /** First window in which it has a share. */
+  /** The member has a share from this window on. */
   readonly fromWindow: number;
 }
 
-/** An agreed set of members. Equal numbers of one lineage are equal views. */
+/** A view is an agreed set of members. Within a lineage, two views with the same number are identical. */
 export interface View {
   readonly number: number;
   /** Shares follow this view from this window on. */
   readonly fromWindow: number;
-  /** Ascending by id. */
+  /** The members are sorted by ascending id. */
   readonly members: readonly ViewMember[];
 }
 
-/** How a view differs from the one before it. */
+/** A view change describes how a view differs from its predecessor. */
 export interface ViewChange {
   readonly fromWindow: number;
-  /** Positions in the view before, ascending: members that were lost or have left. */
+  /** These are the members that were lost or have left, as ascending positions in the previous view. */
   readonly removed: readonly number[];
-  /** Ascending by id. */
+  /** The members are sorted by ascending id. */
   readonly added: readonly ViewMember[];
-  /** Ascending by position in the view before. */
+  /** The weight changes are sorted by ascending position in the previous view. */
   readonly reweighed: readonly { readonly position: number; readonly weight: number }[];
 }
 
-/** A view that was agreed: the change, and who locked it (a quorum of the view before). */
+/**
+ * A commit proves that a view was agreed. It holds the change and the members that locked it, which are a quorum of the
+ * previous view.
+ */
 export interface Commit {
-  /** Of the view it makes. */
+  /** This is the number of the view that the commit creates. */
   readonly number: number;
   readonly ballot: number;
   readonly change: ViewChange;
   readonly locks: Bitset;
 }
 
-/** For those who cannot follow by commits: an older view in full, and how it became the newest one. */
+/**
+ * A chain holds an older view in full and the commits that lead to the newest view. It serves agents that cannot catch
+ * up from commits alone.
+ */
 export interface Chain {
   readonly base: View;
   readonly commits: readonly Commit[];
 }
 
-/** Who has been heard in a window under one view, among those who exclude the same members. */
+/**
+ * A heartbeat round lists the members that sent a heartbeat in one window, under the same view and with the same set of
+ * excluded members.
+ */
 export interface Heartbeat {
   readonly view: number;
   readonly window: number;
@@ -84,121 +110,153 @@ export interface Heartbeat {
   readonly present: Bitset;
 }
 
-/** Members of a view that are known to have adopted it: newcomers were not there to hear them. */
+/**
+ * An adoption lists the members known to have adopted a view. Newcomers need it because they missed those members'
+ * heartbeats.
+ */
 export interface Adoption {
   readonly view: number;
   readonly members: Bitset;
-  /** By the end of this window all of them had answered a roll call under it. */
+  /** All listed members had sent a heartbeat under the view by the end of this window. */
   readonly byWindow: number;
 }
 
-/** A proposal for the view after `view`, and how far it has come. */
+/** A ballot is a proposal for the successor of `view`, with the votes and locks that it has collected. */
 export interface Ballot {
   readonly view: number;
-  /** The window in which it was opened; ballots only rise. */
+  /** The ballot number is the window in which the ballot was opened, so ballot numbers only increase. */
   readonly ballot: number;
   readonly change: ViewChange;
   readonly votes: Bitset;
   readonly locks: Bitset;
 }
 
-/** What an observer says of a member it watches. The higher version of one observer about one member wins. */
+/**
+ * A suspicion is an observer's report about a member that it monitors. For each observer and target, the highest
+ * version wins.
+ */
 export interface Suspicion {
-  /** The view in which the positions are meant. */
+  /** `target` and `observer` are positions in the view with this number. */
   readonly view: number;
   readonly target: number;
   readonly observer: number;
   readonly version: number;
-  /** `none` withdraws. `closed`: its link closed without goodbye and dialling again was refused. */
+  /**
+   * `none` withdraws the suspicion. `closed` means that the link closed without a goodbye and the redial was refused.
+   */
   readonly kind: "none" | "silent" | "closed";
 }
 
-/** A timestamp returned, by which the other one learns the distance of our clocks (NTP, RFC 5905 section 8). */
+/**
+ * An echo returns a peer's timestamp, from which the peer computes the offset between the two clocks (NTP, RFC 5905
+ * section 8).
+ */
 export interface Echo {
-  /** `sentAtMs` of the frame answered. */
+  /** This is the `sentAtMs` of the frame being echoed. */
   readonly sentAtMs: number;
-  /** How long it lay here, ms. */
+  /** The sender held the timestamp for this many milliseconds before returning it. */
   readonly heldMs: number;
 }
 
-/** A snapshot whose points are those that changed after sequence `since` (0: all of them). */
+/**
+ * A report is a snapshot with only the points that changed after sequence number `since`. If `since` is 0, it has all
+ * points.
+ */
 export interface Report {
   readonly since: number;
   readonly snapshot: Snapshot;
 }
 
-/** Which members of which view are to be asked, and how. */
+/** A scope says which members of which view a query covers, and how to reach them. */
 export interface Scope {
   readonly lineage: LineageId;
   readonly view: number;
-  /** Whoever is asked answers for all of these, itself among them or not. */
+  /** The receiver responds on behalf of all these members, which may or may not include itself. */
   readonly ask: Bitset;
-  /** Nobody asks anybody through these: they have not answered, or are on the way from whom the question came. */
+  /**
+   * The query is not routed through these members, because they have not responded or lie on the path that it came
+   * from.
+   */
   readonly avoid: Bitset;
-  /** Empty: everybody asked tells its own results. Else those that did not answer are asked for, and what others hold of them. */
+  /**
+   * If this set is empty, each queried member returns its own results. Otherwise the query asks for the results of
+   * these unresponsive members, including replicas that other members hold.
+   */
   readonly silent: Bitset;
-  /** The asker goes on without an answer after this. */
+  /** After this timeout, the sender of the query continues without a response. */
   readonly timeoutMs: number;
 }
 
-/** Asks for the results of a run. Without a scope it asks only for the reports that the receiver holds (see replication.ts). */
+/**
+ * A query requests the results of a run. Without a scope, it requests only the reports that the receiver holds (see
+ * replication.ts).
+ */
 export interface Query {
   readonly id: number;
   readonly run: RunId;
-  /** What the asker has of members that are gone: only newer reports of them are wanted. */
+  /** The sender already has these reports of departed members and wants only newer ones. */
   readonly have: readonly { readonly member: MemberId; readonly sequence: number }[];
   readonly scope?: Scope;
-  /** The series is wanted from this interval on … */
+  /** The sender wants the time series from this interval on. */
   readonly fromPoint?: number;
-  /** … and whether anything before it has changed since then, in swarm time. */
+  /** The sender wants to know whether any interval before `fromPoint` has changed since this swarm time. */
   readonly sinceMs?: number;
 }
 
-/** Results of members of a view as one. The report of each member that has one is in it exactly once. */
+/** A part is the combined results of some members of a view. It includes each member's report at most once. */
 export interface Part {
-  /** Of those asked, who has been dealt with. */
+  /** These are the queried members that this part accounts for. */
   readonly heard: Bitset;
-  /** Of those, whose own report is in the sums, and who is done with the run. */
+  /**
+   * Among the `heard` members, `reported` marks those whose own report is in the totals, and `done` marks those that
+   * have finished the run.
+   */
   readonly reported: Bitset;
   readonly done: Bitset;
-  /** Swarm time of the newest of these reports; 0 if there is none. */
+  /** This is the swarm time of the newest included report, or 0 if there is none. */
   readonly atMs: number;
-  /** Who was asked by a neighbour and gave no answer, or only part of one. */
+  /** These members were queried by a neighbour and did not respond, or responded only in part. */
   readonly failed: Bitset;
   readonly totals: Totals;
   readonly intervals: readonly Interval[];
-  /** Something has changed before the interval from which the series was wanted. */
+  /** This is true if an interval before the requested start of the series has changed. */
   readonly isStale: boolean;
 }
 
-/** Answers a gather. Reports in the same frame belong to it: of members that did not answer themselves. */
+/**
+ * This is the response to a query. Reports in the same frame belong to it and cover members that did not respond
+ * themselves.
+ */
 export interface QueryResponse {
   readonly id: number;
-  /** Not the end of the answer: other reports or another part, which may also come late, after it. */
+  /** If this is true, the response is incomplete. More reports or another part follow, possibly late. */
   readonly more?: boolean;
   readonly part?: Part;
 }
 
-/** A run of which only this is remembered, so that its id, which may be that of a key, is given to no other one. */
+/**
+ * Only the id and end time of a forgotten run are kept, so that its id, which may come from an idempotency key, is not
+ * reused.
+ */
 export interface ForgottenRun {
   readonly id: RunId;
   readonly endedMs: number;
 }
 
-/** Absent parts are empty. */
+/** A frame is one message between two agents. An absent field is treated as empty. */
 export interface Frame {
   readonly peerStatus?: PeerStatus;
   readonly members?: readonly MemberRecord[];
   readonly runs?: readonly RunRecord[];
-  /** With complete state. */
+  /** Forgotten runs are sent only as part of the full state. */
   readonly forgotten?: readonly ForgottenRun[];
-  /** Handed over each second, so that the receiver can answer for the sender should that crash. */
+  /** The sender replicates its reports every second, so that the receiver can supply them if the sender crashes. */
   readonly reports?: readonly Report[];
-  /** Complete state follows in this very frame: the first frame on a link. */
+  /** This flag marks a frame that carries the sender's full state. */
   readonly hello?: boolean;
-  /** Asks for complete state: the sender is behind, or follows another lineage and means to change over. */
+  /** The sender requests the full state, because it is behind or intends to switch to the receiver's lineage. */
   readonly pull?: boolean;
-  /** The sender is about to close this link on purpose. */
+  /** The sender is about to close this link deliberately. */
   readonly goodbye?: boolean;
   readonly chain?: Chain;
   readonly commits?: readonly Commit[];

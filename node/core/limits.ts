@@ -1,152 +1,219 @@
-// Every bound and delay of the swarm machine, with the consequence of changing it. Those of weights: limits.ts.
+// Defines every bound and delay of the swarm machine, with the consequence of changing it. The protocol that uses them
+// is described in docs/internals/membership.md.
 
-/** Swarm time is cut into windows of this length; shares change on their boundaries only. */
+/** Swarm time is divided into windows of this length. Shares change only on window boundaries. */
 export const WINDOW_MS = 500;
 
-/** A lease is told to the load threads when it has grown by so much. */
+/** A renewed lease is sent to the load threads only when it has grown by at least this much. */
 export const LEASE_STEP_MS = 100;
 
 /**
- * Windows for which a majority seen in a roll call lets an agent offer load. A cut-off agent stops after this, and the
- * others must wait as long before they take over what a silent one carried: shorter heals sooner, and stops more often
- * for nothing when the network or the machines stall. With ten, large swarms now and then took over after 7.2 s.
+ * An agent may generate load for this many windows after it saw a majority in a heartbeat round. An isolated agent then
+ * stops, and the other members must wait as long before they take over a silent member's share. A shorter lease
+ * recovers sooner but stops load needlessly more often when the network or the machines stall. With ten windows,
+ * takeover in large swarms can take 7.2 s.
  */
 export const LEASE_WINDOWS = 9;
 
-/** The same while links are seen to break: crashes, whose links close at once, are made good this much sooner. */
+/**
+ * The lease lasts only this many windows in short-lease mode, when links are seen to fail. A crash closes links at
+ * once, so a shorter value lets the other members take over sooner.
+ */
 export const SHORT_LEASE_WINDOWS = 3;
 
 /**
- * Whoever is cut off from all others notices before the short lease that they count on has ended, also if it is not told; of two
- * alone with each other it takes so many windows longer, for it is no sign yet that one is silent. They take over later by these.
+ * An isolated agent must notice its isolation before the short lease that its peers rely on ends, even if no link
+ * closes. In a view of two members that takes this many extra windows, because brief silence of the only peer proves
+ * nothing. The takeover is delayed by the same amount.
  */
 export const LONELY_WINDOWS = 1;
 
-/** How long an agent stays on the short lease after the last sign of trouble: longer than any hint of a closed link counts. */
+/**
+ * An agent stays in short-lease mode for this many windows after the last sign of a link failure. This must outlast
+ * `CLOSED_HINT_MS`.
+ */
 export const TROUBLE_WINDOWS = LEASE_WINDOWS + 2;
 
-/** A majority that the main thread has not renewed for this long is not trusted: it may be standing still. */
+/**
+ * The load threads stop if the main thread has not renewed their lease for this long, because the main thread may be
+ * stalled.
+ */
 export const LEASE_RENEWAL_MS = 1000;
 
-/** From the opening of a ballot to the window in which its view takes effect: it must be agreed and known by then. */
+/** A view takes effect this many windows after its ballot opens. It must be agreed and known to all members by then. */
 export const ACTIVATION_WINDOWS = 4;
 
-/** The same where members were lost: nobody takes less, so that nothing has to happen everywhere at once. */
+/**
+ * A view that only removes lost members takes effect this many windows after its ballot opens. No share shrinks, so the
+ * members need not all switch at once.
+ */
 export const LOSS_ACTIVATION_WINDOWS = 2;
 
-/** Windows after which a ballot that is not decided is tried again, doubling up to the second number. */
+/** An undecided ballot is retried after `TIMEOUT_WINDOWS` windows. The timeout doubles up to `MAX_TIMEOUT_WINDOWS`. */
 export const TIMEOUT_WINDOWS = 3;
 export const MAX_TIMEOUT_WINDOWS = 12;
 
 /**
- * So many windows after a ballot those who have locked it answer no roll call under the old view any more, and nobody locks it: so those
- * who know the new view can tell when the old one ends, also if nobody of it is left to say so. More than the longest patience, for
- * whoever is only slow has to get on by itself.
+ * This many windows after a ballot opens, members that locked it stop sending heartbeats under the old view, and no
+ * member may lock it any more. Agents that know the new view can therefore tell when the old one ends, even if none of
+ * its members survives. The value must exceed the longest ballot timeout, so that a member that is merely slow can
+ * still make progress.
  */
 export const LOCKED_WINDOWS = 2 * MAX_TIMEOUT_WINDOWS;
 
-/** A wish for another view must last this long before it is voted for, so that changes of one moment make one view … */
+/**
+ * A requested view change must stay the same for this long before members vote for it, so that simultaneous changes
+ * produce one view.
+ */
 export const STABLE_MS = 100;
-/** … but no longer than this, if it keeps changing. Roll calls are answered by the same patience, which is to be shorter than a window. */
+/**
+ * A requested view change that keeps changing is put to the vote after this long anyway. Heartbeats are debounced with
+ * the same limit, so it must be shorter than a window.
+ */
 export const UNSTABLE_MS = 400;
 /**
- * While it keeps changing one member may put it to the vote, twice as many in the next window, and so on for so many windows, then
- * one again; they are counted from that in which there first was a wish.
- * Fewer rounds are lost where those whose turn it is are gone, more where they get into each other's way.
+ * While the requested view keeps changing, one member may open a ballot in the first window and twice as many in each
+ * following window. After this many windows, counted from the first request, the cycle restarts with one member. A
+ * larger value wastes fewer rounds when the chosen members are gone, and more when their ballots compete.
  */
 export const OPENING_ROUNDS = 4;
 
 /**
- * Part of the rate that may be offered twice for a moment so that nobody waits for the lease of a small share to end.
- * With a clock skew of 2 % of a share it stays below the 5 % that P2 allows.
+ * This fraction of the rate may briefly be generated twice, so that members need not wait for the lease of a small
+ * share to end. Together with clock skew worth 2 % of a share, it stays within the 5 % that the "never more" guarantee
+ * allows.
  */
 export const EXCESS = 0.03;
 
-/** A member that sends nothing for so long is accused; the keepalive comes every 500 ms at least. */
+/** A member that sends nothing for this long is suspected. An active member sends a keepalive at least every 500 ms. */
 export const SILENT_MS = 1250;
-/** The same where there is no second observer: on a network that loses every fifth packet such silence happens. */
+/**
+ * This silence timeout applies when there is no second observer. It is longer because shorter silences are normal on a
+ * network that loses every fifth packet.
+ */
 export const SILENT_ALONE_MS = 3000;
 /**
- * Patience with silence grows by so many round trips: a packet that is lost comes two of them later, lost again four more. With
- * the keepalive's interval that leaves time for a third loss on most ways; more would let the dead of far swarms live longer.
+ * The silence timeout grows by this many round trips. A lost packet arrives two round trips later, and four more if it
+ * is lost again. Together with the keepalive interval, this allows for a third loss on most paths. A larger value
+ * delays failure detection in swarms with long round trips.
  */
 export const SILENT_ROUND_TRIPS = 8;
-/** Silence of a member that is a sign of trouble, but no reason yet to accuse it. */
+/**
+ * A neighbour's silence of this length counts as a link failure and shortens the lease, but does not yet raise a
+ * suspicion.
+ */
 export const UNEASY_MS = 1000;
 /**
- * And where there is no second one: no later than `LONELY_WINDOWS` allow for, no sooner than a packet lost three times in a row comes.
+ * This replaces `DEGRADED_MS` when there is only one neighbour. It must be no longer than `PAIR_EXTRA_WINDOWS` allows,
+ * and no shorter than the delay of a packet that is lost three times in a row.
  */
 export const UNEASY_ALONE_MS = 2000;
 /**
- * Whoever has heard less than this part of its neighbours of late accuses nobody: it hears badly itself. More would silence members of a
- * majority whose neighbours happen to be lost; less would be of no use.
+ * An agent that has recently heard less than this fraction of its neighbours considers itself isolated and suspects no
+ * member. A higher value would silence members of a majority whose neighbours happen to be lost, and a lower one would
+ * have no effect.
  */
 export const DEAF_BELOW = 0.25;
-/** What counts as of late: longer than the time between two keepalives, and shorter than patience by as much. */
+/**
+ * A neighbour counts as recently heard for this long. The value must exceed the keepalive interval and be at least one
+ * such interval below `SILENT_MS`.
+ */
 export const HEARD_LATELY_MS = 750;
-/** An agent that itself stood still for so long blames nobody for what it did not hear, and is in trouble. */
+/**
+ * An agent that was itself stalled for this long suspects no member for the silence in that time, and enters
+ * short-lease mode.
+ */
 export const STALL_MS = 1000;
-/** Patience with others grows by so many times the lateness of one's own turns. */
+/** The silence timeout grows by this multiple of the delay of the agent's own turns. */
 export const LAG_FACTOR = 3;
-/** Whoever was in none of so many roll calls, or of more in a large swarm, is not there to accuse anybody. Fewer take the living for lost. */
+/**
+ * A member that is missing from this many heartbeat rounds (more in a large swarm) does not count as an observer. A
+ * smaller value mistakes live members for lost ones.
+ */
 export const PRESENCE_WINDOWS = 2;
 /**
- * Windows after which a member that answers no roll call is gone, however well its links are, or its share may be missing for good; and
- * for which, in a new view, the absence of its former observers counts. At most `ROLL_CALLS_KEPT`; fewer hit those that are only late.
+ * A member that sends no heartbeat for this many windows is excluded even if its links work, because its share could
+ * otherwise be missing indefinitely. For the same time after a new view, the absence of a member's former observers
+ * counts against it. The value must not exceed `HEARTBEATS_KEPT`. A smaller one excludes members that are merely late.
  */
 export const MUTE_WINDOWS = 20;
 /**
- * Views that shrink within so many windows are taken for one loss, in which the observers of before it keep their say. With fewer, new
- * observers must first wait for the silence of the last of the lost; with more, few who are left of old ones decide for longer.
+ * Views that shrink within this many windows count as one failure, during which the earlier observers still count. With
+ * a smaller value, new observers must first wait out the silence of the last lost members. With a larger one, a few
+ * remaining old observers decide for longer.
  */
 export const ONE_LOSS_WINDOWS = 4;
-/** How long a closed link counts as a hint that a process is gone. Shorter than trouble lasts. */
+/**
+ * A closed link counts for this long as a hint that the peer's process is gone. This must be shorter than short-lease
+ * mode lasts.
+ */
 export const CLOSED_HINT_MS = 4000;
 /**
- * How long new neighbours are told that an accusation was taken back. News reaches all who are linked sooner; whoever was cut off for longer
- * shows that it missed it, and is told then. Half of a large swarm that comes back leaves thousands of them, which nobody else needs.
+ * A withdrawn suspicion is sent to new neighbours for this long. Linked members receive it sooner, and a member that
+ * was partitioned for longer gets it when it repeats the suspicion. A larger value wastes traffic, because thousands of
+ * withdrawals remain after half of a large swarm rejoins.
  */
 export const WITHDRAWAL_TOLD_MS = 10_000;
 
-/** News for the neighbours is gathered for so long at least: more frequent frames spread it sooner and cost CPU. */
+/**
+ * Updates for the neighbours are batched for at least this long. A shorter interval spreads them sooner and costs more
+ * CPU.
+ */
 export const FLUSH_MS = 100;
-/** The same for roll calls while nothing is amiss: they have seconds, and are most of what is sent. */
+/**
+ * Routine heartbeats are batched for this long. They may take seconds to spread, and they make up most of the traffic.
+ */
 export const QUIET_FLUSH_MS = 500;
-/** The first news after a quiet time waits only for what comes with it. */
+/** The first update after a quiet period waits only this long, for other updates that occur with it. */
 export const FLUSH_SOON_MS = 5;
 /**
- * An agent whose turns come late has too little CPU: it gathers news for so many times longer, up to the interval of quiet times.
- * Trouble takes up to five times as many frames as quiet, so that hosts that are just good for the one would not get out of the other.
+ * An agent whose turns come late is short of CPU, so it extends its batching by this multiple of the delay, up to
+ * `QUIET_FLUSH_MS`. Handling failures takes up to five times as many frames as normal operation. Without this backoff,
+ * a host that barely copes with normal operation would never recover.
  */
 export const FLUSH_LATE_FACTOR = 4;
 
 /**
- * While nothing goes on in the swarm, roll calls are answered and neighbours told once in so many windows, everywhere at the same
- * instant. More cost less, and silence is noticed later; a run that is published wakes everybody at once.
+ * In idle mode, all members send heartbeats and gossip once in this many windows, at the same instant. A larger value
+ * costs less but detects silence later. Publishing a run makes all members active at once.
  */
 export const REST_WINDOWS = 4;
-/** Windows without anything going on after which a swarm rests: news of what goes on reaches everybody meanwhile. */
+/**
+ * A swarm enters idle mode after this many windows without activity. That must be long enough for any activity to
+ * become known to all members.
+ */
 export const AWAKE_WINDOWS = 20;
-/** Windows after waking in which roll calls are urgent: a run starts two seconds after it was published, and needs a lease. */
+/**
+ * Heartbeats are urgent for this many windows after idle mode ends, because a run starts two seconds after it is
+ * published and needs a lease by then.
+ */
 export const WAKING_WINDOWS = 2;
-/** A resting agent that has seen no majority for so many windows wakes: roll calls travel a hop per beat, a few hops in all. */
+/**
+ * An agent leaves idle mode if it has seen no majority for this many windows. Heartbeats travel one hop per idle
+ * heartbeat, so the value must allow for several hops.
+ */
 export const RESTING_MAJORITY_WINDOWS = 20;
 
-/** Views remembered: the newest and its predecessors, for those who are behind. */
+/** An agent keeps this many views, the newest and its predecessors, so that members that are behind can catch up. */
 export const CHAIN_KEPT = 10;
 /**
- * Windows of roll calls remembered beside the present one: the longest lease and what a frame may be late; what is forgotten goes no
- * further, so as many too as a majority at rest may be on its way.
+ * An agent keeps the heartbeat rounds of this many past windows, enough for the longest lease plus a late frame.
+ * Discarded rounds are not forwarded, so the value must also cover the time that a majority takes to spread in idle
+ * mode.
  */
 export const HEARTBEATS_KEPT = Math.max(LEASE_WINDOWS + 6, RESTING_MAJORITY_WINDOWS);
-/** Different opinions on who is excluded, per window. More are ignored, which shortens leases but breaks nothing. */
+/**
+ * An agent keeps this many distinct sets of excluded members per window. It ignores further ones, which shortens leases
+ * but is safe.
+ */
 export const LABELS_PER_WINDOW = 128;
-/** Proposals remembered for one view. */
+/** An agent keeps this many proposals for the successor of one view. */
 export const BALLOTS_KEPT = 64;
 
 /**
- * Longest lists of a frame: receivers refuse frames with more. What is news beyond it waits for the next frame; of what those
- * are told who were not there the oldest is left out. Decoding 10,000 accusations takes 10 to 40 ms, in which nothing else has a turn.
+ * These are the maximum lengths of the lists in a frame, and receivers reject longer ones. Excess updates wait for the
+ * next frame, and catch-up state omits its oldest entries. Decoding 10,000 suspicions blocks the main thread for 10 to
+ * 40 ms.
  */
 export const FRAME_LISTS = {
   heartbeats: 512,
@@ -156,171 +223,264 @@ export const FRAME_LISTS = {
   commits: 64,
 } as const;
 
-/** An idle agent that sees no majority for so long founds a lineage of its own. */
+/** An agent without a run that sees no majority for this long founds a new lineage. */
 export const DISSOLVE_MS = 10_000;
-/** How often one peer is asked for complete state at most. */
+/** This is the minimum interval between two requests for the same peer's full state. */
 export const PULL_EVERY_MS = 1000;
-/** How often somebody of another swarm, which has runs of its own, is asked at most. */
+/** This is the minimum interval between two requests for the state of another busy swarm. */
 export const PULL_APART_EVERY_MS = 10_000;
-/** Other swarms remembered; beyond it all of them are asked, and told of in the log, once more. */
+/**
+ * An agent remembers this many other busy swarms. Beyond that it forgets them all, then pulls from and logs each one
+ * again.
+ */
 export const APART_KEPT = 16;
-/** Lineages remembered that were left. Where one is forgotten that still holds this agent as a member, a run may wait for it in vain. */
+/**
+ * An agent remembers this many lineages that it has left. If it forgets one that still lists it as a member, a run
+ * there may wait for it forever.
+ */
 export const LEFT_KEPT = 4;
-/** How often a leaver looks whether it may go. */
+/** A leaving agent checks at this interval whether it may exit. */
 export const LEAVE_POLL_MS = 100;
-/** A leaver goes after this, whether or not the others have agreed on a view without it. */
+/**
+ * A leaving agent gives up its share after this long, even if the other members have not agreed on a view without it.
+ */
 export const LEAVE_TIMEOUT_MS = 8000;
 
-/** Timestamps are returned to a neighbour this often at first … */
+/** On a new link, timestamps are echoed at this interval. */
 export const FIRST_ECHO_EVERY_MS = 250;
-/** … so many times … */
+/** This many echoes use the short interval `FIRST_ECHO_EVERY_MS`. */
 export const FIRST_ECHOES = 4;
-/** … and then this often. Clocks of machines drift apart by less than a millisecond meanwhile. */
+/**
+ * After the first echoes, timestamps are echoed at this interval. Clocks typically drift apart by less than a
+ * millisecond in that time.
+ */
 export const ECHO_EVERY_MS = 5000;
-/** Exchanges remembered per neighbour; the one with the shortest round trip counts. */
+/** An agent keeps this many clock samples per neighbour and uses the one with the smallest error. */
 export const SAMPLES_KEPT = 8;
-/** Timestamps remembered: ten a second at most, returned within seconds. */
+/**
+ * An agent remembers this many outgoing timestamps. It issues at most ten per second, and they are echoed within
+ * seconds.
+ */
 export const STAMPS_KEPT = 128;
-/** An agent with a share corrects its time every so many windows … */
+/** An agent that has a share corrects its swarm time once in this many windows. */
 export const FOLLOW_WINDOWS = 4;
-/** … by this much at most: 500 ppm, more than clocks drift. */
+/** One correction moves swarm time by at most this much. That amounts to 500 ppm, which is more than clocks drift. */
 export const SLEW_MS = 1;
 
-/** Clocks of two machines drift apart by no more than this part of the time. */
+/** The clocks of two machines are assumed to drift apart by at most this fraction of the elapsed time. */
 export const DRIFT = 500e-6;
-/** Whoever knows the swarm's time no better than this, from end to end, may not come in: its share would begin at another time. */
+/**
+ * An agent may join only if its interval for swarm time is at most this wide. Otherwise its share would start at the
+ * wrong time.
+ */
 export const SURE_MS = 500;
 
-/** A clock that is so far behind has stood still. Less is made good bit by bit, and costs no more than arrivals may be late. */
+/**
+ * A clock that is this far behind is considered to have been paused. A smaller error is corrected gradually, and is
+ * within the delay that arrivals are allowed.
+ */
 export const BEHIND_MS = 50;
-/** It is right again to this. */
+/** After a pause, the clock counts as caught up once it is within this distance of the neighbours' time. */
 export const CAUGHT_UP_MS = 5;
-/** By then every neighbour has spoken since. */
+/** An agent generates no load for this long after a clock pause. By then every neighbour has sent a fresh frame. */
 export const CATCH_UP_MS = QUIET_FLUSH_MS + 100;
 
-/** Neighbours that seem to be farther away than this are held to be this far: patience has an end. */
+/** Measured round trips are capped at this value, so that the timeouts derived from them are bounded. */
 export const MAX_ROUND_TRIP_MS = 500;
 
-/** A link that nobody needs is closed after this; asking again within it needs no new one. */
+/** An unneeded link is closed after this long. Another query within that time reuses the link. */
 export const SPARE_LINK_MS = 10_000;
 
-/** A neighbour's link over which nothing has come for so long is closed, so that it can be dialled anew. */
+/** A neighbour's link that has been silent for this long is closed, so that the neighbour can be dialled again. */
 export const ZOMBIE_LINK_MS = 6000;
 
-/** How long an agent that is lost again and again keeps away. */
+/** These values set how long an agent that is lost repeatedly waits before it rejoins. */
 export const DAMPING = {
-  /** Losses are remembered for so long. */
+  /** Each loss of the agent counts for this long. */
   memoryMs: 60_000,
-  /** So many of them cost nothing. */
+  /** This many losses cause no delay. */
   free: 2,
-  /** The next one costs this, and every further one twice as much … */
+  /** The first loss beyond the free ones delays the rejoin by this much, and each further loss doubles the delay. */
   firstMs: 5000,
-  /** … but no more than this: all are to be one view 15 s after a network heals. */
+  /** The rejoin delay is capped at this value, because all agents must share one view 15 s after a network heals. */
   mostMs: 8000,
 } as const;
 
-/** Units of weight in a view per worker: views compare whole numbers, and shares move in steps of a tenth. */
+/**
+ * One worker thread is worth this many units of weight in a view. Views compare whole numbers, and weights change in
+ * steps of a tenth.
+ */
 export const WEIGHT_UNITS = 100;
 
-/** Past shares kept in assignments, so that arrivals handled a little late still have the owner they had when due. */
+/**
+ * Assignments keep past shares for this long, so that an arrival that is handled slightly late keeps the owner that it
+ * had when it was due.
+ */
 export const PAST_SHARES_MS = 2000;
 
-/** How long a leaver waits for its iterations in flight before it goes. Kubernetes grants 30 s in all. */
+/** A leaving agent waits this long for its iterations in flight. Kubernetes allows 30 s for the whole shutdown. */
 export const DRAIN_MS = 5000;
-/** They are ended after this, so that what they came to is reported and handed over before it goes. */
+/**
+ * A leaving agent interrupts its iterations after this long, so that their results are reported and handed over before
+ * it exits.
+ */
 export const DRAIN_GRACE_MS = 4000;
 
-/** A gather answers with what it has after this: time to ask the missing twice in full, and for an answer within 2 s. */
+/**
+ * A gather returns what it has after this long. That allows two full retries for missing members and a response within
+ * 2 s.
+ */
 export const GATHER_TIMEOUT_MS = 1700;
-/** Everybody has so long to answer at first. What then is missing is asked for otherwise, which takes the rest. */
+/**
+ * All members have this long to respond to the first query of a gather. The remaining time is used to fetch missing
+ * results by other routes.
+ */
 export const QUERY_TIMEOUT_MS = 800;
 /**
- * The first question is kept open so many round trips longer: a few hops there and back, at some of which packets are lost. With 8
- * half of 500 members were asked once more for what was under way already, and with 12 two thirds of 1,875 …
+ * The first query stays open for this many extra round trips, which covers a few hops in each direction with some
+ * packet loss. A smaller value repeats queries whose responses are already on their way: for half of 500 members at 8,
+ * and for two thirds of 1,875 at 12.
  */
 export const TIMEOUT_ROUND_TRIPS = 24;
-/** … and who is missing after so many is asked otherwise, if nothing has come … */
+/**
+ * Members that are still missing this many round trips after `QUERY_TIMEOUT_MS` are queried by another route, once
+ * responses have stopped arriving.
+ */
 export const ASK_AGAIN_ROUND_TRIPS = 12;
-/** … for so many: what lost packets hold up comes in bursts. */
+/**
+ * Responses count as having stopped when none has arrived for this many round trips. Responses delayed by packet loss
+ * come in bursts.
+ */
 export const QUIET_ROUND_TRIPS = 4;
-/** Later questions wait so many longer, for they may need new links. */
+/** Retried queries wait this many extra round trips, because they may need to open new links. */
 export const DIAL_ROUND_TRIPS = 8;
-/** Whoever asks for somebody else has this part of the asker's patience, or its own answer would come too late … */
+/**
+ * A member that forwards a query uses this fraction of the timeout that it was given, so that its own response arrives
+ * in time.
+ */
 export const TIMEOUT_PER_HOP = 0.8;
-/** … and with less than this asks nobody. */
+/** A member does not forward a query if the remaining timeout is below this value. */
 export const MIN_TIMEOUT_MS = 10;
-/** Such a part of the asker's patience later it tells what has come so far, if that is not all … */
+/**
+ * After this fraction of a query's timeout, a member that is still waiting for responses sends the partial result that
+ * it has.
+ */
 export const PART_AFTER = 0.25;
-/** … and then what more has come, so often at most. Sooner and more often costs frames at each hop where somebody is late. */
+/**
+ * Further partial results are sent at most at this interval. Sending them sooner or more often costs frames at each hop
+ * where a member is late.
+ */
 export const PART_EVERY_MS = 100;
-/** Who is missing has so long when asked again. */
+/** Missing members have this long to respond to a retried query. */
 export const ASK_AGAIN_TIMEOUT_MS = 400;
-/** Members asked again at once without a way over the links, each for its share of the missing. Every one is a dial; later twice as many. */
+/**
+ * A retry queries this many members directly, each for a portion of the missing members. Each one costs a dial, and
+ * later retries use twice as many.
+ */
 export const FAN_OUT = 16;
-/** And so many more for each millisecond of a round trip: where members are far from each other, hops cost more than dials do. */
+/**
+ * The fan-out of a retry grows by this much per millisecond of round trip, because hops cost more than dials when
+ * members are far apart.
+ */
 export const FAN_OUT_PER_MS = 1 / 3;
-/** Questions of others in hand at once; whoever asks beyond that hears only of this agent. */
+/** An agent serves at most this many queries from peers at once. Further queries get only its own results. */
 export const MAX_PENDING_QUERIES = 1000;
-/** Intervals of a series that are so old are gathered again only if they change after all. */
+/** Intervals of a time series that are older than this are gathered again only if they change. */
 export const SETTLED_MS = 5000;
 
-/** How often the judges look at thresholds that may abort the run. Shorter aborts sooner and costs a gather each time. */
+/**
+ * A run's monitors check its `abortOnFail` thresholds at this interval. A shorter one aborts sooner, but each check
+ * costs a gather.
+ */
 export const JUDGE_EVERY_MS = 2000;
 
-/** How many members judge each run; any of them suffices. */
+/** This many members monitor each run's `abortOnFail` thresholds, and any one of them can abort the run. */
 export const JUDGES = 3;
 
-/** Hashed rings in which each member keeps a link to both neighbours: 10 links at most, diameter about log N. */
+/**
+ * Members are placed on this many hashed rings and link to both neighbours in each. Five rings give at most 10 links
+ * and a diameter of about log N.
+ */
 export const RINGS = 5;
 
-/** Linked neighbours that hold an agent's latest report. A crash loses results only if all of them crash with it. */
+/**
+ * This many linked neighbours hold a replica of an agent's latest report. A crash loses that report only if all of them
+ * crash too.
+ */
 export const REPLICAS = 4;
 
 /**
- * Numbers in the reports that an agent hands each of them in a second. Reading a million takes 0.1 s: the report of a plan of 500 requests
- * goes every 10 s or 20, and so much more is lost by a crash; 30 requests go every second.
+ * An agent sends each replica at most this many numbers of a report per second. Reading a million takes 0.1 s. A plan
+ * of 30 requests is replicated every second. One of 500 requests is replicated only every 10 to 20 s, so a crash loses
+ * that much more of its results.
  */
 export const HANDED_PER_SECOND = 100_000;
-/** The same of all that an agent hands on as it goes: some 15 MB, of the 32 that may wait for a link before it is given up. */
+/**
+ * A leaving agent hands over at most this many numbers. That is about 15 MB, of the 32 MB that may queue on a link
+ * before the link is closed.
+ */
 export const HANDED_AT_ONCE = 8_000_000;
 
-/** Ended runs remembered, beside those that are active; the oldest is forgotten first. Each may hold megabytes of time series per agent. */
+/**
+ * An agent keeps this many ended runs besides the active ones, and forgets the oldest first. Each may hold megabytes of
+ * time series per agent.
+ */
 export const RUNS_KEPT = 20;
 
-/** A run is not forgotten sooner after its end: iterations are still ending, and people are reading its summary. */
+/**
+ * A run is kept for at least this long after its end, because iterations are still finishing and users are reading its
+ * summary.
+ */
 export const FORGET_AFTER_MS = 60_000;
 
-/** Ids of forgotten runs remembered, so that none is used for another run. Every newcomer is told of all of them. */
+/**
+ * An agent keeps the ids of this many forgotten runs, so that none is reused. All of them are sent to every newcomer.
+ */
 export const FORGOTTEN_KEPT = 1000;
 
-/** Runs that may be active or waiting at once; publishing more is refused. Every newcomer is told of all of them. */
+/**
+ * At most this many runs may be active or waiting, and publishing another is refused. All of them are sent to every
+ * newcomer.
+ */
 export const ACTIVE_RUNS = 100;
 
 /**
- * So many times as much is taken in from others: two agents may have published at once, each with room for one more. Else some would have
- * the one run and some the other, and tell each other of them for ever.
+ * The run limits are multiplied by this factor for runs received from peers, because two agents may each publish the
+ * last permitted run at once. Without this slack, agents would keep different runs and send them to each other forever.
  */
 export const ROOM_FOR_OTHERS = 1.5;
 
-/** Ended runs remembered at most: those of the last minute, and RUNS_KEPT before. More are not taken in. */
+/**
+ * An agent holds at most this many ended runs: those of the last minute and `RUNS_KEPT` older ones. It refuses further
+ * ones.
+ */
 export const ENDED_RUNS = RUNS_KEPT + ROOM_FOR_OTHERS * ACTIVE_RUNS;
 
-/** Plan text of all active runs, and as much of ended ones, in characters. Parsed, a plan takes ten times as many bytes. */
+/**
+ * The plans of all active runs may total this many characters, and so may those of ended runs. A parsed plan takes
+ * about ten bytes per character.
+ */
 export const PLAN_CHARACTERS = 2.5 * 1024 * 1024;
 
-/** Wall clocks may be wrong by so much: a run whose times lie further ahead than this explains is a lie. */
+/** Wall clocks may be wrong by this much. A run whose times lie further in the future is refused as invalid. */
 export const CLOCKS_APART_MS = 86_400_000;
 
-/** Members remembered, the dead included; the longest dead are forgotten first. */
+/**
+ * An agent keeps this many member records, including those of departed members. The earliest to depart are forgotten
+ * first.
+ */
 export const MEMBERS_KEPT = 10_000;
 
-/** Plan text told in one frame, in characters of at most 3 bytes; with a plan more (1 MiB) it fits the frame limit. */
+/**
+ * One frame carries this many characters of plan text, each of at most 3 bytes. With one more plan (1 MiB) it still
+ * fits the frame size limit.
+ */
 export const BATCH_CHARACTERS = 1024 * 1024;
 
-/** A run is refused after its planned end plus this, whatever it waited for. */
+/** No load is generated later than this after a run's originally planned end, however long the run waited to start. */
 export const NOT_AFTER_GRACE_MS = 3_600_000;
 
-/** The window in which an instant of swarm time lies. */
+/** Returns the number of the window that contains an instant of swarm time. */
 export function windowOf(swarmMs: number): number {
   return Math.floor(swarmMs / WINDOW_MS);
 }
@@ -329,38 +489,58 @@ export function startOf(window: number): number {
   return window * WINDOW_MS;
 }
 
-/** When an agent gives part of its share away, and takes it back. */
+/** These values control when an overloaded agent lowers its weight and when it raises it again. */
 export const CAPACITY = {
-  /** Fewer arrivals say nothing: reports are added up until there are as many … */
+  /** Reports are accumulated until they cover this many arrivals, because fewer are not significant. */
   leastArrivals: 20,
-  /** … for so long at most. An agent that has fewer in that time is never found to be too slow. */
+  /**
+   * Reports are accumulated for at most this long. An agent with too few arrivals in that time is never found to be
+   * overloaded.
+   */
   addUpMs: 5000,
-  /** Part of the arrivals that come too late; the verdict `bottleneck` comes at a twentieth of it. */
+  /**
+   * A report is bad if more than this fraction of its arrivals was late. The `bottleneck` verdict starts at a twentieth
+   * of it.
+   */
   badRate: 0.02,
-  /** Reports in a row, a second each: a single hiccup moves nothing. */
+  /**
+   * The weight is lowered after this many consecutive bad reports (one per second), so that a single hiccup changes
+   * nothing.
+   */
   badReports: 2,
-  /** Between two steps: the last one must have taken effect, and been seen. */
+  /** Two weight changes are at least this far apart, so that the first has taken effect and been observed. */
   pauseMs: 5000,
-  /** Least step down, and every step up. */
+  /** This fraction is the smallest decrease of the weight and the size of every increase. */
   step: 0.1,
-  /** What is left after a step down should be well within what was managed. */
+  /** A decrease keeps this fraction of the load that the agent sent on time, to leave some headroom. */
   margin: 0.95,
-  /** Least part of its full weight that an agent keeps. */
+  /** An agent always keeps at least this fraction of its full weight. */
   least: 0.05,
-  /** Nothing late for so long before a step up. */
+  /** The weight is raised only after this long without a bad report. */
   goodMs: 10_000,
-  /** How long a weight that was too much is not tried again. */
+  /** A weight that overloaded the agent is not tried again for this long. */
   retryMs: 60_000,
-  /** A step down that left more than this part of the share was in vain: everybody is saturated. */
+  /**
+   * A decrease that leaves more than this fraction of the share was futile, which means that all members are saturated.
+   */
   futile: 0.97,
 } as const;
 
-/** How an agent takes its share that comes while much is going on. */
+/** These values control how an agent that joins under heavy load ramps in to its share. */
 export const RAMP_IN = {
-  /** With fewer iterations per second for each thread it takes all at once: cold code is fast enough, and each step costs a view. */
+  /**
+   * Below this many iterations per second and thread, an agent takes its whole share at once. Cold code is fast enough
+   * there, and each step costs a view.
+   */
   fromPerSecond: 2000,
-  /** Part of its weight that it begins with; each step doubles it. Less means more views, and later relief for the others. */
+  /**
+   * Ramp-in starts with this fraction of the weight and doubles it at each step. A smaller value needs more views and
+   * relieves the other members later.
+   */
   first: 0.25,
-  /** So long it carries a part before it asks for the next: its code is compiled and its connections are open by then. */
+  /**
+   * An agent carries each ramp-in step for this long before requesting the next. By then its code is compiled and its
+   * connections are open.
+   */
   carryMs: 1000,
 } as const;

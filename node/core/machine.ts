@@ -1,4 +1,5 @@
-// The swarm as a state machine: what happened goes in with the time, what to do comes out. No clock, no I/O, no chance.
+// Implements the swarm protocol as a deterministic state machine. It takes an event and the current time, and returns
+// effects. It uses no clock, I/O or randomness.
 
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
@@ -27,12 +28,15 @@ import type { AgreedView } from "./view/view.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** One agent's part of the swarm. Mutable inside; everything it wants done is in the effects it returns. */
+/**
+ * This is one agent's state machine. It mutates its own state, and acts on the outside only through the effects that it
+ * returns.
+ */
 export class SwarmMachine {
   readonly self: MemberId;
   readonly members: Members;
   readonly runs: Runs;
-  /** Frames in which others than members spoke for members; newcomers do that for a moment. */
+  /** This counts frames in which a non-member sent data that only members may send. Newcomers do that briefly. */
   unheard = 0;
   readonly #out = new Outbox();
   readonly #time = new TimeSync();
@@ -47,7 +51,7 @@ export class SwarmMachine {
   readonly #weightController: WeightController;
   #nowMs: number;
   #wakeAtMs = NEVER;
-  /** When something other than the swarm's own affairs is due. */
+  /** Work on runs, results or leaving is next due at this swarm time. Membership and gossip have their own timers. */
   #dueMs = Number.NEGATIVE_INFINITY;
   #window = Number.NEGATIVE_INFINITY;
   #followed: AgreedView | null = null;
@@ -83,29 +87,32 @@ export class SwarmMachine {
     });
   }
 
-  /** One event in, everything to be done about it out, in order. `localMs` is the agent's own clock and never falls. */
+  /**
+   * Handles one event and returns the resulting effects in order. `localMs` is the agent's monotonic clock and must
+   * never decrease.
+   */
   handle(input: In, localMs: number): Effect[] {
     const stoodStillMs = input.kind === "frame" ? this.#gossip.catchUp(input.from, input.frame, localMs) : 0;
     this.#nowMs = Math.max(this.#time.swarmMs(localMs), this.#nowMs);
     const dueMs = this.#wakeAtMs - stoodStillMs;
-    // Frames of the swarm's own affairs are many; the rest is looked at only when there is a reason.
+    // Membership frames are frequent, so only other inputs trigger a check of runs and results.
     if (!this.#dispatch(input, localMs)) this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#turn(dueMs, localMs);
     return this.#out.take();
   }
 
-  /** The agreed view as this agent knows it. */
+  /** Returns the newest agreed view that this agent knows. */
   view(): { readonly lineage: LineageId; readonly number: number; readonly members: readonly MemberId[] } {
     const { lineage, view } = this.#membership.agreement;
     return { lineage: lineage.id, number: view.number, members: view.ids };
   }
 
-  /** What was let go because of a bound, since the start. */
+  /** Returns the counts of data discarded because of a bound since the agent started. */
   get dropped(): Readonly<Dropped> {
     return this.#out.dropped;
   }
 
-  /** Who sits in the agreed view, in id order. */
+  /** Returns the members of the agreed view with their current shares, in id order. */
   memberShares(): MemberShare[] {
     const { chain, view } = this.#membership.agreement;
     const inEffect = chain.all().findLast((one) => startOf(one.fromWindow) <= this.#nowMs) ?? view;
@@ -115,9 +122,9 @@ export class SwarmMachine {
     });
   }
 
-  // --- what happens ---
+  // --- Inputs ---
 
-  /** Returns whether it concerns the swarm's own affairs only. */
+  /** Routes an input to its handler. Returns whether the input concerns only membership and gossip. */
   #dispatch(input: In, localMs: number): boolean {
     switch (input.kind) {
       case "linkUp":
@@ -184,7 +191,7 @@ export class SwarmMachine {
     const run = this.runs.get(snapshot.run);
     if (run === undefined) return;
     this.#results.own(snapshot);
-    // It may have been the last one that had anything to do, before the planned end.
+    // This agent may have been the last one with iterations left, in which case the run ends early.
     const isLooking = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isJudge(run.spec.id);
     if (isLooking) this.#results.gather(run, false, this.#nowMs).forJudge = true;
     this.#weightController.report(snapshot, run.spec.plan, this.#nowMs);
@@ -200,7 +207,7 @@ export class SwarmMachine {
   }
 
   #frame(from: MemberId, frame: Frame, localMs: number): boolean {
-    // Gossipsub's messages have no link of their own.
+    // A gossipsub message may come from an agent that is not a linked peer.
     const peer = this.#gossip.peer(from);
     const isOurs =
       peer !== undefined && (this.#gossip.received(peer, frame, localMs) || this.#follows(peer, frame, localMs));
@@ -214,7 +221,10 @@ export class SwarmMachine {
     return isRoutine;
   }
 
-  /** Complete state of another lineage has come: if mine yields to it, I follow from now on, in its time. */
+  /**
+   * Switches to a peer's lineage and its swarm time if the frame carries that lineage's full state and this agent's
+   * lineage yields to it. Returns whether it switched.
+   */
   #follows(peer: Peer, frame: Frame, localMs: number): boolean {
     const { peerStatus } = frame;
     if (peerStatus === undefined || this.runs.hasCeded(peerStatus)) return false;
@@ -222,7 +232,7 @@ export class SwarmMachine {
     const isStranger = this.#membership.agreement.view.positionOf(peer.id) < 0;
     const yields = this.#membership.yieldsTo(peerStatus, this.runs.rank(this.#nowMs));
     if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return false;
-    // Its runs are in the same frame, or were heard of before.
+    // The runs of the new lineage are in the same frame or arrived before it.
     this.runs.lineage = lineage.id;
     this.#time.adopt(peerStatus.sentAtMs, localMs);
     this.#nowMs = this.#time.swarmMs(localMs);
@@ -234,7 +244,10 @@ export class SwarmMachine {
     return this.#gossip.received(peer, frame, localMs);
   }
 
-  /** Everything I know. Plans can be large: what does not fit into one frame goes before. */
+  /**
+   * Sends this agent's full state to a peer. Plans can be large, so runs that do not fit into the final frame are sent
+   * ahead of it.
+   */
   #tellAll(peer: MemberId): void {
     this.runs.forgetOldest(this.#nowMs);
     const batches = inBatches(this.runs.all());
@@ -245,9 +258,9 @@ export class SwarmMachine {
     this.#out.send(peer, { hello: true, peerStatus, ...this.#membership.agreement.state(), ...known });
   }
 
-  // --- what time brings ---
+  // --- Timers ---
 
-  /** `dueMs`: the local time at which this turn was to come at the latest. */
+  /** Does the work that depends on time. `dueMs` is the local time by which this turn should have happened. */
   #turn(dueMs: number, localMs: number): void {
     const idle = this.runs.rank(this.#nowMs) !== 2;
     if (this.runs.isOn(this.#nowMs)) this.#membership.agreement.disturb(this.#nowMs);
@@ -275,7 +288,8 @@ export class SwarmMachine {
     this.#tellResplit();
     this.#weightController.beginWindow(this.#nowMs);
     if (this.#time.isFarOff(localMs)) this.#membership.hasRequestedJoin = false;
-    // Until its share begins, or it may offer it again, nothing hangs on its time.
+    // The clock may step while the agent has no share or may not generate load, because nothing depends on its time
+    // then.
     const isFree = !this.#membership.hasRequestedJoin || this.#membership.agreement.widthAt(this.#nowMs) === 0;
     if (!isFree && window % FOLLOW_WINDOWS !== 0) return;
     this.#followTime(isFree, localMs);
@@ -299,7 +313,7 @@ export class SwarmMachine {
     const mayGo = this.#leaving.turn(this.#nowMs);
     if (this.#leaving.atMs() !== wasAtMs) this.#work.assignAll(this.#nowMs);
     if (mayGo) {
-      // What I have locked or adopted last: the others may have no quorum without it.
+      // The other members may need this agent's latest lock or adoption to reach a quorum.
       this.#gossip.tellNews(localMs);
       this.#work.handOver(this.#nowMs);
       this.#results.handOver();
@@ -317,7 +331,7 @@ export class SwarmMachine {
     );
   }
 
-  /** Told when it happens, not when it is planned. */
+  /** Emits the `resplit` event when the shares actually change, not when the change is agreed. */
   #tellResplit(): void {
     const followed = this.#membership.agreement.followed(this.#nowMs);
     if (followed === this.#followed) return;
@@ -332,14 +346,16 @@ export class SwarmMachine {
       const run = this.runs.get(gathering.run);
       const summary = run && this.#results.summary(gathering, run, this.#nowMs);
       if (summary === null) continue;
-      // Forgotten meanwhile; or it goes on among agents of whom none is here yet.
+      // The run was forgotten during the gather, or it belongs to another lineage of which no agent has reported here
+      // yet.
       const isUnknown =
         run === undefined || summary === undefined || (!this.runs.isOurs(run) && summary.agents.reported === 0);
       const answer = isUnknown ? ({ kind: "unknownRun" } as const) : ({ kind: "summary", summary } as const);
       for (const token of gathering.tokens) this.#out.answer(token, answer);
-      // A few that are cut off may end a run only where they go on with it.
+      // A partitioned minority may end a run only if it keeps generating the run's load (`onMinority: hold`).
       const mayEnd = run?.spec.plan.onMinority === "hold" || this.#results.isOfMajority(gathering);
-      // Whoever is told that it is finished may publish its plan again at once, and means another run.
+      // The end is recorded at once, because a client that sees "finished" may republish the plan immediately and
+      // expects a new run.
       if (!isUnknown && mayEnd && (gathering.forJudge || summary.state === "finished"))
         this.#work.change(this.#abortMonitor.verdict(run, summary, this.#nowMs), this.#nowMs);
     }
@@ -348,7 +364,8 @@ export class SwarmMachine {
   #askToBeWoken(localMs: number): void {
     const { agreement } = this.#membership;
     const next = this.#time.localMs(Math.min(this.#dueMs, agreement.nextMs()));
-    // A hair later, because the way from one clock to the other is rounded: a wake before its time would be for nothing.
+    // The timer is set slightly late, because conversion between the clocks rounds and an early wake-up would be
+    // wasted.
     const atMs = Math.max(localMs, Math.min(next + ROUNDING_MS, this.#gossip.nextMs()));
     if (atMs === this.#wakeAtMs) return;
     this.#wakeAtMs = atMs;
@@ -356,5 +373,5 @@ export class SwarmMachine {
   }
 }
 
-/** More than a sum of a wall-clock time and an offset is rounded by. */
+/** This margin exceeds the floating-point error of adding an offset to a wall-clock time. */
 const ROUNDING_MS = 0.001;

@@ -1,4 +1,4 @@
-// The effects of one event, gathered in order, the links over which frames can be spread, and what was let go.
+// Collects the effects of one event in order. It also holds the set of open links and the counts of discarded data.
 
 import { nothingDropped } from "./dropped.ts";
 import type { Reply, Effect, SwarmEvent } from "./events.ts";
@@ -12,10 +12,10 @@ export class Outbox {
   readonly dropped = nothingDropped();
   #effects: Effect[] = [];
 
-  /** Everything since the last call. */
+  /** Returns and clears the effects collected since the last call. */
   take(): Effect[] {
     const effects = this.#effects;
-    // Most frames cause nothing: no list is made for that.
+    // Most frames cause no effects, so this case allocates no array.
     if (effects.length === 0) return NOTHING;
     this.#effects = [];
     return effects;
@@ -29,7 +29,7 @@ export class Outbox {
     this.push({ kind: "send", to, frame });
   }
 
-  /** To every linked peer but the one the news came from. */
+  /** Sends a frame to every linked peer except `except`, which is usually the source of the update. */
   spread(frame: Frame, except: MemberId | null): void {
     for (const peer of this.links) if (peer !== except) this.send(peer, frame);
   }

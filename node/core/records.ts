@@ -6,59 +6,79 @@ import type { Plan } from "../plan/types.ts";
 export type MemberId = string;
 export type RunId = string;
 
-/** What the swarm knows of one agent. The higher incarnation wins; only the member itself raises it. */
+/**
+ * A member record holds what the swarm knows about one agent. The higher incarnation wins, and only the agent itself
+ * raises it.
+ */
 export interface MemberRecord {
   readonly id: MemberId;
   readonly incarnation: number;
   readonly state: "alive" | "left" | "lost";
   readonly name: string;
   readonly zone: string;
-  /** Where other agents dial it. */
+  /** Other agents dial the member at these addresses. */
   readonly addresses: readonly string[];
-  /** Base URL of its HTTP API. */
+  /** This is the base URL of the member's HTTP API. */
   readonly api: string;
   readonly weight: number;
-  /** Newest view it had adopted when it wrote this: what it has promised while it is not a member of that view. */
+  /**
+   * This is the newest view that the agent had adopted when it wrote the record. If it is not in that view, the record
+   * proves that it has released its share.
+   */
   readonly view: number;
-  /** It has a share from this instant on, agreed by the view that took it in; Infinity until then … */
+  /**
+   * The member's share starts at this time, which is set by the view that admits it. The value is Infinity before that
+   * view.
+   */
   readonly fromMs: number;
-  /** … until this one, agreed likewise; Infinity until then. */
+  /**
+   * The member's share ends at this time, which is set by the view that removes it. The value is Infinity before that
+   * view.
+   */
   readonly untilMs: number;
 }
 
-/** A lineage is one swarm's succession of views. Its name is a digest of its founder's, 16 hexadecimal digits. */
+/** A lineage is one swarm's succession of views. Its id is 16 hexadecimal digits derived from its founder's id. */
 export type LineageId = string;
 
-/** The immutable part of a run. */
+/** The spec is the immutable part of a run. */
 export interface RunSpec {
   readonly id: RunId;
   readonly plan: Plan;
-  /** The canonical document, from which every agent parses `plan` itself. */
+  /** Every agent parses `plan` for itself from this canonical document. */
   readonly document: string;
   readonly planHash: string;
   readonly author: MemberId;
   readonly publishedAtMs: number;
-  /** No agent offers load after this, whatever it has missed. */
+  /** No agent generates load for the run after this time, even if it has missed updates. */
   readonly notAfterMs: number;
-  /** That an operator allows it, for those who ask (node/wire/permit.ts). Only carried here. */
+  /**
+   * This is an operator's permit for the run. The core only carries it, and agents that require permits check it in
+   * node/wire.
+   */
   readonly permit?: string;
 }
 
-/** The register that changes: ordered by (sequence, author); a stop absorbs everything. */
+/**
+ * The control register is the mutable part of a run. `mergeControl` combines two versions, and a stop survives every
+ * merge.
+ */
 export interface RunControl {
   readonly sequence: number;
   readonly author: MemberId;
-  /** null while the run waits for `start.minAgents`. */
+  /** The start time is null while the run waits for `start.minAgents`. */
   readonly startAtMs: number | null;
-  /** The lineage whose members offer its load, from the moment it has a start; null until then. */
+  /** The members of this lineage generate the run's load. The value is null until the run has a start time. */
   readonly lineage: LineageId | null;
   readonly stopAtMs: number | null;
   readonly stopReason: StopReason | null;
-  /** The latest order on its rate, and all factors there were; absent: there was none. */
+  /**
+   * This holds the time of the latest rate change and all factors so far. It is absent if the rate was never changed.
+   */
   readonly scaling?: { readonly orderedAtMs: number; readonly factors: readonly Factor[] };
 }
 
-/** `finished`: there was nothing more to do before the planned end. */
+/** The reason `finished` means that all iterations completed before the planned end. */
 export type StopReason = "stopped" | "aborted" | "finished";
 
 export interface RunRecord {

@@ -1,5 +1,5 @@
-// The summary contract `loadswarm.summary/1`: what `--json` prints and GET /api/v1/runs/{run} answers.
-// Durations in milliseconds, sizes in bytes, rates per second.
+// Defines the public summary format `loadswarm.summary/1`, which `--json` prints and GET /api/v1/runs/{run} returns.
+// Durations are in milliseconds, sizes in bytes and rates per second.
 
 import type { GeneratorVerdict } from "../metrics/self-diagnosis.ts";
 
@@ -16,12 +16,15 @@ export interface Trend {
 }
 
 export interface IterationCounts {
-  /** Arrivals that were due over the whole swarm = started + dropped + lost. */
+  /** This counts the arrivals that were due in the whole swarm, and equals started + dropped + lost. */
   scheduled: number;
   started: number;
   completed: number;
   dropped: Record<string, number>;
-  /** Due, but neither started nor dropped by any agent that reported: they went with a crashed one. */
+  /**
+   * Lost arrivals were due but neither started nor dropped by any agent that reported. They belonged to a crashed
+   * agent.
+   */
   lost: number;
 }
 
@@ -29,23 +32,25 @@ export interface ThresholdResult {
   metric: string;
   expression: string;
   ok: boolean;
-  /** null when nothing was measured that it could be judged by; then it holds, unless no request was ever answered. */
+  /**
+   * The value is null if the metric has no samples. The threshold then passes, unless no request ever got a response.
+   */
   value: number | null;
 }
 
 export interface SeriesPoint {
-  /** Seconds since the start of the run. */
+  /** This is the time since the start of the run, in seconds. */
   t: number;
-  /** What the plan asks for, per second. */
+  /** This is the planned number of iterations per second. */
   target: number;
-  /** Iterations started, requests failed: per second. */
+  /** `started` is iterations started per second, and `failed` is failed requests per second. */
   started: number;
   failed: number;
   p50: number;
   p95: number;
   p99: number;
   agents: number;
-  /** The worst of the agents' own verdicts; absent in older summaries. */
+  /** This is the worst verdict that any agent gave its own load generator in the interval. */
   generator?: GeneratorVerdict;
 }
 
@@ -60,7 +65,10 @@ export interface Summary {
   durationSeconds: number;
   agents: { planned: number; reported: number; lost: number; coverage: number };
   iterations: IterationCounts;
-  /** Unanswered ones are not in the total: their iterations were interrupted before they ended. */
+  /**
+   * `unanswered` requests are not included in `total`, because their iterations were interrupted before a response
+   * arrived.
+   */
   requests: {
     total: number;
     failed: number;
@@ -81,7 +89,10 @@ export interface Summary {
   thresholds: ThresholdResult[];
   generator: {
     verdict: GeneratorVerdict;
-    /** Arrivals per second, over the whole run so far, that agents could not send for their own limits; absent in older ones. */
+    /**
+     * This is the rate of arrivals, averaged over the run so far, that agents could not send because of their own
+     * limits.
+     */
     unmet?: number;
   };
   series: SeriesPoint[];

@@ -1,4 +1,4 @@
-// Nothing is let go silently: each bound by which something is dropped counts it under its name.
+// Tests that every bound that discards data counts it under its own name.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -21,7 +21,7 @@ import { member, NOW, plan, runOf, snapshot } from "./support.ts";
 const VIEW = viewOf("abc");
 const W = 100;
 
-/** Does what fills a bound and three times more, and returns what was counted. */
+/** Each function exceeds one bound by three items and returns the resulting counts. */
 const FLOODS: { readonly [what in keyof Dropped]: () => Readonly<Dropped> } = {
   ballots() {
     const dropped = nothingDropped();
@@ -77,7 +77,7 @@ const FLOODS: { readonly [what in keyof Dropped]: () => Readonly<Dropped> } = {
   },
 };
 
-describe("what is let go because of a bound is counted", () => {
+describe("data discarded because of a bound is counted", () => {
   for (const what of DROPPABLE) {
     it(what, () => assert.deepEqual(FLOODS[what](), { ...nothingDropped(), [what]: 3 }));
   }

@@ -1,4 +1,5 @@
-// Iterations are dealt by shares, and shares change: whoever comes, goes or crashes around the start, none is dealt twice.
+// Tests that no fixed iteration is assigned twice when agents join, leave or crash around the start of a scenario,
+// which is when the shares assign them.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -16,7 +17,7 @@ function planOf(): Plan {
   return { ...timed, scenarios: [{ ...timed.scenarios[0]!, executor: SHARED, startTimeMs: 6_000 }] };
 }
 
-/** What of the circle an agent's engine takes to be its own at the start of the scenario. */
+/** Returns the stripe that an agent's engine considers its own at the start of the scenario. */
 function dealtTo(agent: Agent): Stripe | null {
   let shares: readonly Segment[] = [];
   let startMs: number | null = null;
@@ -29,10 +30,13 @@ function dealtTo(agent: Agent): Stripe | null {
   return startMs === null ? null : stripeAt(shares, startMs);
 }
 
-/** The run starts two seconds after it was published, and the scenario six after that. */
+/** The run starts two seconds after it is published, and the scenario starts six seconds after that. */
 const LEAD_MS = 8_000;
 
-/** A swarm to which something happens so long before or after the scenario starts; what is dealt in the end, and to whom. */
+/**
+ * Runs a swarm in which `what` happens `afterMs` after the scenario starts (before it if negative). Returns the
+ * iterations assigned to each agent.
+ */
 function happening(
   afterMs: number,
   what: (swarm: Swarm) => void,
@@ -51,7 +55,7 @@ function happening(
   swarm.pass(12_000, look, 10);
   then(swarm);
   swarm.pass(15_000);
-  // Whoever was dead, or had no lease at the start, started nothing of it and never will.
+  // An agent that was dead or had no lease at the start never runs any of these iterations.
   const there = [...swarm.agents.values()].filter(({ id }) => leased.includes(id));
   const stripes = there.map((agent) => ({ id: agent.id, stripe: dealtTo(agent) }));
   const dealt = new Map(stripes.map(({ id, stripe }) => [id, stripe === null ? 0 : iterationsDealt(SHARED, stripe)]));
@@ -67,13 +71,13 @@ function leasedOf(swarm: Swarm): string[] {
 }
 
 function assertDisjoint(owners: readonly Stripe[]): void {
-  owners.forEach(({ low, width }, i) => assert.ok(low + width <= (owners[i + 1]?.low ?? Infinity), "dealt twice"));
+  owners.forEach(({ low, width }, i) => assert.ok(low + width <= (owners[i + 1]?.low ?? Infinity), "an iteration is assigned twice"));
 }
 
 const AROUND = Array.from({ length: 13 }, (_, i) => -6_000 + i * 580);
 
-describe("iterations dealt while", () => {
-  it("an agent comes: each is somebody's, whenever it comes", () => {
+describe("the assignment of fixed iterations", () => {
+  it("gives each iteration exactly one owner, whenever an agent joins", () => {
     let shared = 0;
     for (const ms of AROUND) {
       const { sum, owners, dealt } = happening(ms, (swarm) => {
@@ -84,10 +88,10 @@ describe("iterations dealt while", () => {
       assert.equal(sum, SHARED.iterations, `${ms} ms`);
       if ((dealt.get("f") ?? 0) > 0) shared++;
     }
-    assert.ok(shared > 0 && shared < AROUND.length, `${shared}: comes in time, or does not`);
+    assert.ok(shared > 0 && shared < AROUND.length, `the newcomer got iterations in ${shared} cases, but should in some and not in all`);
   });
 
-  it("an agent leaves: each is somebody's, whenever it leaves", () => {
+  it("gives each iteration exactly one owner, whenever an agent leaves", () => {
     let shared = 0;
     for (const ms of AROUND) {
       const { sum, owners, dealt } = happening(ms, (swarm) => swarm.input("b", { kind: "leave" }));
@@ -98,17 +102,18 @@ describe("iterations dealt while", () => {
     assert.ok(shared > 0 && shared < AROUND.length);
   });
 
-  it("an agent crashes: none is dealt twice, and none is nobody's that others could have", () => {
+  it("gives no iteration two owners when an agent crashes, and omits none that another agent could take", () => {
     for (const ms of AROUND) {
       const { sum, owners } = happening(ms, (swarm) => swarm.crash("b"));
       assertDisjoint(owners);
-      // Five seconds are enough to part with the dead; whoever dies after the start has its part, and loses it.
+      // Five seconds are enough to remove a dead agent. An agent that dies after the start has been assigned its
+      // iterations, which are lost.
       if (ms <= -5_000 || ms >= 0) assert.equal(sum, SHARED.iterations, `${ms} ms`);
       else assert.ok(sum <= SHARED.iterations);
     }
   });
 
-  it("the network is cut, and whole again: no two parts have the same", () => {
+  it("gives no iteration to both sides of a partition that later heals", () => {
     const sums = new Set<boolean>();
     for (const ms of Array.from({ length: 16 }, (_, i) => -9_900 + i * 660)) {
       for (const parts of ["e", "ab"]) {
@@ -125,7 +130,7 @@ describe("iterations dealt while", () => {
     assert.deepEqual(
       sums,
       new Set([true, false]),
-      "what was dealt to nobody, because it was between two owners, is lost",
+      "iterations that fall between two owners are lost in some cases",
     );
   });
 });

@@ -1,4 +1,4 @@
-// A swarm at rest: hardly a word is said, and all are awake as soon as anything goes on.
+// Tests idle mode: an idle swarm sends few frames, and all members become active as soon as anything happens.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -23,8 +23,11 @@ import { member, NOW, plan } from "./support.ts";
 const REST_MS = REST_WINDOWS * WINDOW_MS;
 const STEP_MS = 10;
 
-describe("an agent at rest speaks", () => {
-  /** When it says something to `b`, ms since NOW, while `says` is what `b` says all the time. */
+describe("an agent in idle mode", () => {
+  /**
+   * Returns the times, in milliseconds since NOW, at which the agent sends to `b` while `b` keeps sending the given
+   * frame.
+   */
   function spoken(
     a: One,
     forMs: number,
@@ -34,7 +37,7 @@ describe("an agent at rest speaks", () => {
     for (let ms = 0; ms < forMs; ms += STEP_MS) {
       a.membership.heard("b", a.nowMs, says(a).peerStatus!.idleFrom);
       a.hear("b", says(a));
-      // As `b` does: otherwise there is no majority.
+      // Agent `b` must send heartbeats too, or there is no majority.
       const { agreement } = a.membership;
       const heartbeats = [
         {
@@ -51,7 +54,7 @@ describe("an agent at rest speaks", () => {
     return times;
   }
 
-  it("at the beats only, which are the same for all", () => {
+  it("sends only at the idle heartbeats, which are at the same instants for all members", () => {
     const a = new One("b").link("b");
     spoken(a, AWAKE_WINDOWS * WINDOW_MS + REST_MS);
     const times = spoken(a, 4 * REST_MS);
@@ -62,7 +65,7 @@ describe("an agent at rest speaks", () => {
     );
   });
 
-  it("at once when something wakes it, and as often as ever from then on", () => {
+  it("sends at once when it becomes active, and at the normal rate afterwards", () => {
     const a = new One("b").link("b");
     spoken(a, AWAKE_WINDOWS * WINDOW_MS + REST_MS + 600);
     const fromMs = a.nowMs - NOW;
@@ -76,14 +79,14 @@ describe("an agent at rest speaks", () => {
     ["is in another lineage", (a) => ({ peerStatus: a.peerStatus({ lineage: "other", bornMs: NOW + 1 }) })],
   ];
   for (const [name, says] of wakers) {
-    it(`as often as ever while one of its peers ${name}`, () => {
+    it(`sends at the normal rate while one of its peers ${name}`, () => {
       const a = new One("b").link("b");
       spoken(a, 2 * AWAKE_WINDOWS * WINDOW_MS, says);
       assert.ok(spoken(a, 4 * REST_MS, says).length >= 4 * REST_WINDOWS);
     });
   }
 
-  it("as often as ever again when there are news of members", () => {
+  it("returns to the normal rate when a member record changes", () => {
     const a = new One("b").link("b");
     spoken(a, AWAKE_WINDOWS * WINDOW_MS + REST_MS);
     a.membership.take([member("d")], a.nowMs);
@@ -91,14 +94,14 @@ describe("an agent at rest speaks", () => {
   });
 });
 
-describe("a member at rest", () => {
+describe("a member in idle mode", () => {
   const view = viewOf("abc", { fromWindow: 0 });
   const at = (window: number) => startOf(window) + 1;
   const present = (window: number): Frame => {
     return { heartbeats: [{ view: view.number, window, excluded: set(view, ""), present: set(view, "bc") }] };
   };
 
-  it("wakes when it has seen no majority for long, and is no lonelier before", () => {
+  it("becomes active after seeing no majority for long, and assumes a majority until then", () => {
     const a = agreementOf("a", view, at(W));
     a.take(present(W), at(W));
     const until = (window: number) => {
@@ -108,11 +111,11 @@ describe("a member at rest", () => {
     };
     const seen = Array.from({ length: RESTING_MAJORITY_WINDOWS + REST_WINDOWS }, (_, i) => until(W + 1 + i));
     assert.deepEqual(seen[RESTING_MAJORITY_WINDOWS - 1], [true, false, true]);
-    // It looks at the next beat.
+    // The member notices the missing majority at the next idle heartbeat.
     assert.deepEqual(seen.at(-1), [false, false, false]);
   });
 
-  it("answers the roll call of the very window in which it wakes", () => {
+  it("sends a heartbeat in the same window in which it becomes active", () => {
     const a = agreementOf("a", view, at(W));
     const window = W + AWAKE_WINDOWS + 1;
     assert.notEqual(window % REST_WINDOWS, 0);
@@ -149,7 +152,7 @@ describe("a swarm", () => {
     return world.frames - before;
   };
 
-  it("at rest sends a quarter of the frames of one that is awake, and stays one swarm", () => {
+  it("sends about a quarter as many frames in idle mode and keeps its view", () => {
     const world = rested();
     const numbers = world.living().map((id) => world.agent(id).view().number);
     const atRest = framesIn(world, 10 * REST_MS);
@@ -164,7 +167,7 @@ describe("a swarm", () => {
     assert.equal(new Set(world.living().map((id) => world.agent(id).view().lineage)).size, 1);
   });
 
-  it("notices a silent member as well, only later", () => {
+  it("still detects a silent member in idle mode, only later", () => {
     const world = rested();
     const [gone, ...rest] = world.living();
     world.unplug(gone!);

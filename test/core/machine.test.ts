@@ -1,4 +1,4 @@
-// The machine in a small swarm: finding together, losing somebody, standing still, different clocks, and what is told.
+// Tests the machine in a small swarm: joining, losing members, stalls, differing clocks and emitted events.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,7 +18,7 @@ function events(effects: readonly Effect[]): SwarmEvent[] {
   return effects.flatMap((effect) => (effect.kind === "emit" ? [effect.event] : []));
 }
 
-/** A swarm in which a long run is on. */
+/** Returns a swarm that is executing a long run. */
 function busy(ids: string): Swarm {
   const swarm = Swarm.of(ids);
   swarm.input(ids[0]!, { kind: "publish", token: 1, plan: LONG, document: "{}", planHash: "hash", keyHash: null });
@@ -26,7 +26,7 @@ function busy(ids: string): Swarm {
   return swarm;
 }
 
-/** The least and the most that all offered together, while time passes. */
+/** Advances time and returns the minimum and maximum fraction of the rate that the swarm generated. */
 function watched(swarm: Swarm, ms: number): { least: number; most: number } {
   let [least, most] = [Number.POSITIVE_INFINITY, 0];
   swarm.pass(ms, () => {
@@ -39,8 +39,8 @@ function watched(swarm: Swarm, ms: number): { least: number; most: number } {
 const near = (actual: number, expected: number) =>
   assert.ok(Math.abs(actual - expected) < 1e-6, `${actual}, not ${expected}`);
 
-describe("agents that are linked", () => {
-  it("become one view, whoever was there first and however late the others come", () => {
+describe("linked agents", () => {
+  it("form one view, in whatever order and however late they join", () => {
     const swarm = Swarm.of("abc");
     assert.equal(swarm.views().length, 1);
     swarm.start("d");
@@ -61,7 +61,7 @@ describe("agents that are linked", () => {
     );
   });
 
-  it("as two swarms become one, unless both are busy", () => {
+  it("merge their two swarms unless both are busy", () => {
     for (const [runs, together] of [
       [0, true],
       [1, true],
@@ -82,7 +82,7 @@ describe("agents that are linked", () => {
     }
   });
 
-  it("know the runs of the swarm whose lineage they follow from then on", () => {
+  it("know a swarm's runs as soon as they follow its lineage", () => {
     const swarm = busy("ab");
     const [run] = swarm.of("a").machine.runs.all();
     const c = swarm.start("c");
@@ -96,19 +96,19 @@ describe("agents that are linked", () => {
     ["ahead", 3_600_000],
     ["behind", -3_600_000],
   ] as const) {
-    it(`whose clocks are an hour ${name} come in as fast, and in time`, () => {
+    it(`join just as fast and adopt swarm time if their clock is an hour ${name}`, () => {
       const swarm = busy("ab");
       const c = swarm.start("c", { clockMs });
       swarm.link("a", "c");
       swarm.pass(5000);
       assert.match(swarm.views().join(), /^\d+:abc$/);
-      // The way of the first frame, a millisecond, is not part of it.
+      // The offset does not include the one millisecond that the first frame took to arrive.
       assert.ok(Math.abs(c.offsetMs + clockMs) < 0.6, String(c.offsetMs));
       near(c.offered(swarm.nowMs), 1 / 3);
     });
   }
 
-  it("stay in step, though the clock of one runs too fast and it has a share", () => {
+  it("stay synchronised when the clock of a member with a share runs fast", () => {
     const swarm = new Swarm();
     swarm.start("a");
     const b = swarm.start("b", { drift: 400e-6 });
@@ -121,10 +121,10 @@ describe("agents that are linked", () => {
       60_000,
       () => (apartMs = Math.max(apartMs, Math.abs(b.swarmMs(swarm.nowMs) - swarm.of("a").swarmMs(swarm.nowMs)))),
     );
-    assert.ok(apartMs < 10, `${apartMs} ms apart; alone it would be 24`);
+    assert.ok(apartMs < 10, `the clocks are ${apartMs} ms apart; without synchronisation they would be 24 ms apart`);
   });
 
-  it("do not let anybody in who does not know the time yet", () => {
+  it("do not request to join before they know swarm time", () => {
     const latencyMs = 50;
     const swarm = new Swarm(latencyMs);
     for (const id of "ab") swarm.start(id);
@@ -152,16 +152,16 @@ describe("agents that are linked", () => {
       1,
     );
     assert.match(swarm.views().join(), /:abc$/);
-    assert.ok(askedMs >= toldMs + latencyMs - 1, `asked ${askedMs - toldMs} ms after it was told the time`);
+    assert.ok(askedMs >= toldMs + latencyMs - 1, `the agent requested to join ${askedMs - toldMs} ms after the first echo was sent`);
   });
 
-  it("come back after the network was cut, with all they have learnt meanwhile", () => {
+  it("form one view again after a partition and never exceed the rate", () => {
     const swarm = busy("abcde");
     swarm.cut("de");
     const during = watched(swarm, 12_000);
     near(during.most, 1);
     assert.equal(swarm.of("a").view(), `${swarm.of("a").machine.view().number}:abc`);
-    assert.equal(swarm.of("d").offered(swarm.nowMs), 0, "the smaller part offers nothing");
+    assert.equal(swarm.of("d").offered(swarm.nowMs), 0, "the minority generates no load");
     swarm.heal();
     swarm.link("a", "d");
     swarm.link("b", "e");
@@ -172,8 +172,8 @@ describe("agents that are linked", () => {
   });
 });
 
-describe("an agent that comes while a run is under way", () => {
-  it("is assigned nothing before its share begins, and takes it over without a gap or an excess", () => {
+describe("an agent that joins during a run", () => {
+  it("takes over its share without a gap or an excess in the total rate", () => {
     const swarm = busy("abc");
     const d = swarm.start("d");
     swarm.link("b", "d");
@@ -185,7 +185,7 @@ describe("an agent that comes while a run is under way", () => {
 });
 
 describe("an agent whose process is gone", () => {
-  it("is probed by who was linked to it, and replaced in seconds; nobody offers too much", () => {
+  it("is probed by its peers and replaced within seconds, without exceeding the rate", () => {
     const swarm = busy("abcd");
     for (const agent of swarm.agents.values()) agent.effects.length = 0;
     swarm.crash("d");
@@ -205,14 +205,14 @@ describe("an agent whose process is gone", () => {
     assert.equal(swarm.of("a").machine.members.get("d")!.state, "lost");
   });
 
-  it("is not held for gone because its link closed: a refused dial is needed", () => {
+  it("is not removed for a closed link alone, without a refused dial", () => {
     const swarm = Swarm.of("abcd");
     for (const id of "abc") swarm.unlink(id, "d");
     swarm.pass(3000);
     assert.match(swarm.views().join(), /^\d+:abcd$/);
   });
 
-  it("is not accused by who has a link to it, whatever a dial says", () => {
+  it("is not suspected by a peer that still has a link to it, even after a refused dial", () => {
     const swarm = Swarm.of("ab");
     swarm.input("a", { kind: "refused", peer: "b" });
     swarm.input("a", { kind: "refused", peer: "stranger" });
@@ -226,7 +226,7 @@ describe("an agent whose process is gone", () => {
 });
 
 describe("an agent that is too slow", () => {
-  it("gives part of its share to the others, and nobody offers too much or too little", () => {
+  it("gives part of its share to the other members while the total rate stays exact", () => {
     const swarm = busy("abc");
     const { run } = swarm.of("c").assignment!;
     for (let sequence = 1; sequence <= 2; sequence++) {
@@ -245,8 +245,11 @@ describe("an agent that is too slow", () => {
   });
 });
 
-describe("an agent that stands still", () => {
-  /** `b` of three, after it stood still for 3 s and this happened first. */
+describe("a stalled agent", () => {
+  /**
+   * Returns the frames that `b`, one of three agents, sends around a stall of twice the silence timeout. `first` is its
+   * first input afterwards.
+   */
   function stalled(first: "wake" | "frame"): Frame[] {
     const swarm = busy("abc");
     const b = swarm.of("b");
@@ -265,7 +268,7 @@ describe("an agent that stands still", () => {
     return [...before, ...frames(effects)];
   }
   for (const first of ["wake", "frame"] as const) {
-    it(`blames nobody for what it did not hear meanwhile, if a ${first} comes first`, () => {
+    it(`suspects no member for the silence during the stall if its first input is a ${first}`, () => {
       assert.deepEqual(
         stalled(first).flatMap((frame) => frame.suspicions ?? []),
         [],
@@ -273,16 +276,16 @@ describe("an agent that stands still", () => {
     });
   }
 
-  it("has told the load threads to stop a second after it last could", () => {
+  it("has given its load threads a lease that ends within a second", () => {
     const swarm = busy("abc");
     const b = swarm.of("b");
-    assert.ok(b.leaseMs <= swarm.nowMs + LEASE_RENEWAL_MS, "in swarm time, which is true time here");
+    assert.ok(b.leaseMs <= swarm.nowMs + LEASE_RENEWAL_MS, "the lease ends within the renewal time (swarm time is true time here)");
     assert.ok(b.leaseMs > swarm.nowMs + LEASE_RENEWAL_MS / 2);
   });
 });
 
 describe("agents whose turns come late", () => {
-  /** Frames from one to another of its half while the swarm is cut in two halves. */
+  /** Counts the frames that `a` sends to `b`, on the same side, while the swarm is partitioned into halves. */
   function inTrouble(lateMs: number): number {
     const swarm = Swarm.of("abcdefgh", { lateMs });
     swarm.cut("abcd");
@@ -291,14 +294,14 @@ describe("agents whose turns come late", () => {
     return swarm.of("a").sent("b").length - before;
   }
 
-  it("gather news for longer than just by so much", () => {
+  it("batch updates for longer than the delay alone explains", () => {
     const [inTime, late] = [inTrouble(0), inTrouble(60)];
     assert.ok(late < 0.75 * inTime, `${late} frames instead of ${inTime}`);
   });
 });
 
-describe("the lease that the load threads are told", () => {
-  it("is none at first, without end alone, and renewed all the time in company", () => {
+describe("the lease of the load threads", () => {
+  it("is unlimited for a single agent and continually renewed in a swarm", () => {
     const swarm = new Swarm();
     const a = swarm.start("a");
     assert.deepEqual(
@@ -312,7 +315,7 @@ describe("the lease that the load threads are told", () => {
     swarm.pass(3000, () => assert.ok(a.leaseMs > swarm.nowMs));
   });
 
-  it("is on the agent's own clock", () => {
+  it("is on the agent's local clock", () => {
     const swarm = Swarm.of("ab");
     const c = swarm.start("c", { clockMs: 1_000_000 });
     swarm.link("a", "c");
@@ -322,8 +325,8 @@ describe("the lease that the load threads are told", () => {
   });
 });
 
-describe("what a call returns", () => {
-  it("does not change with the next one", () => {
+describe("the list of effects that a call returns", () => {
+  it("is not modified by the next call", () => {
     const a = machine("a");
     a.handle({ kind: "wake" }, NOW);
     const nothing = a.handle({ kind: "refused", peer: "x" }, NOW);
@@ -333,8 +336,8 @@ describe("what a call returns", () => {
   });
 });
 
-describe("events of runs", () => {
-  it("a run is scheduled, running, finished: each told once, when it is due", () => {
+describe("run events", () => {
+  it("report scheduled, running and finished once each, at the right time", () => {
     const swarm = new Swarm();
     const a = swarm.start("a");
     const more = { document: "{}", planHash: "hash", keyHash: null };
@@ -351,7 +354,7 @@ describe("events of runs", () => {
     ]);
   });
 
-  it("a stop is told at once", () => {
+  it("report a stop at once", () => {
     const a = machine("a");
     publish(a, LONG);
     const effects = a.handle({ kind: "stop", token: 2, run: "all" }, NOW + 1);
@@ -363,10 +366,10 @@ describe("events of runs", () => {
 
   const theirs = { ...runOf(plan(10, 10), NOW), control: { ...runOf(plan(10, 10), NOW).control, lineage: "theirs" } };
   for (const [name, run] of [
-    ["was over when it was first heard of", runOf(plan(10, 1), NOW - 5000)],
-    ["goes on in another swarm", theirs],
+    ["had ended when it was received", runOf(plan(10, 1), NOW - 5000)],
+    ["belongs to another swarm", theirs],
   ] as const) {
-    it(`a run that ${name} is no news`, () => {
+    it(`are not emitted for a run that ${name}`, () => {
       const a = machine("a");
       a.handle({ kind: "wake" }, NOW);
       assert.deepEqual(events(a.handle({ kind: "frame", from: "b", frame: { runs: [run] } }, NOW)), []);
@@ -375,8 +378,8 @@ describe("events of runs", () => {
   }
 });
 
-describe("a plan that holds its rate without a majority", () => {
-  it("is assigned as such; others stop", () => {
+describe("a plan with onMinority: hold", () => {
+  it("is assigned to ignore the lease, unlike other plans", () => {
     for (const onMinority of ["hold", "stop"] as const) {
       const a = machine("a");
       const given = publish(a, plan(10, 10, { onMinority })).find((effect) => effect.kind === "assign");
@@ -385,7 +388,7 @@ describe("a plan that holds its rate without a majority", () => {
   });
 });
 
-describe("reports of others", () => {
+describe("reports from other agents", () => {
   it("are kept for known runs only", () => {
     const swarm = Swarm.of("ab");
     swarm.crash("b");

@@ -1,4 +1,5 @@
-// A machine that stood still with its clock, as virtual ones do while they are moved: back in the swarm's time by what it hears.
+// Tests an agent whose clock was paused, as during the migration of a virtual machine. It recovers swarm time from its
+// neighbours' frames.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,18 +12,18 @@ import { Swarm } from "./swarm.ts";
 
 const STILL_MS = 3000;
 
-describe("a frame that was sent later than it comes", () => {
+describe("a frame with a timestamp in the future", () => {
   const rows: readonly [string, string, (peerStatus: PeerStatus) => Frame, number][] = [
-    ["by a neighbour tells for how long the own clock stood still", "b", (peerStatus) => ({ peerStatus }), STILL_MS],
+    ["reveals the length of a clock pause if it comes from a neighbour", "b", (peerStatus) => ({ peerStatus }), STILL_MS],
     [
-      "by an agent of another swarm tells nothing",
+      "is ignored if it comes from another swarm",
       "b",
       (peerStatus) => ({ peerStatus: { ...peerStatus, lineage: "other" } }),
       0,
     ],
-    ["without saying so tells nothing", "b", () => ({}), 0],
-    ["by somebody without a link tells nothing", "c", (peerStatus) => ({ peerStatus }), 0],
-    ["by an agent that is no neighbour tells nothing", "x", (peerStatus) => ({ peerStatus }), 0],
+    ["is ignored if it has no peer status", "b", () => ({}), 0],
+    ["is ignored if its sender has no link", "c", (peerStatus) => ({ peerStatus }), 0],
+    ["is ignored if its sender is not a neighbour", "x", (peerStatus) => ({ peerStatus }), 0],
   ];
   for (const [name, from, frame, expected] of rows) {
     it(name, () => {
@@ -34,8 +35,11 @@ describe("a frame that was sent later than it comes", () => {
   }
 });
 
-describe("an agent whose clock stood still", () => {
-  /** What `b` of three that carry a run does once it hears the others again, and how much later by its own clock. */
+describe("an agent whose clock was paused", () => {
+  /**
+   * Returns the effects of `b`, one of three agents with a run, after it hears its peers again. Each effect has its
+   * local time since that moment.
+   */
   function resumed(stillMs: number): { readonly atMs: number; readonly effect: Effect }[] {
     const swarm = Swarm.of("abc");
     swarm.input("a", {
@@ -63,14 +67,14 @@ describe("an agent whose clock stood still", () => {
 
   const rows: readonly [string, number, readonly [number, boolean][]][] = [
     [
-      "for less than its lease offers nothing until all that has waited is read",
+      "for less than its lease generates no load until it has read all queued frames",
       700,
       [
         [0, false],
         [CATCH_UP_MS, true],
       ],
     ],
-    ["for longer offers nothing before it has heard of a majority", STILL_MS, [[0, false]]],
+    ["for longer than its lease generates no load until it sees a majority", STILL_MS, [[0, false]]],
   ];
   for (const [name, stillMs, expected] of rows) {
     it(name, () => {
@@ -81,7 +85,7 @@ describe("an agent whose clock stood still", () => {
     });
   }
 
-  it("blames nobody for what it did not hear meanwhile", () => {
+  it("suspects no member for the silence during the pause", () => {
     const frames = resumed(STILL_MS).flatMap(({ effect }) => (effect.kind === "send" ? [effect.frame] : []));
     assert.ok(frames.length > 0 && STILL_MS > SILENT_MS);
     assert.deepEqual(

@@ -1,4 +1,4 @@
-// Small records, plans and reports for the tests of the core.
+// Builds small records, plans and reports for the tests of the core.
 
 import type { Effect, SelfDescription } from "../../node/core/events.ts";
 import { SwarmMachine } from "../../node/core/machine.ts";
@@ -10,7 +10,7 @@ import { EMPTY_SKETCH, Sketch } from "../../node/metrics/sketch.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
 import type { RequestStep, Plan, Threshold } from "../../node/plan/types.ts";
 
-/** Any instant will do, but not 0. */
+/** The tests start at this arbitrary time, which must not be 0. */
 export const NOW = 1_700_000_000_000;
 
 export function member(id: string, more: Partial<MemberRecord> = {}): MemberRecord {
@@ -51,7 +51,7 @@ export function step(name: string, more: Partial<RequestStep> = {}): RequestStep
   };
 }
 
-/** `rate` per second for `seconds`; one scenario of one step unless told otherwise. */
+/** Returns a plan of `rate` iterations per second for `seconds`. By default it has one scenario with one step. */
 export function plan(rate: number, seconds: number, more: Partial<Plan> = {}): Plan {
   const curve = { startPerSecond: rate, stages: [{ durationMs: seconds * 1000, targetPerSecond: rate }] };
   const executor = { kind: "constant-arrival-rate", curve, maxVUs: null } as const;
@@ -67,7 +67,7 @@ export function plan(rate: number, seconds: number, more: Partial<Plan> = {}): P
   };
 }
 
-/** A run of this plan, by agent `a`. */
+/** Returns a run of the plan, published by agent `a`. */
 export function runOf(of: Plan, startAtMs: number | null, id = "r"): RunRecord {
   const spec = { id, plan: of, document: "{}", planHash: "h", author: "a", publishedAtMs: NOW, notAfterMs: NOW + 5e7 };
   return { spec, control: firstControl("a", startAtMs, null) };
@@ -144,7 +144,7 @@ export function snapshot(of: string, sequence: number, more: Partial<Snapshot> =
   return { run: "r", member: of, sequence, atMs: NOW, done: false, totals: totals(), points: [], ...more };
 }
 
-/** A machine that began a minute before NOW. */
+/** Returns a machine that started a minute before NOW. */
 export function machine(id: string, more: Partial<SelfDescription> = {}): SwarmMachine {
   const self = { id, name: id, zone: "", addresses: [id], api: "", weight: 1, startLeadMs: 2000 };
   return new SwarmMachine({ ...self, ...more }, NOW - 60_000);

@@ -1,4 +1,4 @@
-// A few machines on a network in this process: every frame takes a while, clocks may differ, links can fail.
+// Runs a few swarm machines on an in-process network with latency, differing clocks and link failures.
 
 import type { Effect, In, SelfDescription, SwarmEvent } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
@@ -11,18 +11,18 @@ const REDIAL_MS = 500;
 const TURNS_AT_ONCE = 10_000;
 
 export interface AgentOptions extends Partial<SelfDescription> {
-  /** How far its clock is ahead. */
+  /** The agent's clock is this far ahead of true time. */
   readonly clockMs?: number;
-  /** Part of the time by which it runs too fast. */
+  /** The agent's clock runs fast by this fraction. */
   readonly drift?: number;
-  /** How much later than it asked for it is woken. */
+  /** The agent's timers fire this much later than requested. */
   readonly lateMs?: number;
 }
 
 export class Agent {
   readonly id: string;
   readonly machine: SwarmMachine;
-  /** Its local time minus the true one, at NOW and growing from then on. */
+  /** This is local time minus true time at NOW. The difference then grows with the drift. */
   readonly #clockMs: number;
   readonly #drift: number;
   readonly #lateMs: number;
@@ -48,12 +48,12 @@ export class Agent {
     return nowMs + this.#clockMs + (nowMs - NOW) * this.#drift;
   }
 
-  /** The true time at which it is woken if nothing else happens. */
+  /** Returns the true time at which the agent's timer fires next. */
   get wakeMs(): number {
     return NOW + (this.wakeAtMs - this.#clockMs - NOW) / (1 + this.#drift) + this.#lateMs;
   }
 
-  /** Swarm time as it knows it. */
+  /** Returns the agent's estimate of swarm time. */
   swarmMs(nowMs: number): number {
     return this.localMs(nowMs) + this.offsetMs;
   }
@@ -68,13 +68,13 @@ export class Agent {
     );
   }
 
-  /** `number:members` of the view it has adopted. */
+  /** Returns the agent's adopted view as `number:members`. */
   view(): string {
     const { number, members } = this.machine.view();
     return `${number}:${members.join("")}`;
   }
 
-  /** Part of the rate of the last assigned run that it offers at an instant of true time. */
+  /** Returns the fraction of the last assigned run's rate that the agent generates at the true time `nowMs`. */
   offered(nowMs: number): number {
     const swarmMs = this.swarmMs(nowMs);
     const { assignment } = this;
@@ -87,10 +87,10 @@ export class Agent {
 export class Swarm {
   readonly agents = new Map<string, Agent>();
   nowMs = NOW;
-  /** What every frame takes, and the news that a link is up or down. */
+  /** Every frame and every link up or down notification is delayed by this much. */
   latencyMs: number;
   readonly #queue: { readonly atMs: number; readonly to: Agent; readonly input: In }[] = [];
-  /** Between these and the others nothing comes through; links stay as they are, as TCP shows it. */
+  /** No frame passes between these agents and the rest. Their links stay open, as TCP connections do in a partition. */
   #cut = new Set<string>();
   #redialMs = NOW;
 
@@ -105,7 +105,7 @@ export class Swarm {
     return agent;
   }
 
-  /** Started one after another and linked to the first, until they are one view. */
+  /** Starts the agents one after another, links them to the first, and waits until they form one view. */
   static of(ids: string, more: AgentOptions = {}): Swarm {
     const swarm = new Swarm();
     for (const id of ids) {
@@ -125,12 +125,12 @@ export class Swarm {
     return [...new Set([...this.agents.values()].filter((agent) => agent.isUp).map((agent) => agent.view()))];
   }
 
-  /** What all of them offer together. */
+  /** Returns the fraction of the rate that all agents generate together. */
   offered(): number {
     return [...this.agents.values()].reduce((sum, agent) => sum + agent.offered(this.nowMs), 0);
   }
 
-  /** Everything they want done at once is done; what takes time is not. Returns the effects. */
+  /** Delivers an input to an agent, executes the immediate effects and queues the delayed ones. Returns the effects. */
   input(id: string, input: In): Effect[] {
     const agent = this.of(id);
     if (!agent.isUp) return [];
@@ -157,7 +157,7 @@ export class Swarm {
     this.#later(other, { kind: "linkDown", peer: a });
   }
 
-  /** Its process is gone: links close, and dialling it is refused. */
+  /** Kills an agent's process, so that its links close and dials to it are refused. */
   crash(id: string): void {
     this.of(id).isUp = false;
     for (const peer of Array.from(this.of(id).links)) this.unlink(id, peer);
@@ -171,7 +171,7 @@ export class Swarm {
     this.cut("");
   }
 
-  /** Time passes; `look` is called every `everyMs` of it. */
+  /** Advances time by `ms` and calls `look` every `everyMs`. */
   pass(ms: number, look: () => void = () => {}, everyMs = 50): void {
     const endMs = this.nowMs + ms;
     for (let lookMs = this.nowMs + everyMs; this.nowMs < endMs; lookMs += everyMs) {
@@ -188,7 +188,7 @@ export class Swarm {
       const atMs = Math.max(this.nowMs, Math.min(next, wakeMs, this.#redialMs));
       if (atMs > endMs) break;
       if (atMs > sinceMs) [turns, sinceMs] = [0, atMs];
-      if (turns > TURNS_AT_ONCE) throw new Error("agents keep each other, or themselves, awake without end");
+      if (turns > TURNS_AT_ONCE) throw new Error("the agents keep waking each other or themselves without time advancing");
       this.nowMs = atMs;
       if (this.#redialMs <= atMs) this.#redial();
       else if (next <= wakeMs) this.#arrive();
@@ -223,7 +223,7 @@ export class Swarm {
     if (this.#reaches(from.id, to.id)) this.#later(to, { kind: "frame", from: from.id, frame: structuredClone(frame) });
   }
 
-  /** Over however many links: gossip goes everywhere. */
+  /** Returns all agents that are reachable over any number of links, which is how far a broadcast travels. */
   #linkedTo(agent: Agent): Agent[] {
     const found = new Set([agent]);
     for (const one of found) for (const id of one.links) found.add(this.of(id));

@@ -1,5 +1,6 @@
-// Runs that end before their planned end: a threshold aborts them, or all iterations there were to do have ended. The first
-// members in hash order look every two seconds; any of them suffices.
+// Ends a run before its planned end, either because an `abortOnFail` threshold fails or because all of its fixed
+// iterations have completed. The first members in hash order are the run's monitors. Each checks every two seconds, and
+// any one of them can end the run.
 
 import { isDealt } from "../../plan/schedule/iteration-shares.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -15,7 +16,7 @@ export class AbortMonitor {
   readonly #self: MemberId;
   readonly #runs: Runs;
   readonly #membership: Membership;
-  /** When this agent looks at a run again. */
+  /** This maps each run to the swarm time of this agent's next check. */
   readonly #nextLookMs = new Map<RunId, number>();
 
   constructor(self: MemberId, runs: Runs, membership: Membership) {
@@ -24,7 +25,10 @@ export class AbortMonitor {
     this.#membership = membership;
   }
 
-  /** Runs to gather now. Every member keeps the rhythm, so that one that becomes a judge does not start late. */
+  /**
+   * Returns the runs whose results this agent must gather now. Every member keeps the schedule, so that a member that
+   * becomes a monitor does not start late.
+   */
   due(nowMs: number): RunRecord[] {
     const due: RunRecord[] = [];
     for (const run of this.#judged(nowMs)) {
@@ -45,7 +49,10 @@ export class AbortMonitor {
     return next;
   }
 
-  /** The run stopped, if nothing is left to do or one of its aborting thresholds fails; else null. */
+  /**
+   * Returns the run with a stop recorded if it has finished or an `abortOnFail` threshold fails. Otherwise returns
+   * null.
+   */
   verdict(run: RunRecord, summary: Summary, nowMs: number): RunRecord | null {
     if (nowMs >= endAtMs(run)) return null;
     const elapsedMs = nowMs - run.control.startAtMs!;
@@ -55,7 +62,7 @@ export class AbortMonitor {
     );
     const isFinished = summary.state === "finished";
     if (!failed && !isFinished) return null;
-    // There was nothing left to abort.
+    // A finished run has nothing left to abort, even if a threshold fails.
     const stopReason = isFinished ? "finished" : "aborted";
     const sequence = run.control.sequence + 1;
     return { spec: run.spec, control: { ...run.control, sequence, author: this.#self, stopAtMs: nowMs, stopReason } };
@@ -69,7 +76,7 @@ export class AbortMonitor {
     return this.#runs.active(nowMs).filter(({ control, spec }) => control.startAtMs !== null && mayEndEarly(spec.plan));
   }
 
-  /** Whether this agent is one of those who look. */
+  /** Returns whether this agent is one of the members that monitor the run. */
   isJudge(run: RunId): boolean {
     const { agreement } = this.#membership;
     const ids = agreement.view.members.map(({ id }) => id).filter((id) => !agreement.isExcluded(id));

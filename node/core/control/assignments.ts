@@ -1,4 +1,5 @@
-// How runs spread over the swarm, what of them is this agent's work, and until when it may do it.
+// Spreads run records through the swarm, assigns this agent's share of each run to its load engine, and renews the
+// engine's lease.
 
 import type { Frame } from "../frame.ts";
 import type { TimeSync } from "../gossip/time-sync.ts";
@@ -16,7 +17,7 @@ export class Work {
   readonly #runs: Runs;
   readonly #membership: Membership;
   readonly #leaving: GracefulLeave;
-  /** What was told last, by the agent's own clock. */
+  /** This is the end of the lease last sent to the load engine, in local time. */
   #leaseMs = Number.NEGATIVE_INFINITY;
 
   constructor(out: Outbox, runs: Runs, membership: Membership, leaving: GracefulLeave) {
@@ -26,7 +27,7 @@ export class Work {
     this.#leaving = leaving;
   }
 
-  /** Takes in what another agent says of runs. */
+  /** Merges the run records in a peer's frame, forwards the ones that changed, and updates the assignments. */
   take({ runs = [], forgotten = [] }: Frame, from: MemberId, nowMs: number): void {
     const news: RunRecord[] = [];
     for (const told of runs) {
@@ -35,33 +36,37 @@ export class Work {
       const merged = this.#runs.merge(record, nowMs);
       if (merged === null) continue;
       news.push(merged);
-      // It did not know of the stop, or not when that was, and is left out below.
+      // The sender lacks the stop or has another time for it. It needs a direct reply, because the forwarding below
+      // skips the sender.
       if (merged.control.stopAtMs !== null && told.control.stopAtMs !== merged.control.stopAtMs)
         this.#out.send(from, { runs: [merged] });
-      // It goes on in another swarm.
+      // The run continues in another lineage, so this agent's assignment ends now.
       if (known !== undefined && !this.#runs.isOurs(merged)) this.#assign(known, nowMs);
-      // A run that ended before I heard of it is history: there is nothing to do for it.
+      // A run that ended before this agent learned of it needs no assignment.
       if (known !== undefined || nowMs < endAtMs(merged)) this.#assign(merged);
     }
     if (news.length > 0) this.#out.spread({ runs: news }, from);
     for (const run of news) {
       const twin = this.#runs.surplusTwin(run, nowMs);
-      // One that waits, or has begun, is left to `Publishing`: of that one alone decides.
+      // `Publisher` handles a duplicate that is waiting or has started, because a single member must decide that case.
       if (twin === null || nowMs >= (twin.control.startAtMs ?? Number.NEGATIVE_INFINITY)) continue;
-      // Whoever knows both does the same: nobody has to be told.
+      // Every agent that knows both runs withdraws the same one, so the withdrawal is not announced.
       const gone = this.#runs.merge(withdrawn(twin), nowMs);
       if (gone !== null) this.#assign(gone);
     }
     this.#runs.takeForgotten(forgotten, nowMs);
   }
 
-  /** What this agent has decided on a run, if anything. */
+  /** Merges and announces a change that this agent has made to a run. Does nothing if `run` is null. */
   change(run: RunRecord | null, nowMs: number): void {
     const merged = run && this.#runs.merge(run, nowMs);
     if (merged !== null) this.announce([merged]);
   }
 
-  /** Runs changed by this agent: over the links, and to everybody at once because they are rare and urgent. */
+  /**
+   * Announces runs that this agent changed. They go over the links and also by broadcast, because changes are rare and
+   * urgent.
+   */
   announce(runs: readonly RunRecord[]): void {
     for (const run of runs) {
       const frame = { runs: [run] };
@@ -71,24 +76,36 @@ export class Work {
     }
   }
 
-  /** My shares have changed, or it is known when I leave: then iterations that are still ending have less time, too. */
+  /**
+   * Reassigns all runs after this agent's share has changed or its leave time has become known. A leave also shortens
+   * the grace period of iterations that are still finishing.
+   */
   assignAll(nowMs: number): void {
     const isLeaving = this.#leaving.atMs() !== Number.POSITIVE_INFINITY;
     for (const run of this.#runs.all())
       if (isActive(run, nowMs) || (isLeaving && isEnding(run, nowMs))) this.#assign(run);
   }
 
-  /** To a member of the swarm that mine becomes part of: which runs there were here. If they are news it tells the others. */
+  /**
+   * Sends all known runs to a member of the swarm that this agent is joining. That member forwards any that are new to
+   * it.
+   */
   tellRuns(to: MemberId): void {
     for (const runs of inBatches(this.#runs.all())) this.#out.send(to, { runs });
   }
 
-  /** Before going: whoever was cut off until now may be the only one to know of a run that is still to be done. */
+  /**
+   * Sends the active runs to all linked peers before leaving. After a partition, this agent may be the only one that
+   * knows a pending run.
+   */
   handOver(nowMs: number): void {
     for (const runs of inBatches(this.#runs.active(nowMs))) this.#out.spread({ runs }, null);
   }
 
-  /** Tells the load threads how long they may offer it, where that has changed: not before I know the time well enough. */
+  /**
+   * Sends the load threads the end of their lease if it has changed. There is no lease until this agent knows swarm
+   * time accurately enough.
+   */
   renewLease(time: TimeSync, nowMs: number): void {
     const { agreement, hasRequestedJoin } = this.#membership;
     const knowsTime = hasRequestedJoin && !time.isCatchingUp(time.localMs(nowMs));

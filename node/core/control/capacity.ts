@@ -1,7 +1,7 @@
-// Capacity: an agent that cannot send its share in time lowers its weight, and regains it slowly.
+// Estimates an agent's capacity. An agent that cannot send its share on time lowers its weight, then regains it slowly.
 //
-// Only arrivals that its own threads came to too late count. A slow target keeps virtual users and connections waiting,
-// never the threads: that is what the test is about, and moving the share away would hide it.
+// Only arrivals that the agent's own threads reached too late count. A slow target blocks virtual users and connections
+// but never the threads. That slowness is what the test measures, and moving the share away would hide it.
 
 import { DROP_REASONS, type Snapshot } from "../../metrics/results.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -16,34 +16,34 @@ interface Counted {
   readonly late: number;
 }
 
-/** Totals up to which all has been looked at. */
+/** These are the totals of one run up to which its reports have been evaluated. */
 interface Seen extends Counted {
   readonly atMs: number;
-  /** Reports in a row in which too much was late. */
+  /** This counts consecutive reports in which too many arrivals were late. */
   bad: number;
 }
 
-/** What there was before a step down. */
+/** This records the weight, share and members from just before the weight was lowered. */
 interface Before {
   readonly weight: number;
   readonly share: number;
-  /** Not the view: it would keep all that came after it in memory. */
+  /** Only the members are kept, because a reference to the view would keep all later views in memory. */
   readonly members: AgreedView["members"];
 }
 
 export class Capacity {
   readonly #self: MemberId;
-  /** What the agent began with. */
+  /** This is the agent's initial weight, which is also its maximum. */
   readonly #full: number;
   #weight: number;
   readonly #seen = new Map<RunId, Seen>();
-  /** Since when nothing was late, in no run. */
+  /** Since this time, no run has had too many late arrivals. */
   #goodSinceMs = Number.POSITIVE_INFINITY;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
-  /** The weight that was too much, and until when nobody tries it again. */
+  /** The ceiling is the last weight that overloaded the agent. It is not tried again before `#ceilingUntilMs`. */
   #ceiling = Number.POSITIVE_INFINITY;
   #ceilingUntilMs = Number.NEGATIVE_INFINITY;
-  /** The last step, if that was down. */
+  /** This holds the state before the last weight change if that was a decrease, and null otherwise. */
   #before: Before | null = null;
 
   constructor(self: MemberId, weight: number) {
@@ -52,7 +52,10 @@ export class Capacity {
     this.#weight = weight;
   }
 
-  /** A report of the own engine; `share` is what this agent carries now, by this view or one before. Returns the new weight if it changes, else null. */
+  /**
+   * Evaluates a report from this agent's load engine. `share` is the share that the agent carries now, which may come
+   * from an earlier view. Returns the new weight, or null if it does not change.
+   */
   report(snapshot: Snapshot, plan: Plan, share: number, view: AgreedView, nowMs: number): number | null {
     const seen = this.#seen.get(snapshot.run) ?? { scheduled: 0, late: 0, atMs: nowMs, bad: 0 };
     this.#seen.set(snapshot.run, seen);
@@ -84,8 +87,9 @@ export class Capacity {
   }
 
   /**
-   * The last step moved nothing away: the others have lowered their weights as well, and views would change for nothing. A share that
-   * has grown since because others have left says nothing of the sort.
+   * Returns whether the last decrease moved no load away because the other members lowered their weights too. Further
+   * decreases would then change the view for nothing. A share that has grown because members left does not count as
+   * such a case.
    */
   #movedNothing(share: number, view: AgreedView): boolean {
     const before = this.#before;
@@ -103,7 +107,7 @@ export class Capacity {
   #raise(nowMs: number): number | null {
     if (this.#weight >= this.#full) return null;
     const next = Math.min(this.#full, this.#weight * (1 + CAPACITY.step));
-    // Nor what is hardly less.
+    // Weights just below the ceiling are avoided too.
     if (next > this.#ceiling * (1 - CAPACITY.step / 2) && nowMs < this.#ceilingUntilMs) return null;
     this.#before = null;
     this.#notBeforeMs = nowMs + CAPACITY.pauseMs;
@@ -117,12 +121,15 @@ export class Capacity {
   }
 }
 
-/** What has not been looked at yet, of scenarios with a schedule: in others nothing is ever late. */
+/**
+ * Returns the arrivals that have not been evaluated yet. Only arrival-rate scenarios count, because other scenarios
+ * have no schedule and are never late.
+ */
 function newsOf({ totals }: Snapshot, plan: Plan, seen: Seen, nowMs: number): Counted {
   let scheduled = 0;
   let late = 0;
   plan.scenarios.forEach(({ executor }, i) => {
-    // Another plan under the same key may have taken the place of the one that was run here.
+    // A different plan under the same idempotency key may have replaced the plan that this agent ran.
     const scenario = totals.scenarios[i];
     if (scenario === undefined || !("curve" in executor)) return;
     scheduled += scenario.scheduled;

@@ -1,4 +1,5 @@
-// Going on purpose: the share moves on first, iterations end, results are handed over; then the agent may stop.
+// Leaves the swarm gracefully. The share moves to other members first, then iterations finish and results are handed
+// over. After that the agent may exit.
 
 import { DRAIN_MS, LEAVE_POLL_MS, LEAVE_TIMEOUT_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
@@ -14,7 +15,7 @@ export class GracefulLeave {
   readonly #runs: Runs;
   readonly #results: Results;
   #begunMs = NEVER;
-  /** When this agent's share ends. */
+  /** This agent's share ends at this swarm time. */
   #atMs = NEVER;
   #isDone = false;
 
@@ -30,21 +31,21 @@ export class GracefulLeave {
     this.#membership.leave();
   }
 
-  /** When this agent's share ends; Infinity if that is not known. */
+  /** Returns when this agent's share ends, or Infinity if that is not known yet. */
   atMs(): number {
     return this.#atMs;
   }
 
   /**
-   * Until when what is in flight may go on though the share has moved on; -Infinity if that is not agreed: whoever is cut off as it
-   * leaves has no word for it.
+   * Returns until when iterations in flight may continue after the share has moved. Returns -Infinity unless the
+   * members have agreed on the leave, so an agent that is partitioned while it leaves gets no time to drain.
    */
   drainsUntilMs(nowMs: number): number {
     const isAgreed = this.#atMs !== NEVER && nowMs >= this.#membership.own().untilMs;
     return isAgreed ? this.#atMs + DRAIN_MS : Number.NEGATIVE_INFINITY;
   }
 
-  /** Time passes. Returns true once, when the agent may go. */
+  /** Advances the leave. Returns true exactly once, when the agent may exit. */
   turn(nowMs: number): boolean {
     if (this.#begunMs === NEVER || this.#isDone) return false;
     if (this.#atMs === NEVER) this.#atMs = this.#endMs(nowMs);
@@ -58,7 +59,10 @@ export class GracefulLeave {
     return nowMs < this.#atMs ? this.#atMs : this.#atMs + DRAIN_MS;
   }
 
-  /** The others have agreed when they take over; or there are none, or they do not agree. */
+  /**
+   * Returns when this agent's share ends. That is the agreed takeover time, or now if no run is active, no member can
+   * take over or the leave has timed out. Returns Infinity while agreement is pending.
+   */
   #endMs(nowMs: number): number {
     const { untilMs, fromMs } = this.#membership.own();
     if (untilMs !== NEVER) return this.#runs.active(nowMs).length === 0 ? Math.min(untilMs, nowMs) : untilMs;
@@ -66,12 +70,12 @@ export class GracefulLeave {
     return isOver ? nowMs : NEVER;
   }
 
-  /** My share has moved on and my iterations have ended, or have had their time. */
+  /** Returns whether this agent's share has moved and its iterations have finished or used up their drain time. */
   #mayGo(nowMs: number): boolean {
     if (nowMs < this.#atMs) return false;
     if (nowMs >= this.#atMs + DRAIN_MS) return true;
     const { id, fromMs } = this.#membership.own();
-    // Also if it was stopped before the first report.
+    // This agent took part even in a run that was stopped before its first report.
     const tookPart = (run: RunRecord): boolean =>
       this.#runs.isOurs(run) && endAtMs(run) > Math.max(fromMs, run.control.startAtMs!);
     return this.#runs

@@ -1,4 +1,4 @@
-// How a run comes to be, gets its start, has its rate changed, and is stopped.
+// Creates runs, gives them a start time, changes their rate and stops them.
 
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { MAX_FACTORS } from "../../plan/schedule/scaling.ts";
@@ -25,8 +25,10 @@ export class Publisher {
   }
 
   /**
-   * The run that publishing this plan means: a new one, or the one that is on already; or why there is none. `stays`: this agent is not
-   * about to follow another lineage, for then the others of this one are too, and a run that was given its start here would be offered by nobody.
+   * Publishes a plan. Returns the new run, the matching run that already exists, or the reason for refusal.
+   *
+   * `stays` is false if this agent is about to follow another lineage. The other members are then about to follow it
+   * too, and no member would be left to carry a run started here.
    */
   publish(
     input: Extract<In, { kind: "publish" }>,
@@ -51,7 +53,8 @@ export class Publisher {
         notAfterMs: notAfterOf(plan, startAtMs),
         ...(permit === undefined ? {} : { permit }),
       },
-      // Who has never been let in cannot tell whether anybody stays in the lineage: a member that sees a majority gives the run its start.
+      // An agent that was never admitted cannot know whether any member remains in the lineage. It leaves the start to
+      // a member that sees a majority.
       control:
         stays &&
         this.#membership.agreement.chain.remembers(this.#self) &&
@@ -64,19 +67,21 @@ export class Publisher {
     return { kind: "published", run: record, created: true };
   }
 
-  /** Stops one run or all that are active. Returns those it changed; null if there is no such run. */
+  /** Stops one run or all active runs. Returns the runs that changed, or null if the run is unknown. */
   stop(which: RunId | "all", nowMs: number): RunRecord[] | null {
     const run = this.#runs.get(which);
     if (which !== "all" && run === undefined) return null;
     const found = run === undefined ? this.#runs.all() : [run];
-    // The time of another swarm may be behind or ahead: its run ends when it hears of that (`stoppedByNow`).
+    // Another swarm's time may be behind or ahead. Its run ends when that swarm receives the stop (see `stoppedByNow`).
     const atMs = (one: RunRecord) => (this.#runs.isOurs(one) ? nowMs : endAtMs(one) - 1);
     return found
       .filter((one) => isActive(one, nowMs))
       .map((one) => this.#amend(one, { stopAtMs: atMs(one), stopReason: "stopped" }, nowMs));
   }
 
-  /** From the moment on by which all have heard of it the run is to do so many times what its plan says. */
+  /**
+   * Multiplies a run's planned rate by `factor`. The change takes effect once all members have had time to receive it.
+   */
   scale(
     which: RunId,
     factor: number,
@@ -85,13 +90,13 @@ export class Publisher {
     const run = this.#runs.get(which);
     if (run === undefined || !this.#runs.isOurs(run)) return { kind: "unknownRun" };
     const { scaling, startAtMs } = run.control;
-    // Of one that waits nobody knows yet when it starts: it holds from its beginning.
+    // A waiting run has no start time yet, so the factor applies from its beginning.
     const fromMs = startAtMs === null ? null : Math.max(startAtMs, nowMs + this.#startLeadMs / 2);
     if (endAtMs(run) <= (fromMs ?? nowMs)) return { kind: "notScaled", because: "over" };
-    // Those who offer the load would hear of it when it is long past.
+    // Without a majority, the members that generate the load would receive the change long after it was due.
     if (!this.#membership.agreement.seesMajority(nowMs)) return { kind: "cutOff" };
     const sinceMs = (atMs: number | null) => (startAtMs === null || atMs === null ? 0 : Math.ceil(atMs - startAtMs));
-    // What begins until half of them have heard of this has to be left.
+    // Factors that take effect before the change has reached about half of the members must be kept.
     const factors = changedFrom(
       scaling?.factors ?? [],
       sinceMs(fromMs),
@@ -104,8 +109,9 @@ export class Publisher {
   }
 
   /**
-   * What the member first in id order decides, and only while it sees a majority, for two parts of a swarm must not give two starts:
-   * runs that waited for agents and now have them begin, and of two runs of one plan one is ended. Returns those it changed.
+   * Starts waiting runs that now have enough agents, and ends one of two duplicate runs of a plan. Returns the runs
+   * that changed. Only the first member in id order decides, and only while it sees a majority, so that two sides of a
+   * partition cannot set different start times.
    */
   decide(nowMs: number): RunRecord[] {
     const { agreement } = this.#membership;
@@ -123,7 +129,7 @@ export class Publisher {
       control: { startAtMs },
     } = run;
     const isWaiting = startAtMs === null;
-    // Before it begins everybody who knows both withdraws it (`Work`).
+    // Before a duplicate starts, every agent that knows both runs withdraws it (see `Assignments`).
     if (isWaiting ? !this.#hasEnoughAgents(plan) : nowMs < startAtMs) return null;
     if (this.#runs.surplusTwin(run, nowMs) === run)
       return isWaiting ? withdrawn(run).control : { stopAtMs: nowMs, stopReason: "stopped" };
@@ -132,7 +138,7 @@ export class Publisher {
     return isWaiting && hasTime ? { startAtMs: nextStartMs, lineage: this.#lineage() } : null;
   }
 
-  /** When to look again whether they have. */
+  /** Returns when to check again whether a waiting run has enough agents. */
   nextMs(nowMs: number): number {
     const isWaiting = this.#runs.active(nowMs).some(({ control }) => control.startAtMs === null);
     if (!isWaiting) return Number.POSITIVE_INFINITY;
@@ -140,7 +146,10 @@ export class Publisher {
     return mayStartMs > nowMs ? Math.min(mayStartMs, nowMs + WINDOW_MS) : nowMs + WINDOW_MS;
   }
 
-  /** An agent that has just begun alone may have a swarm around it, of which it is about to hear: that will give runs their start. */
+  /**
+   * Returns the earliest time at which this agent may start a run. An agent that has just started alone may be about to
+   * discover a swarm, and that swarm should set the start time.
+   */
   #mayStartMs(): number {
     const { lineage, view } = this.#membership.agreement;
     return view.size > 1 ? Number.NEGATIVE_INFINITY : lineage.bornMs + this.#startLeadMs / 2;
@@ -150,7 +159,7 @@ export class Publisher {
     return this.#membership.agreement.lineage.id;
   }
 
-  /** A change of a run's register by this agent. */
+  /** Applies a change by this agent to a run's control register and returns the merged run. */
   #amend(run: RunRecord, change: Partial<RunControl>, nowMs: number): RunRecord {
     const sequence = run.control.sequence + 1;
     const control = { ...run.control, ...change, sequence, author: this.#self };

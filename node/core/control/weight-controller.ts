@@ -1,7 +1,7 @@
-// The weight that an agent asks for: what it can carry (capacity.ts), and a part of that while it ramps in.
+// Chooses the weight that an agent requests: its capacity (capacity.ts), or a fraction of that during ramp-in.
 //
-// Who comes in the middle of a run has cold code and no connections. Where its share is large it begins with a quarter, and doubles
-// that whenever it has carried it for a while, as TCP's slow start does (RFC 5681, 3.1).
+// An agent that joins in the middle of a run has cold code and no connections. If its share is large, it starts with a
+// quarter and doubles that each time it has carried the share for a while, like TCP slow start (RFC 5681, 3.1).
 
 import type { Snapshot } from "../../metrics/results.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
@@ -20,11 +20,13 @@ export class WeightController {
   readonly #membership: Membership;
   readonly #runs: Runs;
   readonly #capacity: Capacity;
-  /** In threads. */
+  /** This is the load that the agent can carry, measured in threads. */
   #canCarry: number;
-  /** Of that; 1 unless it ramps in. */
+  /** This is the fraction of its capacity that the agent requests. It is 1 except during ramp-in. */
   #part = 1;
-  /** Since when its share is by that part; null while it is not. */
+  /**
+   * The agent's share has matched the requested fraction since this time. The value is null while it does not match.
+   */
   #carriesSinceMs: number | null = null;
 
   constructor(self: MemberId, threads: number, membership: Membership, runs: Runs) {
@@ -35,7 +37,7 @@ export class WeightController {
     this.#canCarry = threads;
   }
 
-  /** A report of the own engine. */
+  /** Updates the requested weight from a report of this agent's load engine. */
   report(snapshot: Snapshot, plan: Plan, nowMs: number): void {
     const { agreement } = this.#membership;
     const weight = this.#capacity.report(snapshot, plan, agreement.widthAt(nowMs) / CIRCLE, agreement.view, nowMs);
@@ -48,7 +50,7 @@ export class WeightController {
     this.#capacity.forget(run);
   }
 
-  /** The agent is about to ask to be let in, or to show that it is back. */
+  /** Starts ramp-in if the load per thread is high. Call this just before the agent requests to join or rejoin. */
   beforeKnocking(nowMs: number): void {
     const { agreement } = this.#membership;
     if (agreement.isMember()) return;
@@ -59,7 +61,7 @@ export class WeightController {
 
   beginWindow(nowMs: number): void {
     if (this.#part === 1) return;
-    // The next run finds all alike.
+    // Ramp-in ends when no run is active, because the next run starts cold on all agents alike.
     if (this.#runs.active(nowMs).length === 0) return this.#ask(1);
     const seat = this.#membership.agreement.followed(nowMs)?.memberOf(this.#self);
     this.#carriesSinceMs = seat?.weight === weightOf(this.#membership.own()) ? (this.#carriesSinceMs ?? nowMs) : null;
@@ -67,7 +69,7 @@ export class WeightController {
   }
 
   #ask(part: number): void {
-    // Who keeps away for a while comes back with the weight that it had.
+    // An agent that stays out because of flap damping rejoins with its previous weight.
     if (this.#membership.own().state !== "alive") return;
     this.#part = part;
     this.#carriesSinceMs = null;
@@ -75,7 +77,10 @@ export class WeightController {
   }
 }
 
-/** Of the whole swarm, at an instant. Scenarios of virtual users have no rate: they warm up as they go. */
+/**
+ * Returns the whole swarm's iteration rate for a run at `nowMs`. VU scenarios count as 0, because they have no fixed
+ * rate and warm up as they go.
+ */
 function iterationsPerSecond(run: RunRecord, nowMs: number): number {
   const elapsedMs = nowMs - (run.control.startAtMs ?? Number.POSITIVE_INFINITY);
   const rates = run.spec.plan.scenarios.map(({ executor, startTimeMs }) =>

@@ -1,4 +1,5 @@
-// What goes over the links: news in batches, where everybody stands, and complete state for those who have missed something.
+// Runs the gossip over an agent's links: batched updates, peer status, and the full state for peers that have missed an
+// update.
 
 import type { Frame, PeerStatus } from "../frame.ts";
 import {
@@ -20,17 +21,20 @@ import type { LineageId, MemberId } from "../records.ts";
 import { LONG_AGO, newPeer, type Peer } from "./peer.ts";
 import type { TimeSync } from "./time-sync.ts";
 
-/** What `Gossip` has to know of the rest of the machine. */
+/** `Gossip` needs these functions from the rest of the machine. */
 export interface Deps {
   rank(): PeerStatus["rank"];
-  /** These are the digests of all known runs and of the runs of this lineage. */
+  /** These return the digest of all known runs and the digest of this lineage's runs. */
   runsDigest(): number;
   lineageRunsDigest(): number;
-  /** Sends a peer everything there is to know. */
+  /** Sends this agent's full state to a peer. */
   tellAll(peer: MemberId): void;
 }
 
-/** Times are local: they go on when an agent changes over to another lineage and its time. */
+/**
+ * `Gossip` keeps its times on the local clock, which does not jump when the agent switches to another lineage's swarm
+ * time.
+ */
 export class Gossip {
   readonly #out: Outbox;
   readonly #membership: Membership;
@@ -39,20 +43,20 @@ export class Gossip {
   readonly #peers = new Map<MemberId, Peer>();
   #flushedMs = LONG_AGO;
   #flushAtMs = Number.POSITIVE_INFINITY;
-  /** How late turns have come since then, at most. */
+  /** This is the largest delay of a turn since the last flush. */
   #lateMs = 0;
-  /** News that somebody waits for is gathered for so long. */
+  /** Urgent updates are batched for this long before they are sent. */
   #gatherMs = FLUSH_MS;
-  /** When there was last something to decide, or to tell. */
+  /** This agent last checked for pending decisions and updates at this time. */
   #lookedMs = LONG_AGO;
   #tendedMs = LONG_AGO;
-  /** Whether the whole swarm was at rest when this agent last looked. */
+  /** This is true if the swarm was in idle mode at this agent's last turn. */
   #isResting = false;
-  /** When members last had something new to say: while they do, everybody differs from everybody. */
+  /** Member records were last gossiped at this time. While they are spreading, differing digests are normal. */
   #newsMs = LONG_AGO;
-  /** When somebody was last asked because he knows other things. */
+  /** This agent last pulled the state of a peer because of a differing digest at this time. */
   #comparedMs = LONG_AGO;
-  /** Other lineages that are busy as well: what each knew when somebody of it was last asked. */
+  /** This maps each other busy lineage to the digest that it had when this agent last pulled its state. */
   readonly #apart = new Map<LineageId, number>();
   #askedApartMs = LONG_AGO;
 
@@ -63,7 +67,7 @@ export class Gossip {
     this.#deps = deps;
   }
 
-  /** Where I stand; every frame of the swarm's own affairs begins with it. */
+  /** Returns this agent's status, which is part of every membership frame. */
   peerStatus(localMs: number): PeerStatus {
     const { lineage, view, idleMode } = this.#membership.agreement;
     return {
@@ -83,7 +87,7 @@ export class Gossip {
     this.#out.send(peer, { peerStatus: this.peerStatus(localMs) });
   }
 
-  /** Returns whether the link was closed on purpose. */
+  /** Forgets the peer. Returns whether its link was closed deliberately. */
   linkDown(peer: MemberId): boolean {
     const known = this.#peers.get(peer);
     if (known === undefined) return false;
@@ -96,7 +100,10 @@ export class Gossip {
     return this.#peers.get(id);
   }
 
-  /** Looks whether the own clock has stood still, by that of a neighbour that sent this. Returns for how long, else 0. */
+  /**
+   * Uses the timestamp of a neighbour's frame to detect whether the local clock was paused. Returns the length of the
+   * pause, or 0.
+   */
   catchUp(from: MemberId, { peerStatus }: Frame, localMs: number): number {
     const peer = this.#peers.get(from);
     if (peer === undefined || peerStatus === undefined || !this.#isMine(peerStatus)) return 0;
@@ -106,7 +113,10 @@ export class Gossip {
     return missedMs;
   }
 
-  /** Where the sender of a frame stands. Returns whether it is of my lineage, so that the rest of the frame concerns me. */
+  /**
+   * Records the status of a frame's sender. Returns whether the sender is in this agent's lineage, in which case the
+   * rest of the frame applies.
+   */
   received(peer: Peer, frame: Frame, localMs: number): boolean {
     peer.heardMs = localMs;
     if (frame.goodbye === true) peer.isLeaving = true;
@@ -129,8 +139,8 @@ export class Gossip {
     else if (isFirst) this.#tellUndecided(peer, localMs);
     peer.clock.sentAtMs = peerStatus.sentAtMs;
     peer.clock.receivedMs = localMs;
-    // Whoever is still coming in has no share to keep in step with, and perhaps a clock that is hours off; of many that come in
-    // together each would hold the time of the others to be the swarm's.
+    // Time is learned only from members that already have a share. A joining agent's clock may be hours off, and agents
+    // that join together would otherwise take each other's time for the swarm's.
     const seat = this.#membership.agreement.view.memberOf(peer.id);
     if (echo === undefined || seat === undefined) return true;
     const isSettled = seat.fromWindow <= windowOf(this.#time.swarmMs(localMs));
@@ -138,7 +148,10 @@ export class Gossip {
     return true;
   }
 
-  /** Another lineage is to be followed, and has just been asked for what it knows: in a moment I may be in that one. */
+  /**
+   * Returns whether this agent has just requested the state of a lineage that it should follow, and so may switch to it
+   * at any moment.
+   */
   isChangingOver(localMs: number): boolean {
     const rank = this.#deps.rank();
     const isAsked = ({ peerStatus, inVain, pulledMs }: Peer) =>
@@ -149,7 +162,10 @@ export class Gossip {
     return [...this.#peers.values()].some(isAsked);
   }
 
-  /** After a frame was dealt with: asks its sender for what that did not make clear. */
+  /**
+   * Compares a peer's status with this agent's after a frame has been handled, and requests the peer's full state if
+   * needed.
+   */
   compare(peer: Peer, localMs: number): void {
     const { peerStatus } = peer;
     if (peerStatus === null) return;
@@ -161,7 +177,7 @@ export class Gossip {
       if (rank === 2) this.#missDeserter(peer.id, this.#time.swarmMs(localMs));
       return;
     }
-    // The first exchange at once: a newcomer has to know the time before it may come in.
+    // The first echo is sent at once, because a newcomer must know swarm time before it may join.
     const echo = peer.clock.echoes === 0 ? this.#time.echo(peer.clock, localMs) : null;
     if (echo !== null) this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), echo });
     const mine = this.#membership.agreement.view.number;
@@ -181,8 +197,9 @@ export class Gossip {
   }
 
   /**
-   * A member that went over to another lineage while this one was idle: it has let go (`Membership.follow`), so that nobody has to wait
-   * for its silence, and then for a whole lease, while its share of a run is missing. Without a majority nobody could take over.
+   * Treats a member that switched to another lineage while this one was idle as if its link had closed. It has already
+   * released its share (see `Membership.follow`). Otherwise its share of a run would be missing for the silence timeout
+   * plus a whole lease. This requires a majority, without which no member could take over.
    */
   #missDeserter(id: MemberId, nowMs: number): void {
     const { agreement } = this.#membership;
@@ -190,8 +207,8 @@ export class Gossip {
   }
 
   /**
-   * Whether another one that knows other things was asked longer ago, and speaks. Frames come in the same order again and again: the first
-   * would be asked for ever, also if it knows no more than I.
+   * Returns whether another live peer with a differing digest has waited longer to be pulled from. Frames tend to
+   * arrive in a fixed order, so the first peer would otherwise be chosen every time, even if it has nothing new.
    */
   #isBeforeItsTurn({ pulledMs }: Peer): boolean {
     const isNext = (one: Peer) =>
@@ -199,7 +216,9 @@ export class Gossip {
     return [...this.#peers.values()].some(isNext);
   }
 
-  /** Both have runs on, so that neither follows the other: each is to know at least of the other's runs. */
+  /**
+   * Pulls the state of another busy lineage. Neither lineage follows the other, but each should know the other's runs.
+   */
   #askApart(peer: Peer, { lineage, digest }: PeerStatus, localMs: number): void {
     if (localMs < this.#askedApartMs + PULL_APART_EVERY_MS || this.#apart.get(lineage) === digest) return;
     if (!this.#apart.has(lineage)) this.#out.emit({ type: "apart", lineage, atMs: this.#time.swarmMs(localMs) });
@@ -209,14 +228,17 @@ export class Gossip {
     this.#pull(peer, localMs);
   }
 
-  /** The neighbours are about to be told: what was heard until now has to be thought about before. */
+  /**
+   * Returns whether a flush to the neighbours is due, in which case the messages received so far must be evaluated
+   * first.
+   */
   isDue(localMs: number): boolean {
     return (
       this.#isResting || this.#peers.size === 0 || localMs >= this.#flushAtMs || localMs >= this.#flushedMs + WINDOW_MS
     );
   }
 
-  /** Time passes, and this turn came so late: what is news is told, links that are of no use are closed. */
+  /** Sends pending updates and closes unneeded links. `lateMs` is how late this turn came. */
   turn(localMs: number, lateMs: number): void {
     this.#lateMs = Math.max(this.#lateMs, lateMs);
     const { agreement } = this.#membership;
@@ -230,7 +252,10 @@ export class Gossip {
     if (localMs >= this.#tendedMs + WINDOW_MS) this.#tend(localMs);
   }
 
-  /** News of one moment go together; roll calls of quiet times wait for each other, and what is undecided for the rest. */
+  /**
+   * Flushes on the schedule of active mode. Updates that occur together share a frame, routine heartbeats are batched
+   * for longer, and pending decisions wait for the next batch.
+   */
   #flushInTurn(wasResting: boolean, isUrgent: boolean, localMs: number): void {
     const hasNews = wasResting || this.#hasNews();
     if (this.isDue(localMs)) {
@@ -248,18 +273,24 @@ export class Gossip {
     );
   }
 
-  /** At once, whatever the rhythm. */
+  /** Sends pending updates at once, regardless of the flush schedule. */
   tellNews(localMs: number): void {
     this.#flush(localMs);
   }
 
-  /** At rest nothing is due but with the roll call. */
+  /**
+   * Returns the local time of the next flush. In idle mode there is none, because frames go out with the idle
+   * heartbeat.
+   */
   nextMs(): number {
     if (this.#isResting || this.#peers.size === 0) return Number.POSITIVE_INFINITY;
     return Math.min(this.#flushAtMs, this.#flushedMs + WINDOW_MS);
   }
 
-  /** At the same instant everywhere, so that the frames of all neighbours wake an agent once. */
+  /**
+   * Flushes at the idle heartbeat. All agents do so at the same instant, so the frames of all neighbours wake a process
+   * only once.
+   */
   #flushAtBeat(nowMs: number, localMs: number): void {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
     const beatMs = this.#membership.agreement.idleMode.lastBeatMs(nowMs);
@@ -278,12 +309,15 @@ export class Gossip {
     return this.#membership.agreement.hasNews() || this.#membership.hasNews();
   }
 
-  /** Anything but the roll call of quiet times: somebody waits for it. */
+  /** Returns whether there is anything to send besides routine heartbeats, which no peer is waiting for. */
   #isUrgent(nowMs: number): boolean {
     return this.#membership.hasNews() || this.#membership.agreement.isUnquiet(nowMs);
   }
 
-  /** One frame for all, so that it is encoded once; now and then with a timestamp back to its receiver. */
+  /**
+   * Sends the same frame to all peers, so that it is encoded once. Occasionally a peer gets a copy with an echo of its
+   * timestamp.
+   */
   #flush(localMs: number): void {
     this.#flushedMs = localMs;
     this.#flushAtMs = Number.POSITIVE_INFINITY;
@@ -297,7 +331,7 @@ export class Gossip {
     for (const peer of this.#peers.values()) {
       const echo = this.#time.echo(peer.clock, localMs);
       const isSpare = this.#isSpare(peer);
-      // It stands in for a neighbour now, over a link that was there before.
+      // This peer has just become a substitute neighbour over an existing link, so it has missed earlier updates.
       if (!isSpare && peer.leftOutIn === peerStatus.view && this.#membership.neighbours.includes(peer.id))
         this.#tellUndecided(peer, localMs);
       peer.leftOutIn = isSpare ? peerStatus.view : 0;
@@ -306,14 +340,20 @@ export class Gossip {
     }
   }
 
-  /** News goes out once, over the links there are to neighbours: over a new one goes what its other end may have missed. */
+  /**
+   * Sends a new neighbour the undecided ballots and suspicions that it may have missed, because each update is gossiped
+   * only once.
+   */
   #tellUndecided(peer: Peer, localMs: number): void {
     const undecided = this.#membership.agreement.undecided(this.#time.swarmMs(localMs));
     if (Object.keys(undecided).length > 0)
       this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), ...undecided });
   }
 
-  /** A member that is no neighbour: we were linked once, to gather results or because the view was another. */
+  /**
+   * Returns whether a peer is a member but not a neighbour. Such a link is left over from a query for results or from
+   * an earlier view.
+   */
   #isSpare({ id, peerStatus }: Peer): boolean {
     const { agreement, neighbours } = this.#membership;
     if (neighbours.includes(id) || peerStatus === null || !this.#isMine(peerStatus)) return false;
@@ -325,7 +365,7 @@ export class Gossip {
     for (const peer of this.#peers.values()) {
       if (!this.#isSpare(peer)) {
         peer.usedMs = localMs;
-        // Nothing came over it for so long that it is dead: only without it can the peer be dialled anew.
+        // A link that has been silent this long is dead, and it must be closed before the peer can be dialled again.
         if (localMs >= peer.heardMs + ZOMBIE_LINK_MS) this.#unlink(peer);
       } else if (localMs >= peer.usedMs + SPARE_LINK_MS) {
         this.#out.send(peer.id, { goodbye: true });
@@ -341,7 +381,7 @@ export class Gossip {
     this.#out.push({ kind: "unlink", peer: peer.id });
   }
 
-  /** Returns whether it was time to. */
+  /** Requests a peer's full state unless the last request was too recent. Returns whether the request was sent. */
   #pull(peer: Peer, localMs: number, everyMs = PULL_EVERY_MS): boolean {
     if (localMs < peer.pulledMs + everyMs) return false;
     peer.pulledMs = localMs;

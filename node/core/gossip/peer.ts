@@ -1,4 +1,4 @@
-// A linked agent, as this one remembers what was said over their link.
+// Defines the state that this agent keeps for each linked peer.
 
 import type { PeerStatus } from "../frame.ts";
 import type { MemberId } from "../records.ts";
@@ -6,27 +6,29 @@ import type { Neighbour } from "./time-sync.ts";
 
 export const LONG_AGO = Number.NEGATIVE_INFINITY;
 
-/** Times are local. */
+/** All times in a `Peer` are on the local clock. */
 export interface Peer {
   readonly id: MemberId;
   readonly clock: Neighbour;
-  /** As it last said; null if it has not. */
+  /** This is the last status that the peer sent, or null if it has sent none. */
   peerStatus: PeerStatus | null;
   heardMs: number;
   pulledMs: number;
-  /** How often it was asked for a lineage that I was to follow, and did not: there may be no majority there. */
+  /** This counts pulls from the peer that did not lead this agent to follow its lineage, which may lack a majority. */
   inVain: number;
-  /** When it was last told everything. */
+  /** The full state was last sent to the peer at this time. */
   toldMs: number;
-  /** Since when it has known other things than I; Infinity while it does not. */
+  /** The peer's digest has differed from this agent's since this time. The value is Infinity while they match. */
   differsMs: number;
-  /** When the link was last of use. */
+  /** The link was last needed at this time. */
   usedMs: number;
-  /** The view in which it was last left out of the news, being no neighbour; 0 if it was told them. */
+  /**
+   * This is the view in which the peer was last left out of gossip for not being a neighbour, or 0 if it was included.
+   */
   leftOutIn: number;
-  /** The link is closing on purpose. */
+  /** The link is being closed deliberately. */
   isLeaving: boolean;
-  /** I have asked for that. */
+  /** This agent has asked the shell to close the link. */
   isUnlinked: boolean;
 }
 

@@ -1,7 +1,8 @@
-// Swarm time: the agent's own monotonic clock plus an offset learnt from its neighbours.
+// Maintains swarm time, which is the agent's monotonic clock plus an offset learned from its neighbours.
 //
-// An exchange of four timestamps (NTP, RFC 5905 section 8) tells a neighbour's offset to half its round trip: an interval.
-// The truth is where most of the neighbours' intervals overlap (Marzullo 1984). A wall clock that jumps moves nothing.
+// An exchange of four timestamps (NTP, RFC 5905 section 8) gives a neighbour's offset to within half the round trip,
+// that is, an interval. The true offset is taken to lie where most of these intervals overlap (Marzullo 1984). A jump
+// of the wall clock has no effect.
 
 import type { Echo } from "../frame.ts";
 import {
@@ -18,12 +19,18 @@ import {
   SURE_MS,
 } from "../limits.ts";
 
-/** What an exchange told: the neighbour's swarm time minus local time here, and how far that may be off. */
+/**
+ * A sample is the result of one timestamp exchange: the neighbour's swarm time minus local time, and the maximum error
+ * of that offset.
+ */
 interface Sample {
   readonly offsetMs: number;
   readonly errorMs: number;
   readonly takenMs: number;
-  /** Only then is the neighbour's time the swarm's; how far away it is holds anyway. */
+  /**
+   * The offset counts only if the neighbour's time is settled, meaning that it is the swarm's time. The round trip is
+   * valid either way.
+   */
   readonly isSettled: boolean;
 }
 
@@ -32,30 +39,36 @@ interface Interval {
   readonly high: number;
 }
 
-/** A linked agent, as far as its clock goes. */
+/** This is the clock synchronisation state for one linked peer. */
 export interface Neighbour {
-  /** Of its last frame in this lineage (0: none yet), and when that came. */
+  /**
+   * These are the timestamp of the peer's last frame in this lineage (0 if there is none) and the local time at which
+   * it arrived.
+   */
   sentAtMs: number;
   receivedMs: number;
   echoedMs: number;
   echoes: number;
   samples: Sample[];
-  /** Its swarm time is at least so far ahead of local time here; -Infinity before there was a reason to note it. */
+  /**
+   * The peer's swarm time is at least this far ahead of local time. The value is -Infinity until a frame suggests a
+   * clock pause.
+   */
   leastOffsetMs: number;
-  /** When that was noted, by the own clock. */
+  /** `minOffsetMs` was recorded at this local time. */
   notedMs: number;
 }
 
 export class TimeSync {
   readonly #neighbours = new Set<Neighbour>();
-  /** Timestamps given out lately, and when by the local clock: swarm time may have moved before one comes back. */
+  /** Recent outgoing timestamps are kept with their local times, because the offset may change before one is echoed. */
   readonly #stamps = new Stamps();
   #offsetMs = 0;
-  /** How wide the narrowest interval was that it was found in, or set to the middle of. */
+  /** This is the width of the narrowest interval that has contained the offset, which bounds the offset's error. */
   #knownToMs = Number.POSITIVE_INFINITY;
-  /** When the own clock was last found to have stood still, by that clock. */
+  /** A pause of the local clock was last detected at this local time. */
   #stoodStillMs = Number.NEGATIVE_INFINITY;
-  /** Before that more may be heard of for how long. */
+  /** Until this local time, further frames may reveal that the clock pause was longer. */
   #caughtUpMs = Number.NEGATIVE_INFINITY;
 
   get offsetMs(): number {
@@ -70,7 +83,7 @@ export class TimeSync {
     return swarmMs - this.#offsetMs;
   }
 
-  /** The timestamp of a frame that is sent now. */
+  /** Returns the timestamp for a frame that is sent now, and remembers it for the echo. */
   stamp(localMs: number): number {
     const sentAtMs = this.swarmMs(localMs);
     this.#stamps.add(sentAtMs, localMs);
@@ -97,22 +110,22 @@ export class TimeSync {
   }
 
   /**
-   * A frame has come that a neighbour sent at `sentAtMs`. Nothing comes before it was sent: where it seems so with most of those who speak
-   * often the own clock has stood still, as that of a virtual machine does while it is moved or saved. Goes on from where they are by now,
-   * and returns how much later that is; else 0.
+   * Detects a pause of the local clock, such as when a virtual machine is migrated or saved. A frame cannot arrive
+   * before it was sent, so the clock was paused if frames from most of the regular neighbours appear to. Swarm time
+   * then steps forward to theirs. Returns the size of the step, or 0.
    */
   catchUp(neighbour: Neighbour, often: () => readonly Neighbour[], sentAtMs: number, localMs: number): number {
-    // Frames that have waited meanwhile tell it bit by bit.
+    // Frames that queued up during a pause reveal its length gradually.
     const isKnown = localMs < this.#stoodStillMs + ECHO_EVERY_MS;
     const aheadMs = sentAtMs - this.swarmMs(localMs);
     if (aheadMs <= (isKnown ? CAUGHT_UP_MS : BEHIND_MS)) return 0;
-    // A time that is known badly is no clock that stood still.
+    // A difference within the uncertainty of the offset is not a clock pause.
     if (!isKnown && sentAtMs - localMs <= (this.#truth(localMs)?.high ?? this.#offsetMs + SURE_MS) + BEHIND_MS)
       return 0;
     if (isKnown && aheadMs > BEHIND_MS) this.#caughtUpMs = localMs + CATCH_UP_MS;
     neighbour.leastOffsetMs = sentAtMs - localMs;
     neighbour.notedMs = localMs;
-    // What was noted when it stood still before says nothing of now: clocks have drifted since.
+    // Offsets recorded during an earlier pause are ignored, because the clocks have drifted since.
     const noted = (one: Neighbour) =>
       localMs < one.notedMs + ECHO_EVERY_MS ? one.leastOffsetMs : Number.NEGATIVE_INFINITY;
     const offsets = often()
@@ -126,17 +139,22 @@ export class TimeSync {
       this.#stoodStillMs = localMs;
       this.#caughtUpMs = localMs + CATCH_UP_MS;
     }
-    // Exchanges of before tell how far away somebody is, but not the time.
+    // Samples from before the pause still give the round trip, but no longer the offset.
     for (const one of this.#neighbours) one.samples = one.samples.map((sample) => ({ ...sample, isSettled: false }));
     return missedMs;
   }
 
-  /** The own clock stood still, perhaps for longer than is known yet: nothing can be offered in time. */
+  /**
+   * Returns whether the local clock was just paused, perhaps for longer than is known yet. No load can be sent on
+   * schedule until that is settled.
+   */
   isCatchingUp(localMs: number): boolean {
     return localMs < this.#caughtUpMs;
   }
 
-  /** What to tell a neighbour, if it is time to: often at first, seldom later. */
+  /**
+   * Returns the echo for a neighbour, or null if none is due. Echoes are frequent on a new link and rare afterwards.
+   */
   echo(neighbour: Neighbour, localMs: number): Echo | null {
     const everyMs = neighbour.echoes < FIRST_ECHOES ? FIRST_ECHO_EVERY_MS : ECHO_EVERY_MS;
     if (neighbour.sentAtMs === 0 || localMs < neighbour.echoedMs + everyMs) return null;
@@ -145,7 +163,10 @@ export class TimeSync {
     return { sentAtMs: neighbour.sentAtMs, heldMs: localMs - neighbour.receivedMs };
   }
 
-  /** A neighbour returned a timestamp of ours in a frame that it sent at `sentAtMs`. Settled: it has had its share by then. */
+  /**
+   * Records a sample from a neighbour's echo, which came in a frame sent at `sentAtMs`. `isSettled` says whether the
+   * neighbour already had its share then.
+   */
   echoed(neighbour: Neighbour, echo: Echo, sentAtMs: number, localMs: number, isSettled = true): void {
     const stampedMs = this.#stamps.localMs(echo.sentAtMs);
     if (stampedMs === null || echo.heldMs < 0) return;
@@ -157,14 +178,15 @@ export class TimeSync {
   }
 
   /**
-   * Follows the neighbours: at once while it has no share, else by a hair at a time. It goes no further than is certain, but
-   * for the middle of what is, if that is narrow, and not wider than what it went by before. Returns whether it moved.
+   * Moves the offset towards the neighbours' time: in one step if `mayStep` (the agent has no share), otherwise by at
+   * most `SLEW_MS`. The target is the nearest edge of the agreed interval. A step goes to its middle instead if the
+   * interval is narrow and no wider than the best one so far. Returns whether the offset changed.
    */
   follow(mayStep: boolean, localMs: number): boolean {
     const truth = this.#truth(localMs);
     if (truth === null) return false;
     const widthMs = truth.high - truth.low;
-    // Most clocks have stood still: what it went by is no longer true.
+    // Most clocks in the swarm were paused, so the earlier error bound no longer holds.
     if (this.#distanceMs(truth) > SURE_MS) this.#knownToMs = Number.POSITIVE_INFINITY;
     const isBetter = mayStep && widthMs <= Math.min(SURE_MS, this.#knownToMs);
     const target = isBetter ? (truth.low + truth.high) / 2 : Math.max(truth.low, Math.min(truth.high, this.#offsetMs));
@@ -175,19 +197,22 @@ export class TimeSync {
     return moveMs !== 0;
   }
 
-  /** Whether it is certainly wrong by more than is made good bit by bit: the clocks of most others have stood still. */
+  /**
+   * Returns whether the offset is certainly wrong by more than slewing can correct. This happens when most other clocks
+   * were paused.
+   */
   isFarOff(localMs: number): boolean {
     const truth = this.#truth(localMs);
     return truth !== null && this.#distanceMs(truth) > SURE_MS;
   }
 
-  /** Whether the time is known well enough to act by. */
+  /** Returns whether swarm time is known accurately enough to join and generate load. */
   isSure(localMs: number): boolean {
     const truth = this.#truth(localMs);
     return truth !== null && truth.high - truth.low <= SURE_MS;
   }
 
-  /** To a middling neighbour and back; 0 while none has returned a timestamp. */
+  /** Returns the median round trip to the neighbours, or 0 if none has echoed a timestamp yet. */
   roundTripMs(): number {
     const least: number[] = [];
     for (const { samples } of this.#neighbours) {
@@ -200,8 +225,9 @@ export class TimeSync {
   }
 
   /**
-   * The narrowest interval that most of the neighbours agree on; of several the one that is nearest to what is held to be the
-   * time: of two who disagree neither has more to say for itself. Null if none has told anything.
+   * Returns the narrowest offset interval on which the most neighbours agree, or null if there are no samples. A tie
+   * goes to the interval nearest to the current offset, because nothing else favours one of two neighbours that
+   * disagree.
    */
   #truth(localMs: number): Interval | null {
     const edges: { atMs: number; step: 1 | -1 }[] = [];
@@ -233,7 +259,7 @@ export class TimeSync {
     return Math.max(0, low - this.#offsetMs, this.#offsetMs - high);
   }
 
-  /** Takes over the time of another lineage: what was measured before was in the old one. */
+  /** Adopts the swarm time of another lineage and discards the samples, which were measured in the old one. */
   adopt(sentAtMs: number, localMs: number): void {
     this.#offsetMs = sentAtMs - localMs;
     this.#knownToMs = Number.POSITIVE_INFINITY;
@@ -243,12 +269,12 @@ export class TimeSync {
   }
 }
 
-/** Clocks drift, so that an old exchange is worth less than it was. */
+/** Returns a sample's maximum error, which grows with its age because clocks drift. */
 function errorOf(one: Sample, localMs: number): number {
   return one.errorMs + DRIFT * (localMs - one.takenMs);
 }
 
-/** The newest timestamps, each with its local time. */
+/** This ring buffer holds the most recent outgoing timestamps, each with its local time. */
 class Stamps {
   readonly #sentAtMs = new Float64Array(STAMPS_KEPT);
   readonly #localMs = new Float64Array(STAMPS_KEPT);
@@ -261,7 +287,7 @@ class Stamps {
     this.#localMs[slot] = localMs;
   }
 
-  /** The newest one counts; null if there is none. */
+  /** Returns the local time at which a timestamp was last issued, or null if it is not in the buffer. */
   localMs(sentAtMs: number): number | null {
     for (let i = this.#added - 1; i >= Math.max(0, this.#added - STAMPS_KEPT); i--) {
       if (this.#sentAtMs[i % STAMPS_KEPT] === sentAtMs) return this.#localMs[i % STAMPS_KEPT]!;

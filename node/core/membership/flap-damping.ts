@@ -1,13 +1,14 @@
-// Flap damping: who is lost again and again keeps away for a while, because every coming and going moves everybody's share.
+// Implements flap damping. An agent that is lost repeatedly waits before it rejoins, because every join and loss moves
+// the shares of all members.
 
 import { DAMPING } from "../limits.ts";
 
 export class Damping {
   readonly #lossesMs: number[] = [];
 
-  /** I was lost once more. Returns for how long I do not ask to be let in again. */
+  /** Records that this agent was lost again. Returns how long it must wait before requesting to rejoin. */
   pauseMs(nowMs: number): number {
-    // Those that seem to be still to come were in another lineage, whose time was ahead.
+    // Losses that appear to be in the future happened in another lineage whose time was ahead.
     while (this.#lossesMs.length > 0 && (this.#lossesMs[0]! < nowMs - DAMPING.memoryMs || this.#lossesMs[0]! > nowMs))
       this.#lossesMs.shift();
     this.#lossesMs.push(nowMs);

@@ -1,4 +1,7 @@
-// Lineages: agents that had not met have begun swarms of their own. Which of two goes on is the same for everybody.
+// Creates and orders lineages, and remembers the ones that this agent has left.
+//
+// Agents that have not met yet each found their own lineage. When two lineages meet, all agents use the same order to
+// choose which one continues.
 
 import type { Agreement } from "../agreement/agreement.ts";
 import type { Lineage } from "../frame.ts";
@@ -6,22 +9,29 @@ import { LEFT_KEPT } from "../limits.ts";
 import type { LineageId, MemberId } from "../records.ts";
 import { hash32 } from "../view/rings.ts";
 
-/** Of the agent's own; `founding` counts them. */
+/** Creates a lineage with a unique id. `founding` counts the lineages that this founder has created. */
 export function newLineage(founder: MemberId, founding: number, bornMs: number): Lineage {
   const half = (seed: number) => hash32(`${founder}/${founding}`, seed).toString(16).padStart(8, "0");
   return { id: half(1) + half(2), bornMs };
 }
 
-/** Whether the first is to go on rather than the second. */
+/**
+ * Returns whether the first lineage takes precedence over the second. The older one wins, then the one with the lower
+ * id.
+ */
 export function comesFirst(one: Lineage, other: Lineage): boolean {
   return one.bornMs !== other.bornMs ? one.bornMs < other.bornMs : one.id < other.id;
 }
 
+/** An agent keeps its votes from the lineages that it has left, so that it can rejoin one without voting twice. */
 export class FormerLineages {
-  /** The last one that was left comes last. */
+  /** The lineages are in the order in which this agent left them. */
   readonly #kept = new Map<LineageId, Agreement>();
 
-  /** `hasKnocked`: whoever is outside may have been let in since. Of a lineage in which there was nobody else nothing need be known. */
+  /**
+   * Remembers a lineage that this agent is leaving, unless the agent was its only member ever or never requested to
+   * join. After a join request it may have been admitted without knowing.
+   */
   leave(agreement: Agreement, hasKnocked: boolean): void {
     const { lineage, view } = agreement;
     if (agreement.isMember() ? view.number === 1 : !hasKnocked) return;
@@ -30,12 +40,12 @@ export class FormerLineages {
     if (this.#kept.size > LEFT_KEPT) this.#kept.delete(this.#kept.keys().next().value!);
   }
 
-  /** Undefined if it is not remembered. */
+  /** Returns this agent's former state in a lineage, or undefined if the lineage is not remembered. */
   find({ id }: Lineage): Agreement | undefined {
     return this.#kept.get(id);
   }
 
-  /** This agent is there again. */
+  /** Forgets the stored state of a lineage that this agent has returned to. */
   forget({ id }: Lineage): void {
     this.#kept.delete(id);
   }

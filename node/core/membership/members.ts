@@ -1,4 +1,5 @@
-// Who is known: what each agent says of itself, and from when to when the agreed views gave it a share.
+// Stores the member records: what each agent declares about itself, and the period in which the agreed views gave it a
+// share.
 
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { ViewMember } from "../frame.ts";
@@ -10,9 +11,11 @@ import type { AgreedView } from "../view/view.ts";
 const NEVER = Number.POSITIVE_INFINITY;
 
 /**
- * The two records of one agent made one: its own words by incarnation, which only it raises; its times by what views
- * have agreed, which is the same for all. Commutative and idempotent. A time that is not said again is taken over from what
- * was known, so that what was heard in between can make a difference until the times themselves are told.
+ * Merges two records of one agent. The fields that the agent declares come from the higher incarnation, which only the
+ * agent raises. The times come from agreed views and are the same everywhere.
+ *
+ * The merge is commutative and idempotent. A time that the newer record omits is inherited from the older one, so the
+ * result can depend on which records arrived in between until the times themselves arrive.
  */
 export function merged(a: MemberRecord, b: MemberRecord): MemberRecord {
   if (a.incarnation === b.incarnation) {
@@ -21,14 +24,15 @@ export function merged(a: MemberRecord, b: MemberRecord): MemberRecord {
     return revised(a, rank(b) > rank(a) ? b.state : a.state, fromMs, untilMs);
   }
   const [older, newer] = a.incarnation < b.incarnation ? [a, b] : [b, a];
-  // Said while its share goes on: the time at which that began stays. Once gone, it begins anew.
+  // A record issued while the agent's share continues keeps the share's start time. After a removal, the times start
+  // afresh.
   const goesOn = newer.fromMs === NEVER && older.untilMs === NEVER;
   return goesOn ? revised(newer, newer.state, older.fromMs, newer.untilMs) : newer;
 }
 
 /**
- * The same words with another state and other times. Everybody who hears of a view makes the same of the same record, and in
- * the simulator thousands do: they get the same object, or none would fit into memory.
+ * Returns a copy of a record with another state and other times. The copy is cached, because every agent that learns of
+ * a view derives the same record, and thousands of simulated agents fit into memory only if they share it.
  */
 export function revised(
   record: MemberRecord,
@@ -45,15 +49,15 @@ export function revised(
   return made;
 }
 
-/** The last revision of each. */
+/** This caches the most recent revision of each record. */
 const revisions = new WeakMap<MemberRecord, MemberRecord>();
 
-/** At one incarnation: somebody else's word that it is lost is final, its own that it leaves comes before that. */
+/** Orders the states within one incarnation: "lost" overrides "left", which overrides "alive". */
 function rank(record: MemberRecord): number {
   return record.state === "alive" ? 0 : record.state === "left" ? 1 : 2;
 }
 
-/** A Map will do. */
+/** This is the subset of `Map` that is needed to store member records. */
 export interface Records {
   readonly size: number;
   get(id: MemberId): MemberRecord | undefined;
@@ -62,7 +66,7 @@ export interface Records {
   values(): Iterable<MemberRecord>;
 }
 
-/** A Set will do. */
+/** This is the subset of `Set` that is needed to store member ids. */
 export interface Ids {
   readonly size: number;
   has(id: MemberId): boolean;
@@ -72,7 +76,10 @@ export interface Ids {
   values(): Iterable<MemberId>;
 }
 
-/** How what is known of all members is kept. The simulator, which holds thousands of agents, brings something smaller. */
+/**
+ * These factories create the containers for per-member data. The simulator holds thousands of agents and supplies more
+ * compact ones.
+ */
 export interface Tables {
   records(): Records;
   ids(): Ids;
@@ -82,14 +89,14 @@ export const PLAIN_TABLES: Tables = { records: () => new Map(), ids: () => new S
 
 export class Members {
   readonly #records: Records;
-  /** Of everything known, whatever the order in which it was heard: equal knowledge, equal digest. */
+  /** The digest covers all known records and does not depend on the order in which they arrived. */
   #digest = 0;
-  /** The last of those who were forgotten for want of room, by the order in which they went. */
+  /** Among the records evicted for lack of space, this is the one whose member departed last. */
   #forgotten: MemberRecord | null = null;
   readonly #dropped: Dropped;
   readonly #self: MemberId | null;
 
-  /** `self` is never forgotten. */
+  /** The record of the agent `self` is never evicted. */
   constructor(dropped = nothingDropped(), records = PLAIN_TABLES.records(), self: MemberId | null = null) {
     this.#self = self;
     this.#records = records;
@@ -108,7 +115,7 @@ export class Members {
     return [...this.#records.values()];
   }
 
-  /** Takes what is new in the record, if there is room for it. Returns what is known now if that has changed, else null. */
+  /** Merges a record if there is space for it. Returns the stored record if it changed, and null otherwise. */
   merge(record: MemberRecord): MemberRecord | null {
     const known = this.#records.get(record.id);
     if (known === undefined) return this.#hasRoomFor(record) ? this.#put(record) : null;
@@ -117,12 +124,12 @@ export class Members {
     return isSame(known, now) ? null : this.#put(now, known);
   }
 
-  /** What an agent says of itself takes the place of what it said. */
+  /** Replaces an agent's stored record without merging. */
   replace(record: MemberRecord): void {
     this.#put(record, this.#records.get(record.id));
   }
 
-  /** Forgets an agent: it was known in another lineage. */
+  /** Removes an agent's record, for example because it belongs to another lineage. */
   forget(id: MemberId): void {
     const known = this.#records.get(id);
     if (known === undefined) return;
@@ -131,8 +138,8 @@ export class Members {
   }
 
   /**
-   * Whether somebody whom this view removes at that time knows it already, and has asked to be let in again: what it had before is over, and
-   * its next share begins when a view says so.
+   * Returns whether an agent that `view` removes at `atMs` already knows of its removal and has requested to rejoin. If
+   * so, its old share times are cleared, and a later view sets the start of its next share.
    */
   beginsAnew(record: MemberRecord, view: number, atMs: number): boolean {
     if (record.state !== "alive" || record.view < view) return false;
@@ -140,7 +147,10 @@ export class Members {
     return true;
   }
 
-  /** Several views were learnt at once, the newest last: who has a share since when, and who has none any more. */
+  /**
+   * Updates the share times of all records from several views that were learned at once. The views are ordered oldest
+   * first.
+   */
   catchUp(views: readonly AgreedView[]): void {
     for (const record of this.all()) {
       const last = views.findLastIndex((view) => view.positionOf(record.id) >= 0);
@@ -155,7 +165,10 @@ export class Members {
     }
   }
 
-  /** Another lineage is followed: those who are there in this one are forgotten; those who are gone had no part in runs of the other. */
+  /**
+   * Prepares for a switch to another lineage. Current members are forgotten. Departed members are kept with an empty
+   * share period, because they took no part in the other lineage's runs.
+   */
   leaveLineage(self: MemberId): void {
     for (const record of this.all()) {
       if (record.id === self) continue;
@@ -164,12 +177,14 @@ export class Members {
     }
   }
 
-  /** Members that a view has taken in and none has let go, whether or not their share has begun. In id order. */
+  /**
+   * Returns the members that a view has admitted and none has removed, in id order. Their shares need not have started.
+   */
   present(nowMs: number): MemberRecord[] {
     return this.during(nowMs, NEVER);
   }
 
-  /** Members whose time with a share overlaps [fromMs, untilMs). In id order. */
+  /** Returns the members whose share period overlaps [fromMs, untilMs), in id order. */
   during(fromMs: number, untilMs: number): MemberRecord[] {
     return this.all()
       .filter((member) => member.fromMs < member.untilMs && member.fromMs < untilMs && member.untilMs > fromMs)
@@ -184,7 +199,9 @@ export class Members {
   }
 
   /**
-   * Makes room if need be: the longest gone goes, and those that are there are never forgotten. The same order everywhere, and nobody comes back who went before the last that was forgotten: what one forgets others still tell.
+   * Returns whether a record can be stored, and evicts the member that departed first if necessary. Current members are
+   * never evicted, and all agents evict in the same order. A member that departed before the last evicted one is
+   * refused, because peers may still gossip its record.
    */
   #hasRoomFor(record: MemberRecord): boolean {
     if (this.#forgotten !== null && !wentBefore(this.#forgotten, record)) return false;
@@ -199,7 +216,10 @@ export class Members {
   }
 }
 
-/** Infinity while it is there. Who left before any view took it in was never there. */
+/**
+ * Returns when a member departed, or Infinity if it is still present. An agent that left before any view admitted it
+ * sorts first.
+ */
 function goneMs({ state, fromMs, untilMs }: MemberRecord): number {
   return state === "left" && fromMs === NEVER ? Number.NEGATIVE_INFINITY : untilMs;
 }
@@ -209,7 +229,10 @@ function wentBefore(one: MemberRecord, other: MemberRecord): boolean {
   return ms !== otherMs ? ms < otherMs : ms !== NEVER && one.id < other.id;
 }
 
-/** What others say of anybody's times and losses counts only for those who are gone: of members the view tells it. */
+/**
+ * Corrects a received record against the view. The times and the "lost" state in a record are trusted only for departed
+ * agents, because the view determines them for current members.
+ */
 export function asAgreed(told: MemberRecord, seat: ViewMember | undefined): MemberRecord {
   if (seat === undefined) return told.state === "alive" ? revised(told, "alive", NEVER, NEVER) : told;
   const state = told.state === "lost" ? "alive" : told.state;
@@ -217,16 +240,17 @@ export function asAgreed(told: MemberRecord, seat: ViewMember | undefined): Memb
 }
 
 /**
- * Said of a member of this view: it had gone to another lineage, whose views have other numbers, and was lost there. Taken for its word of
- * here it would ask to be let in for ever. (If it is only that I lag, I shall hear of it again.)
+ * Returns whether a record says that a member of this view was lost in another lineage, whose view numbers are
+ * unrelated. Such a record would look like a permanent request to rejoin, so it is ignored. If this agent is merely
+ * behind, it will receive the record again.
  */
 export function wasLostElsewhere(told: MemberRecord, view: number): boolean {
   return told.state === "lost" && told.view > view;
 }
 
 /**
- * A member whose own words have not come yet: whatever they are, they count for more. The same object for all who are told of it
- * by the same view, as in `revised`.
+ * Returns a placeholder for a member whose own record has not arrived yet. Any real record overrides it. As in
+ * `revised`, all agents that learn of the member from the same view share one object.
  */
 export function unknown(member: ViewMember): MemberRecord {
   const known = nobodies.get(member);
@@ -248,7 +272,10 @@ export function unknown(member: ViewMember): MemberRecord {
 
 const nobodies = new WeakMap<ViewMember, MemberRecord>();
 
-/** The common case, told without making anything: in a flood every record comes over every link. */
+/**
+ * Detects a redundant record without allocating. This is the common case, because gossip delivers every record over
+ * every link.
+ */
 function saysNothingNew(known: MemberRecord, record: MemberRecord): boolean {
   if (record === known) return true;
   if (record.incarnation > known.incarnation) return false;
@@ -260,7 +287,7 @@ function isSame(a: MemberRecord, b: MemberRecord): boolean {
   return a.incarnation === b.incarnation && a.state === b.state && a.fromMs === b.fromMs && a.untilMs === b.untilMs;
 }
 
-/** Its own words and whether it is gone; times follow from the views. */
+/** Hashes a record's id, incarnation and state. The times are left out because they follow from the views. */
 function digestOf({ id, incarnation, state }: MemberRecord): number {
   return hash32(id, incarnation * 4 + ["alive", "left", "lost"].indexOf(state));
 }

@@ -1,4 +1,5 @@
-// How an agent belongs: founding a lineage or following one, coming in, going, and what the agreed views make of everybody.
+// Manages an agent's membership: founding or following a lineage, joining, leaving, and applying agreed views to the
+// member records.
 
 import { Agreement } from "../agreement/agreement.ts";
 import { showsMajority } from "../agreement/lease/heartbeats.ts";
@@ -16,29 +17,34 @@ import { PendingChanges, weightOf } from "./pending-changes.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** What only members may say. */
+/** These frame fields are accepted only from members of the view. */
 const WORDS_OF_MEMBERS = ["commits", "chain", "heartbeats", "adoptions", "ballots", "suspicions"] as const;
 
 export class Membership {
   readonly members: Members;
-  /** Others may hear of me, and I may offer load: not before I know the time. */
+  /**
+   * While this is true, the agent's record is gossiped and it may generate load. It is false until the agent knows
+   * swarm time.
+   */
   hasRequestedJoin = true;
   readonly #self: MemberId;
   readonly #out: Outbox;
   #agreement: Agreement;
   readonly #left = new FormerLineages();
   #foundings = 0;
-  /** When this agent last saw a majority, or began to wait for one. */
+  /** This agent last saw a majority, or started waiting for one, at this time. */
   #majorityMs: number;
-  /** Of whom the neighbours were not told. */
+  /** These are the ids of the changed records that have not been gossiped to the neighbours yet. */
   readonly #news: Ids;
-  /** Members that are gone since this was last asked. */
+  /** These members have departed since the last call of `takeGone`. */
   readonly #gone: MemberId[] = [];
   readonly #neighbours: Neighbours;
-  /** Times of members who are back in a view, but whose words have not come yet. */
+  /**
+   * This holds the share start times of members that a view has readmitted but whose new record has not arrived yet.
+   */
   readonly #admitted = new Map<MemberId, { readonly incarnation: number; readonly fromMs: number }>();
   readonly #damping = new Damping();
-  /** When I ask to be let in again; Infinity if I do not wait for that. */
+  /** This agent requests to rejoin at this time. The value is Infinity unless flap damping is delaying a rejoin. */
   #comeBackMs = NEVER;
   readonly #wishes: PendingChanges;
 
@@ -66,18 +72,19 @@ export class Membership {
     return this.members.get(this.#self)!;
   }
 
-  // --- records ---
+  // --- Member records ---
 
   /**
-   * Takes records of my lineage in. `from` is null for what comes with a lineage that is followed anew; else newcomers are
-   * believed if they speak for themselves, or if a member speaks of them: a stranger cannot bring ten thousand others,
-   * neither to come in nor to be remembered. Of each other those tell that were members lately: that they have let go.
+   * Merges member records of this lineage. `from` is null for records that come with a newly followed lineage.
+   * Otherwise a non-member's record is accepted only from that agent itself or from a member, so that an outsider
+   * cannot inject thousands of joiners or records. Recent members may also relay each other's records, which show that
+   * they have released their shares.
    */
   take(records: readonly MemberRecord[], nowMs: number, from: MemberId | null = null): void {
     const isMember = from === null || this.#isMember(from);
     const wasMember = !isMember && this.#agreement.chain.remembers(from);
     for (const told of records) {
-      // In a flood every record comes over every link.
+      // Gossip delivers every record over every link, so duplicates are common.
       if (this.members.get(told.id) === told) continue;
       const seat = this.#agreement.view.memberOf(told.id);
       if (
@@ -90,7 +97,8 @@ export class Membership {
       if (seat !== undefined && wasLostElsewhere(told, this.#agreement.view.number)) continue;
       const record = asAgreed(told, seat);
       if (record.id === this.#self) {
-        // What others derive from views I know from the views; only an incarnation beyond mine would silence me.
+        // This agent derives its own state and times from the views. Only a higher incarnation matters, because it
+        // would override the agent's own updates.
         if (record.incarnation > this.own().incarnation) this.#renew({}, record.incarnation + 1);
         continue;
       }
@@ -113,39 +121,42 @@ export class Membership {
     return this.#news.size > 0;
   }
 
-  /** Without those for whom there was no room any more. */
+  /** Returns and clears the records that are waiting to be gossiped, except those that were evicted in the meantime. */
   takeNews(): MemberRecord[] {
     const news = [...this.#news.values()].flatMap((id) => this.members.get(id) ?? []);
     this.#news.clear();
     return news;
   }
 
-  /** Members gone since the last call. */
+  /** Returns the members that have departed since the last call. */
   takeGone(): MemberId[] {
     return this.#gone.length > 0 ? this.#gone.splice(0) : this.#gone;
   }
 
-  // --- coming and going ---
+  // --- Joining and leaving ---
 
-  /** I go: the others agree on a view without me, and I offer my share until that is in effect. */
+  /** Announces that this agent is leaving. It keeps generating its share until a view without it takes effect. */
   leave(): void {
     this.#comeBackMs = NEVER;
     this.#renew({ state: "left" });
   }
 
-  /** I can carry more or less than I said. */
+  /** Requests a new weight for this agent after its capacity has changed. */
   reweigh(weight: number): void {
     if (this.own().state === "alive") this.#renew({ weight });
   }
 
-  /** Nobody stays who could take over. */
+  /** Returns whether no other live agent remains that could take over this agent's share. */
   isLastToGo(): boolean {
     return this.members
       .all()
       .every(({ id, state, untilMs }) => id === this.#self || state !== "alive" || untilMs !== NEVER);
   }
 
-  /** Whether a peer's lineage is to be followed instead of mine; `rank` as in Standing. A run that waits is everybody's, and counts for neither. */
+  /**
+   * Returns whether this agent should follow a peer's lineage instead of its own. `rank` is this agent's activity, as
+   * in `PeerStatus`. A waiting run belongs to no lineage and counts for neither side.
+   */
   yieldsTo(peer: PeerStatus, rank: PeerStatus["rank"]): boolean {
     const { lineage } = this.#agreement;
     if (rank === 2 || peer.lineage === lineage.id || this.own().state === "left") return false;
@@ -153,22 +164,25 @@ export class Membership {
   }
 
   /**
-   * Follows another lineage from outside and asks to be let in; where that holds me as a member, I go on as one. Returns whether it
-   * does. `from` is believed in all, be it outside as well: who has adopted which view is not told again, and must be known of the dead.
+   * Follows another lineage as a non-member and prepares to join it, or resumes membership if its view still lists this
+   * agent. Returns whether the agent switched. `from` is fully trusted even if it is not a member, because adoptions
+   * are not gossiped again and those of dead members must be known.
    */
   follow(lineage: Lineage, state: Frame, from: MemberId, nowMs: number): boolean {
     const chain = state.chain === undefined ? null : Chain.of(state.chain);
     if (chain === null) return false;
     const isHome = chain.current.positionOf(this.#self) >= 0;
-    // Without a majority nobody is let in there, and agents would bring each other back for ever; but a run may need me for one.
+    // A lineage without a majority admits no agent, and agents would pull each other back into it forever. The
+    // exception is a busy lineage that may need this agent for its majority.
     if (!showsMajority(chain, state.heartbeats ?? []) && !(isHome && state.peerStatus?.rank === 2)) return false;
     if (isHome) return this.#comeHome(lineage, state.members ?? [], from, nowMs);
-    // Whoever tells me of it lags: I might vote there once more. In newer views I may, and what I remember is not all any more.
+    // The sender is behind, and following it could make this agent vote twice in one view. A newer view is safe, and it
+    // supersedes the remembered state.
     if (chain.current.number < (this.#left.find(lineage)?.view.number ?? 0)) return false;
     this.#changeOver(new Agreement(this.#self, lineage, chain, this.#wishes, nowMs, this.#out.dropped), nowMs);
     this.take(state.members ?? [], nowMs);
     this.#agreement.take(state, nowMs);
-    // Everybody there knows it.
+    // The members of that lineage already know this state, so it is not gossiped back.
     this.#agreement.takeNews();
     this.#news.clear();
     this.#renew({ view: chain.current.number, fromMs: NEVER, untilMs: NEVER });
@@ -177,8 +191,9 @@ export class Membership {
   }
 
   /**
-   * To the lineage that I left. I have said nothing there since: to the others it is as if I had stood still, cut off, which makes for a
-   * short lease. Whoever does not remember its votes, as after a restart, stays away. `from` was a member, or I would not believe it.
+   * Rejoins a lineage that this agent left. The agent has sent nothing there since, so to the members it looks stalled
+   * and partitioned, and it resumes in short-lease mode. An agent that does not remember its votes, as after a restart,
+   * must not rejoin. `from` is trusted only if it was a member.
    */
   #comeHome(lineage: Lineage, records: readonly MemberRecord[], from: MemberId, nowMs: number): boolean {
     const left = this.#left.find(lineage);
@@ -205,32 +220,33 @@ export class Membership {
     this.#wishes.follow(agreement.chain);
   }
 
-  /** Asks to be let in, or shows that I am back, once the time of the lineage is known well enough to act by. */
+  /** Requests to join, or announces a rejoin. Call this once the lineage's swarm time is known accurately enough. */
   knock(): void {
     this.hasRequestedJoin = true;
     this.#news.add(this.#self);
   }
 
-  /** Records to tell others: mine only if it may be heard. */
+  /** Returns the records to send to peers. This agent's own record is included only after it has requested to join. */
   known(): MemberRecord[] {
     return this.members.all().filter(({ id }) => id !== this.#self || this.hasRequestedJoin);
   }
 
-  /** A frame of my lineage came from it; `idleFrom` as in its Standing. */
+  /** Records that a peer of this lineage sent a frame. `idleFrom` comes from its `PeerStatus`. */
   heard(peer: MemberId, nowMs: number, idleFrom: number): void {
     this.#agreement.heard(peer, nowMs, idleFrom);
     this.#neighbours.heard(peer);
   }
 
-  /** There is no link to it, and dialling it was refused. */
+  /** Records that there is no link to a peer and that a dial to it was refused. */
   refused(peer: MemberId, nowMs: number): void {
     this.#agreement.refused(peer, nowMs);
     if (this.#isMember(peer)) this.#neighbours.miss(peer);
   }
 
   /**
-   * What a peer of my lineage says of members, views and votes. Nothing of it is signed, so members of my view are
-   * believed, and others not. Returns whether there was nothing that was not.
+   * Processes the members, views and votes in a frame from a peer of this lineage. This data is not signed, so only
+   * members of the current view are trusted. Returns false if the sender is a non-member and sent data that only
+   * members may send.
    */
   hear(frame: Frame, from: MemberId, nowMs: number): boolean {
     if (frame.members !== undefined) this.take(frame.members, nowMs, from);
@@ -241,8 +257,9 @@ export class Membership {
   }
 
   /**
-   * Catches up with my own lineage. Where the way from my view is no longer known I begin anew in its newest one: with
-   * no share, which is less than whatever I had promised on the way. Not while a majority holds my view with me.
+   * Catches up with this agent's own lineage. If the commits since its view are no longer available, the agent restarts
+   * in the newest view without a share, which is safe under any view that it skipped. It never does so while it sees a
+   * majority in its current view.
    */
   #catchUp(data: ChainData, from: MemberId, nowMs: number): void {
     const { agreement } = this;
@@ -266,11 +283,14 @@ export class Membership {
     this.#renew({ view: chain.current.number, fromMs: NEVER, untilMs: NEVER });
   }
 
-  /** Whether a stranger may tell me the newest view, in which it is: all whom I know are gone, and I have no vote there to forget. */
+  /**
+   * Returns whether to accept a newer view from a non-member that belongs to that view. This requires that all known
+   * members appear to be gone and that this agent has no vote in that view that it could forget.
+   */
   #isRescue({ current }: Chain, from: MemberId, nowMs: number): boolean {
     if (this.#agreement.isMember() && nowMs < this.#majorityMs + DISSOLVE_MS) return false;
     if ([...this.#out.links].some((id) => this.#isMember(id))) return false;
-    // From outside I have none, also if I was let in by those who are gone now, and never heard of it.
+    // A non-member has cast no votes, even if members that are now gone admitted it without its knowledge.
     return current.positionOf(from) >= 0 && !(this.#agreement.isMember() && current.positionOf(this.#self) >= 0);
   }
 
@@ -278,7 +298,10 @@ export class Membership {
     return this.#agreement.view.positionOf(id) >= 0;
   }
 
-  /** Time passes. Returns whether shares changed. An idle agent that sees no majority for long begins anew, alone. */
+  /**
+   * Advances time and returns whether the shares changed. An agent without a run that sees no majority for
+   * `DISSOLVE_MS` founds a new lineage.
+   */
   turn(dueMs: number, nowMs: number, isIdle: boolean, roundTripMs = 0, decides = true): boolean {
     const changed = this.#agreement.turn(dueMs, nowMs, roundTripMs, decides);
     for (const adopted of this.#agreement.takeAdopted()) this.#apply(adopted, nowMs);
@@ -287,7 +310,8 @@ export class Membership {
     if (nowMs >= this.#comeBackMs) this.#comeBack();
     if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs))
       this.#majorityMs = nowMs;
-    // Whoever has never been let in owes nothing to a run that is on; and who is outside, but hears a majority, may soon be let in.
+    // An agent that was never admitted is not bound to an active run. A non-member that hears a majority may be
+    // admitted soon.
     const isBound = !isIdle && this.#agreement.chain.remembers(this.#self);
     const mayComeIn = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
     if (isBound || mayComeIn || nowMs < this.#majorityMs + DISSOLVE_MS || this.own().state === "left") return changed;
@@ -315,7 +339,10 @@ export class Membership {
     return new Agreement(this.#self, lineage, chain, this.#wishes, nowMs, this.#out.dropped);
   }
 
-  /** What I know of its members is true of that lineage only. Those who were gone from it stay known: they are history. */
+  /**
+   * Discards the records of the current members, which are valid only in this lineage. Departed members are kept as
+   * history.
+   */
   #forgetLineage(): void {
     this.#left.leave(this.#agreement, this.hasRequestedJoin);
     this.members.leaveLineage(this.#self);
@@ -328,7 +355,8 @@ export class Membership {
       if (before.positionOf(member.id) >= 0) continue;
       const record = this.members.get(member.id) ?? unknown(member);
       this.#out.emit({ type: "joined", member: member.id, name: record.name, atMs: nowMs });
-      // Its words may come after the view: then its time waits for them.
+      // A member's new record may arrive after the view that admits it. Its start time is then kept until the record
+      // arrives.
       if (record.incarnation >= member.incarnation || record.untilMs === NEVER)
         this.members.merge(revised(record, record.state, atMs, record.untilMs));
       else this.#admitted.set(member.id, { incarnation: member.incarnation, fromMs: atMs });
@@ -337,7 +365,8 @@ export class Membership {
       if (view.positionOf(id) >= 0) continue;
       this.#admitted.delete(id);
       const record = this.members.get(id);
-      // It knows already, and has asked to be let in again: views are often learnt several at once.
+      // The member may already know of its removal and have requested to rejoin, because several views often arrive at
+      // once.
       if (record === undefined || this.members.beginsAnew(record, view.number, atMs)) continue;
       const type = record.state === "left" ? "left" : "lost";
       this.members.merge(revised(record, type, record.fromMs, atMs));
@@ -350,7 +379,10 @@ export class Membership {
     this.#neighbours.choose(this.#agreement.view);
   }
 
-  /** I know that I am removed, and say so: my share is released. If I did not want to go, I ask to be let in again. */
+  /**
+   * Acknowledges this agent's removal, which tells the members that its share is released. Unless it chose to leave, it
+   * requests to rejoin.
+   */
   #removed(view: AgreedView, how: "left" | "lost", nowMs: number): void {
     if (how === "left") return this.#renew({ view: view.number });
     const pauseMs = this.#damping.pauseMs(nowMs);

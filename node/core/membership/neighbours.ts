@@ -1,4 +1,5 @@
-// Whom this agent holds links to: its neighbours in the rings of the newest view, and who will take the place of those gone.
+// Chooses the members that this agent keeps links to: its ring neighbours in the newest view, and substitutes for the
+// unreachable ones.
 
 import type { Outbox } from "../outbox.ts";
 import type { MemberId } from "../records.ts";
@@ -11,7 +12,7 @@ export class Neighbours {
   readonly #members: Members;
   readonly #out: Outbox;
   #ids: readonly MemberId[] = [];
-  /** Members of the view that have been out of reach since they were last heard. */
+  /** These members of the view have been unreachable since they were last heard. */
   readonly #missed = new Set<MemberId>();
   #isStale = false;
 
@@ -25,7 +26,7 @@ export class Neighbours {
     return this.#ids;
   }
 
-  /** A member has said something new of itself: where it listens, perhaps. */
+  /** Notes that a member's record has changed. If it is a neighbour, the shell may need its new addresses. */
   said(id: MemberId): void {
     if (this.#ids.includes(id)) this.#isStale = true;
   }
@@ -35,9 +36,10 @@ export class Neighbours {
   }
 
   /**
-   * Dialling it was refused, or it is silent. Until a view is agreed that tells it, there are links to those
-   * who will take its place: whoever has lost all its neighbours at once would not be heard in the vote on that view, which a bare
-   * majority cannot do without. If it is gone they miss it too, from the other side, so that both ends want the link.
+   * Marks a member as unreachable because it is silent or refused a dial. Until a new view is agreed, this agent also
+   * links to the members that will replace it in the rings. Otherwise an agent that lost all its neighbours at once
+   * could not vote on that view, and a bare majority needs every vote. The substitute loses the same neighbour from the
+   * other side, so both ends want the link.
    */
   miss(id: MemberId): void {
     if (this.#missed.has(id)) return;
@@ -45,12 +47,15 @@ export class Neighbours {
     this.#isStale = true;
   }
 
-  /** Time passes. */
+  /** Chooses the neighbours again if anything relevant has changed. */
   turn(view: AgreedView): void {
     if (this.#isStale) this.choose(view);
   }
 
-  /** After a new view, too; whoever is not in it takes the place it would have there. */
+  /**
+   * Chooses the neighbours for a view. An agent that is not in the view uses the ring positions that it would have as a
+   * member.
+   */
   choose(view: AgreedView): void {
     for (const id of this.#missed) if (view.positionOf(id) < 0) this.#missed.delete(id);
     const wanted = this.#inRings(view);
@@ -66,11 +71,11 @@ export class Neighbours {
     const position = view.positionOf(this.#self);
     const among = (ids: readonly MemberId[]) =>
       neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
-    // Those who are missed are dialled on: it may be a firewall that is in the way, of all of them.
+    // Unreachable neighbours are still dialled, because a firewall may be blocking all of them.
     const agreed = position < 0 ? among(view.ids) : view.neighboursOf(position).map((one) => view.members[one]!.id);
     const isMissed = (id: MemberId) => this.#missed.has(id);
     if (agreed.some(isMissed)) return [...new Set([...agreed, ...among(view.ids.filter((id) => !isMissed(id)))])];
-    // Others are not dialled: it would never be heard that they are back.
+    // Unreachable non-neighbours are not dialled, so their recovery would go unnoticed. They are forgotten instead.
     this.#missed.clear();
     return agreed;
   }

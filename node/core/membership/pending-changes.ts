@@ -1,4 +1,4 @@
-// Agents whose words ask for another view: they want to come in, or to go, or carry another weight.
+// Tracks the agents whose records request a view change: a join, a leave or a new weight.
 
 import type { ViewRequests } from "../agreement/consensus/candidate.ts";
 import type { ViewMember } from "../frame.ts";
@@ -12,7 +12,7 @@ export class PendingChanges implements ViewRequests {
   readonly #members: Members;
   readonly #open: Ids;
   #chain: Chain | null = null;
-  /** Until anything changes: ballots ask for them again and again. */
+  /** The joiners are cached until a record or the view changes, because ballots read them repeatedly. */
   #joiners: readonly ViewMember[] | null = null;
 
   constructor(members: Members, open = PLAIN_TABLES.ids()) {
@@ -20,13 +20,13 @@ export class PendingChanges implements ViewRequests {
     this.#open = open;
   }
 
-  /** The views by which wishes are measured, from now on. */
+  /** Sets the chain of views against which records are compared from now on. */
   follow(chain: Chain): void {
     this.#chain = chain;
     this.reviewAll();
   }
 
-  /** An agent has said something new. */
+  /** Checks whether an agent's updated record requests a view change. */
   review(record: MemberRecord): void {
     if (this.#chain === null) return;
     this.#joiners = null;
@@ -37,7 +37,7 @@ export class PendingChanges implements ViewRequests {
     else this.#open.delete(record.id);
   }
 
-  /** There is another view. */
+  /** Checks all records again after the view has changed. */
   reviewAll(): void {
     this.#open.clear();
     this.#joiners = null;
@@ -74,14 +74,14 @@ export class PendingChanges implements ViewRequests {
     return record === undefined ? member.weight : weightOf(record);
   }
 
-  /** Whoever was removed has to know it before it comes back: an older wish is not one. */
+  /** Returns whether a join request is current. A removed member must have seen its removal before it can rejoin. */
   #mayComeIn({ id, view }: MemberRecord): boolean {
     const last = this.#chain?.newestWith(id);
     return last === undefined || view > last.number;
   }
 }
 
-/** The same object for the same record. */
+/** Returns the view entry for a joining agent. The same record always yields the same object. */
 function joinerOf(record: MemberRecord): ViewMember {
   const known = joiners.get(record);
   if (known !== undefined) return known;
@@ -92,7 +92,7 @@ function joinerOf(record: MemberRecord): ViewMember {
 
 const joiners = new WeakMap<MemberRecord, ViewMember>();
 
-/** Whole units, one at least: views compare weights exactly. */
+/** Returns a record's weight in whole units, at least 1, because views compare weights exactly. */
 export function weightOf(record: MemberRecord): number {
   return Math.max(1, Math.round(record.weight * WEIGHT_UNITS));
 }

@@ -1,12 +1,12 @@
-// Runs cut into batches that fit into frames.
+// Splits a list of runs into batches that each fit into a frame.
 
 import { BATCH_CHARACTERS } from "../limits.ts";
 import type { RunRecord } from "../records.ts";
 
-/** Runs in one frame at most; the wire refuses frames of more than 200. */
+/** A frame carries at most this many runs. The wire decoder rejects frames with more than 200. */
 const BATCH_RUNS = 100;
 
-/** Split so that the plans of each batch fit into a frame with room to spare. */
+/** Splits runs so that the plans of each batch fit into a frame with space to spare. */
 export function inBatches(runs: readonly RunRecord[]): RunRecord[][] {
   const batches: RunRecord[][] = [];
   let room = 0;

@@ -1,4 +1,4 @@
-// The record of one run: when its load ends, and two records of one run made one.
+// Provides pure functions on a run record: when its load ends, and how two versions of it merge.
 
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
@@ -8,17 +8,18 @@ import type { LineageId, MemberId, RunControl, RunRecord, RunSpec } from "../rec
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 
 /**
- * Two registers of one run made one. Commutative, associative, idempotent. A stop absorbs everything; a start comes before
- * none, and of two starts, which swarms that have not met may both have given, the one counts that has the lower number: their
- * clocks may differ, but all agree on it.
+ * Merges two control registers of one run. The merge is commutative, associative and idempotent, and a stop always
+ * survives. A start time wins over none. If two swarms that had not met both set one, the lower value wins: their
+ * clocks may differ, but all agents pick the same value.
  */
 export function mergeControl(a: RunControl, b: RunControl): RunControl {
   return withScaling(stoppedBy(earlierStop(a, b), comesBefore(a, b) ? a : b), laterScaling(a.scaling, b.scaling));
 }
 
 /**
- * The same of two that were published under one key with different plans: each plan has its own start, and only a stop is for both. One
- * that waits yields to one that has a start, for engines may have been told of that.
+ * Merges two runs that were published with different plans under one idempotency key. Each plan keeps its own start
+ * time, and only a stop applies to both. A waiting run yields to one that has a start time, which may already be
+ * assigned to engines.
  */
 export function mergeRivals(a: RunRecord, b: RunRecord): RunRecord {
   const [aWaits, bWaits] = [a.control.startAtMs === null, b.control.startAtMs === null];
@@ -56,7 +57,10 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
   );
 }
 
-/** When load for this run ends: by plan, by stop, or by `notAfter`. One that waits is over when not all of it would have time any more. */
+/**
+ * Returns when a run's load ends: at its planned end, its stop or `notAfterMs`, whichever is first. A waiting run ends
+ * once it could no longer complete before `notAfterMs`.
+ */
 export function endAtMs(run: RunRecord): number {
   const { control, spec } = run;
   const { plan } = spec;
@@ -67,23 +71,28 @@ export function endAtMs(run: RunRecord): number {
   return Math.min(planned, control.stopAtMs ?? Number.POSITIVE_INFINITY, spec.notAfterMs);
 }
 
-/** True while agents may have load to offer for it, now or later. */
+/** Returns whether agents may have to generate load for the run, now or later. */
 export function isActive(run: RunRecord, nowMs: number): boolean {
   return nowMs < endAtMs(run);
 }
 
-/** True while there may be iterations of it that are still ending, or load. */
+/** Returns whether the run is active or may still have iterations in their graceful stop period. */
 export function isEnding(run: RunRecord, nowMs: number): boolean {
   const sinceEndMs = nowMs - endAtMs(run);
   return run.spec.plan.scenarios.some(({ gracefulStopMs }) => sinceEndMs < gracefulStopMs);
 }
 
-/** What `notAfterMs` is of a run whose start is planned for then; a start that comes later, and clocks, have the grace. */
+/**
+ * Returns `notAfterMs` for a run planned to start at `startAtMs`. The grace period covers a delayed start and clock
+ * errors.
+ */
 export function notAfterOf(plan: Plan, startAtMs: number): number {
   return startAtMs + durationMs(plan) + NOT_AFTER_GRACE_MS;
 }
 
-/** True if its times lie further ahead than any agent would set them: nothing would ever end such a run. */
+/**
+ * Returns whether a run's times are further in the future than any agent would set them. Such a run would never end.
+ */
 export function isFarAhead({ spec, control }: RunRecord, nowMs: number): boolean {
   const latestMs = nowMs + CLOCKS_APART_MS;
   if ((control.scaling?.orderedAtMs ?? 0) > latestMs) return true;
@@ -95,24 +104,30 @@ export function isFarAhead({ spec, control }: RunRecord, nowMs: number): boolean
   );
 }
 
-/** By the clock alone: once load has ended, iterations may still be in flight. */
+/** Returns a run's state from the clock alone. Iterations may still be in flight after its load has ended. */
 export function runStateAt(run: RunRecord, nowMs: number): RunState {
   if (!isActive(run, nowMs)) return run.control.stopReason ?? "finished";
   return run.control.startAtMs === null || nowMs < run.control.startAtMs ? "scheduled" : "running";
 }
 
-/** Two agents may publish one run at the same moment: all keep the same of the two specs, whichever they hear first. */
+/**
+ * Picks one of two specs of a run that two agents published at the same moment. All agents pick the same one, whichever
+ * arrives first.
+ */
 export function mergeSpec(a: RunSpec, b: RunSpec): RunSpec {
   if (a.publishedAtMs !== b.publishedAtMs) return a.publishedAtMs < b.publishedAtMs ? a : b;
   return a.author <= b.author ? a : b;
 }
 
-/** The run as one that never began; the same from everybody who withdraws it. */
+/** Returns the run as stopped before it began. Every agent that withdraws a run produces the same record. */
 export function withdrawn({ spec, control }: RunRecord): RunRecord {
   return { spec, control: { ...control, stopAtMs: spec.publishedAtMs, stopReason: "stopped" } };
 }
 
-/** Whoever stops a run of another swarm may have a time that is ahead: the run ends when its own swarm hears of it. */
+/**
+ * Moves a stop time that lies in the future to now. The stop may come from another swarm whose time is ahead, and the
+ * run must end when its own swarm receives it.
+ */
 export function stoppedByNow(run: RunRecord, nowMs: number): RunRecord {
   const { stopAtMs } = run.control;
   return stopAtMs === null || stopAtMs <= nowMs + SURE_MS
@@ -120,7 +135,7 @@ export function stoppedByNow(run: RunRecord, nowMs: number): RunRecord {
     : { ...run, control: { ...run.control, stopAtMs: nowMs } };
 }
 
-/** The register of a run just published. */
+/** Returns the control register of a newly published run. */
 export function firstControl(author: MemberId, startAtMs: number | null, lineage: LineageId | null): RunControl {
   return { sequence: 0, author, startAtMs, lineage, stopAtMs: null, stopReason: null };
 }

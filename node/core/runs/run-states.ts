@@ -1,4 +1,4 @@
-// The states runs go through as time passes and controls change, told once each.
+// Emits one event for each state that a run enters as time passes or its control register changes.
 
 import type { RunState, SwarmEvent } from "../events.ts";
 import type { RunId, RunRecord } from "../records.ts";
@@ -13,7 +13,10 @@ export class RunStates {
     this.#runs = runs;
   }
 
-  /** What has changed since the last call. A run that was over when this agent heard of it is no news, nor is one of others. */
+  /**
+   * Returns the state changes since the last call. It skips runs of other lineages and runs that had already ended when
+   * this agent learned of them.
+   */
   changes(nowMs: number): SwarmEvent[] {
     const events: SwarmEvent[] = [];
     for (const run of this.#runs.all()) {
@@ -28,7 +31,7 @@ export class RunStates {
     return events;
   }
 
-  /** When a run begins or ends next by itself. */
+  /** Returns the next time at which a run is scheduled to start or end. */
   nextChangeMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
     for (const run of this.#runs.all()) {
@@ -37,7 +40,10 @@ export class RunStates {
     return next;
   }
 
-  /** Until its end was told; the runs of another lineage only if they were on here before. */
+  /**
+   * A run is watched until its end has been emitted. A run of another lineage is watched only if it was active here
+   * before.
+   */
   #isWatched(run: RunRecord): boolean {
     const told = this.#told.get(run.spec.id);
     return told === undefined ? this.#runs.isOurs(run) : !isOver(told);

@@ -1,4 +1,4 @@
-// Plans in force: a replicated map of immutable run specs, each with a control register that only moves forward.
+// Stores the known runs as a replicated map of immutable specs, each with a control register that only moves forward.
 
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { ForgottenRun, PeerStatus } from "../frame.ts";
@@ -28,7 +28,7 @@ import { withScaling } from "./scale-factors.ts";
 
 const suffixOf = (keyHash: string): string => `-${keyHash.slice(0, 10)}`;
 
-/** The id of a run that was published under a key. */
+/** Returns the id of a run that is published under an idempotency key. */
 export function keyedId(name: string, keyHash: string): RunId {
   return `${name}${suffixOf(keyHash)}`;
 }
@@ -37,23 +37,26 @@ export class Runs {
   readonly #runs = new Map<RunId, RunRecord>();
   readonly #onForget: (run: RunId) => void;
   readonly #dropped: Dropped;
-  /** Runs that were dropped, and when they had ended: their ids are not given out again, and late news does not bring them back. */
+  /**
+   * This maps discarded runs to their end times, so that their ids are not reused and late gossip does not bring them
+   * back.
+   */
   readonly #forgotten = new Map<RunId, number>();
   #lineage: LineageId = "";
-  /** Runs that were on here, and go on in another lineage, which had begun them before. */
+  /** These runs were active here but continue in another lineage that started them earlier. */
   readonly #ceded = new Set<RunId>();
-  /** Records that were not taken: there is no room for another run, or its times are impossible. */
+  /** This counts the run records that were refused for lack of space or because of impossible times. */
   refused = 0;
   /** This caches `digest` and `lineageDigest`. */
   #digests: readonly [number, number] | null = [0, 0];
 
-  /** `onForget` hears of runs dropped because newer ones need the room. */
+  /** `onForget` is called for each run that is discarded to make space for newer ones. */
   constructor(onForget: (run: RunId) => void = () => {}, dropped = nothingDropped()) {
     this.#onForget = onForget;
     this.#dropped = dropped;
   }
 
-  /** The lineage this agent follows: runs that were started in another one are known, and not its business. */
+  /** This is the lineage that this agent follows. Runs started in another lineage are stored but not executed. */
   get lineage(): LineageId {
     return this.#lineage;
   }
@@ -67,12 +70,12 @@ export class Runs {
     return this.#runs.get(id);
   }
 
-  /** In the order in which this agent heard of them. */
+  /** Returns all runs in the order in which this agent learned of them. */
   all(): RunRecord[] {
     return [...this.#runs.values()];
   }
 
-  /** Of this lineage, or not started yet. */
+  /** Returns the active runs that belong to this lineage or have not started yet. */
   active(nowMs: number): RunRecord[] {
     const active: RunRecord[] = [];
     for (const run of this.#runs.values()) if (this.isOurs(run) && isActive(run, nowMs)) active.push(run);
@@ -80,8 +83,9 @@ export class Runs {
   }
 
   /**
-   * As in Standing. Asked with every frame. While a run that was ceded goes on elsewhere, this agent keeps away: it has done
-   * with that run, so that a share of it would not be offered.
+   * Returns this agent's activity, as in `PeerStatus`. It is called for every frame. A ceded run counts as activity,
+   * which keeps this agent out of the other lineage: its engine has finished that run and would not generate a share of
+   * it.
    */
   rank(nowMs: number): PeerStatus["rank"] {
     for (const run of this.#runs.values())
@@ -89,15 +93,15 @@ export class Runs {
     return 0;
   }
 
-  /** Whether there may be load, now or later, or iterations that are still ending. */
+  /** Returns whether any run may have load now or later, or iterations that are still finishing. */
   isOn(nowMs: number): boolean {
     for (const run of this.#runs.values()) if (this.#isConcern(run) && isEnding(run, nowMs)) return true;
     return false;
   }
 
   /**
-   * Whether a run that was ceded to the lineage of a peer goes on there, by its own time: whoever has done with a run must not
-   * get a share of it.
+   * Returns whether a run that was ceded to a peer's lineage is still active there, by that lineage's time. An agent
+   * that has finished a run must not get a share of it.
    */
   hasCeded({ lineage, sentAtMs }: PeerStatus): boolean {
     for (const id of this.#ceded) {
@@ -107,12 +111,18 @@ export class Runs {
     return false;
   }
 
-  /** Of what is known here of runs, also those of lineages that this one has met: equal knowledge, equal digest. */
+  /**
+   * Returns a digest of all known runs, including those of other lineages. Agents that know the same runs have the same
+   * digest.
+   */
   digest(): number {
     return this.#digestsNow()[0];
   }
 
-  /** This covers the runs of this lineage. Peers compare it as part of `Standing.digest`, so its formula is part of the protocol. */
+  /**
+   * Returns a digest of this lineage's runs. Peers compare it as part of `PeerStatus.digest`, so its formula is part of
+   * the protocol.
+   */
   lineageDigest(): number {
     return this.#digestsNow()[1];
   }
@@ -132,29 +142,32 @@ export class Runs {
     return this.isOurs(run) || this.#ceded.has(run.spec.id);
   }
 
-  /** Whether it is the business of this lineage: started in it, or not started yet. */
+  /** Returns whether a run was started in this lineage or has not started yet. */
   isOurs({ control }: RunRecord): boolean {
     return control.lineage === null || control.lineage === this.#lineage;
   }
 
-  /** Whether one more run of this plan may be active beside the others, where there is room for `times` as many. */
+  /** Returns whether one more active run with this plan fits within the limits multiplied by `times`. */
   hasRoomFor(document: string, nowMs: number, times = 1): boolean {
-    // Also those of other lineages: they are remembered like our own.
+    // Runs of other lineages count too, because they take the same memory.
     const active = this.all().filter((run) => isActive(run, nowMs));
     return active.length < times * ACTIVE_RUNS && characters(active) + document.length <= times * PLAN_CHARACTERS;
   }
 
-  /** Whether there was a run of this id that nobody can be told of any more. */
+  /** Returns whether a run with this id existed but its record has been discarded. */
   isForgotten(id: RunId): boolean {
     return this.#forgotten.has(id);
   }
 
-  /** For those who come later: who was there may all be gone some day. */
+  /** Returns the forgotten runs to send to newcomers, which may outlive every agent that knew those runs. */
   forgotten(): ForgottenRun[] {
     return Array.from(this.#forgotten, ([id, endedMs]) => ({ id, endedMs }));
   }
 
-  /** What others have forgotten, if it was never known here; as long as there is room, so that nobody can crowd out what was. */
+  /**
+   * Adopts the ids of runs that a peer has forgotten and this agent never knew. It stops at the limit, so that a peer
+   * cannot evict existing entries.
+   */
   takeForgotten(told: readonly ForgottenRun[], nowMs: number): void {
     for (const { id, endedMs } of told) {
       if (this.#forgotten.size >= FORGOTTEN_KEPT) return;
@@ -163,8 +176,11 @@ export class Runs {
   }
 
   /**
-   * Takes what is new in a record. Returns the merged record if anything was, else null: refused ones are counted. A key that named a
-   * forgotten run does not name another: agents that have met nobody yet cannot know, so what they publish under it is withdrawn.
+   * Merges a run record. Returns the merged record if anything changed, and null otherwise. Refused records are
+   * counted.
+   *
+   * The key of a forgotten run cannot name another run. An agent that has not met the swarm yet cannot know that, so a
+   * run that it publishes under such a key is withdrawn.
    */
   merge(news: RunRecord, nowMs: number): RunRecord | null {
     const known = this.#runs.get(news.spec.id);
@@ -172,7 +188,7 @@ export class Runs {
       const endedMs = this.#forgotten.get(news.spec.id);
       if (endedMs === undefined) return this.#take(news, nowMs);
       if (news.spec.publishedAtMs < endedMs + FORGET_AFTER_MS) return null;
-      // What has begun, here or in a swarm that this one had not met, is nobody's mistake any more.
+      // A run that has already started, here or in another swarm, is not withdrawn.
       const hasBegun = !this.isOurs(news) || (news.control.startAtMs !== null && nowMs >= news.control.startAtMs);
       return this.#take(hasBegun ? news : withdrawn(news), nowMs);
     }
@@ -185,7 +201,7 @@ export class Runs {
   }
 
   #take(news: RunRecord, nowMs: number): RunRecord | null {
-    // More than can be published, or not what anybody would publish: somebody floods the swarm.
+    // No agent would publish this many runs or a run with such times, so a peer is flooding the swarm.
     const hasRoom = isActive(news, nowMs)
       ? this.hasRoomFor(news.spec.document, nowMs, ROOM_FOR_OTHERS)
       : this.#isWorthKeeping(news, nowMs);
@@ -193,7 +209,8 @@ export class Runs {
     this.#digests = null;
     this.#runs.set(news.spec.id, news);
     this.forgetOldest(nowMs);
-    // What is forgotten at once is no news: it would be again whenever it came back, and go round for ever.
+    // A run that is forgotten at once must not be forwarded, or it would look new each time it came back and circulate
+    // forever.
     return this.#runs.has(news.spec.id) ? news : null;
   }
 
@@ -202,7 +219,7 @@ export class Runs {
     const isStarted = startAtMs !== null && this.isOurs(known);
     if (news.spec.planHash !== known.spec.planHash) {
       const merged = mergeRivals(known, news);
-      // Another plan under the same key comes too late for one that is on.
+      // A different plan under the same key cannot replace a run that has already started.
       if (!isStarted || nowMs < startAtMs) return merged;
       return {
         spec: known.spec,
@@ -210,7 +227,7 @@ export class Runs {
       };
     }
     const control = mergeControl(known.control, news.control);
-    // Two swarms that had not met have both begun it: it goes on in one of them.
+    // Two swarms that had not met both started this run. It continues in only one of them.
     if (isStarted && control.lineage !== lineage) {
       this.#ceded.add(known.spec.id);
       return { spec: news.spec, control };
@@ -219,9 +236,9 @@ export class Runs {
   }
 
   /**
-   * The id of the run that publishing this plan means. A key names one run for ever, whatever the plan. Without a key
-   * it is the run of this plan that is on, or a new one, named by the plan's hash and the time: two agents given the
-   * same plan at the same moment make one run of it, and nobody has to remember the runs of long ago.
+   * Returns the run id for a plan that is being published. An idempotency key always names the same run, whatever the
+   * plan. Without a key, the id is that of the plan's active run, or a new one made from the plan's hash and the time.
+   * Two agents that get the same plan at the same moment therefore create one run, and old runs need not be remembered.
    */
   idFor(name: string, planHash: string, keyHash: string | null, nowMs: number): RunId {
     if (keyHash !== null) {
@@ -239,10 +256,10 @@ export class Runs {
   }
 
   /**
-   * Of two runs of one plan, published within a moment of each other by agents that did not know of each other's, the
-   * one that has to go: it waits for a start that the other one has, or has the later id. Null if the run has no such
-   * twin. Happens only across a boundary of ID_WINDOW_MS. A run that is over has none: publishing its plan again at once
-   * is a wish, not a coincidence.
+   * Finds a duplicate: two active runs of one plan that different agents published at almost the same time, on either
+   * side of an `ID_WINDOW_MS` boundary. Returns the one to end, or null if there is no duplicate. That is the waiting
+   * one if only one has a start time, and otherwise the one with the later id. An ended run has no duplicate, because
+   * republishing its plan is intentional.
    */
   surplusTwin(run: RunRecord, nowMs: number): RunRecord | null {
     const { id, plan, planHash, publishedAtMs } = run.spec;
@@ -263,7 +280,7 @@ export class Runs {
     return null;
   }
 
-  /** History: that of the last minute and of the runs before. */
+  /** Returns whether an ended run fits within the limits on the number and size of ended runs. */
   #isWorthKeeping(news: RunRecord, nowMs: number): boolean {
     const ended = this.#ended(nowMs);
     return (
@@ -276,8 +293,9 @@ export class Runs {
   }
 
   /**
-   * Forgets the runs that ended first, while too many have; what has just ended is still being asked about. To be done before
-   * others are told of them, too: newcomers have no room for more, and would ask for the rest for ever.
+   * Forgets the runs that ended first while too many are stored. Runs that have just ended are kept, because clients
+   * still ask for them. Call this before sending the runs to a peer too, or a newcomer without space for all of them
+   * would request the rest forever.
    */
   forgetOldest(nowMs: number): void {
     const ended = this.#ended(nowMs).sort((a, b) => endAtMs(a) - endAtMs(b) || (a.spec.id < b.spec.id ? -1 : 1));
@@ -296,7 +314,7 @@ export class Runs {
     this.#runs.delete(id);
     this.#ceded.delete(id);
     this.#digests = null;
-    // One that says it ended before it was published must not pass for a later run of the same id.
+    // A run that claims to have ended before it was published must not be mistaken for a later run with the same id.
     this.#forgotten.set(id, Math.max(endAtMs(run), run.spec.publishedAtMs));
     if (this.#forgotten.size > FORGOTTEN_KEPT) this.#forgotten.delete(this.#forgotten.keys().next().value!);
     this.#dropped.runs++;
@@ -308,7 +326,7 @@ function characters(runs: readonly RunRecord[]): number {
   return runs.reduce((sum, { spec }) => sum + spec.document.length, 0);
 }
 
-/** Runs of one plan published within this time by agents that have not heard of each other are one run. */
+/** Runs of one plan that different agents publish independently within this time are treated as one run. */
 const ID_WINDOW_MS = 2000;
 
 function stemOf(name: string, planHash: string): string {

@@ -1,11 +1,14 @@
-// Changes of a run's rate as part of its register: which of two orders counts, and how they are told apart.
+// Handles the rate changes in a run's control register: how they are built, compared and merged.
 
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import type { RunControl, RunRecord } from "../records.ts";
 
 type Scaling = RunControl["scaling"];
 
-/** The later order, which may not know of the other one. Any order wins over none. */
+/**
+ * Returns the later of two rate changes, which may have been made without knowledge of the earlier one. Any change wins
+ * over none.
+ */
 export function laterScaling(a: Scaling, b: Scaling): Scaling {
   if (a === undefined || b === undefined) return a ?? b;
   if (a.orderedAtMs !== b.orderedAtMs) return a.orderedAtMs > b.orderedAtMs ? a : b;
@@ -18,21 +21,24 @@ export function withScaling(control: RunControl, scaling: Scaling): RunControl {
   return scaling === undefined ? rest : { ...rest, scaling };
 }
 
-/** Equal orders, equal texts; "" if there is none. */
+/** Returns a string that is equal for equal rate changes, or "" if there is none. */
 export function scalingText(scaling: Scaling): string {
   return scaling === undefined
     ? ""
     : `${scaling.orderedAtMs}${scaling.factors.map(({ fromMs, factor }) => ` ${fromMs}:${factor}`).join("")}`;
 }
 
-/** `factor` from an instant on, and until then what will have begun by `begunMs`: what was to begin later never does. */
+/**
+ * Returns the factors with `factor` added from `fromMs` on. Existing factors are kept if they start before `begunMs`,
+ * and later ones are cancelled.
+ */
 export function changedFrom(factors: readonly Factor[], fromMs: number, factor: number, begunMs: number): Factor[] {
-  // Just before the start too little time is left to replace what it begins with.
+  // Just before a run starts, there is too little time to replace its initial factor.
   const begun = factors.filter((one) => one.fromMs < begunMs || (one.fromMs === 0 && fromMs > 0));
   return (begun.at(-1)?.factor ?? 1) === factor ? begun : [...begun, { fromMs, factor }];
 }
 
-/** So many times what its plan says a run does at an instant, or will at first. */
+/** Returns the factor that multiplies a run's planned rate at `nowMs`, or its initial factor if it has not started. */
 export function factorNow({ control: { scaling, startAtMs } }: RunRecord, nowMs: number): number {
   return factorAt(scaling?.factors ?? [], Math.max(0, nowMs - (startAtMs ?? nowMs)));
 }

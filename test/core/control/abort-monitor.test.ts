@@ -1,4 +1,5 @@
-// Judging while a run lasts: a few members look every two seconds, and a threshold that fails ends the run for all.
+// Tests the abort monitor: a few members check a run every two seconds, and a failing threshold ends it for all
+// members.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -32,7 +33,7 @@ const counted = (of: string, completed: number, run = "r") =>
     totals: totals({ scenarios: [scenarioTotals({ scheduled: completed, started: completed, completed })] }),
   });
 
-/** The judge of a swarm of one, and a run that began at NOW. */
+/** Returns the abort monitor of a single-agent swarm and a run that starts at NOW by default. */
 function abortMonitor(of = plan(10, 60, { thresholds: [FEWER()] }), startAtMs: number | null = NOW) {
   const runs = new Runs();
   const run = runOf(of, startAtMs);
@@ -41,8 +42,8 @@ function abortMonitor(of = plan(10, 60, { thresholds: [FEWER()] }), startAtMs: n
   return { run, abortMonitor: new AbortMonitor("a", runs, membership) };
 }
 
-describe("a judge", () => {
-  it("looks every two seconds from the start on, as long as the run lasts", () => {
+describe("an abort monitor", () => {
+  it("checks a run every two seconds from its start to its end", () => {
     const { abortMonitor: one } = abortMonitor();
     const looks: number[] = [];
     for (let ms = 0; ms <= 70_000; ms += 100) if (one.due(NOW + ms).length > 0) looks.push(ms);
@@ -52,7 +53,7 @@ describe("a judge", () => {
     );
   });
 
-  it("can tell when it looks next", () => {
+  it("reports when its next check is due", () => {
     const { abortMonitor: one } = abortMonitor();
     assert.equal(one.nextDueMs(NOW), NOW + JUDGE_EVERY_MS);
     one.due(NOW + JUDGE_EVERY_MS + 30);
@@ -60,23 +61,23 @@ describe("a judge", () => {
   });
 
   const idle: readonly [string, ReturnType<typeof plan>, number | null][] = [
-    ["no threshold aborts", plan(10, 60, { thresholds: [threshold("count<10", "iterations")] }), NOW],
-    ["there is no threshold", plan(10, 60), NOW],
-    ["which waits for agents", plan(10, 60, { thresholds: [FEWER()] }), null],
+    ["that has no aborting threshold", plan(10, 60, { thresholds: [threshold("count<10", "iterations")] }), NOW],
+    ["that has no threshold", plan(10, 60), NOW],
+    ["that is waiting for agents", plan(10, 60, { thresholds: [FEWER()] }), null],
   ];
   for (const [name, of, startAtMs] of idle) {
-    it(`does not look at a run ${name}`, () => {
+    it(`does not check a run ${name}`, () => {
       const { abortMonitor: one } = abortMonitor(of, startAtMs);
       assert.deepEqual([one.due(NOW + 10_000), one.nextDueMs(NOW + 10_000)], [[], Infinity]);
     });
   }
 
   const verdicts: readonly [string, number, number, number, boolean][] = [
-    ["ends a run whose threshold fails", 10, 0, 5000, true],
-    ["lets one go on whose threshold holds", 9, 0, 5000, false],
-    ["waits as long as the plan says", 10, 5001, 5000, false],
-    ["and no longer", 10, 5000, 5000, true],
-    ["leaves a run alone that is over", 10, 0, 60_000, false],
+    ["aborts a run whose threshold fails", 10, 0, 5000, true],
+    ["does not abort a run whose threshold passes", 9, 0, 5000, false],
+    ["does not abort before delayAbortEval has elapsed", 10, 5001, 5000, false],
+    ["aborts as soon as delayAbortEval has elapsed", 10, 5000, 5000, true],
+    ["does not abort a run that has ended", 10, 0, 60_000, false],
   ];
   for (const [name, completed, delayMs, atMs, aborts] of verdicts) {
     it(name, () => {
@@ -89,11 +90,11 @@ describe("a judge", () => {
     });
   }
 
-  // 10 iterations a second are due, of which the plan wants nearly all.
+  // The plan schedules 10 iterations per second, and the threshold requires nearly all of them.
   const rates: readonly [string, number, number, boolean][] = [
-    ["lets a healthy run go on of which a second has been told so far", 2000, 10, false],
-    ["lets a healthy run go on of which all but the last two seconds has been told", 20_000, 180, false],
-    ["ends a run that cannot have come to its rate meanwhile", 20_000, 160, true],
+    ["does not abort a healthy run of which only one second has been reported", 2000, 10, false],
+    ["does not abort a healthy run whose last two seconds are not reported yet", 20_000, 180, false],
+    ["aborts a run whose rate is too low even allowing for unreported iterations", 20_000, 160, true],
   ];
   for (const [name, atMs, completed, aborts] of rates) {
     it(name, () => {
@@ -105,7 +106,7 @@ describe("a judge", () => {
     });
   }
 
-  it("judges only what aborts: another threshold may fail", () => {
+  it("ignores a failing threshold that has no abortOnFail", () => {
     const { run, abortMonitor: one } = abortMonitor(
       plan(10, 60, { thresholds: [threshold("count>99", "iterations"), FEWER()] }),
     );
@@ -118,15 +119,15 @@ describe("a judge", () => {
   });
 });
 
-describe("the judges of a run", () => {
-  it("are those of the view who are not excluded", () => {
+describe("the monitors of a run", () => {
+  it("are chosen from the members of the view that are not excluded", () => {
     const membership = new Membership(member("a", { incarnation: 0, fromMs: Infinity }), new Outbox(), NOW);
     const { agreement } = membership;
     const before = agreement.view;
     agreement.take({ commits: [commitOf(before, change(before, "", "bcdef"))] }, NOW);
     const { view } = agreement;
     const of = plan(10, 60, { thresholds: [FEWER()] });
-    // A run whose judges are others.
+    // This picks a run id for which agent a is not a monitor.
     const id = Array.from({ length: 99 }, (_, i) => `r${i}`).find(
       (one) => !firstInHashOrder(one, view.ids, JUDGES).includes("a"),
     )!;
@@ -156,7 +157,7 @@ describe("a swarm", () => {
     return { swarm, run: swarm.of("a").assignment!.run };
   }
 
-  it("ends a run for all when what all did together fails", () => {
+  it("aborts a run on all members when their combined results fail a threshold", () => {
     const { swarm, run } = withRun("abcde");
     for (const id of "abcde") swarm.input(id, { kind: "report", snapshot: counted(id, 2, run) });
     swarm.pass(JUDGE_EVERY_MS + 500);
@@ -169,15 +170,16 @@ describe("a swarm", () => {
     assert.equal(swarm.offered(), 0);
   });
 
-  // A question to one that does not answer costs the judges left its patience; three gone must first be noticed.
+  // An unresponsive member costs the remaining monitors one gather timeout. If all three are gone, their loss must be
+  // detected first.
   const losses: readonly [string, number, (swarm: Swarm, id: string) => void, number][] = [
-    ["one judge has crashed", 1, (swarm, id) => swarm.crash(id), JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
-    ["two judges have crashed", 2, (swarm, id) => swarm.crash(id), JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
-    ["two judges are silent", 2, () => {}, JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
-    ["all three have crashed", 3, (swarm, id) => swarm.crash(id), 2 * JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
+    ["one monitor has crashed", 1, (swarm, id) => swarm.crash(id), JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
+    ["two monitors have crashed", 2, (swarm, id) => swarm.crash(id), JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
+    ["two monitors are silent", 2, () => {}, JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
+    ["all three monitors have crashed", 3, (swarm, id) => swarm.crash(id), 2 * JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
   ];
   for (const [name, count, lose, withinMs] of losses) {
-    it(`ends a run for all that are left, at one instant, though ${name}`, () => {
+    it(`aborts a run at the same instant on all remaining members when ${name}`, () => {
       const { swarm, run } = withRun("abcdefghi");
       const gone = firstInHashOrder(run, [..."abcdefghi"], JUDGES).slice(0, count);
       const left = [..."abcdefghi"].filter((id) => !gone.includes(id));
@@ -194,7 +196,7 @@ describe("a swarm", () => {
     });
   }
 
-  it("goes on though a judge that is cut off from it sees a threshold fail: it was slow for that one alone", () => {
+  it("continues a run when only a partitioned monitor sees a threshold fail", () => {
     const { swarm, run } = withRun("abcde", threshold("avg<50", "iteration_duration", { abortOnFail: true }));
     const [judge] = firstInHashOrder(run, [..."abcde"], JUDGES);
     swarm.cut(judge!);
@@ -212,9 +214,9 @@ describe("a swarm", () => {
     );
   });
 
-  it("has few judges, and others when they are gone", () => {
+  it("has a fixed number of monitors and replaces those that crash", () => {
     const { swarm } = withRun("abcdef");
-    // Whoever passes a question on has less patience.
+    // A forwarded query has a shorter timeout, so the full timeout identifies the monitor that started it.
     const gathers = (frame: Frame) => (frame.query?.scope?.timeoutMs ?? 0) >= QUERY_TIMEOUT_MS;
     const judges = () => [...swarm.agents.values()].filter((agent) => agent.sent().some(gathers));
     swarm.pass(JUDGE_EVERY_MS + 100);

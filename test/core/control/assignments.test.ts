@@ -1,4 +1,4 @@
-// Work: which runs become an agent's own, and how what it hears of them is passed on.
+// Tests which runs an agent assigns to its engine, and how it forwards the run records that it receives.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,7 +8,7 @@ import type { RunRecord } from "../../../node/core/records.ts";
 import { assignments, machine, NOW, plan, runOf } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
-/** Alone, but linked to b and c. */
+/** Returns agent a, which is alone in its view but linked to b and c. */
 function linked(): SwarmMachine {
   const a = machine("a");
   a.handle({ kind: "wake" }, NOW);
@@ -28,15 +28,15 @@ const told = (effects: readonly Effect[]) =>
       : [],
   );
 
-describe("a run that is heard of", () => {
+describe("a run received from a peer", () => {
   const LONG = plan(10, 60);
   const MANY = plan(10, 60, { start: { minAgents: 3, delayMs: 0 } });
   const rows: readonly [string, RunRecord, "mine" | "other" | null, boolean, boolean][] = [
-    ["under way in this lineage: assigned, and passed on", runOf(LONG, NOW), "mine", true, true],
-    ["scheduled in this lineage: assigned, and passed on", runOf(LONG, NOW + 5000), "mine", true, true],
-    ["over in this lineage: known, and passed on", runOf(plan(10, 1), NOW - 5000), "mine", false, true],
-    ["which waits for agents: known, and passed on", runOf(MANY, null), null, false, true],
-    ["under way in another lineage: known, and passed on", runOf(LONG, NOW), "other", false, true],
+    ["is assigned and forwarded if it is running in this lineage", runOf(LONG, NOW), "mine", true, true],
+    ["is assigned and forwarded if it is scheduled in this lineage", runOf(LONG, NOW + 5000), "mine", true, true],
+    ["is only stored and forwarded if it has ended in this lineage", runOf(plan(10, 1), NOW - 5000), "mine", false, true],
+    ["is only stored and forwarded if it is waiting for agents", runOf(MANY, null), null, false, true],
+    ["is only stored and forwarded if it is running in another lineage", runOf(LONG, NOW), "other", false, true],
   ];
   for (const [name, run, lineage, isAssigned, isTold] of rows) {
     it(name, () => {
@@ -46,19 +46,19 @@ describe("a run that is heard of", () => {
         assignments(effects).map((one) => one.run),
         isAssigned ? ["r"] : [],
       );
-      assert.deepEqual(told(effects), isTold ? ["c:r"] : [], "but to whom it came from");
+      assert.deepEqual(told(effects), isTold ? ["c:r"] : [], "the run is not sent back to its sender");
       assert.equal(a.runs.get("r") !== undefined, isTold);
     });
   }
 
-  it("again is no news", () => {
+  it("is ignored the second time", () => {
     const a = linked();
     hear(a, of(a, runOf(LONG, NOW)));
     const effects = hear(a, of(a, runOf(LONG, NOW)));
     assert.deepEqual([told(effects), assignments(effects)], [[], []]);
   });
 
-  it("and was stopped: its work ends, also when that is heard of late", () => {
+  it("ends its assignment at the stop time, even if the stop arrives late", () => {
     const a = linked();
     const run = of(a, runOf(LONG, NOW - 20_000));
     hear(a, run);
@@ -72,7 +72,7 @@ describe("a run that is heard of", () => {
     );
   });
 
-  it("and was started elsewhere after it had waited here: it is not this agent's work", () => {
+  it("is not assigned if it waited here and then started in another lineage", () => {
     const a = linked();
     hear(a, runOf(MANY, null));
     const started = of(a, runOf(MANY, NOW), "other");
@@ -81,7 +81,7 @@ describe("a run that is heard of", () => {
     assert.equal(a.runs.get("r")!.control.lineage, "other");
   });
 
-  it("and began elsewhere before it was begun here: its work ends, and is not taken up again", () => {
+  it("loses its assignment for good if another lineage started it earlier", () => {
     const a = linked();
     const run = of(a, runOf(LONG, NOW - 1000));
     hear(a, run);
@@ -93,9 +93,9 @@ describe("a run that is heard of", () => {
     assert.deepEqual(assignments(hear(a, run)), []);
   });
 
-  it("twice under two names, published at one moment: all withdraw the same one in the same way, and tell nobody", () => {
+  it("is withdrawn identically by all agents, without a broadcast, if it duplicates a run published at the same moment", () => {
     const swarm = Swarm.of("abc");
-    // Ids change every two seconds. Nobody has heard of the one when the other is published.
+    // Run ids change every two seconds. The second run is published before the first has reached any peer.
     swarm.latencyMs = 10;
     swarm.pass(1999 - (swarm.nowMs % 2000));
     for (const agent of swarm.agents.values()) agent.effects.length = 0;
@@ -115,6 +115,6 @@ describe("a run that is heard of", () => {
     const broadcasts = [...swarm.agents.values()].map(
       ({ effects }) => effects.filter(({ kind }) => kind === "broadcast").length,
     );
-    assert.deepEqual(broadcasts, [1, 1, 0], "only of what was published");
+    assert.deepEqual(broadcasts, [1, 1, 0], "only the two publications are broadcast");
   });
 });

@@ -1,4 +1,5 @@
-// Capacity: too much that is late lowers the weight, a good while raises it, and nothing else moves it.
+// Tests the capacity estimate: late arrivals lower the weight, a period without them raises it, and nothing else
+// changes it.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,11 +12,11 @@ import { NOW, plan, scenarioTotals, snapshot, totals } from "../support.ts";
 
 const FULL = 4;
 
-/** `a`, whose capacity it is, and others; each of them weighs so much. */
+/** Returns a view of agent a, whose capacity is tested, and other members that each have the given weight. */
 const among = (others: string, weight: number) =>
   viewOf("", { members: [viewMember("a"), ...[...others].map((id) => viewMember(id, { weight }))] });
 
-/** An engine that reports once a second. */
+/** This fake load engine reports once a second. */
 class Engine {
   readonly capacity = new Capacity("a", FULL);
   readonly run: string;
@@ -29,7 +30,9 @@ class Engine {
     this.run = run;
   }
 
-  /** A second in which this part of the arrivals was dropped. Returns the new weight, or null. */
+  /**
+   * Reports one second in which the fraction `lateRate` of the arrivals was dropped. Returns the new weight, or null.
+   */
   second(lateRate: number, { arrivals = 1000, reason = "late" as DropReason, stepMs = 1000 } = {}): number | null {
     this.nowMs += stepMs;
     this.#scheduled += arrivals;
@@ -39,16 +42,16 @@ class Engine {
     return this.capacity.report(report, plan(1000, 60), this.share, this.view, this.nowMs);
   }
 
-  /** So many seconds alike; the weights that came of them. */
+  /** Reports `count` identical seconds and returns the weight changes that they caused. */
   seconds(count: number, lateRate: number): number[] {
     return Array.from({ length: count }, () => this.second(lateRate)).filter((weight) => weight !== null);
   }
 }
 
-/** What is left of 100 after a step down by half of what was due. */
+/** A weight of 100 drops to this value when half of the arrivals are late. */
 const LOWERED = Math.round(100 * 0.5 * CAPACITY.margin);
 
-/** After one step down from full weight, by half of what was due. */
+/** Returns an engine whose weight was lowered once because half of its arrivals were late. */
 function lowered(): Engine {
   const engine = new Engine();
   assert.equal(engine.seconds(CAPACITY.badReports, 0.5).length, 1);
@@ -59,8 +62,8 @@ function lowered(): Engine {
 const near = (actual: number | undefined, expected: number) =>
   assert.ok(Math.abs(actual! - expected) < 1e-9, `${actual}, not ${expected}`);
 
-describe("a step down", () => {
-  it("comes when too much was late in several reports in a row, and not before", () => {
+describe("a weight decrease", () => {
+  it("happens only after several consecutive reports with too many late arrivals", () => {
     const engine = new Engine();
     const weights = Array.from({ length: CAPACITY.badReports }, () => engine.second(0.1));
     assert.deepEqual(
@@ -72,21 +75,21 @@ describe("a step down", () => {
 
   const nothing: readonly [string, (engine: Engine) => (number | null)[]][] = [
     ["a single hiccup", (engine) => [engine.second(0.5), engine.second(0), engine.second(0.5), engine.second(0)]],
-    ["as much as is still good", (engine) => engine.seconds(10, CAPACITY.badRate)],
+    ["a late rate exactly at the limit", (engine) => engine.seconds(10, CAPACITY.badRate)],
     [
-      "few arrivals",
+      "too few arrivals",
       (engine) => Array.from({ length: 30 }, () => engine.second(1, { arrivals: CAPACITY.leastArrivals / 5 - 1 })),
     ],
   ];
   for (const [name, act] of nothing) {
-    it(`does not come of ${name}`, () =>
+    it(`is not caused by ${name}`, () =>
       assert.deepEqual(
         act(new Engine()).filter((weight) => weight !== null),
         [],
       ));
   }
 
-  it("comes of few arrivals a second when they have added up to enough", () => {
+  it("happens at a low rate once enough arrivals have accumulated", () => {
     const engine = new Engine();
     const weights = Array.from({ length: 2 * CAPACITY.badReports }, () =>
       engine.second(0.5, { arrivals: CAPACITY.leastArrivals / 2 }),
@@ -98,29 +101,29 @@ describe("a step down", () => {
   });
 
   for (const reason of DROP_REASONS.filter((one) => one !== "late")) {
-    it(`does not come of arrivals dropped for ${reason}: a slow target is what the test is about`, () => {
+    it(`is not caused by arrivals dropped for ${reason}, which would hide a slow target`, () => {
       const engine = new Engine();
       for (let i = 0; i < 10; i++) assert.equal(engine.second(0.5, { reason }), null);
     });
   }
 
   const sizes: readonly [string, number, number][] = [
-    ["at least so much, if little was late", 0.03, 1 - CAPACITY.step],
-    ["to well within what was managed, if much was late", 0.5, 0.5 * CAPACITY.margin],
-    ["never to nothing", 1, CAPACITY.least],
+    ["by the minimum step if few arrivals were late", 0.03, 1 - CAPACITY.step],
+    ["to below the achieved rate if many arrivals were late", 0.5, 0.5 * CAPACITY.margin],
+    ["no further than the minimum weight", 1, CAPACITY.least],
   ];
   for (const [name, lateRate, kept] of sizes) {
-    it(`goes down ${name}`, () => near(new Engine().seconds(CAPACITY.badReports, lateRate)[0], FULL * kept));
+    it(`lowers the weight ${name}`, () => near(new Engine().seconds(CAPACITY.badReports, lateRate)[0], FULL * kept));
   }
 
-  it("is followed by a pause, in which it takes effect", () => {
+  it("is followed by a pause in which it takes effect", () => {
     const engine = lowered();
     const seconds = CAPACITY.pauseMs / 1000;
     assert.deepEqual(engine.seconds(seconds - 1, 0.5), []);
     assert.equal(engine.seconds(1, 0.5).length, 1);
   });
 
-  it("does not follow one that was in vain: the others are saturated, too", () => {
+  it("is not repeated if it was futile because the other members are saturated too", () => {
     const engine = lowered();
     Object.assign(engine, { share: 0.5, view: among("bc", LOWERED) });
     assert.deepEqual(engine.seconds(CAPACITY.retryMs / 1000 - 1, 0.5), []);
@@ -128,19 +131,19 @@ describe("a step down", () => {
     assert.equal(
       engine.seconds(CAPACITY.pauseMs / 1000 + CAPACITY.badReports, 0.5).length,
       1,
-      "but is tried again some day",
+      "the decrease is retried later",
     );
   });
 
   const grown: readonly [string, string, number, boolean][] = [
-    ["some of the others have left", "b", 100, true],
-    ["others have come in the place of those there were", "xy", 100, true],
-    ["some have left, and who is left has lowered its weight by less", "b", 80, true],
-    ["some have left, and who is left has lowered its weight by as much", "b", LOWERED, false],
-    ["all others have left: nobody could take over anything", "", 100, false],
+    ["some members left", "b", 100, true],
+    ["new members replaced the old ones", "xy", 100, true],
+    ["some members left and the remaining one lowered its weight by less", "b", 80, true],
+    ["some members left and the remaining one lowered its weight by as much", "b", LOWERED, false],
+    ["all other members left, so none can take over", "", 100, false],
   ];
   for (const [name, others, weight, follows] of grown) {
-    it(`${follows ? "follows" : "does not follow"} one after which the share has grown because ${name}`, () => {
+    it(`${follows ? "is" : "is not"} repeated if the share has grown because ${name}`, () => {
       const engine = lowered();
       Object.assign(engine, { share: 0.9, view: among(others, weight) });
       assert.equal(engine.seconds(CAPACITY.pauseMs / 1000 + CAPACITY.badReports, 0.5).length, follows ? 1 : 0);
@@ -148,10 +151,10 @@ describe("a step down", () => {
   }
 });
 
-describe("a step up", () => {
-  it("comes after a good while, and goes on until all is regained", () => {
+describe("a weight increase", () => {
+  it("starts after a period without late arrivals and repeats until the full weight is restored", () => {
     const engine = lowered();
-    // What was too much is not tried again for a while.
+    // The weight that caused the overload is not tried again for a while.
     const weights = engine.seconds(CAPACITY.retryMs / 1000 + 100, 0);
     near(weights[0], FULL * 0.5 * CAPACITY.margin * (1 + CAPACITY.step));
     assert.deepEqual(
@@ -159,10 +162,10 @@ describe("a step up", () => {
       weights.toSorted((a, b) => a - b),
     );
     assert.equal(weights.at(-1), FULL);
-    assert.deepEqual(engine.seconds(100, 0), [], "and no further");
+    assert.deepEqual(engine.seconds(100, 0), [], "the weight does not exceed the full weight");
   });
 
-  it("does not come before the good while is over, which a bad report begins anew", () => {
+  it("waits for the whole good period, which a bad report restarts", () => {
     const engine = lowered();
     const seconds = CAPACITY.goodMs / 1000;
     assert.deepEqual(engine.seconds(seconds, 0), []);
@@ -171,15 +174,15 @@ describe("a step up", () => {
     assert.equal(engine.seconds(1, 0).length, 1);
   });
 
-  it("does not try what was too much before some time has passed", () => {
+  it("does not return to the overloading weight before the retry delay", () => {
     const engine = lowered();
     const before = engine.seconds(CAPACITY.retryMs / 1000 - 2, 0);
     assert.ok(Math.max(...before) < FULL, String(before));
   });
 });
 
-describe("what is counted", () => {
-  it("is what was new in each report, for each run by itself", () => {
+describe("the count of late arrivals", () => {
+  it("covers only what is new in each report, separately for each run", () => {
     const [one, other] = [new Engine("one"), new Engine("other")];
     const both = (engine: Engine, lateRate: number) => {
       Object.assign(engine, { nowMs: Math.max(one.nowMs, other.nowMs) });
@@ -188,17 +191,17 @@ describe("what is counted", () => {
     const capacity = one.capacity;
     Object.assign(other, { capacity });
     both(one, 0.5);
-    assert.equal(both(other, 0), null, "a good report of another run");
-    assert.equal(both(one, 0), null, "what was late before is not late again");
+    assert.equal(both(other, 0), null, "a good report of another run changes nothing");
+    assert.equal(both(one, 0), null, "earlier late arrivals are not counted again");
   });
 
-  it("begins anew for a run that was forgotten", () => {
+  it("restarts for a run that was forgotten", () => {
     const engine = new Engine();
     engine.seconds(20, 0);
     engine.capacity.forget("r");
-    // All 21 seconds at once: nothing of it was late but what was late just now.
+    // The next report counts all 21 seconds at once, and only the last one had late arrivals.
     assert.equal(engine.second(0.3), null);
-    assert.equal(engine.second(0.3), null, "0.3 of one in 21 seconds is little");
+    assert.equal(engine.second(0.3), null, "30 % of one second in 21 is below the limit");
   });
 });
 
@@ -213,7 +216,7 @@ describe("an agent that cannot send one run in time", () => {
   const half = (second: number) => scenarioTotals({ scheduled: 1000 * second, dropped: late(500 * second) });
   const quick = (second: number) => scenarioTotals({ scheduled: 100_000 * second, dropped: never });
 
-  it("lowers its weight, whatever else it does in time: another run, or users of the same one", () => {
+  it("lowers its weight even if another run or a VU scenario of the same run is on time", () => {
     const among2 = among("bc", 100);
     const [apart, together] = [new Capacity("a", FULL), new Capacity("a", FULL)];
     const both = plan(1000, 60, { scenarios: [plan(1000, 60).scenarios[0]!, users] });
@@ -230,7 +233,7 @@ describe("an agent that cannot send one run in time", () => {
   });
 });
 
-it("a report on a plan whose place another one took, under the same key, is no error", () => {
+it("a report for a plan that was replaced under the same key causes no error", () => {
   const scenarios = [scenarioTotals({ scheduled: 50 }), scenarioTotals({ scheduled: 50 })];
   const report = snapshot("a", 1, { totals: totals({ scenarios }) });
   assert.equal(new Capacity("a", 1).report(report, plan(10, 10), 1, among("", 100), NOW), null);

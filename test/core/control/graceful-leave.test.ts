@@ -1,4 +1,5 @@
-// Leaving: the share moves on first, then iterations end, then results are handed over; never for ever.
+// Tests graceful leave: the share moves first, then iterations finish, then results are handed over. Every step has a
+// time limit.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,7 +9,7 @@ import { Swarm } from "../swarm.ts";
 
 const LONG = plan(10, 600);
 
-/** A swarm in which this run is on, of which everybody has reported. */
+/** Returns a swarm that is running the plan and in which every agent has reported once. */
 function busy(ids: string, of = LONG): { swarm: Swarm; run: string } {
   const swarm = Swarm.of(ids);
   const more = { document: "{}", planHash: "hash", keyHash: null };
@@ -22,7 +23,7 @@ function busy(ids: string, of = LONG): { swarm: Swarm; run: string } {
 const hasLeft = (swarm: Swarm, id: string) => swarm.of(id).effects.some((effect) => effect.kind === "left");
 const done = (id: string, run: string) => ({ kind: "report", snapshot: snapshot(id, 2, { run, done: true }) }) as const;
 
-/** How long it takes until somebody may go, counted from now. */
+/** Returns how long it takes until the agent may exit, or Infinity if that exceeds the limit. */
 function goes(swarm: Swarm, id: string, atMost: number): number {
   const fromMs = swarm.nowMs;
   for (let ms = 0; ms <= atMost; ms += 50) {
@@ -32,8 +33,8 @@ function goes(swarm: Swarm, id: string, atMost: number): number {
   return Number.POSITIVE_INFINITY;
 }
 
-describe("a leaver", () => {
-  it("offers its share until the others take it over, and nobody offers too much or too little", () => {
+describe("a leaving agent", () => {
+  it("generates its share until the other members take over, so the total rate stays exact", () => {
     const { swarm } = busy("abcd");
     swarm.input("d", { kind: "leave" });
     assert.equal(swarm.of("d").offered(swarm.nowMs), 0.25);
@@ -61,8 +62,8 @@ describe("a leaver", () => {
   });
 
   for (const [name, isCut] of [
-    ["lets what is in flight go on after that, for a while", false],
-    ["does not if it is cut off: the others know nothing of it", true],
+    ["lets iterations in flight continue for a while after its share ends", false],
+    ["gets no lease for draining if it is partitioned and the other members do not know of the leave", true],
   ] as const) {
     it(name, () => {
       const { swarm } = busy("abcd");
@@ -89,14 +90,14 @@ describe("a leaver", () => {
     assert.ok(effects.some((one) => one.kind === "send" && one.frame.goodbye === true));
   });
 
-  it("waits for them no longer than it may", () => {
+  it("waits for its iterations no longer than the drain timeout", () => {
     const { swarm } = busy("abcd");
     swarm.input("d", { kind: "leave" });
     const tookMs = goes(swarm, "d", 20_000);
     assert.ok(tookMs > DRAIN_MS && tookMs < DRAIN_MS + 4000, String(tookMs));
   });
 
-  it("waits for those of a run that ends while it leaves", () => {
+  it("waits for the iterations of a run that ends during the leave", () => {
     const { swarm, run } = busy("abcd", plan(10, 2));
     swarm.input("d", { kind: "leave" });
     swarm.pass(4000);
@@ -105,17 +106,17 @@ describe("a leaver", () => {
     assert.equal(hasLeft(swarm, "d"), true);
   });
 
-  it("that is idle goes as soon as the others know, and asks no one to wait", () => {
+  it("exits as soon as the other members agree if no run is active", () => {
     const swarm = Swarm.of("abcd");
     swarm.input("d", { kind: "leave" });
     const tookMs = goes(swarm, "d", 5000);
     assert.ok(tookMs < 1500, String(tookMs));
-    // What it told as it went has arrived.
+    // This lets the leaving agent's last frames arrive.
     swarm.pass(50);
     assert.match(swarm.of("a").view(), /:abc$/);
   });
 
-  it("goes after a while if the others do not agree", () => {
+  it("exits after a timeout if the other members do not agree", () => {
     const swarm = Swarm.of("abcd");
     swarm.cut("d");
     swarm.pass(1000);
@@ -124,13 +125,13 @@ describe("a leaver", () => {
     assert.ok(tookMs >= LEAVE_TIMEOUT_MS && tookMs <= LEAVE_TIMEOUT_MS + 100, String(tookMs));
   });
 
-  it("that is alone goes at once", () => {
+  it("exits at once if it is alone", () => {
     const swarm = Swarm.of("a");
     swarm.input("a", { kind: "leave" });
     assert.equal(goes(swarm, "a", 1000), 0);
   });
 
-  it("is told to go once, and leaves once", () => {
+  it("ignores a second leave request and emits left only once", () => {
     const { swarm } = busy("abcd");
     swarm.input("d", { kind: "leave" });
     swarm.pass(700);
@@ -141,13 +142,13 @@ describe("a leaver", () => {
     assert.equal(swarm.of("d").effects.filter(({ kind }) => kind === "left").length, 1);
   });
 
-  it("goes with others who leave at the same moment, down to the last", () => {
+  it("exits before the timeout when all members leave at once", () => {
     const swarm = Swarm.of("abcd");
     for (const id of "abcd") swarm.input(id, { kind: "leave" });
     for (const id of "abcd") assert.ok(goes(swarm, id, LEAVE_TIMEOUT_MS) < LEAVE_TIMEOUT_MS, id);
   });
 
-  it("does not join anybody any more", () => {
+  it("does not join another swarm", () => {
     const swarm = Swarm.of("ab");
     swarm.start("x");
     swarm.pass(1000);
@@ -157,7 +158,7 @@ describe("a leaver", () => {
     assert.match(swarm.of("a").view(), /:ab$/);
   });
 
-  it("gives iterations of a run that has just ended no more time than it has", () => {
+  it("shortens the graceful stop of a run that has just ended to its own drain time", () => {
     const [scenario] = plan(10, 10).scenarios;
     const { swarm } = busy("abc", plan(10, 10, { scenarios: [{ ...scenario!, gracefulStopMs: 30_000 }] }));
     const { assignment: before } = swarm.of("c");

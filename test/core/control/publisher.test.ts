@@ -1,4 +1,4 @@
-// Publishing, giving runs their start, and stopping them.
+// Tests publishing, starting and stopping runs.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -34,7 +34,7 @@ function published(effects: readonly Effect[]): { run: RunRecord; created: boole
 
 const start = (minAgents: number, delayMs = 0) => ({ start: { minAgents, delayMs } });
 
-/** Publishes at one agent of a swarm. */
+/** Publishes a plan at one agent of a swarm and returns the run id. */
 function publishAt(swarm: Swarm, id: string, minAgents: number): string {
   const more = { document: "{}", planHash: "hash", keyHash: null };
   const effects = swarm.input(id, { kind: "publish", token: 1, plan: plan(10, 60, start(minAgents)), ...more });
@@ -43,7 +43,7 @@ function publishAt(swarm: Swarm, id: string, minAgents: number): string {
 const startOf = (swarm: Swarm, id: string, run: string) => swarm.of(id).machine.runs.get(run)?.control.startAtMs;
 
 describe("publishing", () => {
-  it("starts after the lead that the swarm needs, or the delay that the plan wants", () => {
+  it("starts the run after the swarm's lead time or the plan's delay, whichever is longer", () => {
     for (const [lead, delayMs, expected] of [
       [2000, 0, 2000],
       [2000, 5000, 5000],
@@ -56,7 +56,7 @@ describe("publishing", () => {
     }
   });
 
-  it("starts no earlier than the load engines of its author are ready", () => {
+  it("starts the run no earlier than the publishing agent's load engine is ready", () => {
     for (const [leadMs, delayMs, expected] of [
       [400, 0, 400],
       [10, 0, 20],
@@ -70,7 +70,7 @@ describe("publishing", () => {
     }
   });
 
-  it("waits with the start while an agent alone may not have met its swarm yet", () => {
+  it("delays the start while a new agent may not have met its swarm yet", () => {
     const swarm = new Swarm();
     swarm.start("a");
     const run = publishAt(swarm, "a", 1);
@@ -79,7 +79,7 @@ describe("publishing", () => {
     assert.equal(Math.round(startOf(swarm, "a", run)! - NOW), 3000);
   });
 
-  it("tells everybody at once, over the links and by gossip", () => {
+  it("announces the run at once, over the links and by broadcast", () => {
     const a = machine("a");
     a.handle({ kind: "wake" }, NOW - 59_000);
     a.handle({ kind: "linkUp", peer: "b" }, NOW);
@@ -87,7 +87,7 @@ describe("publishing", () => {
     assert.ok(kinds.includes("broadcast") && kinds.includes("send") && kinds.includes("assign"), kinds.join());
   });
 
-  it("the same plan again is the same run, and tells nobody anything", () => {
+  it("returns the same run for the same plan and announces nothing the second time", () => {
     const a = machine("a");
     const first = published(publish(a, plan(10, 10)));
     const again = publish(a, plan(10, 10), NOW + 1000);
@@ -102,7 +102,7 @@ describe("publishing", () => {
 });
 
 describe("a run that waits for agents", () => {
-  it("gets its start when a view has enough of them, one for all, and belongs to that lineage", () => {
+  it("gets one start time and a lineage on all members once the view is large enough", () => {
     const swarm = Swarm.of("ab");
     const run = publishAt(swarm, "b", 3);
     swarm.pass(3000);
@@ -117,7 +117,7 @@ describe("a run that waits for agents", () => {
     for (const id of "abc") assert.equal(swarm.of(id).assignment?.startAtMs, control.startAtMs);
   });
 
-  it("gets none while no majority is seen: a part of the swarm must not start what the rest knows nothing of", () => {
+  it("does not start without a majority, so that a minority cannot start it alone", () => {
     const membership = new Membership(member("a", { incarnation: 0, fromMs: Infinity }), new Outbox(), NOW);
     const { agreement } = membership;
     const before = agreement.view;
@@ -137,7 +137,7 @@ describe("a run that waits for agents", () => {
     assert.deepEqual(publishing.decide(NOW), [], "once");
   });
 
-  it("gets none for a moment by who is about to go over to another swarm: the others may have gone already", () => {
+  it("is not started by an agent that is about to switch to another swarm", () => {
     const a = machine("a");
     a.handle({ kind: "linkUp", peer: "x" }, NOW);
     const peerStatus = {
@@ -158,10 +158,10 @@ describe("a run that waits for agents", () => {
       a.runs.get(id)!.control.startAtMs
     );
     assert.deepEqual([NOW, NOW + PULL_EVERY_MS - 1].map(startAtMs), [null, null]);
-    assert.ok(startAtMs(NOW + 2 * PULL_EVERY_MS)! > NOW, "though nothing came of it");
+    assert.ok(startAtMs(NOW + 2 * PULL_EVERY_MS)! > NOW, "the run starts once the switch has failed");
   });
 
-  it("gets none that leaves no time for all of it: it is over, and its plan may be published anew", () => {
+  it("ends when it can no longer complete in time, and its plan can then be published again", () => {
     for (const [waitMs, isStarted] of [
       [NOT_AFTER_GRACE_MS - 5000, true],
       [NOT_AFTER_GRACE_MS, false],
@@ -180,7 +180,7 @@ describe("a run that waits for agents", () => {
     }
   });
 
-  it("gets none from anybody but the first member in id order", () => {
+  it("is started only by the first member in id order", () => {
     const swarm = Swarm.of("ab");
     const run = publishAt(swarm, "b", 3);
     swarm.start("0");
@@ -190,8 +190,8 @@ describe("a run that waits for agents", () => {
   });
 });
 
-describe("too many runs", () => {
-  it("are refused, but for one that is on already, until one has ended", () => {
+describe("the limit on active runs", () => {
+  it("refuses new runs until one ends, but still returns an existing run", () => {
     const a = machine("a");
     const named = (i: number) => plan(10, 10, { name: `p${i}` });
     for (let i = 0; i < ACTIVE_RUNS; i++) assert.equal(answer(publish(a, named(i))).kind, "published");
@@ -207,7 +207,7 @@ describe("a key whose run was forgotten", () => {
     return answer(swarm.input(id, { kind: "publish", token: 1, plan: plan(10, 10, { name }), ...more }));
   };
 
-  /** Two agents that had a run `ci` under a key, and then so many others that they know nothing of it any more. */
+  /** Returns two agents that ran `ci` under a key and then so many other runs that they have forgotten it. */
   function forgetful(): Swarm {
     const swarm = Swarm.of("ab");
     publishAs(swarm, "a", "ci", "feedfacefeed");
@@ -219,12 +219,12 @@ describe("a key whose run was forgotten", () => {
     return swarm;
   }
 
-  it("names no other one, whoever is asked", () => {
+  it("is refused by every member", () => {
     const swarm = forgetful();
     for (const id of "ab") assert.deepEqual(publishAs(swarm, id, "ci", "feedfacefeed"), { kind: "keySpent" });
   });
 
-  it("names no other one for who came later, though nobody is left who had the run", () => {
+  it("is refused by later members after all agents that knew the run are gone", () => {
     const swarm = forgetful();
     for (const [id, gone] of [
       ["c", "a"],
@@ -240,12 +240,12 @@ describe("a key whose run was forgotten", () => {
     for (const id of "cd") assert.deepEqual(publishAs(swarm, id, "ci", "feedfacefeed"), { kind: "keySpent" });
   });
 
-  it("names no other one for an agent that has not met the others yet: all agree that what it published never began", () => {
+  it("is accepted by an agent that has not met the swarm, and all agents then withdraw the run", () => {
     const swarm = forgetful();
     swarm.start("c");
     const found = publishAs(swarm, "c", "ci", "feedfacefeed");
     swarm.link("a", "c");
-    assert.ok(found.kind === "published" && found.created, "it cannot know");
+    assert.ok(found.kind === "published" && found.created, "the new agent cannot know that the key is spent");
     swarm.pass(15_000, () => assert.equal(swarm.offered(), 0));
     const { id, publishedAtMs } = found.run.spec;
     for (const {
@@ -261,7 +261,7 @@ describe("a key whose run was forgotten", () => {
 });
 
 describe("stopping", () => {
-  it("ends the assignment at once and says which runs it stopped", () => {
+  it("ends the assignment at once and returns the stopped runs", () => {
     const a = machine("a");
     const { run } = published(publish(a, plan(10, 10)));
     const effects = a.handle({ kind: "stop", token: 2, run: run.spec.id }, NOW + 3000);
@@ -271,16 +271,16 @@ describe("stopping", () => {
 
   const none: readonly [string, string, number, Reply][] = [
     [
-      "a run that is over",
+      "a run that has ended",
       `p-hash-${Math.floor(NOW / 2000).toString(36)}`,
       NOW + 60_000,
       { kind: "stopped", runs: [] },
     ],
-    ["all, when nothing is on", "all", NOW + 60_000, { kind: "stopped", runs: [] }],
-    ["a run nobody knows", "x", NOW, { kind: "unknownRun" }],
+    ["all runs when none is active", "all", NOW + 60_000, { kind: "stopped", runs: [] }],
+    ["an unknown run", "x", NOW, { kind: "unknownRun" }],
   ];
   for (const [name, run, atMs, expected] of none) {
-    it(`${name}: changes nothing`, () => {
+    it(`changes nothing for ${name}`, () => {
       const a = machine("a");
       publish(a, plan(10, 10));
       const effects = a.handle({ kind: "stop", token: 2, run }, atMs);
@@ -292,7 +292,7 @@ describe("stopping", () => {
     });
   }
 
-  it("stops a run that still waits for agents, which then never starts", () => {
+  it("prevents a run that is waiting for agents from ever starting", () => {
     const swarm = Swarm.of("a");
     const run = publishAt(swarm, "a", 2);
     swarm.input("a", { kind: "stop", token: 2, run: "all" });

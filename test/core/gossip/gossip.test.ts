@@ -1,4 +1,4 @@
-// What goes over the links: one frame for all, complete state when asked for, and no link for longer than it is of use.
+// Tests gossip over links: one frame for all peers, the full state on request, and the closing of unneeded links.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -22,14 +22,14 @@ import { change, commitOf, letters } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
 import { frames, One, pulls } from "./single-agent.ts";
 
-describe("a link that is new", () => {
-  it("begins with where one stands, and nothing else", () => {
+describe("a new link", () => {
+  it("starts with the peer status and nothing else", () => {
     const a = new One();
     a.gossip.linkUp("b", NOW);
     assert.deepEqual(a.sent(), [{ peerStatus: a.peerStatus() }]);
   });
 
-  it("tells lineage, age, rank, view, digest and time", () => {
+  it("carries the lineage, its age, the activity, view, digest and time", () => {
     const a = new One("b");
     a.rank = 2;
     a.time.adopt(NOW + 5000, NOW);
@@ -47,12 +47,12 @@ describe("a link that is new", () => {
       idleFrom,
     });
     a.runsDigest = -1;
-    assert.equal(a.peerStatus().digest, ~digest >>> 0, "32 bits, without a sign");
+    assert.equal(a.peerStatus().digest, ~digest >>> 0, "the digest is an unsigned 32-bit number");
   });
 });
 
 describe("a frame", () => {
-  it("concerns an agent if it is of its lineage", () => {
+  it("applies to an agent only if it comes from the same lineage", () => {
     const a = new One().link("b");
     const heard = [{ peerStatus: a.peerStatus() }, { peerStatus: a.peerStatus({ lineage: "other" }) }, {}];
     assert.deepEqual(
@@ -61,7 +61,7 @@ describe("a frame", () => {
     );
   });
 
-  it("that asks for everything is answered, whoever asks, but not again and again", () => {
+  it("that requests the full state gets it, from any lineage, at a limited rate", () => {
     const a = new One().link("b");
     a.hear("b", { pull: true, peerStatus: a.peerStatus({ lineage: "other" }) });
     a.hear("b", { pull: true });
@@ -71,7 +71,7 @@ describe("a frame", () => {
     assert.deepEqual(a.told, ["b", "b"]);
   });
 
-  it("with a timestamp is answered at once the first time, then now and then", () => {
+  it("has its timestamp echoed at once the first time and periodically afterwards", () => {
     const a = new One().link("b");
     a.turn();
     a.hear("b", { peerStatus: a.peerStatus({ sentAtMs: NOW - 7 }) });
@@ -89,7 +89,7 @@ describe("a frame", () => {
     assert.ok(echoes[0]! >= FIRST_ECHO_EVERY_MS - 50 && echoes.at(-1)! - echoes.at(-2)! >= ECHO_EVERY_MS);
   });
 
-  it("tells the time only if its sender is a member that has its share, and how far away it is if it is one", () => {
+  it("gives the time only if its sender has a share, and the round trip if its sender is a member", () => {
     const rows = [
       ["b", true, 8],
       ["c", false, 8],
@@ -108,13 +108,13 @@ describe("a frame", () => {
   });
 });
 
-describe("everything is asked for", () => {
+describe("the full state", () => {
   const rows: readonly [string, Partial<PeerStatus>, number][] = [
-    ["from who has a newer view", { view: 3 }, 1],
-    ["not from who has an older one", { view: 1, digest: 1 }, 0],
-    ["not from who knows the same", {}, 0],
-    ["from who is in a lineage to be followed", { lineage: "other", bornMs: 0 }, 1],
-    ["not from who is in one that is not", { lineage: "other", bornMs: NOW + 1 }, 0],
+    ["is pulled from a peer with a newer view", { view: 3 }, 1],
+    ["is not pulled from a peer with an older view", { view: 1, digest: 1 }, 0],
+    ["is not pulled from a peer with the same digest", {}, 0],
+    ["is pulled from a peer whose lineage should be followed", { lineage: "other", bornMs: 0 }, 1],
+    ["is not pulled from a peer whose lineage should not be followed", { lineage: "other", bornMs: NOW + 1 }, 0],
   ];
   for (const [name, part, expected] of rows) {
     it(name, () => {
@@ -124,7 +124,7 @@ describe("everything is asked for", () => {
     });
   }
 
-  it("from one of another busy swarm, which is not followed: at first, and later where that knows something new", () => {
+  it("is pulled from another busy swarm at first contact and again when its digest changes", () => {
     const a = new One("b").link("b");
     a.rank = 2;
     const heard = (digest: number, lineage = "other") => {
@@ -160,14 +160,14 @@ describe("everything is asked for", () => {
         [0, 0],
         [0, 0],
       ],
-      "each is remembered",
+      "the digest of each swarm is remembered",
     );
     a.rank = 0;
     a.nowMs += PULL_APART_EVERY_MS;
     assert.deepEqual(heard(4), [1, 0], "followed");
   });
 
-  it("from who knows other things for a while", () => {
+  it("is pulled from a peer whose digest keeps differing", () => {
     const a = new One("b").link("b");
     const other = { digest: a.peerStatus().digest ^ 1 };
     const asked: number[] = [];
@@ -182,11 +182,11 @@ describe("everything is asked for", () => {
     );
   });
 
-  it("from one at a time of several who know other things, and not while there is news", () => {
+  it("is pulled from one differing peer at a time, and not while member updates are spreading", () => {
     const a = new One("bcd").link("b", "c", "d");
     const asked: number[] = [];
     for (let ms = 0; ms <= 4 * PULL_EVERY_MS; ms += 100) {
-      // For a second members have something new to say.
+      // Member records keep changing during the first second.
       if (ms <= PULL_EVERY_MS) a.membership.take([member("x", { incarnation: ms + 1 })], a.nowMs);
       a.turn(ms === 0 ? 0 : 100);
       for (const from of "bcd") a.hear(from, { peerStatus: a.peerStatus({ digest: a.peerStatus().digest ^ 1 }) });
@@ -199,7 +199,7 @@ describe("everything is asked for", () => {
     );
   });
 
-  it("not from who knows other things for a moment only", () => {
+  it("is not pulled from a peer whose digest differs only briefly", () => {
     const a = new One("b").link("b");
     for (let ms = 0; ms <= 3 * PULL_EVERY_MS; ms += 100) {
       const { digest } = a.peerStatus();
@@ -209,7 +209,7 @@ describe("everything is asked for", () => {
     assert.equal(pulls(a.sent("b")), 0);
   });
 
-  it("of one peer not again and again, of another at once", () => {
+  it("is pulled at a rate that is limited separately for each peer", () => {
     const a = new One("bc").link("b", "c");
     for (const from of ["b", "b", "c"]) a.hear(from, { peerStatus: a.peerStatus({ view: 3 }) });
     assert.deepEqual([pulls(frames(a.out.take()))], [2]);
@@ -219,14 +219,14 @@ describe("everything is asked for", () => {
   });
 });
 
-describe("news", () => {
-  /** Turns until something is sent; how long that took. */
+describe("an update", () => {
+  /** Advances the agent until it sends a frame, and returns how long that took. */
   function waits(a: One, atMost = 2 * WINDOW_MS): number {
     for (let ms = 0; ms <= atMost; ms++) if (frames(a.turn(ms === 0 ? 0 : 1)).length > 0) return ms;
     return Number.POSITIVE_INFINITY;
   }
 
-  it("goes to all in the very same frame, so that it is encoded once", () => {
+  it("goes to all peers in the same frame object, so that it is encoded once", () => {
     const a = new One("bc").link("b", "c");
     a.turn(WINDOW_MS);
     a.membership.take([member("d")], a.nowMs);
@@ -238,7 +238,7 @@ describe("news", () => {
     assert.deepEqual(a.membership.takeNews(), []);
   });
 
-  it("after a quiet time waits only for what comes with it", () => {
+  it("waits only briefly after a quiet period", () => {
     const a = new One("b").link("b");
     a.turn(WINDOW_MS);
     a.turn(WINDOW_MS - FLUSH_MS);
@@ -246,14 +246,14 @@ describe("news", () => {
     assert.equal(waits(a), FLUSH_SOON_MS);
   });
 
-  it("is gathered for a while after the last frame", () => {
+  it("is batched for a while after the previous frame", () => {
     const a = new One("b").link("b");
     a.turn(WINDOW_MS);
     a.membership.take([member("d")], a.nowMs);
     assert.equal(waits(a), FLUSH_MS);
   });
 
-  it("of quiet times, which is roll calls, is gathered for longer", () => {
+  it("is batched for longer if it holds only routine heartbeats", () => {
     const a = new One("b").link("b");
     a.turn(WINDOW_MS);
     const { agreement } = a.membership;
@@ -267,7 +267,7 @@ describe("news", () => {
     [10, FLUSH_MS + 10 * FLUSH_LATE_FACTOR],
     [5000, QUIET_FLUSH_MS],
   ] as const) {
-    it(`is gathered for ${expected} ms by an agent whose turn came ${lateMs} ms late, then as usual again`, () => {
+    it(`is batched for ${expected} ms after a turn that was ${lateMs} ms late, then as usual again`, () => {
       const a = new One("b").link("b");
       a.gossip.turn(a.nowMs, lateMs);
       a.out.take();
@@ -278,7 +278,7 @@ describe("news", () => {
     });
   }
 
-  it("that is urgent does not wait behind what is not", () => {
+  it("that is urgent does not wait for routine ones", () => {
     const a = new One("b").link("b");
     a.turn(WINDOW_MS);
     a.membership.agreement.turn(a.nowMs, a.nowMs);
@@ -287,7 +287,7 @@ describe("news", () => {
     assert.equal(waits(a), FLUSH_MS);
   });
 
-  it("that may follow from what was heard is looked for soon, then not again and again", () => {
+  it("that may follow from received messages is checked for soon, then at the batching interval", () => {
     const a = new One("b").link("b");
     a.turn(WINDOW_MS);
     a.turn(2 * FLUSH_MS);
@@ -295,7 +295,7 @@ describe("news", () => {
     const looks = (): number => {
       agreement.wishesChanged();
       for (let ms = 0; ; ms++) {
-        assert.deepEqual(a.turn(ms === 0 ? 0 : 1), [], "there is none");
+        assert.deepEqual(a.turn(ms === 0 ? 0 : 1), [], "there is nothing to send");
         if (!a.gossip.isDue(a.nowMs + 1)) continue;
         a.nowMs++;
         agreement.turn(a.nowMs, a.nowMs);
@@ -308,20 +308,20 @@ describe("news", () => {
     assert.deepEqual([looks(), looks()], [FLUSH_SOON_MS, FLUSH_MS]);
   });
 
-  it("or none, a frame is sent in every window", () => {
+  it("is not needed for a frame to be sent in every window", () => {
     const a = new One("b").link("b");
     a.turn();
     assert.equal(a.gossip.nextMs(), NOW + WINDOW_MS);
     assert.equal(waits(a), WINDOW_MS);
   });
 
-  it("wakes nobody who has no link", () => {
+  it("is not scheduled by an agent without links", () => {
     const a = new One("b");
     a.turn();
     assert.equal(a.gossip.nextMs(), Infinity);
   });
 
-  it("goes on at once after changing over to a time that is hours earlier", () => {
+  it("is sent on time after a switch to a swarm time that is an hour earlier", () => {
     const a = new One("b").link("b");
     a.turn();
     a.time.adopt(NOW - 3_600_000, NOW);
@@ -332,13 +332,13 @@ describe("news", () => {
 
 describe("a link", () => {
   const ids = letters(26).slice(1);
-  /** `x` is a member, but neither is a neighbour of the other. */
+  /** Returns an agent linked to `x`, which is a member but not its neighbour. */
   function spare(): { a: One; x: string } {
     const a = new One(ids);
     const x = [...ids].find((id) => !a.membership.neighbours.includes(id))!;
     return { a: a.link(x), x };
   }
-  /** When it is closed, if its peer says this every 100 ms. */
+  /** Returns when the link is closed if the peer sends the given frame every 100 ms, or Infinity if it stays open. */
   function closes(a: One, peer: string, says: () => Frame, forMs = 30_000): number {
     for (let ms = 0; ms < forMs; ms += 100) {
       a.hear(peer, says());
@@ -347,14 +347,14 @@ describe("a link", () => {
     return Number.POSITIVE_INFINITY;
   }
 
-  it("that nobody needs is closed after a while, with a word", () => {
+  it("that is not needed is closed deliberately after a while", () => {
     const { a, x } = spare();
     const closedMs = closes(a, x, () => ({ peerStatus: a.peerStatus() }));
     assert.ok(closedMs >= SPARE_LINK_MS && closedMs <= SPARE_LINK_MS + 2 * WINDOW_MS, String(closedMs));
-    assert.equal(a.gossip.linkDown(x), true, "on purpose");
+    assert.equal(a.gossip.linkDown(x), true, "the close counts as deliberate");
   });
 
-  it("says goodbye before it is closed", () => {
+  it("carries a goodbye before it is closed", () => {
     const { a, x } = spare();
     a.hear(x, { peerStatus: a.peerStatus() });
     const effects = a.turn(SPARE_LINK_MS + WINDOW_MS);
@@ -362,7 +362,7 @@ describe("a link", () => {
     assert.deepEqual(kinds.slice(-2), ["goodbye", "unlink"]);
   });
 
-  it("that nobody needs carries no news", () => {
+  it("that is not needed carries no updates", () => {
     const { a, x } = spare();
     a.hear(x, { peerStatus: a.peerStatus() });
     a.out.take();
@@ -374,12 +374,12 @@ describe("a link", () => {
   });
 
   const stays: readonly [string, (a: One) => Frame][] = [
-    ["over which results are asked for", (a) => ({ peerStatus: a.peerStatus(), query: { id: 1, run: "r", have: [] } })],
-    ["to who has another view", (a) => ({ peerStatus: a.peerStatus({ view: 1 }) })],
-    ["to who is in another lineage", (a) => ({ peerStatus: a.peerStatus({ lineage: "other" }) })],
+    ["that carries queries for results", (a) => ({ peerStatus: a.peerStatus(), query: { id: 1, run: "r", have: [] } })],
+    ["to a peer with another view", (a) => ({ peerStatus: a.peerStatus({ view: 1 }) })],
+    ["to a peer in another lineage", (a) => ({ peerStatus: a.peerStatus({ lineage: "other" }) })],
   ];
   for (const [name, says] of stays) {
-    it(`${name} stays`, () => {
+    it(`${name} stays open`, () => {
       const { a, x } = spare();
       assert.equal(
         closes(a, x, () => says(a)),
@@ -388,7 +388,7 @@ describe("a link", () => {
     });
   }
 
-  it("to a neighbour stays as long as anything is heard, and is closed when nothing is, also after a goodbye", () => {
+  it("to a neighbour stays open while frames arrive, even after a goodbye, and is closed when they stop", () => {
     const a = new One("b").link("b");
     assert.equal(
       closes(a, "b", () => ({ peerStatus: a.peerStatus(), goodbye: true })),
@@ -400,7 +400,7 @@ describe("a link", () => {
     assert.equal(effects.filter(Boolean).length, 1, "once");
   });
 
-  it("that broke is told from one that was closed on purpose, by either side", () => {
+  it("that failed is distinguished from one that was closed deliberately", () => {
     const a = new One("bc").link("b", "c");
     a.hear("c", { goodbye: true });
     assert.deepEqual([a.gossip.linkDown("b"), a.gossip.linkDown("c"), a.gossip.linkDown("x")], [false, true, false]);

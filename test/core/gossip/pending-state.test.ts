@@ -1,4 +1,5 @@
-// What is not decided yet, told over new links: their other ends may have missed it, as news goes out once.
+// Tests that undecided ballots are sent over new links. Updates are gossiped only once, so a new peer may have missed
+// them.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,7 +10,7 @@ import { change, letters, set } from "../agreement/support.ts";
 import { NOW } from "../support.ts";
 import { One } from "./single-agent.ts";
 
-/** An agent that knows of a ballot which these have not heard of. */
+/** Returns an agent that knows of a ballot that the other members have not received. */
 function undecided(others: string): One {
   const a = new One(others);
   const { agreement } = a.membership;
@@ -29,8 +30,8 @@ function ballotsTo(a: One, peer: string): Ballot[] {
   return a.sent(peer).flatMap((frame) => frame.ballots ?? []);
 }
 
-describe("what is not decided yet", () => {
-  it("is told over a new link, once, by an agent of the same lineage", () => {
+describe("an undecided ballot", () => {
+  it("is sent once over a new link to a peer of the same lineage", () => {
     const a = undecided("bc").link("b", "c");
     a.hear("b", { peerStatus: a.peerStatus({ lineage: "other" }) });
     assert.deepEqual(ballotsTo(a, "b"), []);
@@ -41,7 +42,7 @@ describe("what is not decided yet", () => {
     assert.deepEqual(ballotsTo(a, "c"), known);
   });
 
-  it("is not told to a member that is no neighbour, as news is not: its own neighbours do", () => {
+  it("is not sent to a member that is not a neighbour", () => {
     const ids = letters(26).slice(1);
     const a = undecided(ids);
     const isNear = (id: string) => a.membership.neighbours.includes(id);
@@ -56,9 +57,9 @@ describe("what is not decided yet", () => {
 
   for (const [name, flushes] of [
     ["is new", 0],
-    ["has carried no news for a while", 2],
+    ["has carried no updates for a while", 2],
   ] as const) {
-    it(`is told once to a member that comes to stand in for a neighbour, over a link that ${name}`, () => {
+    it(`is sent once to a member that becomes a substitute neighbour over a link that ${name}`, () => {
       const ids = letters(26);
       const a = undecided(ids.slice(1));
       const gone = a.membership.neighbours;

@@ -1,4 +1,4 @@
-// One agent's side of its links, for tests of what goes over them.
+// Provides one agent's side of its links for the gossip tests.
 
 import type { Effect } from "../../../node/core/events.ts";
 import type { Frame, PeerStatus } from "../../../node/core/frame.ts";
@@ -10,7 +10,7 @@ import { Outbox } from "../../../node/core/outbox.ts";
 import { change, commitOf } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
 
-/** `a`'s links. Others are in its view if told so. */
+/** This fixture is the gossip of agent `a`. The ids passed to the constructor are the other members of its view. */
 export class One {
   readonly out = new Outbox();
   readonly membership = new Membership(member("a", { incarnation: 0, fromMs: Infinity }), this.out, NOW);
@@ -58,7 +58,7 @@ export class One {
     return { ...this.gossip.peerStatus(this.nowMs), ...more };
   }
 
-  /** A frame comes; whether it is of this lineage. */
+  /** Delivers a frame and returns whether it belongs to this agent's lineage. */
   hear(from: string, frame: Frame): boolean {
     const peer = this.gossip.peer(from)!;
     const isMine = this.gossip.received(peer, frame, this.nowMs);

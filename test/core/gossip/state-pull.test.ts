@@ -1,16 +1,16 @@
-// Who is asked where several know other things.
+// Tests which peer an agent pulls the full state from when several have a differing digest.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { PULL_EVERY_MS, QUIET_FLUSH_MS, REST_WINDOWS, WINDOW_MS } from "../../../node/core/limits.ts";
 import { One, pulls } from "./single-agent.ts";
 
-describe("of neighbours who know other things", () => {
+describe("neighbours with differing digests", () => {
   for (const [when, everyMs] of [
-    ["while anything goes on", QUIET_FLUSH_MS],
-    ["at rest", REST_WINDOWS * WINDOW_MS],
+    ["in active mode", QUIET_FLUSH_MS],
+    ["in idle mode", REST_WINDOWS * WINDOW_MS],
   ] as const) {
-    it(`each is asked in its turn, though they speak in the same order all the time, ${when}`, () => {
+    it(`are pulled from in turn ${when}, even if their frames always arrive in the same order`, () => {
       const a = new One("bcde").link("b", "c", "d", "e");
       const asked: string[] = [];
       for (let ms = 0; ms <= 10 * Math.max(everyMs, PULL_EVERY_MS); ms += everyMs) {
@@ -27,7 +27,7 @@ describe("of neighbours who know other things", () => {
     });
   }
 
-  it("one that has fallen silent keeps nobody else from being asked", () => {
+  it("are still pulled from when one of them falls silent", () => {
     const a = new One("bc").link("b", "c");
     const other = () => ({ peerStatus: a.peerStatus({ digest: a.peerStatus().digest ^ 1 }) });
     a.hear("c", other());

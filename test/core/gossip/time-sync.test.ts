@@ -1,4 +1,5 @@
-// Swarm time: where most neighbours' intervals overlap, followed at once or by a hair, and known to be known.
+// Tests swarm time: finding where most neighbours' intervals overlap, stepping or slewing to it, and knowing when it is
+// accurate.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,7 +19,10 @@ import {
 } from "../../../node/core/limits.ts";
 import { NOW } from "../support.ts";
 
-/** An exchange with a neighbour whose swarm time is ahead of mine by `aheadMs`, over a way of so long there and back. */
+/**
+ * Simulates a timestamp exchange with a neighbour whose swarm time is `aheadMs` ahead, with the given delay in each
+ * direction.
+ */
 function exchange(
   time: TimeSync,
   neighbour: Neighbour,
@@ -31,7 +35,7 @@ function exchange(
   time.echoed(neighbour, { sentAtMs, heldMs: 0 }, time.swarmMs(localMs) - backMs + aheadMs, localMs);
 }
 
-/** One neighbour each, ahead by so much, its offset known to half the round trip. */
+/** Returns a `TimeSync` with one sample per neighbour, each with the given offset and round trip. */
 function timeWith(...neighbours: readonly (readonly [aheadMs: number, roundTripMs: number])[]): TimeSync {
   const time = new TimeSync();
   for (const [aheadMs, roundTripMs] of neighbours) {
@@ -43,17 +47,17 @@ function timeWith(...neighbours: readonly (readonly [aheadMs: number, roundTripM
 const near = (actual: number, expected: number) =>
   assert.ok(Math.abs(actual - expected) < 0.01, `${actual}, not ${expected}`);
 
-describe("the round trip to a middling neighbour", () => {
+describe("the median round trip", () => {
   const rows: readonly [string, readonly number[], number][] = [
-    ["of none is not known", [], 0],
-    ["of one is its own", [20], 20],
-    ["of several is neither the least nor the longest", [500, 2, 20], 20],
+    ["is 0 without neighbours", [], 0],
+    ["of one neighbour is that neighbour's round trip", [20], 20],
+    ["of several neighbours is neither the shortest nor the longest", [500, 2, 20], 20],
   ];
   for (const [name, roundTripsMs, expected] of rows) {
     it(name, () => near(timeWith(...roundTripsMs.map((ms) => [0, ms] as const)).roundTripMs(), expected));
   }
 
-  it("is the shortest of those remembered", () => {
+  it("uses the shortest stored sample of each neighbour", () => {
     const time = new TimeSync();
     const neighbour = time.linkUp(NOW);
     for (const ms of [400, 30, 200]) exchange(time, neighbour, 0, ms / 2, ms / 2);
@@ -63,12 +67,12 @@ describe("the round trip to a middling neighbour", () => {
 
 describe("an exchange of timestamps", () => {
   const ways: readonly [string, number, number][] = [
-    ["as long there as back", 5, 5],
-    ["longer there", 9, 1],
-    ["longer back", 1, 9],
+    ["with equal delays", 5, 5],
+    ["with a longer outbound delay", 9, 1],
+    ["with a longer return delay", 1, 9],
   ];
   for (const [name, thereMs, backMs] of ways) {
-    it(`on a way ${name} tells the offset to half the round trip`, () => {
+    it(`${name} gives the offset to within half the round trip`, () => {
       const time = new TimeSync();
       exchange(time, time.linkUp(NOW), 100, thereMs, backMs);
       assert.equal(time.follow(true, NOW), true);
@@ -77,14 +81,14 @@ describe("an exchange of timestamps", () => {
     });
   }
 
-  it("does not count the time that the timestamp lay there", () => {
+  it("does not count the time for which the neighbour held the timestamp", () => {
     const time = new TimeSync();
     time.echoed(time.linkUp(NOW), { sentAtMs: time.stamp(NOW - 1010), heldMs: 1000 }, NOW + 95, NOW);
     time.follow(true, NOW);
     near(time.offsetMs, 100);
   });
 
-  it("is not misread if swarm time has moved since the timestamp was given out", () => {
+  it("stays correct if swarm time has moved since the timestamp was issued", () => {
     const time = new TimeSync();
     const sentAtMs = time.stamp(NOW - 10);
     time.adopt(NOW + 1000, NOW);
@@ -95,8 +99,8 @@ describe("an exchange of timestamps", () => {
 
   const forged: readonly [string, number, number][] = [
     ["was never sent", NOW - 11, 0],
-    ["lay there for less than nothing", NOW - 10, -5],
-    ["lay there for longer than the whole way", NOW - 10, 11],
+    ["was held for a negative time", NOW - 10, -5],
+    ["was held for longer than the round trip", NOW - 10, 11],
     ["lies", NaN, 0],
   ];
   for (const [name, sentAtMs, heldMs] of forged) {
@@ -107,7 +111,7 @@ describe("an exchange of timestamps", () => {
       assert.deepEqual([time.follow(true, NOW), time.offsetMs, time.isSure(NOW)], [false, 0, false]);
     });
 
-    it(`does not outdo an honest one if the timestamp ${name}`, () => {
+    it(`does not override a valid sample if the timestamp ${name}`, () => {
       const time = new TimeSync();
       const neighbour = time.linkUp(NOW);
       exchange(time, neighbour, 50, 5, 5);
@@ -117,7 +121,7 @@ describe("an exchange of timestamps", () => {
     });
   }
 
-  it("is ignored if the timestamp is so old that it is forgotten", () => {
+  it("is ignored if the timestamp is too old to be remembered", () => {
     const time = new TimeSync();
     const sentAtMs = time.stamp(NOW);
     for (let i = 1; i <= STAMPS_KEPT; i++) time.stamp(NOW + i);
@@ -127,7 +131,7 @@ describe("an exchange of timestamps", () => {
   });
 });
 
-describe("the time that is followed", () => {
+describe("the adopted time", () => {
   const rows: readonly [string, (readonly [number, number])[], number][] = [
     [
       "is where the intervals overlap",
@@ -138,7 +142,7 @@ describe("the time that is followed", () => {
       105,
     ],
     [
-      "is that of most, not of one that is far off",
+      "follows the majority and ignores an outlier",
       [
         [100, 10],
         [101, 10],
@@ -147,7 +151,7 @@ describe("the time that is followed", () => {
       100.5,
     ],
     [
-      "of two who disagree is what is nearer to one's own",
+      "follows the nearer of two neighbours that disagree",
       [
         [-700, 10],
         [20, 10],
@@ -155,7 +159,7 @@ describe("the time that is followed", () => {
       20,
     ],
     [
-      "of two who disagree is what is nearer to one's own, whoever spoke first",
+      "follows the nearer of two neighbours that disagree, in either order",
       [
         [20, 10],
         [-700, 10],
@@ -163,7 +167,7 @@ describe("the time that is followed", () => {
       20,
     ],
     [
-      "of two who disagree is what is nearer to one's own, also if that is the earlier",
+      "follows the nearer of two neighbours that disagree, even if that one is behind",
       [
         [700, 10],
         [-20, 10],
@@ -171,15 +175,15 @@ describe("the time that is followed", () => {
       -20,
     ],
     [
-      "is as narrow as the best knows it",
+      "is as precise as the best neighbour's sample",
       [
         [100, 400],
         [130, 20],
       ],
       130,
     ],
-    ["is that of the only one", [[-70, 10]], -70],
-    ["goes no further than is certain if that is not much", [[2000, SURE_MS + 100]], 2000 - (SURE_MS + 100) / 2],
+    ["follows a single neighbour", [[-70, 10]], -70],
+    ["moves only to the nearest edge of a wide interval", [[2000, SURE_MS + 100]], 2000 - (SURE_MS + 100) / 2],
   ];
   for (const [name, neighbours, expected] of rows) {
     it(name, () => {
@@ -190,13 +194,13 @@ describe("the time that is followed", () => {
     });
   }
 
-  it("is one's own while nobody has told anything", () => {
+  it("is the local time while there are no samples", () => {
     const time = timeWith();
     time.linkUp(NOW);
     assert.deepEqual([time.follow(true, NOW), time.offsetMs], [false, 0]);
   });
 
-  it("of one neighbour is that of its best exchange", () => {
+  it("uses a neighbour's most precise sample", () => {
     const time = new TimeSync();
     const neighbour = time.linkUp(NOW);
     exchange(time, neighbour, 100, 5, 5);
@@ -205,7 +209,7 @@ describe("the time that is followed", () => {
     near(time.offsetMs, 100);
   });
 
-  it("of one neighbour forgets old exchanges, and trusts them less the older they are", () => {
+  it("discards old samples and trusts the others less as they age", () => {
     const time = new TimeSync();
     const neighbour = time.linkUp(NOW);
     exchange(time, neighbour, 100, 5, 5);
@@ -222,7 +226,7 @@ describe("the time that is followed", () => {
     near(aged.offsetMs, 200);
   });
 
-  it("does not come from a link that is down", () => {
+  it("ignores samples from a link that is down", () => {
     const time = new TimeSync();
     const neighbour = time.linkUp(NOW);
     exchange(time, neighbour, 100, 5, 5);
@@ -233,10 +237,10 @@ describe("the time that is followed", () => {
 
 describe("an agent with a share", () => {
   const rows: readonly [string, number, number, number][] = [
-    ["follows by a hair at a time", 100, 10, SLEW_MS],
-    ["backwards as well", -100, 10, -SLEW_MS],
-    ["no further than what is certain", 5.2, 10, 0.2],
-    ["not at all where it may be right", 4, 10, 0],
+    ["slews its time forwards in small steps", 100, 10, SLEW_MS],
+    ["slews its time backwards in small steps", -100, 10, -SLEW_MS],
+    ["slews no further than the edge of the interval", 5.2, 10, 0.2],
+    ["does not slew if its time is inside the interval", 4, 10, 0],
   ];
   for (const [name, aheadMs, roundTripMs, expected] of rows) {
     it(name, () => {
@@ -246,14 +250,14 @@ describe("an agent with a share", () => {
     });
   }
 
-  it("comes to rest at the edge of what is certain", () => {
+  it("stops slewing at the edge of the interval", () => {
     const time = timeWith([3, 2]);
     for (let i = 0; i < 20; i++) time.follow(false, NOW);
     near(time.offsetMs, 2);
     assert.equal(time.follow(false, NOW), false);
   });
 
-  it("keeps its time when it has lost that share, and is told it over a slower way", () => {
+  it("keeps its time after losing the share if the new samples are less precise", () => {
     const time = new TimeSync();
     const nearby = time.linkUp(NOW);
     exchange(time, nearby, 0, 5, 5);
@@ -264,13 +268,13 @@ describe("an agent with a share", () => {
   });
 });
 
-describe("whether the time is known", () => {
+describe("swarm time", () => {
   const rows: readonly [string, (readonly [number, number])[], boolean][] = [
-    ["not while nobody has told it", [], false],
-    ["by one who is near enough", [[100, SURE_MS]], true],
-    ["not by one who is too far", [[100, SURE_MS + 1]], false],
+    ["is not known without samples", [], false],
+    ["is known from one neighbour with a short enough round trip", [[100, SURE_MS]], true],
+    ["is not known from one neighbour with too long a round trip", [[100, SURE_MS + 1]], false],
     [
-      "by two who are too far if both can be right in a short time only",
+      "is known from two distant neighbours whose intervals overlap narrowly",
       [
         [0, SURE_MS + 100],
         [500, SURE_MS + 100],
@@ -282,20 +286,20 @@ describe("whether the time is known", () => {
     it(name, () => assert.equal(timeWith(...neighbours).isSure(NOW), expected));
   }
 
-  it("no longer when it was long ago", () => {
+  it("is no longer known when the samples are too old", () => {
     const time = timeWith([100, SURE_MS - 1]);
     assert.deepEqual([time.isSure(NOW), time.isSure(NOW + 2 / DRIFT)], [true, false]);
   });
 });
 
-describe("changing over to the time of another lineage", () => {
-  it("is at once, and forgets what was measured before", () => {
+describe("switching to the time of another lineage", () => {
+  it("takes effect at once and discards earlier samples", () => {
     const time = timeWith([100, 10]);
     time.adopt(NOW - 3_600_000, NOW);
     assert.deepEqual([time.swarmMs(NOW), time.isSure(NOW), time.follow(true, NOW)], [NOW - 3_600_000, false, false]);
   });
 
-  it("does not return timestamps of the old one", () => {
+  it("does not echo timestamps from the old lineage", () => {
     const time = new TimeSync();
     const neighbour = time.linkUp(NOW);
     Object.assign(neighbour, { sentAtMs: NOW, receivedMs: NOW });
@@ -304,8 +308,11 @@ describe("changing over to the time of another lineage", () => {
   });
 });
 
-describe("a clock that stood still", () => {
-  /** Each neighbour sends a frame, by its clock so far ahead of here. Returns how much was missed by each of them. */
+describe("a clock that was paused", () => {
+  /**
+   * Delivers one frame per neighbour with a timestamp that is `aheadMs` ahead. Returns the clock step that each frame
+   * caused.
+   */
   function hears(
     time: TimeSync,
     neighbours: readonly Neighbour[],
@@ -317,14 +324,14 @@ describe("a clock that stood still", () => {
   const linked = (time: TimeSync, count: number) => Array.from({ length: count }, () => time.linkUp(NOW));
 
   const rows: readonly [string, readonly number[], number][] = [
-    ["goes on from where most of the neighbours are", [3000, 3001, 2999], 3000],
-    ["of two neighbours follows the one that is less ahead", [3000, 2000], 2000],
+    ["steps to the time of most neighbours", [3000, 3001, 2999], 3000],
+    ["steps to the earlier time of two neighbours", [3000, 2000], 2000],
     ["follows the only neighbour", [3000], 3000],
-    ["does not follow one whose clock is wrong", [3000, 0, 0], 0],
-    ["nor one of two", [3000, 0], 0],
-    ["nor half of four", [3000, 3000, 0, 0], 0],
-    ["stays where clocks may be apart by so much", [SURE_MS, SURE_MS, SURE_MS], 0],
-    ["never goes back", [-3000, -3000, -3000], 0],
+    ["does not follow one wrong clock among three", [3000, 0, 0], 0],
+    ["does not follow one wrong clock among two", [3000, 0], 0],
+    ["does not follow two wrong clocks among four", [3000, 3000, 0, 0], 0],
+    ["does not step for a difference within the allowed uncertainty", [SURE_MS, SURE_MS, SURE_MS], 0],
+    ["never steps back", [-3000, -3000, -3000], 0],
   ];
   for (const [name, aheadMs, expected] of rows) {
     it(name, () => {
@@ -334,7 +341,7 @@ describe("a clock that stood still", () => {
     });
   }
 
-  it("learns bit by bit for how long, from frames that have waited; later only what is beyond doubt again", () => {
+  it("catches up gradually from queued frames, and later steps only for a clear difference again", () => {
     const time = new TimeSync();
     const neighbours = linked(time, 1);
     const told = [SURE_MS + 100, SURE_MS + 100 + CAUGHT_UP_MS, 3000].map((ms) => hears(time, neighbours, [ms])[0]);
@@ -344,7 +351,7 @@ describe("a clock that stood still", () => {
     assert.deepEqual(hears(time, neighbours, [3000 + 2 * BEHIND_MS], laterMs), [0]);
   });
 
-  it("may have stood still for longer than is known yet: for a moment", () => {
+  it("counts as catching up for a short time, because the pause may have been longer", () => {
     const time = new TimeSync();
     const neighbours = linked(time, 1);
     assert.equal(time.isCatchingUp(NOW), false);
@@ -355,7 +362,7 @@ describe("a clock that stood still", () => {
     );
   });
 
-  it("makes exchanges of before tell how far away somebody is, but not the time", () => {
+  it("keeps earlier samples for the round trip but not for the offset", () => {
     const time = timeWith([0, 10]);
     hears(time, linked(time, 1), [3000]);
     assert.deepEqual(
@@ -364,15 +371,15 @@ describe("a clock that stood still", () => {
     );
   });
 
-  it("again, long after, is not told of by what was heard the first time: clocks have drifted since", () => {
+  it("ignores offsets recorded during a much earlier pause, because clocks have drifted since", () => {
     const time = new TimeSync();
     const neighbours = linked(time, 3);
     hears(time, neighbours, [3000, 3000, 3000]);
     const laterMs = NOW + 3_600_000;
-    assert.deepEqual(hears(time, neighbours, [3000 + SURE_MS + 2 * BEHIND_MS], laterMs), [0], "one of three");
+    assert.deepEqual(hears(time, neighbours, [3000 + SURE_MS + 2 * BEHIND_MS], laterMs), [0], "one neighbour of three is not enough");
   });
 
-  it("is not told of by what was heard in the time of another lineage", () => {
+  it("ignores offsets recorded in another lineage", () => {
     const time = new TimeSync();
     const neighbours = linked(time, 2);
     hears(time, neighbours, [3000]);
@@ -384,20 +391,20 @@ describe("a clock that stood still", () => {
   });
 });
 
-describe("timestamps are returned", () => {
-  it("not before there is one", () => {
+describe("an echo", () => {
+  it("is not sent before a timestamp has arrived", () => {
     const time = new TimeSync();
     assert.equal(time.echo(time.linkUp(NOW), NOW), null);
   });
 
-  it("with the time for which they lay here", () => {
+  it("includes the time for which the timestamp was held", () => {
     const time = new TimeSync();
     const neighbour = time.linkUp(NOW);
     Object.assign(neighbour, { sentAtMs: 7, receivedMs: NOW });
     assert.deepEqual(time.echo(neighbour, NOW + 20), { sentAtMs: 7, heldMs: 20 });
   });
 
-  it("often at first, seldom later", () => {
+  it("is sent often at first and rarely later", () => {
     const time = new TimeSync();
     const neighbour = time.linkUp(NOW);
     Object.assign(neighbour, { sentAtMs: 7, receivedMs: NOW });

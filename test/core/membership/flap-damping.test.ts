@@ -1,4 +1,5 @@
-// Flap damping: the first losses cost nothing, further ones more and more, up to a bound, and old ones are forgotten.
+// Tests flap damping: the first losses cause no delay, further ones cause a growing but bounded delay, and old ones
+// expire.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,8 +9,8 @@ import { NOW } from "../support.ts";
 
 const { free, firstMs, mostMs, memoryMs } = DAMPING;
 
-describe("an agent that is lost again and again", () => {
-  it("keeps away for longer and longer, but never for too long", () => {
+describe("an agent that is lost repeatedly", () => {
+  it("waits longer each time, up to a maximum", () => {
     const damping = new Damping();
     const pauses = Array.from({ length: free + 5 }, (_, i) => damping.pauseMs(NOW + i * 1000));
     assert.deepEqual(pauses.slice(0, free), Array(free).fill(0));
@@ -19,7 +20,7 @@ describe("an agent that is lost again and again", () => {
     );
   });
 
-  it("is forgiven what was long ago, to the very moment", () => {
+  it("stops counting a loss exactly when it expires", () => {
     for (const [laterMs, expected] of [
       [memoryMs, firstMs],
       [memoryMs + 1, 0],
@@ -35,7 +36,7 @@ describe("an agent that is lost again and again", () => {
     for (let i = 0; i < 50; i++) assert.equal(damping.pauseMs(NOW + i * (memoryMs / free + 1)), 0);
   });
 
-  it("is not damped for what it lost in a lineage whose time was ahead", () => {
+  it("is not damped for losses in a lineage whose time was ahead", () => {
     const damping = new Damping();
     for (let i = 0; i < free; i++) damping.pauseMs(NOW + 3_600_000);
     assert.deepEqual(

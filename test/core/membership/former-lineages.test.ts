@@ -1,4 +1,4 @@
-// What is remembered of lineages that were left: enough to vote there only once, and to go on there.
+// Tests that an agent remembers enough about its former lineages to resume there without voting twice.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,7 +11,7 @@ import { insider, type One, others, told, W } from "./single-agent.ts";
 const follow = (c: One, lineage: Lineage, data: ChainData, by: string) =>
   c.membership.follow(lineage, told(data), by, c.nowMs);
 
-/** `c` follows it, and is let in. */
+/** Makes `c` follow a new lineage of the given members and be admitted to it. */
 function join(c: One, ids: string): Lineage {
   const lineage = { id: ids, bornMs: NOW };
   assert.equal(follow(c, lineage, chainOf(viewOf(ids)).data(), ids[0]!), true);
@@ -23,14 +23,14 @@ function join(c: One, ids: string): Lineage {
 }
 
 describe("an agent that was a member of several lineages", () => {
-  it("begins anew in none of them by the word of one who does not know yet that it was let in", () => {
+  it("does not restart in one of them on state from a peer that has not seen its admission", () => {
     const c = insider();
     const { lineage } = c.membership.agreement;
     for (const ids of ["xy", "vw"]) join(c, ids);
     assert.equal(follow(c, lineage, others("ab").data, "b"), false);
   });
 
-  it("remembers also the one from which it came home", () => {
+  it("also remembers the lineage that it left in order to rejoin another", () => {
     const c = insider();
     const { lineage, chain } = c.membership.agreement;
     const other = join(c, "xy");
@@ -41,7 +41,7 @@ describe("an agent that was a member of several lineages", () => {
     assert.equal(c.membership.agreement, agreement);
   });
 
-  it("forgets the one that it left first when they become too many", () => {
+  it("forgets the lineage that it left first when there are too many", () => {
     const c = insider();
     const first = c.membership.agreement;
     const second = join(c, "xy");

@@ -1,4 +1,4 @@
-// Newcomers who are most of a swarm once they are let in, and hear no more of those who let them in from that moment on.
+// Tests newcomers that form the majority of a swarm and lose contact with the founders as soon as they are admitted.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,7 +9,10 @@ import { Swarm } from "../swarm.ts";
 const FOUNDERS = "abc";
 const NEWCOMERS = "defg";
 
-/** The founders carry a run. They have agreed on the view with the newcomers, of whom the first has just learnt it. */
+/**
+ * Returns a swarm whose founders carry a run and have agreed on a view with the newcomers. The first newcomer has just
+ * learned of that view.
+ */
 function letIn(): Swarm {
   const swarm = Swarm.of(FOUNDERS);
   swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 120), document: "{}", planHash: "hash", keyHash: null });
@@ -29,13 +32,13 @@ function letIn(): Swarm {
   return swarm;
 }
 
-describe("newcomers who lose all founders as soon as they are let in", () => {
+describe("newcomers that lose all founders right after admission", () => {
   const rows: readonly [string, (swarm: Swarm) => void][] = [
     ["are killed", (swarm) => [...FOUNDERS].forEach((id) => swarm.crash(id))],
-    ["are only cut off", (swarm) => swarm.cut(FOUNDERS)],
+    ["are only partitioned", (swarm) => swarm.cut(FOUNDERS)],
   ];
   for (const [name, lose] of rows) {
-    it(`take over from them if they ${name}, and never offer too much with them`, () => {
+    it(`take over if the founders ${name}, and the total never exceeds the rate`, () => {
       const swarm = letIn();
       lose(swarm);
       let most = 0;

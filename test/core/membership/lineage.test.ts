@@ -1,4 +1,4 @@
-// Lineages: names that nobody gives twice, and one of two that goes on.
+// Tests that lineage ids are unique and that exactly one of two lineages takes precedence.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -7,7 +7,7 @@ import { comesFirst, newLineage } from "../../../node/core/membership/lineage.ts
 import { NOW } from "../support.ts";
 
 describe("a new lineage", () => {
-  it("has a name of its own, whoever founds it and however often, and the age that it is given", () => {
+  it("has a unique id for each founder and founding, and the given founding time", () => {
     const founded = ["a", "b", "a/1"].flatMap((founder) =>
       [1, 2, 11].map((founding) => newLineage(founder, founding, NOW)),
     );
@@ -16,16 +16,16 @@ describe("a new lineage", () => {
   });
 });
 
-describe("of two lineages", () => {
+describe("the order of lineages", () => {
   const rows: readonly [string, Lineage, Lineage][] = [
-    ["the older one goes on, whatever its name", { id: "b", bornMs: 1 }, { id: "a", bornMs: 2 }],
-    ["as old as each other that with the lower name", { id: "a", bornMs: 1 }, { id: "b", bornMs: 1 }],
+    ["puts the older one first, whatever its id", { id: "b", bornMs: 1 }, { id: "a", bornMs: 2 }],
+    ["puts the lower id first at equal age", { id: "a", bornMs: 1 }, { id: "b", bornMs: 1 }],
   ];
   for (const [name, first, second] of rows) {
     it(name, () => assert.deepEqual([comesFirst(first, second), comesFirst(second, first)], [true, false]));
   }
 
-  it("none comes before itself", () => {
+  it("does not put a lineage before itself", () => {
     assert.equal(comesFirst({ id: "a", bornMs: 1 }, { id: "a", bornMs: 1 }), false);
   });
 });

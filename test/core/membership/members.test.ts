@@ -1,4 +1,4 @@
-// Members: whatever the order of news, everybody ends up with the same records.
+// Tests that all agents end up with the same member records, whatever the order of the updates.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,7 +8,7 @@ import type { MemberRecord } from "../../../node/core/records.ts";
 import { forSeeds, type Random } from "../../support/random.ts";
 import { member, membersOf, NOW } from "../support.ts";
 
-/** Views: when each time of an agent with a share began and ended, agreed by all. */
+/** These are the agreed start and end times of each period in which an agent had a share. */
 const TIMES = [
   [NOW, NOW + 500],
   [NOW + 1000, NOW + 1500],
@@ -16,8 +16,8 @@ const TIMES = [
 ] as const;
 
 /**
- * One life of an agent that comes, is lost or leaves, and comes back: everything that anybody may ever hold of it. Its own
- * words have one incarnation each; whoever has adopted a view knows the times that it gave or ended.
+ * Returns every record that a peer could hold of an agent that joins, is lost or leaves, and rejoins. Each update by
+ * the agent has its own incarnation, and the variants with times are those derived from adopted views.
  */
 function life(id: string, random: Random): MemberRecord[] {
   const records: MemberRecord[] = [];
@@ -53,8 +53,8 @@ function shuffled<T>(items: readonly T[], random: Random): T[] {
 const byId = (members: Members): MemberRecord[] => members.all().sort((a, b) => (a.id < b.id ? -1 : 1));
 const words = ({ id, incarnation, state, weight }: MemberRecord) => `${id} ${incarnation} ${state} ${weight}`;
 
-describe("a record with other times", () => {
-  it("is the same object for all who ask for the same, and the record itself if nothing is other", () => {
+describe("a revised record", () => {
+  it("is the same object for the same revision, and the original if nothing changes", () => {
     const record = member("a");
     const gone = revised(record, "lost", NOW, NOW + 1);
     assert.deepEqual(gone, { ...record, state: "lost", fromMs: NOW, untilMs: NOW + 1 });
@@ -66,7 +66,7 @@ describe("a record with other times", () => {
 });
 
 describe("merging two records of one agent", () => {
-  it("is commutative, whatever they say", () => {
+  it("is commutative for any two records", () => {
     forSeeds(500, (random) => {
       const [a, b] = [random.pick(life("a", random)), random.pick(life("a", random))];
       if (a.incarnation === b.incarnation && a.weight !== b.weight) return;
@@ -87,14 +87,14 @@ describe("merging two records of one agent", () => {
   const lost = member("a", { state: "lost", fromMs: NOW, untilMs: NOW + 500 });
   const asks = member("a", { incarnation: 2, fromMs: Infinity });
   const rows: readonly [string, MemberRecord, MemberRecord, Partial<MemberRecord>][] = [
-    ["that it is lost is final at one incarnation", alive, lost, lost],
-    ["who was lost and asks again begins anew", lost, asks, asks],
-    ["who says something else meanwhile keeps its time", alive, asks, { ...asks, fromMs: NOW }],
-    ["who leaves keeps its time", alive, { ...asks, state: "left" }, { ...asks, state: "left", fromMs: NOW }],
-    ["a time that a view gave is known from then on", asks, { ...asks, fromMs: NOW }, { ...asks, fromMs: NOW }],
-    ["so is one that a view ended", alive, { ...alive, untilMs: NOW + 5 }, { ...alive, untilMs: NOW + 5 }],
+    ["keeps the lost state within one incarnation", alive, lost, lost],
+    ["resets the times of a lost agent that requests to rejoin", lost, asks, asks],
+    ["keeps the start time of a member that updates its record", alive, asks, { ...asks, fromMs: NOW }],
+    ["keeps the start time of a member that leaves", alive, { ...asks, state: "left" }, { ...asks, state: "left", fromMs: NOW }],
+    ["keeps a start time that a view has set", asks, { ...asks, fromMs: NOW }, { ...asks, fromMs: NOW }],
+    ["keeps an end time that a view has set", alive, { ...alive, untilMs: NOW + 5 }, { ...alive, untilMs: NOW + 5 }],
     [
-      "words of its own are those of the higher incarnation",
+      "takes the agent's own fields from the higher incarnation",
       alive,
       { ...asks, weight: 7 },
       { weight: 7, incarnation: 2 },
@@ -108,8 +108,8 @@ describe("merging two records of one agent", () => {
   }
 });
 
-describe("the members an agent knows", () => {
-  it("are as alive, and have the same digest, whatever the order in which it heard of them", () => {
+describe("the member table", () => {
+  it("has the same states and digest in whatever order the records arrive", () => {
     forSeeds(300, (random) => {
       const news = shuffled(
         ["a", "b", "c"].flatMap((id) => life(id, random)),
@@ -126,7 +126,7 @@ describe("the members an agent knows", () => {
     });
   });
 
-  it("what is known already is no news", () => {
+  it("returns null for a record that it already knows", () => {
     const members = membersOf(member("a"), member("a", { incarnation: 2 }));
     assert.deepEqual(
       [member("a"), member("a", { incarnation: 2 })].map((record) => members.merge(record)),
@@ -134,14 +134,14 @@ describe("the members an agent knows", () => {
     );
   });
 
-  it("news is told as it is known from then on", () => {
+  it("returns the merged record for an update", () => {
     const members = membersOf(member("a", { fromMs: NOW }));
     const known = members.merge(member("a", { incarnation: 2, fromMs: Infinity }));
     assert.deepEqual(known, member("a", { incarnation: 2, fromMs: NOW }));
     assert.deepEqual(members.get("a"), known);
   });
 
-  it("of what the member says itself nothing is lost because its name was known before", () => {
+  it("replaces a placeholder with all fields of the member's own record", () => {
     const nameless = member("a", { name: "", addresses: [], incarnation: 0, fromMs: NOW });
     const own = member("a", { fromMs: Infinity });
     for (const members of [membersOf(nameless, own), membersOf(own, nameless)]) {
@@ -151,18 +151,18 @@ describe("the members an agent knows", () => {
 
   const base = member("a");
   const digests: readonly [string, MemberRecord, boolean][] = [
-    ["its incarnation", { ...base, incarnation: 2 }, true],
-    ["whether it is lost", { ...base, state: "lost", untilMs: NOW }, true],
-    ["whether it has left", { ...base, state: "left" }, true],
-    ["its times, which follow from the views", { ...base, fromMs: NOW }, false],
+    ["the incarnation", { ...base, incarnation: 2 }, true],
+    ["whether the member is lost", { ...base, state: "lost", untilMs: NOW }, true],
+    ["whether the member has left", { ...base, state: "left" }, true],
+    ["the times, which follow from the views", { ...base, fromMs: NOW }, false],
   ];
   for (const [name, record, differs] of digests) {
-    it(`the digest ${differs ? "tells" : "does not tell"} ${name}`, () => {
+    it(`has a digest that ${differs ? "covers" : "does not cover"} ${name}`, () => {
       assert.equal(membersOf(record).digest !== membersOf(base).digest, differs);
     });
   }
 
-  it("forgotten, are not in the digest any more", () => {
+  it("removes a forgotten member from the digest", () => {
     const members = membersOf(member("a"), member("b"));
     members.forget("b");
     members.forget("b");
@@ -182,28 +182,28 @@ describe("members over time", () => {
   const ids = (records: readonly MemberRecord[]) => records.map((record) => record.id).join("");
 
   const instants: readonly [string, number, string][] = [
-    ["before the loss", NOW - 501, "abcd"],
-    ["after the loss", NOW - 500, "abc"],
-    ["before the end of a leaver", NOW + 499, "abc"],
-    ["at its very end", NOW + 500, "ab"],
-    ["after a joiner has begun", NOW + 1000, "ab"],
+    ["before a loss", NOW - 501, "abcd"],
+    ["after a loss", NOW - 500, "abc"],
+    ["before a leaving member's share ends", NOW + 499, "abc"],
+    ["exactly when a leaving member's share ends", NOW + 500, "ab"],
+    ["after a newcomer's share has started", NOW + 1000, "ab"],
   ];
   for (const [name, ms, expected] of instants) {
-    it(`${name}: those whom a view has taken in and none let go, in id order`, () => {
+    it(`are those admitted and not yet removed, in id order, ${name}`, () => {
       assert.equal(ids(members.present(ms)), expected);
     });
   }
 
-  it("an interval has those whose time touches it", () => {
+  it("are listed for an interval if their share period overlaps it", () => {
     assert.equal(ids(members.during(NOW - 500, NOW + 1000)), "bc");
     assert.equal(ids(members.during(NOW - 501, NOW + 1001)), "abcd");
     const never = member("x", { fromMs: NOW + 10, untilMs: NOW + 5, state: "lost" });
-    assert.equal(ids(membersOf(never).during(0, Infinity)), "", "gone before its share began");
+    assert.equal(ids(membersOf(never).during(0, Infinity)), "", "a member removed before its share started is not listed");
   });
 });
 
-describe("the memory of members is bounded", () => {
-  it("forgets the longest gone to make room for the living", () => {
+describe("the bounded member table", () => {
+  it("evicts the member that departed first to make space for a live one", () => {
     const members = membersOf(member("self"), member("dead-2", { state: "lost", untilMs: 2 }));
     members.merge(member("dead-1", { state: "left", untilMs: 1 }));
     for (let i = members.all().length; i <= MEMBERS_KEPT; i++) members.merge(member(`m${i}`));
@@ -212,14 +212,14 @@ describe("the memory of members is bounded", () => {
     assert.ok(members.get("dead-2") !== undefined);
   });
 
-  it("forgets those who left before any view took them in", () => {
+  it("evicts agents that left before any view admitted them", () => {
     const members = membersOf(member("self"), member("never", { state: "left", fromMs: Infinity }));
     for (let i = 2; i < MEMBERS_KEPT; i++) members.merge(member(`m${i}`));
     assert.notEqual(members.merge(member("newcomer")), null);
     assert.equal(members.get("never"), undefined);
   });
 
-  it("never forgets the living: a stranger too many is refused", () => {
+  it("refuses a new record rather than evict a live member", () => {
     const members = membersOf(member("self"));
     for (let i = 1; i < MEMBERS_KEPT; i++) members.merge(member(`m${i}`));
     assert.equal(members.merge(member("stranger")), null);
@@ -227,14 +227,14 @@ describe("the memory of members is bounded", () => {
     assert.equal(members.get("stranger"), undefined);
   });
 
-  /** So many newcomers more than there is room for. */
+  /** These newcomers exceed the capacity of the table. */
   const newcomers = Array.from({ length: 30 }, (_, i) => member(`new-${i}`, { fromMs: Infinity }));
-  /** With each view went twelve. */
+  /** These departed members fill the table. Each view removed twelve of them. */
   const gone = Array.from({ length: MEMBERS_KEPT }, (_, i) =>
     member(`gone-${i}`, { state: "lost", untilMs: NOW + Math.floor(i / 12) }),
   );
 
-  it("forgets the same ones whatever the order in which it heard of them, and does not take them back from those who told them", () => {
+  it("evicts the same records in any order of arrival and does not accept them again", () => {
     forSeeds(3, (random) => {
       const all = [...gone, ...newcomers];
       const [one, other] = [membersOf(...all), membersOf(...shuffled(all, random))];
@@ -247,7 +247,7 @@ describe("the memory of members is bounded", () => {
     });
   });
 
-  it("does not take back who was forgotten where there is room again, but for who comes back itself", () => {
+  it("accepts an evicted member again only if it rejoins, even when there is space", () => {
     const members = membersOf(...gone, ...newcomers);
     for (const { id } of newcomers) members.forget(id);
     assert.deepEqual(

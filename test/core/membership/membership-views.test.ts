@@ -1,4 +1,4 @@
-// What agreed views make of the members: admission, removal, catching up, beginning anew.
+// Tests how agreed views change the member records: admission, removal, catching up and founding a new lineage.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,10 +9,10 @@ import { change, chainOf, commitOf, viewMember, viewOf } from "../agreement/supp
 import { member, NOW } from "../support.ts";
 import { insider, NEVER, One, others, outsider, told, W } from "./single-agent.ts";
 
-describe("what a view makes of everybody", () => {
+describe("applying a view", () => {
   const until = startOf(W + 8);
 
-  it("who comes has a time from then on, and it is told", () => {
+  it("sets the start time of a newcomer and emits an event", () => {
     const a = new One("a");
     a.membership.take([member("b", { fromMs: NEVER, name: "bob" })], a.nowMs);
     a.adopt("", "b", W + 4);
@@ -24,7 +24,7 @@ describe("what a view makes of everybody", () => {
     ["alive", "lost"],
     ["left", "left"],
   ] as const) {
-    it(`who goes ${state === "left" ? "as it wished has left" : "without a word is lost"}, from then on, and it is told`, () => {
+    it(`marks a removed member as ${state === "left" ? "left if it asked to leave" : "lost if it did not ask to leave"}, sets its end time and emits an event`, () => {
       const a = new One("a").adopt("", "b", W + 4);
       a.membership.take([member("b", { fromMs: NEVER, incarnation: 2, state })], a.nowMs);
       a.events();
@@ -39,7 +39,7 @@ describe("what a view makes of everybody", () => {
     });
   }
 
-  it("whoever asks again before its removal is known here stays one who asks", () => {
+  it("keeps a rejoin request that arrived before the member's removal", () => {
     const a = new One("a").adopt("", "bc", W + 4);
     a.membership.take([member("b", { incarnation: 2, view: 3, fromMs: NEVER })], a.nowMs);
     a.adopt("b", "", W + 8);
@@ -48,14 +48,14 @@ describe("what a view makes of everybody", () => {
     assert.equal(a.settle().membership.agreement.view.positionOf("b") >= 0, true);
   });
 
-  it("whoever was removed before its share began, and asks again before that is known here, has the time of its next one", () => {
+  it("gives the new start time to a member that was removed before its share began and had already requested to rejoin", () => {
     const a = new One("a").adopt("", "b", W + 4);
     a.membership.take([member("b", { incarnation: 2, view: 3, fromMs: NEVER })], a.nowMs);
     a.adopt("b", "", W + 4).adopt("", "b", W + 8);
     assert.equal(a.record("b")!.fromMs, startOf(W + 8));
   });
 
-  it("who was lost in another lineage, whose views have higher numbers, does not seem to ask for it", () => {
+  it("does not mistake a record from another lineage with higher view numbers for a rejoin request", () => {
     const a = new One("a").adopt("", "bc", W);
     a.membership.take([member("c", { incarnation: 7, view: 20, state: "lost", untilMs: NOW })], a.nowMs, "b");
     a.adopt("c", "", W);
@@ -63,9 +63,9 @@ describe("what a view makes of everybody", () => {
     assert.deepEqual([a.record("c")!.state, a.settle().view()], ["lost", "3:ab"]);
   });
 
-  it("of whom a view came before a word, the words count when they come", () => {
+  it("accepts a member's record that arrives after the view", () => {
     const a = new One("a").adopt("", "b", W + 4);
-    assert.notEqual(a.record("b"), undefined, "it has a time already");
+    assert.notEqual(a.record("b"), undefined, "the member already has a placeholder record");
     const own = member("b", { name: "bob", addresses: ["there"], api: "http://b", fromMs: NEVER });
     a.out.take();
     a.membership.take([own], a.nowMs);
@@ -75,11 +75,11 @@ describe("what a view makes of everybody", () => {
     assert.deepEqual(
       wanted?.members.map(({ addresses }) => addresses),
       [["there"]],
-      "so that it can be dialled",
+      "the shell gets the member's addresses",
     );
   });
 
-  it("nor is the time lost of who came back before its words did", () => {
+  it("keeps the start time of a member that was readmitted before its new record arrived", () => {
     const a = new One("a").adopt("", "b", W + 4);
     a.membership.take([member("b", { fromMs: NEVER })], a.nowMs);
     a.adopt("b", "", W + 8);
@@ -91,7 +91,7 @@ describe("what a view makes of everybody", () => {
     assert.deepEqual([incarnation, state, fromMs, untilMs], [2, "alive", startOf(W + 12), NEVER]);
   });
 
-  it("links follow it", () => {
+  it("updates the neighbours", () => {
     const a = new One("a").adopt("", "b");
     assert.deepEqual(a.membership.neighbours, ["b"]);
     a.adopt("b", "");
@@ -100,7 +100,7 @@ describe("what a view makes of everybody", () => {
 });
 
 describe("an agent that is removed", () => {
-  it("knows it, and asks to be let in again", () => {
+  it("acknowledges the removal and requests to rejoin", () => {
     const c = insider();
     const { incarnation } = c.membership.own();
     c.adopt("c", "", W + 8);
@@ -119,7 +119,7 @@ describe("an agent that is removed", () => {
     );
   });
 
-  it("again and again keeps away for a while, as one who has left, and then asks", () => {
+  it("repeatedly is marked as left for a while before it requests to rejoin", () => {
     const c = insider();
     for (let loss = 1; loss <= DAMPING.free + 1; loss++) {
       if (loss > 1)
@@ -141,7 +141,7 @@ describe("an agent that is removed", () => {
     assert.equal(c.membership.own().incarnation, incarnation + 1);
   });
 
-  it("again and again, but leaves, does not come back", () => {
+  it("repeatedly does not rejoin if it is told to leave in the meantime", () => {
     const c = insider();
     for (let loss = 1; loss <= DAMPING.free + 1; loss++) {
       if (loss > 1)
@@ -157,7 +157,7 @@ describe("an agent that is removed", () => {
     assert.equal(c.turn(DAMPING.mostMs).membership.own().state, "left");
   });
 
-  it("as it wished says that it knows, and asks for nothing", () => {
+  it("at its own request acknowledges the removal and does not request to rejoin", () => {
     const c = insider();
     c.membership.leave();
     assert.equal(c.membership.own().state, "left");
@@ -166,7 +166,7 @@ describe("an agent that is removed", () => {
     assert.deepEqual([state, view, untilMs], ["left", 3, startOf(W + 8)]);
   });
 
-  it("is the last to go if nobody else stays alive", () => {
+  it("is the last to go if no other member stays alive", () => {
     const c = insider();
     assert.equal(c.membership.isLastToGo(), false);
     c.membership.take([member("a", { incarnation: 2, state: "left" })], c.nowMs);
@@ -177,7 +177,7 @@ describe("an agent that is removed", () => {
 });
 
 describe("catching up", () => {
-  /** Views 3 … `to` of c's lineage, in which weights change, by the others. */
+  /** Extends a chain up to view number `to` with views that only change a weight. */
   function longChain(from: Chain, to: number): Chain {
     const chain = Chain.of(from.data())!;
     for (let number = chain.current.number + 1; number <= to; number++) {
@@ -191,7 +191,7 @@ describe("catching up", () => {
     return chain;
   }
 
-  it("goes view by view where the way is known", () => {
+  it("proceeds view by view if the commits are available", () => {
     const c = insider();
     const { agreement } = c.membership;
     c.membership.hear({ chain: longChain(agreement.chain, 6).data() }, "a", NOW);
@@ -199,7 +199,7 @@ describe("catching up", () => {
     assert.equal(c.view(), "6:abc");
   });
 
-  it("begins anew where it is not, without a share and without a lease", () => {
+  it("restarts without a share or a lease if commits are missing", () => {
     const c = insider();
     const { agreement } = c.membership;
     const chain = longChain(agreement.chain, agreement.view.number + CHAIN_KEPT + 1);
@@ -212,7 +212,7 @@ describe("catching up", () => {
     );
   });
 
-  it("asks to be let in again if it has been removed meanwhile", () => {
+  it("requests to rejoin if the agent was removed in the meantime", () => {
     const c = insider();
     const { incarnation } = c.membership.own();
     const chain = longChain(c.membership.agreement.chain, 5);
@@ -227,7 +227,7 @@ describe("catching up", () => {
   const useless: readonly [string, (chain: Chain) => ChainData][] = [
     ["that is not newer", (chain) => chain.data()],
     [
-      "whose evidence does not hold together",
+      "whose commit lacks a quorum of locks",
       (chain) => {
         const data = longChain(chain, 3 + CHAIN_KEPT).data();
         return {
@@ -247,7 +247,7 @@ describe("catching up", () => {
 });
 
 describe("an agent that sees no majority for long", () => {
-  it("begins anew, alone, if it is idle: not a moment sooner", () => {
+  it("founds a new lineage exactly at the timeout if it has no run", () => {
     const c = insider();
     const { lineage } = c.membership.agreement;
     c.turn(DISSOLVE_MS - 1);
@@ -263,7 +263,7 @@ describe("an agent that sees no majority for long", () => {
     assert.deepEqual(c.membership.neighbours, []);
   });
 
-  it("goes on in the lineage it left where it meets that again, with the votes and the seat it had there", () => {
+  it("resumes with its former votes and membership when it meets its old lineage again", () => {
     const c = insider();
     const { agreement } = c.membership;
     const { lineage } = agreement;
@@ -273,7 +273,7 @@ describe("an agent that sees no majority for long", () => {
     const { incarnation } = c.membership.own();
     const state = { ...told(agreement.chain.data()), members: [member("a"), member("b")] };
     const met = (from = "a") => c.membership.follow(lineage, state, from, c.nowMs);
-    assert.equal(met("stranger"), false, "said by nobody it would believe");
+    assert.equal(met("stranger"), false, "state from a non-member is not trusted");
     assert.equal(met(), true);
     assert.equal(c.membership.agreement, agreement);
     const own = c.membership.own();
@@ -287,17 +287,17 @@ describe("an agent that sees no majority for long", () => {
         .map(({ id }) => id)
         .sort(),
       ["a", "b"],
-      "itself not before the time is known",
+      "its own record is not gossiped before it knows swarm time",
     );
     c.membership.knock();
     assert.deepEqual(
       c.membership.takeNews().map(({ id }) => id),
       ["c"],
     );
-    assert.equal(met(), false, "it is there already");
+    assert.equal(met(), false, "the agent is already in that lineage");
   });
 
-  it("goes on there with the votes it gave last, if it has come back as a newcomer and voted since", () => {
+  it("resumes with its latest votes if it has rejoined as a newcomer and voted since", () => {
     const c = insider();
     const { lineage, chain } = c.membership.agreement;
     const theirs = Chain.of(chain.data())!;
@@ -316,14 +316,14 @@ describe("an agent that sees no majority for long", () => {
     assert.equal(c.membership.agreement, agreement);
   });
 
-  it("does not begin anew there by the word of one who does not know yet that it was let in", () => {
+  it("does not restart in its old lineage on state from a peer that has not seen its admission", () => {
     const c = insider();
     const { lineage } = c.membership.agreement;
     c.turn(DISSOLVE_MS);
     assert.equal(c.membership.follow(lineage, told(others("ab").data), "b", c.nowMs), false);
   });
 
-  it("never twice under one name", () => {
+  it("never founds two lineages with the same id", () => {
     const x = outsider();
     const [first] = [x.turn(DISSOLVE_MS).membership.agreement.lineage.id];
     const { lineage, data } = others("abc");
@@ -332,10 +332,10 @@ describe("an agent that sees no majority for long", () => {
   });
 
   for (const [name, prepare, isIdle] of [
-    ["while a run is on", () => {}, false],
-    ["while it leaves", (c: One) => c.membership.leave(), true],
+    ["while a run is active", () => {}, false],
+    ["while it is leaving", (c: One) => c.membership.leave(), true],
   ] as const) {
-    it(`stays ${name}`, () => {
+    it(`stays in its lineage ${name}`, () => {
       const c = insider();
       prepare(c);
       c.turn(2 * DISSOLVE_MS, isIdle);

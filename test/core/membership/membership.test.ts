@@ -1,4 +1,4 @@
-// Belonging: whom one follows, who may come in, what views make of everybody, and when one begins anew.
+// Tests membership: which lineage an agent follows, which records it trusts, and which agents may join.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,7 +11,7 @@ import { member, NOW } from "../support.ts";
 import { One, others, outsider, NEVER, told, W } from "./single-agent.ts";
 
 describe("an agent that starts", () => {
-  it("is a swarm of its own, with all of its rate, under a name that no other gives", () => {
+  it("founds a swarm of one with a unique lineage id and an unlimited lease", () => {
     const [a, b] = [new One("a"), new One("b")];
     assert.equal(a.view(), "1:a");
     assert.deepEqual([a.record("a")!.fromMs, a.record("a")!.untilMs, a.record("a")!.view], [startOf(W), NEVER, 1]);
@@ -21,14 +21,14 @@ describe("an agent that starts", () => {
   });
 });
 
-describe("whom one follows", () => {
+describe("an agent that meets another lineage", () => {
   const rows: readonly [string, Partial<PeerStatus>, PeerStatus["rank"], boolean][] = [
-    ["the older one, idle both", {}, 0, true],
-    ["not the younger one, idle both", { bornMs: NOW + 1 }, 0, false],
-    ["the busier one, however young", { bornMs: NOW + 1, rank: 2 }, 0, true],
-    ["nobody while a run is on here, however old and busy", { rank: 2, bornMs: 0 }, 2, false],
-    ["of two as old that with the lower name", { bornMs: NOW, lineage: "0000000000000000" }, 0, true],
-    ["of two as old not that with the higher name", { bornMs: NOW, lineage: "ffffffffffffffff" }, 0, false],
+    ["follows the older one if both are idle", {}, 0, true],
+    ["does not follow the younger one if both are idle", { bornMs: NOW + 1 }, 0, false],
+    ["follows a busy one, even if it is younger", { bornMs: NOW + 1, rank: 2 }, 0, true],
+    ["follows none while its own lineage is busy", { rank: 2, bornMs: 0 }, 2, false],
+    ["follows one of equal age with a lower id", { bornMs: NOW, lineage: "0000000000000000" }, 0, true],
+    ["does not follow one of equal age with a higher id", { bornMs: NOW, lineage: "ffffffffffffffff" }, 0, false],
   ];
   const theirs: PeerStatus = {
     lineage: "0",
@@ -43,7 +43,7 @@ describe("whom one follows", () => {
     it(name, () => assert.equal(new One("a").membership.yieldsTo({ ...theirs, ...part }, rank), expected));
   }
 
-  it("of two exactly one follows the other, unless both are busy", () => {
+  it("either follows or is followed, unless both are busy", () => {
     const [a, b] = [new One("a").membership, new One("b").membership];
     const peerStatus = (of: Membership, rank: PeerStatus["rank"]) => ({
       ...theirs,
@@ -60,7 +60,7 @@ describe("whom one follows", () => {
     }
   });
 
-  it("not oneself, and nobody once one is leaving", () => {
+  it("does not follow its own lineage, or any lineage once it is leaving", () => {
     const a = new One("a").membership;
     assert.equal(a.yieldsTo({ ...theirs, lineage: a.agreement.lineage.id }, 0), false);
     a.leave();
@@ -69,7 +69,7 @@ describe("whom one follows", () => {
 });
 
 describe("following another lineage", () => {
-  it("is from outside: no share, no lease, a wish that says what was known", () => {
+  it("starts as a non-member with no share, no lease and a join request that names the view", () => {
     const x = outsider();
     assert.equal(x.view(), "1:abc");
     const { incarnation, view, fromMs, untilMs, state } = x.membership.own();
@@ -78,7 +78,7 @@ describe("following another lineage", () => {
     assert.equal(x.membership.agreement.followed(NOW), null);
   });
 
-  it("is told to nobody before the time is known", () => {
+  it("does not gossip the join request before swarm time is known", () => {
     const x = outsider();
     const tells = () =>
       [x.membership.known(), x.membership.takeNews()].map((list) => list.some(({ id }) => id === "x"));
@@ -87,7 +87,7 @@ describe("following another lineage", () => {
     assert.deepEqual(tells(), [true, true]);
   });
 
-  it("is told to nobody before, also if the others know one from an earlier time", () => {
+  it("does not gossip the join request early even if the members hold an old record of the agent", () => {
     const x = new One("x");
     const { lineage, data } = others("abc");
     const members = [member("a"), member("x", { incarnation: 7, state: "left" })];
@@ -96,15 +96,15 @@ describe("following another lineage", () => {
     assert.deepEqual(
       x.membership.takeNews().map(({ id }) => id),
       [],
-      "all there know it",
+      "nothing is waiting to be gossiped",
     );
   });
 
-  it("asks for the links that it would have as a member", () => {
+  it("requests the links that the agent would have as a member", () => {
     assert.deepEqual([...outsider().membership.neighbours].sort(), ["a", "b", "c"]);
   });
 
-  it("leaves behind what was true in the other one, but for who is history", () => {
+  it("discards the old lineage's records except those of departed members", () => {
     const x = new One("x");
     x.membership.take([member("p"), member("q", { state: "lost", untilMs: NOW - 500 })], x.nowMs);
     const { lineage, data } = others("abc");
@@ -122,11 +122,11 @@ describe("following another lineage", () => {
         .map(({ id }) => id)
         .filter((id) => id !== "x"),
       [],
-      "and all there know what is true in the new one",
+      "the new lineage's records are not gossiped back",
     );
   });
 
-  it("leaves room for one's own word where there is none for all others: one may still leave before one was let in", () => {
+  it("keeps the agent's own record when the table overflows, so that it can still leave before admission", () => {
     const x = new One("x");
     const { lineage, data } = others("abc");
     const gone = Array.from({ length: MEMBERS_KEPT }, (_, i) =>
@@ -137,7 +137,7 @@ describe("following another lineage", () => {
     assert.equal(x.membership.own()?.state, "left");
   });
 
-  it("believes all that it is told of who has adopted which view, also by one who is outside as well, and tells it to nobody", () => {
+  it("trusts adoptions even from a non-member and does not gossip them", () => {
     const x = new One("x");
     const { lineage, data } = others("abc");
     const adoptions = [{ view: 1, members: set(viewOf("abc"), "ac"), byWindow: W - 3 }];
@@ -148,9 +148,9 @@ describe("following another lineage", () => {
   });
 
   const refused: readonly [string, () => ChainData][] = [
-    ["while it holds oneself as a member from an earlier time", () => others("ax").data],
+    ["if its view lists the agent from a membership that the agent does not remember", () => others("ax").data],
     [
-      "if its evidence does not hold together",
+      "if a commit lacks a quorum of locks",
       () => {
         const data = chainOf(viewOf("abc"), ["c", "", W]).data();
         return { ...data, commits: [{ ...data.commits[0]!, locks: Uint32Array.of(0b100) }] };
@@ -167,8 +167,8 @@ describe("following another lineage", () => {
   }
 });
 
-describe("what others say", () => {
-  it("of oneself counts only if it would silence one: a higher incarnation is overtaken", () => {
+describe("a record from a peer", () => {
+  it("about the agent itself matters only if its incarnation is higher, and is then superseded", () => {
     for (const [incarnation, expected] of [
       [1, 1],
       [2, 3],
@@ -182,7 +182,7 @@ describe("what others say", () => {
     }
   });
 
-  it("of others is passed on once", () => {
+  it("about another agent is forwarded once", () => {
     const a = new One("a");
     a.membership.take([member("b"), member("b")], a.nowMs);
     assert.deepEqual(a.membership.takeNews(), [member("b", { fromMs: NEVER })]);
@@ -190,17 +190,17 @@ describe("what others say", () => {
     assert.deepEqual([a.membership.hasNews(), a.membership.takeNews()], [false, []]);
   });
 
-  it("of more than can be remembered is passed on as far as it is", () => {
+  it("is forwarded only if it still fits into the member table", () => {
     const a = new One("a");
     const lost = Array.from({ length: 3 }, (_, i) => member(`lost${i}`, { state: "lost", fromMs: 1, untilMs: 2 + i }));
     a.membership.take([...lost, ...Array.from({ length: MEMBERS_KEPT - 2 }, (_, i) => member(`m${i}`))], NOW);
     const news = a.membership.takeNews();
     assert.equal(a.membership.members.all().length, MEMBERS_KEPT);
-    assert.equal(news.length, MEMBERS_KEPT - 1, "all but itself");
+    assert.equal(news.length, MEMBERS_KEPT - 1, "all records but the agent's own are forwarded");
     assert.ok(news.every((record) => record !== undefined && record.id !== "lost0" && record.id !== "lost1"));
   });
 
-  it("brings in newcomers only from themselves or from members", () => {
+  it("about a newcomer is accepted only from the newcomer or from a member", () => {
     const a = new One("a").adopt("", "b");
     for (const from of ["stranger", "b", "x"]) a.membership.take([member(`by-${from}`), member("x")], a.nowMs, from);
     const known = a.membership.members.all().map(({ id }) => id);
@@ -211,15 +211,15 @@ describe("what others say", () => {
     assert.ok(known.includes("x"));
   });
 
-  it("of each other is believed from those who were members lately: the last to stay may hear of a leaver by another one only", () => {
+  it("about a recent member is accepted from another recent member, which may be the only link to it", () => {
     const a = new One("a").adopt("", "bc").adopt("bc", "");
     a.membership.take([member("c", { incarnation: 2, state: "left", view: 3 }), member("x")], a.nowMs, "b");
     assert.deepEqual([a.record("c")?.incarnation, a.record("x")], [2, undefined]);
     a.membership.take([member("b", { incarnation: 2, state: "left", view: 3 })], a.nowMs, "x");
-    assert.equal(a.record("b")?.incarnation, 0, "nothing was believed of it");
+    assert.equal(a.record("b")?.incarnation, 0, "the record from a non-member was ignored");
   });
 
-  it("does not tell that a member of the view is lost, or since when it has a share", () => {
+  it("cannot mark a member of the view as lost or change its start time", () => {
     const a = new One("a").adopt("", "b", W + 4);
     a.membership.take([member("b", { incarnation: 9, state: "lost", fromMs: NOW - 1e6, untilMs: NOW })], a.nowMs, "b");
     const { state, fromMs, untilMs } = a.record("b")!;
@@ -227,21 +227,21 @@ describe("what others say", () => {
   });
 });
 
-describe("who may come in", () => {
+describe("the next view", () => {
   const asks = (more: Partial<MemberRecord> = {}) => member("b", { fromMs: NEVER, ...more });
-  /** `a`, after b came in view 2 and was removed by view 3. */
+  /** Returns agent `a` after b joined in view 2 and was removed by view 3. */
   const afterRemoval = () => {
     const a = new One("a");
     a.membership.take([asks()], a.nowMs);
     return a.adopt("", "b").adopt("b", "");
   };
   const rows: readonly [string, () => One, MemberRecord, string][] = [
-    ["whoever asks", () => new One("a"), asks(), "2:ab"],
-    ["not who has left", () => new One("a"), asks({ state: "left" }), "1:a"],
-    ["not who is lost", () => new One("a"), asks({ state: "lost", untilMs: NOW }), "1:a"],
-    ["whoever was removed, knows it and asks again", afterRemoval, asks({ incarnation: 2, view: 3 }), "4:ab"],
-    ["not by a stale wish of a removed member", afterRemoval, asks({ incarnation: 2, view: 2 }), "3:a"],
-    ["not by the word by which it came in the first time", afterRemoval, asks(), "3:a"],
+    ["admits an agent that requests to join", () => new One("a"), asks(), "2:ab"],
+    ["does not admit an agent that has left", () => new One("a"), asks({ state: "left" }), "1:a"],
+    ["does not admit an agent that is lost", () => new One("a"), asks({ state: "lost", untilMs: NOW }), "1:a"],
+    ["readmits a removed member that has seen its removal and requests to rejoin", afterRemoval, asks({ incarnation: 2, view: 3 }), "4:ab"],
+    ["does not readmit a removed member on a stale request", afterRemoval, asks({ incarnation: 2, view: 2 }), "3:a"],
+    ["does not readmit a removed member on its original join request", afterRemoval, asks(), "3:a"],
   ];
   for (const [name, begin, record, expected] of rows) {
     it(name, () => {
@@ -251,7 +251,7 @@ describe("who may come in", () => {
     });
   }
 
-  it("with the weight it has, in whole units, one at least", () => {
+  it("gives a newcomer its weight in whole units, at least one", () => {
     for (const [weight, expected] of [
       [4, 4 * WEIGHT_UNITS],
       [1 / 3, Math.round(WEIGHT_UNITS / 3)],
@@ -263,18 +263,18 @@ describe("who may come in", () => {
     }
   });
 
-  it("a weight that changes is agreed, too", () => {
+  it("includes a member's changed weight", () => {
     const a = new One("a");
     a.membership.take([asks()], a.nowMs);
     a.adopt("", "b");
     a.membership.take([asks({ incarnation: 2, weight: 3 })], a.nowMs);
-    // Half of two is a quorum if the first one is in it.
+    // One of two members is a quorum if it is the first in id order.
     assert.equal(a.settle().membership.agreement.view.memberOf("b")!.weight, 3 * WEIGHT_UNITS);
   });
 });
 
-describe("one's own weight", () => {
-  it("is told when it changes, and is in the next view", () => {
+describe("an agent's own weight", () => {
+  it("is gossiped when it changes and appears in the next view", () => {
     const a = new One("a").adopt("", "b");
     a.membership.takeNews();
     const { incarnation } = a.membership.own();
@@ -284,10 +284,10 @@ describe("one's own weight", () => {
       [[0.5, incarnation + 1]],
     );
     assert.equal(a.settle().membership.agreement.view.memberOf("a")!.weight, WEIGHT_UNITS / 2);
-    assert.equal(a.membership.own().untilMs, NEVER, "its time goes on");
+    assert.equal(a.membership.own().untilMs, NEVER, "the agent's share does not end");
   });
 
-  it("of a leaver matters no more", () => {
+  it("no longer changes once the agent is leaving", () => {
     const a = new One("a");
     a.membership.leave();
     const before = a.membership.own();

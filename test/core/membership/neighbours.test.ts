@@ -1,4 +1,4 @@
-// Links go to the neighbours in the rings, and beside those who are gone to whoever will take their place.
+// Tests that an agent links to its ring neighbours, and also to substitutes for the unreachable ones.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -25,7 +25,9 @@ class One {
     this.neighbours.choose(VIEW);
   }
 
-  /** To whom links are to be held, as was told since the last call; null if nothing was. */
+  /**
+   * Returns the neighbours most recently requested from the shell since the last call, or null if there was no request.
+   */
   held(view = VIEW): string[] | null {
     this.neighbours.turn(view);
     const told = this.out.take().filter((effect: Effect) => effect.kind === "neighbours");
@@ -39,14 +41,14 @@ class One {
 }
 
 describe("links", () => {
-  it("go to the neighbours in the rings of the view, which is told once", () => {
+  it("go to the ring neighbours in the view and are requested only once", () => {
     const a = new One();
     assert.deepEqual(a.held(), [...AGREED].sort());
     a.neighbours.choose(VIEW);
     assert.equal(a.held(), null);
   });
 
-  it("go as well to those who will be neighbours when the refusing are gone", () => {
+  it("also go to the members that will replace unreachable neighbours", () => {
     const a = new One();
     const gone = AGREED.slice(0, 3);
     for (const id of gone) a.neighbours.miss(id);
@@ -58,14 +60,14 @@ describe("links", () => {
     assert.ok(later.some((id) => !AGREED.includes(id)));
   });
 
-  it("go to somebody who lives though everybody but one refuses", () => {
+  it("reach the last live member when all others are unreachable", () => {
     const a = new One();
     const last = [...IDS].find((id) => id !== "a" && !AGREED.includes(id))!;
     for (const id of IDS) if (id !== "a" && id !== last) a.neighbours.miss(id);
     assert.ok(a.held()!.includes(last));
   });
 
-  it("go to the agreed ones alone once the refusing are heard again", () => {
+  it("go only to the ring neighbours once the unreachable ones are heard again", () => {
     const a = new One();
     a.held();
     a.neighbours.miss(AGREED[0]!);
@@ -76,7 +78,7 @@ describe("links", () => {
     assert.equal(a.held(), null);
   });
 
-  it("go to a stand-in though that was out of reach itself long ago", () => {
+  it("go to a substitute even if it was unreachable earlier", () => {
     const a = new One();
     const gone = AGREED.slice(0, 3);
     const standIn = neighbours(
@@ -89,7 +91,7 @@ describe("links", () => {
     assert.ok(a.held()!.includes(standIn));
   });
 
-  it("are told again when a neighbour has moved, not when another member has", () => {
+  it("are requested again when a neighbour's record changes, but not for other members", () => {
     const a = new One();
     a.held();
     a.neighbours.said([...IDS].find((id) => id !== "a" && !AGREED.includes(id))!);
@@ -98,7 +100,7 @@ describe("links", () => {
     assert.deepEqual(a.held(), [...AGREED].sort());
   });
 
-  it("follow the view: what was refused by those who are no longer in it is forgotten", () => {
+  it("treat a member as reachable again once a view has removed it", () => {
     const a = new One();
     a.neighbours.miss(AGREED[0]!);
     a.held();
@@ -108,13 +110,13 @@ describe("links", () => {
     assert.deepEqual(a.neighbours.ids.toSorted(), [...AGREED].sort());
   });
 
-  it("of an agent that is in no view go to where its place would be", () => {
+  it("of a non-member go to the neighbours that it would have as a member", () => {
     const a = new One();
     a.neighbours.choose(viewOf(IDS.replace("a", "")));
     assert.deepEqual(a.neighbours.ids.toSorted(), [...AGREED].sort());
   });
 
-  it("of such an agent are tried again though all have refused, as a firewall makes them", () => {
+  it("of a non-member are retried even if all members refuse, as they do behind a firewall", () => {
     const view = viewOf(IDS.replace("a", ""));
     const a = new One();
     a.neighbours.choose(view);

@@ -1,4 +1,5 @@
-// What members say of views and votes is not signed: whoever is no member of the view is not believed, but in one case.
+// Tests that views and votes, which are not signed, are accepted only from members of the view. The one exception is an
+// agent whose known members are all gone.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -12,7 +13,10 @@ import { insider, type One, outsider, W } from "./single-agent.ts";
 
 const suspicion = { view: 2, target: 1, version: 9, kind: "silent" } as const;
 
-/** By part of a frame: what changes the mind of c, whose view 2 has the members a, b and c, if it comes from a member. */
+/**
+ * For each frame field, this builds a frame that changes c's state if a member sends it. Agent c is in view 2 with
+ * members a, b and c.
+ */
 const WORDS: Readonly<Record<string, (view: AgreedView, c: One) => Frame>> = {
   commits: (view) => ({ commits: [commitOf(view, change(view, "b"))] }),
   chain: (view, c) => {
@@ -37,7 +41,10 @@ const WORDS: Readonly<Record<string, (view: AgreedView, c: One) => Frame>> = {
   }),
 };
 
-/** So much later that the way there is no longer told; then these have left and come. */
+/**
+ * Returns a chain so far ahead that its first commits are no longer included. Along the way, the members `left` are
+ * removed and `came` are added.
+ */
 function later(from: Chain, left: string, came: string): Chain {
   const chain = Chain.of(from.data())!;
   for (let i = 0; i <= CHAIN_KEPT; i++) {
@@ -52,15 +59,15 @@ function later(from: Chain, left: string, came: string): Chain {
   return chain;
 }
 
-/** Everything that c would tell of the agreement, and on what its load depends. */
+/** Returns a copy of the agent's agreement state and of everything that its load depends on. */
 function mind(c: One): unknown {
   const { agreement } = c.membership;
   return structuredClone([c.view(), agreement.state(), agreement.leaseUntilMs(c.nowMs), agreement.segments()]);
 }
 
-describe("a member's mind is changed", () => {
+describe("a member's agreement state", () => {
   for (const [name, make] of Object.entries(WORDS)) {
-    it(`by ${name} of a member, not of a stranger`, () => {
+    it(`is changed by ${name} from a member, but not from a non-member`, () => {
       for (const [from, isBelieved] of [
         ["a", true],
         ["x", false],
@@ -75,14 +82,14 @@ describe("a member's mind is changed", () => {
     });
   }
 
-  it("by no member that was let go", () => {
+  it("is not changed by a removed member", () => {
     const c = insider().adopt("b", "");
     const { view } = c.membership.agreement;
     assert.equal(c.membership.hear({ commits: [commitOf(view, change(view, "a"))] }, "b", NOW), false);
     assert.equal(c.view(), "3:ac");
   });
 
-  it("by no newer view out of the blue while a majority holds the old one with it", () => {
+  it("does not skip to a newer view while a majority holds the current one", () => {
     const c = insider();
     const { agreement } = c.membership;
     const [everybody, nobody] = [set(agreement.view, "abc"), set(agreement.view, "")];
@@ -98,13 +105,13 @@ describe("a member's mind is changed", () => {
   });
 });
 
-describe("who has nobody left to believe", () => {
+describe("an agent with no trusted member left", () => {
   const rows: readonly [string, { ms?: number; link?: string; left?: string; came?: string }, boolean][] = [
-    ["believes a stranger in the newest view", {}, true],
-    ["though not while it may still have a lease", { ms: DISSOLVE_MS - 1 }, false],
-    ["nor while it is linked to a member", { link: "b" }, false],
-    ["nor a stranger who is not in that view", { came: "y" }, false],
-    ["nor one who says that it is a member itself", { left: "ab" }, false],
+    ["trusts a non-member that is in the newest view", {}, true],
+    ["does not trust a non-member while it may still have a lease", { ms: DISSOLVE_MS - 1 }, false],
+    ["does not trust a non-member while it is linked to a member", { link: "b" }, false],
+    ["does not trust a non-member that is not in the view that it sends", { came: "y" }, false],
+    ["does not trust a non-member whose view lists the agent as a member", { left: "ab" }, false],
   ];
   for (const [name, { ms = DISSOLVE_MS, link = "y", left = "abc", came = "x" }, isBelieved] of rows) {
     it(name, () => {
@@ -120,14 +127,14 @@ describe("who has nobody left to believe", () => {
     });
   }
 
-  it("does so at once if it is still outside", () => {
+  it("trusts a non-member at once if it has not joined yet itself", () => {
     const x = outsider();
     const newest = later(x.membership.agreement.chain, "abc", "y");
     x.membership.hear({ chain: newest.data() }, "y", NOW);
     assert.equal(x.view(), `${newest.current.number}:y`);
   });
 
-  it("hears from one who was let in with it that it was, if those who did that are gone", () => {
+  it("learns of its admission from a fellow newcomer if the members that admitted it are gone", () => {
     for (const link of ["a", "y"]) {
       const x = outsider();
       const { agreement } = x.membership;
@@ -136,13 +143,13 @@ describe("who has nobody left to believe", () => {
       x.out.links.add(link);
       x.membership.hear({ chain: next.data() }, "y", NOW);
       assert.equal(x.view(), link === "a" ? "1:abc" : "2:abcxy");
-      assert.equal(x.membership.agreement, agreement, "with all that it has said");
+      assert.equal(x.membership.agreement, agreement, "the agent keeps its agreement state");
     }
   });
 });
 
-describe("a stranger", () => {
-  it("speaks for nobody but itself, whether of those who come or of those who are gone", () => {
+describe("a non-member", () => {
+  it("is trusted only for its own record, not for those of joining or departed agents", () => {
     const c = insider();
     const told = [member("x"), member("y"), member("z", { state: "lost", untilMs: NOW })];
     c.membership.hear({ members: told }, "x", NOW);

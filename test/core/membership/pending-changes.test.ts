@@ -1,4 +1,4 @@
-// Open wishes: who asks for another view, measured by the views one follows.
+// Tests which member records request a view change, compared with the current view.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,7 +8,7 @@ import type { MemberRecord } from "../../../node/core/records.ts";
 import { change, chainOf, commitOf, viewMember, viewOf } from "../agreement/support.ts";
 import { member, membersOf, NOW } from "../support.ts";
 
-/** a and b are members; c was, until view 2 removed it. */
+/** In this chain, a and b are members, and view 2 removed c. */
 const CHAIN = chainOf(viewOf("abc"), ["c", "", 0]);
 
 function wishesOf(...records: MemberRecord[]): PendingChanges {
@@ -23,32 +23,32 @@ const joiners = (wishes: PendingChanges) =>
     .map(({ id }) => id)
     .join("");
 
-describe("open wishes", () => {
-  it("are none while all say what the view says", () => assert.equal(wishesOf().areNone(), true));
+describe("pending changes", () => {
+  it("are empty while all records match the view", () => assert.equal(wishesOf().areNone(), true));
 
   const asks = (id: string, more: Partial<MemberRecord> = {}) => member(id, { fromMs: Infinity, ...more });
   const rows: readonly [string, MemberRecord, boolean, string][] = [
-    ["somebody asks to come in", asks("x"), false, "x"],
-    ["somebody who asked has left", asks("x", { state: "left" }), true, ""],
-    ["somebody is lost", asks("x", { state: "lost", untilMs: NOW }), true, ""],
+    ["an agent requests to join", asks("x"), false, "x"],
+    ["an agent that requested to join has left", asks("x", { state: "left" }), true, ""],
+    ["a non-member is lost", asks("x", { state: "lost", untilMs: NOW }), true, ""],
     ["a member leaves", member("b", { incarnation: 2, state: "left" }), false, ""],
-    ["a member weighs more", member("b", { incarnation: 2, weight: 2 }), false, ""],
-    ["a member weighs as little more as makes no difference", member("b", { incarnation: 2, weight: 1.001 }), true, ""],
-    ["a removed member knows it and asks again", asks("c", { incarnation: 2, view: 2 }), false, "c"],
-    ["a removed member asked before it knew", asks("c", { incarnation: 2, view: 1 }), false, ""],
+    ["a member's weight increases", member("b", { incarnation: 2, weight: 2 }), false, ""],
+    ["a member's weight increases by less than one unit", member("b", { incarnation: 2, weight: 1.001 }), true, ""],
+    ["a removed member has seen its removal and requests to rejoin", asks("c", { incarnation: 2, view: 2 }), false, "c"],
+    ["a removed member's request predates its removal", asks("c", { incarnation: 2, view: 1 }), false, ""],
   ];
   for (const [name, record, areNone, expected] of rows) {
-    it(`when ${name}: ${areNone ? "none" : expected === "" ? "one, but to come in nobody" : `${expected} may come in`}`, () => {
+    it(`${areNone ? "are empty" : expected === "" ? "exist but admit no agent" : `admit ${expected}`} when ${name}`, () => {
       const wishes = wishesOf(record);
       assert.deepEqual([wishes.areNone(), joiners(wishes)], [areNone, expected]);
       const { id, incarnation } = record;
       assert.equal(wishes.wantsIn(viewMember(id, { incarnation })), expected !== "");
-      assert.equal(wishes.wantsIn(viewMember(id, { incarnation: incarnation + 1 })), false, "as another than it is");
+      assert.equal(wishes.wantsIn(viewMember(id, { incarnation: incarnation + 1 })), false, "another incarnation is not admitted");
       assert.equal(wishes.isLeaving(id), record.state === "left");
     });
   }
 
-  it("come in by id, with incarnation and weight", () => {
+  it("list joiners in id order, with incarnation and weight", () => {
     const wishes = wishesOf(asks("z"), asks("x", { incarnation: 3, weight: 0.5 }));
     assert.deepEqual(wishes.joiners(CHAIN.current), [
       viewMember("x", { incarnation: 3, weight: WEIGHT_UNITS / 2 }),
@@ -56,7 +56,7 @@ describe("open wishes", () => {
     ]);
   });
 
-  it("follow what is said", () => {
+  it("follow updates of the records", () => {
     const members = membersOf(member("a"), member("b"));
     const wishes = new PendingChanges(members);
     wishes.follow(CHAIN);
@@ -80,7 +80,7 @@ describe("open wishes", () => {
     assert.deepEqual([wishes.areNone(), wishes.joiners(chain.current)], [true, []]);
   });
 
-  it("of a member that nobody has heard of are none: it keeps its weight", () => {
+  it("keep the weight of a member whose record is unknown", () => {
     assert.equal(wishesOf().weightOf(viewMember("stranger", { weight: 7 })), 7);
   });
 });

@@ -1,4 +1,5 @@
-// An idle agent that was cut off and began anew alone, and meets those again who need it for a majority.
+// Tests an idle agent that founds a new lineage during a partition and then meets its old swarm, which needs it for a
+// majority.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,7 +7,7 @@ import { DAMPING, DISSOLVE_MS, PULL_APART_EVERY_MS } from "../../../node/core/li
 import { plan } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
-/** Of three, `c` is cut off before a run is given to `a`, whose only companion then dies. */
+/** Returns a swarm of three in which `c` was partitioned, a run was then published at `a`, and `b` crashed. */
 function stranded(): Swarm {
   const swarm = Swarm.of("abc");
   swarm.cut("c");
@@ -17,14 +18,14 @@ function stranded(): Swarm {
   return swarm;
 }
 
-describe("an agent that began anew while others were left without a majority", () => {
-  it("has a swarm of its own, and the others offer nothing", () => {
+describe("an agent that founded a new lineage and left its old swarm without a majority", () => {
+  it("is alone in its view, and the old swarm generates no load", () => {
     const swarm = stranded();
     assert.equal(swarm.of("c").view(), "1:c");
     assert.equal(swarm.offered(), 0);
   });
 
-  it("goes on with them where they meet again: the run goes on, with all of its rate and never with more", () => {
+  it("rejoins when the partition heals, and the run continues at exactly its full rate", () => {
     const swarm = stranded();
     swarm.heal();
     let most = 0;
@@ -36,7 +37,7 @@ describe("an agent that began anew while others were left without a majority", (
     assert.ok(swarm.of("c").offered(swarm.nowMs) > 0.4);
   });
 
-  it("goes on with one that it was alone without, and has followed others since: that one may have a run", () => {
+  it("rejoins a former peer that has a run, even after following another lineage in between", () => {
     const swarm = Swarm.of("ab");
     swarm.start("x", { clockMs: -60_000 });
     swarm.cut("b");
@@ -65,7 +66,7 @@ describe("an agent that began anew while others were left without a majority", (
     [240, true],
     [280, false],
   ] as const) {
-    it(`${offers ? "offers its share in their time" : "offers nothing, as it cannot know their time,"} where they are ${latencyMs} ms away by now`, () => {
+    it(`${offers ? "generates its share in the old swarm's time" : "generates no load, because swarm time is too uncertain,"} at a latency of ${latencyMs} ms`, () => {
       const swarm = stranded();
       swarm.latencyMs = latencyMs;
       swarm.heal();
@@ -84,9 +85,9 @@ describe("an agent that began anew while others were left without a majority", (
 describe("newcomers", () => {
   for (const [before, ids] of [
     ["alone", []],
-    ["a swarm of their own", ["b", "c"]],
+    ["in a swarm of their own", ["b", "c"]],
   ] as const) {
-    it(`that were ${before} come back to a run if they were cut off as they were let in, and are its majority since`, () => {
+    it(`that were ${before} return to a run whose majority they form if they were partitioned during admission`, () => {
       const swarm = new Swarm();
       for (const id of ids) swarm.start(id);
       if (ids.length > 0) swarm.link("b", "c");
@@ -116,7 +117,7 @@ describe("newcomers", () => {
     });
   }
 
-  it("seldom ask those who are busy and have no majority", () => {
+  it("rarely pull state from a busy swarm that has no majority", () => {
     const swarm = Swarm.of("abcde");
     swarm.input("a", {
       kind: "publish",
@@ -146,8 +147,8 @@ describe("newcomers", () => {
   });
 });
 
-describe("a member that goes over to a busy swarm while its own one is idle", () => {
-  it("is not waited for by those who are given a run in the same moment", () => {
+describe("a member that switches from its idle swarm to a busy one", () => {
+  it("does not delay a run that is published in its old swarm at the same moment", () => {
     const swarm = Swarm.of("abcde");
     for (const id of "xyz") {
       swarm.start(id);
@@ -167,7 +168,7 @@ describe("a member that goes over to a busy swarm while its own one is idle", ()
     swarm.pass(100);
     swarm.link("e", "x");
     const lineage = (id: string) => swarm.of(id).machine.view().lineage;
-    // Before it can tell the others of it.
+    // The loop stops before `e` can tell the other members about the busy swarm.
     for (let ms = 0; lineage("e") !== lineage("x") && ms < 1000; ms++) swarm.pass(1);
     assert.equal(lineage("e"), lineage("x"));
     publish("a", "ours");
@@ -179,8 +180,8 @@ describe("a member that goes over to a busy swarm while its own one is idle", ()
   });
 });
 
-describe("an idle agent that keeps away because it was lost again and again", () => {
-  it("comes back to its swarm as soon as it may, and does not begin anew", () => {
+describe("an idle agent that is delayed by flap damping", () => {
+  it("rejoins its swarm as soon as it may and does not found a new lineage", () => {
     const swarm = Swarm.of("abcd");
     const { lineage } = swarm.of("c").machine.view();
     for (let loss = 0; loss < DAMPING.free + 3; loss++) {

@@ -1,4 +1,4 @@
-// One agent's membership with everything around it, for the tests of membership.
+// Provides a single agent's `Membership` and helpers for the membership tests.
 
 import assert from "node:assert/strict";
 import type { SwarmEvent } from "../../../node/core/events.ts";
@@ -16,7 +16,7 @@ import { member, NOW } from "../support.ts";
 export const NEVER = Number.POSITIVE_INFINITY;
 export const W = windowOf(NOW);
 
-/** One agent's membership, driven by hand. */
+/** This fixture holds one agent's membership, and the test advances its time manually. */
 export class One {
   readonly out = new Outbox();
   readonly membership: Membership;
@@ -35,13 +35,13 @@ export class One {
     return this;
   }
 
-  /** Until every wish that is there has become a view. */
+  /** Advances time until every pending change has become a view. */
   settle(isIdle = true): this {
     for (let i = 0; i < 10; i++) this.turn(STABLE_MS + 1, isIdle);
     return this;
   }
 
-  /** A change of the view that everybody has locked. */
+  /** Commits a view change as if all members had locked it. */
   commit(of: (view: AgreedView) => ViewChange): Commit {
     const { view } = this.membership.agreement;
     const commit = commitOf(view, of(view));
@@ -69,7 +69,10 @@ export class One {
   }
 }
 
-/** What a member of a swarm tells of it: so many were there, longer ago than a lease lasts. */
+/**
+ * Returns the state that a member sends about its swarm. It shows the members `ids` as present, by default in a window
+ * too old to give a lease.
+ */
 export function told(data: ChainData, ids?: string, window = W - LEASE_WINDOWS - 1): Frame {
   const { current } = Chain.of(data)!;
   const present = set(current, ids ?? current.ids.join(""));
@@ -79,12 +82,12 @@ export function told(data: ChainData, ids?: string, window = W - LEASE_WINDOWS -
   };
 }
 
-/** The swarm of others: view 1 holds these. */
+/** Returns another swarm whose view 1 has the given members. */
 export function others(ids: string): { lineage: { id: string; bornMs: number }; data: ChainData } {
   return { lineage: { id: "theirs", bornMs: NOW - 1000 }, data: chainOf(viewOf(ids, { fromWindow: W - 10 })).data() };
 }
 
-/** `x`, who follows the lineage of a, b and c from outside. */
+/** Returns agent `x`, which follows the lineage of a, b and c as a non-member. */
 export function outsider(): One {
   const x = new One("x");
   const { lineage, data } = others("abc");
@@ -95,7 +98,7 @@ export function outsider(): One {
   return x;
 }
 
-/** `c`, a member among a, b and c. */
+/** Returns agent `c` as a member of a view with a and b. */
 export function insider(): One {
   const c = new One("c");
   const { lineage, data } = others("ab");

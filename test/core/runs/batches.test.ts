@@ -1,4 +1,4 @@
-// Batches of runs: each fits into a frame, and none is lost.
+// Tests that each batch of runs fits into a frame and that no run is omitted.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -7,7 +7,7 @@ import type { RunRecord } from "../../../node/core/records.ts";
 import { inBatches } from "../../../node/core/runs/batches.ts";
 import { machine, NOW, plan, runOf } from "../support.ts";
 
-/** Runs whose plans take so much of what fits into a frame. */
+/** Returns runs whose plans each take the given fraction of a frame's capacity. */
 function runsOf(...parts: readonly number[]): RunRecord[] {
   return parts.map((part, i) => {
     const run = runOf(plan(10, 1), NOW, String(i));
@@ -20,16 +20,16 @@ const ids = (batches: readonly (readonly RunRecord[])[]) =>
 
 describe("batches", () => {
   const rows: readonly [string, number[], string[]][] = [
-    ["nothing is none", [], []],
-    ["what fits goes together", [0.3, 0.3, 0.3], ["012"]],
-    ["what does not begins another", [0.6, 0.6, 0.6], ["0", "1", "2"]],
-    ["a large one goes alone, and what follows is not left behind", [0.1, 1.5, 0.1], ["0", "1", "2"]],
-    ["what fits exactly goes together", [0.5, 0.5], ["01"]],
+    ["are empty without runs", [], []],
+    ["keep runs together that fit into one frame", [0.3, 0.3, 0.3], ["012"]],
+    ["split runs that do not fit into one frame", [0.6, 0.6, 0.6], ["0", "1", "2"]],
+    ["hold an oversized run alone and still include the runs after it", [0.1, 1.5, 0.1], ["0", "1", "2"]],
+    ["keep runs together that fit exactly", [0.5, 0.5], ["01"]],
   ];
   for (const [name, parts, expected] of rows)
     it(name, () => assert.deepEqual(ids(inBatches(runsOf(...parts))), expected));
 
-  it("have fewer runs than the wire takes", () => {
+  it("have fewer runs than the wire format allows", () => {
     const sizes = inBatches(runsOf(...Array<number>(250).fill(0))).map((batch) => batch.length);
     assert.ok(Math.max(...sizes) <= 100, String(sizes));
     assert.equal(
@@ -39,8 +39,8 @@ describe("batches", () => {
   });
 });
 
-describe("complete state that was asked for", () => {
-  it("comes in several frames if need be, the one that says so last", () => {
+describe("the full state sent for a pull", () => {
+  it("is split into several frames if necessary, with the hello frame last", () => {
     const a = machine("a");
     a.handle({ kind: "linkUp", peer: "b" }, NOW);
     const peerStatus = {

@@ -1,4 +1,4 @@
-// Runs that were published, or stopped, where not everybody could hear of it: all agree on them once they can.
+// Tests runs that are published or stopped during a partition. All agents must agree on them once it heals.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -17,14 +17,17 @@ function publish(swarm: Swarm, id: string, keyHash: string | null = null, of = L
   return answer.run;
 }
 
-/** The same with every agent, or this fails. */
+/** Returns a run's control register and asserts that it is the same on every agent. */
 function known(swarm: Swarm, run: RunRecord) {
   const all = [...swarm.agents.values()].map(({ machine }) => machine.runs.get(run.spec.id)?.control);
   for (const one of all) assert.deepEqual(one, all[0]);
   return all[0]!;
 }
 
-/** Five, of whom e is cut off, as an id of runs is about to change: two seconds later runs of one plan are two. */
+/**
+ * Returns a swarm of five in which e is partitioned just before a run id boundary, so that publishing a plan again soon
+ * gives another id.
+ */
 function cutOff(): Swarm {
   const swarm = Swarm.of("abcde");
   swarm.pass(1500 + 2000 - (swarm.nowMs % 2000));
@@ -37,7 +40,7 @@ function heal(swarm: Swarm): void {
   for (const id of "abcd") swarm.link(id, "e");
 }
 
-/** Two swarms that have not met, two agents each; the time of the second is ahead by so much. */
+/** Returns two swarms of two agents that have not met. The time of the second is `aheadMs` ahead. */
 function twoSwarms(aheadMs: number): Swarm {
   const swarm = new Swarm();
   for (const [one, other, clockMs] of [
@@ -51,8 +54,8 @@ function twoSwarms(aheadMs: number): Swarm {
   return swarm;
 }
 
-describe("a run published at an agent that is cut off, and then at another one", () => {
-  it("is two runs that both begin: one of them ends when all hear of both, and keeps what it did", () => {
+describe("a plan published at a partitioned agent and then at another agent", () => {
+  it("starts two runs, one of which is stopped with its results kept once both are known", () => {
     const swarm = cutOff();
     const runs = [publish(swarm, "e")];
     swarm.pass(1000);
@@ -62,10 +65,10 @@ describe("a run published at an agent that is cut off, and then at another one",
     swarm.pass(15_000);
     const [first, second] = runs.map((run) => known(swarm, run));
     assert.equal(first!.stopReason, null);
-    assert.ok(second!.stopAtMs! > second!.startAtMs! + 5000, "not as if it had never begun");
+    assert.ok(second!.stopAtMs! > second!.startAtMs! + 5000, "the run is stopped, not withdrawn");
   });
 
-  it("one of them ends also if the first member dies before it hears of both", () => {
+  it("has one of its two runs stopped even if the first member dies before it knows both", () => {
     const swarm = Swarm.of("abcde");
     swarm.pass(1500 + 2000 - (swarm.nowMs % 2000));
     swarm.cut("e");
@@ -86,7 +89,7 @@ describe("a run published at an agent that is cut off, and then at another one",
     );
   });
 
-  it("under a key has one start for all in the end, also if both have passed", () => {
+  it("ends up with one start time under a key, even if both start times have passed", () => {
     const swarm = cutOff();
     const run = publish(swarm, "e", "feedfacefeed");
     swarm.pass(3000);
@@ -99,7 +102,7 @@ describe("a run published at an agent that is cut off, and then at another one",
 });
 
 describe("two plans published at once under one key", () => {
-  it("are one run, of which everybody offers the same plan from its own start", () => {
+  it("become one run, for which all agents use the same plan with that plan's start time", () => {
     const swarm = Swarm.of("abc");
     const [late, soon] = [plan(10, 30, { start: { minAgents: 1, delayMs: 10_000 } }), plan(999, 30)];
     const run = publish(swarm, "a", "feedfacefeed", late);
@@ -110,7 +113,7 @@ describe("two plans published at once under one key", () => {
       assert.deepEqual([assignment?.plan, assignment?.startAtMs], [late, run.control.startAtMs]);
   });
 
-  it("stay what they are where they have begun apart, and nobody asks for everything again and again", () => {
+  it("stay separate if they started in a partition, without causing repeated state pulls", () => {
     const swarm = cutOff();
     publish(swarm, "e", "feedfacefeed", plan(10, 300));
     swarm.pass(1000);
@@ -127,8 +130,8 @@ describe("two plans published at once under one key", () => {
   });
 });
 
-describe("two runs published at once where there is room for one more", () => {
-  it("are both carried by everybody", () => {
+describe("two runs published at once when the limit allows only one more", () => {
+  it("are both accepted by all agents", () => {
     const swarm = Swarm.of("abcd");
     const large = (id: string, name: string, part: number) =>
       publish(swarm, id, null, plan(10, 300, { name }), "x".repeat(part * PLAN_CHARACTERS));
@@ -139,7 +142,7 @@ describe("two runs published at once where there is room for one more", () => {
     for (const run of both) assert.notEqual(known(swarm, run).startAtMs, null);
   });
 
-  it("are both known to who comes after their end, who need not ask for them again and again", () => {
+  it("do not cause repeated state pulls by an agent that joins after they end", () => {
     const swarm = Swarm.of("abcd");
     const large = (id: string, name: string, part: number) =>
       publish(swarm, id, null, plan(10, 10, { name }), "x".repeat(part * PLAN_CHARACTERS));
@@ -164,7 +167,7 @@ describe("two runs published at once where there is room for one more", () => {
 });
 
 describe("stopping", () => {
-  it("on either side of a cut is one stop, the earlier one, for everybody", () => {
+  it("on both sides of a partition gives all agents the earlier stop time", () => {
     for (const first of "ae") {
       const swarm = Swarm.of("abcde");
       const run = publish(swarm, "a");
@@ -182,7 +185,7 @@ describe("stopping", () => {
     }
   });
 
-  it("all stops the runs of another swarm, too: else it would take up those who are free now", () => {
+  it("all runs also stops those of another swarm, which would otherwise absorb the freed agents", () => {
     const swarm = twoSwarms(0);
     const runs = [
       publish(swarm, "a", null, plan(10, 300, { name: "one" })),
@@ -198,7 +201,7 @@ describe("stopping", () => {
   });
 
   for (const aheadMs of [-60_000, 60_000])
-    it(`a run of another swarm, whose time is ahead by ${aheadMs} ms, ends it at once`, () => {
+    it(`a run of another swarm whose time is ahead by ${aheadMs} ms ends it at once`, () => {
       const swarm = twoSwarms(aheadMs);
       publish(swarm, "a", null, plan(10, 300, { name: "one" }));
       const run = publish(swarm, "x", null, plan(10, 300, { name: "two" }));
@@ -212,18 +215,18 @@ describe("stopping", () => {
     });
 });
 
-describe("a run that is given to an agent which has not been let in yet", () => {
+describe("a run published at an agent that has not been admitted yet", () => {
   for (const [what, leave] of [
     ["dies", (swarm: Swarm) => swarm.crash("a")],
     [
-      "follows an older swarm, which does not know of the run yet",
+      "follows an older swarm that does not know of the run yet",
       (swarm: Swarm) => {
         swarm.unlink("a", "b");
         swarm.link("a", "x");
       },
     ],
   ] as const) {
-    it(`is done also if the only member ${what}`, () => {
+    it(`is executed even if the only member ${what}`, () => {
       const swarm = new Swarm();
       swarm.start("x");
       swarm.pass(5000);

@@ -1,4 +1,5 @@
-// The record of a run: control registers form a lattice in which a stop absorbs, and all agree on when a run ends.
+// Tests run records: control registers form a lattice in which a stop always survives, and all agents agree on when a
+// run ends.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -15,7 +16,7 @@ import {
 import { forSeeds, type Random } from "../../support/random.ts";
 import { NOW, plan, runOf } from "../support.ts";
 
-/** What the author of one sequence writes is decided by both; stops come from anybody at any time. */
+/** Returns a random control register. Its start depends only on author and sequence, while its stop is arbitrary. */
 function randomControl(random: Random): RunControl {
   const sequence = random.integer(0, 3);
   const author = random.pick(["a", "b", "c"]);
@@ -43,7 +44,7 @@ describe("merging control registers", () => {
     });
   });
 
-  it("a stop absorbs: whatever is merged, the run stays stopped, at the earliest time told", () => {
+  it("keeps a run stopped, at the earliest stop time", () => {
     forSeeds(300, (random) => {
       const stop: RunControl = { ...randomControl(random), stopAtMs: NOW + 1, stopReason: "stopped" };
       const merged = mergeControl(randomControl(random), stop);
@@ -52,7 +53,7 @@ describe("merging control registers", () => {
     });
   });
 
-  it("a start wins over none, of two the earlier one; then the lower lineage, the higher sequence, the higher author", () => {
+  it("prefers any start to none, then the earlier start, the lower lineage, the higher sequence and the higher author", () => {
     const of = (author: string, startAtMs: number | null, lineage: string | null, sequence = 0) => {
       return { ...firstControl(author, startAtMs, lineage), sequence };
     };
@@ -67,34 +68,34 @@ describe("merging control registers", () => {
   });
 });
 
-describe("of two specs of one run", () => {
+describe("merging two specs of one run", () => {
   const { spec } = runOf(plan(10, 10), NOW);
   const rows = [
-    ["the one that was published first is kept", spec, { ...spec, author: "0", publishedAtMs: NOW + 1 }],
-    ["at one instant that of the lower author is kept", spec, { ...spec, author: "b" }],
+    ["keeps the one that was published first", spec, { ...spec, author: "0", publishedAtMs: NOW + 1 }],
+    ["keeps the one with the lower author if the times are equal", spec, { ...spec, author: "b" }],
   ] as const;
   for (const [name, kept, other] of rows) {
-    it(`${name}, whichever is heard of first`, () => {
+    it(`${name}, in either order`, () => {
       assert.deepEqual([mergeSpec(kept, other), mergeSpec(other, kept)], [kept, kept]);
     });
   }
 });
 
-describe("of two plans published under one key", () => {
+describe("merging two plans published under one key", () => {
   const rival = (author: string, startAtMs: number | null) => {
     const { spec } = runOf(plan(10, 10), null);
     return { spec: { ...spec, author, planHash: author }, control: firstControl(author, startAtMs, null) };
   };
   const rows = [
     [
-      "the one published first keeps its own start, though the other one's is earlier",
+      "keeps the first plan with its own start, even if the other starts earlier",
       rival("a", NOW + 9000),
       rival("b", NOW + 2000),
     ],
-    ["one that waits yields to one that has a start", rival("b", NOW + 2000), rival("a", null)],
+    ["prefers a plan that has a start to one that is waiting", rival("b", NOW + 2000), rival("a", null)],
   ] as const;
   for (const [name, kept, other] of rows) {
-    it(`${name}; a stop is for both`, () => {
+    it(`${name}, and applies a stop of either`, () => {
       assert.deepEqual([mergeRivals(kept, other), mergeRivals(other, kept)], [kept, kept]);
       const stop = { stopAtMs: NOW + 1, stopReason: "stopped" } as const;
       const stopped = mergeRivals(kept, { ...other, control: { ...other.control, ...stop } });
@@ -110,8 +111,8 @@ describe("a run", () => {
   const short = { ...started, spec: { ...started.spec, notAfterMs: NOW + 700 } };
   const states: readonly [string, typeof started, number, string][] = [
     ["waiting for agents", waiting, NOW, "scheduled"],
-    ["waiting while all of it has time until notAfter", waiting, waiting.spec.notAfterMs - 15_001, "scheduled"],
-    ["waiting when it would be cut short", waiting, waiting.spec.notAfterMs - 15_000, "finished"],
+    ["waiting with enough time left before notAfter", waiting, waiting.spec.notAfterMs - 15_001, "scheduled"],
+    ["waiting with too little time left before notAfter", waiting, waiting.spec.notAfterMs - 15_000, "finished"],
     ["before its start", started, NOW - 1, "scheduled"],
     ["at its start", started, NOW, "running"],
     ["at its end", started, NOW + 10_000, "finished"],
@@ -130,11 +131,11 @@ describe("a run", () => {
 describe("a run that is withdrawn", () => {
   const run = runOf(plan(10, 10), NOW + 2000);
 
-  it("was over when it was published, so that no load was ever due", () => {
+  it("ends at its publication time, so that no load was ever due", () => {
     assert.deepEqual([endAtMs(withdrawn(run)), runStateAt(withdrawn(run), NOW)], [NOW, "stopped"]);
   });
 
-  it("stays so, whatever else is told of it", () => {
+  it("stays withdrawn after any merge", () => {
     forSeeds(200, (random) => {
       const { stopAtMs, stopReason } = mergeControl(randomControl(random), withdrawn(run).control);
       assert.deepEqual([stopAtMs, stopReason], [NOW, "stopped"]);

@@ -1,4 +1,4 @@
-// Runs of other lineages: known, ceded, and whose business they are.
+// Tests how an agent treats the runs of other lineages, including runs that it cedes to them.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,7 +18,7 @@ describe("runs and lineages", () => {
     return runs;
   }
 
-  it("a run that was started in another lineage is known, but only its business", () => {
+  it("a run started in another lineage is stored but not active here", () => {
     const runs = inLineage("mine");
     for (const run of [of("theirs", "x"), of("mine", "y"), of(null, "z")]) runs.merge(run, NOW);
     assert.deepEqual(
@@ -35,16 +35,16 @@ describe("runs and lineages", () => {
     );
   });
 
-  describe("a run that two lineages have begun goes on where it began first", () => {
+  describe("a run that two lineages have started", () => {
     const claim = (lineage: string, startAtMs: number, planHash = "h") => {
       const run = runOf(RATE, startAtMs);
       return { spec: { ...run.spec, planHash }, control: { ...run.control, lineage } };
     };
     const rows: readonly [string, RunRecord, number, string][] = [
-      ["in the other one: ceded, and nothing else is begun until it is over", claim("theirs", NOW - 2000), 2, "theirs"],
-      ["here: theirs is told", claim("theirs", NOW - 500), 2, "mine"],
-      ["at one instant: where the name is lower", claim("aaa", NOW - 1000), 2, "aaa"],
-      ["but not if theirs is another plan under the same key", claim("theirs", NOW - 2000, "other"), 2, "mine"],
+      ["is ceded if the other lineage started first, and the agent stays busy until it ends", claim("theirs", NOW - 2000), 2, "theirs"],
+      ["stays here if this lineage started first", claim("theirs", NOW - 500), 2, "mine"],
+      ["goes to the lineage with the lower id if both started at the same instant", claim("aaa", NOW - 1000), 2, "aaa"],
+      ["is not ceded to a different plan under the same key", claim("theirs", NOW - 2000, "other"), 2, "mine"],
     ];
     for (const [name, theirs, rank, lineage] of rows) {
       it(name, () => {
@@ -57,7 +57,7 @@ describe("runs and lineages", () => {
       });
     }
 
-    it("and both know so in the end, whoever hears of the other first", () => {
+    it("ends up with the same record in both lineages", () => {
       const [here, there] = [inLineage("mine"), inLineage("theirs")];
       here.merge(claim("mine", NOW - 1000), NOW);
       there.merge(claim("theirs", NOW - 2000), NOW);
@@ -68,7 +68,7 @@ describe("runs and lineages", () => {
     });
   });
 
-  it("whoever has ceded a run stays away from the lineage where it goes on, by that one's time", () => {
+  it("an agent that ceded a run stays out of the other lineage until the run ends in that lineage's time", () => {
     const runs = inLineage("mine");
     const ours = { ...of("mine"), control: { ...of("mine").control, startAtMs: NOW } };
     runs.merge(ours, NOW);
@@ -90,7 +90,7 @@ describe("runs and lineages", () => {
     assert.equal(inLineage("mine").hasCeded(peerStatus), false);
   });
 
-  it("a run that waited here and was started elsewhere is known, but not active here", () => {
+  it("a run that waited here and started elsewhere is stored but not active here", () => {
     const runs = inLineage("mine");
     runs.merge(of(null), NOW);
     const started = of("theirs");
@@ -99,7 +99,7 @@ describe("runs and lineages", () => {
     assert.deepEqual(runs.active(NOW), []);
   });
 
-  it("runs of a lineage that is left are active no more", () => {
+  it("the runs of a lineage are no longer active after the agent leaves it", () => {
     const runs = inLineage("mine");
     runs.merge(of("mine", "x"), NOW);
     runs.merge(of(null, "y"), NOW);

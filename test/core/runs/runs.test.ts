@@ -1,4 +1,4 @@
-// Runs: one publication makes one run, and there is room for so many, the oldest being forgotten.
+// Tests the run store: one publication makes one run, the number of runs is bounded, and the oldest are forgotten.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -19,13 +19,13 @@ import { Runs } from "../../../node/core/runs/runs.ts";
 import { NOW, plan, runOf } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
-/** The id of a run published at an instant, without a key. */
+/** Returns the id of a run that is published at `ms` without a key. */
 const idAt = (ms: number, hash = "01234567") => `p-${hash}-${Math.floor(ms / 2000).toString(36)}`;
 
-describe("the runs an agent knows", () => {
+describe("the run store", () => {
   const RATE = plan(10, 10);
 
-  it("two agents that publish one run at the same moment agree on its spec and its start", () => {
+  it("converges on one spec and start when two agents publish a run at the same moment", () => {
     const mine = runOf(RATE, NOW + 2000);
     const theirs = { spec: { ...mine.spec, author: "b", notAfterMs: 5 }, control: firstControl("b", NOW + 1990, null) };
     const [here, there] = [new Runs(), new Runs()];
@@ -38,13 +38,13 @@ describe("the runs an agent knows", () => {
     assert.equal(here.get("r")!.control.startAtMs, NOW + 1990);
   });
 
-  it("what is known already is no news", () => {
+  it("returns null for a record that it already knows", () => {
     const runs = new Runs();
     assert.notEqual(runs.merge(runOf(RATE, NOW), NOW), null);
     assert.equal(runs.merge(runOf(RATE, NOW), NOW), null);
   });
 
-  it("the same plan is the same run while that is active, and another one after its end", () => {
+  it("maps a plan to the same run while that is active, and to a new run afterwards", () => {
     const runs = new Runs();
     const first = runs.idFor("p", "0123456789", null, NOW);
     assert.equal(first, idAt(NOW));
@@ -54,7 +54,7 @@ describe("the runs an agent knows", () => {
     assert.equal(runs.idFor("p", "abcdef0123", null, NOW), idAt(NOW, "abcdef01"));
   });
 
-  it("the same key is the same run for ever, also with a plan of another name", () => {
+  it("always maps a key to the same run, even for a plan with another name", () => {
     const runs = new Runs();
     const first = runs.idFor("p", "hash", "feedfacefeed", NOW);
     runs.merge(runOf(RATE, NOW, first), NOW);
@@ -63,17 +63,17 @@ describe("the runs an agent knows", () => {
     assert.notEqual(runs.idFor("p", "hash", "0123456789ab", NOW), first);
   });
 
-  it("forgets the oldest ended run when too many have ended, however many are active, and says so", () => {
+  it("forgets and reports the oldest ended run when too many have ended, regardless of active runs", () => {
     const forgotten: string[] = [];
     const runs = new Runs((id) => forgotten.push(id));
     for (let i = 0; i < ACTIVE_RUNS; i++) runs.merge(runOf(RATE, NOW, `active-${i}`), NOW);
-    // Heard of first, ended last: what counts is the end.
+    // The run that arrives first ends last, which shows that the end time decides.
     for (let i = 0; i <= RUNS_KEPT; i++) runs.merge(runOf(RATE, NOW - 600_000 - i * 1000, `ended-${i}`), NOW);
     assert.deepEqual(forgotten, [`ended-${RUNS_KEPT}`]);
     assert.equal(runs.all().length, ACTIVE_RUNS + RUNS_KEPT);
   });
 
-  it("forgets as many ended runs as there are too many, also when none has come", () => {
+  it("forgets all excess ended runs even if no new run has arrived", () => {
     const runs = new Runs();
     for (let i = 0; i < RUNS_KEPT + 5; i++) runs.merge(runOf(RATE, NOW, `r${i}`), NOW);
     const endMs = NOW + 10_000;
@@ -86,7 +86,7 @@ describe("the runs an agent knows", () => {
     }
   });
 
-  it("a plan published again at once after a stop is no twin of the stopped run", () => {
+  it("does not treat a plan republished right after a stop as a duplicate", () => {
     const runs = new Runs();
     const first = runOf(RATE, NOW + 2000, idAt(NOW, "h"));
     const over = { ...first, control: { ...first.control, stopAtMs: NOW + 500, stopReason: "stopped" as const } };
@@ -94,17 +94,17 @@ describe("the runs an agent knows", () => {
     for (const run of [over, again]) runs.merge(run, NOW + 1000);
     assert.equal(runs.surplusTwin(over, NOW + 1000), null);
     assert.equal(runs.surplusTwin(again, NOW + 1000), null);
-    assert.equal(runs.surplusTwin(first, NOW + 1000)?.spec.id, again.spec.id, "had it not been stopped, it would be");
+    assert.equal(runs.surplusTwin(first, NOW + 1000)?.spec.id, again.spec.id, "the run would be a duplicate without the stop");
   });
 
-  it("does not forget what has just ended", () => {
+  it("does not forget a run that has just ended", () => {
     const forgotten: string[] = [];
     const runs = new Runs((id) => forgotten.push(id));
     for (let i = 0; i < RUNS_KEPT + 3; i++) runs.merge(runOf(RATE, NOW - 20_000, `ended-${i}`), NOW);
     assert.deepEqual(forgotten, []);
   });
 
-  it("never gives the id of a forgotten run out again, and late news does not bring it back", () => {
+  it("never reuses the id of a forgotten run, and late gossip does not restore it", () => {
     const runs = new Runs();
     for (let i = 1; i <= RUNS_KEPT + 5; i++) {
       const nowMs = NOW + i * 600_000;
@@ -113,13 +113,13 @@ describe("the runs an agent knows", () => {
       runs.merge(runOf(RATE, nowMs, id), nowMs);
     }
     const first = idAt(NOW + 600_000);
-    assert.equal(runs.get(first), undefined, "it was forgotten");
+    assert.equal(runs.get(first), undefined, "the run was forgotten");
     assert.equal(runs.merge(runOf(RATE, NOW, first), NOW + 1e9), null);
     assert.notEqual(runs.idFor("p", "0123456789", null, NOW + 600_000), first);
   });
 });
 
-describe("runs that nobody would publish", () => {
+describe("runs from a peer", () => {
   const RATE = plan(10, 10, { start: { minAgents: 1, delayMs: 5000 } });
   const LATEST = NOW + CLOCKS_APART_MS;
   const good = runOf(RATE, NOW + 5000);
@@ -127,15 +127,15 @@ describe("runs that nobody would publish", () => {
     return { spec: { ...good.spec, ...spec }, control: { ...good.control, sequence: 1, ...control } };
   };
   const rows: readonly [string, RunRecord, boolean][] = [
-    ["published by a clock that is a day ahead", from({ publishedAtMs: LATEST }), true],
-    ["published later than any clock explains", from({ publishedAtMs: LATEST + 1 }), false],
-    ["to start a day and its delay ahead", from({}, { startAtMs: LATEST + 5000 }), true],
-    ["to start later", from({}, { startAtMs: LATEST + 5001 }), false],
-    ["to end a day ahead", from({ notAfterMs: LATEST + 15_000 + NOT_AFTER_GRACE_MS }), true],
-    ["to end later", from({ notAfterMs: LATEST + 15_001 + NOT_AFTER_GRACE_MS }), false],
+    ["that were published by a clock a day ahead", from({ publishedAtMs: LATEST }), true],
+    ["that were published more than a day ahead", from({ publishedAtMs: LATEST + 1 }), false],
+    ["that start a day plus their delay ahead", from({}, { startAtMs: LATEST + 5000 }), true],
+    ["that start more than a day plus their delay ahead", from({}, { startAtMs: LATEST + 5001 }), false],
+    ["that end a day ahead", from({ notAfterMs: LATEST + 15_000 + NOT_AFTER_GRACE_MS }), true],
+    ["that end more than a day ahead", from({ notAfterMs: LATEST + 15_001 + NOT_AFTER_GRACE_MS }), false],
   ];
   for (const [name, run, isTaken] of rows) {
-    it(`${name} ${isTaken ? "are taken" : "are refused, counted, and change no known one"}`, () => {
+    it(`${name} ${isTaken ? "are accepted" : "are refused and counted, and change no known run"}`, () => {
       const runs = new Runs();
       assert.equal(runs.merge(run, NOW) !== null, isTaken);
       assert.equal(runs.get("r") !== undefined, isTaken);
@@ -148,7 +148,7 @@ describe("runs that nobody would publish", () => {
     });
   }
 
-  it("are kept out where there is no room: so many active ones, and so much of their text, wherever they run", () => {
+  it("are refused beyond the limits on the number and size of active runs, in any lineage", () => {
     for (const [text, room] of [
       ["{}", ACTIVE_RUNS],
       ["x".repeat(PLAN_CHARACTERS / 4), 4],
@@ -163,11 +163,11 @@ describe("runs that nobody would publish", () => {
         runs.merge({ spec: { ...run.spec, document: text }, control: elsewhere }, NOW);
       }
       assert.deepEqual([runs.all().length, runs.active(NOW).length], [most, 0]);
-      assert.equal(runs.refused, 6, "three, each told of twice");
+      assert.equal(runs.refused, 6, "three runs were each refused twice");
     }
   });
 
-  it("and have just ended are kept out where there are many, or large ones", () => {
+  it("that have just ended are refused beyond the limits on number and size", () => {
     for (const [text, most] of [
       ["{}", ENDED_RUNS],
       ["x".repeat(PLAN_CHARACTERS / 4), 4 * ROOM_FOR_OTHERS],
@@ -181,7 +181,7 @@ describe("runs that nobody would publish", () => {
     }
   });
 
-  it("too large a history is forgotten, oldest first", () => {
+  it("are forgotten oldest first when the plans of ended runs are too large", () => {
     const forgotten: string[] = [];
     const runs = new Runs((id) => forgotten.push(id));
     for (let i = 0; i < 3; i++) {
@@ -203,7 +203,7 @@ describe("a run that was forgotten", () => {
     return { ...again, spec: { ...again.spec, publishedAtMs: atMs } };
   };
 
-  /** An agent that knew `r` and forgot it. */
+  /** Returns the run store of an agent that knew run `r` and has forgotten it. */
   function forgetful(): Runs {
     const runs = new Runs();
     for (let i = 0; i <= RUNS_KEPT; i++) runs.merge(i === 0 ? run : runOf(RATE, NOW + i, `other-${i}`), NOW);
@@ -212,7 +212,7 @@ describe("a run that was forgotten", () => {
     return runs;
   }
 
-  it("is not brought back by late news", () => {
+  it("is not restored by late gossip", () => {
     const runs = forgetful();
     const stopped = {
       ...run,
@@ -223,7 +223,7 @@ describe("a run that was forgotten", () => {
     assert.equal(runs.get("r"), undefined);
   });
 
-  it("is told to others, who keep it in mind if they never knew it, and as long as there is room", () => {
+  it("is sent to peers, which remember its id if they never knew the run and have space", () => {
     const nowMs = endMs + FORGET_AFTER_MS;
     const [told, newcomer, knowing] = [forgetful().forgotten(), new Runs(), new Runs()];
     assert.deepEqual(told, [{ id: "r", endedMs: endMs }]);
@@ -238,11 +238,11 @@ describe("a run that was forgotten", () => {
     assert.equal(newcomer.forgotten().length, FORGOTTEN_KEPT);
     assert.ok(
       newcomer.isForgotten("r") && newcomer.forgotten().every(({ endedMs }) => endedMs <= nowMs),
-      "no time that nothing could come after",
+      "end times in the future are capped at the current time",
     );
   });
 
-  it("gives its key to no other run: what somebody publishes who never knew it is withdrawn", () => {
+  it("keeps its key, so a run that an unaware agent publishes under it is withdrawn", () => {
     const nowMs = endMs + FORGET_AFTER_MS;
     const [here, there, newcomer] = [forgetful(), forgetful(), new Runs()];
     newcomer.merge(published(nowMs), nowMs);
@@ -258,13 +258,13 @@ describe("a run that was forgotten", () => {
   });
 });
 
-describe("after many runs at once, or large ones, and then a newcomer", () => {
+describe("a newcomer to a swarm with many or large ended runs", () => {
   const rows: readonly [string, string, number, number][] = [
     ["many", "{}", RUNS_KEPT + 5, 0],
     ["large ones", "x".repeat(0.4 * PLAN_CHARACTERS), 3, 12_000],
   ];
   for (const [name, document, count, everyMs] of rows) {
-    it(`all know the same, and nobody asks for everything any more: ${name}`, () => {
+    it(`converges with the members and causes no further state pulls (${name})`, () => {
       const swarm = Swarm.of("ab");
       for (let i = 0; i < count; i++) {
         swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 1), document, planHash: `${i}`, keyHash: null });
@@ -294,21 +294,21 @@ describe("the digest of runs", () => {
   };
   const rows: readonly [string, RunRecord[], RunRecord[], boolean][] = [
     [
-      "is the same in whatever order they were heard of",
+      "does not depend on the order of arrival",
       [runOf(RATE, NOW, "x"), runOf(RATE, NOW, "y")],
       [runOf(RATE, NOW, "y"), runOf(RATE, NOW, "x")],
       true,
     ],
-    ["tells one run more", [runOf(RATE, NOW, "x")], [runOf(RATE, NOW, "x"), runOf(RATE, NOW, "y")], false],
-    ["tells a stop", [runOf(RATE, NOW)], [stopped], false],
+    ["changes with an additional run", [runOf(RATE, NOW, "x")], [runOf(RATE, NOW, "x"), runOf(RATE, NOW, "y")], false],
+    ["changes with a stop", [runOf(RATE, NOW)], [stopped], false],
     [
-      "tells a change of the register",
+      "changes with the control register",
       [runOf(RATE, NOW)],
       [{ ...runOf(RATE, NOW), control: { ...runOf(RATE, NOW).control, sequence: 1 } }],
       false,
     ],
     [
-      "tells of the runs of another lineage, for not everybody may have heard of them",
+      "covers the runs of other lineages, which some members may have missed",
       [runOf(RATE, NOW, "x")],
       [
         runOf(RATE, NOW, "x"),
@@ -316,7 +316,7 @@ describe("the digest of runs", () => {
       ],
       false,
     ],
-    ["is what it was after the same again", [runOf(RATE, NOW)], [runOf(RATE, NOW), runOf(RATE, NOW)], true],
+    ["does not change when a run is merged again", [runOf(RATE, NOW)], [runOf(RATE, NOW), runOf(RATE, NOW)], true],
   ];
   for (const [name, one, other, same] of rows) {
     it(name, () => {
@@ -332,5 +332,5 @@ describe("the digest of runs", () => {
     });
   }
 
-  it("is that of nothing when all are forgotten", () => assert.equal(new Runs().digest(), 0));
+  it("is 0 when no run is known", () => assert.equal(new Runs().digest(), 0));
 });

@@ -1,4 +1,4 @@
-// Changes of a run's rate: who hears of them, and which of two lists counts.
+// Tests rate changes of a run: how they reach the members, and which of two concurrent changes wins.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,7 +11,7 @@ import { MAX_FACTORS } from "../../../node/plan/schedule/scaling.ts";
 import { NOW, plan, runOf } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
-describe("changing the rate of a run", () => {
+describe("a rate change", () => {
   const answerOf = (swarm: Swarm, id: string, input: Parameters<Swarm["input"]>[1]): Reply => {
     const [answer] = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []));
     return answer!;
@@ -40,7 +40,7 @@ describe("changing the rate of a run", () => {
     return [swarm, run];
   };
 
-  it("is known to all, and to their engines, before it counts", () => {
+  it("reaches all members and their engines before it takes effect", () => {
     const [swarm, run] = running();
     const told = scale(swarm, "b", run, 2);
     assert.ok(told.kind === "scaled" && told.fromMs! > swarm.nowMs + 500);
@@ -50,7 +50,7 @@ describe("changing the rate of a run", () => {
     for (const id of "abc") assert.deepEqual(swarm.of(id).assignment!.factors, [factor]);
   });
 
-  it("of a run that waits, or is about to begin, holds from its beginning", () => {
+  it("applies from the beginning of a run that is waiting or about to start", () => {
     const swarm = Swarm.of("abc");
     for (const minAgents of [4, 1]) {
       const run = publishAt(swarm, "a", minAgents, `${minAgents}`);
@@ -61,7 +61,7 @@ describe("changing the rate of a run", () => {
     }
   });
 
-  it("given just before the start leaves what the run begins with", () => {
+  it("made just before the start keeps the run's initial factor", () => {
     const swarm = Swarm.of("abc");
     const run = publishAt(swarm, "a", 1);
     swarm.pass(500);
@@ -75,7 +75,7 @@ describe("changing the rate of a run", () => {
     );
   });
 
-  it("that is corrected before it counts never does", () => {
+  it("never takes effect if it is replaced in time", () => {
     const [swarm, run] = running();
     scale(swarm, "b", run, 1000);
     swarm.pass(100);
@@ -88,7 +88,7 @@ describe("changing the rate of a run", () => {
     );
   });
 
-  it("given at once to two agents is the later one, also if that one asks for what there was", () => {
+  it("made at two agents at once resolves to the later one, even if that restores the previous rate", () => {
     const [swarm, run] = running();
     scale(swarm, "a", run, 3);
     swarm.nowMs += 0.5;
@@ -97,7 +97,7 @@ describe("changing the rate of a run", () => {
     for (const id of "abc") assert.deepEqual(factorsAt(swarm, id, run), []);
   });
 
-  it("is refused where it would be heard of too late or not at all", () => {
+  it("is refused if it would reach the members too late or not at all", () => {
     const [swarm, run] = running("abcde");
     assert.equal(scale(swarm, "a", "nope", 2).kind, "unknownRun");
     swarm.cut("e");
@@ -107,11 +107,11 @@ describe("changing the rate of a run", () => {
     assert.deepEqual(
       scale(swarm, "a", run, 2),
       { kind: "notScaled", because: "over" },
-      "it ends before that would count",
+      "the run ends before the change would take effect",
     );
   });
 
-  it("is refused when it has been changed as often as may be", () => {
+  it("is refused once the run has reached the limit of rate changes", () => {
     const all = Array.from({ length: MAX_FACTORS }, (_, i) => ({ fromMs: i, factor: i % 2 }));
     const swarm = Swarm.of("a");
     const run = publishAt(swarm, "a", 1);
@@ -125,16 +125,16 @@ describe("changing the rate of a run", () => {
   });
 });
 
-describe("of two orders on a rate", () => {
+describe("merging two rate changes", () => {
   const of = (sequence: number, orderedAtMs: number | null, ...factors: readonly number[]): RunControl => {
     const scaling =
       orderedAtMs === null ? undefined : { orderedAtMs, factors: factors.map((factor, i) => ({ fromMs: i, factor })) };
     return withScaling({ ...firstControl("a", NOW, "l"), sequence }, scaling);
   };
   const rows = [
-    ["none is lost to a version that knows of none", of(1, 5, 2), of(2, null)],
-    ["the later one counts, however many there were", of(1, 6, 2), of(1, 5, 2, 3)],
-    ["given at one instant the same one counts for all", of(1, 5, 2), of(1, 5, 3)],
+    ["keeps a change when the other register has none", of(1, 5, 2), of(2, null)],
+    ["keeps the later change, whatever the number of factors", of(1, 6, 2), of(1, 5, 2, 3)],
+    ["picks the same change on all agents if the times are equal", of(1, 5, 2), of(1, 5, 3)],
   ] as const;
   for (const [what, counts, other] of rows) {
     it(what, () => {
@@ -144,7 +144,7 @@ describe("of two orders on a rate", () => {
   }
 });
 
-it("another plan under the same key brings no changes of its own, nor takes any away", () => {
+it("a different plan under the same key neither adds nor removes rate changes", () => {
   const nowMs = NOW + 1000;
   for (const scaling of [undefined, { orderedAtMs: NOW, factors: [{ fromMs: 0, factor: 0.5 }] }]) {
     const runs = new Runs();
