@@ -1,4 +1,4 @@
-// The simulator catches a core that is broken on purpose, each way within a few seeds.
+// These mutation tests break the core on purpose and check that the simulator finds each bug within a few seeds.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -16,36 +16,36 @@ interface Mutation {
   readonly file: string;
   readonly from: string;
   readonly to: string;
-  /** A second place that has to change, in the same file. */
+  /** An optional second replacement in the same file, as `[from, to]`. */
   readonly also?: readonly [string, string];
   readonly scenario: string;
-  /** 20 if it does not matter. */
+  /** The number of simulated agents. The default is 20. */
   readonly agents?: number;
   readonly breaks: RegExp;
 }
 
 const MUTATIONS: readonly Mutation[] = [
   {
-    name: "no lease",
+    name: "the lease never ends",
     file: "agreement/lease/lease.ts",
     from: "      this.untilMs(window),\n",
     to: "",
-    also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), uneasyFromMs)", "Number.POSITIVE_INFINITY"],
+    also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs)", "Number.POSITIVE_INFINITY"],
     scenario: "reject",
     breaks: /never more/,
   },
   {
-    name: "one accuser is enough",
+    name: "one observer is enough to exclude a member",
     file: "agreement/failure-detector/tally.ts",
-    from: "return sayers >= Math.max(least, half);",
-    to: "return sayers >= Math.min(1, half);",
-    // And the same said sooner.
+    from: "return suspecting >= Math.max(minSuspecting, half);",
+    to: "return suspecting >= Math.min(1, half);",
+    // The early exit in `areTooFew` enforces the same minimum, so it is changed too.
     also: ["(isAbsent ? 1 : Math.min(2, positions.length));\n}", "1;\n}"],
     scenario: "paths-reject",
     breaks: /no false losses/,
   },
   {
-    name: "accusations are never withdrawn",
+    name: "suspicions are never withdrawn",
     file: "agreement/failure-detector/failure-detector.ts",
     from: "this.#suspected.delete(target) ?",
     to: "false ?",
@@ -54,7 +54,7 @@ const MUTATIONS: readonly Mutation[] = [
     breaks: /no false losses/,
   },
   {
-    name: "answers refute no accusation",
+    name: "heartbeats refute no suspicion",
     file: "agreement/failure-detector/suspicions.ts",
     from: "if (before === 0) return false;",
     to: "return false;",
@@ -63,7 +63,7 @@ const MUTATIONS: readonly Mutation[] = [
     breaks: /takes over/,
   },
   {
-    name: "a lease lasts one window longer than the others think",
+    name: "a lease lasts one window longer than the other members assume",
     file: "agreement/lease/lease.ts",
     from: "return startOf(this.#majorityWindow + windows + 1);",
     to: "return startOf(this.#majorityWindow + windows + 2);",
@@ -72,7 +72,7 @@ const MUTATIONS: readonly Mutation[] = [
     breaks: /never more/,
   },
   {
-    name: "growth waits for nobody's promise",
+    name: "growth waits for no acknowledgement",
     file: "agreement/lease/handoff-barrier.ts",
     from: "|| this.#acks.of(id) >= view.number) continue;",
     to: "|| true) continue;",
@@ -80,7 +80,7 @@ const MUTATIONS: readonly Mutation[] = [
     breaks: /never more/,
   },
   {
-    name: "a view takes effect before the one that it follows",
+    name: "a view takes effect before its predecessor",
     file: "view/view.ts",
     from: "Math.max(change.fromWindow, this.fromWindow)",
     to: "change.fromWindow",
@@ -89,33 +89,33 @@ const MUTATIONS: readonly Mutation[] = [
     breaks: /never more/,
   },
   {
-    name: "closed links are no trouble",
+    name: "closed links do not shorten the lease",
     file: "agreement/lease/lease.ts",
-    from: "return window < this.#troubleUntilWindow;",
+    from: "return window < this.#shortUntilWindow;",
     to: "return false;",
-    // Nor is silence, which comes with them.
-    also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), uneasyFromMs)", "Number.POSITIVE_INFINITY"],
+    // The silence that follows a closed link also shortens the lease, so that rule is removed too.
+    also: ["Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs)", "Number.POSITIVE_INFINITY"],
     scenario: "reject",
     breaks: /never more/,
   },
 ];
 
-describe("a core that is broken on purpose is caught", () => {
+describe("the simulator catches a deliberately broken core", () => {
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-mutant-"));
   for (const part of ["node", "sim", "package.json"]) cpSync(join(ROOT, part), join(folder, part), { recursive: true });
   symlinkSync(join(ROOT, "node_modules"), join(folder, "node_modules"));
   after(() => rmSync(folder, { recursive: true }));
 
   for (const { name, file, from, to, also = ["", ""], scenario, agents = 20, breaks } of MUTATIONS) {
-    it(`${name}: by ${scenario}`, () => {
+    it(`${name} (scenario ${scenario})`, () => {
       const path = join(folder, "node/core", file);
-      const sound = readFileSync(path, "utf8");
-      for (const each of [from, also[0]]) assert.ok(sound.includes(each), `${file} has no "${each}"`);
-      writeFileSync(path, sound.replace(from, to).replace(also[0], also[1]));
+      const original = readFileSync(path, "utf8");
+      for (const each of [from, also[0]]) assert.ok(original.includes(each), `${file} has no "${each}"`);
+      writeFileSync(path, original.replace(from, to).replace(also[0], also[1]));
       const mutant = join(ROOT, "test/sim/mutant.ts");
       const args = [mutant, folder, scenario, String(agents), String(SEEDS)];
       const { stdout, stderr, status } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 120_000 });
-      writeFileSync(path, sound);
+      writeFileSync(path, original);
       assert.equal(status, 0, stdout + stderr);
       assert.match(stdout, breaks);
     });

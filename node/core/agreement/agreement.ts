@@ -1,5 +1,5 @@
-// One lineage as seen by one agent: which view is agreed, whether this agent may offer load, and which share is its own.
-// The rules: docs/decisions/0002-view-agreement.md. The tests that attack this code are in test/sim.
+// This file holds one agent's state in one lineage: the agreed view, this agent's lease and its share of the load.
+// The protocol is specified in docs/internals/membership.md. The simulator in sim/ tests it under failures.
 
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import { type Dropped, nothingDropped } from "../dropped.ts";
@@ -23,12 +23,16 @@ import { Lease } from "./lease/lease.ts";
 import { Liveness } from "./lease/liveness.ts";
 import { Timeline } from "./lease/timeline.ts";
 
+/** This shared empty list stands in for an absent list of a frame, which avoids an allocation for each one. */
+const EMPTY_LIST: readonly never[] = [];
+
+/** Combines the consensus, failure detection and lease state that one agent keeps for one lineage. */
 export class Agreement {
   readonly lineage: Lineage;
   readonly idleMode: IdleMode;
   readonly chain: Chain;
   readonly #self: MemberId;
-  readonly #wishes: ViewRequests;
+  readonly #requests: ViewRequests;
   readonly #acks: Acks;
   readonly #dropped: Dropped;
   readonly #heartbeats: Heartbeats;
@@ -45,27 +49,27 @@ export class Agreement {
   #commits: Commit[] = [];
   readonly #adopted: Adopted[] = [];
   #window = Number.NEGATIVE_INFINITY;
-  /** Since when roll calls are heard as one of the members hears them. */
+  /** This agent has been receiving heartbeats in its current role (member or non-member) since this window. */
   #hearsSinceWindow: number;
-  /** Something was heard that may change the wish, a ballot or the plan of shares. */
+  /** True if input has arrived since the last turn that may change the desired view, a ballot or the planned shares. */
   #isStale = true;
-  /** Own position in the view; -1 while this agent is no member. */
+  /** This agent's position in the current view, or -1 while it is not a member. */
   #position: number;
-  /** Nothing but news makes a turn necessary before. */
+  /** No turn is needed before this swarm time unless new input arrives. */
   #nextTurnMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     self: MemberId,
     lineage: Lineage,
     chain: Chain,
-    wishes: ViewRequests,
+    requests: ViewRequests,
     nowMs: number,
     dropped = nothingDropped(),
   ) {
     this.lineage = lineage;
     this.idleMode = new IdleMode(nowMs);
     this.#self = self;
-    this.#wishes = wishes;
+    this.#requests = requests;
     this.chain = chain;
     this.#dropped = dropped;
     this.#heartbeats = new Heartbeats(dropped);
@@ -75,7 +79,7 @@ export class Agreement {
     this.#timeline = new Timeline(self);
     this.#handoffBarrier = new HandoffBarrier(self, chain, this.#acks, this.#heartbeats, this.#suspicions);
     this.#failureDetector = new FailureDetector(nowMs);
-    this.#proposer = new Proposer(wishes);
+    this.#proposer = new Proposer(requests);
     this.#position = chain.current.positionOf(self);
     this.#hearsSinceWindow = windowOf(nowMs);
     this.#localSuspicions = new LocalSuspicions(self, chain, nowMs);
@@ -91,45 +95,59 @@ export class Agreement {
     return this.#position >= 0;
   }
 
-  /** Something else than quiet is spoken of. */
+  /**
+   * Returns true if the next frame is urgent: updates other than heartbeats are waiting, the lease is in short-lease
+   * mode, or the swarm has just left idle mode.
+   */
   isUnquiet(nowMs: number): boolean {
-    const hasNews = this.#commits.length > 0 || this.#ballots.hasNews() || this.#suspicions.hasNews();
-    return hasNews || this.#lease.isInTrouble(windowOf(nowMs)) || this.idleMode.isWaking(nowMs);
+    const hasUpdates = this.#commits.length > 0 || this.#ballots.hasUpdates() || this.#suspicions.hasUpdates();
+    return hasUpdates || this.#lease.isShort(windowOf(nowMs)) || this.idleMode.isActivating(nowMs);
   }
 
-  /** Something goes on for which nobody may rest. */
+  /** Records activity, which keeps the whole swarm out of idle mode for the next `AWAKE_WINDOWS` windows. */
   disturb(nowMs: number): void {
-    if (this.idleMode.disturb(nowMs)) this.#wake(nowMs);
+    if (this.idleMode.markActive(nowMs)) this.#becomeActive(nowMs);
   }
 
-  /** True while it sees a majority that does not exclude it: what it decides, no other part of the swarm decides too. */
+  /**
+   * Returns true while this agent holds a lease. Only one side of a partition can hold leases, so a decision made under
+   * a lease is not also made on the other side.
+   */
   hasLease(nowMs: number): boolean {
     return this.leaseUntilMs(nowMs) > nowMs;
   }
 
-  /** The same for those who offer none: at rest roll calls come seldom, and from afar only after some of them. */
+  /**
+   * Works like `hasLease`, but also accepts an older majority in idle mode, where heartbeats are rare and take several
+   * rounds to cross the swarm.
+   */
   seesMajority(nowMs: number): boolean {
     return this.hasLease(nowMs) || (this.idleMode.isResting(nowMs) && this.hearsMajority(nowMs));
   }
 
-  /** Whether the members have one, be this agent among them or not. */
+  /** Returns true if a majority of the members sent heartbeats recently, whether or not this agent is a member. */
   hearsMajority(nowMs: number): boolean {
-    return this.#lease.isFairlyNew(windowOf(nowMs));
+    return this.#lease.hasRecentMajority(windowOf(nowMs));
   }
 
-  /** Swarm time until which load may be offered; Infinity where nobody else could ever offer it. */
+  /**
+   * Returns the swarm time until which this agent may offer load. The only member of a view gets Infinity, because no
+   * other agent could take over its share.
+   */
   leaseUntilMs(nowMs: number): number {
     if (!this.isMember() && this.widthAt(nowMs) === 0) return Number.NEGATIVE_INFINITY;
     if (this.isMember() && this.view.size === 1) return Number.POSITIVE_INFINITY;
-    return this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#failureDetector.uneasyFromMs());
+    return this.#lease.renewedUntilMs(windowOf(nowMs), nowMs, this.#failureDetector.degradedFromMs());
   }
 
-  /** Width of this agent's stripe at an instant. */
+  /** Returns the width of this agent's stripe at the given swarm time, or 0 if it has no share. */
   widthAt(nowMs: number): number {
     return this.#timeline.at(nowMs)?.stripeOf(this.#self).width ?? 0;
   }
 
-  /** The view that this agent's share follows now; null while it has followed none. */
+  /**
+   * Returns the view that determines this agent's share at the given time, or null if it has not followed a view yet.
+   */
   followed(nowMs: number): AgreedView | null {
     return this.#timeline.at(nowMs);
   }
@@ -143,82 +161,86 @@ export class Agreement {
     return position >= 0 && has(this.#suspicions.excluded(), position);
   }
 
-  /** Those it watches and has not heard for too long, accused or not. */
+  /** Returns the observed members whose silence has exceeded the timeout, whether or not this agent suspects them. */
   unheard(nowMs: number): MemberId[] {
     return this.#failureDetector.unheard(nowMs);
   }
 
-  // --- what happens ---
+  // The following methods take input from the network and the clock.
 
-  /** Any frame of this lineage came from a peer; `idleFrom` as in its Standing. */
+  /** Records that a frame of this lineage arrived from `peer`. `idleFrom` comes from the frame's `PeerStatus`. */
   heard(peer: MemberId, nowMs: number, idleFrom: number): void {
-    if (this.idleMode.hear(idleFrom, nowMs)) this.#wake(nowMs);
+    if (this.idleMode.hear(idleFrom, nowMs)) this.#becomeActive(nowMs);
     this.#failureDetector.heard(peer, nowMs, slackOf(idleFrom, nowMs));
     this.#takeSuspicion(this.#localSuspicions.withdraw(peer), nowMs);
   }
 
-  /** Its link closed, without goodbye. */
+  /** Records that the link to `peer` closed without a goodbye. If the peer is a member, short-lease mode begins. */
   cut(peer: MemberId, nowMs: number): void {
-    if (this.view.positionOf(peer) >= 0) this.#lease.trouble(windowOf(nowMs));
+    if (this.view.positionOf(peer) >= 0) this.#lease.shorten(windowOf(nowMs));
   }
 
-  /** There is no link to it, and dialling it was refused. */
+  /** Records that a dial to `peer` was refused while there was no link to it. */
   refused(peer: MemberId, nowMs: number): void {
     if (this.#failureDetector.refused(peer)) this.#takeSuspicion(this.#localSuspicions.suspect(peer, "closed"), nowMs);
   }
 
-  /** Takes in what another agent of the lineage says. */
+  /** Merges the commits, adoptions, heartbeats, ballots and suspicions of a frame from this lineage. */
   take(frame: Frame, nowMs: number): void {
     const window = windowOf(nowMs);
-    for (const commit of frame.commits ?? NOTHING) if (commit.number > this.view.number) this.#adopt(commit, nowMs);
-    for (const { view: number, members, byWindow } of frame.adoptions ?? NOTHING) {
+    for (const commit of frame.commits ?? EMPTY_LIST) if (commit.number > this.view.number) this.#adopt(commit, nowMs);
+    for (const { view: number, members, byWindow } of frame.adoptions ?? EMPTY_LIST) {
       const view = this.chain.at(number);
       if (view !== undefined && this.#acks.note(view, members, Math.min(window, byWindow))) this.#isStale = true;
     }
-    if (this.#liveness.take(frame.heartbeats ?? NOTHING, window, this.#position)) this.#isStale = true;
-    for (const ballot of frame.ballots ?? NOTHING) {
+    if (this.#liveness.take(frame.heartbeats ?? EMPTY_LIST, window, this.#position)) this.#isStale = true;
+    for (const ballot of frame.ballots ?? EMPTY_LIST) {
       if (ballot.view === this.view.number && this.#ballots.merge(ballot, window)) this.#isStale = true;
     }
-    for (const suspicion of frame.suspicions ?? NOTHING) this.#takeSuspicion(suspicion, nowMs);
+    for (const suspicion of frame.suspicions ?? EMPTY_LIST) this.#takeSuspicion(suspicion, nowMs);
   }
 
-  /** What an agent says of itself has changed: it wants to come in, or leaves, or carries another weight. */
+  /**
+   * Records that an agent has asked to join, to leave or to change its weight, so the desired view must be recomputed.
+   */
   wishesChanged(): void {
     this.#proposer.review();
     this.#isStale = true;
   }
 
-  /** Somebody who is not in a view has adopted it. */
+  /** Records that an agent has reported, in its own member record, that it adopted the view with this number. */
   told(id: MemberId, view: number, nowMs: number): void {
-    // Its clock may be ahead.
-    if (this.#acks.told(id, view, windowOf(nowMs) + 1)) this.#isStale = true;
+    // The reporting agent's clock may be ahead, so one more window is allowed for.
+    if (this.#acks.noteReported(id, view, windowOf(nowMs) + 1)) this.#isStale = true;
   }
 
   /**
-   * Time passes; this turn was due at `dueMs`. What was heard is thought about only if `decides`: whatever follows from it is
-   * told with the next frame, so that it need not be found out before. Returns whether shares or their plan changed.
+   * Advances the state to `nowMs` for a turn that was due at `dueMs`. Returns true if the planned shares changed.
+   *
+   * New input is evaluated only if `decides` is true. The results can only be sent with the next frame, so evaluating
+   * the input any earlier would waste CPU time.
    */
   turn(dueMs: number, nowMs: number, roundTripMs = 0, decides = true): boolean {
     if (!(this.#isStale && decides) && nowMs < this.#nextTurnMs) return false;
     const window = windowOf(nowMs);
-    if (this.#failureDetector.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#failureDetector.uneasyFromMs())
-      this.#lease.trouble(window);
+    if (this.#failureDetector.turn(dueMs, nowMs, roundTripMs) > 0 || nowMs >= this.#failureDetector.degradedFromMs())
+      this.#lease.shorten(window);
     for (const id of this.#failureDetector.silent(nowMs, this.#lease.majorityWindow >= window - 1))
       this.#takeSuspicion(this.#localSuspicions.suspect(id, "silent"), nowMs);
-    if (this.#suspicions.refute(() => this.#liveness.answering(window))) this.#proposer.review();
-    if (this.#isDisturbed(window, nowMs)) this.disturb(nowMs);
+    if (this.#suspicions.refute(() => this.#liveness.recentSenders(window))) this.#proposer.review();
+    if (this.#mustStayActive(window, nowMs)) this.disturb(nowMs);
     if (window > this.#window) this.#beginWindow(window);
-    if (nowMs >= this.#heartbeatDebounce.dueMs()) this.#answerHeartbeat();
+    if (nowMs >= this.#heartbeatDebounce.dueMs()) this.#sendHeartbeat();
     this.#isStale = false;
     this.#decide(window, nowMs);
-    // For the next window, at whose start shares may grow.
+    // Shares can only grow at the start of a window, so the barrier is evaluated for the next window.
     this.#handoffBarrier.observe(window + 1, nowMs);
     const changed = this.#timeline.plan(this.chain.all(), nowMs, (view, at) =>
       this.#handoffBarrier.isAllowed(view, at),
     );
     this.#nextTurnMs = Math.min(
       this.#heartbeatDebounce.dueMs(),
-      this.idleMode.nextBeatMs(nowMs),
+      this.idleMode.nextHeartbeatMs(nowMs),
       this.#failureDetector.nextMs(nowMs),
       this.#proposer.nextMs(nowMs),
       this.#timeline.nextMs(nowMs),
@@ -230,94 +252,103 @@ export class Agreement {
     return this.#nextTurnMs;
   }
 
-  // --- what is told ---
+  // The following methods produce output for peers and for the rest of the core.
 
   hasNews(): boolean {
     return (
-      this.#commits.length > 0 || this.#heartbeats.hasNews() || this.#ballots.hasNews() || this.#suspicions.hasNews()
+      this.#commits.length > 0 ||
+      this.#heartbeats.hasUpdates() ||
+      this.#ballots.hasUpdates() ||
+      this.#suspicions.hasUpdates()
     );
   }
 
-  /** Something was heard from which something may follow. */
+  /** Returns true if input has arrived that no turn has evaluated yet. */
   isUndecided(): boolean {
     return this.#isStale;
   }
 
-  /** Since the last call; empty parts are left out. */
+  /** Returns the updates to gossip that have accumulated since the last call. Empty lists are omitted. */
   takeNews(): Frame {
     const commits = this.#commits;
     this.#commits = [];
-    return parts({
+    return frameOf({
       commits,
-      heartbeats: this.#heartbeats.takeNews(),
-      ballots: this.#ballots.takeNews(),
-      suspicions: this.#suspicions.takeNews(),
+      heartbeats: this.#heartbeats.takeUpdates(),
+      ballots: this.#ballots.takeUpdates(),
+      suspicions: this.#suspicions.takeUpdates(),
     });
   }
 
-  /** Complete state, for those who know nothing. */
+  /** Returns the complete agreement state, for a peer that has none. */
   state(): Frame {
     const agreed = { heartbeats: this.#heartbeats.all(), adoptions: this.#acks.all() };
     return {
       chain: this.chain.data(),
-      ...parts({ ...agreed, ballots: this.#ballots.all(), suspicions: this.#suspicions.all() }),
+      ...frameOf({ ...agreed, ballots: this.#ballots.all(), suspicions: this.#suspicions.all() }),
     };
   }
 
-  /** What is not decided yet, for a neighbour that may have missed some of it; empty in quiet times. */
+  /**
+   * Returns the open ballots and suspicions, plus the heartbeats, for a new neighbour that may have missed them. The
+   * frame is empty if there is no ballot or suspicion.
+   */
   undecided(nowMs: number): Frame {
-    const open = parts({ ballots: this.#ballots.all(), suspicions: this.#suspicions.open(nowMs) });
+    const open = frameOf({ ballots: this.#ballots.all(), suspicions: this.#suspicions.open(nowMs) });
     return Object.keys(open).length === 0 ? open : { ...open, heartbeats: this.#heartbeats.all() };
   }
 
-  /** Views adopted since the last call. */
+  /** Returns the views that this agent has adopted since the last call. */
   takeAdopted(): Adopted[] {
     return this.#adopted.length === 0 ? this.#adopted : this.#adopted.splice(0);
   }
-
-  // --- inside ---
 
   #beginWindow(window: number): void {
     this.#window = window;
     this.#proposer.review();
     this.#heartbeats.forgetBefore(window);
-    this.#lookWhoIsThere();
-    this.#heartbeatDebounce.isAsked(this.idleMode.isBeat(window) ? window : null);
+    this.#updatePresence();
+    this.#heartbeatDebounce.setPending(this.idleMode.isHeartbeatWindow(window) ? window : null);
   }
 
-  /** What happened while it rested is not known yet: roll calls begin anew. */
-  #wake(nowMs: number): void {
-    this.#failureDetector.wake(nowMs);
+  /** Leaves idle mode. The current window is started again, so that the next turn sends a heartbeat at once. */
+  #becomeActive(nowMs: number): void {
+    this.#failureDetector.becomeActive(nowMs);
     this.#window = Number.NEGATIVE_INFINITY;
     this.#nextTurnMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** Something is undecided, or looks amiss. */
-  #isDisturbed(window: number, nowMs: number): boolean {
-    if (!this.isMember() || !this.#proposer.isContent() || this.#timeline.at(nowMs) !== this.view) return true;
-    return this.#lease.isInTrouble(window) || !isEmpty(this.#suspicions.excluded()) || !this.#lease.isFairlyNew(window);
+  /** Returns true if the swarm must not go idle, because a view change is pending or there are signs of a failure. */
+  #mustStayActive(window: number, nowMs: number): boolean {
+    if (!this.isMember() || !this.#proposer.wantsNoChange() || this.#timeline.at(nowMs) !== this.view) return true;
+    return (
+      this.#lease.isShort(window) || !isEmpty(this.#suspicions.excluded()) || !this.#lease.hasRecentMajority(window)
+    );
   }
 
-  /** Nobody can tell at rest, nor soon after all have been woken or this agent has come. */
-  #lookWhoIsThere(): void {
+  /**
+   * Passes the sets of present and mute members on to `Suspicions`. Presence is unknown in idle mode, and for a few
+   * windows after idle mode ends or this agent joins.
+   */
+  #updatePresence(): void {
     const window = this.#window;
     if (window >= this.idleMode.idleFrom) return this.#suspicions.presence(null, EMPTY_BITSET);
-    const sinceWindow = Math.max(this.#hearsSinceWindow, this.idleMode.wokenWindow);
-    const present = this.#liveness.presentOfLate(window, sinceWindow);
+    const sinceWindow = Math.max(this.#hearsSinceWindow, this.idleMode.activatedWindow);
+    const present = this.#liveness.recentlyPresent(window, sinceWindow);
     const mute =
       present !== null && count(present) === this.view.size ? EMPTY_BITSET : this.#liveness.mute(window, sinceWindow);
     this.#suspicions.presence(present, mute, window >= this.view.fromWindow + MUTE_WINDOWS);
   }
 
-  #answerHeartbeat(): void {
-    this.#heartbeatDebounce.isAsked(null);
+  #sendHeartbeat(): void {
+    this.#heartbeatDebounce.setPending(null);
     if (this.#position < 0 || this.#ballots.isBound(this.#window)) return;
-    if (this.#liveness.answer(this.#window, this.#suspicions.excluded(), this.#position)) this.#isStale = true;
+    if (this.#liveness.send(this.#window, this.#suspicions.excluded(), this.#position)) this.#isStale = true;
   }
 
   #takeSuspicion(suspicion: Suspicion | null, nowMs: number): void {
     if (suspicion === null || !this.#suspicions.take(suspicion, nowMs)) return;
-    if (suspicion.kind === "closed") this.#lease.trouble(windowOf(nowMs));
+    if (suspicion.kind === "closed") this.#lease.shorten(windowOf(nowMs));
     this.#heartbeatDebounce.mayChange(nowMs);
     this.#proposer.review();
     this.#isStale = true;
@@ -325,7 +356,7 @@ export class Agreement {
 
   #decide(window: number, nowMs: number): void {
     for (;;) {
-      const mayPass = (change: ViewChange) => isAcceptable(change, this.view, this.#suspicions, this.#wishes);
+      const mayPass = (change: ViewChange) => isAcceptable(change, this.view, this.#suspicions, this.#requests);
       const excluded = this.#suspicions.excluded();
       const { wanted, mayOpen } = this.#proposer.propose(this.view, this.#position, excluded, nowMs);
       this.#ballots.vote(wanted, window, mayPass, excluded, mayOpen);
@@ -347,14 +378,15 @@ export class Agreement {
     this.#ballots = new Ballots(view, this.#position, this.#dropped);
     this.#acks.prune();
     this.#suspicions.viewChanged();
-    this.#lookWhoIsThere();
+    this.#updatePresence();
     this.#watchNeighbours(nowMs);
-    for (const { id } of commit.change.added) this.#failureDetector.absolve(id, nowMs);
+    for (const { id } of commit.change.added) this.#failureDetector.reset(id, nowMs);
     this.wishesChanged();
-    // Shares may have to shrink at once.
+    // The new view may shrink this agent's share immediately, so the next turn is due now.
     this.#nextTurnMs = Number.NEGATIVE_INFINITY;
-    // In the window of a turn that is over this view was not adopted yet; the next turn answers.
-    if (this.#window === windowOf(nowMs)) this.#answerHeartbeat();
+    // A heartbeat for a past window would claim that the view was adopted earlier than it was. If the window has
+    // changed since the last turn, the next turn sends the heartbeat.
+    if (this.#window === windowOf(nowMs)) this.#sendHeartbeat();
     return true;
   }
 
@@ -367,21 +399,18 @@ export class Agreement {
   }
 }
 
-/** In place of a part that is not there, as most are not. */
-export const NOTHING: readonly never[] = [];
-
-/** Without the lists that are empty. */
-export function parts(lists: Pick<Frame, "commits" | "heartbeats" | "adoptions" | "ballots" | "suspicions">): Frame {
+/** Builds a frame from the given lists and omits those that are empty. */
+function frameOf(lists: Pick<Frame, "commits" | "heartbeats" | "adoptions" | "ballots" | "suspicions">): Frame {
   const { commits, heartbeats, adoptions, ballots, suspicions } = lists;
   const frame: { -readonly [K in keyof typeof lists]: (typeof lists)[K] } = {};
-  if (isSome(commits)) frame.commits = commits;
-  if (isSome(heartbeats)) frame.heartbeats = heartbeats;
-  if (isSome(adoptions)) frame.adoptions = adoptions;
-  if (isSome(ballots)) frame.ballots = ballots;
-  if (isSome(suspicions)) frame.suspicions = suspicions;
+  if (isNonEmpty(commits)) frame.commits = commits;
+  if (isNonEmpty(heartbeats)) frame.heartbeats = heartbeats;
+  if (isNonEmpty(adoptions)) frame.adoptions = adoptions;
+  if (isNonEmpty(ballots)) frame.ballots = ballots;
+  if (isNonEmpty(suspicions)) frame.suspicions = suspicions;
   return frame;
 }
 
-function isSome<T>(list: readonly T[] | undefined): list is readonly T[] {
+function isNonEmpty<T>(list: readonly T[] | undefined): list is readonly T[] {
   return list !== undefined && list.length > 0;
 }

@@ -1,4 +1,4 @@
-// The succession of views of one lineage, as far as it is remembered, with the evidence that each was agreed.
+// The chain holds the most recent views of one lineage, together with the commits that prove that each was agreed.
 
 import type { Chain as ChainData, Commit } from "../frame.ts";
 import { CHAIN_KEPT, ONE_LOSS_WINDOWS } from "../limits.ts";
@@ -8,14 +8,14 @@ import { AgreedView } from "./view.ts";
 
 export class Chain {
   readonly #views: AgreedView[];
-  /** `#commits[i]` made `#views[i + 1]`. */
+  /** `#commits[i]` is the commit that created `#views[i + 1]`. */
   readonly #commits: Commit[] = [];
 
   constructor(base: AgreedView) {
     this.#views = [base];
   }
 
-  /** Null if the evidence does not hold together. */
+  /** Rebuilds a chain from received data. Returns null if any commit is invalid. */
   static of(data: ChainData): Chain | null {
     const chain = new Chain(AgreedView.of(data.base));
     return data.commits.every((commit) => chain.adopt(commit)) ? chain : null;
@@ -29,7 +29,7 @@ export class Chain {
     return this.#views[0]!;
   }
 
-  /** Oldest first. */
+  /** Returns the remembered views, oldest first. */
   all(): readonly AgreedView[] {
     return this.#views;
   }
@@ -38,12 +38,15 @@ export class Chain {
     return this.#views[number - this.oldest.number];
   }
 
-  /** What followed a view that is remembered; undefined if it is the newest. */
+  /** Returns the commit that created the successor of `view`, or undefined if `view` is the current one. */
   commitAfter(view: AgreedView): Commit | undefined {
     return this.#commits[view.number - this.oldest.number];
   }
 
-  /** The view before the current one, and where one loss has taken several views, those back to before it; the newest first. */
+  /**
+   * Returns the previous view and, if one failure shrank the swarm over several views, the views back to the one before
+   * the failure. The newest comes first.
+   */
   justBefore(): AgreedView[] {
     const { current } = this;
     const found: AgreedView[] = [];
@@ -56,17 +59,20 @@ export class Chain {
     return found;
   }
 
-  /** The newest of the views remembered that holds it. */
+  /** Returns the newest remembered view that contains the agent. */
   newestWith(id: MemberId): AgreedView | undefined {
     return this.#views.findLast((view) => view.positionOf(id) >= 0);
   }
 
-  /** Whether it is in the view, or was in one of those before it that are remembered. */
+  /** Returns true if the agent is a member of any remembered view. */
   remembers(id: MemberId): boolean {
     return this.newestWith(id) !== undefined;
   }
 
-  /** Takes the next view if a quorum of the current one has locked it. Returns whether it did. */
+  /**
+   * Appends the next view if the commit is valid and a quorum of the current view has locked it. Returns true on
+   * success.
+   */
   adopt(commit: Commit): boolean {
     const { current } = this;
     const { number, locks, change } = commit;
@@ -81,7 +87,7 @@ export class Chain {
     return true;
   }
 
-  /** As it travels to those who know nothing. */
+  /** Returns the chain as plain data, to be sent to a peer that asks for the complete state. */
   data(): ChainData {
     return { base: this.oldest.plain, commits: this.#commits.slice() };
   }

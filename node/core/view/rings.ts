@@ -1,12 +1,15 @@
-// Which members hold a link to each other: both neighbours in several independently hashed rings.
+// This file decides which members are linked: each member links to both of its neighbours in several independently
+// hashed rings.
 //
-// Every member computes the same rings from the same ids, so the links need no negotiation, and a partition leaves
-// each side with random, well-connected graphs (Rapid, arXiv 1803.03620, section 4.1).
+// Every member computes the same rings from the same ids, so the links need no negotiation, and a partition leaves each
+// side with a random, well-connected graph (Rapid, arXiv 1803.03620, section 4.1).
 
 import { RINGS } from "../limits.ts";
 import type { MemberId } from "../records.ts";
 
-/** FNV-1a over the id, seeded by ring, with a final avalanche so that neighbouring seeds give unrelated orders. */
+/**
+ * Returns a seeded FNV-1a hash of the text. A final avalanche step makes consecutive seeds give unrelated ring orders.
+ */
 export function hash32(text: string, seed: number): number {
   let hash = 2166136261 ^ seed;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 16777619);
@@ -15,7 +18,10 @@ export function hash32(text: string, seed: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** The members `self` holds a link to, without duplicates, in ring order. Empty if self is alone or not a member. */
+/**
+ * Returns the members that `self` links to, in ring order and without duplicates. The list is empty if `self` is alone
+ * or not in `ids`.
+ */
 export function neighbours(self: MemberId, ids: readonly MemberId[]): MemberId[] {
   const found = new Set<MemberId>();
   if (ids.length < 2 || !ids.includes(self)) return [];
@@ -27,7 +33,10 @@ export function neighbours(self: MemberId, ids: readonly MemberId[]): MemberId[]
   return [...found];
 }
 
-/** Predecessor and successor of `self` on one ring, found in one pass: no sorting of thousands of ids per change. */
+/**
+ * Returns the predecessor and successor of `self` on one ring. A single pass avoids sorting thousands of ids on each
+ * change.
+ */
 function ringNeighbours(self: MemberId, ids: readonly MemberId[], ring: number): [MemberId, MemberId] {
   const own = hash32(self, ring);
   let before = self;
@@ -50,7 +59,7 @@ function ringNeighbours(self: MemberId, ids: readonly MemberId[], ring: number):
   return [before, after];
 }
 
-/** The first `count` members in hash order of a key: who judges a run, for example. */
+/** Returns the first `count` members in an order hashed from `key`, for example to choose a run's abort monitors. */
 export function firstInHashOrder(key: string, ids: readonly MemberId[], count: number): MemberId[] {
   return [...ids]
     .map((id) => ({ id, rank: hash32(`${key}/${id}`, 0) }))

@@ -1,4 +1,4 @@
-// An agreed view with everything that follows from it: shares, quorums, who watches whom.
+// This file wraps an agreed view and derives its shares, its quorums and the observers of each member.
 
 import { cut, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { Bitset, View, ViewChange, ViewMember } from "../frame.ts";
@@ -7,27 +7,29 @@ import type { MemberId } from "../records.ts";
 import { count, has } from "./bitset.ts";
 import { hash32 } from "./rings.ts";
 
-const NOTHING: Stripe = { low: 0, width: 0 };
+const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
-/** A view that was adopted, and the one before it. */
+/** Pairs a newly adopted view with its predecessor. */
 export interface Adopted {
   readonly view: AgreedView;
   readonly before: AgreedView;
 }
 
-/** Immutable. Everything is computed when first asked for, because thousands of agents may share one in the simulator. */
+/**
+ * A view is immutable and computes its derived data lazily, so thousands of simulated agents can share one instance.
+ */
 export class AgreedView {
   readonly number: number;
   readonly fromWindow: number;
-  /** Ascending by id. */
+  /** The members are sorted by id. A member's index in this list is its position. */
   readonly members: readonly ViewMember[];
   readonly #plain: View;
   #ids: readonly MemberId[] | null = null;
   #positions: Map<MemberId, number> | null = null;
   #stripes: readonly Stripe[] | null = null;
-  #newestSeatWindow: number | null = null;
+  #newestJoinWindow: number | null = null;
   #neighbours: (readonly number[])[] | null = null;
-  /** The last one asked for: all who agree on it share it, whoever told them of it. */
+  /** Caches the last result of `after`, so that all simulated agents that apply an equal change share one successor. */
   #successor: { readonly key: string; readonly view: AgreedView } | null = null;
   readonly #positionsIn = new WeakMap<AgreedView, Int32Array>();
 
@@ -50,33 +52,33 @@ export class AgreedView {
     return this.members.length;
   }
 
-  /** Ascending. */
+  /** Returns the ids of the members in ascending order. */
   get ids(): readonly MemberId[] {
     this.#ids ??= this.members.map((member) => member.id);
     return this.#ids;
   }
 
-  /** From when on the last to come in has its seat. */
-  get newestSeatWindow(): number {
-    this.#newestSeatWindow ??= this.members.reduce(
+  /** Returns the first window of the member that joined last. */
+  get newestJoinWindow(): number {
+    this.#newestJoinWindow ??= this.members.reduce(
       (newest, { fromWindow }) => Math.max(newest, fromWindow),
       Number.NEGATIVE_INFINITY,
     );
-    return this.#newestSeatWindow;
+    return this.#newestJoinWindow;
   }
 
-  /** As it travels. */
+  /** Returns the view as plain data for a frame. */
   get plain(): View {
     return this.#plain;
   }
 
-  /** -1 if it is not a member. */
+  /** Returns the agent's position in the view, or -1 if it is not a member. */
   positionOf(id: MemberId): number {
     this.#positions ??= new Map(this.members.map((member, position) => [member.id, position]));
     return this.#positions.get(id) ?? -1;
   }
 
-  /** By position here: each member's position in another view, -1 where it is no member of that. */
+  /** Maps each position in this view to the same member's position in `other`, or to -1 if it is not a member there. */
   positionsIn(other: AgreedView): Int32Array {
     const known = this.#positionsIn.get(other);
     if (known !== undefined) return known;
@@ -89,15 +91,15 @@ export class AgreedView {
     return this.members[this.positionOf(id)];
   }
 
-  /** The part of the arrivals that a member owns; nothing if it is none. */
+  /** Returns the stripe of arrivals that the member owns. A non-member gets an empty stripe. */
   stripeOf(id: MemberId): Stripe {
     this.#stripes ??= cut(this.members.map((member) => member.weight));
-    return this.#stripes[this.positionOf(id)] ?? NOTHING;
+    return this.#stripes[this.positionOf(id)] ?? EMPTY_STRIPE;
   }
 
   /**
-   * More than half of the members, or exactly half with the first one among them. Heads are counted, not weights: any
-   * two quorums share a member, whatever the members say of their capacity.
+   * Returns true if the set holds more than half of the members, or exactly half including the first member. Members
+   * are counted instead of weights, so any two quorums overlap regardless of the capacity that members report.
    */
   isQuorum(set: Bitset): boolean {
     const doubled = 2 * count(set);
@@ -105,21 +107,21 @@ export class AgreedView {
   }
 
   /**
-   * Positions of the members that watch this one and that it watches, ascending: its neighbours in five hashed rings
-   * (Rapid, arXiv 1803.03620, section 4.1).
+   * Returns the positions of the member's neighbours in the five hashed rings, in ascending order. Neighbours observe
+   * each other (Rapid, arXiv 1803.03620, section 4.1).
    */
   neighboursOf(position: number): readonly number[] {
     this.#neighbours ??= neighboursInRings(this.ids);
     return this.#neighbours[position] ?? [];
   }
 
-  /** Whether both are members and one observes the other. */
+  /** Returns true if both agents are members and `observer` is a ring neighbour of `target`. */
   watches(observer: MemberId, target: MemberId): boolean {
     const position = this.positionOf(target);
     return position >= 0 && this.neighboursOf(position).includes(this.positionOf(observer));
   }
 
-  /** The view that a change makes of this one. The change must fit (`isApplicable`). */
+  /** Returns the view that results from `change`, which must have passed `isApplicable`. */
   after(change: ViewChange): AgreedView {
     const key = keyOf(change);
     if (this.#successor?.key === key) return this.#successor.view;
@@ -129,14 +131,18 @@ export class AgreedView {
       .map((member, position) => ({ ...member, weight: weights.get(position) ?? member.weight }))
       .filter((_, position) => !removed.has(position));
     const members = [...kept, ...change.added].sort((a, b) => (a.id < b.id ? -1 : 1));
-    // Never before the one that it follows: the others make room for newcomers when that takes effect.
+    // A view never takes effect before its predecessor, because members only release shares to that view's newcomers
+    // when it takes effect.
     const fromWindow = Math.max(change.fromWindow, this.fromWindow);
     const next = AgreedView.of({ number: this.number + 1, fromWindow, members });
     this.#successor = { key, view: next };
     return next;
   }
 
-  /** True if a change names members of this view, adds others, and leaves somebody. */
+  /**
+   * Returns true if the change removes and reweighs only members, adds only non-members, has sorted lists without
+   * duplicates, and leaves at least one member.
+   */
   isApplicable(change: ViewChange): boolean {
     const { removed, added, reweighed } = change;
     const rises = (positions: readonly number[]) =>
@@ -166,7 +172,7 @@ function neighboursInRings(ids: readonly MemberId[]): number[][] {
   return found.map((set) => [...set].sort((a, b) => a - b));
 }
 
-/** Two changes are the same proposal exactly if their keys are equal. */
+/** Returns a string that is equal for two changes exactly if they are the same proposal. */
 export function keyOf(change: ViewChange): string {
   const known = keys.get(change);
   if (known !== undefined) return known;
@@ -179,7 +185,7 @@ export function keyOf(change: ViewChange): string {
 
 const keys = new WeakMap<ViewChange, string>();
 
-/** Whether they name the same members, whenever they are to take effect. */
+/** Returns true if two changes are equal apart from the window in which they take effect. */
 export function hasSameMembers(a: ViewChange, b: ViewChange): boolean {
   if (a === b) return true;
   return (

@@ -1,4 +1,4 @@
-// One lineage as its members see it, everything together: leases, losses, what is voted for, and what is told.
+// These tests cover the agreement of one lineage as a whole: leases, lost members, votes and gossiped updates.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -19,7 +19,7 @@ import {
 import { listed } from "../../../node/core/view/bitset.ts";
 import { Chain } from "../../../node/core/view/chain.ts";
 import type { AgreedView } from "../../../node/core/view/view.ts";
-import { agreementOf, LINEAGE, Room, W, wishesOf } from "./local-swarm.ts";
+import { agreementOf, LINEAGE, LocalSwarm, W, viewRequestsOf } from "./local-swarm.ts";
 import { change, chainOf, commitOf, idsOf, letters, set, viewOf } from "./support.ts";
 
 function present(view: AgreedView, ids: string, more: { window?: number; excluded?: string } = {}): Frame {
@@ -27,20 +27,24 @@ function present(view: AgreedView, ids: string, more: { window?: number; exclude
   return { heartbeats: [{ view: view.number, window, excluded: set(view, excluded), present: set(view, ids) }] };
 }
 
-describe("the lease of a member", () => {
+describe("a member's lease", () => {
   const view = viewOf("abcd", { fromWindow: 0 });
   const nowMs = startOf(W) + 1;
   const rows: readonly [string, Frame, boolean][] = [
-    ["comes of hearing a majority, itself included", present(view, "b"), true],
-    ["does not come of itself alone", {}, false],
-    ["does not come of those who exclude it", present(view, "bcd", { excluded: "a" }), false],
-    ["comes of those who exclude others", present(view, "bc", { excluded: "d" }), true],
-    ["comes of a window that is over", present(view, "bcd", { window: W - LEASE_WINDOWS }), true],
-    ["does not come of one that is over for too long", present(view, "bcd", { window: W - LEASE_WINDOWS - 1 }), false],
-    ["comes of a clock that is a little ahead", present(view, "bcd", { window: W + 1 }), true],
-    ["does not come of the future", present(view, "bcd", { window: W + 2 }), false],
+    ["is granted by a majority that includes the member itself", present(view, "b"), true],
+    ["is not granted by its own heartbeat alone", {}, false],
+    ["is not granted by members that exclude it", present(view, "bcd", { excluded: "a" }), false],
+    ["is granted by members that exclude a different member", present(view, "bc", { excluded: "d" }), true],
+    ["is granted by a majority in a past window", present(view, "bcd", { window: W - LEASE_WINDOWS }), true],
     [
-      "does not come of a view that is not known",
+      "is not granted by a majority older than the lease",
+      present(view, "bcd", { window: W - LEASE_WINDOWS - 1 }),
+      false,
+    ],
+    ["is granted by heartbeats from clocks that are one window ahead", present(view, "bcd", { window: W + 1 }), true],
+    ["is not granted by heartbeats further in the future", present(view, "bcd", { window: W + 2 }), false],
+    [
+      "is not granted by heartbeats under an unknown view",
       { heartbeats: [{ ...present(view, "bcd").heartbeats![0]!, view: 2 }] },
       false,
     ],
@@ -53,7 +57,7 @@ describe("the lease of a member", () => {
     });
   }
 
-  it("does not come of those who stayed in the view before", () => {
+  it("is not granted by heartbeats under the previous view", () => {
     const a = agreementOf("a", view, nowMs);
     a.take({ commits: [commitOf(view, change(view, "d"))] }, nowMs);
     a.take(present(view, "bcd"), nowMs);
@@ -62,99 +66,103 @@ describe("the lease of a member", () => {
     assert.equal(a.hasLease(nowMs), true);
   });
 
-  it("of the only one is without end; of a stranger there is none", () => {
+  it("never ends for the only member and does not exist for a non-member", () => {
     assert.equal(agreementOf("a", viewOf("a"), nowMs).leaseUntilMs(nowMs), Infinity);
     assert.equal(agreementOf("x", viewOf("a"), nowMs).leaseUntilMs(nowMs), -Infinity);
   });
 
-  it("ends after its time when nobody is heard any more", () => {
-    const room = new Room("abcd");
-    assert.equal(room.of("a").hasLease(room.nowMs), true);
-    for (const id of "bcd") room.silent.add(id);
-    room.pass(12_000);
-    assert.equal(room.of("a").hasLease(room.nowMs), false);
-    room.silent.clear();
-    room.pass(1000);
-    assert.equal(room.of("a").hasLease(room.nowMs), true, "and begins again");
+  it("expires when no more heartbeats arrive", () => {
+    const swarm = new LocalSwarm("abcd");
+    assert.equal(swarm.of("a").hasLease(swarm.nowMs), true);
+    for (const id of "bcd") swarm.silent.add(id);
+    swarm.pass(12_000);
+    assert.equal(swarm.of("a").hasLease(swarm.nowMs), false);
+    swarm.silent.clear();
+    swarm.pass(1000);
+    assert.equal(swarm.of("a").hasLease(swarm.nowMs), true, "the lease is renewed when heartbeats resume");
   });
 });
 
-describe("a loss", () => {
-  it("is agreed by the rest, who take over when the lost one's lease has ended: never more than the whole", () => {
-    const room = new Room("abcde");
-    room.pass(2000);
-    assert.equal(room.total(), 1);
-    room.silent.add("e");
-    let least = 1;
+describe("losing members", () => {
+  it("the survivors remove a lost member and take over after its lease ends, never exceeding the total load", () => {
+    const swarm = new LocalSwarm("abcde");
+    swarm.pass(2000);
+    assert.equal(swarm.total(), 1);
+    swarm.silent.add("e");
+    let min = 1;
     for (let ms = 0; ms < 9000; ms += 50) {
-      room.pass(50);
-      // e hears nobody: its clock goes on, and its lease runs out by itself.
-      room.of("e").turn(room.nowMs, room.nowMs);
-      assert.ok(room.total() <= 1 + 1e-9, `${room.total()} after ${ms} ms`);
-      least = Math.min(least, room.total());
+      swarm.pass(50);
+      // Member e receives nothing, but its clock keeps running, so its lease expires.
+      swarm.of("e").turn(swarm.nowMs, swarm.nowMs);
+      assert.ok(swarm.total() <= 1 + 1e-9, `${swarm.total()} after ${ms} ms`);
+      min = Math.min(min, swarm.total());
     }
-    assert.ok(Math.abs(least - 0.8) < 1e-6, String(least));
-    assert.ok(Math.abs(room.total() - 1) < 1e-6, String(room.total()));
-    assert.deepEqual(new Set(room.views()), new Set(["2:abcd"]));
-    assert.equal(room.share("a"), 0.25);
+    assert.ok(Math.abs(min - 0.8) < 1e-6, String(min));
+    assert.ok(Math.abs(swarm.total() - 1) < 1e-6, String(swarm.total()));
+    assert.deepEqual(new Set(swarm.views()), new Set(["2:abcd"]));
+    assert.equal(swarm.share("a"), 0.25);
   });
 
-  it("of a majority is agreed by nobody, and nobody offers anything", () => {
-    const room = new Room("abcde");
-    for (const id of "cde") room.silent.add(id);
-    room.pass(12_000);
-    assert.deepEqual(new Set(room.views()), new Set(["1:abcde"]));
-    assert.deepEqual([room.share("a"), room.share("b")], [0, 0]);
+  it("after a majority is lost, no new view is agreed and no load is offered", () => {
+    const swarm = new LocalSwarm("abcde");
+    for (const id of "cde") swarm.silent.add(id);
+    swarm.pass(12_000);
+    assert.deepEqual(new Set(swarm.views()), new Set(["1:abcde"]));
+    assert.deepEqual([swarm.share("a"), swarm.share("b")], [0, 0]);
   });
 
-  it("of half the members leaves the half with the first one", () => {
+  it("after exactly half are lost, only the half with the first member continues", () => {
     for (const [gone, expected] of [
       ["cd", "2:ab"],
       ["ab", "1:abcd"],
     ] as const) {
-      const room = new Room("abcd");
-      for (const id of gone) room.silent.add(id);
-      room.pass(9000);
-      assert.deepEqual(new Set(room.views()), new Set([expected]));
+      const swarm = new LocalSwarm("abcd");
+      for (const id of gone) swarm.silent.add(id);
+      swarm.pass(9000);
+      assert.deepEqual(new Set(swarm.views()), new Set([expected]));
     }
   });
 
-  it("of many at once is agreed, though most observers of some of them are lost as well", () => {
-    const room = new Room(letters(12));
-    const { view } = room.of("a");
+  it("many members are removed at once, even if some have lost most of their observers", () => {
+    const swarm = new LocalSwarm(letters(12));
+    const { view } = swarm.of("a");
     const lost = "dfhik";
-    const watchers = view.neighboursOf(view.positionOf("d")).map((position) => view.ids[position]!);
-    assert.ok(watchers.filter((id) => lost.includes(id)).length >= watchers.length / 2);
-    room.pass(3000);
-    for (const id of lost) room.silent.add(id);
-    room.pass(SILENT_MS + 2000);
+    const observers = view.neighboursOf(view.positionOf("d")).map((position) => view.ids[position]!);
+    assert.ok(observers.filter((id) => lost.includes(id)).length >= observers.length / 2);
+    swarm.pass(3000);
+    for (const id of lost) swarm.silent.add(id);
+    swarm.pass(SILENT_MS + 2000);
     assert.deepEqual(
-      [...new Set(room.views())].map((one) => one.split(":")[1]),
+      [...new Set(swarm.views())].map((one) => one.split(":")[1]),
       ["abcegjl"],
     );
   });
 });
 
-describe("trouble", () => {
+describe("short-lease mode", () => {
   const view = viewOf("abc", { fromWindow: 0 });
   const signs: readonly [string, (a: Agreement, nowMs: number) => void, boolean][] = [
-    ["a link that closed", (a, nowMs) => a.cut("b", nowMs), true],
-    ["a link to a stranger that closed", (a, nowMs) => a.cut("x", nowMs), false],
-    ["somebody who says that a link closed", (a, nowMs) => a.take({ suspicions: [said("closed")] }, nowMs), true],
-    ["somebody who says that another is silent", (a, nowMs) => a.take({ suspicions: [said("silent")] }, nowMs), false],
-    ["a neighbour that is silent for a while", (a, nowMs) => a.turn(nowMs + UNEASY_MS, nowMs + UNEASY_MS), true],
+    ["a closed link to a member", (a, nowMs) => a.cut("b", nowMs), true],
+    ["a closed link to a non-member", (a, nowMs) => a.cut("x", nowMs), false],
     [
-      "a neighbour that is silent for a moment",
-      (a, nowMs) => a.turn(nowMs + UNEASY_MS - 1, nowMs + UNEASY_MS - 1),
+      "a peer's suspicion that a link closed",
+      (a, nowMs) => a.take({ suspicions: [suspicionOf("closed")] }, nowMs),
+      true,
+    ],
+    [
+      "a peer's suspicion that a member is silent",
+      (a, nowMs) => a.take({ suspicions: [suspicionOf("silent")] }, nowMs),
       false,
     ],
-    ["standing still", (a, nowMs) => a.turn(nowMs + 1, nowMs + 1 + STALL_MS), true],
+    ["a neighbour's prolonged silence", (a, nowMs) => a.turn(nowMs + UNEASY_MS, nowMs + UNEASY_MS), true],
+    ["a neighbour's brief silence", (a, nowMs) => a.turn(nowMs + UNEASY_MS - 1, nowMs + UNEASY_MS - 1), false],
+    ["a stall of the agent itself", (a, nowMs) => a.turn(nowMs + 1, nowMs + 1 + STALL_MS), true],
   ];
-  function said(kind: Suspicion["kind"]): Suspicion {
+  function suspicionOf(kind: Suspicion["kind"]): Suspicion {
     return { view: 1, target: view.positionOf("b"), observer: view.positionOf("c"), version: 1, kind };
   }
   for (const [name, sign, expected] of signs) {
-    it(`${expected ? "is" : "is not"} ${name}: ${expected ? "the lease gets shorter" : "the lease stays as long"}`, () => {
+    it(`${expected ? "is" : "is not"} started by ${name}, so ${expected ? "the lease is short" : "the lease is normal"}`, () => {
       const nowMs = startOf(W) + 1;
       const a = agreementOf("a", view, nowMs);
       a.take(present(view, "bc"), nowMs);
@@ -166,37 +174,37 @@ describe("trouble", () => {
   }
 });
 
-describe("coming and going", () => {
-  it("is agreed within a moment and takes effect for all at once", () => {
-    const room = new Room("ab");
-    room.pass(1000);
-    room.wish({ joining: "c", leaving: "b" });
-    room.pass(STABLE_MS);
-    assert.deepEqual(new Set(room.views()), new Set(["2:ac"]));
-    const { view } = room.of("a");
-    assert.ok(view.fromWindow <= windowOf(room.nowMs) + ACTIVATION_WINDOWS);
+describe("joining and leaving", () => {
+  it("a change is agreed quickly and takes effect for all members at once", () => {
+    const swarm = new LocalSwarm("ab");
+    swarm.pass(1000);
+    swarm.request({ joining: "c", leaving: "b" });
+    swarm.pass(STABLE_MS);
+    assert.deepEqual(new Set(swarm.views()), new Set(["2:ac"]));
+    const { view } = swarm.of("a");
+    assert.ok(view.fromWindow <= windowOf(swarm.nowMs) + ACTIVATION_WINDOWS);
     assert.equal(view.memberOf("c")!.fromWindow, view.fromWindow);
-    assert.equal(room.share("b"), 0.5, "a leaver offers its share until then");
-    room.pass(startOf(view.fromWindow) - room.nowMs, 25);
-    assert.equal(room.of("b").followed(room.nowMs)?.stripeOf("b").width, 0);
+    assert.equal(swarm.share("b"), 0.5, "a leaver offers its share until the view takes effect");
+    swarm.pass(startOf(view.fromWindow) - swarm.nowMs, 25);
+    assert.equal(swarm.of("b").followed(swarm.nowMs)?.stripeOf("b").width, 0);
   });
 
-  it("a wish is voted for when it has lasted, not only when a window begins", () => {
+  it("a request is voted on as soon as it is stable, without waiting for the next window", () => {
     const a = agreementOf("a", viewOf("a"), startOf(W) + 1, { joining: "b", leaving: "" });
     assert.equal(a.nextMs(), startOf(W) + 1 + STABLE_MS);
     a.turn(a.nextMs(), a.nextMs());
     assert.equal(a.view.number, 2);
   });
 
-  it("another change waits until the last one has taken effect", () => {
-    const room = new Room("ab");
-    room.wish({ joining: "c" });
-    room.pass(STABLE_MS);
-    room.wish({ joining: "cd" });
-    assert.equal(room.of("a").view.number, 2);
-    room.pass(1000);
-    assert.ok(windowOf(room.nowMs) < room.of("a").view.fromWindow);
-    assert.equal(room.of("a").view.number, 2);
+  it("a further change waits until the previous one has taken effect", () => {
+    const swarm = new LocalSwarm("ab");
+    swarm.request({ joining: "c" });
+    swarm.pass(STABLE_MS);
+    swarm.request({ joining: "cd" });
+    assert.equal(swarm.of("a").view.number, 2);
+    swarm.pass(1000);
+    assert.ok(windowOf(swarm.nowMs) < swarm.of("a").view.fromWindow);
+    assert.equal(swarm.of("a").view.number, 2);
   });
 });
 
@@ -205,14 +213,14 @@ describe("adopting a view", () => {
   const commit = commitOf(view, change(view, "c", "", { fromWindow: W + 2 }));
   const nowMs = startOf(W) + 1;
 
-  it("is told on, and acknowledged at once", () => {
+  it("the commit is forwarded and acknowledged at once", () => {
     const a = agreementOf("a", view, nowMs);
     a.takeNews();
     a.take({ commits: [commit] }, nowMs);
-    const told = a.takeNews();
-    assert.deepEqual(told.commits, [commit]);
+    const sent = a.takeNews();
+    assert.deepEqual(sent.commits, [commit]);
     assert.deepEqual(
-      told.heartbeats!.map((call) => [call.view, call.window, listed(call.present)]),
+      sent.heartbeats!.map((heartbeat) => [heartbeat.view, heartbeat.window, listed(heartbeat.present)]),
       [[2, W, [0]]],
     );
     assert.deepEqual(
@@ -222,7 +230,7 @@ describe("adopting a view", () => {
     assert.deepEqual(a.takeAdopted(), []);
   });
 
-  it("happens one by one, in order, and once", () => {
+  it("views are adopted in order, each exactly once", () => {
     const next = view.after(commit.change);
     const second = commitOf(next, change(next, "", "d", { fromWindow: W + 6 }));
     const a = agreementOf("a", view, nowMs);
@@ -236,7 +244,7 @@ describe("adopting a view", () => {
     );
   });
 
-  it("whoever is not in it keeps its share until it takes effect, and has none from then on", () => {
+  it("a removed member keeps its share until the view takes effect and has none afterwards", () => {
     const c = agreementOf("c", view, nowMs);
     c.take(present(view, "ab"), nowMs);
     c.turn(nowMs, startOf(W + 1));
@@ -254,7 +262,7 @@ describe("adopting a view", () => {
     assert.equal(c.followed(startOf(W + 2))?.stripeOf("c").width, 0);
   });
 
-  it("ends the ballots for it: what is heard of them later decides nothing, and is not told on", () => {
+  it("late ballots for an adopted view are ignored and not forwarded", () => {
     const a = agreementOf("a", view, nowMs);
     a.take({ commits: [commit] }, nowMs);
     a.takeNews();
@@ -265,57 +273,57 @@ describe("adopting a view", () => {
   });
 });
 
-describe("accusing", () => {
-  it("of a member that is heard again is taken back", () => {
-    const room = new Room("abcd");
-    room.silent.add("d");
-    room.pass(SILENT_MS + 50);
-    assert.equal(room.of("a").isExcluded("d"), true);
-    room.silent.clear();
-    room.talk();
-    assert.equal(room.of("a").isExcluded("d"), false);
+describe("a suspicion", () => {
+  it("is withdrawn when the suspect is heard again", () => {
+    const swarm = new LocalSwarm("abcd");
+    swarm.silent.add("d");
+    swarm.pass(SILENT_MS + 50);
+    assert.equal(swarm.of("a").isExcluded("d"), true);
+    swarm.silent.clear();
+    swarm.exchange();
+    assert.equal(swarm.of("a").isExcluded("d"), false);
   });
 
-  it("is taken back by those, too, who have ceased to watch", () => {
-    const room = new Room("abcd");
-    room.silent.add("d");
-    room.pass(SILENT_MS + 50);
-    assert.equal(room.of("a").isExcluded("d"), true);
-    // A view that was agreed just before takes in so many that hardly any of the accusers watches d any more.
-    const view = room.of("a").view;
+  it("is also withdrawn by members that no longer observe the suspect", () => {
+    const swarm = new LocalSwarm("abcd");
+    swarm.silent.add("d");
+    swarm.pass(SILENT_MS + 50);
+    assert.equal(swarm.of("a").isExcluded("d"), true);
+    // A view agreed just before adds so many members that few of d's former observers still observe it.
+    const view = swarm.of("a").view;
     const commits = [commitOf(view, change(view, "", letters(26).slice(4), { fromWindow: W + 10 }))];
-    for (const one of room.all.values()) one.take({ commits }, room.nowMs);
-    const next = room.of("a").view;
+    for (const one of swarm.all.values()) one.take({ commits }, swarm.nowMs);
+    const next = swarm.of("a").view;
     assert.ok(["a", "b", "c"].some((id) => !next.neighboursOf(next.positionOf("d")).includes(next.positionOf(id))));
-    room.silent.clear();
-    room.talk();
+    swarm.silent.clear();
+    swarm.exchange();
     assert.deepEqual(
-      [...room.all].filter(([, one]) => one.isExcluded("d")).map(([id]) => id),
+      [...swarm.all].filter(([, one]) => one.isExcluded("d")).map(([id]) => id),
       [],
     );
   });
 
-  it("by an agent that begins anew in its lineage counts like that of any other", () => {
-    const room = new Room("abc");
+  it("still counts after its observer has rebuilt its state in the same lineage", () => {
+    const swarm = new LocalSwarm("abc");
     for (let i = 0; i < 3; i++) {
-      room.silent.add("c");
-      room.pass(SILENT_MS + 50);
-      room.silent.clear();
-      room.pass(50);
+      swarm.silent.add("c");
+      swarm.pass(SILENT_MS + 50);
+      swarm.silent.clear();
+      swarm.pass(50);
     }
-    assert.equal(room.of("b").view.number, 1);
-    // It was away for so long that it does not know the way: same lineage, same view, nothing remembered.
-    room.all.set(
+    assert.equal(swarm.of("b").view.number, 1);
+    // Agent a fell too far behind and rebuilt its state, so it has the same lineage and view but no history.
+    swarm.all.set(
       "a",
-      new Agreement("a", LINEAGE, Chain.of(room.of("b").state().chain!)!, wishesOf(room.will), room.nowMs),
+      new Agreement("a", LINEAGE, Chain.of(swarm.of("b").state().chain!)!, viewRequestsOf(swarm.requests), swarm.nowMs),
     );
-    room.pass(100);
-    room.silent.add("c");
-    room.pass(SILENT_MS + 50);
-    assert.equal(room.of("b").isExcluded("c"), true);
+    swarm.pass(100);
+    swarm.silent.add("c");
+    swarm.pass(SILENT_MS + 50);
+    assert.equal(swarm.of("b").isExcluded("c"), true);
   });
 
-  it("is not done by an agent that stood still itself", () => {
+  it("is not raised by an agent that was stalled itself", () => {
     const a = agreementOf("a", viewOf("abc", { fromWindow: 0 }), startOf(W) + 1);
     const laterMs = startOf(W + 10);
     a.takeNews();
@@ -326,8 +334,8 @@ describe("accusing", () => {
   });
 });
 
-describe("complete state", () => {
-  it("says who has adopted which view, also long ago: a newcomer need not wait for their leases to end", () => {
+describe("the complete state", () => {
+  it("includes old adoptions, so that a newcomer need not wait for those members' leases to end", () => {
     const chain = chainOf(viewOf("abcd", { fromWindow: W - 50 }), ["", "x", W + 1]);
     const all = { view: 2, members: set(chain.current, "abcd"), byWindow: W };
     for (const [adoptions, expected] of [
@@ -339,7 +347,7 @@ describe("complete state", () => {
         "x",
         LINEAGE,
         Chain.of(chain.data())!,
-        wishesOf({ joining: "", leaving: "" }),
+        viewRequestsOf({ joining: "", leaving: "" }),
         startOf(W),
       );
       x.take({ adoptions }, startOf(W));
@@ -348,27 +356,33 @@ describe("complete state", () => {
     }
   });
 
-  it("tells of an adoption that it is certain now, not since when", () => {
+  it("proves an adoption only from its `byWindow` on", () => {
     const chain = chainOf(viewOf("abcde", { fromWindow: W - 50 }), ["e", "", W]);
-    const a = new Agreement("a", LINEAGE, Chain.of(chain.data())!, wishesOf({ joining: "", leaving: "" }), startOf(W));
+    const a = new Agreement(
+      "a",
+      LINEAGE,
+      Chain.of(chain.data())!,
+      viewRequestsOf({ joining: "", leaving: "" }),
+      startOf(W),
+    );
     a.take({ adoptions: [{ view: 2, members: set(chain.current, "bcd"), byWindow: W }] }, startOf(W));
     const grows: number[] = [];
     for (let window = W; window < W + 20; window++) {
       a.turn(startOf(window), startOf(window));
       grows.push(a.followed(startOf(window))?.number ?? 0);
     }
-    assert.equal(grows.indexOf(2), LEASE_WINDOWS + 1, "e may have seen a majority until now");
+    assert.equal(grows.indexOf(2), LEASE_WINDOWS + 1, "e may have seen a majority until the current window");
   });
 
-  it("makes of somebody who knows nothing somebody who knows everything", () => {
-    const room = new Room("abcd");
-    room.silent.add("d");
-    room.pass(SILENT_MS + 50);
-    const state = structuredClone(room.of("a").state());
-    const newcomer = new Agreement("x", LINEAGE, Chain.of(state.chain!)!, wishesOf(room.will), room.nowMs);
-    newcomer.take(state, room.nowMs);
-    newcomer.turn(room.nowMs, room.nowMs);
-    assert.equal(newcomer.view.ids.join(""), room.of("a").view.ids.join(""));
+  it("gives a new agent everything that the sender knows", () => {
+    const swarm = new LocalSwarm("abcd");
+    swarm.silent.add("d");
+    swarm.pass(SILENT_MS + 50);
+    const state = structuredClone(swarm.of("a").state());
+    const newcomer = new Agreement("x", LINEAGE, Chain.of(state.chain!)!, viewRequestsOf(swarm.requests), swarm.nowMs);
+    newcomer.take(state, swarm.nowMs);
+    newcomer.turn(swarm.nowMs, swarm.nowMs);
+    assert.equal(newcomer.view.ids.join(""), swarm.of("a").view.ids.join(""));
     assert.equal(newcomer.isExcluded("d"), true);
     assert.deepEqual(
       { ...newcomer.state(), chain: 0 },

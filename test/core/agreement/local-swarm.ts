@@ -1,4 +1,4 @@
-// Members of one lineage that hear each other at once, for the tests of the agreement.
+// This file provides a test swarm whose members belong to one lineage and receive each other's frames without delay.
 
 import { Agreement } from "../../../node/core/agreement/agreement.ts";
 import type { ViewRequests } from "../../../node/core/agreement/consensus/candidate.ts";
@@ -8,22 +8,22 @@ import type { AgreedView } from "../../../node/core/view/view.ts";
 import { CIRCLE } from "../../../node/plan/schedule/stripe.ts";
 import { viewMember, viewOf } from "./support.ts";
 
-/** The window in which everything begins. */
+/** The tests start in this window. */
 export const W = 1_000_000;
 export const LINEAGE = { id: "lineage", bornMs: startOf(W) - 60_000 };
 
-/** What somebody says of itself. */
-export interface Will {
+/** Lists the single-letter ids of the agents that ask to join and to leave. */
+export interface Requests {
   joining: string;
   leaving: string;
 }
 
-export function wishesOf(will: Will): ViewRequests {
+export function viewRequestsOf(requests: Requests): ViewRequests {
   return {
-    areNone: () => will.joining === "" && will.leaving === "",
-    wantsIn: ({ id, incarnation }) => will.joining.includes(id) && incarnation === 1,
-    joiners: (view) => [...will.joining].filter((id) => view.positionOf(id) < 0).map((id) => viewMember(id)),
-    isLeaving: (id) => will.leaving.includes(id),
+    areNone: () => requests.joining === "" && requests.leaving === "",
+    wantsIn: ({ id, incarnation }) => requests.joining.includes(id) && incarnation === 1,
+    joiners: (view) => [...requests.joining].filter((id) => view.positionOf(id) < 0).map((id) => viewMember(id)),
+    isLeaving: (id) => requests.leaving.includes(id),
     weightOf: (member) => member.weight,
   };
 }
@@ -32,37 +32,38 @@ export function agreementOf(
   self: string,
   view: AgreedView,
   atMs: number,
-  will: Will = { joining: "", leaving: "" },
+  requests: Requests = { joining: "", leaving: "" },
 ): Agreement {
-  const agreement = new Agreement(self, LINEAGE, new Chain(view), wishesOf(will), atMs);
+  const agreement = new Agreement(self, LINEAGE, new Chain(view), viewRequestsOf(requests), atMs);
   agreement.turn(atMs, atMs);
   return agreement;
 }
 
-/** Members in one room: all hear all, but for those who are silent. */
-export class Room {
-  readonly will: Will = { joining: "", leaving: "" };
+/** Connects every member to every other one. Members in `silent` neither send nor receive. */
+export class LocalSwarm {
+  readonly requests: Requests = { joining: "", leaving: "" };
   readonly all = new Map<string, Agreement>();
   readonly silent = new Set<string>();
   nowMs = startOf(W) + 1;
 
   constructor(ids: string, view = viewOf(ids, { fromWindow: W - 100 })) {
-    for (const id of ids) this.all.set(id, agreementOf(id, view, this.nowMs, this.will));
-    this.talk();
+    for (const id of ids) this.all.set(id, agreementOf(id, view, this.nowMs, this.requests));
+    this.exchange();
   }
 
-  /** Everybody says what is new until nothing is. */
-  talk(): void {
-    const awake = [...this.all].filter(([id]) => !this.silent.has(id));
-    for (const [from] of awake) for (const [id, to] of awake) if (id !== from) to.heard(from, this.nowMs, Infinity);
+  /** Exchanges updates between all members until none are left. */
+  exchange(): void {
+    const connected = [...this.all].filter(([id]) => !this.silent.has(id));
+    for (const [from] of connected)
+      for (const [id, to] of connected) if (id !== from) to.heard(from, this.nowMs, Infinity);
     for (let isQuiet = false; !isQuiet;) {
       isQuiet = true;
-      for (const [from, one] of awake) {
+      for (const [from, one] of connected) {
         one.turn(this.nowMs, this.nowMs);
         if (!one.hasNews()) continue;
         isQuiet = false;
         const frame = one.takeNews();
-        for (const [id, to] of awake) if (id !== from) to.take(frame, this.nowMs);
+        for (const [id, to] of connected) if (id !== from) to.take(frame, this.nowMs);
       }
     }
   }
@@ -70,21 +71,21 @@ export class Room {
   pass(ms: number, stepMs = 50): void {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += stepMs;
-      this.talk();
+      this.exchange();
     }
   }
 
-  wish(will: Partial<Will>): void {
-    Object.assign(this.will, will);
+  request(requests: Partial<Requests>): void {
+    Object.assign(this.requests, requests);
     for (const one of this.all.values()) one.wishesChanged();
-    this.talk();
+    this.exchange();
   }
 
   of(id: string): Agreement {
     return this.all.get(id)!;
   }
 
-  /** Of the circle, as each would offer it now. */
+  /** Returns the fraction of the total load that the member would offer now, which is 0 without a lease. */
   share(id: string): number {
     const one = this.of(id);
     return one.hasLease(this.nowMs) ? (one.followed(this.nowMs)?.stripeOf(id).width ?? 0) / CIRCLE : 0;

@@ -1,4 +1,4 @@
-// Views, changes and chains of single-letter members for the tests of the agreement.
+// These test helpers build views, changes and chains whose members have single-letter ids.
 
 import { Suspicions } from "../../../node/core/agreement/failure-detector/suspicions.ts";
 import type { Suspicion, Commit, Bitset, View, ViewChange, ViewMember } from "../../../node/core/frame.ts";
@@ -8,7 +8,7 @@ import { Chain } from "../../../node/core/view/chain.ts";
 import { AgreedView } from "../../../node/core/view/view.ts";
 import { NOW } from "../support.ts";
 
-/** `letters(4)` is `abcd`. */
+/** Returns the first `count` letters, so `letters(4)` is `abcd`. */
 export function letters(count: number): string {
   return Array.from({ length: count }, (_, i) => String.fromCharCode(97 + i)).join("");
 }
@@ -17,12 +17,12 @@ export function viewMember(id: string, more: Partial<ViewMember> = {}): ViewMemb
   return { id, incarnation: 1, weight: WEIGHT_UNITS, fromWindow: 0, ...more };
 }
 
-/** The members of `ids`, as agents of weight 1 are; view number 1 in force from window 0 on, unless told otherwise. */
+/** Returns a view with one member of weight 1 for each letter. By default it is view 1 and starts in window 0. */
 export function viewOf(ids: string, more: Partial<View> = {}): AgreedView {
   return AgreedView.of({ number: 1, fromWindow: 0, members: [...ids].map((id) => viewMember(id)), ...more });
 }
 
-/** Positions of these members. */
+/** Returns the positions of the given members as a bitset. */
 export function set(view: AgreedView, ids: string): Bitset {
   return positionsOf(
     [...ids].map((id) => view.positionOf(id)),
@@ -30,12 +30,12 @@ export function set(view: AgreedView, ids: string): Bitset {
   );
 }
 
-/** The members at these positions. */
+/** Returns the concatenated ids of the members at the given positions. */
 export function idsOf(view: AgreedView, positions: Iterable<number>): string {
   return [...positions].map((position) => view.members[position]!.id).join("");
 }
 
-/** Without and with these members. */
+/** Returns a change that removes and adds the given members. */
 export function change(view: AgreedView, removed: string, added = "", more: Partial<ViewChange> = {}): ViewChange {
   return {
     fromWindow: 0,
@@ -46,19 +46,19 @@ export function change(view: AgreedView, removed: string, added = "", more: Part
   };
 }
 
-/** A commit that everybody in the view has locked, in the first ballot in which anybody could. */
+/** Returns a commit that all members have locked, in the earliest ballot that could propose the change. */
 export function commitOf(view: AgreedView, of: ViewChange, more: Partial<Commit> = {}): Commit {
   const ballot = of.fromWindow - ACTIVATION_WINDOWS;
   return { number: view.number + 1, ballot, change: of, locks: positionsOf(view.members.keys(), view.size), ...more };
 }
 
-/** A chain that begins with `first` and goes from view to view by `[without, with, fromWindow]`. */
+/** Returns a chain that starts with `first` and applies one change for each `[removed, added, fromWindow]` step. */
 export function chainOf(first: AgreedView, ...steps: readonly (readonly [string, string, number])[]): Chain {
   const chain = new Chain(first);
   for (const [removed, added, fromWindow] of steps) {
     const { current } = chain;
     if (!chain.adopt(commitOf(current, change(current, removed, added, { fromWindow }))))
-      throw new Error("no such step");
+      throw new Error("the change does not apply to the view");
   }
   return chain;
 }
@@ -75,7 +75,7 @@ export function suspicion(
   return { view: view.number, target: view.positionOf(target), observer: view.positionOf(observer), version, kind };
 }
 
-/** Each of these has accused the target. */
+/** Returns a `Suspicions` in which each of the observers suspects the target. */
 export function suspecting(
   chain: Chain,
   target: string,

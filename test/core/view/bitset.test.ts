@@ -1,4 +1,4 @@
-// Positions behave like sets of numbers, also where the words end.
+// These tests check that bitsets behave like sets of numbers, including at the boundaries of their 32-bit words.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -25,8 +25,8 @@ function some(random: Random, size: number): number[] {
   return Array.from({ length: size }, (_, i) => i).filter(() => random.next() < 0.4);
 }
 
-describe("positions", () => {
-  it("are a set of numbers, whatever the size of the view", () => {
+describe("bitsets", () => {
+  it("behave like a set of numbers for every view size", () => {
     for (const size of SIZES) {
       forSeeds(20, (random) => {
         const model = new Set(some(random, size));
@@ -41,23 +41,23 @@ describe("positions", () => {
     }
   });
 
-  it("of everybody are as many as there are members", () => {
+  it("of all positions have a count equal to the view size", () => {
     for (const size of SIZES) assert.equal(count(positionsOf(Array(size).keys(), size)), size);
   });
 
-  it("are united by insertAll, which tells whether there was anything new", () => {
+  it("are united by insertAll, which returns whether anything was added", () => {
     forSeeds(100, (random) => {
       const size = random.pick(SIZES);
       const [one, other] = [some(random, size), some(random, size)];
       const union = positionsOf(one, size);
-      const isNews = other.some((position) => !one.includes(position));
-      assert.equal(insertAll(union, positionsOf(other, size)), isNews);
+      const isNew = other.some((position) => !one.includes(position));
+      assert.equal(insertAll(union, positionsOf(other, size)), isNew);
       assert.deepEqual(new Set(listed(union)), new Set([...one, ...other]));
-      assert.equal(insertAll(union, positionsOf(other, size)), false, "twice is once");
+      assert.equal(insertAll(union, positionsOf(other, size)), false, "a duplicate changes nothing");
     });
   });
 
-  it("hold exactly what adding would not change", () => {
+  it("are recognised as subsets by isWithin", () => {
     forSeeds(100, (random) => {
       const [size, sizeB] = [random.pick(SIZES), random.pick(SIZES)];
       const [one, other] = [some(random, size), some(random, sizeB)];
@@ -66,7 +66,7 @@ describe("positions", () => {
     });
   });
 
-  it("take from a longer set what they have room for", () => {
+  it("ignore inserted positions beyond their length", () => {
     const small = emptyBitset(32);
     assert.equal(insertAll(small, positionsOf([3, 40], 64)), true);
     assert.deepEqual(listed(small), [3]);
@@ -74,19 +74,18 @@ describe("positions", () => {
   });
 
   const same: readonly [string, number[], number, number[], number, boolean][] = [
-    ["trailing zeros do not matter", [1], 32, [1], 96, true],
-    ["a difference in the last word does", [1], 32, [1, 95], 96, false],
-    ["nor does the side on which they are", [1, 95], 96, [1], 32, false],
-    ["nobody is nobody", [], 1, [], 65, true],
+    ["trailing zero words are ignored", [1], 32, [1], 96, true],
+    ["a bit in the last word of the second set makes a difference", [1], 32, [1, 95], 96, false],
+    ["a bit in the last word of the first set makes a difference", [1, 95], 96, [1], 32, false],
+    ["empty sets of different lengths are equal", [], 1, [], 65, true],
   ];
   for (const [name, a, sizeA, b, sizeB, expected] of same) {
     const [setA, setB] = [positionsOf(a, sizeA), positionsOf(b, sizeB)];
-    it(`equality: ${name}`, () => assert.equal(isSame(setA, setB), expected));
-    it(`hashes that are equal exactly for equal sets: ${name}`, () =>
-      assert.equal(hashOf(setA) === hashOf(setB), expected));
+    it(`are compared as sets: ${name}`, () => assert.equal(isSame(setA, setB), expected));
+    it(`are hashed as sets: ${name}`, () => assert.equal(hashOf(setA) === hashOf(setB), expected));
   }
 
-  it("fit a view exactly if each of them is a position in it", () => {
+  it("fit a view exactly if all their positions are inside it", () => {
     for (const size of SIZES) {
       for (let position = 0; position < size + 70; position++) {
         assert.equal(fits(positionsOf([position], size + 70), size), position < size, `${position} in ${size}`);

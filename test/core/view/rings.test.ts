@@ -1,4 +1,4 @@
-// Rings: links that nobody negotiates hold every swarm together.
+// These tests check that the hashed rings connect every swarm without any negotiation.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -19,36 +19,36 @@ function reachable(ids: readonly string[]): number {
 }
 
 describe("neighbours", () => {
-  it("everybody has between 2 and 10 of them, and is nobody's neighbour one-sidedly, for 2..200 members", () => {
+  it("each member has 2 to 10 neighbours and the relation is symmetric, for up to 200 members", () => {
     for (let count = 3; count <= 200; count += 7) {
       const ids = idsOf(count, count);
       const links = new Map(ids.map((id) => [id, new Set(neighbours(id, ids))]));
       for (const [id, wanted] of links) {
         assert.ok(wanted.size >= 2 && wanted.size <= 2 * RINGS, `${wanted.size} of ${count}`);
         assert.ok(!wanted.has(id));
-        for (const other of wanted) assert.ok(links.get(other)!.has(id), "both hold the link");
+        for (const other of wanted) assert.ok(links.get(other)!.has(id), "both members want the link");
       }
     }
   });
 
-  it("two members are each other's only neighbour; one has none, nor has a stranger", () => {
+  it("two members are each other's only neighbour, and a lone member or a non-member has none", () => {
     assert.deepEqual(neighbours("a", ["a", "b"]), ["b"]);
     assert.deepEqual(neighbours("a", ["a"]), []);
     assert.deepEqual(neighbours("x", ["a", "b"]), []);
   });
 
-  it("the links connect everybody with everybody, for 2..200 members", () => {
+  it("the links form a connected graph, for 2 to 200 members", () => {
     for (let count = 2; count <= 200; count += count < 20 ? 1 : 9) assert.equal(reachable(idsOf(count, count)), count);
   });
 
-  it("are the same for the same members, in whatever order they are known", () => {
+  it("the neighbours do not depend on the order of the ids", () => {
     const ids = idsOf(50, 1);
     for (const id of ids) {
       assert.deepEqual([...neighbours(id, ids)].sort(), [...neighbours(id, ids.toReversed())].sort());
     }
   });
 
-  it("rings are independent: five of them give far more neighbours than one", () => {
+  it("the five rings are independent, so a member of a large swarm has almost ten neighbours", () => {
     const ids = idsOf(200, 2);
     const mean = ids.reduce((sum, id) => sum + neighbours(id, ids).length, 0) / ids.length;
     assert.ok(mean > 9, String(mean));
@@ -56,7 +56,7 @@ describe("neighbours", () => {
 });
 
 describe("hash order", () => {
-  it("chooses the same few whatever the order of the members, and others for another key", () => {
+  it("chooses the same members for any order of the ids, and different ones for another key", () => {
     const ids = idsOf(100, 3);
     const chosen = firstInHashOrder("run-1", ids, 3);
     assert.equal(chosen.length, 3);

@@ -1,4 +1,5 @@
-// Agreeing on the next view: a leaderless Paxos. A quorum of votes lets members lock a proposal, a quorum of locks commits it.
+// Members agree on the next view with a leaderless variant of Paxos. A quorum of votes lets members lock a proposal,
+// and a quorum of locks commits it.
 
 import { type Dropped, nothingDropped } from "../../dropped.ts";
 import type { Ballot, Commit, Bitset, ViewChange } from "../../frame.ts";
@@ -22,7 +23,9 @@ import {
 } from "../../view/bitset.ts";
 import { type AgreedView, hasSameMembers, keyOf } from "../../view/view.ts";
 
-/** The window from which on those who have locked in a ballot answer no roll call under the view that it changes. */
+/**
+ * Returns the window from which members that locked a proposal in `ballot` stop sending heartbeats under the old view.
+ */
 export function boundFrom(ballot: number): number {
   return ballot + LOCKED_WINDOWS;
 }
@@ -33,29 +36,34 @@ interface Proposal {
   readonly key: string;
   readonly votes: Uint32Array;
   readonly locks: Uint32Array;
-  /** By anybody. */
+  /** True if any member is known to have locked this proposal. */
   isLocked: boolean;
-  isNews: boolean;
+  isUnsent: boolean;
 }
 
-/** The ballots for the view after one. Safety rests on three rules: ballots only rise, and both marked "rule" below. */
+/**
+ * Holds the ballots on the successor of one view. Safety rests on three rules: a member's ballot numbers only rise, and
+ * the two that are marked "Safety rule" below.
+ */
 export class Ballots {
   readonly #view: AgreedView;
-  /** Own position in the view; -1 if this agent is no member and only watches. */
+  /** This agent's position in the view, or -1 if it is not a member and only follows the ballots. */
   readonly #self: number;
   readonly #proposals = new Set<Proposal>();
-  /** By the key of its change, which is long, and by ballot. */
+  /** Proposals are indexed first by the key of their change, which is a long string, and then by ballot number. */
   readonly #byKey = new Map<string, Map<number, Proposal>>();
-  #news: Proposal[] = [];
+  #updates: Proposal[] = [];
   #vote: Proposal | null = null;
-  /** No vote of mine in a ballot at or below it. */
+  /** This agent casts no further vote in a ballot with this number or a lower one. */
   #floor = Number.NEGATIVE_INFINITY;
-  /** When the last vote or lock was given, and when the next one may be for the same. */
+  /** These are the window of this agent's last vote or lock, and the window in which it may retry the same change. */
   #votedWindow = 0;
   #retryWindow = 0;
   #timeoutWindows = TIMEOUT_WINDOWS;
 
-  /** No room was found for a ballot this low. */
+  /**
+   * The proposal table has overflowed at this ballot number. New proposals up to it are dropped unless they are locked.
+   */
   #fullUpTo = Number.NEGATIVE_INFINITY;
 
   readonly #dropped: Dropped;
@@ -66,7 +74,7 @@ export class Ballots {
     this.#dropped = dropped;
   }
 
-  /** Takes votes and locks in. Returns whether there was anything new. */
+  /** Merges the votes and locks of a received ballot. Returns true if any of them were new. */
   merge(ballot: Ballot, window: number): boolean {
     const { change, votes, locks } = ballot;
     if (ballot.ballot > window + 1 || change.fromWindow > ballot.ballot + ACTIVATION_WINDOWS) return false;
@@ -77,13 +85,14 @@ export class Ballots {
     const newLocks = insertAll(proposal.locks, locks);
     if (!newLocks && !newVotes) return false;
     if (newLocks) proposal.isLocked = true;
-    this.#isNews(proposal);
+    this.#markUnsent(proposal);
     return true;
   }
 
   /**
-   * Votes, if there is reason to: for a change that stands open and is acceptable, or for `wanted` in a ballot of this
-   * window. `absent` are members that are not expected to vote; who may not open a ballot waits for others to.
+   * Casts a vote if one is due: for an acceptable change in an open ballot, or else for `wanted` in a new ballot
+   * numbered by the current window. `absent` holds the members that are not expected to vote. If `mayOpen` is false,
+   * this agent waits for another member to open the ballot.
    */
   vote(
     wanted: ViewChange | null,
@@ -93,34 +102,38 @@ export class Ballots {
     mayOpen = true,
   ): void {
     if (this.#self < 0) return;
-    // Rule: once anything is locked, nothing but the highest lock known gets this vote.
+    // Safety rule: after this agent learns of a lock, it votes only for the change of the highest known lock.
     const locked = this.#highestLock();
     if (locked === null && wanted === null) return;
     if (!this.#mayVote(window, locked?.change ?? wanted!, absent)) return;
-    const isRight = (change: ViewChange) => (locked === null ? isAcceptable(change) : keyOf(change) === locked.key);
+    const isEligible = (change: ViewChange) => (locked === null ? isAcceptable(change) : keyOf(change) === locked.key);
     const open = [...this.#proposals]
-      .filter(({ ballot, change }) => ballot > this.#floor && ballot >= window - 1 && isRight(change))
+      .filter(({ ballot, change }) => ballot > this.#floor && ballot >= window - 1 && isEligible(change))
       .sort((a, b) => count(b.votes) - count(a.votes) || b.ballot - a.ballot || (a.key < b.key ? -1 : 1));
     const own = locked?.change ?? wanted!;
-    // What is locked is the same for all: there nobody is in anybody's way.
+    // Any member may open a ballot for a locked change, because all members propose the same one and cannot split the
+    // vote.
     const opens = (mayOpen || locked !== null) && window > this.#floor;
     const choice = open[0] ?? (opens ? this.#proposal(window, own) : null);
     if (choice === null) return;
     insert(choice.votes, this.#self);
-    this.#isNews(choice);
-    const isAgain = this.#vote !== null && hasSameMembers(choice.change, this.#vote.change);
-    this.#timeoutWindows = isAgain ? Math.min(MAX_TIMEOUT_WINDOWS, 2 * this.#timeoutWindows) : TIMEOUT_WINDOWS;
+    this.#markUnsent(choice);
+    const isRetry = this.#vote !== null && hasSameMembers(choice.change, this.#vote.change);
+    this.#timeoutWindows = isRetry ? Math.min(MAX_TIMEOUT_WINDOWS, 2 * this.#timeoutWindows) : TIMEOUT_WINDOWS;
     this.#votedWindow = window;
     this.#retryWindow = window + this.#timeoutWindows;
     this.#vote = choice;
     this.#floor = choice.ballot;
   }
 
-  /** Locks what a quorum has voted for. */
+  /**
+   * Locks every proposal that a quorum has voted for, unless its ballot is too old or this agent has voted in a higher
+   * one.
+   */
   lock(window: number): void {
     if (this.#self < 0) return;
     for (const proposal of this.#proposals) {
-      // Rule: whoever has voted in a higher ballot must not lock a lower one.
+      // Safety rule: a member that has voted in a higher ballot must not lock a lower one.
       if (proposal.ballot < this.#floor || window >= boundFrom(proposal.ballot) || has(proposal.locks, this.#self))
         continue;
       if (!this.#view.isQuorum(proposal.votes)) continue;
@@ -130,18 +143,20 @@ export class Ballots {
       this.#vote = proposal;
       this.#votedWindow = window;
       this.#retryWindow = window + this.#timeoutWindows;
-      this.#isNews(proposal);
+      this.#markUnsent(proposal);
     }
   }
 
-  /** Whether this agent has locked something so long ago that it takes no part in the old view any more. */
+  /**
+   * Returns true if this agent locked a proposal so long ago that it must stop sending heartbeats under the old view.
+   */
   isBound(window: number): boolean {
     for (const { ballot, locks } of this.#proposals)
       if (window >= boundFrom(ballot) && has(locks, this.#self)) return true;
     return false;
   }
 
-  /** The view that is agreed, if one is. */
+  /** Returns the commit of the next view if a quorum has locked one proposal, or null otherwise. */
   committed(): Commit | null {
     for (const { ballot, change, locks, isLocked } of this.#proposals) {
       if (isLocked && this.#view.isQuorum(locks))
@@ -154,35 +169,35 @@ export class Ballots {
     return this.#proposals.size > 0;
   }
 
-  hasNews(): boolean {
-    return this.#news.length > 0;
+  hasUpdates(): boolean {
+    return this.#updates.length > 0;
   }
 
-  takeNews(): Ballot[] {
-    const news = this.#news;
-    if (news.length === 0) return [];
-    this.#news = [];
-    for (const proposal of news) proposal.isNews = false;
-    return news.map((proposal) => this.#plain(proposal));
+  takeUpdates(): Ballot[] {
+    const updates = this.#updates;
+    if (updates.length === 0) return [];
+    this.#updates = [];
+    for (const proposal of updates) proposal.isUnsent = false;
+    return updates.map((proposal) => this.#toMessage(proposal));
   }
 
   all(): Ballot[] {
-    return [...this.#proposals].map((proposal) => this.#plain(proposal));
+    return [...this.#proposals].map((proposal) => this.#toMessage(proposal));
   }
 
   /**
-   * First time; or a higher ballot wants the same members; or mine cannot win any more; or it takes too long, which what
-   * is no longer wanted does sooner than what is.
+   * Returns true if this agent has not voted yet, a higher ballot proposes the same members, its last vote can no
+   * longer win, or that vote has timed out. The timeout is shorter if this agent now wants a different change.
    */
   #mayVote(window: number, wanted: ViewChange, absent: Bitset): boolean {
-    const mine = this.#vote;
-    if (mine === null) return true;
+    const lastVote = this.#vote;
+    if (lastVote === null) return true;
     for (const { ballot, change } of this.#proposals) {
-      if (ballot > this.#floor && ballot >= window - 1 && hasSameMembers(change, mine.change)) return true;
+      if (ballot > this.#floor && ballot >= window - 1 && hasSameMembers(change, lastVote.change)) return true;
     }
     if (window <= this.#floor) return false;
-    const isOutdated = !hasSameMembers(wanted, mine.change) && window >= this.#votedWindow + TIMEOUT_WINDOWS;
-    return isOutdated || window >= this.#retryWindow || !this.#canWin(mine, absent);
+    const isOutdated = !hasSameMembers(wanted, lastVote.change) && window >= this.#votedWindow + TIMEOUT_WINDOWS;
+    return isOutdated || window >= this.#retryWindow || !this.#canWin(lastVote, absent);
   }
 
   #canWin(proposal: Proposal, absent: Bitset): boolean {
@@ -207,8 +222,9 @@ export class Ballots {
     const key = keyOf(change);
     const known = this.#byKey.get(key)?.get(ballot);
     if (known !== undefined) return known;
-    // Where opinions are many most of what is told is of no use any more: it is not even looked at. But of a lock all must know:
-    // whoever has locked something votes for nothing else, and would be left alone with it.
+    // When there are many competing proposals, most received ones are obsolete and are dropped unchecked. A locked
+    // proposal is never dropped here: the member that locked it votes for nothing else, so it would be stranded if the
+    // other members ignored it.
     if (ballot <= this.#fullUpTo && !isLocked) {
       this.#dropped.ballots++;
       return null;
@@ -217,14 +233,14 @@ export class Ballots {
     if (this.#proposals.size >= BALLOTS_KEPT) {
       this.#dropped.ballots++;
       const lowest = this.#lowest();
-      const isRoom = lowest !== null && (isLocked || lowest.ballot < ballot);
-      this.#fullUpTo = isRoom ? lowest.ballot : ballot;
-      if (!isRoom) return null;
+      const canEvict = lowest !== null && (isLocked || lowest.ballot < ballot);
+      this.#fullUpTo = canEvict ? lowest.ballot : ballot;
+      if (!canEvict) return null;
       this.#forget(lowest);
     }
     const { size } = this.#view;
     const sets = { votes: emptyBitset(size), locks: emptyBitset(size) };
-    const proposal = { ballot, change, key, ...sets, isLocked: false, isNews: false };
+    const proposal = { ballot, change, key, ...sets, isLocked: false, isUnsent: false };
     this.#proposals.add(proposal);
     const same = this.#byKey.get(key);
     if (same === undefined) this.#byKey.set(key, new Map([[ballot, proposal]]));
@@ -232,7 +248,9 @@ export class Ballots {
     return proposal;
   }
 
-  /** The first to go where there is no room: neither mine nor locked by anybody. */
+  /**
+   * Returns the proposal to evict when the table is full: the lowest one that is neither locked nor this agent's vote.
+   */
   #lowest(): Proposal | null {
     let lowest: Proposal | null = null;
     for (const proposal of this.#proposals) {
@@ -249,19 +267,19 @@ export class Ballots {
 
   #forget(proposal: Proposal): void {
     this.#proposals.delete(proposal);
-    if (proposal.isNews) this.#news = this.#news.filter((one) => one !== proposal);
+    if (proposal.isUnsent) this.#updates = this.#updates.filter((one) => one !== proposal);
     const same = this.#byKey.get(proposal.key)!;
     if (same.size === 1) this.#byKey.delete(proposal.key);
     else same.delete(proposal.ballot);
   }
 
-  #isNews(proposal: Proposal): void {
-    if (proposal.isNews) return;
-    proposal.isNews = true;
-    this.#news.push(proposal);
+  #markUnsent(proposal: Proposal): void {
+    if (proposal.isUnsent) return;
+    proposal.isUnsent = true;
+    this.#updates.push(proposal);
   }
 
-  #plain({ ballot, change, votes, locks }: Proposal): Ballot {
+  #toMessage({ ballot, change, votes, locks }: Proposal): Ballot {
     return { view: this.#view.number, ballot, change, votes: votes.slice(), locks: locks.slice() };
   }
 }

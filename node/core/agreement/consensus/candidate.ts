@@ -1,4 +1,5 @@
-// The change of the view that this agent wishes for, and when it has wished for it long enough to vote.
+// This file computes the view change that this agent wants, checks changes that other members propose, and delays the
+// vote until the desired change is stable.
 
 import type { Bitset, ViewChange, ViewMember } from "../../frame.ts";
 import { ACTIVATION_WINDOWS, LOSS_ACTIVATION_WINDOWS, STABLE_MS, UNSTABLE_MS } from "../../limits.ts";
@@ -7,20 +8,20 @@ import { has, isEmpty, listed } from "../../view/bitset.ts";
 import { type AgreedView, hasSameMembers } from "../../view/view.ts";
 import type { Suspicions } from "../failure-detector/suspicions.ts";
 
-/** What agents say of themselves. */
+/** Gives access to the pending requests of agents to join, to leave or to change their weight. */
 export interface ViewRequests {
-  /** True if nobody wants anything. */
+  /** Returns true if no request is pending. */
   areNone(): boolean;
-  /** Those who want to come in, ascending by id; their `fromWindow` does not matter. */
+  /** Returns the agents that ask to join, sorted by id. Their `fromWindow` is ignored. */
   joiners(view: AgreedView): readonly ViewMember[];
   wantsIn(joiner: ViewMember): boolean;
   isLeaving(id: MemberId): boolean;
-  /** What a member's weight should be. */
+  /** Returns the weight that the member asks for. */
   weightOf(member: ViewMember): number;
 }
 
-/** Those who are lost go, and nothing else changes. */
-export const NO_WISHES: ViewRequests = {
+/** With this empty set of requests, a candidate change only removes the excluded members. */
+export const NO_REQUESTS: ViewRequests = {
   areNone: () => true,
   joiners: () => [],
   wantsIn: () => false,
@@ -28,90 +29,106 @@ export const NO_WISHES: ViewRequests = {
   weightOf: ({ weight }) => weight,
 };
 
-/** Null if everything may stay as it is. Joins, leaves and weights wait until the last change has taken effect. */
+/**
+ * Returns the view change that this agent wants, or null if none is needed. Joins, leaves and weight changes wait until
+ * the current view has taken effect; the removal of excluded members does not.
+ */
 export function candidateOf(
   view: AgreedView,
   excluded: Bitset,
   window: number,
-  wishes: ViewRequests,
+  requests: ViewRequests,
 ): ViewChange | null {
-  if (wishes.areNone() || window < view.fromWindow) {
+  if (requests.areNone() || window < view.fromWindow) {
     if (isEmpty(excluded)) return null;
     return { fromWindow: window + LOSS_ACTIVATION_WINDOWS, removed: listed(excluded), added: [], reweighed: [] };
   }
   const removed: number[] = [];
   const reweighed: { position: number; weight: number }[] = [];
   view.members.forEach((member, position) => {
-    if (has(excluded, position) || wishes.isLeaving(member.id)) removed.push(position);
-    else if (wishes.weightOf(member) !== member.weight) reweighed.push({ position, weight: wishes.weightOf(member) });
+    if (has(excluded, position) || requests.isLeaving(member.id)) removed.push(position);
+    else if (requests.weightOf(member) !== member.weight)
+      reweighed.push({ position, weight: requests.weightOf(member) });
   });
-  const someLose = reweighed.length > 0 || removed.some((position) => !has(excluded, position));
-  const joiners = wishes.joiners(view);
-  const fromWindow = window + (someLose || joiners.length > 0 ? ACTIVATION_WINDOWS : LOSS_ACTIVATION_WINDOWS);
-  const added = joiners.map((member) => seated(member, fromWindow));
+  const someSharesShrink = reweighed.length > 0 || removed.some((position) => !has(excluded, position));
+  const joiners = requests.joiners(view);
+  const fromWindow = window + (someSharesShrink || joiners.length > 0 ? ACTIVATION_WINDOWS : LOSS_ACTIVATION_WINDOWS);
+  const added = joiners.map((member) => entryFor(member, fromWindow));
   if (removed.length + reweighed.length + added.length === 0) return null;
   return { fromWindow, removed, added, reweighed };
 }
 
-/** The same object for the same joiner and window: all members wish for the same. */
-function seated(joiner: ViewMember, fromWindow: number): ViewMember {
-  const known = memberShares.get(joiner);
+/**
+ * Returns the joiner's view entry for `fromWindow`. The entry is cached, so that the agents of one simulation, which
+ * all want the same change, share one object.
+ */
+function entryFor(joiner: ViewMember, fromWindow: number): ViewMember {
+  const known = joinerEntries.get(joiner);
   if (known?.fromWindow === fromWindow) return known;
-  const seat = { ...joiner, fromWindow };
-  memberShares.set(joiner, seat);
-  return seat;
+  const entry = { ...joiner, fromWindow };
+  joinerEntries.set(joiner, entry);
+  return entry;
 }
 
-const memberShares = new WeakMap<ViewMember, ViewMember>();
+const joinerEntries = new WeakMap<ViewMember, ViewMember>();
 
-/** Nobody goes without a reason that is known here, nobody stays whom this agent excludes, and who comes is known. */
+/**
+ * Returns true if this agent may vote for `change`. The change must remove every member that this agent excludes,
+ * remove only members that are excluded, suspected or leaving, and add only agents that have asked to join.
+ */
 export function isAcceptable(
   change: ViewChange,
   view: AgreedView,
   suspicions: Suspicions,
-  wishes: ViewRequests,
+  requests: ViewRequests,
 ): boolean {
   const excluded = suspicions.excluded();
   const gone = new Set(change.removed);
   if (listed(excluded).some((position) => !gone.has(position))) return false;
   const hasReason = (position: number) => {
     const { id } = view.members[position]!;
-    return has(excluded, position) || wishes.isLeaving(id) || suspicions.isSuspected(id);
+    return has(excluded, position) || requests.isLeaving(id) || suspicions.isSuspected(id);
   };
-  return change.removed.every(hasReason) && change.added.every((joiner) => wishes.wantsIn(joiner));
+  return change.removed.every(hasReason) && change.added.every((joiner) => requests.wantsIn(joiner));
 }
 
-/** A wish becomes a vote once it has been the same for a while: what happens at one moment should be one change. */
-export class Timeout {
-  #wish: ViewChange | null = null;
+/** Delays the vote on a desired change until it has stopped changing, so that simultaneous events produce one view. */
+export class CandidateDebounce {
+  #candidate: ViewChange | null = null;
   #sinceMs = 0;
   #firstMs = 0;
 
-  /** Returns the wish once it is ripe. */
-  ripe(wish: ViewChange | null, nowMs: number): ViewChange | null {
-    if (wish === null) {
-      this.#wish = null;
+  /** Returns `candidate` once it has been stable for `STABLE_MS` or pending for `UNSTABLE_MS`, and null before that. */
+  ready(candidate: ViewChange | null, nowMs: number): ViewChange | null {
+    if (candidate === null) {
+      this.#candidate = null;
       return null;
     }
-    if (this.#wish === null) this.#firstMs = nowMs;
-    if (this.#wish === null || !hasSameMembers(this.#wish, wish)) this.#sinceMs = nowMs;
-    this.#wish = wish;
-    return nowMs >= this.#ripeMs() ? wish : null;
+    if (this.#candidate === null) this.#firstMs = nowMs;
+    if (this.#candidate === null || !hasSameMembers(this.#candidate, candidate)) this.#sinceMs = nowMs;
+    this.#candidate = candidate;
+    return nowMs >= this.#readyMs() ? candidate : null;
   }
 
-  /** Whether it has been the same for a while: then whoever knows as much wishes for the same. */
+  /**
+   * Returns true if the candidate has been stable for `STABLE_MS`. By then the other members probably want the same
+   * change.
+   */
   isSettled(nowMs: number): boolean {
     return nowMs >= this.#settledMs();
   }
 
-  /** Since when there is a wish, the same or another. */
+  /** Returns the time since which some change has been pending, even if its content has changed since. */
   get firstMs(): number {
     return this.#firstMs;
   }
 
-  /** When it will be ripe if it stays the same, or then settled; Infinity if there is none, or it is both. */
+  /**
+   * Returns the next time at which the candidate becomes ready or settled if it stays the same. Returns Infinity if
+   * there is no candidate or it is already both.
+   */
   nextMs(nowMs: number): number {
-    const times = this.#wish === null ? [] : [this.#ripeMs(), this.#settledMs()];
+    const times = this.#candidate === null ? [] : [this.#readyMs(), this.#settledMs()];
     return times.find((ms) => ms > nowMs) ?? Number.POSITIVE_INFINITY;
   }
 
@@ -119,7 +136,7 @@ export class Timeout {
     return this.#sinceMs + STABLE_MS;
   }
 
-  #ripeMs(): number {
+  #readyMs(): number {
     return Math.min(this.#settledMs(), this.#firstMs + UNSTABLE_MS);
   }
 }

@@ -1,66 +1,72 @@
-// What this agent wants the next view to be, and when it may put that to the vote.
+// The proposer decides which view change this agent wants and when it may open a ballot for it.
 
 import type { Bitset, ViewChange } from "../../frame.ts";
 import { OPENING_ROUNDS, windowOf } from "../../limits.ts";
 import { isEmpty } from "../../view/bitset.ts";
 import { hash32 } from "../../view/rings.ts";
 import type { AgreedView } from "../../view/view.ts";
-import { candidateOf, NO_WISHES, Timeout, type ViewRequests } from "./candidate.ts";
+import { candidateOf, NO_REQUESTS, CandidateDebounce, type ViewRequests } from "./candidate.ts";
 
 export interface Proposal {
-  /** Null if the view may stay as it is, or the wish is not ripe. */
+  /** The change to vote for, or null if no change is needed or the candidate is not ready yet. */
   readonly wanted: ViewChange | null;
-  /** Else it joins in where others have opened a ballot, and does not open one. */
+  /** If this is false, the agent only votes in ballots that other members have opened. */
   readonly mayOpen: boolean;
 }
 
-const NOTHING: Proposal = { wanted: null, mayOpen: false };
+const NO_PROPOSAL: Proposal = { wanted: null, mayOpen: false };
 
 export class Proposer {
-  readonly #wishes: ViewRequests;
-  readonly #timeout = new Timeout();
-  #wish: ViewChange | null = null;
+  readonly #requests: ViewRequests;
+  readonly #debounce = new CandidateDebounce();
+  #candidate: ViewChange | null = null;
   #isStale = true;
 
-  constructor(wishes: ViewRequests) {
-    this.#wishes = wishes;
+  constructor(requests: ViewRequests) {
+    this.#requests = requests;
   }
 
-  /** There is something that the wish did not know of. */
+  /** Marks the candidate change as stale, so that the next `propose` call recomputes it. */
   review(): void {
     this.#isStale = true;
   }
 
-  isContent(): boolean {
-    return this.#wish === null;
+  wantsNoChange(): boolean {
+    return this.#candidate === null;
   }
 
   /**
-   * While agents keep coming or going everybody knows of others: each would vote for a proposal of its own, and none would ever
-   * have a quorum. So until the wish settles only few may open a ballot, drawn by the window, and the others join them.
-   * Losses do not wait for that: they are few, are heard of in no time, and somebody's share is missing.
+   * Returns the change to vote for and whether this agent may open a ballot for it.
+   *
+   * While agents keep joining or leaving, each member knows a different set of requests. If each voted for its own
+   * proposal, none would reach a quorum. So until the candidate settles, only a few members, chosen by a hash of the
+   * window, may open a ballot. Any member may open one that only removes lost members, because their share of the load
+   * is missing and suspicions spread quickly.
    */
   propose(view: AgreedView, self: number, excluded: Bitset, nowMs: number): Proposal {
     const window = windowOf(nowMs);
-    // Whoever is no member has no vote.
-    if (self < 0) this.#wish = null;
-    else if (this.#isStale) this.#wish = candidateOf(view, excluded, window, this.#wishes);
+    // A non-member has no vote.
+    if (self < 0) this.#candidate = null;
+    else if (this.#isStale) this.#candidate = candidateOf(view, excluded, window, this.#requests);
     this.#isStale = false;
-    const wanted = this.#timeout.ripe(this.#wish, nowMs);
-    if (wanted === null) return NOTHING;
-    if (this.#timeout.isSettled(nowMs)) return { wanted, mayOpen: true };
-    if (!isEmpty(excluded)) return { wanted: candidateOf(view, excluded, window, NO_WISHES), mayOpen: true };
-    const round = (window - windowOf(this.#timeout.firstMs)) % OPENING_ROUNDS;
+    const wanted = this.#debounce.ready(this.#candidate, nowMs);
+    if (wanted === null) return NO_PROPOSAL;
+    if (this.#debounce.isSettled(nowMs)) return { wanted, mayOpen: true };
+    if (!isEmpty(excluded)) return { wanted: candidateOf(view, excluded, window, NO_REQUESTS), mayOpen: true };
+    const round = (window - windowOf(this.#debounce.firstMs)) % OPENING_ROUNDS;
     return { wanted, mayOpen: openers(view, window, 2 ** round).includes(self) };
   }
 
-  /** When it has to be asked again though nothing was heard. */
+  /** Returns the time at which `propose` must be called again even if no input arrives. */
   nextMs(nowMs: number): number {
-    return this.#timeout.nextMs(nowMs);
+    return this.#debounce.nextMs(nowMs);
   }
 }
 
-/** So many members, some of them perhaps more than once: the same ones for everybody. */
-function openers(view: AgreedView, window: number, howMany: number): number[] {
-  return Array.from({ length: howMany }, (_, draw) => hash32(`${view.number}.${window}`, draw) % view.size);
+/**
+ * Returns the positions of the members that may open a ballot in this window, possibly with duplicates. All members
+ * compute the same list.
+ */
+function openers(view: AgreedView, window: number, count: number): number[] {
+  return Array.from({ length: count }, (_, draw) => hash32(`${view.number}.${window}`, draw) % view.size);
 }

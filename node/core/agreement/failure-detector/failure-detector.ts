@@ -1,4 +1,5 @@
-// What this agent, as an observer, thinks of the members it watches: heard, silent, or closed.
+// This file holds the observer's side of failure detection. `FailureDetector` decides whether an observed member is
+// silent or has closed its links, and `LocalSuspicions` turns these findings into versioned messages.
 
 import type { Suspicion } from "../../frame.ts";
 import {
@@ -17,64 +18,75 @@ import type { MemberId } from "../../records.ts";
 import type { Chain } from "../../view/chain.ts";
 
 interface Watched {
-  /** From when on its silence counts. */
+  /** The member's silence is measured from this time. */
   heardMs: number;
-  said: Suspicion["kind"];
+  reported: Suspicion["kind"];
 }
 
+/** Measures the silence of the members that this agent observes, and decides when to suspect them. */
 export class FailureDetector {
   readonly #watched = new Map<MemberId, Watched>();
   #lastTurnMs: number;
-  /** How late this agent's own turns come, recently: a slow one must not blame others (Lifeguard, arXiv 1707.00788). */
+  /**
+   * This is how late this agent's own turns have recently been. A slow agent extends its timeouts so that it does not
+   * suspect healthy members (Lifeguard, arXiv 1707.00788).
+   */
   #lagMs = 0;
-  /** When this agent last heard hardly anybody. */
-  #deafMs = Number.NEGATIVE_INFINITY;
-  /** When it last heard a majority. */
+  /** This is the last time at which this agent was isolated, meaning that it heard almost none of its neighbours. */
+  #isolatedAtMs = Number.NEGATIVE_INFINITY;
+  /** This is the last time at which this agent had a recent majority of heartbeats. */
   #majorityMs = Number.NEGATIVE_INFINITY;
-  /** To the neighbours and back: what is lost on the way comes so much later. */
+  /**
+   * This is the round-trip time to the neighbours. It extends the timeout, because retransmissions take longer on slow
+   * links.
+   */
   #roundTripMs = 0;
 
   constructor(nowMs: number) {
     this.#lastTurnMs = nowMs;
   }
 
-  /** Those to watch from now on. Whoever is new among them has its time to be heard first. */
+  /** Sets the members to observe. A newly observed member gets a full timeout before it can be suspected. */
   watch(ids: readonly MemberId[], nowMs: number): void {
     const wanted = new Set(ids);
     for (const id of this.#watched.keys()) if (!wanted.has(id)) this.#watched.delete(id);
-    for (const id of ids) if (!this.#watched.has(id)) this.#watched.set(id, { heardMs: nowMs, said: "none" });
+    for (const id of ids) if (!this.#watched.has(id)) this.#watched.set(id, { heardMs: nowMs, reported: "none" });
   }
 
-  /** A frame came from it; the next one may come so much later than usual. */
+  /**
+   * Records a frame from a member. `slackMs` is how much later than usual its next frame may arrive, as in idle mode.
+   */
   heard(id: MemberId, nowMs: number, slackMs = 0): void {
     const watched = this.#watched.get(id);
     if (watched === undefined) return;
     watched.heardMs = nowMs + slackMs;
-    watched.said = "none";
+    watched.reported = "none";
   }
 
-  /** Everybody is being told to speak as usual. */
-  wake(nowMs: number): void {
+  /** Cancels the slack of idle mode, because all members are now expected to send frames at the normal interval. */
+  becomeActive(nowMs: number): void {
     for (const watched of this.#watched.values()) watched.heardMs = Math.min(watched.heardMs, nowMs);
   }
 
-  /** There is no link to it, and dialling it was refused. Returns whether it is to be accused. */
+  /** Records that a dial to a member was refused. Returns true if this agent should now suspect it as "closed". */
   refused(id: MemberId): boolean {
     const watched = this.#watched.get(id);
-    if (watched === undefined || watched.said === "closed") return false;
-    watched.said = "closed";
+    if (watched === undefined || watched.reported === "closed") return false;
+    watched.reported = "closed";
     return true;
   }
 
-  /** After a view in which a member has come back: what was said before of it is void. */
-  absolve(id: MemberId, nowMs: number): void {
+  /**
+   * Clears the state of a member that has rejoined in a new view, because earlier findings about it no longer apply.
+   */
+  reset(id: MemberId, nowMs: number): void {
     const watched = this.#watched.get(id);
-    if (watched !== undefined) Object.assign(watched, { said: "none", heardMs: nowMs });
+    if (watched !== undefined) Object.assign(watched, { reported: "none", heardMs: nowMs });
   }
 
   /**
-   * Time passes. `dueMs` is when this turn was to come. Returns how long the agent stood still if that was long enough
-   * to matter, else 0; nobody is blamed for what was not heard meanwhile.
+   * Records a turn that was due at `dueMs`. If this agent stalled for at least `STALL_MS`, all silence timers restart
+   * and the length of the stall is returned. Otherwise the result is 0.
    */
   turn(dueMs: number, nowMs: number, roundTripMs = 0): number {
     this.#roundTripMs = roundTripMs;
@@ -87,27 +99,30 @@ export class FailureDetector {
   }
 
   /**
-   * Those to be accused of silence now; none while hardly anybody is heard, and for as long after that as it takes to hear them. But who
-   * hears a majority, by way of whom it does hear, hears well: the others are gone.
+   * Returns the members that this agent should now suspect as "silent". An isolated agent suspects no member, and waits
+   * one more timeout after the isolation ends. An agent that still receives a majority of heartbeats through its
+   * remaining neighbours does not count as isolated.
    */
   silent(nowMs: number, hearsMajority = false): MemberId[] {
     const found: MemberId[] = [];
     const sinceMs = nowMs - this.#timeoutMs();
     if (hearsMajority) {
-      // A bare majority is complete only late in each window: that was no deafness. After a longer one links need their time.
-      if (this.#majorityMs > sinceMs && this.#majorityMs <= this.#deafMs) this.#deafMs = Number.NEGATIVE_INFINITY;
+      // A bare majority is complete only late in each window, so a short gap between majorities is not isolation. After
+      // a longer gap the links need time to recover.
+      if (this.#majorityMs > sinceMs && this.#majorityMs <= this.#isolatedAtMs)
+        this.#isolatedAtMs = Number.NEGATIVE_INFINITY;
       this.#majorityMs = nowMs;
-    } else if (this.#isDeaf(nowMs)) this.#deafMs = nowMs;
-    if (this.#deafMs > sinceMs) return found;
+    } else if (this.#isIsolated(nowMs)) this.#isolatedAtMs = nowMs;
+    if (this.#isolatedAtMs > sinceMs) return found;
     for (const [id, watched] of this.#watched) {
-      if (watched.said !== "none" || watched.heardMs > sinceMs) continue;
-      watched.said = "silent";
+      if (watched.reported !== "none" || watched.heardMs > sinceMs) continue;
+      watched.reported = "silent";
       found.push(id);
     }
     return found;
   }
 
-  /** Those who are silent, whoever is to blame for it. */
+  /** Returns the members whose silence has exceeded the timeout, even if this agent is the isolated one. */
   unheard(nowMs: number): MemberId[] {
     const found: MemberId[] = [];
     const sinceMs = nowMs - this.#timeoutMs();
@@ -115,30 +130,36 @@ export class FailureDetector {
     return found;
   }
 
-  /** From when on somebody will not have been heard for a while, if nothing more is: perhaps the links are cut. */
-  uneasyFromMs(): number {
+  /**
+   * Returns the time from which a neighbour's silence will suggest a partition, unless a frame from it arrives first.
+   * Short-lease mode begins at that time.
+   */
+  degradedFromMs(): number {
     let heardMs = Number.POSITIVE_INFINITY;
     for (const watched of this.#watched.values()) heardMs = Math.min(heardMs, watched.heardMs);
-    return heardMs + this.#uneasyMs();
+    return heardMs + this.#degradedAfterMs();
   }
 
-  /** When somebody next becomes silent, or worrying, if nothing is heard. */
+  /**
+   * Returns the next time at which a neighbour's silence starts short-lease mode or a suspicion, unless a frame
+   * arrives.
+   */
   nextMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
-    const uneasyMs = this.#uneasyMs();
-    for (const { heardMs, said } of this.#watched.values()) {
-      if (nowMs < heardMs + uneasyMs) next = Math.min(next, heardMs + uneasyMs);
-      else if (said === "none") next = Math.min(next, Math.max(heardMs, this.#deafMs) + this.#timeoutMs());
+    const degradedAfterMs = this.#degradedAfterMs();
+    for (const { heardMs, reported } of this.#watched.values()) {
+      if (nowMs < heardMs + degradedAfterMs) next = Math.min(next, heardMs + degradedAfterMs);
+      else if (reported === "none") next = Math.min(next, Math.max(heardMs, this.#isolatedAtMs) + this.#timeoutMs());
     }
     return next;
   }
 
   /**
-   * If nearly all are silent at once it is this agent that is cut off, or the whole network that is slow: they are not gone. Where frames
-   * suddenly take seconds everybody would accuse everybody, and every agent would be told ten thousands of accusations. Of two members
-   * each has only the other to hear.
+   * Returns true if nearly all neighbours are silent at once. In that case this agent is partitioned or the whole
+   * network is slow. Without this check, a sudden delay of seconds would make all members suspect each other and flood
+   * every agent with tens of thousands of suspicions. An agent with a single neighbour never counts as isolated.
    */
-  #isDeaf(nowMs: number): boolean {
+  #isIsolated(nowMs: number): boolean {
     const { size } = this.#watched;
     if (size < 2) return false;
     let heard = 0;
@@ -146,15 +167,19 @@ export class FailureDetector {
     return heard < DEAF_BELOW * size;
   }
 
-  /** What a slow agent takes in may have come before, and the others go by that. After a standstill nothing is taken in that did. */
-  #uneasyMs(): number {
+  /**
+   * Returns how long a neighbour may be silent before short-lease mode begins. A lagging agent subtracts its lag,
+   * because its frames arrived before it processed them and the other members count from the arrival. The correction is
+   * capped at `STALL_MS`, because a longer stall starts short-lease mode anyway.
+   */
+  #degradedAfterMs(): number {
     const isAlone = this.#watched.size === 1;
-    // Of two the other one waits no longer than it has to.
+    // In a view of two the other member takes over without a spare window, so the whole lag is subtracted.
     const lateMs = Math.max(0, Math.min(this.#lagMs, STALL_MS) - (isAlone ? 0 : WINDOW_MS));
     return (isAlone ? UNEASY_ALONE_MS : UNEASY_MS) - lateMs;
   }
 
-  /** Of two members one alone decides on the other: there is nobody whose links it could be compared with. */
+  /** Returns the silence timeout. It is longer in a view of two, where no second observer can confirm a suspicion. */
   #timeoutMs(): number {
     return (
       (this.#watched.size === 1 ? SILENT_ALONE_MS : SILENT_MS) +
@@ -164,12 +189,16 @@ export class FailureDetector {
   }
 }
 
+/** Turns the findings of the failure detector into versioned suspicions and withdrawals for gossip. */
 export class LocalSuspicions {
   readonly #self: MemberId;
   readonly #chain: Chain;
-  /** Of the last one; by the clock, so that they rise also for an agent that began anew. */
+  /**
+   * This is the version of the last suspicion or withdrawal. It starts from the clock, so that versions keep rising if
+   * the agent rebuilds its agreement state.
+   */
   #version: number;
-  /** Members that stand accused, whether or not they are watched still. */
+  /** This agent currently suspects these members, including those that it no longer observes. */
   readonly #suspected = new Set<MemberId>();
 
   constructor(self: MemberId, chain: Chain, nowMs: number) {
@@ -178,18 +207,20 @@ export class LocalSuspicions {
     this.#version = Math.floor(nowMs);
   }
 
-  /** Null if there is no view in which this agent watches it. */
+  /** Returns the suspicion to gossip, or null if this agent observes `target` in no remembered view. */
   suspect(target: MemberId, kind: "silent" | "closed"): Suspicion | null {
     this.#suspected.add(target);
-    return this.#say(target, kind);
+    return this.#message(target, kind);
   }
 
-  /** It was heard. Null if it does not stand accused. */
+  /**
+   * Returns the withdrawal to gossip after a frame from `target` arrived, or null if this agent does not suspect it.
+   */
   withdraw(target: MemberId): Suspicion | null {
-    return this.#suspected.size > 0 && this.#suspected.delete(target) ? this.#say(target, "none") : null;
+    return this.#suspected.size > 0 && this.#suspected.delete(target) ? this.#message(target, "none") : null;
   }
 
-  #say(target: MemberId, kind: Suspicion["kind"]): Suspicion | null {
+  #message(target: MemberId, kind: Suspicion["kind"]): Suspicion | null {
     const view = this.#chain.all().findLast((one) => one.watches(this.#self, target));
     if (view === undefined) return null;
     const positions = { target: view.positionOf(target), observer: view.positionOf(this.#self) };

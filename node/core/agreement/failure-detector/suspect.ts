@@ -1,4 +1,4 @@
-// What is kept of one member that somebody has accused: the newest word of each accuser, and what follows from these.
+// This file defines the record of one suspected member: the latest message of each observer, and cached results.
 
 import type { Suspicion, ViewMember } from "../../frame.ts";
 import { WITHDRAWAL_TOLD_MS } from "../../limits.ts";
@@ -7,30 +7,36 @@ import type { Tally } from "./tally.ts";
 
 export interface Entry {
   readonly suspicion: Suspicion;
-  /** Of the target, when it was accused: a newer one voids it. */
+  /** This is the target's incarnation at the time of the suspicion. A newer incarnation voids the suspicion. */
   readonly incarnation: number;
   readonly heardMs: number;
 }
 
-/** A member that somebody has accused. */
+/** A member that at least one observer has suspected. */
 export interface Suspect {
-  /** In the current view; -1 if it is in it no longer. */
+  /** The suspect's position in the current view, or -1 if it has been removed. */
   position: number;
-  /** Accuser -> the newest of it. */
+  /** Maps the id of each observer to its latest suspicion or withdrawal. */
   readonly entries: Map<MemberId, Entry>;
-  /** Who accuses it of those who observe it in the current view, and in those just before; null until that is asked for. */
+  /** Counts the suspecting observers for the current view and for the views just before it. Null until first needed. */
   tallies: readonly Tally[] | null;
-  /** Whether it was excluded in the first pass over all: one more accuser changes nothing then. */
-  isClear: boolean;
-  /** Whether it is closed, and how long that is so if nothing more is heard; null until that is asked for. */
-  closed: { readonly is: boolean; readonly untilMs: number } | null;
-  /** What new neighbours are told of it; null until that is asked for. */
-  told: Told | null;
+  /**
+   * True if the first pass of the exclusion fixpoint excluded this member, so that a further suspicion cannot change
+   * the result.
+   */
+  isExcludedInFirstPass: boolean;
+  /**
+   * Caches whether the member's links count as closed, and until when that holds without new input. Null until first
+   * needed.
+   */
+  closed: { readonly isClosed: boolean; readonly untilMs: number } | null;
+  /** Caches the messages about this member that are sent to new neighbours. Null until first needed. */
+  backlog: Backlog | null;
 }
 
-export interface Told {
+export interface Backlog {
   readonly list: readonly Suspicion[];
-  /** Then something of it need not be told any more. */
+  /** The cached list expires at this time, when one of its withdrawals no longer has to be sent. */
   readonly untilMs: number;
 }
 
@@ -38,22 +44,22 @@ export function suspects(entry: Entry | undefined, target: ViewMember | undefine
   return entry !== undefined && entry.suspicion.kind !== "none" && entry.incarnation >= (target?.incarnation ?? 0);
 }
 
-/** By anybody who has not taken it back, and since it last came in. */
-export function isSaidClosed({ entries }: Suspect, member: ViewMember): boolean {
+/** Returns true if any observer suspects the member's current incarnation as "closed" and has not withdrawn that. */
+export function isSuspectedClosed({ entries }: Suspect, member: ViewMember): boolean {
   for (const entry of entries.values()) if (entry.suspicion.kind === "closed" && suspects(entry, member)) return true;
   return false;
 }
 
-/** Until when new neighbours are told of it: of what was taken back not for ever. */
-export function toldUntilMs({ suspicion, heardMs }: Entry): number {
+/** Returns the time until which the entry is sent to new neighbours. Only withdrawals expire. */
+export function backlogUntilMs({ suspicion, heardMs }: Entry): number {
   return suspicion.kind === "none" ? heardMs + WITHDRAWAL_TOLD_MS : Number.POSITIVE_INFINITY;
 }
 
-export function toldOf({ entries }: Suspect, nowMs: number): Told {
+export function backlogOf({ entries }: Suspect, nowMs: number): Backlog {
   const list: Suspicion[] = [];
   let untilMs = Number.POSITIVE_INFINITY;
   for (const entry of entries.values()) {
-    const until = toldUntilMs(entry);
+    const until = backlogUntilMs(entry);
     if (nowMs >= until) continue;
     list.push(entry.suspicion);
     untilMs = Math.min(untilMs, until);

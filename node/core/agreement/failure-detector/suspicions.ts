@@ -1,4 +1,4 @@
-// What observers say of those they watch, and who is excluded because enough of them say so.
+// This file collects the suspicions of all observers and derives from them which members are excluded.
 
 import type { Suspicion, Bitset } from "../../frame.ts";
 import { CLOSED_HINT_MS, FRAME_LISTS } from "../../limits.ts";
@@ -6,7 +6,15 @@ import type { MemberId } from "../../records.ts";
 import { emptyBitset, has, insert, insertAll, isEmpty, isSame, EMPTY_BITSET, remove } from "../../view/bitset.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
-import { type Suspect, suspects, type Entry, isSaidClosed, type Told, toldOf, toldUntilMs } from "./suspect.ts";
+import {
+  type Suspect,
+  suspects,
+  type Entry,
+  isSuspectedClosed,
+  type Backlog,
+  backlogOf,
+  backlogUntilMs,
+} from "./suspect.ts";
 import { areTooFew, isOutvoted, isUnobserved, note, type Tally, tally } from "./tally.ts";
 import { Versions } from "./versions.ts";
 
@@ -14,28 +22,40 @@ export class Suspicions {
   readonly #chain: Chain;
   readonly #suspected = new Map<MemberId, Suspect>();
   readonly #versions = new Versions();
-  /** When somebody was last said to be closed. */
+  /** Maps each member to the last time at which an observer suspected it as "closed". */
   readonly #closedMs = new Map<MemberId, number>();
-  /** Members whose latest accusation stands unrefuted; apart from the others, who may be thousands, as every turn looks at them. */
+  /**
+   * These suspects have not refuted their latest suspicion. They are kept in a separate set because every turn scans
+   * them, and there may be thousands of other suspects.
+   */
   readonly #unrefuted = new Set<Suspect>();
-  #news: Suspicion[] = [];
-  /** What a new neighbour is told of all members. */
-  #told: Told | null = null;
-  /** Members of the current view that have been heard of lately; null: all count as such. */
+  #updates: Suspicion[] = [];
+  /** Caches the complete list of suspicions and withdrawals that is sent to a new neighbour. */
+  #backlog: Backlog | null = null;
+  /**
+   * These members of the current view have sent a heartbeat recently. Null means unknown, and all members count as
+   * present.
+   */
   #present: Bitset | null = null;
-  /** Members of the current view that have not been heard of for very long. */
+  /** These members of the current view have sent no heartbeat for `MUTE_WINDOWS` windows. */
   #mute: Bitset = EMPTY_BITSET;
-  /** Who is missed in a view that has long been in effect was not lost with those of the views before. */
+  /**
+   * True if the view has been in effect for so long that an absent member cannot have been lost together with the
+   * members of earlier views.
+   */
   #isViewOld = false;
   #excluded: Bitset | null = null;
-  /** Members of the current view that somebody has accused, the last first; null until they are asked for. */
+  /** Caches the suspects that are in the current view, by descending position. Null until first needed. */
   #inOrder: Suspect[] | null = null;
 
   constructor(chain: Chain) {
     this.#chain = chain;
   }
 
-  /** Takes one in. Returns whether it is news; what names views or members that are not remembered is none. */
+  /**
+   * Merges a suspicion or a withdrawal and returns true if it was new. One that names an unknown view or member is
+   * ignored.
+   */
   take(suspicion: Suspicion, nowMs: number): boolean {
     const view = this.#chain.at(suspicion.view);
     if (view === undefined) return false;
@@ -46,8 +66,8 @@ export class Suspicions {
     const known = this.#suspected.get(target.id)?.entries.get(observer.id);
     if (known !== undefined && known.suspicion.version >= suspicion.version) {
       this.#versions.note({ ...suspicion, version: known.suspicion.version }, view);
-      // Somebody has missed that it was taken back, and so may others have: that is told once more.
-      const isMissed = suspicion.kind !== "none" && toldUntilMs(known) <= nowMs;
+      // The sender has missed the withdrawal, and other members may have too, so the withdrawal is gossiped again.
+      const isMissed = suspicion.kind !== "none" && backlogUntilMs(known) <= nowMs;
       if (isMissed) this.#enter(this.#suspectOf(target.id), observer.id, { ...known, heardMs: nowMs });
       return false;
     }
@@ -66,23 +86,26 @@ export class Suspicions {
 
   #enter(suspected: Suspect, observer: MemberId, entry: Entry): void {
     suspected.entries.set(observer, entry);
-    suspected.told = this.#told = null;
-    this.#news.push(entry.suspicion);
+    suspected.backlog = this.#backlog = null;
+    this.#updates.push(entry.suspicion);
   }
 
-  /** What was said of it before counts again as well. */
+  /** Marks the suspect as unrefuted, which also makes the earlier suspicions against it count again. */
   #awaitRefutation(suspected: Suspect): void {
     if (suspected.position < 0 || this.#unrefuted.has(suspected)) return;
     this.#unrefuted.add(suspected);
     this.#excluded = null;
   }
 
-  /** Whoever is no member, or has come back since, has heard nothing of the others meanwhile: what it said before is void. */
+  /**
+   * Returns true if the observer has been a member of every view from `since` on. An observer that was removed could
+   * not hear the other members, so its earlier suspicions are void even after it rejoins.
+   */
   #hasStayed(observer: MemberId, since: AgreedView): boolean {
     return this.#chain.all().every((view) => view.number < since.number || view.positionOf(observer) >= 0);
   }
 
-  /** Of those who are no members any more nothing does but that their links closed: they may hold a lease for less long then. */
+  /** For a removed member only "closed" suspicions matter, because they shorten the wait for its lease to end. */
   #matters({ kind }: Suspicion, target: MemberId): boolean {
     return kind === "closed" || this.#chain.current.positionOf(target) >= 0;
   }
@@ -91,36 +114,46 @@ export class Suspicions {
     let suspected = this.#suspected.get(id);
     if (suspected !== undefined) return suspected;
     const position = this.#chain.current.positionOf(id);
-    suspected = { position, entries: new Map(), tallies: null, isClear: false, closed: null, told: null };
+    suspected = {
+      position,
+      entries: new Map(),
+      tallies: null,
+      isExcludedInFirstPass: false,
+      closed: null,
+      backlog: null,
+    };
     this.#suspected.set(id, suspected);
     this.#inOrder = null;
     return suspected;
   }
 
-  /** Takes note of what an accuser says now, and finds out whether that can change who is excluded. */
+  /**
+   * Updates the suspect's tallies with an observer's latest message, and clears the cached excluded set if that set may
+   * have changed.
+   */
   #count(suspected: Suspect, observer: MemberId, entry: Entry): void {
     const { current } = this.#chain;
     if (suspected.position < 0) return;
-    const says = suspects(entry, current.members[suspected.position]);
+    const isSuspecting = suspects(entry, current.members[suspected.position]);
     if (suspected.tallies === null) suspected.tallies = this.#tallies(suspected);
     else {
       const position = current.positionOf(observer);
-      if (position < 0 || suspected.tallies.filter((one) => note(one, position, says)).length === 0) return;
+      if (position < 0 || suspected.tallies.filter((one) => note(one, position, isSuspecting)).length === 0) return;
     }
     if (this.#excluded === null) return;
     const isExcluded = has(this.#excluded, suspected.position);
     const isTooFew = suspected.tallies.every((one) => areTooFew(one, this.#isAbsent(suspected.position)));
-    if (says ? (isExcluded && suspected.isClear) || isTooFew : !isExcluded) return;
+    if (isSuspecting ? (isExcluded && suspected.isExcludedInFirstPass) || isTooFew : !isExcluded) return;
     this.#excluded = null;
   }
 
-  /** What the neighbours have not been told. */
-  takeNews(): Suspicion[] {
-    return this.#news.splice(0, FRAME_LISTS.suspicions);
+  /** Returns the suspicions and withdrawals that have not been gossiped yet, up to the limit of one frame. */
+  takeUpdates(): Suspicion[] {
+    return this.#updates.splice(0, FRAME_LISTS.suspicions);
   }
 
-  hasNews(): boolean {
-    return this.#news.length > 0;
+  hasUpdates(): boolean {
+    return this.#updates.length > 0;
   }
 
   all(): readonly Suspicion[] {
@@ -130,32 +163,36 @@ export class Suspicions {
   }
 
   /**
-   * For a neighbour that may have missed some: of members only, as a view has decided on the others, and what was taken back long ago
-   * only if somebody turns out not to know it.
+   * Returns the suspicions for a new neighbour that may have missed some. The list leaves out removed members, on whom
+   * a view has already decided, and old withdrawals, which `take` sends again if a peer turns out to lack them.
    */
   open(nowMs: number): readonly Suspicion[] {
-    if (this.#told !== null && nowMs < this.#told.untilMs) return this.#told.list;
+    if (this.#backlog !== null && nowMs < this.#backlog.untilMs) return this.#backlog.list;
     const lists: (readonly Suspicion[])[] = [];
     let untilMs = Number.POSITIVE_INFINITY;
     for (const suspected of this.#suspected.values()) {
       if (suspected.position < 0) continue;
-      if (suspected.told === null || nowMs >= suspected.told.untilMs) suspected.told = toldOf(suspected, nowMs);
-      lists.push(suspected.told.list);
-      untilMs = Math.min(untilMs, suspected.told.untilMs);
+      if (suspected.backlog === null || nowMs >= suspected.backlog.untilMs)
+        suspected.backlog = backlogOf(suspected, nowMs);
+      lists.push(suspected.backlog.list);
+      untilMs = Math.min(untilMs, suspected.backlog.untilMs);
     }
-    this.#told = { list: lastOf(lists), untilMs };
-    return this.#told.list;
+    this.#backlog = { list: lastOf(lists), untilMs };
+    return this.#backlog.list;
   }
 
-  /** Members of the current view who are mute, or whom half of their observers accuse unrefuted, those excluded themselves not counted. */
+  /**
+   * Returns the excluded members of the current view: those that are mute, those with enough unrefuted suspicions from
+   * observers that are not excluded themselves, and absent ones that have no observer left.
+   */
   excluded(): Bitset {
     this.#excluded ??= this.#suspected.size === 0 && isEmpty(this.#mute) ? EMPTY_BITSET : this.#fixpoint();
     return this.#excluded;
   }
 
   /**
-   * Who was present in the roll calls of late. Observers that were not do not count: where a network breaks, those on the
-   * far side can accuse nobody here, and nobody here hears them. Those who are mute nobody need accuse.
+   * Sets which members have sent heartbeats recently. Absent observers are not counted, because suspicions from the far
+   * side of a partition cannot arrive. Mute members are excluded without any suspicion.
    */
   presence(present: Bitset | null, mute: Bitset = EMPTY_BITSET, isViewOld = false): void {
     const isKnown =
@@ -168,17 +205,18 @@ export class Suspicions {
   }
 
   /**
-   * Who answers roll calls is not silent, whoever says so: its accusers are deaf. Else a majority that hears the others and is not heard by
-   * them takes their word, and votes itself out. Not so if even one observer says that its link closed: the last answer of one that crashed is
-   * as new as any. Returns whether anybody was refuted.
+   * Refutes the "silent" suspicions against members whose recent heartbeats have arrived, and returns true if there
+   * were any. Without this rule, a majority that hears the minority but is not heard by it would believe the minority's
+   * suspicions and vote itself out. A single "closed" suspicion prevents the refutation, because the last heartbeat of
+   * a crashed member is still recent.
    */
-  refute(answering: () => Bitset): boolean {
+  refute(recentSenders: () => Bitset): boolean {
     const before = this.#unrefuted.size;
     if (before === 0) return false;
-    const answers = answering();
+    const senders = recentSenders();
     const { members } = this.#chain.current;
     for (const suspected of this.#unrefuted) {
-      if (has(answers, suspected.position) && !isSaidClosed(suspected, members[suspected.position]!))
+      if (has(senders, suspected.position) && !isSuspectedClosed(suspected, members[suspected.position]!))
         this.#unrefuted.delete(suspected);
     }
     if (this.#unrefuted.size === before) return false;
@@ -186,7 +224,7 @@ export class Suspicions {
     return true;
   }
 
-  /** True if at least one observer accuses it now, and it has not refuted that. */
+  /** Returns true if at least one observer currently suspects the member and the member has not refuted that. */
   isSuspected(id: MemberId): boolean {
     const { current } = this.#chain;
     const suspected = this.#suspected.get(id);
@@ -197,26 +235,31 @@ export class Suspicions {
     return false;
   }
 
-  /** True if enough observers saw its links close, not long ago: a hint that its process is gone. */
+  /**
+   * Returns true if enough observers recently saw the member's links close, which is a hint that its process has ended.
+   */
   isClosed(id: MemberId, nowMs: number): boolean {
     const suspected = this.#suspected.get(id);
     if (suspected === undefined) return false;
     if (suspected.closed === null || nowMs >= suspected.closed.untilMs)
       suspected.closed = this.#closedNow(id, suspected, nowMs);
-    return suspected.closed.is;
+    return suspected.closed.isClosed;
   }
 
-  /** Those whom somebody has said to be closed, not long ago. */
+  /** Returns the members that any observer has suspected as "closed" within the last `CLOSED_HINT_MS`. */
   closed(nowMs: number): Iterable<MemberId> {
-    for (const [id, saidMs] of this.#closedMs) {
-      if (nowMs - saidMs < CLOSED_HINT_MS) continue;
+    for (const [id, reportedMs] of this.#closedMs) {
+      if (nowMs - reportedMs < CLOSED_HINT_MS) continue;
       this.#closedMs.delete(id);
       if ((this.#suspected.get(id)?.position ?? 0) < 0) this.#forget(id);
     }
     return this.#closedMs.keys();
   }
 
-  /** After a new view: what is said by those who are no members, and what does not matter any more, is not kept. */
+  /**
+   * Updates the state for a new view. Suspicions by removed observers are dropped, and so are suspicions of removed
+   * members unless they are of kind "closed".
+   */
   viewChanged(): void {
     this.#excluded = null;
     this.#present = null;
@@ -224,16 +267,16 @@ export class Suspicions {
     this.#isViewOld = false;
     this.#inOrder = null;
     this.#versions.forgetOlder(this.#chain);
-    this.#told = null;
+    this.#backlog = null;
     const { current } = this.#chain;
     for (const [id, suspected] of this.#suspected) {
       suspected.position = current.positionOf(id);
       suspected.tallies = null;
       suspected.closed = null;
-      suspected.told = null;
+      suspected.backlog = null;
       for (const [observer, { suspicion }] of suspected.entries) {
-        const isOver = suspected.position < 0 && suspicion.kind !== "closed";
-        if (isOver || current.positionOf(observer) < 0) suspected.entries.delete(observer);
+        const isObsolete = suspected.position < 0 && suspicion.kind !== "closed";
+        if (isObsolete || current.positionOf(observer) < 0) suspected.entries.delete(observer);
       }
       if (suspected.position < 0 || suspected.entries.size === 0) this.#unrefuted.delete(suspected);
       if (suspected.entries.size > 0 && this.#chain.remembers(id)) continue;
@@ -244,17 +287,18 @@ export class Suspicions {
 
   #forget(id: MemberId): void {
     this.#suspected.delete(id);
-    this.#told = null;
+    this.#backlog = null;
   }
 
   #fixpoint(): Bitset {
     const { size } = this.#chain.current;
     const excluded = emptyBitset(size);
-    // Those whose word counts.
+    // This set holds the observers whose suspicions count.
     const counting = emptyBitset(size);
     if (this.#present === null) counting.fill(-1);
     else insertAll(counting, this.#present);
-    // In an order that is the same for all: of two who accuse each other the first in the view stays.
+    // All agents process the suspects in the same order, so if two members suspect each other, the first in the view
+    // stays.
     let open = (this.#inOrder ??= this.#ordered());
     for (let isFirst = true, before = 0; isFirst || open.length < before; isFirst = false) {
       before = open.length;
@@ -264,7 +308,7 @@ export class Suspicions {
         const isAbsent = this.#isAbsent(position);
         const isOut =
           !this.#isRefuted(suspected) && suspected.tallies.some((one) => isOutvoted(one, counting, isAbsent));
-        suspected.isClear = isFirst && isOut;
+        suspected.isExcludedInFirstPass = isFirst && isOut;
         if (!isOut) return true;
         insert(excluded, position);
         remove(counting, position);
@@ -277,9 +321,9 @@ export class Suspicions {
   }
 
   /**
-   * Whoever was in no roll call of late, and whose observers count no more than it does, is gone with them: nobody who is left
-   * could accuse it before a view without the others gives it new observers, to whom its silence is news; and then those of the views
-   * just before are asked, while it is new.
+   * Excludes each absent member whose observers are all absent or excluded too. No remaining member could suspect it
+   * until a later view gave it new observers, which would then have to wait out a full timeout. While the view is new,
+   * the member's observers in the views just before it are checked in the same way.
    */
   #excludeUnheard(excluded: Uint32Array, counting: Bitset): void {
     const { current } = this.#chain;
@@ -291,12 +335,15 @@ export class Suspicions {
     }
   }
 
-  /** That lasts until it is absent, and need not be renewed in each window: in a large swarm answers come late once all is quiet. */
+  /**
+   * A refutation holds until the member is absent. It need not be renewed in each window, because heartbeats arrive
+   * late in a large, quiet swarm.
+   */
   #isRefuted(suspected: Suspect): boolean {
     return suspected.position >= 0 && !this.#unrefuted.has(suspected) && !this.#isAbsent(suspected.position);
   }
 
-  /** True if it is known to have been in no roll call of late. */
+  /** Returns true if the member is known to have sent no heartbeat recently. */
   #isAbsent(position: number): boolean {
     return this.#present !== null && !has(this.#present, position);
   }
@@ -310,31 +357,32 @@ export class Suspicions {
   #tallies({ entries, position }: Suspect): Tally[] {
     const { current } = this.#chain;
     const member = current.members[position]!;
-    const says = (observer: MemberId) => suspects(entries.get(observer), member);
-    const found = [tally(current, position, current, says)];
+    const isSuspecting = (observer: MemberId) => suspects(entries.get(observer), member);
+    const found = [tally(current, position, current, isSuspecting)];
     for (const view of this.#chain.justBefore()) {
       const before = view.positionOf(member.id);
-      // Of two members one alone decides on the other, but not any more once there are others.
-      if (before >= 0 && view.size > 2) found.push(tally(view, before, current, says));
+      // In a view of two a single observer decides. That must not carry over into a larger view.
+      if (before >= 0 && view.size > 2) found.push(tally(view, before, current, isSuspecting));
     }
     return found;
   }
 
-  #closedNow(id: MemberId, { entries }: Suspect, nowMs: number): { is: boolean; untilMs: number } {
+  #closedNow(id: MemberId, { entries }: Suspect, nowMs: number): { isClosed: boolean; untilMs: number } {
     const view = this.#chain.newestWith(id);
     let untilMs = Number.POSITIVE_INFINITY;
-    const says = (observer: MemberId) => {
+    const isSuspecting = (observer: MemberId) => {
       const entry = entries.get(observer);
       if (entry?.suspicion.kind !== "closed" || nowMs - entry.heardMs >= CLOSED_HINT_MS) return false;
       untilMs = Math.min(untilMs, entry.heardMs + CLOSED_HINT_MS);
       return true;
     };
-    const is = view !== undefined && isOutvoted(tally(view, view.positionOf(id), this.#chain.current, says), null);
-    return { is, untilMs };
+    const isClosed =
+      view !== undefined && isOutvoted(tally(view, view.positionOf(id), this.#chain.current, isSuspecting), null);
+    return { isClosed, untilMs };
   }
 }
 
-/** As many as fit into a frame. */
+/** Returns the last suspicions of the lists, as many as fit into one frame. */
 function lastOf(lists: readonly (readonly Suspicion[])[]): readonly Suspicion[] {
   return lists.flat().slice(-FRAME_LISTS.suspicions);
 }

@@ -1,77 +1,93 @@
-// The observers of a member counted: how many there are, and how many of them say something of it.
+// This file counts the observers of a member and decides whether enough of them suspect it.
 
 import type { Bitset } from "../../frame.ts";
 import type { MemberId } from "../../records.ts";
 import { bitsOf, has } from "../../view/bitset.ts";
 import type { AgreedView } from "../../view/view.ts";
 
-/** Fewer observers than this are few: two who are mistaken at once would be half of them. */
-const FEW = 6;
+/**
+ * With fewer observers than this, exactly half is not enough to exclude a member, because two simultaneous false
+ * suspicions are too likely.
+ */
+const MIN_OBSERVERS_FOR_HALF = 6;
 
-/** The observers that a member has in one view: ten at most, as two are its neighbours in each ring. */
+/** A tally covers the observers of one member in one view. There are at most ten, two in each ring. */
 export interface Tally {
-  /** Where each of them is in the current view; -1 if it is in it no longer. */
+  /** Holds each observer's position in the current view, or -1 if it has been removed. */
   readonly positions: readonly number[];
-  /** Which of them say so: bit i is the one at `positions[i]`. */
-  saying: number;
+  /** Bit i is set if the observer at `positions[i]` suspects the member. */
+  suspectingBits: number;
 }
 
-/** `view` is the current one or an older one, in which the member observed is at `position`. */
+/** Builds the tally for the member at `position` in `view`, which may be the current view or an older one. */
 export function tally(
   view: AgreedView,
   position: number,
   current: AgreedView,
-  says: (observer: MemberId) => boolean,
+  isSuspecting: (observer: MemberId) => boolean,
 ): Tally {
   const observers = view.neighboursOf(position);
-  const there = view === current ? null : view.positionsIn(current);
-  let saying = 0;
+  const currentPositions = view === current ? null : view.positionsIn(current);
+  let suspectingBits = 0;
   observers.forEach((one, i) => {
-    if (says(view.members[one]!.id)) saying |= 1 << i;
+    if (isSuspecting(view.members[one]!.id)) suspectingBits |= 1 << i;
   });
-  return { positions: there === null ? observers : observers.map((one) => there[one]!), saying };
-}
-
-/** The observer at this position of the current view says so now, or does no longer. Returns whether that is news. */
-export function note(counted: Tally, observer: number, says: boolean): boolean {
-  const i = counted.positions.indexOf(observer);
-  if (i < 0 || ((counted.saying >>> i) & 1) === (says ? 1 : 0)) return false;
-  counted.saying ^= 1 << i;
-  return true;
-}
-
-/** None counts of the observers that the member at `position` has in `view`. Whoever was not in it (-1), or alone, had none to lose. */
-export function isUnobserved(view: AgreedView, position: number, current: AgreedView, counting: Bitset): boolean {
-  if (position < 0) return false;
-  const there = view.positionsIn(current);
-  const observers = view.neighboursOf(position);
-  return observers.length > 0 && observers.every((one) => there[one]! < 0 || !has(counting, there[one]!));
-}
-
-/** So few that they never suffice, whoever counts. */
-export function areTooFew({ positions, saying }: Tally, isAbsent = false): boolean {
-  return bitsOf(saying) < (isAbsent ? 1 : Math.min(2, positions.length));
+  return {
+    positions: currentPositions === null ? observers : observers.map((one) => currentPositions[one]!),
+    suspectingBits,
+  };
 }
 
 /**
- * Half of the observers that count, which are those of the current view that are not excluded and, where that is known,
- * present (null: all of the current view): the larger part of a swarm that breaks in two must find enough of them on its own
- * side. Of a few more than half, or on a network that loses every fifth packet two of four evict the living. One alone never
- * suffices where there are others, unless the member observed was absent as well: that nobody at all has heard its answers is
- * a second witness.
+ * Records whether the observer at a position of the current view suspects the member. Returns true if the tally
+ * changed.
+ */
+export function note(counted: Tally, observer: number, isSuspecting: boolean): boolean {
+  const i = counted.positions.indexOf(observer);
+  if (i < 0 || ((counted.suspectingBits >>> i) & 1) === (isSuspecting ? 1 : 0)) return false;
+  counted.suspectingBits ^= 1 << i;
+  return true;
+}
+
+/**
+ * Returns true if none of the observers of the member at `position` in `view` is in `counting`. Returns false for a
+ * member that had no observers there, because it was alone or not in that view (-1).
+ */
+export function isUnobserved(view: AgreedView, position: number, current: AgreedView, counting: Bitset): boolean {
+  if (position < 0) return false;
+  const currentPositions = view.positionsIn(current);
+  const observers = view.neighboursOf(position);
+  return (
+    observers.length > 0 &&
+    observers.every((one) => currentPositions[one]! < 0 || !has(counting, currentPositions[one]!))
+  );
+}
+
+/** Returns true if there are too few suspicions to exclude the member, no matter which observers count. */
+export function areTooFew({ positions, suspectingBits }: Tally, isAbsent = false): boolean {
+  return bitsOf(suspectingBits) < (isAbsent ? 1 : Math.min(2, positions.length));
+}
+
+/**
+ * Returns true if at least half of the observers in `counting` suspect the member. `counting` holds the members that
+ * are present and not excluded (null means all), so that the majority side of a partition can decide alone.
+ *
+ * With few observers more than half are required; otherwise two of four would evict healthy members at 20 % packet
+ * loss. One observer out of several suffices only if the member is also absent, because its missing heartbeats are a
+ * second witness.
  */
 export function isOutvoted(counted: Tally, counting: Bitset | null, isAbsent = false): boolean {
   if (areTooFew(counted, isAbsent)) return false;
-  const { positions, saying } = counted;
+  const { positions, suspectingBits } = counted;
   let observers = 0;
-  let sayers = 0;
+  let suspecting = 0;
   for (let i = 0; i < positions.length; i++) {
     const position = positions[i]!;
     if (position < 0 || (counting !== null && !has(counting, position))) continue;
     observers++;
-    sayers += (saying >>> i) & 1;
+    suspecting += (suspectingBits >>> i) & 1;
   }
-  const half = observers >= FEW ? Math.ceil(observers / 2) : Math.floor(observers / 2) + 1;
-  const least = isAbsent ? 1 : Math.min(2, positions.length);
-  return sayers >= Math.max(least, half);
+  const half = observers >= MIN_OBSERVERS_FOR_HALF ? Math.ceil(observers / 2) : Math.floor(observers / 2) + 1;
+  const minSuspecting = isAbsent ? 1 : Math.min(2, positions.length);
+  return suspecting >= Math.max(minSuspecting, half);
 }

@@ -1,4 +1,4 @@
-// Which view each member has adopted, and since when: a bit in a roll call under a view says that its owner adopted it.
+// This file tracks which view each member has adopted, and since when. A heartbeat under a view acknowledges that view.
 
 import type { Adoption, Bitset } from "../../frame.ts";
 import type { MemberId } from "../../records.ts";
@@ -7,135 +7,154 @@ import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
 import { boundFrom } from "../consensus/ballots.ts";
 
-interface Shown {
+interface ViewAcks {
   readonly positions: Uint32Array;
-  /** By position: the first window in which it was present, from `baseWindow` on; 0 if never. */
+  /**
+   * Holds, by position, the window of each member's first heartbeat as an offset from `baseWindow`, or 0 if there was
+   * none.
+   */
   readonly since: Uint16Array;
   readonly baseWindow: number;
   missing: number;
-  /** The largest of `since`: what is heard of later windows changes nothing. */
+  /**
+   * This is an upper bound of the values in `since`. After all members have been heard, later heartbeats change
+   * nothing.
+   */
   latest: number;
 }
 
-interface Told {
+interface ReportedAdoption {
   readonly view: number;
-  /** The last window for which they may have answered under an older view. */
+  /** This is the last window in which the agent may have sent a heartbeat under an older view. */
   readonly untilWindow: number;
 }
 
-/** Windows before a view takes effect in which it may already be acknowledged; more than ever pass. */
+/** A view can be acknowledged up to this many windows before it takes effect, which is more than occurs in practice. */
 const EARLY_WINDOWS = 64;
-/** More windows than there are until the year 10000: makes one number of a view's and a window's … */
+/** This factor combines a view number and a window into one cache key. It exceeds every window up to the year 10000. */
 const KEY_WINDOWS = 2 ** 40;
-/** … which stays exact, as numbers of views alone would not: more than are remembered at a time. */
+/** View numbers are reduced modulo this value to keep the cache key an exact integer. It exceeds `CHAIN_KEPT`. */
 const KEY_VIEWS = 64;
 
 export class Acks {
   readonly #chain: Chain;
-  readonly #shown = new Map<number, Shown>();
-  /** What those said who are not members of the view they adopted: they leave, or were removed and come back. */
-  readonly #told = new Map<MemberId, Told>();
-  /** Rises with everything that makes a difference here. */
+  readonly #byView = new Map<number, ViewAcks>();
+  /**
+   * Holds the adoptions that agents reported in their member records. Leavers and removed members acknowledge a view in
+   * this way, because they cannot send heartbeats under it.
+   */
+  readonly #reported = new Map<MemberId, ReportedAdoption>();
+  /** This counter rises on every change, so that callers can invalidate their caches. */
   changes = 0;
-  /** What `movedOn` has found since anything changed, by view and window. */
+  /** Caches the results of `movedOn` by view and window until the next change. */
   readonly #movedOn = new Map<number, Bitset>();
 
   constructor(chain: Chain) {
     this.#chain = chain;
   }
 
-  /** These members of the view were heard under it in a window. Returns whether any of them had not been before. */
+  /**
+   * Records that the `present` members sent a heartbeat under `view` in `window`. Returns true if that is the earliest
+   * known heartbeat of any of them under this view.
+   */
   note(view: AgreedView, present: Bitset, window: number): boolean {
-    const shown = this.#of(view);
-    const since = Math.min(65_535, Math.max(1, window - shown.baseWindow));
-    if ((shown.missing === 0 && since >= shown.latest) || !fits(present, view.size)) return false;
+    const viewAcks = this.#of(view);
+    const since = Math.min(65_535, Math.max(1, window - viewAcks.baseWindow));
+    if ((viewAcks.missing === 0 && since >= viewAcks.latest) || !fits(present, view.size)) return false;
     let changed = false;
     for (const position of listed(present)) {
-      const before = shown.since[position]!;
+      const before = viewAcks.since[position]!;
       if (before !== 0 && before <= since) continue;
       if (before === 0) {
-        insert(shown.positions, position);
-        shown.missing--;
-        shown.latest = Math.max(shown.latest, since);
+        insert(viewAcks.positions, position);
+        viewAcks.missing--;
+        viewAcks.latest = Math.max(viewAcks.latest, since);
       }
-      // News of an earlier window may come after that of a later one.
-      shown.since[position] = since;
+      // The heartbeat of an earlier window may arrive after that of a later one.
+      viewAcks.since[position] = since;
       changed = true;
     }
     if (changed) this.#changed();
     return changed;
   }
 
-  /** For those who were not there. */
+  /** Returns all known adoptions, for a peer that did not see the heartbeats. */
   all(): Adoption[] {
-    return [...this.#shown].map(([view, { positions, baseWindow, latest }]) => {
+    return [...this.#byView].map(([view, { positions, baseWindow, latest }]) => {
       return { view, members: positions.slice(), byWindow: baseWindow + latest };
     });
   }
 
-  /** It has adopted this view, and may have answered under older ones until the end of a window. Returns whether it was news. */
-  told(id: MemberId, view: number, untilWindow: number): boolean {
-    // That it has adopted the oldest view remembered, or an older one, rules nothing out.
-    const before = this.#told.get(id)?.view ?? 0;
+  /**
+   * Records an agent's own report that it adopted `view`. The agent may have sent heartbeats under older views until
+   * the end of `untilWindow`. Returns true if the report was new.
+   */
+  noteReported(id: MemberId, view: number, untilWindow: number): boolean {
+    // Adopting the oldest remembered view, or an older one, rules out no view that the agent might still hold.
+    const before = this.#reported.get(id)?.view ?? 0;
     if (view === before || (before === 0 && view <= this.#chain.oldest.number)) return false;
-    // Its last word counts: an older one may be of another lineage, whose views have other numbers.
-    if (view > this.#chain.oldest.number) this.#told.set(id, { view, untilWindow });
-    else this.#told.delete(id);
+    // The latest report counts, not the highest: an earlier one may come from another lineage with its own view
+    // numbers.
+    if (view > this.#chain.oldest.number) this.#reported.set(id, { view, untilWindow });
+    else this.#reported.delete(id);
     this.#changed();
     return true;
   }
 
-  /** Whether the member of a view at this position was heard under it. */
-  isShown(view: AgreedView, position: number): boolean {
-    return (this.#shown.get(view.number)?.since[position] ?? 0) > 0;
+  /** Returns true if the member at `position` has sent a heartbeat under `view`. */
+  hasAcked(view: AgreedView, position: number): boolean {
+    return (this.#byView.get(view.number)?.since[position] ?? 0) > 0;
   }
 
-  /** Number of the newest view that a member is known to have adopted; 0 if of none that is remembered. */
+  /** Returns the number of the newest view that the agent is known to have adopted, or 0 if none is known. */
   of(id: MemberId): number {
-    let newest = this.#told.get(id)?.view ?? 0;
+    let newest = this.#reported.get(id)?.view ?? 0;
     const views = this.#chain.all();
     for (let i = views.length - 1; i >= 0 && views[i]!.number > newest; i--) {
       const view = views[i]!;
       const position = view.positionOf(id);
-      if (position >= 0 && (this.#shown.get(view.number)?.since[position] ?? 0) > 0) newest = view.number;
+      if (position >= 0 && (this.#byView.get(view.number)?.since[position] ?? 0) > 0) newest = view.number;
     }
     return newest;
   }
 
-  /** Members of `view` that had adopted a newer one before a window, or were bound to: they could not renew anybody's lease in it. */
+  /**
+   * Returns the members of `view` that had adopted a newer view before `beforeWindow`, or were bound by their lock by
+   * then. These members cannot have renewed any lease under `view` in that window.
+   */
   movedOn(view: AgreedView, beforeWindow: number): Bitset {
     const key = (view.number % KEY_VIEWS) * KEY_WINDOWS + beforeWindow;
     let moved = this.#movedOn.get(key);
-    if (moved === undefined) this.#movedOn.set(key, (moved = this.#whoMovedOn(view, beforeWindow)));
+    if (moved === undefined) this.#movedOn.set(key, (moved = this.#computeMovedOn(view, beforeWindow)));
     return moved;
   }
 
-  #whoMovedOn(view: AgreedView, beforeWindow: number): Bitset {
+  #computeMovedOn(view: AgreedView, beforeWindow: number): Bitset {
     const moved = emptyBitset(view.size);
     const next = this.#chain.commitAfter(view);
     if (next !== undefined && beforeWindow >= boundFrom(next.ballot)) insertAll(moved, next.locks);
     for (const newer of this.#chain.all()) {
-      const shown = newer.number > view.number ? this.#shown.get(newer.number) : undefined;
-      if (shown === undefined) continue;
+      const viewAcks = newer.number > view.number ? this.#byView.get(newer.number) : undefined;
+      if (viewAcks === undefined) continue;
       const before = newer.positionsIn(view);
       for (let position = 0; position < newer.size; position++) {
-        const since = shown.since[position]!;
-        if (since === 0 || shown.baseWindow + since >= beforeWindow) continue;
+        const since = viewAcks.since[position]!;
+        if (since === 0 || viewAcks.baseWindow + since >= beforeWindow) continue;
         if (before[position]! >= 0) insert(moved, before[position]!);
       }
     }
-    for (const [id, told] of this.#told) {
-      const position = told.view > view.number && told.untilWindow < beforeWindow ? view.positionOf(id) : -1;
+    for (const [id, reported] of this.#reported) {
+      const position = reported.view > view.number && reported.untilWindow < beforeWindow ? view.positionOf(id) : -1;
       if (position >= 0) insert(moved, position);
     }
     return moved;
   }
 
-  /** Forgets views that the chain has forgotten, and those told by agents that are nowhere in it. */
+  /** Drops the acknowledgements of views and agents that the chain no longer remembers. */
   prune(): void {
     this.#changed();
-    for (const number of this.#shown.keys()) if (this.#chain.at(number) === undefined) this.#shown.delete(number);
-    for (const id of this.#told.keys()) if (!this.#chain.remembers(id)) this.#told.delete(id);
+    for (const number of this.#byView.keys()) if (this.#chain.at(number) === undefined) this.#byView.delete(number);
+    for (const id of this.#reported.keys()) if (!this.#chain.remembers(id)) this.#reported.delete(id);
   }
 
   #changed(): void {
@@ -143,19 +162,19 @@ export class Acks {
     this.#movedOn.clear();
   }
 
-  #of(view: AgreedView): Shown {
-    let shown = this.#shown.get(view.number);
-    if (shown === undefined) {
+  #of(view: AgreedView): ViewAcks {
+    let viewAcks = this.#byView.get(view.number);
+    if (viewAcks === undefined) {
       const baseWindow = view.fromWindow - EARLY_WINDOWS;
-      shown = {
+      viewAcks = {
         positions: emptyBitset(view.size),
         since: new Uint16Array(view.size),
         baseWindow,
         missing: view.size,
         latest: 0,
       };
-      this.#shown.set(view.number, shown);
+      this.#byView.set(view.number, viewAcks);
     }
-    return shown;
+    return viewAcks;
   }
 }

@@ -1,4 +1,5 @@
-// Roll calls: in every window each member sets its bit, and whoever sees a majority of bits holds the lease.
+// This file stores heartbeat rounds. In every window each member sets its bit in a gossiped bitmap, and an agent that
+// sees the bits of a majority holds a lease.
 
 import { type Dropped, nothingDropped } from "../../dropped.ts";
 import type { Bitset, Heartbeat } from "../../frame.ts";
@@ -18,162 +19,187 @@ import {
 import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
 
-/** Those who were heard in a window under one view and exclude the same members. */
-export interface Label {
+/**
+ * A group holds the members that sent a heartbeat in the same window, under the same view and with the same excluded
+ * set.
+ */
+export interface HeartbeatGroup {
   readonly view: AgreedView;
   readonly window: number;
   readonly excluded: Bitset;
   present: Uint32Array;
-  /** How many those are. */
+  /** This is the number of members in `present`. */
   count: number;
-  /** What its window's count was when it changed last. */
+  /** This is the window's total heartbeat count at the time of this group's last change. */
   countedIn: number;
-  /** As it was told or heard last, while that is all there is to tell: `present` is shared with it then, and copied before it changes. */
-  told: Heartbeat | null;
-  /** It has bits that the neighbours were not told of. */
-  isNews: boolean;
+  /**
+   * Caches the message last sent or received while it still matches the group. `present` is shared with that message
+   * and must be copied before it is changed.
+   */
+  message: Heartbeat | null;
+  /** True if the group has bits that have not been gossiped yet. */
+  isUnsent: boolean;
 }
 
 interface Window {
   readonly number: number;
-  readonly labels: Label[];
-  /** The same, by the hash of whom they exclude. */
-  readonly alike: Map<number, Label[]>;
-  /** All of theirs together. */
+  readonly groups: HeartbeatGroup[];
+  /** Indexes the window's groups by the hash of their excluded set. */
+  readonly byExcludedHash: Map<number, HeartbeatGroup[]>;
+  /** This is the sum of the counts of the window's groups. */
   count: number;
 }
+
+const NO_GROUPS: readonly HeartbeatGroup[] = [];
 
 export class Heartbeats {
   readonly #dropped: Dropped;
   readonly #windows = new Map<number, Window>();
-  /** The last two that were asked for, even and odd: nearly all frames are of these. */
+  /** Caches the last even and the last odd window that were looked up, because nearly all frames refer to those two. */
   readonly #recent: Window[] = [];
-  #news: Label[] = [];
+  #updates: HeartbeatGroup[] = [];
   #oldestWindow = Number.NEGATIVE_INFINITY;
 
   constructor(dropped = nothingDropped()) {
     this.#dropped = dropped;
   }
 
-  /** Takes bits in, of a view that is known. Returns the label if there was anything new; what is forgotten is not. */
-  merge(call: Heartbeat, view: AgreedView): Label | null {
-    if (call.window < this.#oldestWindow) return null;
-    const known = this.#known(view, call.window, call.excluded);
-    // Nearly all that is heard is known: the rest of the call is looked at only if it is not.
-    if (known !== undefined && isWithin(call.present, known.present)) return null;
-    if (!fits(call.present, view.size) || !fits(call.excluded, view.size)) return null;
-    const label = known ?? this.#add(view, call.window, call.excluded);
-    if (label === null || isWithin(call.present, label.present)) return null;
-    if (call.present.length === label.present.length && isWithin(label.present, call.present)) share(label, call);
-    else insertAll(own(label), call.present);
-    this.#changed(label);
-    return label;
+  /**
+   * Merges received heartbeats under a known view. Returns their group if any bit was new, and null otherwise.
+   * Heartbeats of windows that have been forgotten are ignored.
+   */
+  merge(heartbeat: Heartbeat, view: AgreedView): HeartbeatGroup | null {
+    if (heartbeat.window < this.#oldestWindow) return null;
+    const known = this.#known(view, heartbeat.window, heartbeat.excluded);
+    // Nearly all received heartbeats are duplicates, so they are validated only if they contain a new bit.
+    if (known !== undefined && isWithin(heartbeat.present, known.present)) return null;
+    if (!fits(heartbeat.present, view.size) || !fits(heartbeat.excluded, view.size)) return null;
+    const group = known ?? this.#add(view, heartbeat.window, heartbeat.excluded);
+    if (group === null || isWithin(heartbeat.present, group.present)) return null;
+    if (heartbeat.present.length === group.present.length && isWithin(group.present, heartbeat.present))
+      share(group, heartbeat);
+    else insertAll(writablePresent(group), heartbeat.present);
+    this.#changed(group);
+    return group;
   }
 
-  /** I am here. Returns the label if I had not said so. */
-  set(view: AgreedView, window: number, excluded: Bitset, position: number): Label | null {
-    const label = this.#known(view, window, excluded) ?? this.#add(view, window, excluded);
-    if (label === null || has(label.present, position)) return null;
-    insert(own(label), position);
-    this.#changed(label);
-    return label;
+  /** Sets this agent's own heartbeat bit. Returns its group, or null if the bit was already set or there is no room. */
+  set(view: AgreedView, window: number, excluded: Bitset, position: number): HeartbeatGroup | null {
+    const group = this.#known(view, window, excluded) ?? this.#add(view, window, excluded);
+    if (group === null || has(group.present, position)) return null;
+    insert(writablePresent(group), position);
+    this.#changed(group);
+    return group;
   }
 
-  in(window: number): readonly Label[] {
-    return this.#window(window)?.labels ?? NO_LABELS;
+  in(window: number): readonly HeartbeatGroup[] {
+    return this.#window(window)?.groups ?? NO_GROUPS;
   }
 
-  /** How many answers of a window are known: with so many more than before, what is known has changed by so many members at most. */
+  /**
+   * Returns the number of known heartbeats in a window. If the number has risen by n, at most n members have been
+   * added.
+   */
   countIn(window: number): number {
     return this.#window(window)?.count ?? 0;
   }
 
-  /** Those present under a view in a window, but for those who exclude `position`. */
+  /**
+   * Returns the members that sent a heartbeat under `view` in `window` and did not exclude the member at `position`.
+   */
   presentFor(position: number, view: AgreedView, window: number): Bitset {
-    let only: Label | null = null;
+    let only: HeartbeatGroup | null = null;
     let all: Uint32Array | null = null;
-    for (const label of this.in(window)) {
-      if (label.view !== view || has(label.excluded, position)) continue;
-      if (only === null) only = label;
+    for (const group of this.in(window)) {
+      if (group.view !== view || has(group.excluded, position)) continue;
+      if (only === null) only = group;
       else {
         all ??= only.present.slice();
-        insertAll(all, label.present);
+        insertAll(all, group.present);
       }
     }
     return all ?? only?.present ?? emptyBitset(view.size);
   }
 
-  /** Members of a view who were present in any window from `fromWindow` on, before `beforeWindow`, under that or another view. */
+  /** Returns the members of `view` that sent a heartbeat, under any view, in the windows [fromWindow, beforeWindow). */
   presentIn(view: AgreedView, fromWindow: number, beforeWindow: number): Uint32Array {
     const present = emptyBitset(view.size);
     const others = new Map<AgreedView, Uint32Array>();
     for (let window = fromWindow; window < beforeWindow; window++) {
-      for (const label of this.in(window)) {
-        if (label.view === view) insertAll(present, label.present);
-        else insertAll(emptySetOf(others, label.view), label.present);
+      for (const group of this.in(window)) {
+        if (group.view === view) insertAll(present, group.present);
+        else insertAll(emptySetOf(others, group.view), group.present);
       }
     }
     for (const [other, positions] of others) {
-      const there = other.positionsIn(view);
-      for (const position of listed(positions)) if (there[position]! >= 0) insert(present, there[position]!);
+      const positionsInView = other.positionsIn(view);
+      for (const position of listed(positions))
+        if (positionsInView[position]! >= 0) insert(present, positionsInView[position]!);
     }
     return present;
   }
 
-  /** What the neighbours have not been told: the newest windows first, if that is too much for a frame. */
-  takeNews(): Heartbeat[] {
-    if (this.#news.length === 0) return [];
-    if (this.#news.length > FRAME_LISTS.heartbeats) this.#news.sort((a, b) => b.window - a.window);
-    const news = this.#news.splice(0, FRAME_LISTS.heartbeats);
-    for (const label of news) label.isNews = false;
-    return news.map(plain);
+  /** Returns the heartbeats that have not been gossiped yet. If they exceed one frame, the newest windows go first. */
+  takeUpdates(): Heartbeat[] {
+    if (this.#updates.length === 0) return [];
+    if (this.#updates.length > FRAME_LISTS.heartbeats) this.#updates.sort((a, b) => b.window - a.window);
+    const updates = this.#updates.splice(0, FRAME_LISTS.heartbeats);
+    for (const group of updates) group.isUnsent = false;
+    return updates.map(toMessage);
   }
 
-  hasNews(): boolean {
-    return this.#news.length > 0;
+  hasUpdates(): boolean {
+    return this.#updates.length > 0;
   }
 
-  /** For those who were not there: of the newest windows, if that is too much. */
+  /**
+   * Returns the stored heartbeats for a peer that has missed them, newest windows first, up to the limit of one frame.
+   */
   all(): Heartbeat[] {
     const windows = [...this.#windows.keys()].sort((a, b) => b - a);
     return windows
       .flatMap((window) => this.in(window))
       .slice(0, FRAME_LISTS.heartbeats)
-      .map(plain);
+      .map(toMessage);
   }
 
-  /** What is forgotten is not told any more, nor taken in again: it would go round for ever. */
+  /**
+   * Forgets windows that are more than `HEARTBEATS_KEPT` before `window`. Their heartbeats are neither sent nor
+   * accepted again, because they would otherwise look new and circulate forever.
+   */
   forgetBefore(window: number): void {
     this.#oldestWindow = window - HEARTBEATS_KEPT;
     for (const old of this.#windows.keys()) if (old < this.#oldestWindow) this.#windows.delete(old);
-    if (this.#news.length > 0) this.#news = this.#news.filter((label) => label.window >= this.#oldestWindow);
+    if (this.#updates.length > 0) this.#updates = this.#updates.filter((group) => group.window >= this.#oldestWindow);
     this.#recent.length = 0;
   }
 
-  /** One that is not known. Null if there are too many. */
-  #add(view: AgreedView, window: number, excluded: Bitset): Label | null {
+  /** Creates a group, or returns null if the window already has the maximum number of groups. */
+  #add(view: AgreedView, window: number, excluded: Bitset): HeartbeatGroup | null {
     if (this.in(window).length >= LABELS_PER_WINDOW) {
       this.#dropped.roll_calls++;
       return null;
     }
-    const nobody = { present: emptyBitset(view.size), count: 0, countedIn: 0, told: null, isNews: false };
-    const label: Label = { view, window, excluded, ...nobody };
-    const found: Window = this.#window(window) ?? { number: window, labels: [], alike: new Map(), count: 0 };
-    if (found.labels.length === 0) this.#windows.set(window, found);
-    found.labels.push(label);
+    const initial = { present: emptyBitset(view.size), count: 0, countedIn: 0, message: null, isUnsent: false };
+    const group: HeartbeatGroup = { view, window, excluded, ...initial };
+    const found: Window = this.#window(window) ?? { number: window, groups: [], byExcludedHash: new Map(), count: 0 };
+    if (found.groups.length === 0) this.#windows.set(window, found);
+    found.groups.push(group);
     const hash = hashOf(excluded);
-    const alike = found.alike.get(hash);
-    if (alike === undefined) found.alike.set(hash, [label]);
-    else alike.push(label);
-    return label;
+    const sameHash = found.byExcludedHash.get(hash);
+    if (sameHash === undefined) found.byExcludedHash.set(hash, [group]);
+    else sameHash.push(group);
+    return group;
   }
 
-  #known(view: AgreedView, window: number, excluded: Bitset): Label | undefined {
+  #known(view: AgreedView, window: number, excluded: Bitset): HeartbeatGroup | undefined {
     const found = this.#window(window);
-    const first = found?.labels[0];
-    // In quiet times there is no other.
+    const first = found?.groups[0];
+    // Without failures a window has only one group, so the first is checked before hashing.
     if (first?.excluded === excluded && first.view === view) return first;
-    return found?.alike.get(hashOf(excluded))?.find((label) => label.view === view && isSame(label.excluded, excluded));
+    return found?.byExcludedHash
+      .get(hashOf(excluded))
+      ?.find((group) => group.view === view && isSame(group.excluded, excluded));
   }
 
   #window(number: number): Window | undefined {
@@ -184,53 +210,55 @@ export class Heartbeats {
     return window;
   }
 
-  #changed(label: Label): void {
-    const window = this.#window(label.window)!;
-    const known = label.count;
-    label.count = count(label.present);
-    window.count += label.count - known;
-    label.countedIn = window.count;
-    if (label.isNews) return;
-    label.isNews = true;
-    this.#news.push(label);
+  #changed(group: HeartbeatGroup): void {
+    const window = this.#window(group.window)!;
+    const known = group.count;
+    group.count = count(group.present);
+    window.count += group.count - known;
+    group.countedIn = window.count;
+    if (group.isUnsent) return;
+    group.isUnsent = true;
+    this.#updates.push(group);
   }
 }
 
-/** The one of this view; an empty one if there is none yet. */
+/** Returns the bitset stored for `view`, and creates an empty one if there is none. */
 function emptySetOf(sets: Map<AgreedView, Uint32Array>, view: AgreedView): Uint32Array {
   const known = sets.get(view) ?? emptyBitset(view.size);
   sets.set(view, known);
   return known;
 }
 
-const NO_LABELS: readonly Label[] = [];
-
-/** What is in a frame never changes. */
-function plain(label: Label): Heartbeat {
-  const { view, window, excluded, present } = label;
-  return (label.told ??= { view: view.number, window, excluded, present });
+/** Returns the group as a message. The message is immutable, because frames share it. */
+function toMessage(group: HeartbeatGroup): Heartbeat {
+  const { view, window, excluded, present } = group;
+  return (group.message ??= { view: view.number, window, excluded, present });
 }
 
-/** The call tells all that is known: where opinions are many, most of what is kept and told is the same everywhere. */
-function share(label: Label, call: Heartbeat): void {
-  label.told = call;
-  label.present = call.present;
+/**
+ * Makes the group reuse a received message that contains all of its bits. When there are many groups, most of them are
+ * stored and forwarded unchanged, so this avoids copies.
+ */
+function share(group: HeartbeatGroup, heartbeat: Heartbeat): void {
+  group.message = heartbeat;
+  group.present = heartbeat.present;
 }
 
-/** Those present, to be changed. */
-function own(label: Label): Uint32Array {
-  if (label.told !== null) label.present = label.present.slice();
-  label.told = null;
-  return label.present;
+/** Returns the group's `present` bitset for writing, and copies it first if a message shares it. */
+function writablePresent(group: HeartbeatGroup): Uint32Array {
+  if (group.message !== null) group.present = group.present.slice();
+  group.message = null;
+  return group.present;
 }
 
-/** Whether a majority of one of its views was there in a window that somebody tells of. */
-export function showsMajority(chain: Chain, calls: readonly Heartbeat[]): boolean {
-  return calls.some(({ view: number, window }) => {
+/** Returns true if the heartbeats show a quorum of any view of the chain within a single window. */
+export function showsMajority(chain: Chain, heartbeats: readonly Heartbeat[]): boolean {
+  return heartbeats.some(({ view: number, window }) => {
     const view = chain.at(number);
     if (view === undefined) return false;
     const present = emptyBitset(view.size);
-    for (const call of calls) if (call.view === number && call.window === window) insertAll(present, call.present);
+    for (const heartbeat of heartbeats)
+      if (heartbeat.view === number && heartbeat.window === window) insertAll(present, heartbeat.present);
     return view.isQuorum(present);
   });
 }

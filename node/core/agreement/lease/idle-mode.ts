@@ -1,78 +1,81 @@
-// How often agents speak and answer roll calls: in every window while anything goes on in the swarm, seldom while it rests.
+// This file decides how often agents send frames and heartbeats: in every window while the swarm is active, and only in
+// every `REST_WINDOWS`-th window while it is idle.
 //
-// Each tells from which window on it would rest, and the latest of these counts for all: the news that something goes on spreads
-// as fast as any other, and wakes everybody.
+// Each frame carries the window from which its sender would be idle, and the latest such window applies to all members.
+// Activity at any agent therefore makes the whole swarm active as fast as gossip spreads.
 
 import { AWAKE_WINDOWS, REST_WINDOWS, startOf, SURE_MS, WAKING_WINDOWS, WINDOW_MS, windowOf } from "../../limits.ts";
 
-/** How much later than usual the next word of a resting agent may come. */
-const REST_SLACK_MS = (REST_WINDOWS - 1) * WINDOW_MS;
-/** By so much clocks may differ, and a bit: whoever is about to rest may do so sooner than it seems. */
+/** The next frame of an idle agent may arrive this much later than that of an active one. */
+const IDLE_SLACK_MS = (REST_WINDOWS - 1) * WINDOW_MS;
+/** A peer may enter idle mode this much earlier than announced, which covers the clock difference plus a margin. */
 const EARLY_MS = SURE_MS + WINDOW_MS;
 
-/** Times are of the lineage whose rhythm it is. */
+/** Tracks whether a lineage is idle. All times are in that lineage's swarm time. */
 export class IdleMode {
   #idleFrom: number;
-  #wokenWindow = Number.NEGATIVE_INFINITY;
+  #activatedWindow = Number.NEGATIVE_INFINITY;
 
   constructor(nowMs: number) {
     this.#idleFrom = windowOf(nowMs) + AWAKE_WINDOWS;
   }
 
-  /** First window at rest, if nothing more is heard of. */
+  /** Returns the first window of idle mode, assuming that there is no further activity. */
   get idleFrom(): number {
     return this.#idleFrom;
   }
 
-  /** The last window in which it woke. */
-  get wokenWindow(): number {
-    return this.#wokenWindow;
+  /** Returns the window in which this agent last left idle mode. */
+  get activatedWindow(): number {
+    return this.#activatedWindow;
   }
 
   isResting(nowMs: number): boolean {
     return windowOf(nowMs) >= this.#idleFrom;
   }
 
-  /** Everybody has just been woken, and waits for a majority. */
-  isWaking(nowMs: number): boolean {
-    return windowOf(nowMs) < this.#wokenWindow + WAKING_WINDOWS;
+  /** Returns true just after idle mode has ended, while the members are waiting for a fresh majority. */
+  isActivating(nowMs: number): boolean {
+    return windowOf(nowMs) < this.#activatedWindow + WAKING_WINDOWS;
   }
 
-  /** Something goes on. Returns whether that wakes this agent. */
-  disturb(nowMs: number): boolean {
+  /** Records local activity. Returns true if this agent leaves idle mode as a result. */
+  markActive(nowMs: number): boolean {
     return this.hear(Number.POSITIVE_INFINITY, nowMs);
   }
 
-  /** What another agent tells. Returns whether that wakes this one. */
+  /** Merges the `idleFrom` window that a peer announced. Returns true if this agent leaves idle mode as a result. */
   hear(idleFrom: number, nowMs: number): boolean {
     const window = windowOf(nowMs);
     const until = Math.min(idleFrom, window + AWAKE_WINDOWS);
     if (until <= this.#idleFrom) return false;
-    const wakes = this.isResting(nowMs) && until > window;
+    const activates = this.isResting(nowMs) && until > window;
     this.#idleFrom = until;
-    if (wakes) this.#wokenWindow = window;
-    return wakes;
+    if (activates) this.#activatedWindow = window;
+    return activates;
   }
 
-  /** Roll calls are answered in this window, and everybody is told at its start. */
-  isBeat(window: number): boolean {
+  /** Returns true if members send a heartbeat in this window. */
+  isHeartbeatWindow(window: number): boolean {
     return window < this.#idleFrom || window % REST_WINDOWS === 0;
   }
 
-  /** When there was, or will be, the last such window at rest. */
+  /** Returns the start of the latest window that has a heartbeat even in idle mode. */
   lastBeatMs(nowMs: number): number {
     const window = windowOf(nowMs);
     return startOf(window - (window % REST_WINDOWS));
   }
 
-  /** The start of the next one. */
-  nextBeatMs(nowMs: number): number {
+  /** Returns the start of the next window in which a heartbeat is due. */
+  nextHeartbeatMs(nowMs: number): number {
     const next = windowOf(nowMs) + 1;
     return next < this.#idleFrom ? startOf(next) : this.lastBeatMs(nowMs) + REST_WINDOWS * WINDOW_MS;
   }
 }
 
-/** How much later than usual the next word of an agent may come that told this in a frame of now. */
+/**
+ * Returns how much later than usual a peer's next frame may arrive, given the `idleFrom` window that it just announced.
+ */
 export function slackOf(idleFrom: number, nowMs: number): number {
-  return windowOf(nowMs + EARLY_MS) + 1 >= idleFrom ? REST_SLACK_MS : 0;
+  return windowOf(nowMs + EARLY_MS) + 1 >= idleFrom ? IDLE_SLACK_MS : 0;
 }

@@ -1,4 +1,4 @@
-// The lease: until when this agent may offer load, given the newest window in which it saw a majority.
+// The lease determines until when this agent may offer load, based on the newest window in which it saw a majority.
 
 import {
   LEASE_RENEWAL_MS,
@@ -11,56 +11,62 @@ import {
 
 export class Lease {
   #majorityWindow = Number.NEGATIVE_INFINITY;
-  #troubleUntilWindow = Number.NEGATIVE_INFINITY;
-  /** The newest majority at the time when the lease ran out: only a newer one revives it. */
-  #expired = Number.NEGATIVE_INFINITY;
+  #shortUntilWindow = Number.NEGATIVE_INFINITY;
+  /** This was the newest majority window when the lease last expired. Only a newer majority can renew the lease. */
+  #expiredMajorityWindow = Number.NEGATIVE_INFINITY;
 
-  /** The newest window in which a majority was present that does not exclude this agent. */
+  /** Returns the newest window with heartbeats from a majority that does not exclude this agent. */
   get majorityWindow(): number {
     return this.#majorityWindow;
   }
 
-  /** A majority was present in a window. */
+  /** Records that a majority that does not exclude this agent sent heartbeats in `window`. */
   sawMajority(window: number): void {
     this.#majorityWindow = Math.max(this.#majorityWindow, window);
   }
 
-  /** Whether the newest majority is as new as may be at rest. */
-  isFairlyNew(window: number): boolean {
+  /** Returns true if the newest majority is recent enough for idle mode, in which heartbeats travel slowly. */
+  hasRecentMajority(window: number): boolean {
     return window <= this.#majorityWindow + RESTING_MAJORITY_WINDOWS;
   }
 
-  /** Links break, or seem to: others may already count on the shorter lease. */
-  trouble(window: number): void {
-    this.#troubleUntilWindow = window + TROUBLE_WINDOWS;
+  /**
+   * Starts or extends short-lease mode. Links appear to be failing, so other members may already assume the short
+   * lease.
+   */
+  shorten(window: number): void {
+    this.#shortUntilWindow = window + TROUBLE_WINDOWS;
   }
 
-  isInTrouble(window: number): boolean {
-    return window < this.#troubleUntilWindow;
+  isShort(window: number): boolean {
+    return window < this.#shortUntilWindow;
   }
 
-  /** Swarm time at which it ends, as things are in `window`; -Infinity once it has run out. To be asked in every window. */
+  /**
+   * Returns the swarm time at which the lease ends, or -Infinity if it has expired. The caller must call this in every
+   * window, because the call is what records an expiry.
+   */
   untilMs(window: number): number {
-    if (this.#expired >= this.#majorityWindow) return Number.NEGATIVE_INFINITY;
-    const windows = this.isInTrouble(window) ? SHORT_LEASE_WINDOWS : LEASE_WINDOWS;
+    if (this.#expiredMajorityWindow >= this.#majorityWindow) return Number.NEGATIVE_INFINITY;
+    const windows = this.isShort(window) ? SHORT_LEASE_WINDOWS : LEASE_WINDOWS;
     if (window <= this.#majorityWindow + windows) return this.#endMs(windows);
-    this.#expired = this.#majorityWindow;
+    this.#expiredMajorityWindow = this.#majorityWindow;
     return Number.NEGATIVE_INFINITY;
   }
 
   /**
-   * The same for the load threads: a main thread that stands still does not renew it, nor come to see that `uneasyFromMs` has passed,
-   * from when on it would be in trouble.
+   * Returns the deadline for the load threads, which must be safe even if the main thread stalls. It is at most
+   * `LEASE_RENEWAL_MS` away, and it assumes that short-lease mode begins at `degradedFromMs`.
    */
-  renewedUntilMs(window: number, nowMs: number, uneasyFromMs: number): number {
+  renewedUntilMs(window: number, nowMs: number, degradedFromMs: number): number {
     return Math.min(
       this.untilMs(window),
       nowMs + LEASE_RENEWAL_MS,
-      Math.max(this.#endMs(SHORT_LEASE_WINDOWS), uneasyFromMs),
+      Math.max(this.#endMs(SHORT_LEASE_WINDOWS), degradedFromMs),
     );
   }
 
-  /** Of a lease of so many windows. */
+  /** Returns the swarm time at which a lease of the given number of windows ends. */
   #endMs(windows: number): number {
     return startOf(this.#majorityWindow + windows + 1);
   }

@@ -1,21 +1,23 @@
-// Roll calls answered and heard: who has adopted which view, and in which windows a majority was there for this agent.
+// This file evaluates heartbeats. It derives which view each member has adopted, which members are present, and in
+// which windows this agent had a majority.
 
 import type { Bitset, Heartbeat } from "../../frame.ts";
 import { MUTE_WINDOWS, PRESENCE_WINDOWS, RINGS } from "../../limits.ts";
 import { complement, has, insert, EMPTY_BITSET } from "../../view/bitset.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { Acks } from "./acks.ts";
-import type { Label, Heartbeats } from "./heartbeats.ts";
+import type { HeartbeatGroup, Heartbeats } from "./heartbeats.ts";
 import type { Lease } from "./lease.ts";
 
-/** Each hop passes news on to so many, the one it came from left out. */
+/** Each gossip hop reaches this many further agents: all neighbours except the sender. */
 const SPREAD = 2 * RINGS - 1;
 
 /**
- * Whoever was in none of so many roll calls, the present one not counted, is not there. In quiet times they come a hop per window at
- * worst, if all agents speak at the same instant: 200 then know the roll calls of everybody after three windows, 700 after four
- * (simulated). Where more than two hops are needed there is one window to spare; where they are not, no member is missing together with
- * its whole neighbourhood.
+ * Returns the number of past windows without a heartbeat after which a member counts as absent.
+ *
+ * In a quiet swarm heartbeats may travel only one hop per window. In simulation, 200 agents know all heartbeats after
+ * three windows and 700 after four. Swarms that need more than two hops get one spare window. In smaller ones, the
+ * heartbeats of a member and of all its neighbours are never late together.
  */
 export function presenceWindows(size: number): number {
   const hops = Math.ceil(Math.log(size) / Math.log(SPREAD));
@@ -36,50 +38,57 @@ export class Liveness {
   }
 
   /**
-   * What others tell; `position` is this agent's own in the current view. Returns whether anybody adopted a view sooner than was known.
-   * Majorities are looked for once it is all in: where opinions are many one frame tells hundreds of each window.
+   * Merges received heartbeats; `position` is this agent's position in the current view. Returns true if they show an
+   * adoption that was unknown or is earlier than known. Majorities are checked once at the end, because one frame can
+   * carry hundreds of groups for the same window.
    */
-  take(calls: readonly Heartbeat[], nowWindow: number, position: number): boolean {
+  take(heartbeats: readonly Heartbeat[], nowWindow: number, position: number): boolean {
     const windows: number[] = [];
-    let isNews = false;
-    for (const call of calls) {
-      const view = call.window > nowWindow + 1 ? undefined : this.#chain.at(call.view);
-      const label = view === undefined ? null : this.#heartbeats.merge(call, view);
-      if (label === null) continue;
-      if (this.#notes(label)) isNews = true;
-      if (this.#matters(label, position) && !windows.includes(label.window)) windows.push(label.window);
+    let isNewAck = false;
+    for (const heartbeat of heartbeats) {
+      const view = heartbeat.window > nowWindow + 1 ? undefined : this.#chain.at(heartbeat.view);
+      const group = view === undefined ? null : this.#heartbeats.merge(heartbeat, view);
+      if (group === null) continue;
+      if (this.#noteAcks(group)) isNewAck = true;
+      if (this.#matters(group, position) && !windows.includes(group.window)) windows.push(group.window);
     }
     for (const window of windows) this.#lookForMajority(window, position);
-    return isNews;
+    return isNewAck;
   }
 
-  /** I am here. Returns the same. */
-  answer(window: number, excluded: Bitset, position: number): boolean {
-    const label = this.#heartbeats.set(this.#chain.current, window, excluded, position);
-    if (label === null) return false;
-    if (this.#matters(label, position)) this.#lookForMajority(window, position);
-    return this.#notes(label);
+  /** Records this agent's own heartbeat. Returns true if it is the agent's first under the current view. */
+  send(window: number, excluded: Bitset, position: number): boolean {
+    const group = this.#heartbeats.set(this.#chain.current, window, excluded, position);
+    if (group === null) return false;
+    if (this.#matters(group, position)) this.#lookForMajority(window, position);
+    return this.#noteAcks(group);
   }
 
   /**
-   * Members of the current view who answered in one of the last roll calls, under whichever view: after a loss the rest of those who
-   * are lost with it would otherwise count as present until the next view is old enough. Newcomers have time to answer first. Null
-   * while this agent cannot tell: it hears roll calls since `sinceWindow` only, or hears no majority, which then is not gone but out of
-   * its reach. Where frames take seconds each would else hold others to be gone, and all would be told every such opinion.
+   * Returns the members of the current view that sent a heartbeat recently, including newcomers that have had no time
+   * to. Heartbeats under any view count, so that lost members do not look present just because the view is new.
+   *
+   * Returns null if presence is unknown, because `sinceWindow` is too recent or the present members are no quorum.
+   * Without the quorum check, every agent on a slow network would exclude different members and gossip that set.
    */
-  presentOfLate(window: number, sinceWindow: number): Bitset | null {
+  recentlyPresent(window: number, sinceWindow: number): Bitset | null {
     const windows = presenceWindows(this.#chain.current.size);
     if (window < sinceWindow + 2 * windows) return null;
     const present = this.#present(window, windows);
     return this.#chain.current.isQuorum(present) ? present : null;
   }
 
-  /** Members whose answer in this window or the last is known: nobody who hears them has had time to find them silent. */
-  answering(window: number): Bitset {
+  /**
+   * Returns the members with a heartbeat in this window or the previous one, which is too recent for them to be silent.
+   */
+  recentSenders(window: number): Bitset {
     return this.#heartbeats.presentIn(this.#chain.current, window - 1, window + 1);
   }
 
-  /** Members who have answered in none of very many. Whoever sees no majority cannot tell: it may be itself that is not heard. */
+  /**
+   * Returns the members that have sent no heartbeat for `MUTE_WINDOWS` windows. The set is empty if this agent sees no
+   * majority, because it may then be the isolated one.
+   */
   mute(window: number, sinceWindow: number): Bitset {
     const { size } = this.#chain.current;
     const seesMajority = window <= this.#lease.majorityWindow + presenceWindows(size);
@@ -87,24 +96,30 @@ export class Liveness {
     return complement(this.#present(window, MUTE_WINDOWS), size);
   }
 
-  /** In so many windows before this one. */
+  /**
+   * Returns the members with a heartbeat in the given number of windows before `window`, plus those that joined too
+   * recently.
+   */
   #present(window: number, windows: number): Bitset {
     const { current } = this.#chain;
     const present = this.#heartbeats.presentIn(current, window - windows, window);
-    const isNew = (seatWindow: number) => window < seatWindow + windows;
-    if (!isNew(current.newestSeatWindow)) return present;
+    const isNew = (joinWindow: number) => window < joinWindow + windows;
+    if (!isNew(current.newestJoinWindow)) return present;
     current.members.forEach(({ fromWindow }, position) => {
       if (isNew(fromWindow)) insert(present, position);
     });
     return present;
   }
 
-  #notes({ view, present, window }: Label): boolean {
+  #noteAcks({ view, present, window }: HeartbeatGroup): boolean {
     return this.#acks.note(view, present, window);
   }
 
-  /** A leaver goes on under the view that lets it go until that is in effect: it counts who is in it without itself. */
-  #matters({ view, window, excluded }: Label, position: number): boolean {
+  /**
+   * Returns true if the group could extend this agent's lease. That includes a leaver (position -1), which renews its
+   * lease under the view that removes it until that view takes effect.
+   */
+  #matters({ view, window, excluded }: HeartbeatGroup, position: number): boolean {
     return view === this.#chain.current && window > this.#lease.majorityWindow && !has(excluded, position);
   }
 

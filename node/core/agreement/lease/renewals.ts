@@ -1,4 +1,5 @@
-// Whether a member's lease can have been renewed: only by a majority of those who held the same view, and did not exclude it.
+// This file decides whether another member's lease can have been renewed. A renewal needs a quorum of members that held
+// the same view and did not exclude that member.
 
 import type { Bitset } from "../../frame.ts";
 import { count, emptyBitset, complement, has, insertAll, isEmpty, removeAll } from "../../view/bitset.ts";
@@ -7,36 +8,40 @@ import type { Acks } from "./acks.ts";
 import type { Heartbeats } from "./heartbeats.ts";
 
 /**
- * What was found out of one member under one view. It stays true: of those who have moved on or exclude it, more may become known,
- * never fewer.
+ * Caches results for one member under one view. They stay valid, because the known sets of members that moved on or
+ * excluded the member can only grow.
  */
-interface Found {
-  /** In windows from this one and before that one nothing can have renewed its lease. */
+interface MemberCache {
+  /** The member's lease cannot have been renewed in the windows [fromWindow, beforeWindow). */
   fromWindow: number;
   beforeWindow: number;
-  /** Those who exclude it in one other window, by so many answers. */
+  /**
+   * `excluders` holds the members that excluded this member in `window`, as of `count` known heartbeats in that window.
+   */
   window: number;
   count: number;
   excluders: Uint32Array | null;
 }
 
-const ANYBODY = -1;
+const ANY_MEMBER = -1;
 
-/** Whether so many answers of a window, and what was known of who moved on, leave it open that anybody has lost its lease there. */
-interface Open {
+/**
+ * Caches a result of `mayRuleOut`, which is valid while the window's heartbeat count and `Acks.changes` stay the same.
+ */
+interface WindowCache {
   readonly window: number;
   readonly count: number;
   readonly changes: number;
-  readonly is: boolean;
+  readonly mayRuleOut: boolean;
 }
 
 export class Renewals {
   readonly #acks: Acks;
   readonly #heartbeats: Heartbeats;
-  /** Of the last window asked for. */
-  readonly #open = new WeakMap<AgreedView, Open>();
-  /** By position. */
-  readonly #found = new WeakMap<AgreedView, Map<number, Found>>();
+  /** Holds, for each view, the `mayRuleOut` result of the window that was checked last. */
+  readonly #byView = new WeakMap<AgreedView, WindowCache>();
+  /** Holds the cached results by view and by the member's position in it. */
+  readonly #byMember = new WeakMap<AgreedView, Map<number, MemberCache>>();
   #scratch: Uint32Array = new Uint32Array(0);
 
   constructor(acks: Acks, heartbeats: Heartbeats) {
@@ -44,42 +49,51 @@ export class Renewals {
     this.#heartbeats = heartbeats;
   }
 
-  /** True if nothing can have renewed the lease of the member at this position of a view in these windows. */
+  /**
+   * Returns true if the lease of the member at `position` cannot have been renewed under `view` in the windows
+   * [fromWindow, beforeWindow).
+   */
   areRuledOut(view: AgreedView, position: number, fromWindow: number, beforeWindow: number): boolean {
-    const found = this.#of(view, position);
+    const cache = this.#of(view, position);
     let window = fromWindow;
     while (window < beforeWindow) {
-      const isKnown = window >= found.fromWindow && window < found.beforeWindow;
+      const isKnown = window >= cache.fromWindow && window < cache.beforeWindow;
       if (!isKnown) {
-        if (this.#isPossible(view, position, window, found)) return false;
-        if (window !== found.beforeWindow) found.fromWindow = window;
-        found.beforeWindow = window + 1;
+        if (this.#isPossible(view, position, window, cache)) return false;
+        if (window !== cache.beforeWindow) cache.fromWindow = window;
+        cache.beforeWindow = window + 1;
       }
-      window = found.beforeWindow;
+      window = cache.beforeWindow;
     }
     return true;
   }
 
-  /** Whether there is anybody whose lease under a view cannot have been renewed in a window: while few have doubts, there is nobody. */
+  /**
+   * Returns false if no member's renewal can be ruled out in `window`, because a quorum of `view` has neither moved on
+   * nor excluded any member.
+   */
   mayRuleOut(view: AgreedView, window: number): boolean {
     const count = this.#heartbeats.countIn(window);
     const { changes } = this.#acks;
-    const known = this.#open.get(view);
-    if (known?.window === window && known.count === count && known.changes === changes) return known.is;
-    const is = !this.#isPossible(view, ANYBODY, window, this.#of(view, ANYBODY));
-    this.#open.set(view, { window, count, changes, is });
-    return is;
+    const known = this.#byView.get(view);
+    if (known?.window === window && known.count === count && known.changes === changes) return known.mayRuleOut;
+    const mayRuleOut = !this.#isPossible(view, ANY_MEMBER, window, this.#of(view, ANY_MEMBER));
+    this.#byView.set(view, { window, count, changes, mayRuleOut });
+    return mayRuleOut;
   }
 
-  /** Whether those may be a quorum of the view who have neither moved on nor are known to exclude the member. */
-  #isPossible(view: AgreedView, position: number, window: number, found: Found): boolean {
-    const known = found.window === window ? found.excluders : null;
+  /**
+   * Returns true if the members that have neither moved on nor excluded the member at `position` could form a quorum.
+   */
+  #isPossible(view: AgreedView, position: number, window: number, cache: MemberCache): boolean {
+    const known = cache.window === window ? cache.excluders : null;
     const stayed = this.#stayed(view, window, known);
     if (!view.isQuorum(stayed)) return false;
-    // This is asked of many members many times while there may be hundreds of opinions: not before they can make a difference.
-    const unseen = this.#heartbeats.countIn(window) - (known === null ? 0 : found.count);
+    // This check runs often, and a window can have hundreds of groups. The groups are scanned only if the heartbeats
+    // not yet examined could change the result.
+    const unseen = this.#heartbeats.countIn(window) - (known === null ? 0 : cache.count);
     if (2 * (count(stayed) - unseen) > view.size) return true;
-    removeAll(stayed, this.#excluders(view, position, window, found));
+    removeAll(stayed, this.#excluders(view, position, window, cache));
     return view.isQuorum(stayed);
   }
 
@@ -91,31 +105,31 @@ export class Renewals {
     return stayed;
   }
 
-  #excluders(view: AgreedView, position: number, window: number, found: Found): Bitset {
-    // Asked of hundreds at a time in each of three windows: one set does for all of them.
-    const excluders = (found.excluders ??= emptyBitset(view.size));
-    if (found.window !== window) {
+  #excluders(view: AgreedView, position: number, window: number, cache: MemberCache): Bitset {
+    // Hundreds of members may be checked in three windows each, so each member's bitset is reused for all windows.
+    const excluders = (cache.excluders ??= emptyBitset(view.size));
+    if (cache.window !== window) {
       excluders.fill(0);
-      found.window = window;
-      found.count = 0;
+      cache.window = window;
+      cache.count = 0;
     }
-    for (const label of this.#heartbeats.in(window)) {
-      if (label.countedIn <= found.count || label.view !== view) continue;
-      if (position === ANYBODY ? isEmpty(label.excluded) : !has(label.excluded, position)) continue;
-      insertAll(excluders, label.present);
+    for (const group of this.#heartbeats.in(window)) {
+      if (group.countedIn <= cache.count || group.view !== view) continue;
+      if (position === ANY_MEMBER ? isEmpty(group.excluded) : !has(group.excluded, position)) continue;
+      insertAll(excluders, group.present);
     }
-    found.count = this.#heartbeats.countIn(window);
+    cache.count = this.#heartbeats.countIn(window);
     return excluders;
   }
 
-  #of(view: AgreedView, position: number): Found {
-    let positions = this.#found.get(view);
-    if (positions === undefined) this.#found.set(view, (positions = new Map()));
-    let found = positions.get(position);
-    if (found === undefined) {
-      found = { fromWindow: 0, beforeWindow: 0, window: 0, count: 0, excluders: null };
-      positions.set(position, found);
+  #of(view: AgreedView, position: number): MemberCache {
+    let positions = this.#byMember.get(view);
+    if (positions === undefined) this.#byMember.set(view, (positions = new Map()));
+    let cache = positions.get(position);
+    if (cache === undefined) {
+      cache = { fromWindow: 0, beforeWindow: 0, window: 0, count: 0, excluders: null };
+      positions.set(position, cache);
     }
-    return found;
+    return cache;
   }
 }

@@ -1,23 +1,26 @@
-// Which view this agent's share follows, from when on: what was, what is in force, and what is planned.
+// The timeline records which view determines this agent's share at each time: recent past, present and planned future.
 
 import type { Segment } from "../../../plan/schedule/schedule.ts";
 import { PAST_SHARES_MS, startOf } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import type { AgreedView } from "../../view/view.ts";
 
-const NOTHING = { low: 0, width: 0 } as const;
-/** Equal shares of as many members differ by so much as the circle is cut: whoever gets more by that keeps step with the others. */
+const EMPTY_STRIPE = { low: 0, width: 0 } as const;
+/**
+ * Equal shares can differ by one unit of the circle because of rounding. Such a gain does not count as growth, so the
+ * member switches views together with the other members.
+ */
 const ROUNDING = 1;
 
 interface Step {
   readonly fromMs: number;
-  /** Null: no share at all. */
+  /** Null means that this agent has no share. */
   readonly view: AgreedView | null;
 }
 
 export class Timeline {
   readonly #self: MemberId;
-  /** Ascending; those after now are planned, and planned anew whenever anything changes. */
+  /** The steps are sorted by time. Future steps are only a plan, and `plan` recomputes them on every call. */
   #steps: Step[];
 
   constructor(self: MemberId) {
@@ -25,24 +28,27 @@ export class Timeline {
     this.#steps = [{ fromMs: Number.NEGATIVE_INFINITY, view: null }];
   }
 
-  /** The view followed at an instant; the first one from the beginning of time, also where that has gone back (`comeHome`). */
+  /**
+   * Returns the view that this agent follows at the given time. The first step also covers all earlier times, because
+   * swarm time can jump back when an agent rejoins its lineage.
+   */
   at(nowMs: number): AgreedView | null {
     return (this.#steps.findLast((step) => step.fromMs <= nowMs) ?? this.#steps[0]!).view;
   }
 
-  /** When the next step is due; Infinity if none is planned. */
+  /** Returns the time of the next planned step, or Infinity if there is none. */
   nextMs(nowMs: number): number {
     return this.#steps.find((step) => step.fromMs > nowMs)?.fromMs ?? Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Plans from now on: shares shrink as soon as a view is in effect, and grow at the start of a window to the newest
-   * view then in effect, if that is allowed. Returns whether anything changed.
+   * Recomputes the future steps and returns true if they changed. A share shrinks as soon as its view takes effect. A
+   * share grows only at the start of a window, to the newest view in effect that `mayGrow` allows.
    */
   plan(views: readonly AgreedView[], nowMs: number, mayGrow: (view: AgreedView, window: number) => boolean): boolean {
     const before = this.#steps;
     const last = before.at(-1)!;
-    // Nothing can be newer than what is followed.
+    // This agent already follows the newest view, so there is nothing to plan.
     if (before.length === 1 && last.fromMs <= nowMs && last.view === views.at(-1)) return false;
     const steps = before.filter((step, i) => i === 0 || step.fromMs <= nowMs);
     let current = steps.at(-1)!.view;
@@ -57,12 +63,15 @@ export class Timeline {
     return this.#steps.length !== before.length || this.#steps.some((step, i) => !isSame(step, before[i]!));
   }
 
-  /** For the load engine: the first segment holds from the beginning of time. */
+  /** Returns the steps as stripe segments for the load engine. The first segment also covers all earlier times. */
   segments(): Segment[] {
-    return this.#steps.map(({ fromMs, view }) => ({ fromMs, stripe: view?.stripeOf(this.#self) ?? NOTHING }));
+    return this.#steps.map(({ fromMs, view }) => ({ fromMs, stripe: view?.stripeOf(this.#self) ?? EMPTY_STRIPE }));
   }
 
-  /** Now, the next window, and where views take effect. */
+  /**
+   * Returns the times at which the share can change: now, the start of the next window, and the start of each future
+   * view.
+   */
   #instants(views: readonly AgreedView[], nowMs: number, nextWindow: number): number[] {
     const starts = views.map((view) => startOf(view.fromWindow)).filter((ms) => ms > nowMs);
     return [...new Set([nowMs, startOf(nextWindow), ...starts])].sort((a, b) => a - b);
@@ -81,15 +90,16 @@ export class Timeline {
       if (this.#width(view) <= this.#width(followed) + (followed === null ? 0 : ROUNDING)) followed = view;
     }
     const newer = views.filter((view) => startOf(view.fromWindow) <= atMs && view.number > (followed?.number ?? 0));
-    // Alone, there is nobody to keep step with; otherwise all grow at the start of a window, so that none has two owners.
+    // Members grow their shares only at the start of a window, so that no arrival has two owners. The only member of a
+    // view may grow at once.
     if (newer.length === 0 || (atMs === nowMs && newer.at(-1)!.size > 1)) return followed;
-    // One before the newest will do meanwhile: whoever was cut off before that was agreed follows it, and no arrival of its has two owners.
-    // But no more may be taken than was promised with any newer one.
-    let promised = Number.POSITIVE_INFINITY;
+    // If the newest view is not allowed yet, an older one is used. Members that missed the newest view follow that one
+    // too, so the stripes do not overlap. The share must not exceed what this agent acknowledged in any newer view.
+    let acknowledgedWidth = Number.POSITIVE_INFINITY;
     for (const view of newer.reverse()) {
       const width = this.#width(view);
-      if (width <= promised + ROUNDING && mayGrow(view, Math.floor(atMs / startOf(1)))) return view;
-      promised = Math.min(promised, width);
+      if (width <= acknowledgedWidth + ROUNDING && mayGrow(view, Math.floor(atMs / startOf(1)))) return view;
+      acknowledgedWidth = Math.min(acknowledgedWidth, width);
     }
     return followed;
   }

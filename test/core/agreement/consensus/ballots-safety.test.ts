@@ -1,4 +1,5 @@
-// Voters who hear each other in any order, or not at all: never two views after one, and one as soon as all are heard.
+// These tests reorder and drop the voters' messages at random. A view must never get two successors, and it must get
+// one when all messages arrive.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,72 +14,72 @@ import { change, letters, viewOf } from "../support.ts";
 const W = 100;
 const any = () => true;
 
-/** Voters who wish for different views, in windows that are not quite the same for all. */
-class Assembly {
+/** Simulates voters that want different changes and whose clocks differ by up to one window. */
+class Voters {
   readonly view: AgreedView;
   readonly voters: Ballots[];
   readonly commits = new Map<string, Commit>();
   readonly #random: Random;
-  readonly #wishes: string[];
+  readonly #wantedRemovals: string[];
   readonly #isStubborn: boolean;
-  #underWay: { readonly to: number; readonly ballot: Ballot }[] = [];
+  #inFlight: { readonly to: number; readonly ballot: Ballot }[] = [];
   window = W;
 
   constructor(random: Random) {
     this.#random = random;
     this.view = viewOf(letters(random.integer(3, 7)));
     this.voters = this.view.ids.map((_, self) => new Ballots(this.view, self));
-    this.#wishes = this.view.ids.map(() => random.pick(this.view.ids.slice(0, 3)));
+    this.#wantedRemovals = this.view.ids.map(() => random.pick(this.view.ids.slice(0, 3)));
     this.#isStubborn = random.next() < 0.3;
   }
 
-  #wishOf(self: number, window: number): ViewChange {
-    return change(this.view, this.#wishes[self]!, "", { fromWindow: window + ACTIVATION_WINDOWS });
+  #candidateOf(self: number, window: number): ViewChange {
+    return change(this.view, this.#wantedRemovals[self]!, "", { fromWindow: window + ACTIVATION_WINDOWS });
   }
 
-  /** One of them votes, locks, and tells what is new to some of the others. */
+  /** Lets one voter vote, lock and send its updates to a random subset of the other voters. */
   act(self: number, lossRate: number): void {
     const one = this.voters[self]!;
     const window = this.window + (self % 2);
-    const wish = this.#wishOf(self, window);
-    const isAcceptable = (other: ViewChange) => !this.#isStubborn || other.removed.join() === wish.removed.join();
-    if (this.#random.next() < 0.6) one.vote(this.#random.next() < 0.9 ? wish : null, window, isAcceptable);
+    const candidate = this.#candidateOf(self, window);
+    const isAcceptable = (other: ViewChange) => !this.#isStubborn || other.removed.join() === candidate.removed.join();
+    if (this.#random.next() < 0.6) one.vote(this.#random.next() < 0.9 ? candidate : null, window, isAcceptable);
     if (this.#random.next() < 0.6) one.lock(window);
-    this.#look(one);
-    for (const ballot of one.takeNews()) {
+    this.#recordCommit(one);
+    for (const ballot of one.takeUpdates()) {
       for (const to of this.voters.keys()) {
-        if (to !== self && this.#random.next() >= lossRate) this.#underWay.push({ to, ballot });
+        if (to !== self && this.#random.next() >= lossRate) this.#inFlight.push({ to, ballot });
       }
     }
   }
 
-  /** Something that is under way arrives, not necessarily what was sent first. */
+  /** Delivers one randomly chosen message that is in flight. */
   deliver(): void {
-    if (this.#underWay.length === 0) return;
-    const [one] = this.#underWay.splice(this.#random.integer(0, this.#underWay.length - 1), 1);
+    if (this.#inFlight.length === 0) return;
+    const [one] = this.#inFlight.splice(this.#random.integer(0, this.#inFlight.length - 1), 1);
     this.voters[one!.to]!.merge(one!.ballot, this.window);
-    this.#look(this.voters[one!.to]!);
+    this.#recordCommit(this.voters[one!.to]!);
   }
 
-  /** Everybody hears everything, acts, and hears everything again. */
-  meet(): void {
+  /** Runs three rounds in which every voter receives all ballots, votes and locks. */
+  exchangeAll(): void {
     for (let round = 0; round < 3; round++) {
       const all = this.voters.flatMap((one) => one.all());
       for (const [self, one] of this.voters.entries()) {
         for (const ballot of all) one.merge(ballot, this.window);
-        one.vote(this.#wishOf(self, this.window), this.window, any);
+        one.vote(this.#candidateOf(self, this.window), this.window, any);
         one.lock(this.window);
-        this.#look(one);
+        this.#recordCommit(one);
       }
     }
   }
 
-  #look(one: Ballots): void {
+  #recordCommit(one: Ballots): void {
     const commit = one.committed();
     if (commit !== null) this.commits.set(keyOf(commit.change), commit);
   }
 
-  /** Changes that a quorum has locked in one ballot, whether or not anybody has learnt of it. */
+  /** Returns the changes that a quorum has locked in a single ballot, even if no voter knows that yet. */
   decided(): Set<string> {
     const locks = new Map<string, Set<number>>();
     for (const [self, one] of this.voters.entries()) {
@@ -95,7 +96,7 @@ class Assembly {
     return new Set(won.map(([key]) => key.slice(key.indexOf("/") + 1)));
   }
 
-  riot(steps: number, lossRate: number): void {
+  runRandomly(steps: number, lossRate: number): void {
     for (let i = 0; i < steps; i++) {
       const dice = this.#random.next();
       if (dice < 0.05) this.window++;
@@ -105,29 +106,29 @@ class Assembly {
     }
     const decided = this.decided();
     assert.ok(decided.size <= 1, [...decided].join(" and "));
-    for (const key of this.commits.keys()) assert.ok(decided.has(key), `${key} is committed, but nobody locked it`);
+    for (const key of this.commits.keys()) assert.ok(decided.has(key), `${key} is committed without a quorum of locks`);
   }
 }
 
-describe("voters who hear each other in any order, or not at all", () => {
+describe("voters whose messages are reordered or lost", () => {
   for (const lossRate of [0, 0.3, 0.7]) {
-    it(`never agree on two views after one (${lossRate * 100} % lost)`, () => {
-      forSeeds(250, (random) => new Assembly(random).riot(600, lossRate));
+    it(`never commit two successors of one view (${lossRate * 100} % of messages lost)`, () => {
+      forSeeds(250, (random) => new Voters(random).runRandomly(600, lossRate));
     });
   }
 
-  it("agree on one once they hear each other, and it is what any of them had agreed on before", () => {
+  it("commit one view once all messages arrive, and keep any earlier decision", () => {
     forSeeds(150, (random) => {
-      const assembly = new Assembly(random);
-      assembly.riot(300, 0.5);
-      const before = assembly.decided();
+      const voters = new Voters(random);
+      voters.runRandomly(300, 0.5);
+      const before = voters.decided();
       for (let i = 0; i < 3 * MAX_TIMEOUT_WINDOWS; i++) {
-        assembly.window++;
-        assembly.meet();
+        voters.window++;
+        voters.exchangeAll();
       }
-      assert.equal(assembly.commits.size, 1);
-      for (const one of assembly.voters) assert.notEqual(one.committed(), null, "everybody has learnt of it");
-      for (const key of before) assert.ok(assembly.commits.has(key), "what was decided stays decided");
+      assert.equal(voters.commits.size, 1);
+      for (const one of voters.voters) assert.notEqual(one.committed(), null, "every voter knows the commit");
+      for (const key of before) assert.ok(voters.commits.has(key), "an earlier decision is kept");
     });
   });
 });

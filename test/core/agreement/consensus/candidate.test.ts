@@ -1,8 +1,12 @@
-// The wish for another view: what it contains, when it takes effect, and how long it must last to be voted for.
+// These tests cover the candidate view change: what it contains, when it takes effect, and when it is ready for a vote.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { candidateOf, Timeout, type ViewRequests } from "../../../../node/core/agreement/consensus/candidate.ts";
+import {
+  candidateOf,
+  CandidateDebounce,
+  type ViewRequests,
+} from "../../../../node/core/agreement/consensus/candidate.ts";
 import type { ViewChange } from "../../../../node/core/frame.ts";
 import { ACTIVATION_WINDOWS, LOSS_ACTIVATION_WINDOWS, STABLE_MS, UNSTABLE_MS } from "../../../../node/core/limits.ts";
 import { EMPTY_BITSET } from "../../../../node/core/view/bitset.ts";
@@ -12,7 +16,7 @@ import { change, idsOf, set, viewMember, viewOf } from "../support.ts";
 const W = 100;
 const VIEW = viewOf("abcde", { fromWindow: W });
 
-function wishes(joining: string, leaving: string, weights: Record<string, number> = {}): ViewRequests {
+function requestsOf(joining: string, leaving: string, weights: Record<string, number> = {}): ViewRequests {
   return {
     areNone: () => joining === "" && leaving === "" && Object.keys(weights).length === 0,
     wantsIn: ({ id }) => joining.includes(id),
@@ -22,39 +26,57 @@ function wishes(joining: string, leaving: string, weights: Record<string, number
   };
 }
 
-/** `-removed +added ~reweighed @from`, the last counted from W. */
+/** Formats a change as `-removed +added ~reweighed @from`, where `from` is counted in windows after W. */
 function text(of: ViewChange | null): string | null {
   if (of === null) return null;
   const reweighed = of.reweighed.map(({ position, weight }) => `${VIEW.members[position]!.id}${weight}`);
   return `-${idsOf(VIEW, of.removed)} +${of.added.map(({ id }) => id).join("")} ~${reweighed.join()} @${of.fromWindow - W}`;
 }
 
-describe("a wish", () => {
-  const some = wishes("xy", "b", { c: 5 });
+describe("the candidate change", () => {
+  const some = requestsOf("xy", "b", { c: 5 });
   const rows: readonly [string, string, number, ViewRequests, string | null][] = [
-    ["is none if all is well", "", W, wishes("", ""), null],
-    ["has joiners, leavers and weights", "", W, some, `-b +xy ~c5 @${ACTIVATION_WINDOWS}`],
-    ["has those who are excluded", "de", W, wishes("", ""), `-de + ~ @${LOSS_ACTIVATION_WINDOWS}`],
-    ["has everything at once", "de", W, some, `-bde +xy ~c5 @${ACTIVATION_WINDOWS}`],
-    ["has those who leave and are excluded once", "b", W, wishes("", "b"), `-b + ~ @${LOSS_ACTIVATION_WINDOWS}`],
-    ["reweighs nobody who goes", "c", W, wishes("", "", { c: 5 }), `-c + ~ @${LOSS_ACTIVATION_WINDOWS}`],
-    ["waits until the last change has taken effect", "", W - 1, some, null],
+    ["is null without requests or excluded members", "", W, requestsOf("", ""), null],
+    ["contains joins, leaves and weight changes", "", W, some, `-b +xy ~c5 @${ACTIVATION_WINDOWS}`],
+    ["removes excluded members", "de", W, requestsOf("", ""), `-de + ~ @${LOSS_ACTIVATION_WINDOWS}`],
+    ["combines requests and excluded members", "de", W, some, `-bde +xy ~c5 @${ACTIVATION_WINDOWS}`],
     [
-      "does not wait to remove who is excluded, and nothing else comes with it",
+      "removes a member only once if it is both leaving and excluded",
+      "b",
+      W,
+      requestsOf("", "b"),
+      `-b + ~ @${LOSS_ACTIVATION_WINDOWS}`,
+    ],
+    [
+      "does not reweigh a member that it removes",
+      "c",
+      W,
+      requestsOf("", "", { c: 5 }),
+      `-c + ~ @${LOSS_ACTIVATION_WINDOWS}`,
+    ],
+    ["is null until the previous change has taken effect", "", W - 1, some, null],
+    [
+      "removes only excluded members until the previous change has taken effect",
       "de",
       W - 1,
       some,
       `-de + ~ @${LOSS_ACTIVATION_WINDOWS - 1}`,
     ],
     [
-      "gives those time who have to take less because somebody comes",
+      "takes effect later if members must release shares to a newcomer",
       "e",
       W,
-      wishes("x", ""),
+      requestsOf("x", ""),
       `-e +x ~ @${ACTIVATION_WINDOWS}`,
     ],
-    ["gives a leaver time to hand over", "e", W, wishes("", "a"), `-ae + ~ @${ACTIVATION_WINDOWS}`],
-    ["gives time where weights change", "", W, wishes("", "", { a: 2 }), `- + ~a2 @${ACTIVATION_WINDOWS}`],
+    [
+      "takes effect later if a leaver must hand over its share",
+      "e",
+      W,
+      requestsOf("", "a"),
+      `-ae + ~ @${ACTIVATION_WINDOWS}`,
+    ],
+    ["takes effect later if weights change", "", W, requestsOf("", "", { a: 2 }), `- + ~a2 @${ACTIVATION_WINDOWS}`],
   ];
   for (const [name, excluded, window, of, expected] of rows) {
     it(name, () => {
@@ -62,79 +84,79 @@ describe("a wish", () => {
     });
   }
 
-  it("always fits the view", () => {
-    const wish = candidateOf(VIEW, set(VIEW, "de"), W, wishes("xy", "b", { a: 2, c: 5 }))!;
-    assert.equal(VIEW.isApplicable(wish), true);
+  it("is applicable to the view", () => {
+    const candidate = candidateOf(VIEW, set(VIEW, "de"), W, requestsOf("xy", "b", { a: 2, c: 5 }))!;
+    assert.equal(VIEW.isApplicable(candidate), true);
     assert.deepEqual(
-      wish.added.map(({ fromWindow }) => fromWindow),
-      [wish.fromWindow, wish.fromWindow],
-      "newcomers begin with the view",
+      candidate.added.map(({ fromWindow }) => fromWindow),
+      [candidate.fromWindow, candidate.fromWindow],
+      "newcomers start in the view's first window",
     );
   });
 });
 
-describe("a wish is ripe", () => {
+describe("the candidate debounce", () => {
   const without = (id: string, fromWindow = 0) => change(VIEW, id, "", { fromWindow });
-  const isRipe = (timeout: Timeout, wish: ViewChange | null, laterMs: number) =>
-    timeout.ripe(wish, NOW + laterMs) !== null;
+  const isReady = (debounce: CandidateDebounce, candidate: ViewChange | null, laterMs: number) =>
+    debounce.ready(candidate, NOW + laterMs) !== null;
 
-  it("when it has been the same for a while", () => {
-    const timeout = new Timeout();
+  it("releases a candidate that has been stable for `STABLE_MS`", () => {
+    const debounce = new CandidateDebounce();
     assert.deepEqual(
-      [0, STABLE_MS - 1, STABLE_MS].map((ms) => isRipe(timeout, without("e"), ms)),
+      [0, STABLE_MS - 1, STABLE_MS].map((ms) => isReady(debounce, without("e"), ms)),
       [false, false, true],
     );
   });
 
-  it("whenever it would take effect: that is no other wish, and the newest is the one returned", () => {
-    const timeout = new Timeout();
-    timeout.ripe(without("e", 4), NOW);
-    assert.equal(timeout.ripe(without("e", 5), NOW + STABLE_MS)?.fromWindow, 5);
+  it("ignores a change of `fromWindow` and returns the newest candidate", () => {
+    const debounce = new CandidateDebounce();
+    debounce.ready(without("e", 4), NOW);
+    assert.equal(debounce.ready(without("e", 5), NOW + STABLE_MS)?.fromWindow, 5);
   });
 
-  it("later if it changes", () => {
-    const timeout = new Timeout();
-    timeout.ripe(without("e"), NOW);
-    assert.equal(isRipe(timeout, without("de"), STABLE_MS), false);
-    assert.equal(isRipe(timeout, without("de"), 2 * STABLE_MS), true);
+  it("waits again when the candidate changes", () => {
+    const debounce = new CandidateDebounce();
+    debounce.ready(without("e"), NOW);
+    assert.equal(isReady(debounce, without("de"), STABLE_MS), false);
+    assert.equal(isReady(debounce, without("de"), 2 * STABLE_MS), true);
   });
 
-  it("at last, also if it never stays the same", () => {
-    const timeout = new Timeout();
+  it("releases a candidate after `UNSTABLE_MS` even if it keeps changing", () => {
+    const debounce = new CandidateDebounce();
     for (let ms = 0; ms < UNSTABLE_MS; ms += STABLE_MS / 2) {
-      assert.equal(isRipe(timeout, without(ms % STABLE_MS === 0 ? "d" : "e"), ms), false);
+      assert.equal(isReady(debounce, without(ms % STABLE_MS === 0 ? "d" : "e"), ms), false);
     }
-    assert.equal(isRipe(timeout, without("de"), UNSTABLE_MS), true);
+    assert.equal(isReady(debounce, without("de"), UNSTABLE_MS), true);
   });
 
-  it("only after it has lasted again if it was given up meanwhile", () => {
-    const timeout = new Timeout();
-    timeout.ripe(without("e"), NOW);
-    assert.equal(isRipe(timeout, null, 50), false);
-    assert.equal(isRipe(timeout, without("e"), STABLE_MS), false);
-    assert.equal(isRipe(timeout, without("e"), 2 * STABLE_MS), true);
+  it("starts again after the candidate was withdrawn", () => {
+    const debounce = new CandidateDebounce();
+    debounce.ready(without("e"), NOW);
+    assert.equal(isReady(debounce, null, 50), false);
+    assert.equal(isReady(debounce, without("e"), STABLE_MS), false);
+    assert.equal(isReady(debounce, without("e"), 2 * STABLE_MS), true);
   });
 
-  it("at a time that can be told before", () => {
-    const timeout = new Timeout();
-    assert.equal(timeout.nextMs(NOW), Infinity);
-    timeout.ripe(without("e"), NOW);
-    assert.equal(timeout.nextMs(NOW), NOW + STABLE_MS);
-    assert.equal(timeout.nextMs(NOW + STABLE_MS - 1), NOW + STABLE_MS);
-    assert.equal(timeout.nextMs(NOW + STABLE_MS), Infinity);
+  it("reports in advance when the candidate will be ready", () => {
+    const debounce = new CandidateDebounce();
+    assert.equal(debounce.nextMs(NOW), Infinity);
+    debounce.ready(without("e"), NOW);
+    assert.equal(debounce.nextMs(NOW), NOW + STABLE_MS);
+    assert.equal(debounce.nextMs(NOW + STABLE_MS - 1), NOW + STABLE_MS);
+    assert.equal(debounce.nextMs(NOW + STABLE_MS), Infinity);
   });
 
-  it("and, if that was because it never stayed the same, looked at again when it has settled", () => {
-    const timeout = new Timeout();
+  it("schedules another turn for when an unstable candidate settles", () => {
+    const debounce = new CandidateDebounce();
     let ms = 0;
-    for (; ms < UNSTABLE_MS; ms += STABLE_MS / 2) timeout.ripe(without(ms % STABLE_MS === 0 ? "d" : "e"), NOW + ms);
-    assert.equal(isRipe(timeout, without("de"), ms), true);
+    for (; ms < UNSTABLE_MS; ms += STABLE_MS / 2) debounce.ready(without(ms % STABLE_MS === 0 ? "d" : "e"), NOW + ms);
+    assert.equal(isReady(debounce, without("de"), ms), true);
     assert.deepEqual(
-      [0, STABLE_MS].map((laterMs) => timeout.isSettled(NOW + ms + laterMs)),
+      [0, STABLE_MS].map((laterMs) => debounce.isSettled(NOW + ms + laterMs)),
       [false, true],
     );
     assert.deepEqual(
-      [0, STABLE_MS].map((laterMs) => timeout.nextMs(NOW + ms + laterMs)),
+      [0, STABLE_MS].map((laterMs) => debounce.nextMs(NOW + ms + laterMs)),
       [NOW + ms + STABLE_MS, Infinity],
     );
   });

@@ -1,4 +1,4 @@
-// Whoever has locked a ballot is bound by it: after a while it takes no part in the old view any more.
+// These tests check that a member that has locked a proposal eventually stops sending heartbeats under the old view.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -12,7 +12,7 @@ import { change, commitOf, set, viewOf } from "../support.ts";
 const VIEW = viewOf("abcde", { fromWindow: W - 100 });
 const WITHOUT_E = change(VIEW, "e", "", { fromWindow: W + ACTIVATION_WINDOWS });
 
-/** Of the first window, on a view without e. */
+/** Returns a ballot of window W that proposes to remove member e. */
 function ballot(votes: string, locks = ""): Ballot {
   return { view: 1, ballot: W, change: WITHOUT_E, votes: set(VIEW, votes), locks: set(VIEW, locks) };
 }
@@ -22,7 +22,7 @@ describe("a ballot", () => {
     ["long", boundFrom(W) - 1, true],
     ["too long", boundFrom(W), false],
   ] as const) {
-    it(`that was opened ${name} ago is ${isLocked ? "still" : "not"} locked`, () => {
+    it(`that was opened ${name} ago ${isLocked ? "can still" : "cannot"} be locked`, () => {
       const a = new Ballots(VIEW, 0);
       a.merge(ballot("bcd"), W);
       a.lock(window);
@@ -31,9 +31,9 @@ describe("a ballot", () => {
   }
 
   const rows: readonly [string, Ballot, readonly [boolean, boolean]][] = [
-    ["binds whoever has locked it, not a window too soon", ballot("abc", "a"), [false, true]],
-    ["does not bind whoever has only voted", ballot("abc"), [false, false]],
-    ["does not bind whoever knows that others have locked it", ballot("abc", "bc"), [false, false]],
+    ["binds a member that locked it, from exactly `boundFrom` on", ballot("abc", "a"), [false, true]],
+    ["does not bind a member that only voted", ballot("abc"), [false, false]],
+    ["does not bind a member that only knows of other members' locks", ballot("abc", "bc"), [false, false]],
   ];
   for (const [name, heard, expected] of rows) {
     it(name, () => {
@@ -47,18 +47,18 @@ describe("a ballot", () => {
   }
 });
 
-describe("an agent that is bound", () => {
-  it("answers no roll call under the old view, and again under the next as soon as it knows that", () => {
+describe("an agent that is bound by its lock", () => {
+  it("stops its heartbeats under the old view and resumes them when it adopts the next view", () => {
     const a = agreementOf("a", VIEW, startOf(W));
     a.take({ ballots: [ballot("bcd")] }, startOf(W));
-    const toldWindow = boundFrom(W) + 5;
-    const answered: number[][] = [[], []];
-    for (let nowMs = startOf(W); nowMs < startOf(toldWindow + 3); nowMs += 50) {
-      if (nowMs === startOf(toldWindow)) a.take({ commits: [commitOf(VIEW, WITHOUT_E)] }, nowMs);
+    const commitWindow = boundFrom(W) + 5;
+    const sentWindows: number[][] = [[], []];
+    for (let nowMs = startOf(W); nowMs < startOf(commitWindow + 3); nowMs += 50) {
+      if (nowMs === startOf(commitWindow)) a.take({ commits: [commitOf(VIEW, WITHOUT_E)] }, nowMs);
       a.turn(nowMs, nowMs);
-      for (const { view, window } of a.takeNews().heartbeats ?? []) answered[view - 1]!.push(window);
+      for (const { view, window } of a.takeNews().heartbeats ?? []) sentWindows[view - 1]!.push(window);
     }
     const all = Array.from({ length: LOCKED_WINDOWS }, (_, i) => W + i);
-    assert.deepEqual(answered, [all, [toldWindow, toldWindow + 1, toldWindow + 2]]);
+    assert.deepEqual(sentWindows, [all, [commitWindow, commitWindow + 1, commitWindow + 2]]);
   });
 });

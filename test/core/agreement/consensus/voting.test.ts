@@ -1,4 +1,4 @@
-// What an agent votes for beside its own wish: changes for which it knows the reasons.
+// These tests check which changes from other members an agent votes for, and when it evaluates new input.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,20 +9,20 @@ import { has } from "../../../../node/core/view/bitset.ts";
 import { agreementOf, W } from "../local-swarm.ts";
 import { change, commitOf, set, viewMember, viewOf } from "../support.ts";
 
-describe("a change that is open is joined", () => {
+describe("an agent votes for another member's change", () => {
   const view = viewOf("abcdef", { fromWindow: 0 });
   const nowMs = startOf(W) + 1;
   const fromWindow = W + ACTIVATION_WINDOWS;
 
-  /** What a thinks, who wants x in, of a change that b has voted for. */
+  /** Returns true if agent a, which knows x's join request, votes for a change that b has proposed. */
   function joins(open: ViewChange, prepare: (a: Agreement) => void, leaving = ""): boolean {
     const a = agreementOf("a", view, nowMs, { joining: "x", leaving });
     prepare(a);
     a.turn(nowMs, nowMs);
     a.take({ ballots: [{ view: 1, ballot: W, change: open, votes: set(view, "b"), locks: set(view, "") }] }, nowMs);
     a.turn(nowMs + STABLE_MS, nowMs + STABLE_MS);
-    const told = a.takeNews().ballots!.find((ballot) => ballot.change === open)!;
-    return has(told.votes, 0);
+    const sent = a.takeNews().ballots!.find((ballot) => ballot.change === open)!;
+    return has(sent.votes, 0);
   }
   const suspect = (target: string, observers: string) => (a: Agreement) => {
     const suspicions = [...observers].map((id): Suspicion => {
@@ -32,27 +32,33 @@ describe("a change that is open is joined", () => {
   };
   const nothing = () => {};
   const rows: readonly [string, ViewChange, (a: Agreement) => void, string, boolean][] = [
-    ["that lets somebody in who wants to come", change(view, "", "x", { fromWindow }), nothing, "", true],
-    ["that lets somebody in whom it does not know", change(view, "", "y", { fromWindow }), nothing, "", false],
+    ["that adds an agent that asked to join", change(view, "", "x", { fromWindow }), nothing, "", true],
+    ["that adds an unknown agent", change(view, "", "y", { fromWindow }), nothing, "", false],
     [
-      "that lets somebody in as it was earlier",
+      "that adds an agent with a different incarnation",
       change(view, "", "", { fromWindow, added: [viewMember("x", { incarnation: 2 })] }),
       nothing,
       "",
       false,
     ],
-    ["that removes somebody without a reason", change(view, "f", "x", { fromWindow }), nothing, "", false],
-    ["that removes who leaves", change(view, "f", "", { fromWindow }), nothing, "f", true],
-    ["that removes who is accused by one", change(view, "f", "", { fromWindow }), suspect("f", "b"), "", true],
-    ["that removes who is excluded", change(view, "f", "", { fromWindow }), suspect("f", "abcde"), "", true],
-    ["that keeps who is excluded", change(view, "", "x", { fromWindow }), suspect("f", "abcde"), "", false],
+    ["that removes a healthy member", change(view, "f", "x", { fromWindow }), nothing, "", false],
+    ["that removes a leaving member", change(view, "f", "", { fromWindow }), nothing, "f", true],
+    [
+      "that removes a member suspected by one observer",
+      change(view, "f", "", { fromWindow }),
+      suspect("f", "b"),
+      "",
+      true,
+    ],
+    ["that removes an excluded member", change(view, "f", "", { fromWindow }), suspect("f", "abcde"), "", true],
+    ["that keeps an excluded member", change(view, "", "x", { fromWindow }), suspect("f", "abcde"), "", false],
   ];
   for (const [name, open, prepare, leaving, expected] of rows) {
     it(`${name}: ${expected ? "yes" : "no"}`, () => assert.equal(joins(open, prepare, leaving), expected));
   }
 });
 
-describe("what was heard", () => {
+describe("new input", () => {
   const view = viewOf("abcd", { fromWindow: 0 });
   const nowMs = startOf(W) + 1;
   const later = nowMs + STABLE_MS;
@@ -60,7 +66,7 @@ describe("what was heard", () => {
     return { view: 1, target: 3, observer, version: 1, kind: "silent" };
   });
 
-  it("is thought about when the agent is about to speak, not before", () => {
+  it("is evaluated only when the agent is about to send a frame", () => {
     const a = agreementOf("a", view, nowMs);
     a.take({ suspicions }, nowMs);
     a.takeNews();
@@ -72,7 +78,7 @@ describe("what was heard", () => {
     assert.equal(a.takeNews().ballots?.length, 1);
   });
 
-  it("if it is a view that is agreed changes shares at once", () => {
+  it("changes the shares at once if it is a commit", () => {
     const a = agreementOf("a", view, nowMs);
     const nextMs = startOf(W + 1);
     a.turn(nextMs, nextMs);

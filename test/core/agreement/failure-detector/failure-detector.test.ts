@@ -1,4 +1,5 @@
-// Watching: silence is told after a while, a refusal at once, and the slow blame nobody.
+// These tests cover the failure detector: silence is reported after a timeout, a refused dial at once, and a slow or
+// isolated agent does not suspect healthy members.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -15,25 +16,25 @@ import {
 } from "../../../../node/core/limits.ts";
 import { NOW } from "../../support.ts";
 
-function watching(ids: string, atMs = NOW): FailureDetector {
+function detectorOf(ids: string, atMs = NOW): FailureDetector {
   const one = new FailureDetector(atMs);
   one.watch([...ids], atMs);
   return one;
 }
 
-/** Those it accuses while it hears "x". */
+/** Returns the newly silent members. A frame from "x" is recorded first, so that the observer is not isolated. */
 function silent(one: FailureDetector, nowMs: number): string[] {
   one.heard("x", nowMs);
   return one.silent(nowMs);
 }
 
-function isUneasy(one: FailureDetector, nowMs: number): boolean {
-  return nowMs >= one.uneasyFromMs();
+function isDegraded(one: FailureDetector, nowMs: number): boolean {
+  return nowMs >= one.degradedFromMs();
 }
 
 describe("silence", () => {
-  it("is told once, when it has lasted", () => {
-    const one = watching("abx");
+  it("is reported once, after the timeout", () => {
+    const one = detectorOf("abx");
     one.heard("b", NOW + 100);
     assert.deepEqual(silent(one, NOW + SILENT_MS - 1), []);
     assert.deepEqual(silent(one, NOW + SILENT_MS), ["a"]);
@@ -41,86 +42,87 @@ describe("silence", () => {
     assert.deepEqual(silent(one, NOW + SILENT_MS + 100), ["b"]);
   });
 
-  it("is taken back at the next word", () => {
-    const one = watching("a");
+  it("is measured again from the next frame", () => {
+    const one = detectorOf("a");
     one.silent(NOW + SILENT_ALONE_MS);
     one.heard("a", NOW + 2000);
     assert.deepEqual(one.silent(NOW + 2000 + SILENT_ALONE_MS - 1), []);
     assert.deepEqual(one.silent(NOW + 2000 + SILENT_ALONE_MS), ["a"]);
   });
 
-  it("of one that may come later is told later, and in time once everybody is woken", () => {
-    for (const isWoken of [false, true]) {
-      const one = watching("ax");
+  it("has a longer timeout for an idle peer, until the swarm becomes active", () => {
+    for (const becomesActive of [false, true]) {
+      const one = detectorOf("ax");
       one.heard("a", NOW, 1000);
       one.heard("x", NOW + 1000);
-      if (isWoken) one.wake(NOW + 100);
-      const [uneasyMs, toldMs] = isWoken
+      if (becomesActive) one.becomeActive(NOW + 100);
+      const [degradedMs, reportedMs] = becomesActive
         ? [NOW + 100 + UNEASY_MS, NOW + 100 + SILENT_MS]
         : [NOW + 1000 + UNEASY_MS, NOW + 1000 + SILENT_MS];
       assert.deepEqual(
-        [uneasyMs - 1, uneasyMs].map((ms) => isUneasy(one, ms)),
+        [degradedMs - 1, degradedMs].map((ms) => isDegraded(one, ms)),
         [false, true],
       );
-      assert.deepEqual([silent(one, toldMs - 1), silent(one, toldMs)], [[], ["a"]]);
+      assert.deepEqual([silent(one, reportedMs - 1), silent(one, reportedMs)], [[], ["a"]]);
     }
   });
 
-  it("of whom nobody watches is not told, nor that of whom one watches no more", () => {
-    const one = watching("ab");
+  it("is not reported for a member that is no longer observed", () => {
+    const one = detectorOf("ab");
     one.watch(["b"], NOW);
     one.heard("a", NOW + 5000);
     assert.deepEqual(one.silent(NOW + 10_000), ["b"]);
   });
 
-  it("counts from when one began to watch; who is watched on keeps its time", () => {
-    const one = watching("a");
+  it("is measured from when observation began, and a new list of members does not reset it", () => {
+    const one = detectorOf("a");
     one.watch(["a", "b", "x"], NOW + 1000);
     assert.deepEqual(silent(one, NOW + SILENT_MS), ["a"]);
     assert.deepEqual(silent(one, NOW + 1000 + SILENT_MS), ["b"]);
   });
 
-  it("takes longer where nobody else watches", () => {
-    const one = watching("a");
+  it("has a longer timeout if there is no second observer", () => {
+    const one = detectorOf("a");
     assert.deepEqual([one.silent(NOW + SILENT_ALONE_MS - 1), one.silent(NOW + SILENT_ALONE_MS)], [[], ["a"]]);
   });
 
-  it("worries before it is told, later where nobody else watches", () => {
-    const alone = watching("a");
+  it("starts short-lease mode before it is reported, and later if there is no second observer", () => {
+    const alone = detectorOf("a");
     assert.deepEqual(
-      [NOW + UNEASY_ALONE_MS - 1, NOW + UNEASY_ALONE_MS].map((ms) => isUneasy(alone, ms)),
+      [NOW + UNEASY_ALONE_MS - 1, NOW + UNEASY_ALONE_MS].map((ms) => isDegraded(alone, ms)),
       [false, true],
     );
-    const one = watching("ab");
+    const one = detectorOf("ab");
     one.heard("b", NOW + UNEASY_MS);
     assert.deepEqual(
-      [NOW + UNEASY_MS - 1, NOW + UNEASY_MS].map((ms) => isUneasy(one, ms)),
+      [NOW + UNEASY_MS - 1, NOW + UNEASY_MS].map((ms) => isDegraded(one, ms)),
       [false, true],
     );
     one.heard("a", NOW + UNEASY_MS);
-    assert.equal(isUneasy(one, NOW + UNEASY_MS), false);
+    assert.equal(isDegraded(one, NOW + UNEASY_MS), false);
   });
 
-  it("of nobody worries nobody", () => assert.equal(isUneasy(watching(""), NOW + 1e6), false));
+  it("never starts short-lease mode if no member is observed", () =>
+    assert.equal(isDegraded(detectorOf(""), NOW + 1e6), false));
 });
 
-describe("a dial that is refused", () => {
-  it("is told once", () => {
-    const one = watching("a");
+describe("a refused dial", () => {
+  it("is reported once", () => {
+    const one = detectorOf("a");
     assert.deepEqual([one.refused("a"), one.refused("a")], [true, false]);
   });
 
-  it("is taken back at the next word, and can be told again", () => {
-    const one = watching("a");
+  it("can be reported again after the next frame from the member", () => {
+    const one = detectorOf("a");
     one.refused("a");
     one.heard("a", NOW);
     assert.equal(one.refused("a"), true);
   });
 
-  it("of whom nobody watches is not told", () => assert.equal(watching("a").refused("x"), false));
+  it("is not reported for a member that is not observed", () => assert.equal(detectorOf("a").refused("x"), false));
 
-  it("says more than silence, and is not told again as silence", () => {
-    const one = watching("ab");
+  it("supersedes a report of silence and is not followed by one", () => {
+    const one = detectorOf("ab");
     one.silent(NOW + SILENT_MS);
     assert.equal(one.refused("a"), true);
     one.heard("b", NOW + SILENT_MS);
@@ -128,44 +130,44 @@ describe("a dial that is refused", () => {
     assert.deepEqual(one.silent(NOW + 10_000), []);
   });
 
-  it("by a member that came back in a newer view is void", () => {
-    const one = watching("a");
+  it("is forgotten when the member rejoins in a newer view", () => {
+    const one = detectorOf("a");
     one.refused("a");
-    one.absolve("a", NOW + 5000);
+    one.reset("a", NOW + 5000);
     assert.deepEqual(one.silent(NOW + 5000 + SILENT_ALONE_MS - 1), []);
     assert.deepEqual(
       one.silent(NOW + 5000 + SILENT_ALONE_MS),
       ["a"],
-      "silent, although it stood accused of being closed before",
+      "the member is reported as silent although it was suspected as closed before",
     );
   });
 });
 
-describe("an agent that hears hardly anybody", () => {
+describe("an agent that hears few of its neighbours", () => {
   const nine = "abcdefghi";
   const isHeard = (one: FailureDetector, ids: string, atMs: number) => [...ids].forEach((id) => one.heard(id, atMs));
 
-  it("accuses nobody, however long it lasts", () => {
-    const one = watching(nine);
+  it("suspects no member, however long that lasts", () => {
+    const one = detectorOf(nine);
     for (let ms = 0; ms <= 10_000; ms += 250) {
       isHeard(one, "ab", NOW + ms);
       assert.deepEqual(one.silent(NOW + ms), []);
     }
   });
 
-  it("accuses those who are silent all the same if it hears a majority by way of the others", () => {
-    const one = watching(nine);
+  it("still suspects silent neighbours if a majority's heartbeats reach it through the others", () => {
+    const one = detectorOf(nine);
     isHeard(one, "ab", NOW + SILENT_MS);
     assert.deepEqual(one.silent(NOW + SILENT_MS, true), [..."cdefghi"]);
   });
 
   const gaps = [
-    ["at once after a moment", SILENT_MS / 2, "cdefghi"],
-    ["not yet after a long time", 2 * SILENT_MS, ""],
+    ["at once after a short gap", SILENT_MS / 2, "cdefghi"],
+    ["only later after a long gap", 2 * SILENT_MS, ""],
   ] as const;
   for (const [name, forMs, suspected] of gaps) {
-    it(`accuses ${name} without a majority`, () => {
-      const one = watching(nine);
+    it(`suspects silent neighbours ${name} between majorities`, () => {
+      const one = detectorOf(nine);
       const againMs = NOW + SILENT_MS / 2 + forMs;
       one.silent(againMs - forMs, true);
       isHeard(one, "ab", againMs - 1);
@@ -174,14 +176,14 @@ describe("an agent that hears hardly anybody", () => {
     });
   }
 
-  it("accuses those who are silent when it hears a quarter", () => {
-    const one = watching(nine);
+  it("suspects silent neighbours if it hears at least a quarter of all neighbours", () => {
+    const one = detectorOf(nine);
     isHeard(one, "abc", NOW + SILENT_MS);
     assert.deepEqual(one.silent(NOW + SILENT_MS), [..."defghi"]);
   });
 
-  it("gives all the time to be heard once it hears some again, and is woken when that is over", () => {
-    const one = watching(nine);
+  it("waits a full timeout after its isolation ends, and schedules a turn for then", () => {
+    const one = detectorOf(nine);
     const againMs = NOW + 2 * SILENT_MS;
     for (let atMs = NOW; atMs < againMs; atMs += 250) one.silent(atMs);
     isHeard(one, "abcd", againMs);
@@ -193,9 +195,9 @@ describe("an agent that hears hardly anybody", () => {
   });
 });
 
-describe("far neighbours", () => {
-  it("have so many round trips more", () => {
-    const one = watching("abx");
+describe("distant neighbours", () => {
+  it("get a timeout that is longer by `SILENT_ROUND_TRIPS` round trips", () => {
+    const one = detectorOf("abx");
     one.turn(NOW, NOW, 200);
     const dueMs = NOW + SILENT_MS + SILENT_ROUND_TRIPS * 200;
     assert.deepEqual([silent(one, dueMs - 1), silent(one, dueMs)], [[], ["a", "b"]]);
@@ -203,25 +205,25 @@ describe("far neighbours", () => {
 });
 
 describe("a slow agent", () => {
-  it("that stood still blames nobody for what it did not hear meanwhile", () => {
-    const one = watching("ab");
+  it("does not count its own stall as silence of its neighbours", () => {
+    const one = detectorOf("ab");
     one.turn(NOW, NOW);
     assert.equal(one.turn(NOW + 100, NOW + 3000), 2900);
-    assert.deepEqual([one.silent(NOW + 3000), isUneasy(one, NOW + 3000)], [[], false]);
+    assert.deepEqual([one.silent(NOW + 3000), isDegraded(one, NOW + 3000)], [[], false]);
   });
 
-  it("stood still only if nothing came, and only past the time at which it wanted to be woken", () => {
-    const one = watching("a");
+  it("measures a stall from the later of its last turn and the time at which the turn was due", () => {
+    const one = detectorOf("a");
     one.turn(NOW, NOW);
     one.turn(NOW + 100, NOW + 900);
     assert.equal(one.turn(NOW + 100, NOW + 1800), 0, "the last turn was 900 ms ago");
     assert.equal(one.turn(NOW + 5000, NOW + 5000 + STALL_MS - 1), 0);
-    assert.equal(one.turn(NOW + 6000, NOW + 5999), 0, "before its time");
+    assert.equal(one.turn(NOW + 6000, NOW + 5999), 0, "the turn came early");
     assert.equal(one.turn(NOW + 6000, NOW + 6000 + STALL_MS), STALL_MS);
   });
 
-  it("has so many times more patience with others as it is late itself, until it is on time again", () => {
-    const one = watching("a");
+  it("extends its timeout in proportion to its own lag, until the lag has decayed", () => {
+    const one = detectorOf("a");
     one.turn(NOW, NOW);
     one.turn(NOW, NOW + 200);
     one.heard("a", NOW + 200);
@@ -235,7 +237,7 @@ describe("a slow agent", () => {
   });
 });
 
-describe("what a slow agent heard", () => {
+describe("the frames that a slow agent processes", () => {
   const rows: readonly [string, number, number, number][] = [
     ["of many", UNEASY_MS, WINDOW_MS, 0],
     ["of many", UNEASY_MS, WINDOW_MS + 300, 300],
@@ -244,29 +246,29 @@ describe("what a slow agent heard", () => {
     ["of two", UNEASY_ALONE_MS, STALL_MS + 500, STALL_MS],
   ];
   for (const [which, usualMs, lateMs, soonerMs] of rows) {
-    it(`may have come before: one ${which} that is ${lateMs} ms late worries ${soonerMs} ms sooner`, () => {
+    it(`may be old, so one member ${which} that lags ${lateMs} ms is degraded ${soonerMs} ms sooner`, () => {
       const ids = which === "of two" ? "a" : "ab";
-      const one = watching(ids);
+      const one = detectorOf(ids);
       one.turn(NOW, NOW);
       one.turn(NOW, NOW + lateMs);
       for (const id of ids) one.heard(id, NOW + lateMs);
-      assert.equal(one.uneasyFromMs(), NOW + lateMs + usualMs - soonerMs);
+      assert.equal(one.degradedFromMs(), NOW + lateMs + usualMs - soonerMs);
     });
   }
 });
 
-describe("the next time to look", () => {
-  it("is when somebody becomes worrying, then silent, then never", () => {
-    const one = watching("a");
+describe("the next turn", () => {
+  it("is due at the start of short-lease mode, then at the silence timeout, then never", () => {
+    const one = detectorOf("a");
     assert.equal(one.nextMs(NOW), NOW + UNEASY_ALONE_MS);
     assert.equal(one.nextMs(NOW + UNEASY_ALONE_MS), NOW + SILENT_ALONE_MS);
     one.silent(NOW + SILENT_ALONE_MS);
     assert.equal(one.nextMs(NOW + SILENT_ALONE_MS), Infinity);
-    assert.equal(watching("").nextMs(NOW), Infinity);
+    assert.equal(detectorOf("").nextMs(NOW), Infinity);
   });
 
-  it("is that of the first of several", () => {
-    const one = watching("ab");
+  it("is due at the earliest deadline of all neighbours", () => {
+    const one = detectorOf("ab");
     one.heard("a", NOW + 300);
     assert.equal(one.nextMs(NOW + 300), NOW + UNEASY_MS);
     one.heard("b", NOW + 600);

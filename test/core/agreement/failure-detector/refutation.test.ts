@@ -1,4 +1,4 @@
-// Who answers roll calls is not silent, whatever its observers say.
+// These tests check that a member's heartbeats refute its observers' suspicions that it is silent.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -22,11 +22,11 @@ import {
 
 type Step = (suspicions: Suspicions, chain: Chain) => unknown;
 
-const answer =
+const heartbeatFrom =
   (ids: string): Step =>
   (suspicions, { current }) =>
     suspicions.refute(() => set(current, ids));
-const says =
+const suspectedBy =
   (observer: string, kind: Kind): Step =>
   (suspicions, { current }) =>
     suspicions.take(suspicion(current, "a", observer, kind, 2), NOW);
@@ -39,25 +39,33 @@ const joins: Step = (suspicions, chain) => {
   suspicions.viewChanged();
 };
 
-describe("a member that two of its three observers accuse of silence", () => {
+describe("a member that two of its three observers suspect as silent", () => {
   const rows: readonly [string, readonly Step[], boolean][] = [
-    ["stays once it answers", [answer("a")], false],
-    ["goes while only others answer", [answer("bcd")], true],
-    ["stays when its next answers are late", [answer("a"), answer("")], false],
-    ["stays in the next view", [answer("a"), joins], false],
-    ["goes in the next view if it has not answered", [joins], true],
-    ["stays if it answers only in the next view", [joins, answer("a")], false],
-    ["goes when it is accused anew, by the words of before too", [answer("a"), says("b", "silent")], true],
-    ["stays when one more takes a word back", [answer("a"), says("d", "none")], false],
-    ["goes when it has been in no roll call of late", [answer("a"), present("bcd")], true],
-    ["goes though it answers if a link of it has closed", [says("b", "closed"), answer("a")], true],
+    ["stays if it sends a heartbeat", [heartbeatFrom("a")], false],
+    ["is excluded if only other members send heartbeats", [heartbeatFrom("bcd")], true],
+    ["stays if its later heartbeats are delayed", [heartbeatFrom("a"), heartbeatFrom("")], false],
+    ["stays in the next view after it has refuted the suspicions", [heartbeatFrom("a"), joins], false],
+    ["is still excluded in the next view if it has sent no heartbeat", [joins], true],
+    ["stays if its heartbeat only arrives in the next view", [joins, heartbeatFrom("a")], false],
+    [
+      "is excluded after a new suspicion, which revives the earlier ones",
+      [heartbeatFrom("a"), suspectedBy("b", "silent")],
+      true,
+    ],
+    ["stays when a further observer sends a withdrawal", [heartbeatFrom("a"), suspectedBy("d", "none")], false],
+    ["is excluded once it has sent no recent heartbeat", [heartbeatFrom("a"), present("bcd")], true],
+    [
+      "is excluded despite its heartbeat if one of its links has closed",
+      [suspectedBy("b", "closed"), heartbeatFrom("a")],
+      true,
+    ],
   ];
   for (const [name, steps, isOut] of rows) {
     it(name, () => {
       const chain = chainOf(viewOf("abcd"));
       const suspicions = suspecting(chain, "a", "bc");
       for (const step of steps) {
-        // What was found out before must not be told again.
+        // This call fills the cache, so the test fails if the step does not invalidate it.
         suspicions.excluded();
         step(suspicions, chain);
       }
@@ -66,16 +74,16 @@ describe("a member that two of its three observers accuse of silence", () => {
   }
 });
 
-it("a refutation is news once", () => {
+it("a refutation is reported only once", () => {
   const chain = chainOf(viewOf("abcd"));
   const suspicions = suspecting(chain, "a", "bc");
   assert.deepEqual(
-    ["b", "a", "a"].map((ids) => answer(ids)(suspicions, chain)),
+    ["b", "a", "a"].map((ids) => heartbeatFrom(ids)(suspicions, chain)),
     [false, true, false],
   );
 });
 
-it("that its links closed before it came back keeps no member from refuting", () => {
+it("a link that closed before a member rejoined does not prevent a refutation", () => {
   const chain = chainOf(viewOf("abcd"));
   const suspicions = suspecting(chain, "a", "d", "closed");
   for (const [removed, added] of [
@@ -85,17 +93,17 @@ it("that its links closed before it came back keeps no member from refuting", ()
     assert.equal(chain.adopt(commitOf(chain.current, change(chain.current, removed, "", { added }))), true);
     suspicions.viewChanged();
   }
-  for (const observer of "bc") says(observer, "silent")(suspicions, chain);
+  for (const observer of "bc") suspectedBy(observer, "silent")(suspicions, chain);
   assert.equal(excludedIn(chain, suspicions), "a");
-  answer("a")(suspicions, chain);
+  heartbeatFrom("a")(suspicions, chain);
   assert.equal(excludedIn(chain, suspicions), "");
 });
 
-describe("the answer that refutes is", () => {
+describe("a heartbeat", () => {
   const rows: readonly [string, number, boolean][] = [
-    ["of this window", W, false],
-    ["or of the last", W - 1, false],
-    ["no older one", W - 2, true],
+    ["of the current window refutes a suspicion", W, false],
+    ["of the previous window refutes a suspicion", W - 1, false],
+    ["of an older window does not refute a suspicion", W - 2, true],
   ];
   for (const [name, window, isOut] of rows) {
     it(name, () => {

@@ -1,4 +1,4 @@
-// Accusations that are kept, and told to those who were not there: what matters still, and no more than fits into a frame.
+// These tests check which suspicions are retained and sent to new neighbours, and that the lists fit into a frame.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,8 +18,8 @@ import {
   viewOf,
 } from "../support.ts";
 
-describe("the memory of accusations", () => {
-  it("tells no more than fits into a frame: the rest with the next one, and the last to those who were not there", () => {
+describe("retention of suspicions", () => {
+  it("updates that exceed a frame wait for the next one, and the complete state holds the last suspicions", () => {
     const ids = Array.from({ length: 1500 }, (_, i) => `m${String(i).padStart(4, "0")}`);
     const view = viewOf("", { members: ids.map((id) => viewMember(id)) });
     const suspicions = new Suspicions(chainOf(view));
@@ -29,16 +29,16 @@ describe("the memory of accusations", () => {
         if (suspicions.take({ view: 1, target, observer, version: 1, kind: "silent" }, 0)) taken++;
       }
     }
-    const most = FRAME_LISTS.suspicions;
-    assert.ok(taken > most && taken < 2 * most, String(taken));
-    assert.deepEqual([suspicions.all().length, suspicions.all().at(-1)!.target], [most, view.size - 1]);
+    const max = FRAME_LISTS.suspicions;
+    assert.ok(taken > max && taken < 2 * max, String(taken));
+    assert.deepEqual([suspicions.all().length, suspicions.all().at(-1)!.target], [max, view.size - 1]);
     assert.deepEqual(
-      [0, 1, 2].map(() => suspicions.takeNews().length),
-      [most, taken - most, 0],
+      [0, 1, 2].map(() => suspicions.takeUpdates().length),
+      [max, taken - max, 0],
     );
   });
 
-  /** "d" is removed, of which these have said something. */
+  /** Lets the given observers suspect "d", and then adopts a view without "d". */
   function removing(observers: string, kind: Kind): { chain: Chain; suspicions: Suspicions } {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", observers, kind);
@@ -47,19 +47,19 @@ describe("the memory of accusations", () => {
     return { chain, suspicions };
   }
 
-  it("that somebody is silent ends with its membership; nothing like it is news then", () => {
+  it("suspicions of silence are dropped when the suspect is removed, and new ones are ignored", () => {
     const { chain, suspicions } = removing("ab", "silent");
     assert.deepEqual(suspicions.all(), []);
-    const isNews = (kind: Kind, version: number) =>
+    const isNew = (kind: Kind, version: number) =>
       suspicions.take(suspicion(chain.at(1)!, "d", "c", kind, version), NOW);
-    assert.deepEqual([isNews("silent", 2), isNews("none", 3), isNews("closed", 4)], [false, false, true]);
+    assert.deepEqual([isNew("silent", 2), isNew("none", 3), isNew("closed", 4)], [false, false, true]);
   });
 
-  it("that links closed goes on for as long as it is a hint, and may be withdrawn", () => {
+  it("suspicions of closed links outlive the suspect's removal until the hint expires, and can be withdrawn", () => {
     const { chain, suspicions } = removing("ab", "closed");
-    const isNews = (observer: string, kind: Kind) =>
+    const isNew = (observer: string, kind: Kind) =>
       suspicions.take(suspicion(chain.at(1)!, "d", observer, kind, 2), NOW);
-    assert.deepEqual([isNews("c", "closed"), isNews("a", "none")], [true, true]);
+    assert.deepEqual([isNew("c", "closed"), isNew("a", "none")], [true, true]);
     assert.deepEqual(
       suspicions
         .all()
@@ -67,14 +67,14 @@ describe("the memory of accusations", () => {
         .sort(),
       ["closed", "closed", "none"],
     );
-    assert.deepEqual(suspicions.open(NOW), [], "no new neighbour need be told");
+    assert.deepEqual(suspicions.open(NOW), [], "they are not sent to new neighbours");
     assert.deepEqual([...suspicions.closed(NOW + CLOSED_HINT_MS - 1)], ["d"]);
     assert.equal(suspicions.all().length, 3);
     assert.deepEqual([...suspicions.closed(NOW + CLOSED_HINT_MS)], []);
     assert.deepEqual(suspicions.all(), []);
   });
 
-  it("of members lasts, however old the hint", () => {
+  it("suspicions of current members are kept after the hint expires", () => {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", "abc", "closed");
     assert.deepEqual([...suspicions.closed(NOW + CLOSED_HINT_MS)], []);
@@ -82,7 +82,7 @@ describe("the memory of accusations", () => {
     assert.equal(excludedIn(chain, suspicions), "d");
   });
 
-  it("ends with the last view that held their target", () => {
+  it("suspicions are dropped when the chain forgets the last view with the suspect", () => {
     const { chain, suspicions } = removing("abc", "closed");
     for (let i = 1; i < CHAIN_KEPT; i++) {
       assert.equal(suspicions.all().length, 3, `view ${chain.current.number}`);
@@ -94,21 +94,21 @@ describe("the memory of accusations", () => {
   });
 });
 
-describe("an accusation that was taken back", () => {
+describe("a withdrawal", () => {
   const later = NOW + WITHDRAWAL_TOLD_MS;
 
-  it("is told to new neighbours for a while, one that stands for ever, and both to those who know nothing", () => {
+  it("is sent to new neighbours for a limited time, unlike a suspicion, and stays in the complete state", () => {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", "abc");
     suspicions.take(suspicion(chain.current, "d", "a", "none", 2), NOW);
     suspicions.take(suspicion(chain.current, "d", "b", "none", 2), NOW + 1);
-    const told = (nowMs: number) =>
+    const sentKinds = (nowMs: number) =>
       suspicions
         .open(nowMs)
         .map(({ kind }) => kind)
         .sort()
         .join(" ");
-    assert.deepEqual([NOW, later - 1, later, later + 1].map(told), [
+    assert.deepEqual([NOW, later - 1, later, later + 1].map(sentKinds), [
       "none none silent",
       "none none silent",
       "none silent",
@@ -117,13 +117,13 @@ describe("an accusation that was taken back", () => {
     assert.equal(suspicions.all().length, 3);
   });
 
-  // The accuser may name a newer view than the one in which it accused.
+  // A withdrawal may name a newer view than the suspicion that it cancels.
   for (const [name, views, isHeardFirst] of [
-    ["in the same view", 0, true],
-    ["in an older view", 1, true],
-    ["in an older view, and is heard of now only", 1, false],
+    ["of the same view", 0, true],
+    ["of an older view", 1, true],
+    ["of an older view that was not received before", 1, false],
   ] as const) {
-    it(`is told once more if somebody still holds it: said ${name}`, () => {
+    it(`is gossiped again if a peer sends a stale suspicion ${name}`, () => {
       const chain = chainOf(viewOf("abcd"));
       const stale = suspicion(chain.current, "d", "a");
       const suspicions = new Suspicions(chain);
@@ -132,16 +132,16 @@ describe("an accusation that was taken back", () => {
       suspicions.viewChanged();
       const withdrawal = suspicion(chain.current, "d", "a", "none", 2);
       suspicions.take(withdrawal, NOW);
-      suspicions.takeNews();
+      suspicions.takeUpdates();
       const reminded = (nowMs: number) => [
         suspicions.take(stale, nowMs),
-        suspicions.takeNews(),
+        suspicions.takeUpdates(),
         suspicions.isSuspected("d"),
       ];
-      assert.deepEqual(reminded(later - 1), [false, [], false], "who is new has just been told");
+      assert.deepEqual(reminded(later - 1), [false, [], false], "new neighbours still receive the withdrawal anyway");
       assert.deepEqual(reminded(later), [false, [withdrawal], false]);
       assert.deepEqual(suspicions.open(later), [withdrawal]);
-      assert.deepEqual(reminded(later + 1), [false, [], false], "once for all");
+      assert.deepEqual(reminded(later + 1), [false, [], false], "the withdrawal is repeated only once");
       assert.deepEqual(reminded(later + WITHDRAWAL_TOLD_MS), [false, [withdrawal], false]);
     });
   }

@@ -1,4 +1,5 @@
-// Accusations: observers alone are heard, the newest word of each counts, and enough of them exclude.
+// These tests check that only observers can suspect a member, that the latest version counts, and that enough
+// suspicions exclude the member.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -31,27 +32,27 @@ const shuffled = <T>(items: readonly T[], next: () => number): T[] =>
     .sort((a, b) => a.at - b.at)
     .map(({ item }) => item);
 
-describe("an accusation", () => {
-  // A view so large that not everybody watches everybody.
+describe("a suspicion", () => {
+  // The view is large enough that not all members observe each other.
   const chain = chainOf(viewOf(letters(26)));
   const view = chain.current;
   const [observer] = observersOf(view, "k");
-  const stranger = view.ids.find((id) => id !== "k" && !observersOf(view, "k").includes(id))!;
+  const nonMember = view.ids.find((id) => id !== "k" && !observersOf(view, "k").includes(id))!;
   const good = suspicion(view, "k", observer!);
   const cases: readonly [string, Suspicion, boolean][] = [
-    ["of an observer", good, true],
-    ["of somebody who does not watch it", suspicion(view, "k", stranger), false],
-    ["of itself", suspicion(view, "k", "k"), false],
-    ["in a view that is not known", { ...good, view: 2 }, false],
-    ["of a member that there is not", { ...good, target: 26 }, false],
-    ["by a member that there is not", { ...good, observer: 26 }, false],
+    ["from an observer", good, true],
+    ["from a member that is not an observer", suspicion(view, "k", nonMember), false],
+    ["from the target itself", suspicion(view, "k", "k"), false],
+    ["under an unknown view", { ...good, view: 2 }, false],
+    ["of a position outside the view", { ...good, target: 26 }, false],
+    ["from a position outside the view", { ...good, observer: 26 }, false],
   ];
   for (const [name, one, expected] of cases) {
-    it(`${name} is ${expected ? "heard" : "not heard"}`, () => {
+    it(`${name} is ${expected ? "accepted" : "ignored"}`, () => {
       const suspicions = new Suspicions(chain);
       assert.equal(suspicions.take(one, NOW), expected);
       assert.deepEqual(
-        [suspicions.hasNews(), suspicions.takeNews(), suspicions.all()],
+        [suspicions.hasUpdates(), suspicions.takeUpdates(), suspicions.all()],
         expected ? [true, [one], [one]] : [false, [], []],
       );
       assert.equal(suspicions.isSuspected("k"), expected);
@@ -71,7 +72,7 @@ describe("an accusation", () => {
     });
   }
 
-  it("ends with its accuser's membership, and counts no more when that is back; what it says then is heard", () => {
+  it("is void after its observer is removed, even if the observer rejoins, but new ones count", () => {
     const steps = chainOf(viewOf("abcd"));
     const first = steps.current;
     const suspicions = suspecting(steps, "a", "bc");
@@ -84,20 +85,24 @@ describe("an accusation", () => {
       suspicions.viewChanged();
       assert.deepEqual([excludedIn(steps, suspicions), suspicions.isSuspected("a"), suspicions.all()], ["", false, []]);
     }
-    assert.equal(suspicions.take(suspicion(first, "a", "b", "silent", 2), NOW), false, "said before it went");
+    assert.equal(
+      suspicions.take(suspicion(first, "a", "b", "silent", 2), NOW),
+      false,
+      "the suspicion dates from before the observer's removal",
+    );
     assert.equal(suspicions.take(suspicion(steps.current, "a", "b", "silent", 3), NOW), true);
   });
 
-  it("is told once", () => {
+  it("is gossiped once", () => {
     const suspicions = suspecting(chain, "k", observer!);
-    assert.equal(suspicions.takeNews().length, 1);
+    assert.equal(suspicions.takeUpdates().length, 1);
     assert.equal(suspicions.take(good, NOW), false);
-    assert.deepEqual([suspicions.hasNews(), suspicions.takeNews()], [false, []]);
+    assert.deepEqual([suspicions.hasUpdates(), suspicions.takeUpdates()], [false, []]);
   });
 });
 
-describe("the excluded", () => {
-  it("are those whom more than half of their observers accuse, never those whom fewer than half do", () => {
+describe("exclusion", () => {
+  it("a member is excluded if more than half of its observers suspect it, and never if fewer than half do", () => {
     for (let size = 2; size <= 26; size++) {
       const chain = chainOf(viewOf(letters(size)));
       for (const target of chain.current.ids) {
@@ -115,12 +120,12 @@ describe("the excluded", () => {
     }
   });
 
-  it("where observers are few, are not those whom just half of them accuse", () => {
+  it("exactly half is not enough if the member has few observers", () => {
     const chain = chainOf(viewOf("abcde"));
     assert.equal(excludedIn(chain, suspecting(chain, "e", "ab")), "");
   });
 
-  it("do not shrink because observers are not there: those who are decide", () => {
+  it("only the observers that are present are counted", () => {
     const chain = chainOf(viewOf("abcdefgh"));
     const { current } = chain;
     const observers = observersOf(current, "h");
@@ -134,27 +139,27 @@ describe("the excluded", () => {
     suspicions.presence(set(current, `${one}${two}`));
     assert.equal(excludedIn(chain, suspicions), "h");
     suspicions.presence(null);
-    assert.equal(excludedIn(chain, suspicions), "", "all count while it is not known");
+    assert.equal(excludedIn(chain, suspicions), "", "all observers count while presence is unknown");
   });
 
-  it("are never those whom one observer of several accuses, however few are there", () => {
+  it("one observer out of several cannot exclude a present member, even if the others are absent", () => {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", "a");
     suspicions.presence(set(chain.current, "ad"));
     assert.equal(excludedIn(chain, suspicions), "");
   });
 
-  it("are those whom the one observer that is there accuses if nobody has heard them answer either", () => {
+  it("the only present observer can exclude a member that is absent", () => {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", "a");
-    assert.equal(excludedIn(chain, suspicions), "", "not while it is not known who answers");
+    assert.equal(excludedIn(chain, suspicions), "", "one observer is not enough while presence is unknown");
     suspicions.presence(set(chain.current, "a"));
     assert.equal(excludedIn(chain, suspicions), "d");
     suspicions.presence(set(chain.current, "abc"));
-    assert.equal(excludedIn(chain, suspicions), "", "nor one of three");
+    assert.equal(excludedIn(chain, suspicions), "", "one of three present observers is not enough");
   });
 
-  it("in a new view all observers count until it is known who is there", () => {
+  it("in a new view all observers count until presence is known", () => {
     const chain = chainOf(viewOf("abcdefgh"));
     const [one, two] = observersOf(chain.current, "h");
     const suspicions = suspecting(chain, "h", one! + two!);
@@ -164,7 +169,7 @@ describe("the excluded", () => {
     assert.equal(excludedIn(chain, suspicions), "");
   });
 
-  it("are let in again when an observer takes back what it said", () => {
+  it("a withdrawal ends the exclusion", () => {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", "ab");
     assert.equal(excludedIn(chain, suspicions), "d", "two of three");
@@ -173,27 +178,27 @@ describe("the excluded", () => {
   });
 
   for (const [first, second] of ["de", "ed"]) {
-    it(`do not count as observers themselves: two cut-off members do not shield each other (${first}, then ${second})`, () => {
+    it(`excluded observers are not counted, so two lost members do not shield each other (${first}, ${second})`, () => {
       const chain = chainOf(viewOf("abcde"));
       const both = (observers: string) => {
         const suspicions = suspecting(chain, first!, "abc");
         for (const id of observers) suspicions.take(suspicion(chain.current, second!, id), NOW);
         return excludedIn(chain, suspicions);
       };
-      // Two of the three that are left to watch it: of all four they would not be more than half.
+      // Two suspicions are a majority of the three remaining observers, but would not be one of all four.
       assert.equal(both("ab"), "de");
       assert.equal(both("a"), first);
     });
   }
 
-  it("have no say themselves", () => {
+  it("suspicions from excluded members do not count", () => {
     const chain = chainOf(viewOf("abcde"));
     const suspicions = suspecting(chain, "e", "abc");
     for (const observer of "be") suspicions.take(suspicion(chain.current, "d", observer), NOW);
     assert.equal(excludedIn(chain, suspicions), "e", "b alone is not more than half of a, b and c");
   });
 
-  it("of two who accuse each other one stays, the same for all", () => {
+  it("if two members suspect each other, all agents keep the same one", () => {
     const chain = chainOf(viewOf("ab"));
     const [one, other] = ["ab", "ba"].map((order) => {
       const suspicions = new Suspicions(chain);
@@ -206,11 +211,11 @@ describe("the excluded", () => {
     assert.equal(one!.length, 1);
   });
 
-  it("do not depend on the order in which accusations are heard", () => {
+  it("the result does not depend on the order in which suspicions arrive", () => {
     forSeeds(300, (random) => {
       const chain = chainOf(viewOf(letters(random.integer(2, 8))));
       const view = chain.current;
-      const said = view.ids.flatMap((target) =>
+      const raised = view.ids.flatMap((target) =>
         [...observersOf(view, target)]
           .filter(() => random.next() < 0.5)
           .map((observer) => suspicion(view, target, observer)),
@@ -218,10 +223,10 @@ describe("the excluded", () => {
       const found = new Set<string>();
       for (let round = 0; round < 5; round++) {
         const suspicions = new Suspicions(chain);
-        for (const one of shuffled(said, () => random.next())) suspicions.take(one, NOW);
+        for (const one of shuffled(raised, () => random.next())) suspicions.take(one, NOW);
         found.add(excludedIn(chain, suspicions));
       }
-      const text = said.map((one) => `${view.ids[one.observer]}>${view.ids[one.target]}`).join(" ");
+      const text = raised.map((one) => `${view.ids[one.observer]}>${view.ids[one.target]}`).join(" ");
       assert.equal(
         found.size,
         1,
@@ -230,7 +235,7 @@ describe("the excluded", () => {
     });
   });
 
-  it("are those of the newest view: whoever came back with a newer incarnation is not accused of old", () => {
+  it("suspicions of an old incarnation do not count against a member that has rejoined", () => {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", "abc");
     chain.adopt(commitOf(chain.current, change(chain.current, "d")));
@@ -244,7 +249,7 @@ describe("the excluded", () => {
     assert.equal(suspicions.isSuspected("d"), false);
   });
 
-  it("stay excluded in the view after: nobody has to say it again", () => {
+  it("a member stays excluded in the next view without new suspicions", () => {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", "abc");
     chain.adopt(commitOf(chain.current, change(chain.current, "", "x")));
@@ -252,21 +257,21 @@ describe("the excluded", () => {
     assert.equal(excludedIn(chain, suspicions), "d");
   });
 
-  it("may be accused by their observers of the view before, as long as those are still members", () => {
+  it("observers from the previous view count as long as they are still members", () => {
     const suspected = (removed: string) => {
       const chain = chainOf(viewOf("abcd"));
       const suspicions = suspecting(chain, "d", "abc");
       const added = letters(26).slice(4);
       assert.equal(chain.adopt(commitOf(chain.current, change(chain.current, removed, added))), true);
       suspicions.viewChanged();
-      assert.ok(observersOf(chain.current, "d").length > 6, "many new ones, who have said nothing");
+      assert.ok(observersOf(chain.current, "d").length > 6, "d has many new observers, which do not suspect it");
       return excludedIn(chain, suspicions);
     };
     assert.equal(suspected(""), "d");
     assert.equal(suspected("abc"), "");
   });
 
-  it("are not those whom the one other member of the view before accuses, now that there are more", () => {
+  it("the only observer in a view of two cannot exclude a member after the view has grown", () => {
     const chain = chainOf(viewOf("ab"));
     const suspicions = suspecting(chain, "b", "a");
     assert.equal(excludedIn(chain, suspicions), "b");
@@ -276,22 +281,22 @@ describe("the excluded", () => {
   });
 });
 
-describe("whose links were seen to close", () => {
+describe("the closed-link hint", () => {
   const chain = chainOf(viewOf("abcd"));
   const hints: readonly [string, string, Kind, number, boolean][] = [
-    ["enough observers say so", "ab", "closed", 0, true],
-    ["one says so", "a", "closed", 0, false],
-    ["it is silent only", "abc", "silent", 0, false],
-    ["it was a while ago", "ab", "closed", CLOSED_HINT_MS - 1, true],
-    ["it was too long ago", "ab", "closed", CLOSED_HINT_MS, false],
+    ["enough observers saw the links close", "ab", "closed", 0, true],
+    ["only one observer saw the link close", "a", "closed", 0, false],
+    ["the member is only silent", "abc", "silent", 0, false],
+    ["the suspicions are just younger than `CLOSED_HINT_MS`", "ab", "closed", CLOSED_HINT_MS - 1, true],
+    ["the suspicions are `CLOSED_HINT_MS` old", "ab", "closed", CLOSED_HINT_MS, false],
   ];
   for (const [name, observers, kind, laterMs, expected] of hints) {
-    it(`${expected ? "is taken for gone" : "is not taken for gone"} if ${name}`, () => {
+    it(`${expected ? "is set" : "is not set"} if ${name}`, () => {
       assert.equal(suspecting(chain, "d", observers, kind).isClosed("d", NOW + laterMs), expected);
     });
   }
 
-  it("is taken for gone also when a view without it is agreed already", () => {
+  it("stays set after a view has removed the member", () => {
     const chain = chainOf(viewOf("abcd"));
     const suspicions = suspecting(chain, "d", "ab", "closed");
     chain.adopt(commitOf(chain.current, change(chain.current, "d")));
@@ -299,23 +304,23 @@ describe("whose links were seen to close", () => {
     assert.equal(suspicions.isClosed("d", NOW), true);
   });
 
-  it("is not taken for gone if nobody remembers it", () => {
+  it("is not set for an unknown agent", () => {
     assert.equal(suspecting(chain, "d", "ab", "closed").isClosed("stranger", NOW), false);
   });
 });
 
-describe("a member that was in no roll call of late, like all who observe it, and is accused by nobody", () => {
+describe("a member that no observer suspects", () => {
   const chain = chainOf(viewOf(letters(26)));
   const view = chain.current;
   const observers = observersOf(view, "k");
   const without = (absent: string) => set(view, view.ids.filter((id) => !absent.includes(id)).join(""));
-  // Somebody else is accused by one observer, which is not enough.
+  // A different member has one suspicion, which is too few to exclude it but makes the exclusion check run.
   const other = view.ids.find((id) => id !== "k" && !observers.includes(id))!;
   const rows: readonly [string, string | null, string][] = [
-    ["is excluded with them", `k${observers}`, "k"],
-    ["is not if one of them was there", `k${observers.slice(1)}`, ""],
-    ["is not if it was there", observers, ""],
-    ["is not if nobody knows who was there", null, ""],
+    ["is excluded if it and all its observers are absent", `k${observers}`, "k"],
+    ["is not excluded if one of its observers is present", `k${observers.slice(1)}`, ""],
+    ["is not excluded if it is present itself", observers, ""],
+    ["is not excluded while presence is unknown", null, ""],
   ];
   for (const [name, absent, excluded] of rows) {
     it(name, () => {
@@ -333,11 +338,11 @@ describe("a member that was in no roll call of late, like all who observe it, an
   }
 });
 
-describe("a member that was in no roll call of late, and whose observers have all gone with the last view", () => {
+describe("an absent member whose observers were all removed by the last view change", () => {
   const before = viewOf(letters(26));
   const rows = [
-    ["is lost with them", false, "k"],
-    ["is not if that was long ago", true, ""],
+    ["is excluded while the view is new", false, "k"],
+    ["is not excluded once the view is old", true, ""],
   ] as const;
   for (const [name, isViewOld, excluded] of rows) {
     it(name, () => {
@@ -350,7 +355,7 @@ describe("a member that was in no roll call of late, and whose observers have al
       const all = current.ids.join("");
       const others = all.replace("k", "");
       suspicions.take(suspicion(current, others[0]!, observersOf(current, others[0]!)[0]!), NOW);
-      // At first the roll calls from before the loss are still those of late.
+      // At first the heartbeats from before the loss are still recent, so all members are present.
       suspicions.presence(set(current, all));
       suspicions.presence(set(current, others), EMPTY_BITSET, isViewOld);
       assert.equal(excludedIn(chain, suspicions), excluded);
@@ -359,7 +364,7 @@ describe("a member that was in no roll call of late, and whose observers have al
 });
 
 describe("the founder of a swarm", () => {
-  it("had nobody to observe it before the others came, and is not taken for left alone if it was in no roll call of late", () => {
+  it("is not excluded while absent just because it had no observers in the first view", () => {
     const chain = chainOf(viewOf("a"), ["", letters(26).slice(1), 4]);
     const suspicions = suspecting(chain, "k", observersOf(chain.current, "k")[0]!);
     suspicions.presence(set(chain.current, letters(26).slice(1)));

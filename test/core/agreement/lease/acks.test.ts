@@ -1,4 +1,5 @@
-// Acknowledgements: a bit under a view says that its owner adopted it, and when.
+// These tests cover acknowledgements: a heartbeat under a view proves that its sender had adopted the view by that
+// window.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,7 +10,7 @@ import { listed } from "../../../../node/core/view/bitset.ts";
 import type { Chain } from "../../../../node/core/view/chain.ts";
 import { change, chainOf, commitOf, idsOf, letters, set, viewOf } from "../support.ts";
 
-/** abcde, without e from window 10 on, with f from window 20 on. */
+/** Returns a chain of three views: members a to e, then without e from window 10, then with f from window 20. */
 const three = () => chainOf(viewOf("abcde"), ["e", "", 10], ["", "f", 20]);
 
 function note(acks: Acks, chain: Chain, number: number, ids: string, window: number): boolean {
@@ -18,7 +19,7 @@ function note(acks: Acks, chain: Chain, number: number, ids: string, window: num
 }
 
 describe("acknowledgements", () => {
-  it("the newest view under which somebody was heard is the one it has adopted", () => {
+  it("a member has adopted the newest view under which it sent a heartbeat", () => {
     const chain = three();
     const acks = new Acks(chain);
     assert.equal(acks.of("a"), 0);
@@ -31,18 +32,18 @@ describe("acknowledgements", () => {
     );
   });
 
-  it("are news once", () => {
+  it("a heartbeat counts as new only if it is the member's earliest under the view", () => {
     const chain = three();
     const acks = new Acks(chain);
     assert.equal(note(acks, chain, 2, "ab", 11), true);
     assert.equal(note(acks, chain, 2, "ab", 12), false);
     assert.equal(note(acks, chain, 2, "abcd", 12), true);
-    assert.equal(note(acks, chain, 2, "abcd", 13), false, "all have been heard");
-    assert.equal(note(acks, chain, 2, "abcd", 11), true, "but not so early");
+    assert.equal(note(acks, chain, 2, "abcd", 13), false, "all members have already acknowledged the view");
+    assert.equal(note(acks, chain, 2, "abcd", 11), true, "this heartbeat is from an earlier window");
     assert.equal(note(acks, chain, 2, "abcd", 11), false);
   });
 
-  it("are told apart beyond the first word of positions", () => {
+  it("positions beyond the first 32-bit word are tracked separately", () => {
     const ids = letters(70);
     const chain = chainOf(viewOf(ids));
     const acks = new Acks(chain);
@@ -53,61 +54,65 @@ describe("acknowledgements", () => {
     );
   });
 
-  it("of members that there are not are refused", () => {
+  it("positions outside the view are rejected", () => {
     const chain = three();
     const acks = new Acks(chain);
     assert.equal(acks.note(chain.current, Uint32Array.of(0b100001), 20), false);
     assert.equal(acks.of("a"), 0);
   });
 
-  it("are told to those who were not there, in sets that do not change afterwards", () => {
+  it("the exported adoptions are not modified by later heartbeats", () => {
     const chain = three();
     const acks = new Acks(chain);
     note(acks, chain, 1, "ae", 9);
     note(acks, chain, 3, "b", 19);
-    const told = acks.all();
+    const exported = acks.all();
     note(acks, chain, 3, "c", 20);
-    const plain = told.map(({ view, members, byWindow }) => [view, idsOf(chain.at(view)!, listed(members)), byWindow]);
+    const plain = exported.map(({ view, members, byWindow }) => [
+      view,
+      idsOf(chain.at(view)!, listed(members)),
+      byWindow,
+    ]);
     assert.deepEqual(plain, [
       [1, "ae", 9],
       [3, "b", 19],
     ]);
   });
 
-  it("of those who are in no view are what they told last: before it may have been of another swarm", () => {
+  it("an agent's latest report counts, because an earlier one may come from another lineage", () => {
     const acks = new Acks(three());
-    for (const [view, isNews, expected] of [
+    for (const [view, isNew, expected] of [
       [3, true, 3],
       [3, false, 3],
       [2, true, 2],
       [1, true, 0],
     ] as const) {
-      assert.deepEqual([acks.told("e", view, 0), acks.of("e")], [isNews, expected]);
+      assert.deepEqual([acks.noteReported("e", view, 0), acks.of("e")], [isNew, expected]);
     }
   });
 
-  it("what is told of the oldest view remembered rules nothing out, and is no news", () => {
+  it("a report of the oldest remembered view is ignored", () => {
     const acks = new Acks(three());
-    assert.equal(acks.told("e", 1, 0), false);
+    assert.equal(acks.noteReported("e", 1, 0), false);
     assert.equal(acks.of("e"), 0);
   });
 
-  it("what was told and what was shown: the newer counts", () => {
+  it("the newer view counts if a member has both a report and a heartbeat", () => {
     const chain = three();
     const acks = new Acks(chain);
-    acks.told("a", 1, 0);
+    acks.noteReported("a", 1, 0);
     note(acks, chain, 2, "a", 10);
-    acks.told("b", 3, 0);
+    acks.noteReported("b", 3, 0);
     note(acks, chain, 2, "b", 10);
     assert.deepEqual([acks.of("a"), acks.of("b")], [2, 3]);
   });
 });
 
-describe("who had moved on", () => {
+describe("the set of members that have moved on", () => {
   const moved = (acks: Acks, chain: Chain, number: number, window: number) =>
     idsOf(chain.at(number)!, listed(acks.movedOn(chain.at(number)!, window)));
 
-  it("in a window: those heard under a newer view before it, not in it", () => {
+  it("includes a member from the window after its first heartbeat under a newer view", () => {
     const chain = three();
     const acks = new Acks(chain);
     note(acks, chain, 2, "b", 12);
@@ -117,7 +122,7 @@ describe("who had moved on", () => {
     );
   });
 
-  it("counts all newer views, and only those", () => {
+  it("counts heartbeats under all newer views, and under no others", () => {
     const chain = three();
     const acks = new Acks(chain);
     note(acks, chain, 1, "abcde", 5);
@@ -129,7 +134,7 @@ describe("who had moved on", () => {
     );
   });
 
-  it("those who locked the ballot of the next view, once they are bound: not a window sooner, and nobody else", () => {
+  it("includes exactly the members that locked the next view, from the window in which they are bound", () => {
     const chain = chainOf(viewOf("abcde"));
     const { current } = chain;
     chain.adopt(
@@ -145,11 +150,11 @@ describe("who had moved on", () => {
       [boundFrom(18) - 1, boundFrom(18)].map((window) => moved(acks, chain, 2, window)),
       ["", "abcd"],
     );
-    assert.equal(moved(acks, chain, 3, boundFrom(1000)), "", "nothing follows the newest");
+    assert.equal(moved(acks, chain, 3, boundFrom(1000)), "", "the newest view has no successor");
   });
 
   for (const number of [8192, 1e9]) {
-    it(`is told apart window by window, also after ${number} views`, () => {
+    it(`is cached separately for each window, even after ${number} views`, () => {
       const chain = chainOf(viewOf("abc", { number }), ["c", "", 10], ["", "d", 20]);
       const acks = new Acks(chain);
       note(acks, chain, number + 1, "a", 12);
@@ -166,19 +171,19 @@ describe("who had moved on", () => {
     });
   }
 
-  it("those who only told that they have gone, when the window is over until which they may have stayed", () => {
+  it("includes an agent that reported an adoption, after its `untilWindow`", () => {
     const chain = three();
     const acks = new Acks(chain);
-    acks.told("e", 2, 12);
+    acks.noteReported("e", 2, 12);
     note(acks, chain, 2, "b", 14);
     assert.deepEqual(
       [12, 13, 15].map((window) => moved(acks, chain, 1, window)),
       ["", "e", "be"],
     );
-    assert.equal(moved(acks, chain, 2, 13), "", "not from the view that it told of");
+    assert.equal(moved(acks, chain, 2, 13), "", "the agent has not moved on from the view that it reported");
   });
 
-  it("the earliest window counts, also if it is heard of last", () => {
+  it("uses a member's earliest heartbeat, even if it arrives last", () => {
     const chain = three();
     const acks = new Acks(chain);
     note(acks, chain, 2, "abcd", 20);
@@ -190,7 +195,7 @@ describe("who had moved on", () => {
     );
   });
 
-  it("the first window in which one was heard counts, also long before the view takes effect", () => {
+  it("uses heartbeats from before the view takes effect", () => {
     const chain = three();
     const acks = new Acks(chain);
     note(acks, chain, 2, "c", 7);
@@ -201,7 +206,7 @@ describe("who had moved on", () => {
     );
   });
 
-  it("however early one was heard, it has adopted the view", () => {
+  it("records the adoption however early the heartbeat is", () => {
     for (let window = -70; window < -40; window++) {
       const chain = three();
       const acks = new Acks(chain);
@@ -210,7 +215,7 @@ describe("who had moved on", () => {
     }
   });
 
-  it("heard so early that it is beyond memory, it counts as heard later: nobody moved on too soon", () => {
+  it("treats a heartbeat that is too early to store as a later one, which is safe", () => {
     const chain = three();
     const acks = new Acks(chain);
     note(acks, chain, 2, "c", -1000);
@@ -218,13 +223,13 @@ describe("who had moved on", () => {
   });
 });
 
-describe("the memory of acknowledgements", () => {
-  it("ends with the views that the chain forgets, and with those who are in none of them", () => {
+describe("pruning acknowledgements", () => {
+  it("drops views and agents that the chain has forgotten", () => {
     const chain = chainOf(viewOf("ab"));
     const acks = new Acks(chain);
     note(acks, chain, 1, "ab", 1);
-    acks.told("b", 1, 0);
-    acks.told("stranger", 1, 0);
+    acks.noteReported("b", 1, 0);
+    acks.noteReported("stranger", 1, 0);
     for (let i = 0; i < CHAIN_KEPT; i++) {
       const { current } = chain;
       chain.adopt(
@@ -241,11 +246,11 @@ describe("the memory of acknowledgements", () => {
     );
   });
 
-  it("does not end before", () => {
+  it("keeps views and agents that the chain remembers", () => {
     const chain = three();
     const acks = new Acks(chain);
     note(acks, chain, 1, "a", 1);
-    acks.told("e", 2, 0);
+    acks.noteReported("e", 2, 0);
     acks.prune();
     assert.deepEqual([acks.of("a"), acks.of("e")], [1, 2]);
   });

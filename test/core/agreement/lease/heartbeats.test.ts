@@ -1,4 +1,5 @@
-// Roll calls: bits add up by window, view and opinion, and only those who do not exclude me are there for me.
+// These tests check that heartbeats are grouped by window, view and excluded set, and how they are gossiped and
+// forgotten.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,55 +15,55 @@ const OTHER = viewOf("abcde", { number: 2 });
 const OLDER = viewOf("Aabe", { number: 0 });
 const WINDOW = 100;
 
-function call(present: string, excluded = "", more: Partial<Heartbeat> = {}): Heartbeat {
+function heartbeat(present: string, excluded = "", more: Partial<Heartbeat> = {}): Heartbeat {
   return { view: 1, window: WINDOW, excluded: set(VIEW, excluded), present: set(VIEW, present), ...more };
 }
 
-describe("roll calls", () => {
-  it("of one window, view and opinion add up", () => {
-    const calls = new Heartbeats();
-    assert.notEqual(calls.set(VIEW, WINDOW, EMPTY_BITSET, 0), null);
-    assert.notEqual(calls.merge(call("bc"), VIEW), null);
-    assert.equal(idsOf(VIEW, listed(calls.presentFor(0, VIEW, WINDOW))), "abc");
-    assert.equal(calls.in(WINDOW).length, 1, "however many words the excluded take");
+describe("heartbeats", () => {
+  it("with the same window, view and excluded set are merged", () => {
+    const heartbeats = new Heartbeats();
+    assert.notEqual(heartbeats.set(VIEW, WINDOW, EMPTY_BITSET, 0), null);
+    assert.notEqual(heartbeats.merge(heartbeat("bc"), VIEW), null);
+    assert.equal(idsOf(VIEW, listed(heartbeats.presentFor(0, VIEW, WINDOW))), "abc");
+    assert.equal(heartbeats.in(WINDOW).length, 1, "equal excluded sets of different lengths share one group");
   });
 
-  it("heard again are no news", () => {
-    const calls = new Heartbeats();
-    calls.merge(call("bc"), VIEW);
-    assert.equal(calls.merge(call("b"), VIEW), null);
-    assert.equal(calls.set(VIEW, WINDOW, EMPTY_BITSET, 1), null);
-    assert.notEqual(calls.merge(call("bd"), VIEW), null);
+  it("are not reported as new when they arrive again", () => {
+    const heartbeats = new Heartbeats();
+    heartbeats.merge(heartbeat("bc"), VIEW);
+    assert.equal(heartbeats.merge(heartbeat("b"), VIEW), null);
+    assert.equal(heartbeats.set(VIEW, WINDOW, EMPTY_BITSET, 1), null);
+    assert.notEqual(heartbeats.merge(heartbeat("bd"), VIEW), null);
   });
 
-  it("whoever excludes me is not there for me, but for everybody else", () => {
-    const calls = new Heartbeats();
-    calls.merge(call("ab"), VIEW);
-    calls.merge(call("c", "e"), VIEW);
-    calls.merge(call("d", "ae"), VIEW);
-    const there = (id: string) => idsOf(VIEW, listed(calls.presentFor(VIEW.positionOf(id), VIEW, WINDOW)));
-    assert.deepEqual([there("a"), there("b"), there("e")], ["abc", "abcd", "ab"]);
+  it("count for every member except those that their sender excludes", () => {
+    const heartbeats = new Heartbeats();
+    heartbeats.merge(heartbeat("ab"), VIEW);
+    heartbeats.merge(heartbeat("c", "e"), VIEW);
+    heartbeats.merge(heartbeat("d", "ae"), VIEW);
+    const presentFor = (id: string) => idsOf(VIEW, listed(heartbeats.presentFor(VIEW.positionOf(id), VIEW, WINDOW)));
+    assert.deepEqual([presentFor("a"), presentFor("b"), presentFor("e")], ["abc", "abcd", "ab"]);
   });
 
   it("of another window or another view do not count", () => {
-    const calls = new Heartbeats();
-    calls.merge(call("a"), VIEW);
-    calls.merge(call("b", "", { window: WINDOW - 1 }), VIEW);
-    calls.merge(call("c", "", { view: 2 }), OTHER);
-    assert.equal(idsOf(VIEW, listed(calls.presentFor(0, VIEW, WINDOW))), "a");
-    assert.equal(idsOf(VIEW, listed(calls.presentFor(0, OTHER, WINDOW))), "c");
+    const heartbeats = new Heartbeats();
+    heartbeats.merge(heartbeat("a"), VIEW);
+    heartbeats.merge(heartbeat("b", "", { window: WINDOW - 1 }), VIEW);
+    heartbeats.merge(heartbeat("c", "", { view: 2 }), OTHER);
+    assert.equal(idsOf(VIEW, listed(heartbeats.presentFor(0, VIEW, WINDOW))), "a");
+    assert.equal(idsOf(VIEW, listed(heartbeats.presentFor(0, OTHER, WINDOW))), "c");
   });
 
-  it("of several windows tell who was there in any of them, whatever they exclude and under whichever view", () => {
-    const calls = new Heartbeats();
-    calls.merge(call("a", "", { window: WINDOW - 3 }), VIEW);
-    calls.merge(call("b", "", { window: WINDOW - 2 }), VIEW);
-    calls.merge(call("c", "ab", { window: WINDOW - 1 }), VIEW);
+  it("show presence across several windows, regardless of view and excluded set", () => {
+    const heartbeats = new Heartbeats();
+    heartbeats.merge(heartbeat("a", "", { window: WINDOW - 3 }), VIEW);
+    heartbeats.merge(heartbeat("b", "", { window: WINDOW - 2 }), VIEW);
+    heartbeats.merge(heartbeat("c", "ab", { window: WINDOW - 1 }), VIEW);
     const [present, excluded] = [set(OLDER, "Ae"), set(OLDER, "b")];
-    calls.merge({ view: 0, window: WINDOW - 1, present, excluded }, OLDER);
-    calls.merge({ view: 0, window: WINDOW - 3, present: set(OLDER, "a"), excluded }, OLDER);
-    calls.merge(call("d"), VIEW);
-    assert.equal(idsOf(VIEW, listed(calls.presentIn(VIEW, WINDOW - 2, WINDOW))), "bce");
+    heartbeats.merge({ view: 0, window: WINDOW - 1, present, excluded }, OLDER);
+    heartbeats.merge({ view: 0, window: WINDOW - 3, present: set(OLDER, "a"), excluded }, OLDER);
+    heartbeats.merge(heartbeat("d"), VIEW);
+    assert.equal(idsOf(VIEW, listed(heartbeats.presentIn(VIEW, WINDOW - 2, WINDOW))), "bce");
   });
 
   const forged: readonly [string, Partial<Heartbeat>][] = [
@@ -71,139 +72,145 @@ describe("roll calls", () => {
     ["present in a second word", { present: positionsOf([40], 64) }],
   ];
   for (const [name, part] of forged) {
-    it(`that call a member ${name} that there is not are refused`, () => {
-      const calls = new Heartbeats();
-      assert.equal(calls.merge(call("a", "", part), VIEW), null);
-      assert.deepEqual([calls.hasNews(), calls.in(WINDOW).length], [false, 0]);
+    it(`that mark a position outside the view as ${name} are rejected`, () => {
+      const heartbeats = new Heartbeats();
+      assert.equal(heartbeats.merge(heartbeat("a", "", part), VIEW), null);
+      assert.deepEqual([heartbeats.hasUpdates(), heartbeats.in(WINDOW).length], [false, 0]);
     });
   }
 
-  it("what is told does not change afterwards, nor does what was heard", () => {
-    const calls = new Heartbeats();
-    const heard = call("a");
-    calls.merge(heard, VIEW);
-    const [told] = calls.takeNews();
-    const [kept] = calls.all();
-    calls.merge(call("b"), VIEW);
-    assert.deepEqual([listed(heard.present), listed(told!.present), listed(kept!.present)], [[0], [0], [0]]);
+  it("are not modified after they have been sent or received", () => {
+    const heartbeats = new Heartbeats();
+    const heard = heartbeat("a");
+    heartbeats.merge(heard, VIEW);
+    const [sent] = heartbeats.takeUpdates();
+    const [kept] = heartbeats.all();
+    heartbeats.merge(heartbeat("b"), VIEW);
+    assert.deepEqual([listed(heard.present), listed(sent!.present), listed(kept!.present)], [[0], [0], [0]]);
   });
 
-  it("are told once, and again when there is more to tell", () => {
-    const calls = new Heartbeats();
-    calls.merge(call("a"), VIEW);
-    calls.merge(call("b"), VIEW);
+  it("are gossiped once, and again when bits are added", () => {
+    const heartbeats = new Heartbeats();
+    heartbeats.merge(heartbeat("a"), VIEW);
+    heartbeats.merge(heartbeat("b"), VIEW);
     assert.deepEqual(
-      calls.takeNews().map((one) => listed(one.present)),
+      heartbeats.takeUpdates().map((one) => listed(one.present)),
       [[0, 1]],
     );
-    assert.deepEqual([calls.hasNews(), calls.takeNews()], [false, []]);
-    calls.merge(call("b"), VIEW);
-    assert.equal(calls.hasNews(), false);
-    calls.merge(call("c"), VIEW);
+    assert.deepEqual([heartbeats.hasUpdates(), heartbeats.takeUpdates()], [false, []]);
+    heartbeats.merge(heartbeat("b"), VIEW);
+    assert.equal(heartbeats.hasUpdates(), false);
+    heartbeats.merge(heartbeat("c"), VIEW);
     assert.deepEqual(
-      calls.takeNews().map((one) => listed(one.present)),
+      heartbeats.takeUpdates().map((one) => listed(one.present)),
       [[0, 1, 2]],
     );
   });
 
-  it("that do not fit into a frame wait for the next; those who were not there are told of the newest windows", () => {
+  it("that exceed a frame wait for the next one, and the complete state holds the newest windows", () => {
     const ids = letters(26);
     const view = viewOf(ids);
-    const calls = new Heartbeats();
-    const [windows, opinions] = [16, 40];
+    const heartbeats = new Heartbeats();
+    const [windows, excludedSets] = [16, 40];
     for (let window = 0; window < windows; window++) {
-      for (let bits = 0; bits < opinions; bits++) {
-        calls.merge({ view: 1, window, excluded: Uint32Array.of(bits), present: set(view, "a") }, view);
+      for (let bits = 0; bits < excludedSets; bits++) {
+        heartbeats.merge({ view: 1, window, excluded: Uint32Array.of(bits), present: set(view, "a") }, view);
       }
     }
     assert.deepEqual(
-      new Set(calls.all().map(({ window }) => window)).size,
-      Math.ceil(FRAME_LISTS.heartbeats / opinions),
+      new Set(heartbeats.all().map(({ window }) => window)).size,
+      Math.ceil(FRAME_LISTS.heartbeats / excludedSets),
     );
-    assert.equal(Math.max(...calls.all().map(({ window }) => window)), windows - 1);
-    const told = [calls.takeNews(), calls.takeNews(), calls.takeNews()].map((news) => news.length);
-    assert.deepEqual(told, [FRAME_LISTS.heartbeats, windows * opinions - FRAME_LISTS.heartbeats, 0]);
+    assert.equal(Math.max(...heartbeats.all().map(({ window }) => window)), windows - 1);
+    const sent = [heartbeats.takeUpdates(), heartbeats.takeUpdates(), heartbeats.takeUpdates()].map(
+      (updates) => updates.length,
+    );
+    assert.deepEqual(sent, [FRAME_LISTS.heartbeats, windows * excludedSets - FRAME_LISTS.heartbeats, 0]);
   });
 
-  it("are forgotten when no lease can come of them any more, not sooner", () => {
-    const calls = new Heartbeats();
-    for (const window of [WINDOW - 1, WINDOW]) calls.merge(call("ab", "", { window }), VIEW);
-    calls.forgetBefore(WINDOW + HEARTBEATS_KEPT);
-    assert.deepEqual([calls.in(WINDOW - 1).length, calls.in(WINDOW).length], [0, 1]);
-    assert.equal(calls.all().length, 1);
+  it("are forgotten after exactly `HEARTBEATS_KEPT` windows", () => {
+    const heartbeats = new Heartbeats();
+    for (const window of [WINDOW - 1, WINDOW]) heartbeats.merge(heartbeat("ab", "", { window }), VIEW);
+    heartbeats.forgetBefore(WINDOW + HEARTBEATS_KEPT);
+    assert.deepEqual([heartbeats.in(WINDOW - 1).length, heartbeats.in(WINDOW).length], [0, 1]);
+    assert.equal(heartbeats.all().length, 1);
   });
 
-  it("that are forgotten are neither told any more nor taken in again: what the others have not forgotten yet would go round for ever", () => {
-    const calls = new Heartbeats();
-    calls.merge(call("a"), VIEW);
-    calls.merge(call("b", "", { window: WINDOW + 1 }), VIEW);
-    calls.forgetBefore(WINDOW + 1 + HEARTBEATS_KEPT);
-    assert.equal(calls.merge(call("c"), VIEW), null);
-    assert.notEqual(calls.merge(call("c", "", { window: WINDOW + 1 }), VIEW), null);
-    assert.deepEqual([calls.in(WINDOW).length, calls.in(WINDOW + 1).length], [0, 1]);
-    assert.deepEqual([calls.takeNews().map(({ window }) => window), calls.hasNews()], [[WINDOW + 1], false]);
+  it("are neither gossiped nor accepted once forgotten, so that they cannot circulate forever", () => {
+    const heartbeats = new Heartbeats();
+    heartbeats.merge(heartbeat("a"), VIEW);
+    heartbeats.merge(heartbeat("b", "", { window: WINDOW + 1 }), VIEW);
+    heartbeats.forgetBefore(WINDOW + 1 + HEARTBEATS_KEPT);
+    assert.equal(heartbeats.merge(heartbeat("c"), VIEW), null);
+    assert.notEqual(heartbeats.merge(heartbeat("c", "", { window: WINDOW + 1 }), VIEW), null);
+    assert.deepEqual([heartbeats.in(WINDOW).length, heartbeats.in(WINDOW + 1).length], [0, 1]);
+    assert.deepEqual(
+      [heartbeats.takeUpdates().map(({ window }) => window), heartbeats.hasUpdates()],
+      [[WINDOW + 1], false],
+    );
   });
 
-  it("of the newest windows are told first if there are more than a frame holds: a lease comes of no others", () => {
+  it("of the newest windows are gossiped first if they exceed a frame, because those renew leases", () => {
     const view = viewOf(letters(26));
-    const calls = new Heartbeats();
+    const heartbeats = new Heartbeats();
     const excluding = (bits: number, window: number) => ({
       view: 1,
       window,
       excluded: Uint32Array.of(bits),
       present: set(view, "a"),
     });
-    for (let bits = 0; bits < FRAME_LISTS.heartbeats; bits++) calls.merge(excluding(bits, WINDOW + (bits % 8)), view);
-    calls.merge(excluding(0, WINDOW + 8), view);
-    const told = calls.takeNews().map(({ window }) => window);
-    assert.deepEqual([told.length, told[0], told.at(-1)], [FRAME_LISTS.heartbeats, WINDOW + 8, WINDOW]);
+    for (let bits = 0; bits < FRAME_LISTS.heartbeats; bits++)
+      heartbeats.merge(excluding(bits, WINDOW + (bits % 8)), view);
+    heartbeats.merge(excluding(0, WINDOW + 8), view);
+    const sent = heartbeats.takeUpdates().map(({ window }) => window);
+    assert.deepEqual([sent.length, sent[0], sent.at(-1)], [FRAME_LISTS.heartbeats, WINDOW + 8, WINDOW]);
     assert.deepEqual(
-      calls.takeNews().map(({ window }) => window),
+      heartbeats.takeUpdates().map(({ window }) => window),
       [WINDOW],
     );
   });
 
-  it("heard or told are shared until there is more to tell", () => {
-    const calls = new Heartbeats();
-    const heard = call("ab");
-    calls.merge(heard, VIEW);
-    for (const told of [calls.takeNews()[0], calls.all()[0]]) assert.equal(told, heard);
-    calls.merge(call("abc"), VIEW);
-    calls.merge(call("d"), VIEW);
-    const [told] = calls.all();
+  it("reuse the received message until bits are added", () => {
+    const heartbeats = new Heartbeats();
+    const heard = heartbeat("ab");
+    heartbeats.merge(heard, VIEW);
+    for (const sent of [heartbeats.takeUpdates()[0], heartbeats.all()[0]]) assert.equal(sent, heard);
+    heartbeats.merge(heartbeat("abc"), VIEW);
+    heartbeats.merge(heartbeat("d"), VIEW);
+    const [sent] = heartbeats.all();
     assert.deepEqual(
-      [listed(heard.present), listed(told!.present), calls.all()[0] === told],
+      [listed(heard.present), listed(sent!.present), heartbeats.all()[0] === sent],
       [[0, 1], [0, 1, 2, 3], true],
     );
   });
 
-  it("in fewer words than the view takes have room for all of it afterwards", () => {
+  it("that arrive in a short bitset still have room for every position of the view", () => {
     const view = viewOf(letters(40));
-    const calls = new Heartbeats();
-    calls.merge({ view: 1, window: WINDOW, excluded: EMPTY_BITSET, present: Uint32Array.of(1) }, view);
-    calls.set(view, WINDOW, EMPTY_BITSET, 39);
-    assert.deepEqual(listed(calls.presentFor(0, view, WINDOW)), [0, 39]);
+    const heartbeats = new Heartbeats();
+    heartbeats.merge({ view: 1, window: WINDOW, excluded: EMPTY_BITSET, present: Uint32Array.of(1) }, view);
+    heartbeats.set(view, WINDOW, EMPTY_BITSET, 39);
+    assert.deepEqual(listed(heartbeats.presentFor(0, view, WINDOW)), [0, 39]);
   });
 
-  it("more opinions than can be true in one window are dropped and counted, those known still count", () => {
+  it("beyond the limit of groups per window are dropped and counted, while known groups still grow", () => {
     const ids = letters(26);
     const view = viewOf(ids);
     const dropped = nothingDropped();
-    const calls = new Heartbeats(dropped);
+    const heartbeats = new Heartbeats(dropped);
     const excluding = (bits: number) => ({
       view: 1,
       window: WINDOW,
       excluded: Uint32Array.of(bits),
       present: set(view, "a"),
     });
-    for (let bits = 0; bits < LABELS_PER_WINDOW; bits++) assert.notEqual(calls.merge(excluding(bits), view), null);
+    for (let bits = 0; bits < LABELS_PER_WINDOW; bits++) assert.notEqual(heartbeats.merge(excluding(bits), view), null);
     assert.equal(dropped.roll_calls, 0);
-    assert.equal(calls.merge(excluding(LABELS_PER_WINDOW), view), null);
-    assert.equal(calls.set(view, WINDOW, Uint32Array.of(LABELS_PER_WINDOW), 1), null);
-    assert.notEqual(calls.set(view, WINDOW, emptyBitset(26), 1), null);
+    assert.equal(heartbeats.merge(excluding(LABELS_PER_WINDOW), view), null);
+    assert.equal(heartbeats.set(view, WINDOW, Uint32Array.of(LABELS_PER_WINDOW), 1), null);
+    assert.notEqual(heartbeats.set(view, WINDOW, emptyBitset(26), 1), null);
     assert.equal(dropped.roll_calls, 2);
     assert.notEqual(
-      calls.set(view, WINDOW + 1, Uint32Array.of(LABELS_PER_WINDOW), 1),
+      heartbeats.set(view, WINDOW + 1, Uint32Array.of(LABELS_PER_WINDOW), 1),
       null,
       "the next window has room",
     );

@@ -1,17 +1,18 @@
-// The rhythm: a swarm rests when nothing has gone on for a while anywhere, and one word wakes it.
+// These tests check that an agent enters idle mode after a period without activity, and that one frame makes it active
+// again.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { IdleMode, slackOf } from "../../../../node/core/agreement/lease/idle-mode.ts";
 import { AWAKE_WINDOWS, REST_WINDOWS, startOf, WAKING_WINDOWS, WINDOW_MS } from "../../../../node/core/limits.ts";
 
-/** A beat. */
+/** W is a window that has a heartbeat even in idle mode. */
 const W = 100 * REST_WINDOWS;
 const LATER = W + AWAKE_WINDOWS;
 const at = (window: number) => startOf(window) + 1;
 
-describe("an agent rests", () => {
-  it("when nothing has gone on for a while, and not before", () => {
+describe("an agent enters idle mode", () => {
+  it("after exactly `AWAKE_WINDOWS` windows without activity", () => {
     const one = new IdleMode(at(W));
     assert.equal(one.idleFrom, LATER);
     assert.deepEqual(
@@ -20,85 +21,85 @@ describe("an agent rests", () => {
     );
   });
 
-  it("later, whenever something goes on", () => {
+  it("later after each new activity", () => {
     const one = new IdleMode(at(W));
-    assert.equal(one.disturb(at(W + 7)), false, "it was awake");
+    assert.equal(one.markActive(at(W + 7)), false, "the agent was already active");
     assert.equal(one.idleFrom, LATER + 7);
   });
 
   const heard: readonly [string, number, number][] = [
-    ["as late as anybody says", LATER + 3, LATER + 3],
-    ["no sooner than it knows itself", LATER - 3, LATER],
-    ["no later than if something went on now, whatever is said", Infinity, LATER + 5],
+    ["later if a peer announces a later window", LATER + 3, LATER + 3],
+    ["no earlier if a peer announces an earlier window", LATER - 3, LATER],
+    ["at most `AWAKE_WINDOWS` windows from now, whatever a peer announces", Infinity, LATER + 5],
   ];
-  for (const [name, told, expected] of heard) {
+  for (const [name, announced, expected] of heard) {
     it(name, () => {
       const one = new IdleMode(at(W));
-      assert.equal(one.hear(told, at(W + 5)), false);
+      assert.equal(one.hear(announced, at(W + 5)), false);
       assert.equal(one.idleFrom, expected);
     });
   }
 });
 
-describe("an agent at rest", () => {
-  const resting = () => new IdleMode(at(W));
+describe("an idle agent", () => {
+  const idleAgent = () => new IdleMode(at(W));
 
-  it("wakes when something goes on, here or elsewhere", () => {
-    assert.equal(resting().disturb(at(LATER)), true);
-    assert.equal(resting().hear(LATER + 1, at(LATER)), true);
+  it("becomes active on local or remote activity", () => {
+    assert.equal(idleAgent().markActive(at(LATER)), true);
+    assert.equal(idleAgent().hear(LATER + 1, at(LATER)), true);
   });
 
-  it("sleeps on when another one says what is over, or nothing new", () => {
-    const one = resting();
+  it("stays idle if a peer announces a window that has already begun", () => {
+    const one = idleAgent();
     assert.deepEqual(
-      [LATER, LATER + 2].map((told) => one.hear(told, at(LATER + 2))),
+      [LATER, LATER + 2].map((announced) => one.hear(announced, at(LATER + 2))),
       [false, false],
     );
     assert.equal(one.isResting(at(LATER + 2)), true);
   });
 
-  it("says that it has just been woken, for a moment", () => {
-    const one = resting();
-    assert.equal(one.isWaking(at(W)), false);
-    one.disturb(at(LATER));
+  it("reports for a few windows that it has just become active", () => {
+    const one = idleAgent();
+    assert.equal(one.isActivating(at(W)), false);
+    one.markActive(at(LATER));
     assert.deepEqual(
-      [LATER, LATER + WAKING_WINDOWS - 1, LATER + WAKING_WINDOWS].map((window) => one.isWaking(at(window))),
+      [LATER, LATER + WAKING_WINDOWS - 1, LATER + WAKING_WINDOWS].map((window) => one.isActivating(at(window))),
       [true, true, false],
     );
-    assert.equal(one.wokenWindow, LATER);
+    assert.equal(one.activatedWindow, LATER);
   });
 
-  it("answers roll calls in one window of several, the same everywhere", () => {
-    const beats = Array.from({ length: 3 * REST_WINDOWS }, (_, i) => LATER + i).filter((window) =>
-      resting().isBeat(window),
+  it("sends heartbeats only in windows that are the same for all agents", () => {
+    const heartbeatWindows = Array.from({ length: 3 * REST_WINDOWS }, (_, i) => LATER + i).filter((window) =>
+      idleAgent().isHeartbeatWindow(window),
     );
     assert.deepEqual(
-      beats.map((window) => window % REST_WINDOWS),
+      heartbeatWindows.map((window) => window % REST_WINDOWS),
       [0, 0, 0],
     );
     assert.equal(
-      Array.from({ length: AWAKE_WINDOWS }, (_, i) => W + i).every((window) => resting().isBeat(window)),
+      Array.from({ length: AWAKE_WINDOWS }, (_, i) => W + i).every((window) => idleAgent().isHeartbeatWindow(window)),
       true,
-      "awake in all",
+      "an active agent sends a heartbeat in every window",
     );
   });
 
-  it("has something to do at the next of these", () => {
-    const one = resting();
-    assert.equal(one.nextBeatMs(at(W)), startOf(W + 1), "awake");
-    const rest = LATER - (LATER % REST_WINDOWS) + REST_WINDOWS;
-    for (const window of [rest, rest + REST_WINDOWS - 1]) {
-      assert.equal(one.lastBeatMs(at(window)), startOf(rest));
-      assert.equal(one.nextBeatMs(at(window)), startOf(rest + REST_WINDOWS));
+  it("schedules its next turn for the next heartbeat window", () => {
+    const one = idleAgent();
+    assert.equal(one.nextHeartbeatMs(at(W)), startOf(W + 1), "awake");
+    const idleWindow = LATER - (LATER % REST_WINDOWS) + REST_WINDOWS;
+    for (const window of [idleWindow, idleWindow + REST_WINDOWS - 1]) {
+      assert.equal(one.lastBeatMs(at(window)), startOf(idleWindow));
+      assert.equal(one.nextHeartbeatMs(at(window)), startOf(idleWindow + REST_WINDOWS));
     }
   });
 });
 
-describe("the next word of another agent", () => {
+describe("a peer's next frame", () => {
   const rows: readonly [string, number, number][] = [
-    ["comes in time if it is awake", W + 4, 0],
-    ["may come later if it rests soon, and clocks differ", W + 3, (REST_WINDOWS - 1) * WINDOW_MS],
-    ["may come later if it rests", W - 10, (REST_WINDOWS - 1) * WINDOW_MS],
+    ["is expected on time if the peer is active", W + 4, 0],
+    ["may be late if the peer is about to go idle, because clocks differ", W + 3, (REST_WINDOWS - 1) * WINDOW_MS],
+    ["may be late if the peer is idle", W - 10, (REST_WINDOWS - 1) * WINDOW_MS],
   ];
-  for (const [name, told, slackMs] of rows) it(name, () => assert.equal(slackOf(told, at(W)), slackMs));
+  for (const [name, announced, slackMs] of rows) it(name, () => assert.equal(slackOf(announced, at(W)), slackMs));
 });

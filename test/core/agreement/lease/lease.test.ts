@@ -1,4 +1,5 @@
-// The lease: as long as a majority was seen lately, shorter in trouble, and once run out revived by a newer majority only.
+// These tests check how long a lease lasts, in normal and in short-lease mode, and that only a newer majority renews an
+// expired one.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -22,7 +23,7 @@ function seen(window = W): Lease {
 }
 
 describe("a lease", () => {
-  it("is none before a majority was seen", () => {
+  it("does not exist before a majority has been seen", () => {
     const lease = new Lease();
     assert.deepEqual(
       [lease.untilMs(W), lease.renewedUntilMs(W, startOf(W), NEVER), lease.majorityWindow],
@@ -30,45 +31,45 @@ describe("a lease", () => {
     );
   });
 
-  for (const [name, trouble, windows] of [
+  for (const [name, isShort, windows] of [
     ["", false, LEASE_WINDOWS],
-    [" in trouble", true, SHORT_LEASE_WINDOWS],
+    [" in short-lease mode", true, SHORT_LEASE_WINDOWS],
   ] as const) {
-    it(`lasts for ${windows} windows after that in which a majority was seen${name}`, () => {
+    it(`lasts for ${windows} windows after the last majority${name}`, () => {
       for (const [later, expected] of [
         [0, true],
         [windows, true],
         [windows + 1, false],
       ] as const) {
         const lease = seen();
-        if (trouble) lease.trouble(W);
+        if (isShort) lease.shorten(W);
         assert.equal(lease.untilMs(W + later), expected ? startOf(W + windows + 1) : NONE, `after ${later} windows`);
       }
     });
   }
 
-  it("that has run out is revived by a newer majority only", () => {
+  it("that has expired is renewed only by a newer majority", () => {
     const lease = seen();
     assert.equal(lease.untilMs(W + LEASE_WINDOWS + 1), NONE);
     lease.sawMajority(W);
-    assert.equal(lease.untilMs(W + LEASE_WINDOWS), NONE, "not by looking at it earlier");
+    assert.equal(lease.untilMs(W + LEASE_WINDOWS), NONE, "asking for an earlier window does not revive the lease");
     lease.sawMajority(W + 1);
     assert.equal(lease.untilMs(W + 2), startOf(W + 1 + LEASE_WINDOWS + 1));
   });
 
-  it("that has run out in trouble does not come back when the trouble is over", () => {
+  it("that expired in short-lease mode stays expired after that mode ends", () => {
     const lease = seen();
-    lease.trouble(W - TROUBLE_WINDOWS + SHORT_LEASE_WINDOWS + 2);
+    lease.shorten(W - TROUBLE_WINDOWS + SHORT_LEASE_WINDOWS + 2);
     const last = W + SHORT_LEASE_WINDOWS + 1;
-    assert.deepEqual([lease.isInTrouble(last), lease.untilMs(last)], [true, NONE]);
+    assert.deepEqual([lease.isShort(last), lease.untilMs(last)], [true, NONE]);
     assert.deepEqual(
-      [lease.isInTrouble(last + 1), lease.untilMs(last + 1)],
+      [lease.isShort(last + 1), lease.untilMs(last + 1)],
       [false, NONE],
-      "the long lease would still last",
+      "the normal lease would not have expired yet",
     );
   });
 
-  it("only grows by newer majorities", () => {
+  it("is extended only by newer majorities", () => {
     const lease = seen();
     const after = [W - 1, W, W + 1].map((window) => {
       lease.sawMajority(window);
@@ -78,36 +79,36 @@ describe("a lease", () => {
   });
 });
 
-describe("trouble", () => {
-  it("lasts for a while after its last sign", () => {
+describe("short-lease mode", () => {
+  it("lasts for a fixed number of windows after the last sign of a link failure", () => {
     const lease = new Lease();
-    assert.equal(lease.isInTrouble(W), false);
-    lease.trouble(W);
+    assert.equal(lease.isShort(W), false);
+    lease.shorten(W);
     assert.deepEqual(
-      [W, W + TROUBLE_WINDOWS - 1, W + TROUBLE_WINDOWS].map((window) => lease.isInTrouble(window)),
+      [W, W + TROUBLE_WINDOWS - 1, W + TROUBLE_WINDOWS].map((window) => lease.isShort(window)),
       [true, true, false],
     );
-    lease.trouble(W + 5);
-    assert.equal(lease.isInTrouble(W + 5 + TROUBLE_WINDOWS - 1), true);
+    lease.shorten(W + 5);
+    assert.equal(lease.isShort(W + 5 + TROUBLE_WINDOWS - 1), true);
   });
 
-  it("lasts longer than others count on the shorter lease", () => {
+  it("lasts longer than the other members assume the short lease", () => {
     assert.ok(TROUBLE_WINDOWS >= LEASE_WINDOWS + 2);
   });
 });
 
-describe("the lease of the load threads", () => {
-  it("ends soon if the main thread stands still, and never after the lease itself", () => {
+describe("the deadline of the load threads", () => {
+  it("is at most `LEASE_RENEWAL_MS` away and never after the end of the lease", () => {
     const lease = seen();
     assert.equal(lease.renewedUntilMs(W, startOf(W) + 3, NEVER), startOf(W) + 3 + LEASE_RENEWAL_MS);
     const end = startOf(W + LEASE_WINDOWS + 1);
     assert.equal(lease.renewedUntilMs(W + LEASE_WINDOWS, end - 10, NEVER), end);
   });
 
-  it("is the short one if the main thread stands still while nothing is heard any more, but does not end before it is uneasy", () => {
+  it("is the end of the short lease or the start of short-lease mode, whichever is later", () => {
     const short = startOf(W + SHORT_LEASE_WINDOWS + 1);
     const window = W + SHORT_LEASE_WINDOWS;
-    const untilMs = (uneasyFromMs: number) => seen().renewedUntilMs(window, short - 50, uneasyFromMs);
+    const untilMs = (degradedFromMs: number) => seen().renewedUntilMs(window, short - 50, degradedFromMs);
     assert.deepEqual(
       [untilMs(short - 400), untilMs(short + 30), untilMs(NEVER)],
       [short, short + 30, short - 50 + LEASE_RENEWAL_MS],

@@ -1,4 +1,5 @@
-// Roll calls answered and heard: a majority that does not exclude me makes the lease, whichever labels and frames it comes in.
+// These tests check that a majority that does not exclude an agent grants its lease, however the heartbeats are split
+// over groups and frames.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,96 +14,100 @@ import { change, commitOf, set, viewOf } from "../support.ts";
 
 const VIEW = viewOf("abcde", { number: 7 });
 const W = 100;
-/** Of a, who hears. */
+/** This is the position of agent a, which receives the heartbeats. */
 const SELF = 0;
 
 class CountedHeartbeats extends Heartbeats {
-  looks = 0;
+  majorityChecks = 0;
 
   override presentFor(...args: Parameters<Heartbeats["presentFor"]>): ReturnType<Heartbeats["presentFor"]> {
-    this.looks++;
+    this.majorityChecks++;
     return super.presentFor(...args);
   }
 }
 
 function liveness(view = VIEW): {
   liveness: Liveness;
-  calls: CountedHeartbeats;
+  heartbeats: CountedHeartbeats;
   lease: Lease;
   chain: Chain;
   acks: Acks;
 } {
-  const [calls, lease, chain] = [new CountedHeartbeats(), new Lease(), new Chain(view)];
+  const [heartbeats, lease, chain] = [new CountedHeartbeats(), new Lease(), new Chain(view)];
   const acks = new Acks(chain);
-  return { liveness: new Liveness(chain, calls, acks, lease), calls, lease, chain, acks };
+  return { liveness: new Liveness(chain, heartbeats, acks, lease), heartbeats, lease, chain, acks };
 }
 
-function call(present: string, excluded = "", more: Partial<Heartbeat> = {}): Heartbeat {
+function heartbeat(present: string, excluded = "", more: Partial<Heartbeat> = {}): Heartbeat {
   return { view: 7, window: W, excluded: set(VIEW, excluded), present: set(VIEW, present), ...more };
 }
 
-describe("a majority", () => {
+describe("heartbeats", () => {
   const cases: readonly [string, readonly Heartbeat[], boolean][] = [
-    ["in one label", [call("bcd")], true],
-    ["over labels of one frame", [call("b"), call("c", "e"), call("d", "de")], true],
-    ["with those who exclude me is none", [call("bc"), call("d", "a")], false],
-    ["under another view is none", [call("bcd", "", { view: 6 })], false],
-    ["of two windows is none", [call("bc"), call("d", "", { window: W + 1 })], false],
-    ["of the window after the next is none yet", [call("bcd", "", { window: W + 2 })], false],
-    ["of a window to come counts as one of that", [call("bcd", "", { window: W + 1 })], true],
-    ["of a minority is none", [call("bc")], false],
+    ["of a majority in one group", [heartbeat("bcd")], true],
+    ["of a majority in several groups of one frame", [heartbeat("b"), heartbeat("c", "e"), heartbeat("d", "de")], true],
+    ["that are a majority only with a member that excludes the agent", [heartbeat("bc"), heartbeat("d", "a")], false],
+    ["of a majority under another view", [heartbeat("bcd", "", { view: 6 })], false],
+    ["that are a majority only across two windows", [heartbeat("bc"), heartbeat("d", "", { window: W + 1 })], false],
+    ["of a majority two windows ahead", [heartbeat("bcd", "", { window: W + 2 })], false],
+    ["of a majority one window ahead", [heartbeat("bcd", "", { window: W + 1 })], true],
+    ["of a minority", [heartbeat("bc")], false],
   ];
-  for (const [name, calls, expected] of cases) {
-    it(`${name}: ${expected ? "a lease" : "no lease"}`, () => {
+  for (const [name, heartbeats, expected] of cases) {
+    it(`${name} grant ${expected ? "a lease" : "no lease"}`, () => {
       const { liveness: one, lease } = liveness();
-      one.take(calls, W, SELF);
-      const newest = Math.max(...calls.map(({ window }) => window));
+      one.take(heartbeats, W, SELF);
+      const newest = Math.max(...heartbeats.map(({ window }) => window));
       assert.equal(lease.majorityWindow, expected ? newest : Number.NEGATIVE_INFINITY);
     });
   }
 
-  it("may need my own answer, and several frames", () => {
+  it("from several frames and from the agent itself add up to a majority", () => {
     const { liveness: one, lease } = liveness();
-    one.take([call("b")], W, SELF);
-    one.take([call("c", "e")], W, SELF);
+    one.take([heartbeat("b")], W, SELF);
+    one.take([heartbeat("c", "e")], W, SELF);
     assert.equal(lease.majorityWindow, Number.NEGATIVE_INFINITY);
-    one.answer(W, EMPTY_BITSET, SELF);
+    one.send(W, EMPTY_BITSET, SELF);
     assert.equal(lease.majorityWindow, W);
   });
 
-  it("is looked for once for all that a frame tells of a window, and no more once it was seen", () => {
-    const { liveness: one, calls } = liveness();
+  it("are checked for a majority once per frame and window, and not again after one is found", () => {
+    const { liveness: one, heartbeats } = liveness();
     one.take(
-      ["", "b", "c", "d", "e", "bc", "bd"].map((excluded) => call("b", excluded)),
+      ["", "b", "c", "d", "e", "bc", "bd"].map((excluded) => heartbeat("b", excluded)),
       W,
       SELF,
     );
-    assert.equal(calls.looks, 1);
-    one.take([call("cde")], W, SELF);
-    assert.equal(calls.looks, 2);
-    one.take([call("e", "d")], W, SELF);
-    assert.equal(calls.looks, 2);
+    assert.equal(heartbeats.majorityChecks, 1);
+    one.take([heartbeat("cde")], W, SELF);
+    assert.equal(heartbeats.majorityChecks, 2);
+    one.take([heartbeat("e", "d")], W, SELF);
+    assert.equal(heartbeats.majorityChecks, 2);
   });
 });
 
-describe("who adopted a view", () => {
-  it("is noted of every label, and told when it is news", () => {
+describe("the adoption of a view", () => {
+  it("is recorded from every group, and reported only when it is new", () => {
     const { liveness: one, acks } = liveness();
-    assert.equal(one.take([call("b"), call("c", "a")], W, SELF), true);
+    assert.equal(one.take([heartbeat("b"), heartbeat("c", "a")], W, SELF), true);
     assert.deepEqual(
-      [1, 2, 3].map((position) => acks.isShown(VIEW, position)),
+      [1, 2, 3].map((position) => acks.hasAcked(VIEW, position)),
       [true, true, false],
     );
-    assert.equal(one.take([call("bc", "", { window: W + 1 })], W, SELF), false, "later than what is known");
-    assert.equal(one.answer(W, EMPTY_BITSET, SELF), true);
-    assert.equal(one.answer(W, EMPTY_BITSET, SELF), false);
+    assert.equal(
+      one.take([heartbeat("bc", "", { window: W + 1 })], W, SELF),
+      false,
+      "these heartbeats are later than the known ones",
+    );
+    assert.equal(one.send(W, EMPTY_BITSET, SELF), true);
+    assert.equal(one.send(W, EMPTY_BITSET, SELF), false);
   });
 
-  it("counts under views before, but makes no lease there", () => {
+  it("is recorded for an older view too, but grants no lease there", () => {
     const { liveness: one, lease, chain, acks } = liveness();
     chain.adopt(commitOf(VIEW, change(VIEW, "e")));
-    one.take([call("bcd")], W, SELF);
+    one.take([heartbeat("bcd")], W, SELF);
     assert.equal(lease.majorityWindow, Number.NEGATIVE_INFINITY);
-    assert.equal(acks.isShown(VIEW, 1), true);
+    assert.equal(acks.hasAcked(VIEW, 1), true);
   });
 });

@@ -1,4 +1,5 @@
-// When members in no roll call of late are taken for gone, though too few accuse them: small swarms know sooner than large ones.
+// These tests check when members without recent heartbeats are excluded although too few observers suspect them. Small
+// swarms decide sooner than large ones.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,7 +15,7 @@ import type { AgreedView } from "../../../../node/core/view/view.ts";
 import { agreementOf, W } from "../local-swarm.ts";
 import { change, commitOf, idsOf, letters, set, viewOf } from "../support.ts";
 
-describe("windows of roll calls that tell who is there", () => {
+describe("the number of windows that determine presence", () => {
   const rows: readonly [number, number][] = [
     [1, 2],
     [2, 2],
@@ -26,38 +27,39 @@ describe("windows of roll calls that tell who is there", () => {
     [1500, 5],
     [10_000, 6],
   ];
-  for (const [size, windows] of rows) it(`of ${size}: ${windows}`, () => assert.equal(presenceWindows(size), windows));
+  for (const [size, windows] of rows)
+    it(`is ${windows} for ${size} members`, () => assert.equal(presenceWindows(size), windows));
 });
 
-describe("present of late", () => {
+describe("the set of recently present members", () => {
   const before = viewOf("abcd");
   const chain = new Chain(before);
   chain.adopt(commitOf(before, change(before, "b", "x", { fromWindow: W + 4 })));
-  const calls = new Heartbeats();
-  const liveness = new Liveness(chain, calls, new Acks(chain), new Lease());
+  const heartbeats = new Heartbeats();
+  const liveness = new Liveness(chain, heartbeats, new Acks(chain), new Lease());
   for (const [view, ids, window] of [
     [before, "abd", W + 3],
     [before, "c", W + 4],
     [chain.current, "a", W + 5],
   ] as const) {
-    calls.merge({ view: view.number, window, present: set(view, ids), excluded: set(view, "") }, view);
+    heartbeats.merge({ view: view.number, window, present: set(view, ids), excluded: set(view, "") }, view);
   }
   const rows: readonly [string, number, number, string | null][] = [
-    ["is nobody known to be, so soon after roll calls were heard at all", W + 5, W + 2, null],
-    ["are those who answered under either view, and newcomers, who had no time to", W + 5, W, "acdx"],
-    ["are they as soon as that is long enough ago", W + 5, W + 1, "acdx"],
-    ["is nobody else, nor anybody who answered before", W + 6, W + 1, "ac"],
-    ["is nobody known to be where no majority is heard: it is out of reach, not gone", W + 7, W, null],
+    ["is unknown just after the agent began to receive heartbeats", W + 5, W + 2, null],
+    ["holds the members with a heartbeat under either view, and newcomers", W + 5, W, "acdx"],
+    ["is known as soon as the agent has received heartbeats for long enough", W + 5, W + 1, "acdx"],
+    ["omits members whose last heartbeat is too old", W + 6, W + 1, "ac"],
+    ["is unknown without a majority, because the agent itself may be partitioned", W + 7, W, null],
   ];
   for (const [name, window, sinceWindow, expected] of rows) {
     it(name, () => {
-      const present = liveness.presentOfLate(window, sinceWindow);
+      const present = liveness.recentlyPresent(window, sinceWindow);
       assert.equal(present === null ? null : idsOf(chain.current, listed(present)), expected);
     });
   }
 });
 
-describe("members from whose whole neighbourhood no roll call came of late", () => {
+describe("a member that is absent together with all its neighbours", () => {
   for (const size of [26, 100]) {
     const view = viewOf(letters(size));
     const windows = presenceWindows(size);
@@ -66,7 +68,7 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
     const far = view.ids.find((id) => id !== self && !observers(id).includes(self!))!;
     const heard = view.ids.filter((id) => id !== far && !observers(far).includes(id));
 
-    /** In a view of which one member is accused by one of its observers, which is not enough. */
+    /** Returns an agent that has received one suspicion of another member, which is too few to exclude that member. */
     function agent(id = self!): Agreement {
       const one = agreementOf(id, view, startOf(W));
       const target = view.positionOf(heard.at(-1)!);
@@ -75,7 +77,7 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
       return one;
     }
 
-    it(`are gone with it, of ${size} after ${windows} windows`, () => {
+    it(`is excluded after ${windows} windows in a swarm of ${size}`, () => {
       const one = agent();
       const from = W + 2 * windows;
       hears(one, view, view.ids, W, from);
@@ -84,10 +86,14 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
       hears(one, view, heard, from + windows - 1, from + windows);
       assert.equal(one.isExcluded(far), true);
       one.take({ commits: [commitOf(view, change(view, "", "Z"))] }, startOf(from + windows - 1) + 2);
-      assert.deepEqual([one.view.size, one.isExcluded(far)], [size + 1, true], "a new view does not forget it");
+      assert.deepEqual(
+        [one.view.size, one.isExcluded(far)],
+        [size + 1, true],
+        "the member stays excluded in a new view",
+      );
     });
 
-    it(`are gone with it just as soon, of ${size}, when a view without another member came meanwhile`, () => {
+    it(`is excluded just as soon in a swarm of ${size} if a view removes another member meanwhile`, () => {
       const one = agent();
       const from = W + 2 * windows;
       hears(one, view, view.ids, W, from);
@@ -98,7 +104,7 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
         startOf(from + windows - 1) + 2,
       );
       assert.deepEqual([one.view.size, one.isExcluded(far)], [size - 1, false]);
-      // None of those who observe it now has had the time to accuse it.
+      // The member now has a present observer, which has not had time to suspect it.
       assert.ok(
         one.view.neighboursOf(one.view.positionOf(far)).some((position) => heard.includes(one.view.ids[position]!)),
       );
@@ -106,7 +112,7 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
       assert.equal(one.isExcluded(far), true);
     });
 
-    it(`are not gone for one of ${size} who has only just come in`, () => {
+    it(`is not excluded by an agent that has only just joined a swarm of ${size}`, () => {
       const one = agent("Z");
       const inWindow = W + 4 * windows;
       one.take({ commits: [commitOf(view, change(view, "", "Z", { fromWindow: inWindow }))] }, startOf(inWindow));
@@ -116,13 +122,13 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
       assert.equal(one.isExcluded(far), true);
     });
 
-    it(`are not before anybody could hear them, of ${size}`, () => {
+    it(`is not excluded before its heartbeats could have arrived in a swarm of ${size}`, () => {
       const one = agent();
       hears(one, view, heard, W, W + 2 * windows);
       assert.equal(one.isExcluded(far), false);
     });
 
-    it(`are not while the swarm of ${size} rests`, () => {
+    it(`is not excluded while a swarm of ${size} is idle`, () => {
       const one = agent();
       hears(one, view, view.ids, W, W + AWAKE_WINDOWS);
       hears(one, view, heard, W + AWAKE_WINDOWS, W + 2 * AWAKE_WINDOWS);
@@ -131,14 +137,14 @@ describe("members from whose whole neighbourhood no roll call came of late", () 
   }
 });
 
-describe("a member that answers no roll call though its links are well", () => {
+describe("a member that sends no heartbeats over healthy links", () => {
   const view = viewOf(letters(26));
   const [self, ...others] = view.ids;
   const last = others.at(-1)!;
   const rows: readonly [string, readonly string[], number, boolean][] = [
-    ["is gone after so many that it can hardly be late", others.slice(0, -1), MUTE_WINDOWS + 1, true],
-    ["is not before", others.slice(0, -1), MUTE_WINDOWS, false],
-    ["is not for somebody who sees no majority", others.slice(0, 11), MUTE_WINDOWS + 1, false],
+    ["is excluded after `MUTE_WINDOWS` windows", others.slice(0, -1), MUTE_WINDOWS + 1, true],
+    ["is not excluded any earlier", others.slice(0, -1), MUTE_WINDOWS, false],
+    ["is not excluded by an agent that sees no majority", others.slice(0, 11), MUTE_WINDOWS + 1, false],
   ];
   for (const [name, ids, windows, expected] of rows) {
     it(name, () => {
@@ -146,13 +152,13 @@ describe("a member that answers no roll call though its links are well", () => {
       const idleFrom = W + 2 * AWAKE_WINDOWS;
       hears(one, view, ids, W, W + windows, idleFrom);
       assert.equal(one.isExcluded(last), expected);
-      // What it says last counts: it is there.
+      // A new heartbeat from the member ends its exclusion.
       hears(one, view, others, W + windows, W + windows + 1, idleFrom);
       assert.equal(one.isExcluded(last), false);
     });
   }
 
-  it("has the time from when it came in", () => {
+  it("gets `MUTE_WINDOWS` windows from the time at which it joined", () => {
     const one = agreementOf(self!, view, startOf(W));
     const [inWindow, idleFrom] = [W + 4, W + 4 * AWAKE_WINDOWS];
     one.take({ commits: [commitOf(view, change(view, "", "Z", { fromWindow: inWindow + 4 }))] }, startOf(inWindow));
@@ -163,7 +169,7 @@ describe("a member that answers no roll call though its links are well", () => {
   });
 });
 
-/** In each window the roll call of the one before comes; all links are well. */
+/** Delivers, in each window, the previous window's heartbeats from `ids` and a frame from every other member. */
 function hears(
   one: Agreement,
   view: AgreedView,
@@ -176,7 +182,7 @@ function hears(
   for (let window = from; window < before; window++) {
     const nowMs = startOf(window) + 1;
     one.take({ heartbeats: [{ view: view.number, window: window - 1, excluded: set(view, ""), present }] }, nowMs);
-    // As it says itself from when on it would rest, if nothing goes on.
+    // Each peer announces `idleFrom`, the window from which it would be idle.
     for (const id of view.ids) if (id !== view.ids[0]) one.heard(id, nowMs, idleFrom);
     one.turn(nowMs, nowMs);
   }

@@ -1,4 +1,4 @@
-// Whether a lease can have been renewed: the same as if everything known were looked at anew each time.
+// These tests compare the cached results of `Renewals` with a direct computation from all known heartbeats.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,12 +13,15 @@ import { chainOf, letters, set, viewOf } from "../support.ts";
 const FIRST = 100;
 const WINDOWS = 6;
 
-/** Some of these letters, each with this probability. */
+/** Returns a random subset of the letters, each chosen with the given probability. */
 function some(random: Random, ids: string, probability: number): string {
   return [...ids].filter(() => random.next() < probability).join("");
 }
 
-/** By its definition: in none of the windows is there a quorum of those who have not moved on and do not exclude it. */
+/**
+ * Returns true if no window has a quorum of members that have neither moved on nor excluded the member. No cache is
+ * used.
+ */
 function byDefinition(
   acks: Acks,
   heartbeats: Heartbeats,
@@ -29,7 +32,7 @@ function byDefinition(
 ): boolean {
   for (let window = from; window < before; window++) {
     const moved = acks.movedOn(view, window);
-    const against = heartbeats.in(window).filter((label) => label.view === view && has(label.excluded, position));
+    const against = heartbeats.in(window).filter((group) => group.view === view && has(group.excluded, position));
     const stayed = view.ids.filter((_, one) => !has(moved, one) && !against.some(({ present }) => has(present, one)));
     if (view.isQuorum(set(view, stayed.join("")))) return false;
   }
@@ -37,21 +40,21 @@ function byDefinition(
 }
 
 describe("renewals of a lease are ruled out", () => {
-  it("when those who have moved on or exclude it leave no quorum, however that becomes known bit by bit", () => {
-    let [ruledOut, nobody] = [0, 0];
+  it("exactly when the members that moved on or excluded its holder leave no quorum, in any order of input", () => {
+    let [ruledOut, noneRuledOut] = [0, 0];
     forSeeds(200, (random) => {
       const ids = letters(random.integer(2, 20));
       const chain = chainOf(viewOf(ids), [ids.at(-1)!, "", FIRST]);
       const [acks, heartbeats] = [new Acks(chain), new Heartbeats()];
       const renewals = new Renewals(acks, heartbeats);
       const [old, current] = [chain.oldest, chain.current];
-      // A few opinions come again and again, with more and more of those who are of them.
-      const opinions = Array.from({ length: 4 }, () => set(old, some(random, ids, 0.5)));
+      // A few excluded sets recur, so that their groups gain members over time.
+      const excludedSets = Array.from({ length: 4 }, () => set(old, some(random, ids, 0.5)));
       for (let i = 0; i < 120; i++) {
         const window = FIRST + random.integer(0, WINDOWS);
         const present = some(random, ids, 0.2);
         const stays = present.replace(ids.at(-1)!, "");
-        const excluded = random.pick(opinions);
+        const excluded = random.pick(excludedSets);
         const kind = random.next();
         if (kind < 0.6) heartbeats.merge({ view: old.number, window, excluded, present: set(old, present) }, old);
         else if (kind < 0.8)
@@ -70,17 +73,20 @@ describe("renewals of a lease are ruled out", () => {
         );
         if (expected && before > from) ruledOut++;
         if (renewals.mayRuleOut(old, window)) continue;
-        nobody++;
+        noneRuledOut++;
         assert.deepEqual(
           old.ids.filter((_, one) => byDefinition(acks, heartbeats, old, one, window, window + 1)),
           [],
         );
       }
     });
-    assert.ok(ruledOut > 1000 && nobody > 1000, `${ruledOut} questions of 24,000, and for nobody in ${nobody} windows`);
+    assert.ok(
+      ruledOut > 1000 && noneRuledOut > 1000,
+      `${ruledOut} of 24,000 checks ruled out a renewal, and ${noneRuledOut} windows ruled out none`,
+    );
   });
 
-  it("still when the roll calls are forgotten from which that was known", () => {
+  it("even after the heartbeats that proved it have been forgotten", () => {
     const view = viewOf("abc");
     const heartbeats = new Heartbeats();
     const renewals = new Renewals(new Acks(chainOf(view)), heartbeats);

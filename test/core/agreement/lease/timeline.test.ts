@@ -1,4 +1,5 @@
-// The timeline: shares shrink as soon as a view is in effect, and grow at the start of a window if that is allowed.
+// These tests check that a share shrinks as soon as a view takes effect, and grows only at the start of a window and
+// when allowed.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -16,10 +17,10 @@ const half = viewOf("ab", { number: 1, fromWindow: W });
 const third = viewOf("abc", { number: 2, fromWindow: W + 10 });
 const all = viewOf("a", { number: 3, fromWindow: W + 20 });
 const without = viewOf("bc", { number: 3, fromWindow: W + 20 });
-/** In the middle of a window. */
+/** Returns a time 100 ms into the window. */
 const mid = (window: number) => startOf(window) + 100;
 
-/** Planned once in the middle of each window. */
+/** Returns agent a's timeline after it has been planned once in each of the given windows. */
 function planned(
   views: readonly AgreedView[],
   windows: readonly number[],
@@ -32,56 +33,56 @@ function planned(
 
 const numbers = (timeline: Timeline, ...instants: number[]) => instants.map((ms) => timeline.at(ms)?.number ?? 0);
 
-it("goes on where time has gone back before its beginning, with the clocks of a swarm that stood still", () => {
+it("the timeline keeps its view if swarm time jumps back to before its first step", () => {
   const timeline = planned([half], [W + 20, W + 30], yes);
   timeline.plan([half], mid(W - 5), yes);
   assert.deepEqual(numbers(timeline, mid(W - 5), mid(W + 30)), [1, 1]);
 });
 
-describe("growing", () => {
-  it("happens where a view takes effect, planned before", () => {
+describe("growth of a share", () => {
+  it("is planned in advance for the time at which the view takes effect", () => {
     const timeline = planned([half], [W - 3], yes);
     assert.deepEqual(numbers(timeline, startOf(W) - 1, startOf(W)), [0, 1]);
     assert.deepEqual([timeline.nextMs(mid(W - 3)), timeline.nextMs(startOf(W))], [startOf(W), NEVER]);
   });
 
-  it("waits for the start of the next window if the view is in effect already", () => {
+  it("waits for the start of the next window if the view is already in effect", () => {
     const timeline = planned([half], [W + 2], yes);
     assert.deepEqual(numbers(timeline, mid(W + 2), startOf(W + 3) - 1, startOf(W + 3)), [0, 0, 1]);
   });
 
-  it("is asked for with the window in which it would happen", () => {
+  it("is checked for the window in which it would happen", () => {
     const asked: string[] = [];
     planned([half], [W - 3], (view, window) => asked.push(`${view.number}/${window - W}`) === 0);
     planned([half], [W + 2], (view, window) => asked.push(`${view.number}/${window - W}`) === 0);
     assert.deepEqual(asked, ["1/0", "1/3"]);
   });
 
-  it("that is not allowed yet happens when it is", () => {
+  it("is postponed until it is allowed", () => {
     const timeline = planned([half], [W + 2, W + 3, W + 4], (_, window) => window >= W + 5);
     assert.deepEqual(numbers(timeline, startOf(W + 4), startOf(W + 5) - 1, startOf(W + 5)), [0, 0, 1]);
   });
 
-  it("skips views that were never followed: only the newest in effect counts", () => {
+  it("skips to the newest view that is in effect", () => {
     const timeline = planned([half, third], [W + 12], yes);
     assert.deepEqual(numbers(timeline, mid(W + 12), startOf(W + 13)), [0, 2]);
   });
 
-  describe("goes to a view before the newest while that may not be followed yet, as those do who were cut off before it", () => {
-    const scenarioKey = viewOf("abcd", { number: 1, fromWindow: W });
+  describe("uses an older view while the newest is not allowed", () => {
+    const quarter = viewOf("abcd", { number: 1, fromWindow: W });
     const rows: readonly [string, AgreedView, number][] = [
-      ["if it promised as much with the newest", viewOf("ab", { number: 3, fromWindow: W + 10 }), 2],
-      ["but not to more than that", viewOf("abcde", { number: 3, fromWindow: W + 10 }), 3],
+      ["if the newest view gives the agent at least as much", viewOf("ab", { number: 3, fromWindow: W + 10 }), 2],
+      ["unless the newest view gives the agent less", viewOf("abcde", { number: 3, fromWindow: W + 10 }), 3],
     ];
     for (const [name, newest, followed] of rows) {
       it(name, () => {
-        const timeline = planned([scenarioKey], [W - 3], yes);
-        timeline.plan([scenarioKey, third, newest], mid(W + 9), ({ number }) => number === 2);
+        const timeline = planned([quarter], [W - 3], yes);
+        timeline.plan([quarter, third, newest], mid(W + 9), ({ number }) => number === 2);
         assert.deepEqual(numbers(timeline, startOf(W + 10)), [followed]);
       });
     }
 
-    it("also if the circle is cut where that costs it a unit of its share", () => {
+    it("even if rounding makes its share one unit smaller in the newest view", () => {
       const timeline = planned([viewOf("abcdefgh", { number: 1, fromWindow: W })], [W - 3], yes);
       const [before, newest] = [
         viewOf("abcdefg", { number: 2, fromWindow: W }),
@@ -92,7 +93,7 @@ describe("growing", () => {
       assert.deepEqual(numbers(timeline, startOf(W + 10)), [2]);
     });
 
-    it("nor to more than it promised with one in between", () => {
+    it("unless a view in between gives the agent less", () => {
       const timeline = planned([viewOf("abcdef", { number: 1, fromWindow: W })], [W - 3], yes);
       const views = [
         ["ab", 2],
@@ -108,33 +109,33 @@ describe("growing", () => {
     });
   });
 
-  it("of the only member happens at once: there is nobody to keep step with", () => {
+  it("happens at once for the only member of a view", () => {
     const alone = viewOf("a", { fromWindow: W });
     const timeline = planned([alone], [W], yes);
     assert.deepEqual(numbers(timeline, mid(W) - 1, mid(W)), [0, 1]);
   });
 
-  it("that was planned is taken back if it is not allowed any more before it happens", () => {
+  it("is cancelled if it is no longer allowed before it happens", () => {
     const timeline = planned([half], [W - 3], yes);
     assert.equal(timeline.plan([half], mid(W - 2), no), true);
     assert.deepEqual(numbers(timeline, startOf(W)), [0]);
   });
 });
 
-describe("shrinking", () => {
-  it("is promised for the instant at which the view takes effect, and asks nobody", () => {
+describe("shrinking of a share", () => {
+  it("is planned for the time at which the view takes effect, and needs no permission", () => {
     const timeline = planned([half], [W - 3], yes);
     timeline.plan([half, third], mid(W + 8), no);
     assert.deepEqual(numbers(timeline, startOf(W + 10) - 1, startOf(W + 10)), [1, 2]);
   });
 
-  it("happens at once if the view is in effect already, not at the next window", () => {
+  it("happens at once if the view is already in effect", () => {
     const timeline = planned([half], [W - 3], yes);
     timeline.plan([half, third], mid(W + 12), no);
     assert.deepEqual(numbers(timeline, mid(W + 12) - 1, mid(W + 12)), [1, 2]);
   });
 
-  it("to the smallest share on the way: views that were learnt late are not skipped", () => {
+  it("goes down to the smallest share of all views that were learnt late", () => {
     const timeline = planned([half], [W - 3], yes);
     timeline.plan([half, third, all], mid(W + 22), no);
     assert.deepEqual(numbers(timeline, mid(W + 22)), [2]);
@@ -142,14 +143,14 @@ describe("shrinking", () => {
     assert.deepEqual(numbers(timeline, mid(W + 22), startOf(W + 23)), [3, 3]);
   });
 
-  it("to nothing where it is no member", () => {
+  it("goes down to zero in a view that removes the agent", () => {
     const timeline = planned([half], [W - 3], yes);
     timeline.plan([half, third, without], mid(W + 8), no);
     assert.deepEqual(numbers(timeline, startOf(W + 20) - 1, startOf(W + 20)), [2, 3]);
     assert.equal(timeline.segments().at(-1)!.stripe.width, 0);
   });
 
-  it("keeps a share that stays as wide in step with the newest view, without asking", () => {
+  it("includes a move to an equally wide stripe, which needs no permission either", () => {
     const other = viewOf("ax", { number: 2, fromWindow: W + 10 });
     const timeline = planned([half], [W - 3], yes);
     timeline.plan([half, other], mid(W + 5), no);
@@ -166,8 +167,8 @@ describe("a share that first shrinks and then may grow", () => {
   });
 });
 
-describe("what the load engine is told", () => {
-  it("has the stripe of each view, and nothing before the first", () => {
+describe("the segments for the load engine", () => {
+  it("hold the stripe of each view, and an empty stripe before the first", () => {
     const timeline = planned([half], [W - 3], yes);
     timeline.plan([half, third], mid(W), yes);
     assert.deepEqual(timeline.segments(), [
@@ -180,7 +181,7 @@ describe("what the load engine is told", () => {
     ]);
   });
 
-  it("keeps past shares for arrivals that are handled a little late, and no longer", () => {
+  it("keep a past share for exactly `PAST_SHARES_MS`, for arrivals that are handled late", () => {
     const timeline = planned([half], [W - 3], yes);
     timeline.plan([half], startOf(W) + PAST_SHARES_MS - 1, yes);
     assert.equal(timeline.segments().length, 2);
@@ -191,11 +192,11 @@ describe("what the load engine is told", () => {
     );
   });
 
-  it("is news only if it has changed", () => {
+  it("are reported as changed only if the plan has changed", () => {
     const timeline = new Timeline("a");
     assert.equal(timeline.plan([half], mid(W - 3), yes), true);
     assert.equal(timeline.plan([half], mid(W - 2), yes), false);
-    assert.equal(timeline.plan([half], mid(W + 1), yes), false, "nothing but time has passed");
+    assert.equal(timeline.plan([half], mid(W + 1), yes), false, "only time has passed");
     assert.equal(timeline.plan([half, third], mid(W + 2), yes), true);
   });
 });
