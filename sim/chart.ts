@@ -1,29 +1,29 @@
-// Pictures of the offered rate over time: braille for a terminal, SVG for a page.
+// Draws the offered rate over time, in braille characters for a terminal and as SVG for an HTML page.
 
-/** One point of a line: the least and the most in its stretch of time. */
+/** One point of a chart, with the minimum and maximum of the samples in its time interval. */
 export interface Bucket {
-  readonly least: number;
-  readonly most: number;
+  readonly min: number;
+  readonly max: number;
 }
 
-/** Cuts samples into `count` stretches. */
+/** Groups the samples into `count` consecutive intervals. */
 export function buckets(samples: readonly number[], count: number): Bucket[] {
   return Array.from({ length: count }, (_, i) => {
     const from = Math.floor((i * samples.length) / count);
     const stretch = samples.slice(from, Math.max(from + 1, Math.floor(((i + 1) * samples.length) / count)));
-    return { least: Math.min(...stretch), most: Math.max(...stretch) };
+    return { min: Math.min(...stretch), max: Math.max(...stretch) };
   });
 }
 
-/** The top of the scale: the plan's rate has room above it, and so has whatever exceeds it. */
+/** Returns the top of the vertical axis, which leaves space above both the planned rate and the highest sample. */
 export function scaleFor(samples: readonly number[]): number {
-  const most = samples.reduce((highest, sample) => Math.max(highest, sample), 0);
-  return most <= 1.2 ? 1.25 : Math.ceil(most * 4 + 0.5) / 4;
+  const max = samples.reduce((highest, sample) => Math.max(highest, sample), 0);
+  return max <= 1.2 ? 1.25 : Math.ceil(max * 4 + 0.5) / 4;
 }
 
 const COLUMNS = 60;
 const ROWS = 8;
-/** Dots of a braille character: two across, four down (Unicode 2800-28FF). */
+/** A braille character is two dots wide and four dots high (Unicode 2800-28FF). */
 const ACROSS = 2;
 const DOWN = 4;
 const DOTS = [
@@ -33,7 +33,9 @@ const DOTS = [
   [0x40, 0x80],
 ] as const;
 
-/** 60 x 8 characters, with the scale at the left and seconds below. The plan's rate is the dotted line. */
+/**
+ * Draws a chart of 60 x 8 characters with a scale on the left and seconds below. A dotted line marks the planned rate.
+ */
 export function terminalChart(samples: readonly number[], sampleMs: number): string[] {
   const top = scaleFor(samples);
   const cells = Array.from({ length: ROWS }, () => new Array<number>(COLUMNS).fill(0));
@@ -44,8 +46,8 @@ export function terminalChart(samples: readonly number[], sampleMs: number): str
     cells[Math.floor(y / DOWN)]![Math.floor(x / ACROSS)]! |= DOTS[y % DOWN]![x % ACROSS]!;
   };
   for (let x = 0; x < COLUMNS * ACROSS; x += 4) dot(x, rowOf(1));
-  buckets(samples, COLUMNS * ACROSS).forEach(({ least, most }, x) => {
-    for (let y = rowOf(most); y <= rowOf(least); y++) dot(x, y);
+  buckets(samples, COLUMNS * ACROSS).forEach(({ min, max }, x) => {
+    for (let y = rowOf(max); y <= rowOf(min); y++) dot(x, y);
   });
   const labels = new Map([
     [0, top],
@@ -65,7 +67,7 @@ const HEIGHT = 260;
 const LEFT = 48;
 const BOTTOM = 24;
 
-/** `marks`: seconds and what to write at them. */
+/** Draws the chart as SVG. Each of `marks` becomes a vertical line with a tooltip. */
 export function svgChart(
   samples: readonly number[],
   sampleMs: number,
@@ -77,8 +79,8 @@ export function svgChart(
   const y = (value: number): string => (4 + (1 - value / top) * (HEIGHT - BOTTOM - 4)).toFixed(1);
   const points = buckets(samples, Math.min(samples.length, 1200));
   const band = [
-    ...points.map(({ most }, i) => `${x(((i + 0.5) / points.length) * lengthS)},${y(most)}`),
-    ...points.map(({ least }, i) => `${x(((i + 0.5) / points.length) * lengthS)},${y(least)}`).reverse(),
+    ...points.map(({ max }, i) => `${x(((i + 0.5) / points.length) * lengthS)},${y(max)}`),
+    ...points.map(({ min }, i) => `${x(((i + 0.5) / points.length) * lengthS)},${y(min)}`).reverse(),
   ];
   const ticks = Array.from({ length: Math.floor(lengthS / 5) + 1 }, (_, i) => 5 * i);
   return [

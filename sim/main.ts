@@ -1,9 +1,9 @@
-// The simulator's front door: `npm run sim`, which is `loadswarm sim`.
+// The entry point of the simulator, used by `loadswarm sim` and `npm run sim`.
 
 import { LoadswarmError } from "../node/common/errors.ts";
 import { outcomeJson, outcomePage, outcomeText, replay } from "./report.ts";
 import { type Outcome, runScenario } from "./run.ts";
-import { SCENARIOS, scenarioNamed, whyNot } from "./scenarios/all.ts";
+import { SCENARIOS, scenarioNamed, unsupportedReason } from "./scenarios/all.ts";
 import { expand } from "./scenarios/expand.ts";
 import { shrink } from "./shrink.ts";
 
@@ -11,25 +11,26 @@ export interface SimulationRequest {
   readonly scenario: string;
   readonly agents: number;
   readonly seed: number;
-  /** Faults to leave out, by number. */
+  /** The numbers of the faults to omit. */
   readonly without: readonly number[];
 }
 
 export interface Simulation {
   readonly held: boolean;
-  /** For people. */
+  /** The human-readable report for the terminal. */
   readonly text: string;
   readonly json: object;
   page(): string;
 }
 
 /**
- * Plays a scenario. If a promise is broken the text says how to play it again, and with how few faults.
- * @throws LoadswarmError USAGE for a scenario that there is not, or not with so many agents
+ * Runs a scenario. If a guarantee is violated, the text includes commands that replay the run with all faults and with
+ * as few as possible.
+ * @throws LoadswarmError USAGE if the scenario does not exist or does not support this number of agents
  */
 export function simulate({ scenario: name, agents, seed, without }: SimulationRequest): Simulation {
   const scenario = scenarioNamed(name);
-  const reason = whyNot(scenario, agents);
+  const reason = unsupportedReason(scenario, agents);
   if (reason !== null) {
     throw new LoadswarmError("USAGE", `${name} ${reason}`, "Choose another number with --agents.");
   }
@@ -39,7 +40,7 @@ export function simulate({ scenario: name, agents, seed, without }: SimulationRe
     throw new LoadswarmError(
       "USAGE",
       `--without: ${name} has no fault ${unknown}`,
-      `With this seed it has: ${faults.join(", ") || "none"}.`,
+      `With this seed its faults are: ${faults.join(", ") || "none"}.`,
     );
   }
   const options = { scenario, agents, seed, without: new Set(without) };
@@ -49,7 +50,7 @@ export function simulate({ scenario: name, agents, seed, without }: SimulationRe
 }
 
 function explained(outcome: Outcome, options: Parameters<typeof shrink>[0], without: readonly number[]): string {
-  const lines = ["", `again:    ${replay(outcome, without)}`];
+  const lines = ["", `replay:   ${replay(outcome, without)}`];
   const shrunk = shrink(options, outcome);
   if (shrunk.without.length > without.length) {
     lines.push(`shrunk:   ${replay(outcome, shrunk.without)}`, "");
@@ -60,12 +61,12 @@ function explained(outcome: Outcome, options: Parameters<typeof shrink>[0], with
   return `${lines.join("\n")}\n`;
 }
 
-/** Every scenario with what it says. */
+/** Lists every scenario with its supported numbers of agents and its description. */
 export function scenarioList(): string {
   const width = Math.max(...SCENARIOS.map(({ name }) => name.length));
-  const lines = SCENARIOS.map(({ name, says, least, most }) => {
-    const range = most === undefined ? `${least}+` : `${least}-${most}`;
-    return `  ${name.padEnd(width)}  ${range.padStart(5)} agents  ${says}`;
+  const lines = SCENARIOS.map(({ name, description, minAgents, maxAgents }) => {
+    const range = maxAgents === undefined ? `${minAgents}+` : `${minAgents}-${maxAgents}`;
+    return `  ${name.padEnd(width)}  ${range.padStart(5)} agents  ${description}`;
   });
   return `${lines.join("\n")}\n`;
 }

@@ -1,17 +1,17 @@
-// An outcome as people read it in a terminal, as a page, and as data.
+// Formats the outcome of a simulation as terminal text, as an HTML page and as JSON.
 
 import { escaped, svgChart, terminalChart } from "./chart.ts";
 import type { Finding } from "./checks/invariants.ts";
 import { SAMPLE_MS } from "./checks/rate-meter.ts";
 import type { Outcome } from "./run.ts";
 
-/** The command that plays it again. */
+/** Returns the command that replays a simulation. */
 export function replay({ scenario, agents, seed }: Outcome, without: readonly number[] = []): string {
   const left = without.length === 0 ? "" : ` --without ${without.join(",")}`;
   return `npm run -s sim -- --agents ${agents} --scenario ${scenario.name} --seed ${seed}${left}`;
 }
 
-/** The samples while the load was on. */
+/** Returns the samples of each plan between its planned start and end. */
 function samplesOf({ loads }: Outcome): { name: string; samples: number[] }[] {
   return loads.map(({ series, fromMs, untilMs }) => ({
     name: series.plan,
@@ -33,9 +33,9 @@ function bound({ promise, bound: at, unit }: Finding): string {
 
 export function outcomeText(outcome: Outcome): string {
   const { scenario, agents, seed, findings, timeline, eventHash, fromMs, held } = outcome;
-  const lines = [`${scenario.name}: ${scenario.says}`, `${agents} agents, seed ${seed}`, ""];
+  const lines = [`${scenario.name}: ${scenario.description}`, `${agents} agents, seed ${seed}`, ""];
   for (const { atMs, text } of timeline) lines.push(`${((atMs - fromMs) / 1000).toFixed(2).padStart(8)} s  ${text}`);
-  lines.push("", `  ${"promise".padEnd(16)} ${"worst".padStart(9)}   bound`);
+  lines.push("", `  ${"guarantee".padEnd(16)} ${"worst".padStart(9)}   bound`);
   for (const finding of findings) {
     const { promise, worst, unit, detail } = finding;
     const worstText = value(worst, unit).padStart(9);
@@ -44,9 +44,9 @@ export function outcomeText(outcome: Outcome): string {
     );
   }
   for (const { name, samples } of samplesOf(outcome)) {
-    lines.push("", `offered, as part of the rate of ${name}`, ...terminalChart(samples, SAMPLE_MS));
+    lines.push("", `offered load as a fraction of the rate of ${name}`, ...terminalChart(samples, SAMPLE_MS));
   }
-  lines.push("", held ? "all promises held" : "NOT all promises held", `event hash ${eventHash}`, "");
+  lines.push("", held ? "all guarantees held" : "NOT all guarantees held", `event hash ${eventHash}`, "");
   return lines.join("\n");
 }
 
@@ -54,11 +54,11 @@ export function outcomeJson(outcome: Outcome): object {
   const { scenario, agents, seed, held, findings, timeline, eventHash, fromMs, frames, events } = outcome;
   return {
     scenario: scenario.name,
-    says: scenario.says,
+    says: scenario.description,
     agents,
     seed,
     held,
-    // JSON has no Infinity: what never happened has no worst value.
+    // JSON has no Infinity, so the worst value is null if the awaited event never happened.
     promises: findings.map((one) => ({ ...one, worst: Number.isFinite(one.worst) ? one.worst : null })),
     timeline: timeline.map(({ atMs, text }) => ({ t: (atMs - fromMs) / 1000, text })),
     frames,
@@ -75,7 +75,7 @@ td,th{text-align:left;padding:.2rem .8rem .2rem 0;border-bottom:1px solid #e4e4e
 @media(prefers-color-scheme:dark){body{color:#e6e6e6;background:#161616}svg{fill:#aaa}code{background:#262626}
 td,th{border-color:#333}.mark{stroke:#444}.offered{fill:#6ea8e8;stroke:#6ea8e8}.no{color:#ff8a80}}`;
 
-/** A page that needs nothing else. */
+/** Renders the outcome as a self-contained HTML page. */
 export function outcomePage(outcome: Outcome): string {
   const { scenario, agents, seed, findings, timeline, eventHash, fromMs, held } = outcome;
   const marks = timeline.map(({ atMs, text }) => ({ atS: (atMs - fromMs) / 1000, text })).filter(({ atS }) => atS >= 0);
@@ -84,7 +84,7 @@ export function outcomePage(outcome: Outcome): string {
   );
   const rows = findings.map(
     (one) =>
-      `<tr><td${one.held ? "" : ' class="no"'}>${one.held ? "held" : "broken"}</td><td>${one.promise}</td>` +
+      `<tr><td${one.held ? "" : ' class="no"'}>${one.held ? "held" : "violated"}</td><td>${one.promise}</td>` +
       `<td>${value(one.worst, one.unit)}</td><td>${bound(one)}</td><td>${escaped(one.detail)}</td></tr>`,
   );
   const happened = timeline.map(
@@ -92,11 +92,11 @@ export function outcomePage(outcome: Outcome): string {
   );
   return `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <title>${scenario.name}, ${agents} agents, seed ${seed}</title><style>${STYLE}</style>
-<h1>${scenario.name}</h1><p>${escaped(scenario.says)}. ${agents} agents, seed ${seed}:
-<b${held ? "" : ' class="no"'}>${held ? "all promises held" : "not all promises held"}</b>.</p>
+<h1>${scenario.name}</h1><p>${escaped(scenario.description)}. ${agents} agents, seed ${seed}:
+<b${held ? "" : ' class="no"'}>${held ? "all guarantees held" : "not all guarantees held"}</b>.</p>
 ${charts.join("\n")}
-<h2>Promises</h2><table><tr><th></th><th>promise</th><th>worst</th><th>bound</th><th></th></tr>${rows.join("\n")}</table>
+<h2>Guarantees</h2><table><tr><th></th><th>guarantee</th><th>worst</th><th>bound</th><th></th></tr>${rows.join("\n")}</table>
 <h2>Timeline</h2><table>${happened.join("\n")}</table>
-<p>Again: <code>${replay(outcome)}</code> · event hash <code>${eventHash}</code></p></html>
+<p>Replay: <code>${replay(outcome)}</code> · event hash <code>${eventHash}</code></p></html>
 `;
 }

@@ -6,7 +6,9 @@ import { fileReason } from "../node/common/file-errors.ts";
 import type { Finding } from "./checks/invariants.ts";
 import { COLUMNS, type Result } from "./soak-table.ts";
 
-/** Every line starts like this, which tells an interrupted write from the contents of an unrelated file. */
+/**
+ * Every line starts with this text, which distinguishes an interrupted write from the contents of an unrelated file.
+ */
 const LINE_START = '{"scenario":';
 /** JSON has no notation for these numbers, so they are stored as strings. */
 const NON_FINITE: readonly unknown[] = ["Infinity", "-Infinity", "NaN"];
@@ -16,7 +18,9 @@ export function readResults(file: string): Result[] {
   return parse(file, withoutTornLine(readText(file)));
 }
 
-/** Prepares a file for appending and returns its results. A missing file is created, and an incomplete last line is removed. */
+/**
+ * Prepares a file for appending and returns its results. Creates a missing file and removes an incomplete last line.
+ */
 export function resumeFrom(file: string): Result[] {
   writing(file, () => appendFileSync(file, ""));
   const text = readText(file);

@@ -1,4 +1,4 @@
-// Runs a scenario in a world of its own and judges it: the same seed gives the same outcome, event for event.
+// Runs a scenario in a new simulated world and checks its guarantees. The same seed gives the same outcome.
 
 import type { Reply } from "../node/core/events.ts";
 import { curveOf } from "../node/plan/schedule/curve.ts";
@@ -6,41 +6,41 @@ import { type Factor, withRates } from "../node/plan/schedule/scaling.ts";
 import type { Agent } from "./agent/agent.ts";
 import type { MakeMachine } from "./agent/inspect.ts";
 import { Random } from "./base/random.ts";
-import { type Finding, judge, type Load, type Seen } from "./checks/invariants.ts";
+import { type Finding, checkGuarantees, type Load, type Observations } from "./checks/invariants.ts";
 import { Meter, SAMPLE_MS } from "./checks/rate-meter.ts";
-import { askAgents } from "./checks/summary-queries.ts";
+import { querySummaries } from "./checks/summary-queries.ts";
 import { observedRate, observedViews } from "./checks/timeline.ts";
-import { LOOK_EVERY_MS, ViewWatch } from "./checks/view-watch.ts";
+import { VIEW_POLL_MS, ViewWatch } from "./checks/view-watch.ts";
 import { expand, howMany, type TimedFault } from "./scenarios/expand.ts";
-import { Attack, type Line } from "./scenarios/inject.ts";
-import type { Mark, Promised, Scenario } from "./scenarios/scenario.ts";
+import { FaultInjector, type Line } from "./scenarios/inject.ts";
+import type { Mark, Guarantee, Scenario } from "./scenarios/scenario.ts";
 import { constantRate } from "./world/plan.ts";
 import { World } from "./world/world.ts";
 
-/** Up to as many agents every single arrival is simulated; with more, shares only. */
+/** Up to this many agents, every arrival is simulated. In larger swarms only the shares are. */
 const MAX_WITH_ARRIVALS = 60;
 const RATE = 400;
-/** With more agents: as much for each, as no single arrival is simulated. */
+/** The rate per agent if only shares are simulated. A high rate costs nothing then. */
 const RATE_PER_AGENT = 100;
-/** Agents start within this. */
+/** The initial agents all start within this period. */
 const START_SPREAD_MS = 200;
-/** They are given so long to find one view before the load is published. */
+/** The agents get at most this long to agree on a view before the load is published. */
 const SETTLE_MS = 10_000;
-/** Swarms that have not met cannot have one view: they get the time without a look. */
+/** Separate swarms can never agree on one view, so they are given this fixed time to settle. */
 const SETTLE_APART_MS = 4000;
-/** They stand still that long before it begins. */
+/** The swarm runs for at least this long before the load is published. */
 const CALM_MS = 1000;
 const LEAD_MS = 2000;
-/** From the end of the load until all its reports are in. */
+/** All reports have arrived this long after the load has ended. */
 const AFTER_MS = 4000;
 
 export interface RunOptions {
   readonly scenario: Scenario;
   readonly agents: number;
   readonly seed: number;
-  /** Faults left out, by number. */
+  /** The numbers of the faults to omit. */
   readonly without?: ReadonlySet<number>;
-  /** Runs something else than the production core. */
+  /** Replaces the production core with another state machine. */
   readonly make?: MakeMachine;
 }
 
@@ -51,10 +51,10 @@ export interface Outcome {
   readonly held: boolean;
   readonly findings: readonly Finding[];
   readonly faults: readonly TimedFault[];
-  /** What happened, in order. Times are relative to the beginning of the load. */
+  /** The injected faults and observed changes, sorted by time. */
   readonly timeline: readonly Line[];
   readonly loads: readonly Load[];
-  /** When the load began, in milliseconds since the simulation began. */
+  /** The start of the load, in milliseconds since the simulation began. */
   readonly fromMs: number;
   readonly eventHash: string;
   readonly frames: number;
@@ -74,13 +74,13 @@ class Run {
   readonly #runs: string[] = [];
   readonly #loads: Load[] = [];
   readonly #falselyLost = new Set<string>();
-  /** Arrivals per second. */
+  /** The swarm's total rate in arrivals per second. */
   readonly #rate: number;
   readonly #hasArrivals: boolean;
   #stopAtMs: number | null = null;
   #factors: readonly Factor[] = [];
   #fromMs = 0;
-  /** To be done when the next newcomer has been let in. */
+  /** These callbacks run when the next new agent is admitted. */
   readonly #onAdmission: (() => void)[] = [];
 
   constructor(options: RunOptions) {
@@ -96,10 +96,10 @@ class Run {
       event: (agent, event) => {
         if (event.type === "joined" && event.member === agent.id)
           for (const then of this.#onAdmission.splice(0)) then();
-        if (event.type === "lost" && this.#isWell(event.member)) this.#falselyLost.add(event.member);
+        if (event.type === "lost" && this.#isRunning(event.member)) this.#falselyLost.add(event.member);
       },
     });
-    this.#world.network.become(scenario.network ?? {});
+    this.#world.network.change(scenario.network ?? {});
     this.#meter = new Meter(this.#world);
     this.#views = new ViewWatch(this.#world);
   }
@@ -107,23 +107,23 @@ class Run {
   outcome(): Outcome {
     const { scenario, agents, seed, without = new Set<number>() } = this.#options;
     const marks: Mark[] = [{ atMs: this.#start(), kind: "join" }];
-    if (scenario.restS !== undefined) this.#publishLater(1000 * scenario.restS);
+    if (scenario.idleS !== undefined) this.#publishLater(1000 * scenario.idleS);
     const faults = expand(scenario, seed, without);
     const control = {
       stop: (on: Agent) => this.#stop(on),
       scale: (on: Agent, factor: number) => this.#scale(on, factor),
       republish: (on: Agent) => this.#publish(on, 0, false),
     };
-    const attack = new Attack(this.#world, agents, control, marks);
+    const injector = new FaultInjector(this.#world, agents, control, marks);
     for (const fault of faults) {
       const { afterAdmissionMs } = fault;
-      const apply = () => attack.apply(fault);
+      const apply = () => injector.apply(fault);
       const applyLater = () =>
         this.#onAdmission.push(() => this.#world.at(this.#world.elapsedMs + afterAdmissionMs!, apply));
       this.#world.at(this.#fromMs + fault.atMs, afterAdmissionMs === null ? apply : applyLater);
     }
     this.#watch(this.#fromMs + 1000 * scenario.seconds);
-    const findings = judge(guaranteesOf(scenario), this.#conclude(attack));
+    const findings = checkGuarantees(guaranteesOf(scenario), this.#conclude(injector));
     return {
       scenario,
       agents,
@@ -131,7 +131,7 @@ class Run {
       held: findings.every((finding) => finding.held),
       findings,
       faults,
-      timeline: this.#timeline(attack),
+      timeline: this.#timeline(injector),
       loads: this.#loads,
       fromMs: this.#fromMs,
       eventHash: this.#world.eventHash,
@@ -140,7 +140,10 @@ class Run {
     };
   }
 
-  /** Agents, one view in each swarm, and a load in each that has one. Returns when the last agent started. */
+  /**
+   * Starts the agents, lets each swarm settle and publishes its load, if any. Returns the time at which the last agent
+   * started.
+   */
   #start(): number {
     const { scenario, agents } = this.#options;
     const swarms = scenario.swarms ?? [{ part: scenario.startWith ?? 1, loadS: scenario.seconds }];
@@ -148,8 +151,8 @@ class Run {
     const startedMs = this.#world.elapsedMs;
     const untilMs = startedMs + (swarms.length > 1 ? SETTLE_APART_MS : SETTLE_MS);
     this.#world.runFor(CALM_MS);
-    while (this.#world.elapsedMs < untilMs && !this.#isSettled()) this.#world.runFor(LOOK_EVERY_MS);
-    if (scenario.restS !== undefined) return startedMs;
+    while (this.#world.elapsedMs < untilMs && !this.#isSettled()) this.#world.runFor(VIEW_POLL_MS);
+    if (scenario.idleS !== undefined) return startedMs;
     swarms.forEach(({ loadS }, index) => {
       const on = this.#random.pick(this.#world.running().filter((agent) => members[index]!.has(agent.index)));
       if (loadS === null) return;
@@ -167,7 +170,7 @@ class Run {
     );
   }
 
-  /** Indices of its agents. */
+  /** Starts one swarm and returns the indices of its agents. */
   #startSwarm(count: number, index: number): Set<number> {
     const first = this.#world.agents.length;
     if (index > 0) this.#world.joinApart(count);
@@ -181,7 +184,7 @@ class Run {
   }
 
   #isSettled(): boolean {
-    this.#views.look();
+    this.#views.poll();
     return this.#views.agreed;
   }
 
@@ -194,8 +197,8 @@ class Run {
       const fromMs = this.#world.elapsedMs + LEAD_MS;
       this.#loads.push({ series: this.#meter.of(name)!, fromMs, untilMs: fromMs + 1000 * loadS });
     }
-    const published = (answer: Reply): void => {
-      if (answer.kind === "published") this.#runs.push(answer.run.spec.id);
+    const published = (reply: Reply): void => {
+      if (reply.kind === "published") this.#runs.push(reply.run.spec.id);
     };
     this.#world.publish(on.id, plan, published, scenario.sameRun === true ? "key" : null);
   }
@@ -206,35 +209,35 @@ class Run {
   }
 
   #scale(on: Agent, factor: number): void {
-    this.#world.scale(on.id, this.#runs[0] ?? "", factor, (answer) => {
-      if (answer.kind === "scaled") this.#factors = answer.run.control.scaling?.factors ?? [];
+    this.#world.scale(on.id, this.#runs[0] ?? "", factor, (reply) => {
+      if (reply.kind === "scaled") this.#factors = reply.run.control.scaling?.factors ?? [];
     });
   }
 
-  /** Arrivals that the first plan has in all. */
+  /** Returns the total number of arrivals in the first plan, including any scaling. */
   #planned(): number {
     const { seconds } = this.#options.scenario;
     const { executor } = withRates(constantRate("", this.#rate, seconds), this.#factors).scenarios[0]!;
     return "curve" in executor ? curveOf(executor).total : 0;
   }
 
-  /** Lets time pass, looking all the while. */
+  /** Advances time to `untilMs` while sampling the offered rate and the agents' views. */
   #watch(untilMs: number): void {
     let nextLookMs = this.#world.elapsedMs;
     while (this.#world.elapsedMs < untilMs) {
       this.#meter.sample();
       if (this.#world.elapsedMs >= nextLookMs) {
-        this.#views.look();
-        nextLookMs += LOOK_EVERY_MS;
+        this.#views.poll();
+        nextLookMs += VIEW_POLL_MS;
       }
       this.#world.runFor(Math.min(SAMPLE_MS, untilMs - this.#world.elapsedMs));
     }
   }
 
-  /** The load is over: what do they say of it? */
-  #conclude(attack: Attack): Seen {
+  /** Waits for the final reports after the load has ended, queries the summaries and collects all observations. */
+  #conclude(injector: FaultInjector): Observations {
     this.#watch(this.#world.elapsedMs + AFTER_MS);
-    const told = askAgents(this.#world, this.#world.running(), this.#runs[0] ?? "");
+    const replies = querySummaries(this.#world, this.#world.running(), this.#runs[0] ?? "");
     return {
       world: this.#world,
       meter: this.#meter,
@@ -243,35 +246,35 @@ class Run {
       target: this.#hasArrivals ? this.#world.target : null,
       planned: this.#planned(),
       views: this.#views,
-      marks: attack.marks,
+      marks: injector.marks,
       stopAtMs: this.#stopAtMs,
-      couldHear: attack.couldHear ?? (() => true),
+      wasReachable: injector.wasReachable ?? (() => true),
       falseLosses: this.#falselyLost.size,
-      told,
+      replies,
       runs: this.#runs,
     };
   }
 
-  #timeline(attack: Attack): Line[] {
+  #timeline(injector: FaultInjector): Line[] {
     const untilMs = this.#fromMs + 1000 * this.#options.scenario.seconds;
     const seen = [...this.#loads.flatMap(observedRate), ...observedViews(this.#views, this.#fromMs, untilMs)];
-    return [...attack.timeline, ...seen].sort((a, b) => a.atMs - b.atMs);
+    return [...injector.timeline, ...seen].sort((a, b) => a.atMs - b.atMs);
   }
 
-  #isWell(id: string): boolean {
+  #isRunning(id: string): boolean {
     return this.#world.find(id)?.isRunning === true;
   }
 }
 
-/** Promised whatever the scenario, unless it states another bound. */
-const ALWAYS: readonly Promised[] = [
-  { promise: "never more", atMost: 1.05 },
-  { promise: "no forks" },
-  { promise: "one view", withinMs: 15_000 },
-  { promise: "answers", withinMs: 2000 },
+/** These guarantees are checked in every scenario, unless the scenario sets another bound for them. */
+const ALWAYS: readonly Guarantee[] = [
+  { name: "never more", atMost: 1.05 },
+  { name: "no forks" },
+  { name: "one view", withinMs: 15_000 },
+  { name: "answers", withinMs: 2000 },
 ];
 
-export function guaranteesOf(scenario: Scenario): Promised[] {
-  const stated = new Set(scenario.guarantees.map((one) => one.promise));
-  return [...ALWAYS.filter((one) => !stated.has(one.promise)), ...scenario.guarantees];
+export function guaranteesOf(scenario: Scenario): Guarantee[] {
+  const stated = new Set(scenario.guarantees.map((one) => one.name));
+  return [...ALWAYS.filter((one) => !stated.has(one.name)), ...scenario.guarantees];
 }

@@ -1,19 +1,19 @@
-// A failing run with as few faults as still make it fail.
+// Shrinks a failing simulation to as few faults as still make it fail.
 
 import { type Outcome, type RunOptions, runScenario } from "./run.ts";
 
-/** Runs it may take: each costs as much as the one that failed. */
+/** Shrinking runs at most this many simulations, because each costs as much as the original one. */
 const MAX_RUNS = 40;
 
 export interface Shrunk {
-  /** Numbers of the faults that are not needed. */
+  /** The numbers of the faults that are not needed for the failure. */
   readonly without: readonly number[];
   readonly outcome: Outcome;
 }
 
-/** Leaves out one fault after another for good, as long as one of the promises that were broken still is. */
+/** Omits one fault at a time, and keeps each omission after which one of the violated guarantees is still violated. */
 export function shrink(options: RunOptions, failed: Outcome): Shrunk {
-  const broken = new Set(failed.findings.filter((finding) => !finding.held).map((finding) => finding.promise));
+  const violated = new Set(failed.findings.filter((finding) => !finding.held).map((finding) => finding.promise));
   let best: Shrunk = { without: [...(options.without ?? [])], outcome: failed };
   let runs = 0;
   for (let again = true; again;) {
@@ -22,7 +22,7 @@ export function shrink(options: RunOptions, failed: Outcome): Shrunk {
       if (runs++ >= MAX_RUNS) return best;
       const without = [...best.without, number];
       const outcome = runScenario({ ...options, without: new Set(without) });
-      if (!outcome.findings.some((finding) => !finding.held && broken.has(finding.promise))) continue;
+      if (!outcome.findings.some((finding) => !finding.held && violated.has(finding.promise))) continue;
       best = { without, outcome };
       again = true;
       break;

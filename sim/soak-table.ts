@@ -1,4 +1,5 @@
-// The results of many runs as a Markdown table: the worst value of each promise in each scenario, and what failed.
+// Formats soak results as a Markdown table with the worst value of each guarantee per scenario, followed by the
+// failures.
 
 import type { Finding } from "./checks/invariants.ts";
 import { value } from "./report.ts";
@@ -13,11 +14,11 @@ export interface Job {
 export interface Result extends Job {
   readonly held: boolean;
   readonly findings: readonly Finding[];
-  /** Of a run that did not come to its end. */
+  /** The error of a simulation that crashed, or null if the simulation completed. */
   readonly error: string | null;
 }
 
-/** By what a result is found again. */
+/** Returns the key that identifies a job and its result. */
 export function keyOf({ scenario, agents, seed }: Job): string {
   return `${scenario}/${agents}/${seed}`;
 }
@@ -40,10 +41,10 @@ export const COLUMNS: readonly GuaranteeName[] = [
   "one run",
 ];
 
-/** How many failures are listed of each scenario. */
+/** At most this many failures are listed in full for each row of the table. */
 const MAX_LISTED = 5;
 
-/** A row for each scenario and size, or the worst of all sizes in one for each scenario. */
+/** Builds the table with one row per scenario and swarm size, or with one row per scenario if `bySize` is false. */
 export function soakTable(results: readonly Result[], skipped: readonly string[], bySize = true): string {
   const groups = new Map<string, Result[]>();
   for (const result of [...results].sort(inOrder)) {
@@ -52,25 +53,25 @@ export function soakTable(results: readonly Result[], skipped: readonly string[]
     group.push(result);
     groups.set(key, group);
   }
-  const columns = COLUMNS.filter((promise) =>
-    results.some(({ findings }) => findings.some((one) => one.promise === promise)),
+  const columns = COLUMNS.filter((guarantee) =>
+    results.some(({ findings }) => findings.some((one) => one.promise === guarantee)),
   );
   const rows = [...groups.values()].map((group) => {
     const failed = group.filter(({ held }) => !held).length;
     const sizes = [...new Set(group.map(({ agents }) => agents))].join(", ");
-    return `| ${[group[0]!.scenario, sizes, group.length, failed === 0 ? "0" : `**${failed}**`, ...columns.map((promise) => cell(group, promise))].join(" | ")} |`;
+    return `| ${[group[0]!.scenario, sizes, group.length, failed === 0 ? "0" : `**${failed}**`, ...columns.map((guarantee) => cell(group, guarantee))].join(" | ")} |`;
   });
   const head = ["scenario", "agents", bySize ? "seeds" : "runs", "failed", ...columns];
   const lines = [`| ${head.join(" | ")} |`, `|${head.map(() => "---").join("|")}|`, ...rows];
   const failures = [...groups.values()].flatMap((group) => failuresOf(group));
-  if (failures.length > 0) lines.push("", "Broken promises, and how to see them again:", "", ...failures);
+  if (failures.length > 0) lines.push("", "Violated guarantees, with the commands that replay them:", "", ...failures);
   if (skipped.length > 0) lines.push("", "Not run:", "", ...skipped.map((text) => `- ${text}`));
   return `${lines.join("\n")}\n`;
 }
 
-/** The worst of all seeds; of a promise made twice, the worse one counts. Broken ones are bold. */
-function cell(group: readonly Result[], promise: GuaranteeName): string {
-  const found = group.flatMap(({ findings }) => findings.filter((one) => one.promise === promise));
+/** Formats the worst value of a guarantee over a group of results. The value is bold if the guarantee was violated. */
+function cell(group: readonly Result[], guarantee: GuaranteeName): string {
+  const found = group.flatMap(({ findings }) => findings.filter((one) => one.promise === guarantee));
   if (found.length === 0) return "";
   const worst = found.reduce(worseOf);
   if (worst.worst === null) return "–";
@@ -78,19 +79,22 @@ function cell(group: readonly Result[], promise: GuaranteeName): string {
   return found.every(({ held }) => held) ? text : `**${text}**`;
 }
 
-/** What was measured is worse than what was not; of that, what is broken than what is not. */
+/**
+ * Returns the worse of two findings. A measured value is worse than none, and a violation is worse than any passing
+ * value.
+ */
 export function worseOf(a: Finding, b: Finding): Finding {
   if (a.worst === null || b.worst === null) return a.worst === null ? b : a;
   const isWorse = a.held === b.held ? b.worst > a.worst : !b.held;
   return isWorse ? b : a;
 }
 
-/** The command that replays a run that failed, and what was broken. */
+/** Describes a failed run by its replay command and the guarantees that it violated. */
 export function failure({ scenario, agents, seed, findings, error }: Result): string {
-  const broken = findings
+  const violated = findings
     .filter(({ held }) => !held)
     .map(({ promise, worst, unit }) => `${promise} ${value(worst, unit)}`);
-  const what = error === null ? broken.join(", ") : error.split("\n").slice(0, 3).join(" ");
+  const what = error === null ? violated.join(", ") : error.split("\n").slice(0, 3).join(" ");
   return `\`npm run -s sim -- --agents ${agents} --scenario ${scenario} --seed ${seed}\`: ${what}`;
 }
 
@@ -108,7 +112,7 @@ function failuresOf(group: readonly Result[]): string[] {
   return lines;
 }
 
-/** By size, scenario and seed. */
+/** Orders jobs by swarm size, then by scenario, then by seed. */
 function inOrder(a: Job, b: Job): number {
   return a.agents - b.agents || (a.scenario < b.scenario ? -1 : a.scenario > b.scenario ? 1 : a.seed - b.seed);
 }

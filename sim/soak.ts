@@ -1,4 +1,4 @@
-// `npm run sim:soak`: many seeds of many scenarios on all cores, and a table of the worst there was.
+// Implements `npm run sim:soak`, which runs many seeds of many scenarios on all cores and prints the worst values.
 
 import { availableParallelism } from "node:os";
 import process from "node:process";
@@ -9,7 +9,7 @@ import { isMainThread, parentPort, Worker } from "node:worker_threads";
 import { EXIT, LoadswarmError } from "../node/common/errors.ts";
 import { appendResult, readResults, resumeFrom } from "./resume-file.ts";
 import { runScenario } from "./run.ts";
-import { SCENARIOS, scenarioNamed, whyNot } from "./scenarios/all.ts";
+import { SCENARIOS, scenarioNamed, unsupportedReason } from "./scenarios/all.ts";
 import { failure, type Job, keyOf, type Result, soakTable } from "./soak-table.ts";
 
 const USAGE = `npm run -s sim:soak -- [--seeds K] [--from SEED] [--agents 20,40] [--scenario NAME,…] [--jobs J] [--resume FILE]
@@ -17,7 +17,7 @@ npm run -s sim:soak -- --table FILE [--table FILE]…
 npm run -s sim:soak -- --worst FILE [--worst FILE]…
 
 Runs K seeds of every scenario (or those named) with each number of agents, prints a table of the worst values and the
-command that replays each failure. Exit code 1 if a promise was broken.
+command that replays each failure. Exit code 1 if a guarantee was violated.
 
 --resume  Appends each finished run to FILE as one JSON line and skips the runs that FILE already has, so the soak can be
           interrupted and started again. The table covers everything in FILE. Use a new file after changing the code.
@@ -25,29 +25,32 @@ command that replays each failure. Exit code 1 if a promise was broken.
 --table   Prints the table of existing resume files without running anything.
 --worst   Does the same with one row per scenario, which shows the worst values over all numbers of agents.
 `;
-/** Room for old objects of each thread: a split of 1,500 agents needs more than 4 GB. */
+/** The old-generation heap limit of each thread. A partition of 1,500 agents needs more than 4 GB. */
 const OLD_MB = 8192;
 /**
- * And for young ones. Frames of many agents are collected once they are dead, not copied, if there is much; what few make is nearer to
- * the processor if there is little: 20 agents take a fifth less CPU time with the one, 600 with the other.
+ * The young-generation size of each thread. A large one lets the frames of many agents die before they are copied, and
+ * a small one fits the CPU cache better. The matching size saves a fifth of the CPU time, with 20 agents as with 600.
  */
 const YOUNG_MB = { few: 48, many: 1536 } as const;
 const FEW_AGENTS = 60;
-/** Octets outside of the heap, as sets of members are, count as part of it: else 64 MB more of them cost a full collection. */
-const COUNT_ALL_OCTETS = "--external-memory-accounted-in-global-limit";
-/** Seeds have 32 bits: larger ones would play smaller ones again. */
-const LAST_SEED = 2 ** 32 - 1;
-/** How often it is told how far it is. */
+/**
+ * This V8 flag counts off-heap memory, such as member bitsets, as heap. Otherwise every 64 MB of it causes a full
+ * collection.
+ */
+const COUNT_EXTERNAL_MEMORY = "--external-memory-accounted-in-global-limit";
+/** Seeds have 32 bits, so larger values would repeat the runs of smaller ones. */
+const MAX_SEED = 2 ** 32 - 1;
+/** The minimum interval between two progress messages. */
 const SHOW_EVERY_MS = 10_000;
 
-interface ViewRequests {
+interface SoakOptions {
   readonly jobs: readonly Job[];
   readonly skipped: readonly string[];
   readonly threads: number;
   readonly resume: string | null;
-  /** Files to print the table of; then nothing is run. */
+  /** If any files are listed here, the soak prints their table and runs nothing. */
   readonly table: readonly string[];
-  /** The same, a row for each scenario. */
+  /** Like `table`, but the table has one row per scenario over all swarm sizes. */
   readonly worst: readonly string[];
 }
 
@@ -64,28 +67,28 @@ const OPTIONS = {
   help: { type: "boolean", short: "h" },
 } satisfies ParseArgsOptionsConfig;
 
-function wishes(argv: readonly string[]): ViewRequests | null {
+function parseOptions(argv: readonly string[]): SoakOptions | null {
   const { values } = parseArgs({ args: [...argv], options: OPTIONS });
   if (values.help === true) return null;
   const scenarios = values.scenario?.split(",").map(scenarioNamed) ?? SCENARIOS;
-  const [seeds, from] = [whole("seeds", values.seeds, 1), whole("from", values.from, 0)];
-  if (from + seeds - 1 > LAST_SEED)
-    throw new LoadswarmError("USAGE", `--from and --seeds: the last seed there is is ${LAST_SEED}`, USAGE);
+  const [seeds, from] = [integerFlag("seeds", values.seeds, 1), integerFlag("from", values.from, 0)];
+  if (from + seeds - 1 > MAX_SEED)
+    throw new LoadswarmError("USAGE", `--from and --seeds: the largest possible seed is ${MAX_SEED}`, USAGE);
   const jobs: Job[] = [];
   const skipped: string[] = [];
-  for (const agents of values.agents.split(",").map((text) => whole("agents", text, 1))) {
-    const sensible = scenarios.filter((scenario) => whyNot(scenario, agents) === null);
+  for (const agents of values.agents.split(",").map((text) => integerFlag("agents", text, 1))) {
+    const sensible = scenarios.filter((scenario) => unsupportedReason(scenario, agents) === null);
     for (const scenario of scenarios) {
-      const reason = whyNot(scenario, agents);
+      const reason = unsupportedReason(scenario, agents);
       if (reason !== null) skipped.push(`${scenario.name} with ${agents} agents: ${reason}`);
     }
-    // Seed by seed, so that every scenario has been seen soon.
+    // The jobs are ordered by seed, so that every scenario is covered early.
     for (let i = 0; i < seeds; i++)
       for (const { name } of sensible) jobs.push({ scenario: name, agents, seed: from + i });
   }
-  const threads = whole("jobs", values.jobs, 1);
+  const threads = integerFlag("jobs", values.jobs, 1);
   const ways = (["resume", "keep", "table", "worst"] as const).filter((way) => (values[way]?.length ?? 0) > 0);
-  if (ways.length > 1) throw new LoadswarmError("USAGE", `--${ways.join(" and --")} do not go together`, USAGE);
+  if (ways.length > 1) throw new LoadswarmError("USAGE", `--${ways.join(" and --")} cannot be combined`, USAGE);
   return {
     jobs,
     skipped,
@@ -96,10 +99,10 @@ function wishes(argv: readonly string[]): ViewRequests | null {
   };
 }
 
-function whole(flag: string, text: string, least: number): number {
+function integerFlag(flag: string, text: string, min: number): number {
   const number = Number(text);
-  if (Number.isInteger(number) && number >= least) return number;
-  throw new LoadswarmError("USAGE", `--${flag}: ${text} is not a whole number from ${least} on`, USAGE);
+  if (Number.isInteger(number) && number >= min) return number;
+  throw new LoadswarmError("USAGE", `--${flag}: ${text} is not an integer of at least ${min}`, USAGE);
 }
 
 function run({ scenario, agents, seed }: Job): Result {
@@ -112,17 +115,17 @@ function run({ scenario, agents, seed }: Job): Result {
   }
 }
 
-function soak({ jobs, skipped, threads, resume }: ViewRequests): void {
+function soak({ jobs, skipped, threads, resume }: SoakOptions): void {
   if (jobs.length === 0)
-    throw new LoadswarmError("USAGE", `nothing to play: ${skipped.join("; ")}`, "Choose another number with --agents.");
-  setFlagsFromString(COUNT_ALL_OCTETS);
+    throw new LoadswarmError("USAGE", `nothing to run: ${skipped.join("; ")}`, "Choose another number with --agents.");
+  setFlagsFromString(COUNT_EXTERNAL_MEMORY);
   const results = resume === null ? [] : distinct(resumeFrom(resume));
   const known = new Set(results.map(keyOf));
   const open = jobs.filter((job) => !known.has(keyOf(job)));
   if (known.size > 0)
-    say(`${known.size} results are in ${resume} already; ${open.length} of ${jobs.length} runs are to be played`);
+    log(`${known.size} results are in ${resume} already; ${open.length} of ${jobs.length} runs remain`);
   const progress = new Progress(open.length);
-  play(
+  runJobs(
     open,
     threads,
     (result) => {
@@ -144,28 +147,29 @@ function finish(results: readonly Result[], skipped: readonly string[], bySize =
   process.exitCode = results.every(({ held }) => held) ? EXIT.pass : EXIT.internal;
 }
 
-/** Gives the jobs to threads one by one. */
-function play(jobs: readonly Job[], threads: number, played: (result: Result) => void, done: () => void): void {
+/** Distributes the jobs to worker threads, one job at a time. */
+function runJobs(jobs: readonly Job[], threads: number, onResult: (result: Result) => void, done: () => void): void {
   let next = 0;
   let working = 0;
   const isFew = jobs.every(({ agents }) => agents <= FEW_AGENTS);
-  const room = { maxYoungGenerationSizeMb: isFew ? YOUNG_MB.few : YOUNG_MB.many, maxOldGenerationSizeMb: OLD_MB };
+  const limits = { maxYoungGenerationSizeMb: isFew ? YOUNG_MB.few : YOUNG_MB.many, maxOldGenerationSizeMb: OLD_MB };
   const start = (): void => {
     let job = jobs[next++];
     if (job === undefined) return working === 0 ? done() : undefined;
-    const worker = new Worker(fileURLToPath(import.meta.url), { resourceLimits: room });
+    const worker = new Worker(fileURLToPath(import.meta.url), { resourceLimits: limits });
     working++;
     worker.on("message", (result: Result) => {
-      played(result);
+      onResult(result);
       job = jobs[next++];
       if (job !== undefined) return worker.postMessage(job, []);
       void worker.terminate();
       if (--working === 0) done();
     });
-    // Above all of memory: the others are played all the same, by a new thread.
+    // A worker usually fails because it is out of memory. Its job counts as failed, and a new worker runs the remaining
+    // jobs.
     worker.on("error", (error) => {
       working--;
-      played({ ...job!, held: false, findings: [], error: String(error) });
+      onResult({ ...job!, held: false, findings: [], error: String(error) });
       start();
     });
     worker.postMessage(job, []);
@@ -173,7 +177,7 @@ function play(jobs: readonly Job[], threads: number, played: (result: Result) =>
   for (let i = Math.max(1, Math.min(threads, jobs.length)); i > 0; i--) start();
 }
 
-/** Tells failures at once, and now and then how far it is. */
+/** Prints each failure at once, and the soak's progress at intervals. */
 class Progress {
   readonly #total: number;
   readonly #beganMs = 1000 * process.uptime();
@@ -189,13 +193,13 @@ class Progress {
     this.#done++;
     if (!result.held) {
       this.#failed++;
-      say(`FAILED ${failure(result)}`);
+      log(`FAILED ${failure(result)}`);
     }
     const nowMs = 1000 * process.uptime();
     if (nowMs < this.#shownMs + SHOW_EVERY_MS) return;
     this.#shownMs = nowMs;
     const leftMinutes = ((nowMs - this.#beganMs) / this.#done) * ((this.#total - this.#done) / 60_000);
-    say(`${this.#done}/${this.#total} done, ${this.#failed} failed, about ${Math.ceil(leftMinutes)} min to go`);
+    log(`${this.#done}/${this.#total} done, ${this.#failed} failed, about ${Math.ceil(leftMinutes)} min to go`);
   }
 }
 
@@ -210,23 +214,23 @@ function table(files: readonly string[], bySize: boolean): void {
   finish(results, [], bySize);
 }
 
-function say(text: string): void {
+function log(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
 function main(): void {
-  // Also of what happens while threads play: a full disk must not look like a broken promise.
+  // This handler also catches errors while workers run, so that a full disk does not look like a violated guarantee.
   process.on("uncaughtException", (error) => {
     const isUsage =
       error instanceof LoadswarmError || (error as NodeJS.ErrnoException).code?.startsWith("ERR_PARSE_ARGS") === true;
-    say(
+    log(
       isUsage
         ? `${error.message}\n  ${error instanceof LoadswarmError ? error.hint : USAGE}`
         : (error.stack ?? error.message),
     );
     process.exit(isUsage ? EXIT.invalid : EXIT.internal);
   });
-  const wanted = wishes(process.argv.slice(2));
+  const wanted = parseOptions(process.argv.slice(2));
   if (wanted === null) process.stdout.write(USAGE);
   else if (wanted.table.length > 0) table(wanted.table, true);
   else if (wanted.worst.length > 0) table(wanted.worst, false);

@@ -1,4 +1,4 @@
-// A simulated agent: the machine, its clock and engine, and what the world knows of the process around them.
+// Defines a simulated agent (its state machine, clock, load engine and process state) and the ends of its links.
 
 import type { Frame } from "../../node/core/frame.ts";
 import type { MemberId, MemberRecord } from "../../node/core/records.ts";
@@ -7,20 +7,22 @@ import type { LocalClock } from "./clock.ts";
 import type { SimulatedEngine } from "./engine.ts";
 import type { Machine } from "./inspect.ts";
 
-/** `unplugged`: its machine has lost power; nothing closes and nothing answers. */
+/** In the state `unplugged` the agent's host has lost power, so its connections neither close nor respond. */
 export type AgentState = "running" | "crashed" | "unplugged" | "left";
 
-/** A dial under way. */
+/** A connection attempt that is in progress. */
 export interface Dial {
-  /** Tell the machine if it fails: a wanted member, not a random knock. */
-  reports: boolean;
-  /** What to send once there is a link. */
+  /**
+   * If true, the state machine is notified of a refusal. This holds for wanted members, but not for discovery dials.
+   */
+  reportsRefusal: boolean;
+  /** These frames are sent as soon as the link is up. */
   readonly frames: Frame[];
   readonly deadlineMs: number;
 }
 
-/** An event that waits until the main thread runs again. */
-interface Waiting {
+/** An event that waits until the stalled main thread of an agent runs again. */
+interface PendingEvent {
   readonly kind: number;
   readonly subject: unknown;
   readonly payload: unknown;
@@ -39,28 +41,31 @@ export interface AgentParts {
 export class Agent {
   readonly index: number;
   readonly id: MemberId;
-  /** Agents of one realm find each other's addresses. */
+  /** Agents discover only the addresses of agents in the same realm, as if each realm had its own DNS name. */
   realm: number;
   readonly clock: LocalClock;
   readonly machine: Machine;
   readonly engine: SimulatedEngine;
-  /** All times here are virtual. */
+  /** This time and all other times in this class are virtual milliseconds since the simulation began. */
   readonly startedAtMs: number;
   state: AgentState = "running";
-  /** Its outgoing half of each link, by the peer's id. */
-  readonly links = new Map<MemberId, Wire>();
+  /** This agent's end of each of its links, keyed by the peer's id. */
+  readonly links = new Map<MemberId, LinkEnd>();
   wanted: readonly MemberRecord[] = [];
   readonly dialling = new Map<MemberId, Dial>();
-  nextKnockMs = 0;
-  /** What the machine has asked for, and the event that stands for it. */
+  nextDiscoveryMs = 0;
+  /**
+   * `wakeAtMs` is the wake-up time that the state machine requested, and `timerAtMs` is the time of the queued timer
+   * event.
+   */
   wakeAtMs = Number.POSITIVE_INFINITY;
   timerAtMs = Number.POSITIVE_INFINITY;
-  /** The main thread stands still until then, and the load threads until then. */
+  /** The main thread is stalled until `stalledUntilMs`, and the load threads are frozen until `frozenUntilMs`. */
   stalledUntilMs = Number.NEGATIVE_INFINITY;
   frozenUntilMs = Number.NEGATIVE_INFINITY;
   isStalled = false;
   isFrozen = false;
-  readonly inbox: Waiting[] = [];
+  readonly inbox: PendingEvent[] = [];
 
   constructor(parts: AgentParts) {
     this.index = parts.index;
@@ -77,21 +82,23 @@ export class Agent {
   }
 }
 
-/** One direction of a link, which is also the end of it that `from` holds. */
-export class Wire {
-  /** Where `Links` keeps when its last frame arrives. */
+/** The end of a link that the agent `from` holds. It carries the frames that travel from `from` to `to`. */
+export class LinkEnd {
+  /** The index at which `Links` stores the arrival time of the last frame sent from this end. */
   readonly index: number;
   readonly from: Agent;
   readonly to: Agent;
-  /** The other direction. */
-  back!: Wire;
-  /** `from` holds its end open. */
+  /** The other end of the same link, which carries frames in the opposite direction. */
+  back!: LinkEnd;
+  /** True while the agent `from` keeps this end of the link open. */
   isUp = true;
-  /** `from` has closed its end on purpose and waits for the other side to do so: what still comes is read, not refused. */
+  /** True if `from` has closed this end on purpose and waits for the peer to close. Late frames then cause no reset. */
   lingers = false;
-  /** The way is cut, or something sent before has yet to get across: what is sent now waits. */
+  /** True if new frames must wait, because the path is partitioned or an earlier frame has not been delivered yet. */
   isHeld: boolean;
-  /** Not acknowledged yet, since when, and after how long it is tried again. */
+  /**
+   * These fields hold the unacknowledged frames, the time since which they have waited, and the retransmission delay.
+   */
   held: Frame[] = [];
   heldSinceMs = 0;
   retryMs = RETRANSMIT_MS;

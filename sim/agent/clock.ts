@@ -1,21 +1,21 @@
-// An agent's own clock: monotonic, begun at a wrong time, a little fast or slow, and now and then standing still.
+// Simulates an agent's monotonic clock, which starts with an offset, drifts, and may be paused.
 
-/** When virtual time begins: any instant will do, but not 0, which hides missing offsets. */
+/** Virtual time begins at this instant. Any value would do except 0, which would hide a forgotten offset. */
 export const EPOCH_MS = 1_700_000_000_000;
 
-/** Steps in which a time of this size can be told apart. */
+/** The smallest difference that a double can represent between two timestamps near `EPOCH_MS`. */
 const RESOLUTION_MS = 2 ** -12;
 
 /**
- * The wall clock is read once, when the agent starts; from then on its time is the monotonic one. So a wall clock that
- * is wrong is an offset, and one that jumps later changes nothing: there is nothing to simulate.
+ * An agent reads the wall clock once, at startup, and uses the monotonic clock from then on. A wrong wall clock is
+ * therefore a constant offset, and a later jump has no effect that would need simulating.
  */
 export class LocalClock {
   readonly skewMs: number;
   readonly driftPpm: number;
   readonly #speed: number;
-  /** In virtual time, one after the other. */
-  readonly #stops: { readonly fromMs: number; readonly forMs: number }[] = [];
+  /** The periods in which this clock is paused, in virtual time. They are sorted and do not overlap. */
+  readonly #pauses: { readonly fromMs: number; readonly forMs: number }[] = [];
 
   constructor(skewMs: number, driftPpm: number) {
     this.skewMs = skewMs;
@@ -23,29 +23,29 @@ export class LocalClock {
     this.#speed = 1 + driftPpm / 1e6;
   }
 
-  /** Local time at a virtual time (milliseconds since the simulation began). */
+  /** Converts a virtual time (milliseconds since the simulation began) to this clock's local time. */
   at(virtualMs: number): number {
     let runningMs = virtualMs;
-    for (const { fromMs, forMs } of this.#stops) runningMs -= Math.max(0, Math.min(forMs, virtualMs - fromMs));
+    for (const { fromMs, forMs } of this.#pauses) runningMs -= Math.max(0, Math.min(forMs, virtualMs - fromMs));
     return EPOCH_MS + (runningMs * this.#speed + this.skewMs);
   }
 
-  /** The virtual time at which it is this local time. */
+  /** Returns the first virtual time at which this clock shows `localMs`. */
   virtual(localMs: number): number {
     let virtualMs = (localMs - EPOCH_MS - this.skewMs) / this.#speed;
-    for (const { fromMs, forMs } of this.#stops) if (virtualMs > fromMs) virtualMs += forMs;
+    for (const { fromMs, forMs } of this.#pauses) if (virtualMs > fromMs) virtualMs += forMs;
     return virtualMs;
   }
 
-  /** From now on, as that of a virtual machine while it is moved or saved. */
-  standStill(fromMs: number, forMs: number): void {
-    const last = this.#stops.at(-1);
-    // It may do so already.
+  /** Pauses the clock, as happens to a virtual machine during a live migration or a snapshot. */
+  pause(fromMs: number, forMs: number): void {
+    const last = this.#pauses.at(-1);
+    // The clock may be paused already, in which case the new pause only extends the current one.
     const beginsMs = Math.max(fromMs, last === undefined ? fromMs : last.fromMs + last.forMs);
-    if (fromMs + forMs > beginsMs) this.#stops.push({ fromMs: beginsMs, forMs: fromMs + forMs - beginsMs });
+    if (fromMs + forMs > beginsMs) this.#pauses.push({ fromMs: beginsMs, forMs: fromMs + forMs - beginsMs });
   }
 
-  /** When a timer set to this local time fires: never a hair before it, as rounding would have it. */
+  /** Returns the virtual time at which a timer set to `localMs` fires. Rounding never makes the timer fire early. */
   fires(localMs: number): number {
     let virtualMs = this.virtual(localMs);
     while (this.at(virtualMs) < localMs) virtualMs += RESOLUTION_MS;

@@ -1,4 +1,5 @@
-// The load engine of a simulated agent: what a real one would send, or in large swarms only what part of the rate.
+// Simulates an agent's load engine. It sends each arrival as a real engine would, or in large swarms only tracks which
+// fraction of the rate the agent offers.
 
 import type { Snapshot } from "../../node/metrics/results.ts";
 import { curveOf, type RateCurve } from "../../node/plan/schedule/curve.ts";
@@ -8,27 +9,27 @@ import { withRates } from "../../node/plan/schedule/scaling.ts";
 import { type Assignment, OwnArrivals } from "../../node/plan/schedule/schedule.ts";
 import { CIRCLE } from "../../node/plan/schedule/stripe.ts";
 import { EPOCH_MS, type LocalClock } from "./clock.ts";
-import { DealtWork } from "./fixed-iterations.ts";
+import { FixedIterationsWork } from "./fixed-iterations.ts";
 import { snapshotOf } from "./snapshot.ts";
 import type { Target } from "./target.ts";
 
-/** What is due for longer is dropped: no burst makes good what a stall has kept back (node/load/executors/pacer.ts). */
+/** An arrival that is later than this is dropped, so no burst follows a stall (see node/load/executors/pacer.ts). */
 const LATE_MS = 50;
 
 interface Work {
   assignment: Assignment;
   curve: RateCurve;
-  /** null where only shares are simulated. */
+  /** The arrivals that this agent owns, or null if only shares are simulated. */
   readonly arrivals: OwnArrivals | null;
   started: number;
   late: number;
-  /** Swarm time up to which these are counted, where only shares are simulated. */
+  /** If only shares are simulated, `started` and `late` have been estimated up to this swarm time. */
   countedMs: number;
   sequence: number;
   done: boolean;
-  /** Its end has passed: nothing more is offered, whatever time it will be. */
-  isOver: boolean;
-  /** Part of the circle that is held, until this local time. */
+  /** True once the run's end has passed. No more load is offered then, even if swarm time steps back. */
+  hasEnded: boolean;
+  /** The agent's stripe covers the fraction `width` of the circle until the local time `changesAtMs`. */
   width: number;
   changesAtMs: number;
 }
@@ -36,24 +37,24 @@ interface Work {
 export interface EngineOptions {
   readonly member: string;
   readonly clock: LocalClock;
-  /** Where arrivals go; null simulates shares only. */
+  /** The target that receives the arrivals. With null, only shares are simulated. */
   readonly target: Target | null;
-  /** Until the first lease nothing is offered; if there is never one, nothing bounds. */
+  /** If true, the engine offers no load before its first lease. If false, it starts with an unbounded lease. */
   readonly needsLease: boolean;
 }
 
-/** Plans in the simulator have one scenario of one step: an arrival rate, or a number of iterations. */
+/** Runs the simulator's plans, which have one scenario with one step and either an arrival rate or fixed iterations. */
 export class SimulatedEngine {
   readonly #options: EngineOptions;
   readonly #work = new Map<string, Work>();
-  readonly #dealt = new Map<string, DealtWork>();
-  /** Swarm time minus local time, as the machine said last. */
+  readonly #fixedWork = new Map<string, FixedIterationsWork>();
+  /** Swarm time minus local time, as last reported by the state machine. */
   #offsetMs = 0;
-  /** In local time. */
+  /** The current lease, whose times are in local time. */
   #lease: Lease;
-  /** Width of the widest stripe that it manages. */
+  /** The largest fraction of the rate that this engine can send. It is finite only while the engine is saturated. */
   #ceiling = Number.POSITIVE_INFINITY;
-  #owed = 0;
+  #credit = 0;
 
   constructor(options: EngineOptions) {
     this.#options = options;
@@ -66,7 +67,7 @@ export class SimulatedEngine {
 
   assign(assignment: Assignment, localMs: number): void {
     const nowMs = localMs + this.#offsetMs;
-    if (this.#assignDealt(assignment, localMs)) return;
+    if (this.#assignFixed(assignment, localMs)) return;
     const work = this.#work.get(assignment.run);
     const isAhead = nowMs < Math.min(assignment.startAtMs, work?.assignment.startAtMs ?? Number.POSITIVE_INFINITY);
     if (work === undefined || (isAhead && work.assignment.startAtMs !== assignment.startAtMs)) {
@@ -80,9 +81,9 @@ export class SimulatedEngine {
     work.arrivals?.retarget(assignment.segments, nowMs, work.curve);
   }
 
-  /** Nothing is offered after `untilMs`, which is local time. */
+  /** Sets the lease. The engine offers no load after `untilMs`, which is a local time. */
   lease(untilMs: number, localMs: number): void {
-    // Whatever is due by now is allowed by the old lease and by the new one: it can be sent later as well.
+    // On a plain renewal both leases cover the arrivals that are due by now, so processing them can wait.
     const before = this.#lease;
     const isRenewal = localMs <= Math.min(before.untilMs, untilMs) && this.#ceiling === Number.POSITIVE_INFINITY;
     if (!isRenewal) this.run(localMs);
@@ -93,48 +94,50 @@ export class SimulatedEngine {
     this.#lease = { ...before, ...gap, untilMs };
   }
 
-  /** Swarm time is local time plus this from now on. */
+  /** Sets the offset from local time to swarm time. */
   clock(offsetMs: number, localMs: number): void {
     this.run(localMs);
     const isStep = Math.abs(offsetMs - this.#offsetMs) > LATE_MS;
-    for (const work of this.#work.values()) work.isOver ||= localMs + this.#offsetMs >= work.assignment.endAtMs;
+    for (const work of this.#work.values()) work.hasEnded ||= localMs + this.#offsetMs >= work.assignment.endAtMs;
     this.#offsetMs = offsetMs;
     for (const work of this.#work.values()) {
       work.changesAtMs = Number.NEGATIVE_INFINITY;
-      // What lies between the two times was never due here.
+      // Arrivals in the interval that the clock step skipped were never due on this agent.
       if (isStep) work.arrivals?.retarget(work.assignment.segments, localMs + offsetMs);
     }
   }
 
-  /** It can send only this part of what it carries now, whatever it will carry; 1: as much as it likes. */
+  /**
+   * Limits the engine to the fraction `capacity` of its current share, even if the share changes. 1 removes the limit.
+   */
   saturate(capacity: number, localMs: number): void {
     this.run(localMs);
     const width = Math.max(0, ...[...this.#work.values()].map((work) => work.width));
     this.#ceiling = capacity < 1 ? width * capacity : Number.POSITIVE_INFINITY;
   }
 
-  /** Sends everything due by now. */
+  /** Sends all arrivals that are due by `localMs`. */
   run(localMs: number): void {
     if (this.#options.target === null) return;
     for (const work of this.#work.values()) this.#take(work, localMs);
-    for (const work of this.#dealt.values()) this.#takeDealt(work, localMs);
+    for (const work of this.#fixedWork.values()) this.#takeFixed(work, localMs);
   }
 
-  /** The load threads stood still until now: they look at their lease before anything else. */
+  /** Resumes load threads that were frozen until `localMs`. They check their lease before they send anything. */
   thaw(localMs: number): void {
     if (this.#options.target === null) return;
     for (const work of this.#work.values()) this.#take(work, localMs, localMs);
-    for (const work of this.#dealt.values()) this.#takeDealt(work, localMs, localMs);
+    for (const work of this.#fixedWork.values()) this.#takeFixed(work, localMs, localMs);
   }
 
-  /** The process is gone. */
+  /** Sends the arrivals that are due and then discards all work, because the process has exited. */
   end(localMs: number): void {
     this.run(localMs);
     this.#work.clear();
-    this.#dealt.clear();
+    this.#fixedWork.clear();
   }
 
-  /** Calls back with each plan under way, the share of it that is held, and the share that is offered. */
+  /** Calls `each` for every running plan with the share that this agent holds and the share that it actually offers. */
   shares(localMs: number, each: (plan: string, held: number, offered: number) => void): void {
     if (this.#work.size === 0) return;
     for (const work of this.#work.values()) {
@@ -144,15 +147,15 @@ export class SimulatedEngine {
     }
   }
 
-  /** Cumulative reports of what is under way; the last of a run says that it is done. */
+  /** Returns a cumulative report for each active run. The last report of a run has `done` set. */
   reports(localMs: number): Snapshot[] {
     const nowMs = localMs + this.#offsetMs;
     const reports: Snapshot[] = [];
     for (const work of this.#work.values()) {
       const { assignment } = work;
-      if (work.done || (nowMs < assignment.startAtMs && !work.isOver)) continue;
+      if (work.done || (nowMs < assignment.startAtMs && !work.hasEnded)) continue;
       if (work.arrivals === null) this.#estimate(work, localMs);
-      work.done = work.isOver || nowMs >= assignment.endAtMs;
+      work.done = work.hasEnded || nowMs >= assignment.endAtMs;
       work.sequence++;
       const { sequence, done } = work;
       const [started, late] = [Math.round(work.started), Math.round(work.late)];
@@ -160,11 +163,11 @@ export class SimulatedEngine {
         snapshotOf({ run: assignment.run, member: this.#options.member, sequence, atMs: nowMs, done, started, late }),
       );
     }
-    for (const [run, work] of this.#dealt) {
+    for (const [run, work] of this.#fixedWork) {
       const { started, left } = work;
-      const done = work.isOver;
-      if (nowMs < work.assignment.startAtMs || work.isTold) continue;
-      work.isTold = done;
+      const done = work.hasEnded;
+      if (nowMs < work.assignment.startAtMs || work.isDoneReported) continue;
+      work.isDoneReported = done;
       const sequence = ++work.sequence;
       reports.push(
         snapshotOf({ run, member: this.#options.member, sequence, atMs: nowMs, done, started, late: 0, stopped: left }),
@@ -173,21 +176,21 @@ export class SimulatedEngine {
     return reports;
   }
 
-  /** Whether it is an assignment of that kind. */
-  #assignDealt(assignment: Assignment, localMs: number): boolean {
+  /** Accepts an assignment of fixed iterations. Returns false if the assignment has another kind of executor. */
+  #assignFixed(assignment: Assignment, localMs: number): boolean {
     const { executor } = assignment.plan.scenarios[0]!;
     if (!isDealt(executor)) return false;
-    const known = this.#dealt.get(assignment.run);
+    const known = this.#fixedWork.get(assignment.run);
     if (known === undefined) {
-      this.#dealt.set(assignment.run, new DealtWork(assignment, executor, localMs));
+      this.#fixedWork.set(assignment.run, new FixedIterationsWork(assignment, executor, localMs));
       return true;
     }
-    this.#takeDealt(known, localMs);
+    this.#takeFixed(known, localMs);
     known.assign(assignment);
     return true;
   }
 
-  #takeDealt(work: DealtWork, localMs: number, thawedMs = Number.NEGATIVE_INFINITY): void {
+  #takeFixed(work: FixedIterationsWork, localMs: number, thawedMs = Number.NEGATIVE_INFINITY): void {
     const { clock, target } = this.#options;
     const lease = work.assignment.ignoresLease === true ? UNBOUNDED : this.#lease;
     work.take({ nowMs: localMs, offsetMs: this.#offsetMs, lease, thawedMs }, (k, atMs) => {
@@ -205,12 +208,12 @@ export class SimulatedEngine {
       countedMs: Math.max(nowMs, startAtMs),
       sequence: 0,
       done: false,
-      isOver: false,
+      hasEnded: false,
     };
     return { assignment, curve, arrivals, ...counts, width: 0, changesAtMs: Number.NEGATIVE_INFINITY };
   }
 
-  /** Counts as if share and lease had been since the last report what they are now. */
+  /** Estimates the counts by assuming that the current share and lease have applied since the last report. */
   #estimate(work: Work, localMs: number): void {
     const { curve, assignment, countedMs } = work;
     if (localMs >= work.changesAtMs) this.#measure(work, localMs);
@@ -220,33 +223,36 @@ export class SimulatedEngine {
     const offered = this.#offered(work, localMs);
     work.countedMs = untilMs;
     work.started += due * offered;
-    // What is due after a lease has ended is somebody else's.
+    // Without a lease the arrivals belong to another agent, so they do not count as late here.
     if (offered > 0) work.late += due * (work.width - offered);
   }
 
-  /** Part of the circle. */
+  /** Returns the fraction of the swarm's rate that this engine offers at `localMs`. */
   #offered({ width, assignment }: Work, localMs: number): number {
     const isAllowed = localMs <= this.#lease.untilMs || assignment.ignoresLease === true;
     return isAllowed ? Math.min(width, this.#ceiling) : 0;
   }
 
-  /** `thawedMs`: the load threads come to it only now; else they were there when each arrival was due. */
+  /**
+   * Sends the due arrivals of one run. Each is sent at its due time, or at `thawedMs` if the threads were frozen until
+   * then.
+   */
   #take(work: Work, localMs: number, thawedMs = Number.NEGATIVE_INFINITY): void {
     const { arrivals, assignment } = work;
     const { clock, target } = this.#options;
     const { startAtMs, endAtMs, run } = assignment;
     const nowMs = localMs + this.#offsetMs;
-    if (arrivals === null || target === null || nowMs < startAtMs || work.isOver) return;
+    if (arrivals === null || target === null || nowMs < startAtMs || work.hasEnded) return;
     const leaseMs = assignment.ignoresLease === true ? Number.POSITIVE_INFINITY : this.#lease.untilMs;
     for (;;) {
       const arrival = arrivals.peek();
       if (arrival === null || arrival.atMs >= endAtMs || arrival.atMs > nowMs) return;
       arrivals.advance();
       const dueMs = arrival.atMs - this.#offsetMs;
-      // Due after the lease ended: somebody else's.
+      // An arrival that is due after the lease has ended belongs to another agent.
       if (dueMs > leaseMs) continue;
       const sentMs = Math.max(dueMs, thawedMs);
-      if (sentMs > leaseMs || sentMs - dueMs > LATE_MS || !this.#hasRoom(work)) {
+      if (sentMs > leaseMs || sentMs - dueMs > LATE_MS || !this.#hasCapacity(work)) {
         work.late++;
         continue;
       }
@@ -255,10 +261,10 @@ export class SimulatedEngine {
     }
   }
 
-  #hasRoom({ width }: Work): boolean {
-    this.#owed += width <= this.#ceiling ? 1 : this.#ceiling / width;
-    if (this.#owed < 1) return false;
-    this.#owed -= 1;
+  #hasCapacity({ width }: Work): boolean {
+    this.#credit += width <= this.#ceiling ? 1 : this.#ceiling / width;
+    if (this.#credit < 1) return false;
+    this.#credit -= 1;
     return true;
   }
 
@@ -267,7 +273,7 @@ export class SimulatedEngine {
     const nowMs = localMs + this.#offsetMs;
     work.width = 0;
     let changesMs = Number.POSITIVE_INFINITY;
-    if (work.isOver) changesMs = Number.POSITIVE_INFINITY;
+    if (work.hasEnded) changesMs = Number.POSITIVE_INFINITY;
     else if (nowMs < startAtMs) changesMs = startAtMs;
     else if (nowMs < endAtMs) {
       changesMs = endAtMs;

@@ -1,4 +1,4 @@
-// A fixed number of iterations in a simulated engine: users that each start one every quarter of a second.
+// Simulates an executor with a fixed number of iterations, in which each VU starts an iteration every 250 ms.
 
 import { iterationsDealt, Pool } from "../../node/plan/schedule/iteration-shares.ts";
 import { covers, type Lease } from "../../node/plan/schedule/lease.ts";
@@ -6,36 +6,35 @@ import { type Assignment, remembered, type Segment, stripeAt } from "../../node/
 import { ownedBelow } from "../../node/plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../node/plan/types.ts";
 
-/** How long an iteration takes. */
 const ITERATION_MS = 250;
 
-/** What the engine knows at a moment, in local time; swarm time is that plus `offsetMs`. */
+/** The engine's state at one instant. Times are local, and adding `offsetMs` gives swarm time. */
 export interface Moment {
   readonly nowMs: number;
   readonly offsetMs: number;
   readonly lease: Lease;
-  /** The load threads stood still until then. */
+  /** The load threads were frozen until this time. */
   readonly thawedMs: number;
 }
 
-/** The rules are those of node/load/executors/fixed-iterations.ts. */
-export class DealtWork {
+/** One agent's part of a fixed-iterations run. It follows the rules of node/load/executors/fixed-iterations.ts. */
+export class FixedIterationsWork {
   readonly #executor: IterationsExecutor;
-  /** Local time at which this agent heard of it. */
+  /** The local time at which this agent learned of the run. */
   readonly #sinceMs: number;
   #assignment: Assignment;
   #shares: readonly Segment[];
-  /** null until the scenario has started, or where nothing was dealt. */
+  /** The pool is null before the scenario starts, and stays null if this agent was assigned no iterations. */
   #pool: Pool | null = null;
-  /** Iterations that were dealt; null until the scenario has started. */
+  /** The number of iterations assigned to this agent, or null before the scenario starts. */
   #total: number | null = null;
-  #users = 0;
+  #vus = 0;
   #round = 0;
-  /** Reports made, and whether one of them said that it is over. */
+  /** `sequence` counts the reports made, and `isDoneReported` is true once the final report has been made. */
   sequence = 0;
-  isTold = false;
+  isDoneReported = false;
   started = 0;
-  /** Dealt, and not started before the end. */
+  /** The number of assigned iterations that had not started when the run ended. */
   left = 0;
 
   constructor(assignment: Assignment, executor: IterationsExecutor, nowMs: number) {
@@ -54,23 +53,23 @@ export class DealtWork {
     this.#assignment = assignment;
   }
 
-  /** Nothing more will start. */
-  get isOver(): boolean {
+  /** True if this agent will start no more iterations. */
+  get hasEnded(): boolean {
     return this.#total !== null && this.started + this.left >= this.#total;
   }
 
-  /** Starts what there was to start by now; `hit` gets its number and its local time. */
+  /** Starts the iterations that are due by now, and calls `hit` with the number and the local time of each. */
   take({ nowMs, offsetMs, lease, thawedMs }: Moment, hit: (k: number, atMs: number) => void): void {
     const [startMs, endMs] = [this.#assignment.startAtMs - offsetMs, this.#assignment.endAtMs - offsetMs];
     if (nowMs < startMs) return;
     if (this.#total === null) this.#begin(covers(lease, startMs));
     for (;;) {
       const atMs = startMs + this.#round * ITERATION_MS;
-      if (atMs > nowMs || atMs >= endMs || this.isOver) break;
+      if (atMs > nowMs || atMs >= endMs || this.hasEnded) break;
       this.#round++;
-      // Users wait for the lease, and for their thread; they do not make good what they missed.
+      // VUs start nothing without a lease or while their thread is frozen, and they do not catch up afterwards.
       if (atMs > lease.untilMs || atMs < Math.max(thawedMs, this.#sinceMs)) continue;
-      for (let user = 0; user < this.#users && !this.isOver; user++) {
+      for (let vu = 0; vu < this.#vus && !this.hasEnded; vu++) {
         this.started++;
         hit(this.#pool!.take(), atMs);
       }
@@ -83,7 +82,7 @@ export class DealtWork {
     const stripe = stripeAt(this.#shares, this.#assignment.startAtMs);
     this.#total = isLeased ? iterationsDealt(this.#executor, stripe) : 0;
     if (this.#total === 0) return;
-    this.#users = ownedBelow(stripe, vus);
+    this.#vus = ownedBelow(stripe, vus);
     this.#pool = new Pool(stripe, vus, 0);
   }
 }

@@ -1,46 +1,46 @@
-// The one place that knows the core's class: makes machines, and looks into them on behalf of those who judge.
+// Creates the state machines of simulated agents and reads their views for the invariant checks.
 
 import type { Effect, In, SelfDescription } from "../../node/core/events.ts";
 import { SwarmMachine } from "../../node/core/machine.ts";
 import type { Tables } from "../../node/core/membership/members.ts";
 import type { MemberId } from "../../node/core/records.ts";
 
-/** What runs in a simulated agent: the production core, or in tests of the simulator something that misbehaves. */
+/** The state machine of a simulated agent. It is the production core, or a faulty fake in tests of the simulator. */
 export interface Machine {
-  /** Effects of one input, in order. `localMs` is the agent's own time and never falls. */
+  /** Returns the effects of one input, in order. `localMs` is the agent's local time and never decreases. */
   handle(input: In, localMs: number): readonly Effect[];
 }
 
-/** `tables`: how it keeps what it knows of others. */
+/** Creates a state machine. `tables` supplies the collections in which the machine stores data about other members. */
 export type MakeMachine = (self: SelfDescription, localMs: number, tables: Tables) => Machine;
 
-/** The view an agent has adopted. Equal numbers of one lineage must be equal members. */
+/** The view that an agent has adopted. Views with the same lineage and number must have the same members. */
 export interface AdoptedView {
   readonly lineage: string;
-  /** -1: the machine numbers no views, so that there is nothing two agents could disagree about. */
+  /** The number is -1 if the state machine does not number its views, which exempts it from the fork check. */
   readonly number: number;
-  /** Ids, ascending. The same array as before if nothing has changed, where the machine can tell. */
+  /** The member ids in ascending order. A state machine may return the same array again if nothing has changed. */
   readonly members: readonly MemberId[];
 }
 
-interface Viewing {
+interface HasView {
   view(): AdoptedView;
 }
 
 export const productionCore: MakeMachine = (self, localMs, tables) => new SwarmMachine(self, localMs, tables);
 
-function isViewing(machine: Machine): machine is Machine & Viewing {
+function hasView(machine: Machine): machine is Machine & HasView {
   return "view" in machine;
 }
 
-/** A machine that agrees on views gives leases; until its first one nothing may be offered. */
+/** Returns true if the state machine agrees on views and so grants leases. Its engine must wait for the first lease. */
 export function givesLeases(machine: Machine): boolean {
-  return isViewing(machine);
+  return hasView(machine);
 }
 
-/** null if the machine has no notion of members at all. */
+/** Returns the state machine's current view, or null if the machine does not track members. */
 export function viewOf(machine: Machine, swarmMs: number): AdoptedView | null {
-  if (isViewing(machine)) return machine.view();
+  if (hasView(machine)) return machine.view();
   if (!(machine instanceof SwarmMachine)) return null;
   return { lineage: "", number: -1, members: machine.members.present(swarmMs).map((member) => member.id) };
 }

@@ -1,4 +1,4 @@
-// What each of thousands of agents knows of all the others, in a fifth of the memory that a Map takes.
+// Stores what each of thousands of agents knows about all other agents, in a fifth of the memory of a Map.
 
 import type { Ids, Records, Tables } from "../../node/core/membership/members.ts";
 import type { MemberId, MemberRecord } from "../../node/core/records.ts";
@@ -6,12 +6,12 @@ import type { MemberId, MemberRecord } from "../../node/core/records.ts";
 const CHUNK_BITS = 6;
 const CHUNK = 1 << CHUNK_BITS;
 
-/** Numbers the ids of a world, in the order in which they are first heard of: all agents keep records under these. */
+/** Numbers the member ids of a world in order of first use. All agents index their records by these numbers. */
 export class SharedIds {
   readonly #numbers = new Map<MemberId, number>();
   readonly #ids: MemberId[] = [];
 
-  /** -1 if nobody has kept anything under it. */
+  /** Returns the number of an id, or -1 if no agent has stored anything under that id. */
   find(id: MemberId): number {
     return this.#numbers.get(id) ?? -1;
   }
@@ -73,7 +73,7 @@ export class CompactRecords implements Records {
   }
 }
 
-/** A bit each. */
+/** A set of member ids that uses one bit per id. */
 export class CompactIds implements Ids {
   readonly #shared: SharedIds;
   #words: number[] = [];
@@ -126,7 +126,7 @@ export class CompactIds implements Ids {
   }
 }
 
-/** For all agents of one world. */
+/** Returns factories for compact collections. All agents of a world must share one result of this function. */
 export function compactTables(): Tables {
   const shared = new SharedIds();
   return { records: () => new CompactRecords(shared), ids: () => new CompactIds(shared) };

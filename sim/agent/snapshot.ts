@@ -1,10 +1,10 @@
-// The report of a simulated engine: every request took no time and succeeded.
+// Builds the report of a simulated engine, in which every request succeeds and takes no time.
 
 import type { Snapshot } from "../../node/metrics/results.ts";
 
 const NO_SKETCH = { index: [], count: [], sum: 0, min: 0, max: 0 };
 
-export interface Counted {
+export interface Counts {
   readonly run: string;
   readonly member: string;
   readonly sequence: number;
@@ -15,7 +15,7 @@ export interface Counted {
   readonly stopped?: number;
 }
 
-export function snapshotOf({ started, late, stopped = 0, ...head }: Counted): Snapshot {
+export function snapshotOf({ started, late, stopped = 0, ...head }: Counts): Snapshot {
   const sketches = { iterationDuration: NO_SKETCH, pacing: NO_SKETCH, phases: [] };
   const iterations = { scheduled: started + late + stopped, started, completed: started, interrupted: 0 };
   const bytes = { bytesSent: 0, bytesReceived: 0 };

@@ -1,8 +1,8 @@
-// The target in the simulator, and the judge: it counts what arrives and believes no agent.
+// Simulates the target. It counts the requests that arrive, so the checks need not trust the agents' own counts.
 
 export class Target {
   readonly #hits = new Map<string, Set<number>>();
-  /** Times of all hits, in the order in which they came. */
+  /** The times of all hits, in the order in which they were recorded. */
   readonly timesMs: number[] = [];
   duplicates = 0;
 
@@ -14,19 +14,19 @@ export class Target {
     this.timesMs.push(atMs);
   }
 
-  /** Distinct arrivals of a run that came. */
+  /** Returns how many distinct arrivals of a run the target has received. */
   distinct(run: string): number {
     return this.#hits.get(run)?.size ?? 0;
   }
 
-  /** Hits within [fromMs, toMs). */
+  /** Returns the number of hits in the interval [fromMs, toMs). */
   between(fromMs: number, toMs: number): number {
     let count = 0;
     for (const time of this.timesMs) if (time >= fromMs && time < toMs) count++;
     return count;
   }
 
-  /** The most hits in any window of one second, wherever it begins. */
+  /** Returns the largest number of hits in any sliding window of one second. */
   worstSecond(): number {
     const times = Float64Array.from(this.timesMs).sort();
     let worst = 0;

@@ -1,11 +1,11 @@
-// A fingerprint of everything that happened, in order: equal seeds must give equal ones.
+// Computes a fingerprint of all events in order. Two simulations with the same seed must have the same fingerprint.
 
 import type { In } from "../../node/core/events.ts";
 
 const PRIME = 16777619;
 const scratch = new DataView(new ArrayBuffer(8));
 
-/** FNV-1a over words: what kind of input, whose, when. */
+/** An FNV-1a hash over 32-bit words that covers the kind, the agent and the time of each input. */
 export class EventHash {
   #hash = 2166136261;
 

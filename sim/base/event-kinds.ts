@@ -1,16 +1,18 @@
-// Kinds of events in virtual time, numbered because millions of them are in the queue.
+// Lists the kinds of events in virtual time. They are numbers because the queue holds millions of events.
 
 export const KIND = {
-  /** Subject: the wire; payload: the frame that arrives. */
+  /** A frame arrives. The subject is the sending link end, and the payload is the frame. */
   frame: 0,
-  /** Subject: the agent, whose timer fires. */
+  /** A timer fires. The subject is the agent that set the timer. */
   wake: 1,
-  /** Subject: the wire, whose sender tries again what was not acknowledged. */
+  /** Unacknowledged frames are retransmitted. The subject is the sending link end. */
   retry: 2,
-  /** Subject: the agent; payload: an input for its machine. */
+  /** A state machine receives an input. The subject is the agent, and the payload is the input. */
   input: 3,
-  /** Subject: the agent; payload: what its main thread does, as soon as it runs. */
+  /**
+   * A function (the payload) runs on the main thread of an agent (the subject) as soon as that thread is not stalled.
+   */
   turn: 4,
-  /** Payload: a function; nobody's main thread is needed for it. */
+  /** A function (the payload) runs regardless of whether any agent is stalled. */
   call: 5,
 } as const;

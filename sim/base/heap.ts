@@ -1,5 +1,5 @@
-// A 4-ary heap by (time, order) in typed arrays. Four children instead of two: half the levels, and siblings share a
-// cache line.
+// Implements a 4-ary min-heap in typed arrays, ordered by time and then by insertion order. Compared with a binary heap
+// it has half as many levels, and siblings share a cache line.
 
 const FIRST_CAPACITY = 1024;
 
@@ -9,7 +9,7 @@ export class Heap {
   #order = new Float64Array(FIRST_CAPACITY);
   #slot = new Int32Array(FIRST_CAPACITY);
 
-  /** Of the first one; Infinity if there is none. */
+  /** The time of the earliest entry, or Infinity if the heap is empty. */
   get firstTime(): number {
     return this.size === 0 ? Number.POSITIVE_INFINITY : this.#time[0]!;
   }
@@ -34,14 +34,14 @@ export class Heap {
     slots[i] = slot;
   }
 
-  /** Removes the first one and returns its slot. There must be one. */
+  /** Removes the earliest entry and returns its slot. The heap must not be empty. */
   pop(): number {
     const first = this.#slot[0]!;
     if (--this.size > 0) this.#sink();
     return first;
   }
 
-  /** Puts what was last in the place of what was first. */
+  /** Moves the last entry to the root and sifts it down to restore the heap order. */
   #sink(): void {
     const time = this.#time;
     const order = this.#order;
@@ -55,17 +55,17 @@ export class Heap {
       const first = 4 * i + 1;
       if (first >= size) break;
       const end = first + 4 < size ? first + 4 : size;
-      let least = first;
+      let smallest = first;
       for (let child = first + 1; child < end; child++) {
-        const earlier = time[child]! - time[least]!;
-        if (earlier < 0 || (earlier === 0 && order[child]! < order[least]!)) least = child;
+        const earlier = time[child]! - time[smallest]!;
+        if (earlier < 0 || (earlier === 0 && order[child]! < order[smallest]!)) smallest = child;
       }
-      const later = time[least]! - due;
-      if (later > 0 || (later === 0 && order[least]! > rank)) break;
-      time[i] = time[least]!;
-      order[i] = order[least]!;
-      slots[i] = slots[least]!;
-      i = least;
+      const later = time[smallest]! - due;
+      if (later > 0 || (later === 0 && order[smallest]! > rank)) break;
+      time[i] = time[smallest]!;
+      order[i] = order[smallest]!;
+      slots[i] = slots[smallest]!;
+      i = smallest;
     }
     time[i] = due;
     order[i] = rank;

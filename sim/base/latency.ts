@@ -1,28 +1,34 @@
-// How long packets take, and what else befalls them.
+// Models the latency, loss, duplication and reordering of packets.
 
 import type { Random } from "./random.ts";
 
-/** TCP's first retransmission timeout; each further one is twice as long (RFC 6298; 200 ms is Linux's least). */
+/** TCP's first retransmission timeout, which doubles with each retry (RFC 6298). 200 ms is the minimum on Linux. */
 export const RETRANSMIT_MS = 200;
-/** After two round trips and this TCP sends its last packet again if nothing else told it (TLP, RFC 8985, section 7.2). */
+/**
+ * Without an acknowledgement, TCP resends its last packet after two round trips plus this delay (tail loss probe, RFC
+ * 8985, section 7.2).
+ */
 const PROBE_MS = 200;
 
-/** What holds for every link. */
+/** The network conditions, which apply to all links alike. */
 export interface Conditions {
-  /** Every packet takes this … */
+  /** The minimum latency of every packet. */
   readonly baseMs: number;
-  /** … and a random time with this mean more. */
+  /** The mean of an exponentially distributed delay that is added to each packet's latency. */
   readonly tailMs: number;
-  /** And something between these two more. */
+  /** The bounds of a uniformly distributed delay that is added to each packet's latency. */
   readonly extraMs: readonly [number, number];
-  /** Part of the frames that TCP has to send again, each of these again. */
+  /** The fraction of frames that TCP must retransmit. A retransmission is lost with the same probability. */
   readonly lossRate: number;
-  /** Not what TCP does: frames that arrive twice, or after later ones. For what a faulty shell might do. */
+  /**
+   * The fractions of frames that arrive twice or out of order. TCP does neither, but a faulty shell around the core
+   * might.
+   */
   readonly duplicateRate: number;
   readonly reorderRate: number;
 }
 
-/** A data centre. */
+/** The conditions of a healthy data centre network. */
 export const CALM: Conditions = {
   baseMs: 1,
   tailMs: 3,
@@ -32,18 +38,18 @@ export const CALM: Conditions = {
   reorderRate: 0,
 };
 
-/** By how much a frame that is overtaken comes later, at most. */
+/** The maximum extra delay of a frame that is delivered out of order. */
 const DETOUR_MS = 100;
-/** After that many losses in a row the network is cut, not lossy. */
+/** The cap on consecutive losses of one frame. A network that loses more is partitioned rather than lossy. */
 const MAX_LOSSES = 6;
-/** A connection request is sent again after a second (RFC 6298, section 2). */
+/** TCP retransmits a connection request after one second (RFC 6298, section 2). */
 const SYN_RETRANSMIT_MS = 1000;
 
 export class Network {
   readonly random: Random;
   #conditions = CALM;
-  /** Whether anything but latency has to be looked at. */
-  isHostile = false;
+  /** True if the network loses, duplicates or reorders frames. Otherwise only latency needs to be simulated. */
+  isUnreliable = false;
 
   constructor(random: Random) {
     this.random = random;
@@ -53,10 +59,10 @@ export class Network {
     return this.#conditions;
   }
 
-  become(change: Partial<Conditions>): void {
+  change(change: Partial<Conditions>): void {
     this.#conditions = { ...this.#conditions, ...change };
     const { lossRate, duplicateRate, reorderRate } = this.#conditions;
-    this.isHostile = lossRate + duplicateRate + reorderRate > 0;
+    this.isUnreliable = lossRate + duplicateRate + reorderRate > 0;
   }
 
   latencyMs(): number {
@@ -66,8 +72,8 @@ export class Network {
   }
 
   /**
-   * What losses add to a frame's latency: a probe each. No doubling: whatever follows on the link tells the sender what was
-   * lost (RACK, RFC 8985, section 6), before a timer that is twice as long would.
+   * Returns the delay that losses add to a frame, which is one tail loss probe per loss. The delay does not double,
+   * because later packets on the link reveal a loss before a doubled timer would fire (RACK, RFC 8985, section 6).
    */
   retransmissionMs(): number {
     const { baseMs, tailMs, extraMs } = this.#conditions;
@@ -75,7 +81,7 @@ export class Network {
     return (PROBE_MS + 2 * roundTripMs) * this.#losses();
   }
 
-  /** What losses add to making a connection: there is nothing that follows, each wait is twice as long. */
+  /** Returns the delay that losses add to a handshake. No later packet reveals such a loss, so each wait doubles. */
   handshakeLossMs(): number {
     return SYN_RETRANSMIT_MS * (2 ** this.#losses() - 1);
   }
@@ -92,7 +98,7 @@ export class Network {
     return this.random.between(0, DETOUR_MS);
   }
 
-  /** In a row. */
+  /** Draws how many times in a row a packet is lost. */
   #losses(): number {
     let losses = 0;
     while (losses < MAX_LOSSES && this.random.next() < this.#conditions.lossRate) losses++;

@@ -1,50 +1,55 @@
-// Virtual time: what is due next, first come first served at the same instant.
+// Implements the event queue that drives virtual time. Events due at the same instant are taken in insertion order.
 
 import { enlarged, Heap } from "./heap.ts";
 
 const FIRST_CAPACITY = 1024;
-/** Events of one bucket are sorted together: narrow ones keep the heap that does it small. A power of two is exact. */
+/**
+ * Narrow buckets keep the heap that sorts one bucket small. The width is a power of two so that arithmetic is exact.
+ */
 const BUCKET_MS = 1 / 16;
-/** So many are ahead: a quarter of a second, in which nearly all frames arrive. */
+/** The buckets cover the next quarter of a second, within which nearly all frames arrive. */
 const BUCKETS = 4096;
 const HORIZON_MS = BUCKETS * BUCKET_MS;
 const NONE = -1;
 
 /**
- * A calendar queue (Brown 1988): what is due soon lies unsorted in narrow buckets of time, which cost the same however
- * many there are; only the bucket whose time has come is sorted, and what is due later waits in a heap. An event is a
- * kind, a subject and a payload, kept in slots that are used again, so that a frame on its way costs no object.
+ * A calendar queue (Brown 1988). Events that are due soon lie unsorted in narrow time buckets, so inserting one takes
+ * constant time. Only the current bucket is sorted, and events beyond the last bucket wait in a heap. An event consists
+ * of a kind, a subject and a payload. These are stored in reusable slots, so a frame in flight allocates no object.
  */
 export class EventQueue {
   nowMs = 0;
-  /** The event taken last. */
+  /** `kind`, `subject` and `payload` describe the event that `take` returned last. */
   kind = 0;
   subject: unknown = null;
   payload: unknown = null;
-  /** Events taken so far. */
+  /** The number of events taken so far. */
   taken = 0;
   #pushed = 0;
-  /** Due before `#nearEndMs`, sorted. */
+  /** This heap holds the events that are due before `#nearEndMs`. */
   readonly #near = new Heap();
-  /** Due from then on and within the horizon: the first slot of each bucket's list. */
+  /** The first slot of each bucket's linked list. The buckets hold events from `#nearEndMs` up to the horizon. */
   readonly #buckets = new Int32Array(BUCKETS).fill(NONE);
-  /** One bit for each bucket that is not empty: in a small swarm most are, and are passed over 32 at a time. */
+  /**
+   * One bit per bucket, set if the bucket has events. Small swarms leave most buckets empty, so 32 are skipped at a
+   * time.
+   */
   readonly #filled = new Int32Array(BUCKETS / 32);
   #bucketed = 0;
   #nearEndMs = 0;
-  /** Due later still. */
+  /** This heap holds the events that are due beyond the horizon of the buckets. */
   readonly #far = new Heap();
-  // By slot.
+  // The following arrays are indexed by an event's slot.
   #time = new Float64Array(FIRST_CAPACITY);
   #order = new Float64Array(FIRST_CAPACITY);
   #kinds = new Uint8Array(FIRST_CAPACITY);
-  /** The slot after it in its bucket's list, or in that of slots not in use. */
+  /** For each slot, the next slot in the same bucket's list or in the list of free slots. */
   #next = Int32Array.from({ length: FIRST_CAPACITY }, (_, i) => (i + 1 < FIRST_CAPACITY ? i + 1 : NONE));
   #free = 0;
   readonly #subjects: unknown[] = [];
   readonly #payloads: unknown[] = [];
 
-  /** What is due in the past is due now. */
+  /** Schedules an event. A time in the past is treated as the current time. */
   push(atMs: number, kind: number, subject: unknown, payload: unknown): void {
     if (this.#free === NONE) this.#grow();
     const slot = this.#free;
@@ -61,7 +66,10 @@ export class EventQueue {
     else this.#far.push(due, order, slot);
   }
 
-  /** Takes the next event due up to and including `untilMs`; false if there is none, and then it is `untilMs`. */
+  /**
+   * Takes the next event due at or before `untilMs`. If there is none, advances the time to `untilMs` and returns
+   * false.
+   */
   take(untilMs: number): boolean {
     while (this.#near.size === 0 && this.#nearEndMs <= untilMs && this.#advance()) {}
     if (this.#near.firstTime > untilMs || this.#near.size === 0) {
@@ -81,7 +89,7 @@ export class EventQueue {
     return true;
   }
 
-  /** The time of the next bucket that holds anything has come. False if there is nothing left at all. */
+  /** Moves the events of the next non-empty bucket into the near heap. Returns false if no events are left. */
   #advance(): boolean {
     if (this.#bucketed > 0) this.#nearEndMs += BUCKET_MS * this.#emptyFrom((this.#nearEndMs / BUCKET_MS) % BUCKETS);
     else if (this.#far.size === 0) return false;
@@ -104,7 +112,7 @@ export class EventQueue {
     return true;
   }
 
-  /** How many buckets from this one on are empty. One at least is not. */
+  /** Counts the consecutive empty buckets starting at `bucket`. At least one bucket must hold an event. */
   #emptyFrom(bucket: number): number {
     let word = bucket >>> 5;
     let bits = this.#filled[word]! & (-1 << (bucket & 31));

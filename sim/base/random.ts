@@ -1,4 +1,4 @@
-// Seeded randomness: the same seed gives the same run, event for event.
+// Generates seeded random numbers, so that the same seed reproduces a simulation event for event.
 
 export class Random {
   #state: number;
@@ -7,7 +7,7 @@ export class Random {
     this.#state = seed >>> 0;
   }
 
-  /** Uniform in [0, 1). Mulberry32. */
+  /** Returns a uniformly distributed number in [0, 1), using the Mulberry32 generator. */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let t = this.#state;
@@ -16,17 +16,17 @@ export class Random {
     return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** Uniform in [from, to). */
+  /** Returns a uniformly distributed number in [from, to). */
   between(from: number, to: number): number {
     return from + this.next() * (to - from);
   }
 
-  /** Exponential with this mean: the tail of network latencies. */
+  /** Returns an exponentially distributed number with the given mean, which models the tail of network latencies. */
   exponential(mean: number): number {
     return -mean * Math.log(1 - this.next());
   }
 
-  /** A whole number in [0, below). */
+  /** Returns a random integer in [0, below). */
   below(below: number): number {
     return Math.floor(this.next() * below);
   }
@@ -35,7 +35,7 @@ export class Random {
     return from[this.below(from.length)]!;
   }
 
-  /** All of them in another order (Fisher-Yates). */
+  /** Returns a shuffled copy of the list (Fisher-Yates). */
   shuffled<T>(from: readonly T[]): T[] {
     const list = [...from];
     for (let i = list.length - 1; i > 0; i--) {
@@ -45,7 +45,7 @@ export class Random {
     return list;
   }
 
-  /** Randomness of its own, for what must not change when something else draws more or less. */
+  /** Returns a seed for a separate generator, whose numbers then do not depend on how many numbers other code draws. */
   seed(): number {
     return Math.floor(this.next() * 2 ** 32);
   }

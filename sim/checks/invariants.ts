@@ -1,70 +1,77 @@
-// Judges a run by its promises: for each the worst value there was, and whether it is within the bound.
+// Checks a simulated run against its guarantees. Each check finds the worst value and compares it with the bound.
 
 import type { Target } from "../agent/target.ts";
-import type { Mark, Promised, GuaranteeName } from "../scenarios/scenario.ts";
+import type { Mark, Guarantee, GuaranteeName } from "../scenarios/scenario.ts";
 import type { World } from "../world/world.ts";
-import { leastAverage, type Meter, SAMPLE_MS, type Series, worstAverage } from "./rate-meter.ts";
-import type { Told } from "./summary-queries.ts";
+import { minAverage, type Meter, SAMPLE_MS, type Series, maxAverage } from "./rate-meter.ts";
+import type { SummaryReply } from "./summary-queries.ts";
 import type { ViewWatch } from "./view-watch.ts";
 
 const ALMOST_ALL = 0.99;
-/** A share is cut in 2^32 parts: sums of many are not quite 1. */
+/** Shares are multiples of 2^-32, so a sum of many shares may differ from 1 by a rounding error up to this size. */
 const ROUNDING = 1e-6;
 const SECOND_MS = 1000;
 const SECOND_SAMPLES = SECOND_MS / SAMPLE_MS;
-/** P2. */
-const MORE = 0.05;
-/** Clocks differ by some milliseconds: not all agents begin and end at the same instant. */
+/** The "never more" guarantee allows the offered rate to exceed the planned rate by this fraction. */
+const MAX_EXCESS = 0.05;
+/**
+ * The checks ignore this margin at the start and end of the load, because agents' clocks differ by some milliseconds.
+ */
 const EDGE_MS = 100;
-/** A share and the lease for it may end some milliseconds apart; "seamless" tells whether that costs anything. */
+/**
+ * A lease may end a few milliseconds before its share does. Lapses shorter than this are left to the "seamless" check.
+ */
 const LAPSE_SAMPLES = 50 / SAMPLE_MS;
 
+/** The result of checking one guarantee. Its field names, including `promise`, appear in the output of `sim --json`. */
 export interface Finding {
   readonly promise: GuaranteeName;
   readonly held: boolean;
-  /** null: there was nothing to measure. */
+  /** The worst measured value, or null if there was nothing to measure. */
   readonly worst: number | null;
   readonly bound: number;
   readonly unit: "x" | "ms" | "";
   readonly detail: string;
 }
 
-/** A plan whose load is judged, and when it was planned to be on, in milliseconds since the simulation began. */
+/** The samples of one plan's load, with its planned start and end in milliseconds since the simulation began. */
 export interface Load {
   readonly series: Series;
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
-/** Everything that was seen of a run. */
-export interface Seen {
+/** Everything that was observed during a simulated run. */
+export interface Observations {
   readonly world: World;
   readonly meter: Meter;
   readonly loads: readonly Load[];
-  /** Arrivals per second that a load of 1 means, at most. */
+  /** The highest planned rate in arrivals per second, including any scaling of the run. */
   readonly rate: number;
-  /** null where only shares were simulated. */
+  /** The simulated target, or null if only shares were simulated. */
   readonly target: Target | null;
-  /** Arrivals the plan has in all. */
+  /** The total number of arrivals in the plan. */
   readonly planned: number;
   readonly views: ViewWatch;
   readonly marks: readonly Mark[];
   readonly stopAtMs: number | null;
-  /** Which agents could hear of the stop. */
-  readonly couldHear: (agent: number) => boolean;
+  /** Returns true if the agent with this index was reachable when the run was stopped. */
+  readonly wasReachable: (agent: number) => boolean;
   readonly falseLosses: number;
-  /** What agents that run at the end say of the run. */
-  readonly told: readonly Told[];
-  /** Ids of the runs that publishing has made. */
+  /** The summaries returned by the agents that were still running at the end. */
+  readonly replies: readonly SummaryReply[];
+  /** The ids of the runs that the publish requests returned. */
   readonly runs: readonly string[];
 }
 
-type Judge<P extends GuaranteeName> = (
-  promised: Extract<Promised, { readonly promise: P }>,
-  seen: Seen,
-) => Omit<Finding, "promise">;
+type CheckResult = Omit<Finding, "promise">;
 
-const JUDGES: { readonly [P in GuaranteeName]: Judge<P> } = {
+type Check<P extends GuaranteeName> = (
+  guarantee: Extract<Guarantee, { readonly name: P }>,
+  observed: Observations,
+) => CheckResult;
+
+const CHECKS: { readonly [P in GuaranteeName]: Check<P> } = {
   "never more": neverMore,
   "once again": onceAgain,
   "takes over": takesOver,
@@ -79,7 +86,7 @@ const JUDGES: { readonly [P in GuaranteeName]: Judge<P> } = {
   "no forks": (_, { views }) =>
     none(views.forks.length, "forks", views.forks[0] && `view ${views.forks[0].number} twice`),
   "no false stops": falseStops,
-  "no false losses": (_, { falseLosses }) => none(falseLosses, "agents that run were said to be lost"),
+  "no false losses": (_, { falseLosses }) => none(falseLosses, "live agents were reported lost"),
   "one run": (_, { runs }) => ({
     ...none(new Set(runs).size, `runs: ${runs.join(" ")}`),
     held: new Set(runs).size === 1,
@@ -87,14 +94,14 @@ const JUDGES: { readonly [P in GuaranteeName]: Judge<P> } = {
   }),
 };
 
-export function judge(guarantees: readonly Promised[], seen: Seen): Finding[] {
-  return guarantees.map((promised) => {
-    const judgeOne = JUDGES[promised.promise] as Judge<GuaranteeName>;
-    return { promise: promised.promise, ...judgeOne(promised as never, seen) };
+export function checkGuarantees(guarantees: readonly Guarantee[], observed: Observations): Finding[] {
+  return guarantees.map((guarantee) => {
+    const check = CHECKS[guarantee.name] as Check<GuaranteeName>;
+    return { promise: guarantee.name, ...check(guarantee as never, observed) };
   });
 }
 
-function none(count: number, what: string, example = ""): Omit<Finding, "promise"> {
+function none(count: number, what: string, example = ""): CheckResult {
   return {
     held: count === 0,
     worst: count,
@@ -104,17 +111,17 @@ function none(count: number, what: string, example = ""): Omit<Finding, "promise
   };
 }
 
-function neverMore({ atMost }: Extract<Promised, { promise: "never more" }>, seen: Seen): Omit<Finding, "promise"> {
+function neverMore({ atMost }: Extract<Guarantee, { name: "never more" }>, observed: Observations): CheckResult {
   let worst = 0;
   let peak = 0;
-  for (const { series } of seen.loads) {
-    worst = Math.max(worst, worstAverage(series.offered, SECOND_MS).value);
+  for (const { series } of observed.loads) {
+    worst = Math.max(worst, maxAverage(series.offered, SECOND_MS).value);
     for (const offered of series.offered) peak = Math.max(peak, offered);
   }
   let detail = `peak ${peak.toFixed(3)}`;
-  if (seen.target !== null && seen.loads.length === 1) {
-    // A second can hold one arrival more than its rate, wherever it begins.
-    const counted = Math.max(0, seen.target.worstSecond() - 1) / seen.rate;
+  if (observed.target !== null && observed.loads.length === 1) {
+    // A one-second window can hold one arrival more than the rate, depending on where the window starts.
+    const counted = Math.max(0, observed.target.worstSecond() - 1) / observed.rate;
     detail += `, counted by the target ${counted.toFixed(3)}`;
     worst = Math.max(worst, counted);
   }
@@ -122,21 +129,24 @@ function neverMore({ atMost }: Extract<Promised, { promise: "never more" }>, see
 }
 
 function onceAgain(
-  { after, withinMs }: Extract<Promised, { promise: "once again" }>,
-  { loads, marks }: Seen,
-): Omit<Finding, "promise"> {
+  { after, withinMs }: Extract<Guarantee, { name: "once again" }>,
+  { loads, marks }: Observations,
+): CheckResult {
   let worst: number | null = null;
   for (const { series, untilMs } of loads) {
     for (const { kind, atMs } of marks) {
       if (kind !== after) continue;
       const offered = series.offered.slice(series.indexOf(atMs), series.indexOf(untilMs));
-      worst = Math.max(worst ?? 0, SAMPLE_MS * (offered.findLastIndex((part) => part > 1 + MORE) + 1));
+      worst = Math.max(worst ?? 0, SAMPLE_MS * (offered.findLastIndex((part) => part > 1 + MAX_EXCESS) + 1));
     }
   }
   return { held: worst !== null && worst <= withinMs, worst, bound: withinMs, unit: "ms", detail: "" };
 }
 
-/** From `mark` until the last sample with too little before `untilMs`. */
+/**
+ * Returns the time from `markMs` until the offered rate stays at 99 % or more, or Infinity if it is still low at
+ * `untilMs`.
+ */
 function recoveryMs({ series, untilMs: toMs }: Load, markMs: number, untilMs: number): number {
   const { offered } = series;
   const end = series.indexOf(Math.min(untilMs, toMs - EDGE_MS));
@@ -146,7 +156,8 @@ function recoveryMs({ series, untilMs: toMs }: Load, markMs: number, untilMs: nu
   for (let i = begin; i < end; i++) {
     missing += Math.max(0, 1 - offered[i]!);
     if (i - SECOND_SAMPLES >= begin) missing -= Math.max(0, 1 - offered[i - SECOND_SAMPLES]!);
-    // Clocks differ: a dip of some milliseconds, as a share changes hands, costs a second less than what is asked of it.
+    // Clock differences cause a dip of a few milliseconds at a handoff. A dip counts only if it costs a second more
+    // than 1 %.
     if (offered[i]! < ALMOST_ALL && missing > (1 - ALMOST_ALL) * SECOND_SAMPLES) lastBad = i;
   }
   if (lastBad < 0) return 0;
@@ -154,18 +165,21 @@ function recoveryMs({ series, untilMs: toMs }: Load, markMs: number, untilMs: nu
 }
 
 function takesOver(
-  { after, withinMs }: Extract<Promised, { promise: "takes over" }>,
-  seen: Seen,
-): Omit<Finding, "promise"> {
+  { after, withinMs }: Extract<Guarantee, { name: "takes over" }>,
+  observed: Observations,
+): CheckResult {
   let worst = -1;
   let at = 0;
-  for (const load of seen.loads) {
-    for (const mark of seen.marks) {
+  for (const load of observed.loads) {
+    for (const mark of observed.marks) {
       if (!after.includes(mark.kind) || mark.atMs >= load.untilMs) continue;
-      const nextMs = Math.min(load.untilMs, ...seen.marks.filter((one) => one.atMs > mark.atMs).map((one) => one.atMs));
-      // What happened before the load shows when that begins.
+      const nextMs = Math.min(
+        load.untilMs,
+        ...observed.marks.filter((one) => one.atMs > mark.atMs).map((one) => one.atMs),
+      );
+      // A fault that happened before the load is measured from the start of the load.
       const tookMs = recoveryMs(load, Math.max(mark.atMs, load.fromMs), nextMs);
-      // What comes next came too soon to tell.
+      // The next fault came before the deadline, so this takeover cannot be evaluated.
       if (tookMs === Number.POSITIVE_INFINITY && nextMs - mark.atMs <= withinMs) continue;
       if (tookMs > worst) [worst, at] = [tookMs, mark.atMs - load.fromMs];
     }
@@ -174,22 +188,19 @@ function takesOver(
   return { held: worst <= withinMs, worst: worst < 0 ? null : worst, bound: withinMs, unit: "ms", detail };
 }
 
-function recovers(
-  { withinMs }: Extract<Promised, { promise: "recovers" }>,
-  { loads, marks }: Seen,
-): Omit<Finding, "promise"> {
+function recovers({ withinMs }: Extract<Guarantee, { name: "recovers" }>, { loads, marks }: Observations): CheckResult {
   const lastMs = Math.max(...marks.map(({ atMs }) => atMs));
   const worst = Math.max(...loads.map((load) => recoveryMs(load, Math.max(lastMs, load.fromMs), load.untilMs)));
   return { held: worst <= withinMs, worst, bound: withinMs, unit: "ms", detail: "" };
 }
 
-function seamless({ within }: Extract<Promised, { promise: "seamless" }>, { loads }: Seen): Omit<Finding, "promise"> {
+function seamless({ within }: Extract<Guarantee, { name: "seamless" }>, { loads }: Observations): CheckResult {
   let worst = 0;
   let detail = "";
   for (const { series, fromMs, untilMs } of loads) {
     const samples = series.offered.slice(series.indexOf(fromMs + EDGE_MS), series.indexOf(untilMs - EDGE_MS));
-    const [most, least] = [worstAverage(samples, SECOND_MS), leastAverage(samples, SECOND_MS)];
-    for (const { value, index } of [most, least]) {
+    const [max, min] = [maxAverage(samples, SECOND_MS), minAverage(samples, SECOND_MS)];
+    for (const { value, index } of [max, min]) {
       if (Math.abs(value - 1) <= worst) continue;
       worst = Math.abs(value - 1);
       detail = `${value.toFixed(4)} at ${((index * SAMPLE_MS) / 1000).toFixed(1)} s`;
@@ -198,14 +209,14 @@ function seamless({ within }: Extract<Promised, { promise: "seamless" }>, { load
   return { held: worst <= within + ROUNDING, worst, bound: within, unit: "x", detail };
 }
 
-function newcomers({ withinMs }: Extract<Promised, { promise: "newcomers" }>, seen: Seen): Omit<Finding, "promise"> {
+function newcomers({ withinMs }: Extract<Guarantee, { name: "newcomers" }>, observed: Observations): CheckResult {
   let worst: number | null = null;
   let idle = 0;
-  const { fromMs, untilMs } = seen.loads[0]!;
-  for (const agent of seen.world.agents) {
-    const isJudged = agent.startedAtMs >= fromMs && agent.startedAtMs + withinMs < untilMs && agent.isRunning;
-    if (!isJudged) continue;
-    const tookMs = seen.meter.carriedAtMs(agent.index) - agent.startedAtMs;
+  const { fromMs, untilMs } = observed.loads[0]!;
+  for (const agent of observed.world.agents) {
+    const isChecked = agent.startedAtMs >= fromMs && agent.startedAtMs + withinMs < untilMs && agent.isRunning;
+    if (!isChecked) continue;
+    const tookMs = observed.meter.carriedAtMs(agent.index) - agent.startedAtMs;
     if (tookMs === Number.POSITIVE_INFINITY) idle++;
     worst = Math.max(worst ?? 0, tookMs);
   }
@@ -214,19 +225,20 @@ function newcomers({ withinMs }: Extract<Promised, { promise: "newcomers" }>, se
     worst,
     bound: withinMs,
     unit: "ms",
-    detail: idle === 0 ? "" : `${idle} never did`,
+    detail: idle === 0 ? "" : `${idle} never carried load`,
   };
 }
 
-function stops(promised: Extract<Promised, { promise: "stops" }>, seen: Seen): Omit<Finding, "promise"> {
-  const { withinMs, isolatedMs } = promised;
+function stops(guarantee: Extract<Guarantee, { name: "stops" }>, observed: Observations): CheckResult {
+  const { withinMs, isolatedMs } = guarantee;
   const bound = withinMs;
-  if (seen.stopAtMs === null) return { held: false, worst: null, bound, unit: "ms", detail: "nobody stopped it" };
+  if (observed.stopAtMs === null)
+    return { held: false, worst: null, bound, unit: "ms", detail: "the run was not stopped" };
   let connected = 0;
   let isolated = 0;
-  for (const [agent, lastMs] of seen.meter.lastOfferedMs()) {
-    const tookMs = lastMs - seen.stopAtMs;
-    if (seen.couldHear(agent)) connected = Math.max(connected, tookMs);
+  for (const [agent, lastMs] of observed.meter.lastOfferedMs()) {
+    const tookMs = lastMs - observed.stopAtMs;
+    if (observed.wasReachable(agent)) connected = Math.max(connected, tookMs);
     else isolated = Math.max(isolated, tookMs);
   }
   const held = connected <= withinMs && isolated <= isolatedMs;
@@ -239,7 +251,7 @@ function stops(promised: Extract<Promised, { promise: "stops" }>, seen: Seen): O
   };
 }
 
-const NOT_ASKED = {
+const NOT_COUNTED = {
   held: true,
   worst: null,
   bound: 0,
@@ -247,47 +259,47 @@ const NOT_ASKED = {
   detail: "not counted in a swarm of this size",
 } as const;
 
-function conserves(_: unknown, { target, planned, told, runs }: Seen): Omit<Finding, "promise"> {
-  if (target === null) return NOT_ASKED;
+function conserves(_: unknown, { target, planned, replies, runs }: Observations): CheckResult {
+  if (target === null) return NOT_COUNTED;
   const missing = planned - target.distinct(runs[0] ?? "");
-  const reported = told[0]?.summary?.iterations.started ?? 0;
+  const reported = replies[0]?.summary?.iterations.started ?? 0;
   const misreported = Math.abs(reported - target.timesMs.length);
   const wrong = target.duplicates + missing + misreported;
   return none(wrong, `${missing} never sent, ${target.duplicates} sent twice, ${misreported} misreported`);
 }
 
-function sameSummary(_: unknown, { told }: Seen): Omit<Finding, "promise"> {
-  const texts = new Set(told.map(({ summary }) => JSON.stringify(summary)));
-  const silent = told.filter(({ summary }) => summary === null).length;
+function sameSummary(_: unknown, { replies }: Observations): CheckResult {
+  const texts = new Set(replies.map(({ summary }) => JSON.stringify(summary)));
+  const silent = replies.filter(({ summary }) => summary === null).length;
   const differing = Math.max(0, texts.size - 1) + silent;
-  return none(differing, `${texts.size} different summaries of ${told.length}, ${silent} without an answer`);
+  return none(differing, `${texts.size} different summaries of ${replies.length}, ${silent} without a reply`);
 }
 
-/** Of agents that crashed before anybody else held a report of theirs nobody can answer. */
-function answers(promised: Extract<Promised, { promise: "answers" }>, { told, world }: Seen): Omit<Finding, "promise"> {
-  const { withinMs, without = 0, withoutPart = 0 } = promised;
+/**
+ * Checks the time and coverage of summaries. A crashed agent may be missing, since it may not have replicated a report.
+ */
+function answers(guarantee: Extract<Guarantee, { name: "answers" }>, { replies, world }: Observations): CheckResult {
+  const { withinMs, without = 0, withoutPart = 0 } = guarantee;
   const crashed = world.agents.filter(({ state }) => state === "crashed" || state === "unplugged").length;
-  const worst = Math.max(0, ...told.map(({ tookMs }) => tookMs));
+  const worst = Math.max(0, ...replies.map(({ tookMs }) => tookMs));
   const missing = Math.max(
     0,
-    ...told.map(({ summary }) => (summary === null ? 0 : summary.agents.planned - summary.agents.reported)),
+    ...replies.map(({ summary }) => (summary === null ? 0 : summary.agents.planned - summary.agents.reported)),
   );
-  const detail = missing > 0 ? `without the results of ${missing}, ${crashed} crashed` : `asked: ${told.length}`;
-  const most = crashed + Math.max(without, withoutPart * world.agents.length);
-  return { held: worst <= withinMs && missing <= most, worst, bound: withinMs, unit: "ms", detail };
+  const detail = missing > 0 ? `results of ${missing} agents missing, ${crashed} crashed` : `asked: ${replies.length}`;
+  const max = crashed + Math.max(without, withoutPart * world.agents.length);
+  return { held: worst <= withinMs && missing <= max, worst, bound: withinMs, unit: "ms", detail };
 }
 
-function oneView(
-  { withinMs }: Extract<Promised, { promise: "one view" }>,
-  { views, marks }: Seen,
-): Omit<Finding, "promise"> {
+function oneView({ withinMs }: Extract<Guarantee, { name: "one view" }>, { views, marks }: Observations): CheckResult {
   const last = Math.max(0, ...marks.map((mark) => mark.atMs));
   const worst = views.settledAfterMs(last);
-  const detail = worst === Number.POSITIVE_INFINITY ? "not yet at the end" : (views.turns.at(-1)?.text ?? "");
+  const detail =
+    worst === Number.POSITIVE_INFINITY ? "no agreement by the end" : (views.transitions.at(-1)?.text ?? "");
   return { held: worst <= withinMs, worst, bound: withinMs, unit: "ms", detail };
 }
 
-function falseStops(_: unknown, { loads }: Seen): Omit<Finding, "promise"> {
+function falseStops(_: unknown, { loads }: Observations): CheckResult {
   let agents = 0;
   for (const { series, fromMs, untilMs } of loads) {
     const lapsed = series.lapsed.slice(series.indexOf(fromMs + SECOND_MS), series.indexOf(untilMs));

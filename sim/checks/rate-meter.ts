@@ -1,16 +1,16 @@
-// What part of each plan's rate is offered, sampled by whoever sees all agents at once.
+// Samples the fraction of each plan's rate that all agents together offer.
 
 import type { World } from "../world/world.ts";
 
 export const SAMPLE_MS = 10;
 
-/** Samples of one plan, SAMPLE_MS apart, 1 being the whole rate. */
+/** The samples of one plan, taken `SAMPLE_MS` apart. A value of 1 means the full planned rate. */
 export class Series {
   readonly plan: string;
-  /** Of the first sample, in milliseconds since the simulation began. */
+  /** The time of the first sample, in milliseconds since the simulation began. */
   readonly fromMs: number;
   readonly offered: number[] = [];
-  /** Agents that hold a share but may not offer it, for their lease has ended. */
+  /** For each sample, the number of agents that hold a share but may not offer it because their lease has ended. */
   readonly lapsed: number[] = [];
 
   constructor(plan: string, fromMs: number) {
@@ -18,7 +18,7 @@ export class Series {
     this.fromMs = fromMs;
   }
 
-  /** Index of the first sample at or after a time. */
+  /** Returns the index of the first sample at or after `elapsedMs`. */
   indexOf(elapsedMs: number): number {
     return Math.max(0, Math.min(this.offered.length, Math.ceil((elapsedMs - this.fromMs) / SAMPLE_MS)));
   }
@@ -28,7 +28,7 @@ export class Series {
   }
 }
 
-/** What all agents together do for a plan at one moment. */
+/** The totals over all agents for one plan at one instant. */
 interface Sum {
   offered: number;
   lapsed: number;
@@ -38,12 +38,12 @@ export class Meter {
   readonly #world: World;
   readonly #series = new Map<string, Series>();
   readonly #sums = new Map<string, Sum>();
-  /** By the agent's index: when it first offered load, and when last, in milliseconds since the simulation began. */
+  /** When each agent first and last offered load, in milliseconds since the simulation began, by agent index. */
   readonly #firstMs: (number | undefined)[] = [];
   readonly #lastMs: (number | undefined)[] = [];
   #agent = 0;
   #nowMs = 0;
-  /** The plan asked for last: nearly always the next one too. */
+  /** The most recently used plan is cached, because the next lookup is nearly always for the same plan. */
   #plan = "";
   #sum: Sum | undefined;
 
@@ -59,17 +59,17 @@ export class Meter {
     return this.#series.get(plan);
   }
 
-  /** When an agent first offered load; Infinity if it never did. */
+  /** Returns the time at which an agent first offered load, or Infinity if it never did. */
   carriedAtMs(agent: number): number {
     return this.#firstMs[agent] ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Each agent that has offered load, by index, and when it last did. */
+  /** Returns the index of each agent that has offered load, together with the last time at which it did. */
   lastOfferedMs(): [number, number][] {
     return [...this.#lastMs.entries()].flatMap(([agent, lastMs]) => (lastMs === undefined ? [] : [[agent, lastMs]]));
   }
 
-  /** Begins a plan's series now. */
+  /** Starts sampling a plan at the current time. */
   watch(plan: string): void {
     if (this.#series.has(plan)) return;
     this.#series.set(plan, new Series(plan, this.#world.elapsedMs));
@@ -106,8 +106,8 @@ export class Meter {
   };
 }
 
-/** The highest average over any stretch of `widthMs`, and the index of its first sample. */
-export function worstAverage(samples: readonly number[], widthMs: number): { value: number; index: number } {
+/** Returns the highest average over any sliding window of `widthMs`, and the index of that window's first sample. */
+export function maxAverage(samples: readonly number[], widthMs: number): { value: number; index: number } {
   const width = Math.max(1, Math.round(widthMs / SAMPLE_MS));
   let sum = 0;
   let worst = { value: 0, index: 0 };
@@ -120,9 +120,9 @@ export function worstAverage(samples: readonly number[], widthMs: number): { val
   return worst;
 }
 
-/** The lowest one. */
-export function leastAverage(samples: readonly number[], widthMs: number): { value: number; index: number } {
-  const { value, index } = worstAverage(
+/** Returns the lowest average over any sliding window of `widthMs`, and the index of that window's first sample. */
+export function minAverage(samples: readonly number[], widthMs: number): { value: number; index: number } {
+  const { value, index } = maxAverage(
     samples.map((sample) => 1e6 - sample),
     widthMs,
   );

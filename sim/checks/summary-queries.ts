@@ -1,40 +1,43 @@
-// Asks agents what came of a run once it is over, as people do who look at any of them.
+// Queries agents for the summary of a run that has ended, as a user would.
 
 import type { Summary } from "../../node/core/summary-type.ts";
 import type { Agent } from "../agent/agent.ts";
 import type { World } from "../world/world.ts";
 
-/** With more agents only some are asked, from the first to the last: each hears from all the others. */
-const MAX_ASKED = 60;
-const SOME = 5;
-/** An answer that has not come then never comes. */
+/** In a larger swarm only a sample of the agents is queried, because each query involves all other agents. */
+const MAX_QUERIED = 60;
+const SAMPLE_SIZE = 5;
+/** An agent that has not replied within this time counts as not replying at all. */
 const TIMEOUT_MS = 12_000;
-const LOOK_EVERY_MS = 50;
+const POLL_MS = 50;
 
-/** What an agent says of a run. */
-export interface Told {
-  /** null: it gave no answer. */
+/** One agent's reply to a query for the summary of a run. */
+export interface SummaryReply {
+  /** The summary is null if the agent did not return one. */
   readonly summary: Summary | null;
   readonly tookMs: number;
 }
 
-/** All of these at once, or some if they are many. */
-export function askAgents(world: World, agents: readonly Agent[], run: string): Told[] {
+/** Queries all given agents at once, or an evenly spaced sample of them if there are many. */
+export function querySummaries(world: World, agents: readonly Agent[], run: string): SummaryReply[] {
   const askedAtMs = world.elapsedMs;
-  const asked = someOf(agents);
-  const told: Told[] = asked.map(() => ({ summary: null, tookMs: Number.POSITIVE_INFINITY }));
+  const asked = sampleOf(agents);
+  const replies: SummaryReply[] = asked.map(() => ({ summary: null, tookMs: Number.POSITIVE_INFINITY }));
   const open = new Set(asked);
   asked.forEach((agent, index) => {
-    world.ask(agent.id, run, (answer) => {
+    world.querySummary(agent.id, run, (reply) => {
       open.delete(agent);
-      if (answer.kind === "summary") told[index] = { summary: answer.summary, tookMs: world.elapsedMs - askedAtMs };
+      if (reply.kind === "summary") replies[index] = { summary: reply.summary, tookMs: world.elapsedMs - askedAtMs };
     });
   });
-  while (open.size > 0 && world.elapsedMs < askedAtMs + TIMEOUT_MS) world.runFor(LOOK_EVERY_MS);
-  return told;
+  while (open.size > 0 && world.elapsedMs < askedAtMs + TIMEOUT_MS) world.runFor(POLL_MS);
+  return replies;
 }
 
-function someOf(agents: readonly Agent[]): readonly Agent[] {
-  if (agents.length <= MAX_ASKED) return agents;
-  return Array.from({ length: SOME }, (_, i) => agents[Math.floor((i * (agents.length - 1)) / (SOME - 1))]!);
+function sampleOf(agents: readonly Agent[]): readonly Agent[] {
+  if (agents.length <= MAX_QUERIED) return agents;
+  return Array.from(
+    { length: SAMPLE_SIZE },
+    (_, i) => agents[Math.floor((i * (agents.length - 1)) / (SAMPLE_SIZE - 1))]!,
+  );
 }

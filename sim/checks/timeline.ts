@@ -1,4 +1,4 @@
-// What could be seen happening, as lines for the timeline: the rate falls and comes back, views are agreed again.
+// Turns observations into timeline lines, such as a drop in the offered rate or a new agreement on the view.
 
 import type { Line } from "../scenarios/inject.ts";
 import type { Load } from "./invariants.ts";
@@ -7,9 +7,9 @@ import type { ViewWatch } from "./view-watch.ts";
 
 const ALMOST_ALL = 0.99;
 const TOO_MUCH = 1.05;
-/** Shorter than this is not worth a line. */
-const WORTH_MS = 50;
-/** Load begins and ends within some milliseconds. */
+/** A deviation of the rate that is shorter than this gets no line in the timeline. */
+const MIN_DEVIATION_MS = 50;
+/** This margin at the start and end of the load is ignored, because agents do not start at exactly the same instant. */
 const EDGE_MS = 100;
 
 type Level = "too little" | "right" | "too much";
@@ -27,7 +27,10 @@ export function observedRate({ series, fromMs, untilMs }: Load): Line[] {
     const after = `after ${((atMs - sinceMs) / 1000).toFixed(2)} s`;
     lines.push({
       atMs,
-      text: now === "right" ? `the rate is right again ${after}` : `${now} is offered: ${value} of the rate`,
+      text:
+        now === "right"
+          ? `the offered rate is back to the plan ${after}`
+          : `${now} load is offered: ${value} of the rate`,
     });
     level = now;
     sinceMs = atMs;
@@ -36,9 +39,12 @@ export function observedRate({ series, fromMs, untilMs }: Load): Line[] {
 }
 
 export function observedViews(views: ViewWatch, fromMs: number, untilMs: number): Line[] {
-  return views.turns
+  return views.transitions
     .filter(({ atMs }) => atMs >= fromMs && atMs < untilMs)
-    .map(({ atMs, agreed, text }) => ({ atMs, text: agreed ? `all have one view: ${text}` : "not all have one view" }));
+    .map(({ atMs, agreed, text }) => ({
+      atMs,
+      text: agreed ? `all agents agree on the view: ${text}` : "agents disagree on the view",
+    }));
 }
 
 function levelOf(offered: number): Level {
@@ -46,7 +52,7 @@ function levelOf(offered: number): Level {
 }
 
 function lasts(offered: readonly number[], from: number, level: Level): boolean {
-  const until = Math.min(offered.length, from + WORTH_MS / SAMPLE_MS);
+  const until = Math.min(offered.length, from + MIN_DEVIATION_MS / SAMPLE_MS);
   for (let i = from; i < until; i++) if (levelOf(offered[i]!) !== level) return false;
   return true;
 }

@@ -1,12 +1,13 @@
-// Looks at everybody's view at once: do all have the same members in it, and do two ever differ that must not?
+// Compares the views of all agents, to see whether they agree on the members and to detect forks (different views with
+// the same lineage and number).
 
 import { hash32 } from "../../node/core/view/rings.ts";
 import type { Agent } from "../agent/agent.ts";
 import { type AdoptedView, viewOf } from "../agent/inspect.ts";
 import type { World } from "../world/world.ts";
 
-/** How often it is worth looking: a view lasts for half a second at least. */
-export const LOOK_EVERY_MS = 100;
+/** Polling the views at this interval is enough, because a view lasts at least half a second. */
+export const VIEW_POLL_MS = 100;
 
 export interface Fork {
   readonly atMs: number;
@@ -15,23 +16,25 @@ export interface Fork {
   readonly agents: readonly [string, string];
 }
 
-interface Seen {
+interface SeenView {
   readonly view: AdoptedView;
   readonly membersHash: number;
 }
 
 export class ViewWatch {
   readonly #world: World;
-  /** By the agent's index: what was seen last, so that only what changed is hashed. */
-  readonly #seen: (Seen | undefined)[] = [];
-  /** By lineage and number: the members' hash, and who was seen with it first. */
+  /** The last view seen at each agent, by agent index. It is cached so that only changed views are hashed. */
+  readonly #seen: (SeenView | undefined)[] = [];
+  /** For each lineage and view number, the hash of the members and the first agent seen with that view. */
   readonly #known = new Map<string, { readonly hash: number; readonly agent: string }>();
   readonly forks: Fork[] = [];
-  /** When agreement was lost and found again, in milliseconds since the simulation began. */
-  readonly turns: { readonly atMs: number; readonly agreed: boolean; readonly text: string }[] = [];
+  /** The times at which agreement was lost or regained, in milliseconds since the simulation began. */
+  readonly transitions: { readonly atMs: number; readonly agreed: boolean; readonly text: string }[] = [];
   #agreed = false;
-  /** All have adopted the very same one: a change of weights, which is agreed by and by, has reached everybody. */
-  #areEven = false;
+  /**
+   * True if all agents also have the same view number, which means that any change of weights has reached all of them.
+   */
+  #haveSameNumber = false;
 
   constructor(world: World) {
     this.#world = world;
@@ -41,33 +44,36 @@ export class ViewWatch {
     return this.#agreed;
   }
 
-  look(): void {
+  poll(): void {
     const running = this.#world.running().filter((agent) => !agent.isStalled);
-    for (const agent of running) this.#lookAt(agent);
+    for (const agent of running) this.#pollAgent(agent);
     const first = running[0] === undefined ? undefined : this.#seen[running[0].index];
     const agreed = first !== undefined && this.#allSee(running, first) && isAllOf(this.#world.running(), first.view);
-    this.#areEven = agreed && running.every((agent) => this.#seen[agent.index]!.view.number === first.view.number);
-    if (agreed === this.#agreed && this.turns.length > 0) return;
+    this.#haveSameNumber =
+      agreed && running.every((agent) => this.#seen[agent.index]!.view.number === first.view.number);
+    if (agreed === this.#agreed && this.transitions.length > 0) return;
     this.#agreed = agreed;
     const text = first === undefined ? "" : `${first.view.members.length} members${numbered(first.view)}`;
-    this.turns.push({ atMs: this.#world.elapsedMs, agreed, text });
+    this.transitions.push({ atMs: this.#world.elapsedMs, agreed, text });
   }
 
-  /** How long after `fromMs` it took until all had one view of the same members and kept it; Infinity if they do not have one now. */
+  /**
+   * Returns the time from `fromMs` until all agents agreed on the members for good, or Infinity if they disagree now.
+   */
   settledAfterMs(fromMs: number): number {
-    if (!this.#agreed || !this.#areEven) return Number.POSITIVE_INFINITY;
-    const last = this.turns.at(-1);
+    if (!this.#agreed || !this.#haveSameNumber) return Number.POSITIVE_INFINITY;
+    const last = this.transitions.at(-1);
     return last === undefined ? Number.POSITIVE_INFINITY : Math.max(0, last.atMs - fromMs);
   }
 
-  #allSee(running: readonly Agent[], first: Seen): boolean {
+  #allSee(running: readonly Agent[], first: SeenView): boolean {
     return running.every((agent) => {
       const seen = this.#seen[agent.index];
       return seen !== undefined && seen.membersHash === first.membersHash && seen.view.lineage === first.view.lineage;
     });
   }
 
-  #lookAt(agent: Agent): void {
+  #pollAgent(agent: Agent): void {
     const localMs = agent.clock.at(this.#world.elapsedMs);
     const view = viewOf(agent.machine, localMs + agent.engine.offsetMs);
     if (view === null) return;

@@ -1,4 +1,4 @@
-// What the target got of each run: `Target` knows the times of all runs together only.
+// Records arrival times per run, because `Target` only keeps the times of all runs together.
 
 import type { RunId } from "../../node/core/records.ts";
 import type { Target } from "../agent/target.ts";
@@ -7,7 +7,7 @@ export class Arrivals {
   readonly #timesMs = new Map<RunId, number[]>();
   readonly #target: Target;
 
-  /** To be made before anything arrives. */
+  /** Wraps the target's `hit` method, so the instance must be created before the first arrival. */
   constructor(target: Target) {
     this.#target = target;
     const hit = target.hit.bind(target);
@@ -23,17 +23,17 @@ export class Arrivals {
     return this.#timesMs.get(run)?.length ?? 0;
   }
 
-  /** Without those that came a second time. */
+  /** Returns the number of arrivals of a run, not counting duplicates. */
   distinct(run: RunId): number {
     return this.#target.distinct(run);
   }
 
-  /** Milliseconds since the epoch; -Infinity if there was none. */
+  /** Returns the time of a run's last arrival in milliseconds since the epoch, or -Infinity if there was none. */
   lastMs(run: RunId): number {
     return (this.#timesMs.get(run) ?? []).reduce((last, atMs) => Math.max(last, atMs), Number.NEGATIVE_INFINITY);
   }
 
-  /** The most in any window of one second, wherever it begins. */
+  /** Returns the largest number of arrivals of a run in any sliding window of one second. */
   worstSecond(run: RunId): number {
     const times = Float64Array.from(this.#timesMs.get(run) ?? []).sort();
     let worst = 0;

@@ -1,92 +1,102 @@
-// What a history is: runs that are published and stopped, and what befalls the agents meanwhile. Plain data, drawn by the seed.
+// Generates a history from a seed. A history is plain data: a list of actions that publish and stop runs and inject
+// faults.
 
 import { Random } from "../base/random.ts";
 import type { PartitionStyle } from "../network/partitions.ts";
-import { type Drawn, drawPlan } from "./plans.ts";
+import { type DrawnPlan, drawPlan } from "./plans.ts";
 
-/** `calm`: agents come and go; `crash`, `cut`: they also do that; `apart`: two swarms meet. */
+/**
+ * In `calm` histories agents only join and leave. `crash` adds crashes, `cut` adds partitions and stalls, and in
+ * `apart` two swarms meet.
+ */
 export const KINDS = ["calm", "crash", "cut", "apart"] as const;
 export type Kind = (typeof KINDS)[number];
 
-export type Deed =
-  /** `key`: of idempotency, or null. On the newest agent: it may not know yet what is on. On a leaver: it has other things to do. */
+export type Action =
+  /**
+   * Publishes a plan with an optional idempotency `key`. `on` can select the newest agent, which may not know the
+   * current runs yet, or an agent that is leaving.
+   */
   | {
       readonly kind: "publish";
-      readonly drawn: Drawn;
+      readonly drawn: DrawnPlan;
       readonly key: string | null;
       readonly on: "any" | "newest" | "leaver";
     }
-  /** `which`: a number as `pick`, for one of the runs there have been by then. */
+  /** Stops a run. `which` is a number from 0 to 1 that selects one of the runs published so far. */
   | { readonly kind: "stop"; readonly which: number | "all" }
-  | { readonly kind: "ask"; readonly which: number }
+  | { readonly kind: "query"; readonly which: number }
   | { readonly kind: "join" | "leave" | "crash" | "unplug" | "merge" }
   | { readonly kind: "pause"; readonly forMs: number; readonly clockToo: boolean }
   | { readonly kind: "slow"; readonly forMs: number }
-  /** `part`: of all agents, which are cut off from the others; `seed`: chooses them. */
+  /** Partitions the network. `part` is the fraction of agents to isolate, and `seed` selects them. */
   | {
-      readonly kind: "cut";
+      readonly kind: "partition";
       readonly forMs: number;
       readonly part: number;
       readonly style: PartitionStyle;
       readonly seed: number;
     };
 
-export interface Timed {
-  /** From 1, in order of time: how it is left out. */
+export interface TimedAction {
+  /** Actions are numbered from 1 in order of time, and `--without` refers to these numbers. */
   readonly number: number;
-  /** Milliseconds since the agents had settled. */
+  /** The time of the action, in milliseconds since the initial swarm settled. */
   readonly atMs: number;
-  /** From 0 to 1: which of those agents that run then, the oldest first. Leaving out another deed changes little about it. */
+  /**
+   * A number from 0 to 1 that selects one of the running agents, oldest first. Omitting other actions barely changes
+   * the choice.
+   */
   readonly pick: number;
-  readonly deed: Deed;
+  readonly action: Action;
 }
 
 export interface History {
   readonly kind: Kind;
   readonly seed: number;
   readonly agents: number;
-  /** Agents of a second swarm. */
+  /** The number of agents in a second swarm that starts separately, or 0 if there is none. */
   readonly apart: number;
-  /** Clocks are wrong by up to this. */
+  /** The maximum error of an agent's clock. */
   readonly skewMs: number;
-  readonly deeds: readonly Timed[];
+  readonly actions: readonly TimedAction[];
 }
 
-/** Everything begins within this. */
+/** All actions of a history are drawn within this period. */
 export const HISTORY_MS = 40_000;
 
-type Fault = "join" | "leave" | "crash" | "restart" | "unplug" | "cut" | "pause" | "slow";
+type Fault = "join" | "leave" | "crash" | "restart" | "unplug" | "partition" | "pause" | "slow";
 
-/** One that stands more than once comes more often. */
+/** The faults of each kind of history. A fault that is listed more than once is drawn more often. */
 const FAULTS: { readonly [K in Kind]: readonly Fault[] } = {
   calm: ["join", "join", "leave"],
   crash: ["join", "join", "leave", "crash", "restart", "unplug"],
-  cut: ["join", "join", "leave", "crash", "restart", "cut", "cut", "pause", "slow"],
-  apart: ["join", "join", "leave", "cut"],
+  cut: ["join", "join", "leave", "crash", "restart", "partition", "partition", "pause", "slow"],
+  apart: ["join", "join", "leave", "partition"],
 };
 
-/** `without`: numbers of the deeds to leave out. */
+/** Generates the history of a seed. `without` holds the numbers of the actions to omit. */
 export function drawHistory(kind: Kind, seed: number, without: ReadonlySet<number> = new Set()): History {
   const random = new Random(seed ^ 0x415706);
   const agents = 2 + random.below(7);
   const apart = kind === "apart" ? 1 + random.below(4) : 0;
   const skewMs = random.next() < 0.4 ? 200 : 0;
-  const deeds = [...drawRuns(random), ...drawQuestions(random)];
-  for (let i = random.below(7); i > 0; i--) deeds.push(...drawFault(random.pick(FAULTS[kind]), random));
-  if (kind === "apart") deeds.push(timed({ kind: "merge" }, random));
-  const inOrder = deeds.sort((a, b) => a.atMs - b.atMs).map((one, index) => ({ ...one, number: index + 1 }));
-  return { kind, seed, agents, apart, skewMs, deeds: inOrder.filter(({ number }) => !without.has(number)) };
+  const actions = [...drawRuns(random), ...drawStopsAndQueries(random)];
+  for (let i = random.below(7); i > 0; i--) actions.push(...drawFault(random.pick(FAULTS[kind]), random));
+  if (kind === "apart") actions.push(timed({ kind: "merge" }, random));
+  const inOrder = actions.sort((a, b) => a.atMs - b.atMs).map((one, index) => ({ ...one, number: index + 1 }));
+  return { kind, seed, agents, apart, skewMs, actions: inOrder.filter(({ number }) => !without.has(number)) };
 }
 
-type Unnumbered = Omit<Timed, "number">;
+type Unnumbered = Omit<TimedAction, "number">;
 
-function timed(deed: Deed, random: Random): Unnumbered {
-  return { atMs: Math.round(random.between(0, HISTORY_MS)), pick: random.next(), deed };
+function timed(action: Action, random: Random): Unnumbered {
+  return { atMs: Math.round(random.between(0, HISTORY_MS)), pick: random.next(), action };
 }
 
-/** Up to seven, some of the same plan as one before, some under a key that another one may have as well. */
+/** Draws up to seven publish actions. Some repeat an earlier plan, and some share an idempotency key. */
 function drawRuns(random: Random): Unnumbered[] {
-  const plans: Drawn[] = [];
+  const plans: DrawnPlan[] = [];
   return Array.from({ length: 1 + random.below(7) }, (_, i) => {
     const drawn = plans.length > 0 && random.next() < 0.3 ? random.pick(plans) : drawPlan(`plan-${i}`, random);
     plans.push(drawn);
@@ -96,11 +106,11 @@ function drawRuns(random: Random): Unnumbered[] {
   });
 }
 
-function drawQuestions(random: Random): Unnumbered[] {
+function drawStopsAndQueries(random: Random): Unnumbered[] {
   const stops = Array.from({ length: random.below(4) }, () => {
     return timed({ kind: "stop", which: random.next() < 0.15 ? "all" : random.next() }, random);
   });
-  const asks = Array.from({ length: random.below(4) }, () => timed({ kind: "ask", which: random.next() }, random));
+  const asks = Array.from({ length: random.below(4) }, () => timed({ kind: "query", which: random.next() }, random));
   return [...stops, ...asks];
 }
 
@@ -108,12 +118,12 @@ function drawFault(fault: Fault, random: Random): Unnumbered[] {
   switch (fault) {
     case "restart": {
       const crash = timed({ kind: "crash" }, random);
-      return [crash, { ...crash, atMs: crash.atMs + Math.round(random.between(100, 6000)), deed: { kind: "join" } }];
+      return [crash, { ...crash, atMs: crash.atMs + Math.round(random.between(100, 6000)), action: { kind: "join" } }];
     }
-    case "cut": {
+    case "partition": {
       const style = random.next() < 0.4 ? "reject" : "silent";
       const forMs = Math.round(random.between(500, 16_000));
-      return [timed({ kind: "cut", forMs, part: random.between(0.1, 0.6), style, seed: random.seed() }, random)];
+      return [timed({ kind: "partition", forMs, part: random.between(0.1, 0.6), style, seed: random.seed() }, random)];
     }
     case "pause":
       return [

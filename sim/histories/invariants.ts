@@ -1,67 +1,74 @@
-// Judges what was played by the target's own count and by what every agent says in the end.
+// Checks an executed history against the target's own counts and the summaries that the agents return at the end.
 //
-// Not judged, for it is not promised:
-// - Whether arrivals come twice where agents were cut off or stood still: what is promised then is the rate, and the number
-//   of iterations.
-// - Whether too much came of a plan with `onMinority: hold` where a swarm was in parts, or of a run that two swarms were given
-//   before they met: each offers all of it.
+// The following is not checked, because it is not guaranteed:
+// - Arrivals may be sent twice if agents were partitioned or paused. Only the rate and the iteration count are
+// guaranteed.
+// - A plan with `onMinority: hold` may exceed its rate during a partition. So may a run that two swarms received before
+// they met, because each swarm offers the full rate.
 //
-// Nor what is known to go wrong, so that it does not hide the rest:
-// - An agent that leaves before it has been let in may take a run with it that was published there, and what would have
-//   been its share is offered by nobody for a second or two. So are a few arrivals of a run that begins as two swarms meet,
-//   or they come twice: each may have given it a start.
-// - What a crashed agent had done is known to the few neighbours that hold its reports: if they crash too, however long after, it is lost.
-//   Of two agents, or of those who were cut off together, there may be only one (one of 8,000 histories: crash 911793).
-// - An arrival or two of a run that is stopped in the very moment in which it begins are not reported.
-// - If its machine's clock stood still, an agent may keep a wrong swarm time, and a second then holds more than the rate.
+// The following known defects are tolerated, so that they do not hide new ones:
+// - An agent that leaves before it is admitted may take with it a run that was published to it, and its share goes
+// unoffered for a second or two.
+// - If a run begins just as two swarms meet, each may have set its own start, so a few arrivals are missed or sent
+// twice.
+// - Only a few neighbours replicate a crashed agent's report. If they crash too, however much later, its results are
+// lost. With two agents, or in a small partition, there may be only one replica (1 of 8,000 histories: crash 911793).
+// - If a run is stopped at the very moment it begins, one or two arrivals are not reported.
+// - An agent whose host clock was paused may keep a wrong swarm time, and a second then holds more than the rate.
 
 import type { RunId, RunRecord } from "../../node/core/records.ts";
 import { endAtMs } from "../../node/core/runs/run-record.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { isDealt } from "../../node/plan/schedule/iteration-shares.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
-import { LET_IN_MS, type Played, type Run } from "./run.ts";
+import { ADMISSION_MS, type Execution, type Run } from "./run.ts";
 
 export interface Finding {
-  /** The promise that was broken, by its name in `OF_ALL` or `OF_RUNS`. */
-  readonly promise: string;
+  /** The name of the violated guarantee, which is usually a key of `SWARM_CHECKS` or `RUN_CHECKS`. */
+  readonly guarantee: string;
   readonly detail: string;
 }
 
-/** What is wrong, or null. */
+/** A description of the violation, or null if the guarantee held. */
 type Verdict = string | null;
 
-/** A second can hold one arrival more than its rate, wherever it begins; clocks and the network cost the rest. */
-const MORE = 1.05;
-const ANSWER_MS = 2500;
+/** The "never more" bound as a multiple of the rate. The margin covers clock differences and network delay. */
+const MAX_RATIO = 1.05;
+const REPLY_MS = 2500;
 const STOP_MS = 2000;
-/** Swarm time may differ from that of the simulation by this. */
+/** Swarm time may differ from the simulation's time by this much. */
 const CLOCKS_MS = 1000;
-/** Two swarms that meet know each other's runs after that. */
+/** Two swarms know each other's runs within this time after they meet. */
 const MEETING_MS = 3000;
-/** After a disturbance has ended so much may still be amiss. */
+/** The effects of a disturbance may last this long after it has ended. */
 const AFTERMATH_MS = 20_000;
-/** Reports come once a second, and take a moment: a crash costs what was sent since the last. */
+/**
+ * A crash loses up to this many seconds of an agent's results, because reports are sent once a second and take time to
+ * arrive.
+ */
 const UNREPORTED_S = 1.3;
 
-/** Characters: a series may differ in hundreds of places. */
-const MAX_TOLD = 300;
+/**
+ * The description of a difference is truncated to this many characters, because a series may differ in hundreds of
+ * places.
+ */
+const MAX_DETAIL_LENGTH = 300;
 
-/** What is promised of the swarm. */
-const OF_ALL: Readonly<Record<string, (played: Played) => Verdict>> = {
-  "one view": ({ views }) => (views.agreed ? null : `not in the end: ${views.turns.at(-1)?.text}`),
+/** These checks apply to the swarm as a whole. */
+const SWARM_CHECKS: Readonly<Record<string, (execution: Execution) => Verdict>> = {
+  "one view": ({ views }) => (views.agreed ? null : `no agreement by the end: ${views.transitions.at(-1)?.text}`),
   "no forks": ({ views: { forks } }) =>
     forks[0] === undefined ? null : `view ${forks[0].number} of ${forks[0].lineage} twice`,
   "takes plans": ({ refusals }) => (refusals.length === 0 ? null : refusals.join(" ")),
-  ends: ({ isOver }) => (isOver ? null : "a run is still on after two minutes"),
+  ends: ({ allEnded }) => (allEnded ? null : "a run is still active after two minutes"),
 };
 
-/** What is promised of each run. `summary`: of the first agent that has one. */
-const OF_RUNS: Readonly<Record<string, (run: Run, summary: Summary, played: Played) => Verdict>> = {
+/** These checks apply to each run. `summary` comes from the first agent that returned one. */
+const RUN_CHECKS: Readonly<Record<string, (run: Run, summary: Summary, execution: Execution) => Verdict>> = {
   "same summary": sameSummary,
-  answers: ({ told }) => {
-    const worstMs = Math.max(...told.map(({ tookMs }) => tookMs));
-    return worstMs <= ANSWER_MS ? null : `after ${worstMs} ms`;
+  answers: ({ replies }) => {
+    const worstMs = Math.max(...replies.map(({ tookMs }) => tookMs));
+    return worstMs <= REPLY_MS ? null : `after ${worstMs} ms`;
   },
   begins: ({ record }, { state }, { world }) => {
     const { minAgents } = record.spec.plan.start;
@@ -71,8 +78,9 @@ const OF_RUNS: Readonly<Record<string, (run: Run, summary: Summary, played: Play
       : `waits for ${minAgents} agents, and there are ${agents}`;
   },
   "no false ends": falseEnds,
-  "no false losses": (_, { agents }, played) => {
-    const isAllowed = wasSplit(played) || played.disturbances.some(({ kind }) => kind === "crash" || kind === "hasty");
+  "no false losses": (_, { agents }, execution) => {
+    const isAllowed =
+      wasPartitioned(execution) || execution.disturbances.some(({ kind }) => kind === "crash" || kind === "hasty");
     return isAllowed || (agents.lost === 0 && agents.coverage === 1) ? null : JSON.stringify(agents);
   },
   reports,
@@ -82,40 +90,44 @@ const OF_RUNS: Readonly<Record<string, (run: Run, summary: Summary, played: Play
   stops,
 };
 
-export function judge(played: Played): Finding[] {
+export function checkHistory(execution: Execution): Finding[] {
   const findings: Finding[] = [];
-  const find = (promise: string, verdict: Verdict, run?: RunId): void => {
-    if (verdict !== null) findings.push({ promise, detail: run === undefined ? verdict : `${run}: ${verdict}` });
+  const find = (guarantee: string, verdict: Verdict, run?: RunId): void => {
+    if (verdict !== null) findings.push({ guarantee, detail: run === undefined ? verdict : `${run}: ${verdict}` });
   };
-  for (const [promise, verdict] of Object.entries(OF_ALL)) find(promise, verdict(played));
-  for (const run of played.runs) {
-    const summary = run.told.find((one) => one.summary !== null)?.summary ?? null;
-    if (summary === null) find("known", unknown(run, played), run.id);
-    else for (const [promise, verdict] of Object.entries(OF_RUNS)) find(promise, verdict(run, summary, played), run.id);
+  for (const [guarantee, verdict] of Object.entries(SWARM_CHECKS)) find(guarantee, verdict(execution));
+  for (const run of execution.runs) {
+    const summary = run.replies.find((one) => one.summary !== null)?.summary ?? null;
+    if (summary === null) find("known", unknown(run, execution), run.id);
+    else
+      for (const [guarantee, verdict] of Object.entries(RUN_CHECKS))
+        find(guarantee, verdict(run, summary, execution), run.id);
   }
   return findings;
 }
 
-/** Whether there were agents that could not hear others of their swarm, or not in time. */
-function wasSplit({ disturbances }: Played): boolean {
-  return disturbances.some(({ kind }) => kind === "cut" || kind === "pause" || kind === "slow");
+/** Returns true if a partition, pause or slowdown kept some agents from hearing the rest of their swarm in time. */
+function wasPartitioned({ disturbances }: Execution): boolean {
+  return disturbances.some(({ kind }) => kind === "partition" || kind === "pause" || kind === "slow");
 }
 
-/** The same of any others. */
-function wasInParts(played: Played): boolean {
-  return played.history.apart > 0 || wasSplit(played);
+/** Returns true if agents were ever out of contact, either within one swarm or because there were two swarms. */
+function wasSeparated(execution: Execution): boolean {
+  return execution.history.apart > 0 || wasPartitioned(execution);
 }
 
-/** Whether more than was planned may have come: all parts go on, or swarms that had not met have both begun it. */
-function mayBeMore(run: Run, played: Played): boolean {
-  if (run.drawn.plan.onMinority === "hold") return wasInParts(played);
-  const startMs = (recordOf(run, played)?.control.startAtMs ?? Number.NEGATIVE_INFINITY) - EPOCH_MS;
-  const metMs = played.disturbances.filter(({ kind }) => kind === "merge").map(({ fromMs }) => fromMs);
+/**
+ * Returns true if the run may exceed its plan, either through `onMinority: hold` or because two swarms both started it.
+ */
+function mayBeMore(run: Run, execution: Execution): boolean {
+  if (run.drawn.plan.onMinority === "hold") return wasSeparated(execution);
+  const startMs = (recordOf(run, execution)?.control.startAtMs ?? Number.NEGATIVE_INFINITY) - EPOCH_MS;
+  const metMs = execution.disturbances.filter(({ kind }) => kind === "merge").map(({ fromMs }) => fromMs);
   return run.lineages.size > 1 || metMs.some((ms) => Math.abs(ms - startMs) < MEETING_MS);
 }
 
-/** As it began; undefined if it did not. */
-function recordOf({ id }: Run, { world }: Played): RunRecord | undefined {
+/** Returns the run's record from an agent that knows its start time, or undefined if the run never started. */
+function recordOf({ id }: Run, { world }: Execution): RunRecord | undefined {
   const records = world.living().map((one) => world.agent(one).runs.get(id));
   return records.find((one) => (one?.control.startAtMs ?? null) !== null);
 }
@@ -124,81 +136,93 @@ function isIterations({ drawn }: Run): boolean {
   return isDealt(drawn.plan.scenarios[0]!.executor);
 }
 
-function unknown({ record: { spec } }: Run, played: Played): Verdict {
-  const author = played.world.find(spec.author)!;
-  const wasLetIn = spec.publishedAtMs - EPOCH_MS > author.startedAtMs + LET_IN_MS;
-  return author.isRunning || (wasLetIn && played.disturbances.length === 0) ? "nobody knows it" : null;
+function unknown({ record: { spec } }: Run, execution: Execution): Verdict {
+  const author = execution.world.find(spec.author)!;
+  const wasAdmitted = spec.publishedAtMs - EPOCH_MS > author.startedAtMs + ADMISSION_MS;
+  return author.isRunning || (wasAdmitted && execution.disturbances.length === 0) ? "no agent knows the run" : null;
 }
 
-function sameSummary({ told }: Run, summary: Summary): Verdict {
-  const other = told.find((one) => JSON.stringify(one.summary) !== JSON.stringify(summary));
+function sameSummary({ replies }: Run, summary: Summary): Verdict {
+  const other = replies.find((one) => JSON.stringify(one.summary) !== JSON.stringify(summary));
   if (other === undefined) return null;
-  if (other.summary === null) return "not all agents know it";
+  if (other.summary === null) return "some agents do not know the run";
   const keys = Object.keys(summary) as (keyof Summary)[];
   const pairs = keys.map((key) => [key, JSON.stringify(summary[key]), JSON.stringify(other.summary![key])] as const);
   const differing = pairs.filter(([, one, another]) => one !== another);
   return differing
     .map(([key, one, another]) => `${key} ${one} and ${another}`)
     .join(", ")
-    .slice(0, MAX_TOLD);
+    .slice(0, MAX_DETAIL_LENGTH);
 }
 
-/** Thresholds hold unless something came twice, where it may; and of two runs of one plan published at once, one is ended. */
-function falseEnds(run: Run, { state }: Summary, played: Played): Verdict {
-  const hasTwin = played.runs.some(
+/**
+ * Checks that no run ended without cause. A threshold may abort a run only if duplicates were permitted, and the swarm
+ * itself may stop one of two runs of the same plan.
+ */
+function falseEnds(run: Run, { state }: Summary, execution: Execution): Verdict {
+  const hasTwin = execution.runs.some(
     ({ id, record }) => id !== run.id && record.spec.planHash === run.record.spec.planHash,
   );
-  const cameTwice = wasSplit(played) && played.arrivals.distinct(run.id) < played.arrivals.count(run.id);
+  const cameTwice = wasPartitioned(execution) && execution.arrivals.distinct(run.id) < execution.arrivals.count(run.id);
   const isFalse =
     state === "aborted"
-      ? !cameTwice && !mayBeMore(run, played)
+      ? !cameTwice && !mayBeMore(run, execution)
       : state === "stopped" && run.stopsMs.length === 0 && !hasTwin;
-  return isFalse ? `${state} by nobody` : null;
+  return isFalse ? `${state} without cause` : null;
 }
 
-/** What came is what is reported, but for what went with crashed agents; and that is said. */
-function reports(run: Run, { iterations, agents }: Summary, played: Played): Verdict {
+/**
+ * Checks that the summary matches the target's count, except for results lost with an agent, which the summary must
+ * admit.
+ */
+function reports(run: Run, { iterations, agents }: Summary, execution: Execution): Verdict {
   const { id, drawn } = run;
-  const came = played.arrivals.count(id);
+  const came = execution.arrivals.count(id);
   const missing = came - iterations.started;
   if (missing === 0) return null;
-  const gone = played.world.agents.filter(
-    ({ state }) => state !== "running" && (state !== "left" || wasInParts(played)),
+  const gone = execution.world.agents.filter(
+    ({ state }) => state !== "running" && (state !== "left" || wasSeparated(execution)),
   ).length;
-  // What was sent by several parts hides what is missing.
-  const isSaid = agents.lost > 0 || agents.coverage < 1 || iterations.lost > 0 || mayBeMore(run, played);
-  const isLittle = wasInParts(played) || missing <= UNREPORTED_S * drawn.perSecond * gone;
-  const isExplained = missing > 0 && gone > 0 && isSaid && isLittle;
+  // If several parts of the swarm sent the load, the surplus hides the missing results.
+  const isAdmitted = agents.lost > 0 || agents.coverage < 1 || iterations.lost > 0 || mayBeMore(run, execution);
+  const isLittle = wasSeparated(execution) || missing <= UNREPORTED_S * drawn.perSecond * gone;
+  const isExplained = missing > 0 && gone > 0 && isAdmitted && isLittle;
   return isExplained || iterations.scheduled === 0
     ? null
     : `${iterations.started} reported, ${came} came; ${JSON.stringify(agents)}`;
 }
 
-function sentOnce(run: Run, _: Summary, played: Played): Verdict {
-  if (mayBeMore(run, played) || wasSplit(played)) return null;
-  const [came, distinct] = [played.arrivals.count(run.id), played.arrivals.distinct(run.id)];
-  return came === distinct ? null : `${came - distinct} of ${came} came twice`;
+function sentOnce(run: Run, _: Summary, execution: Execution): Verdict {
+  if (mayBeMore(run, execution) || wasPartitioned(execution)) return null;
+  const [came, distinct] = [execution.arrivals.count(run.id), execution.arrivals.distinct(run.id)];
+  return came === distinct ? null : `${came - distinct} of ${came} arrived twice`;
 }
 
-/** Virtual users have no rate, for they begin all at once, but a number of iterations. */
-function neverMore(run: Run, _: Summary, played: Played): Verdict {
-  if (mayBeMore(run, played)) return null;
+/**
+ * Checks the rate limit. Fixed iterations have no rate, because all VUs start at once, so their total is checked
+ * instead.
+ */
+function neverMore(run: Run, _: Summary, execution: Execution): Verdict {
+  if (mayBeMore(run, execution)) return null;
   const { planned } = run.drawn;
-  const came = played.arrivals.count(run.id);
+  const came = execution.arrivals.count(run.id);
   if (isIterations(run)) return came <= planned ? null : `${came} instead of ${planned}`;
-  const stoodStill = played.history.deeds.some(({ deed }) => deed.kind === "pause" && deed.clockToo);
-  if (stoodStill) return null;
+  const wasClockPaused = execution.history.actions.some(({ action }) => action.kind === "pause" && action.clockToo);
+  if (wasClockPaused) return null;
   const { perSecond } = run.drawn;
-  const most = played.arrivals.worstSecond(run.id);
-  return most <= MORE * perSecond + 1 ? null : `${most} in a second instead of ${perSecond}`;
+  const busiest = execution.arrivals.worstSecond(run.id);
+  return busiest <= MAX_RATIO * perSecond + 1 ? null : `${busiest} in a second instead of ${perSecond}`;
 }
 
-/** Everything that was planned, where nothing was amiss while the run was on; but for iterations that a leaver had not started. */
-function inFull(run: Run, summary: Summary, played: Played): Verdict {
-  const { arrivals, disturbances } = played;
+/**
+ * Checks that an undisturbed run sent all planned arrivals, except for fixed iterations that a leaving agent had not
+ * started.
+ */
+function inFull(run: Run, summary: Summary, execution: Execution): Verdict {
+  const { arrivals, disturbances } = execution;
   const { state, iterations } = summary;
-  const record = recordOf(run, played);
-  if (state !== "finished" || record === undefined || mayBeMore(run, played)) return null;
+  const record = recordOf(run, execution);
+  if (state !== "finished" || record === undefined || mayBeMore(run, execution)) return null;
   const [fromMs, untilMs] = [record.control.startAtMs! - EPOCH_MS, endAtMs(record) - EPOCH_MS];
   if (disturbances.some((one) => one.fromMs <= untilMs + CLOCKS_MS && fromMs <= one.untilMs + AFTERMATH_MS))
     return null;
@@ -207,12 +231,12 @@ function inFull(run: Run, summary: Summary, played: Played): Verdict {
   return Math.abs(came + left - run.drawn.planned) < 1 ? null : `${came} of ${run.drawn.planned} came`;
 }
 
-/** Where everybody could hear of it. */
-function stops({ id, stopsMs }: Run, _: Summary, { arrivals, disturbances, history }: Played): Verdict {
+/** Checks that a stop took effect in time, provided that all agents were reachable. */
+function stops({ id, stopsMs }: Run, _: Summary, { arrivals, disturbances, history }: Execution): Verdict {
   const lastMs = arrivals.lastMs(id) - EPOCH_MS;
   const isLate = stopsMs.some((atMs) => {
-    const isWell = disturbances.every((one) => atMs + STOP_MS < one.fromMs || atMs > one.untilMs + AFTERMATH_MS);
-    return isWell && history.apart === 0 && lastMs > atMs + STOP_MS;
+    const isUndisturbed = disturbances.every((one) => atMs + STOP_MS < one.fromMs || atMs > one.untilMs + AFTERMATH_MS);
+    return isUndisturbed && history.apart === 0 && lastMs > atMs + STOP_MS;
   });
-  return isLate ? `stopped at ${stopsMs.join(", ")} ms, and the last came at ${lastMs} ms` : null;
+  return isLate ? `stopped at ${stopsMs.join(", ")} ms, but the last request arrived at ${lastMs} ms` : null;
 }

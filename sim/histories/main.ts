@@ -1,25 +1,27 @@
-// `npm run sim:histories`: plays random histories of runs and faults, and tells which promises were broken.
+// Implements `npm run sim:histories`, which executes random histories of runs and faults and reports violated
+// guarantees.
 
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { EXIT, LoadswarmError } from "../../node/common/errors.ts";
 import { type Kind, KINDS } from "./history.ts";
-import type { Played } from "./run.ts";
+import type { Execution } from "./run.ts";
 import { shrink } from "./shrink.ts";
-import { replay, type Trial, tryHistory } from "./trial.ts";
+import { replay, type Trial, runTrial } from "./trial.ts";
 
 const USAGE = `npm run -s sim:histories -- [--seeds K] [--from SEED] [--kind ${KINDS.join("|")}] [--without NUMBER,…]
 
-Plays K histories of each kind (or that one): runs at once and one after another, published and stopped anywhere, while
-agents come and go (calm), crash (crash), are cut off or stand still (cut), and while two swarms meet (apart). Prints a line
-for each broken promise with the command that plays it again, with as little as still breaks it. Exit code 1 if there was one.
+Executes K random histories of each kind, or of the given kind. In a history, several runs are published and stopped
+on random agents while agents join and leave (calm), crash (crash), are partitioned or paused (cut), or while two
+swarms meet (apart). Prints one line per violated guarantee, with a command that replays the history with as few
+actions as possible. Exit code 1 if a guarantee was violated.
 
-One history alone is told in full.
+If only one history is selected, its timeline is printed.
 
---without  Leaves out what has these numbers in the history.
+--without  Omits the actions with these numbers from the history.
 `;
 
-function wishes(argv: readonly string[]): Trial[] | null {
+function parseTrials(argv: readonly string[]): Trial[] | null {
   const { values } = parseArgs({
     args: [...argv],
     options: {
@@ -32,55 +34,55 @@ function wishes(argv: readonly string[]): Trial[] | null {
   });
   if (values.help === true) return null;
   const kinds = values.kind === undefined ? KINDS : [kindOf(values.kind)];
-  const [seeds, from] = [whole("seeds", values.seeds, 1), whole("from", values.from, 0)];
-  const without = values.without?.split(",").map((text) => whole("without", text, 1)) ?? [];
-  // Seed by seed, so that every kind has been seen soon.
+  const [seeds, from] = [integerFlag("seeds", values.seeds, 1), integerFlag("from", values.from, 0)];
+  const without = values.without?.split(",").map((text) => integerFlag("without", text, 1)) ?? [];
+  // The trials are ordered by seed, so that every kind of history is covered early.
   return Array.from({ length: seeds }, (_, i) => kinds.map((kind) => ({ kind, seed: from + i, without }))).flat();
 }
 
 function kindOf(text: string): Kind {
   const kind = KINDS.find((one) => one === text);
   if (kind !== undefined) return kind;
-  throw new LoadswarmError("USAGE", `--kind: there is no ${text}`, `Choose one of ${KINDS.join(", ")}.`);
+  throw new LoadswarmError("USAGE", `--kind: unknown kind ${text}`, `Choose one of ${KINDS.join(", ")}.`);
 }
 
-function whole(flag: string, text: string, least: number): number {
+function integerFlag(flag: string, text: string, min: number): number {
   const number = Number(text);
-  if (Number.isInteger(number) && number >= least) return number;
-  throw new LoadswarmError("USAGE", `--${flag}: ${text} is not a whole number from ${least} on`, USAGE);
+  if (Number.isInteger(number) && number >= min) return number;
+  throw new LoadswarmError("USAGE", `--${flag}: ${text} is not an integer of at least ${min}`, USAGE);
 }
 
-function playAll(trials: readonly Trial[]): void {
+function runAll(trials: readonly Trial[]): void {
   let [found, runs, arrivals] = [0, 0, 0];
   for (const trial of trials) {
-    const { findings, played } = tryHistory(trial);
-    if (played !== null) {
-      runs += played.runs.length;
-      arrivals += played.world.target.timesMs.length;
-      if (trials.length === 1) tell(played);
+    const { findings, execution } = runTrial(trial);
+    if (execution !== null) {
+      runs += execution.runs.length;
+      arrivals += execution.world.target.timesMs.length;
+      if (trials.length === 1) printTimeline(execution);
     }
     found += findings.length;
-    for (const { promise, detail } of findings) {
-      const again = trials.length === 1 ? "" : `; again: ${replay(shrink(trial, promise))}`;
-      process.stdout.write(`${trial.kind} ${trial.seed}: ${promise}: ${detail}${again}\n`);
+    for (const { guarantee, detail } of findings) {
+      const replayHint = trials.length === 1 ? "" : `; replay: ${replay(shrink(trial, guarantee))}`;
+      process.stdout.write(`${trial.kind} ${trial.seed}: ${guarantee}: ${detail}${replayHint}\n`);
     }
   }
   process.stdout.write(
-    `${trials.length} histories with ${runs} runs and ${arrivals} arrivals: ${found || "no"} broken promises\n`,
+    `${trials.length} histories with ${runs} runs and ${arrivals} arrivals: ${found || "no"} violations\n`,
   );
   process.exitCode = found === 0 ? EXIT.pass : EXIT.internal;
 }
 
-function tell({ history, timeline }: Played): void {
+function printTimeline({ history, timeline }: Execution): void {
   const { agents, apart } = history;
-  process.stdout.write(`${agents} agents${apart > 0 ? `, and ${apart} that they have not met` : ""}\n`);
+  process.stdout.write(`${agents} agents${apart > 0 ? `, and ${apart} in a separate swarm` : ""}\n`);
   for (const { atMs, text } of timeline) process.stdout.write(`${(atMs / 1000).toFixed(2).padStart(8)} s  ${text}\n`);
 }
 
 try {
-  const wanted = wishes(process.argv.slice(2));
+  const wanted = parseTrials(process.argv.slice(2));
   if (wanted === null) process.stdout.write(USAGE);
-  else playAll(wanted);
+  else runAll(wanted);
 } catch (error) {
   const isUsage = error instanceof TypeError || error instanceof LoadswarmError;
   if (!isUsage) throw error;

@@ -1,25 +1,25 @@
-// Plans as people publish them, drawn by the seed: steady, rising, or with a fixed number of iterations.
+// Generates random plans with a constant rate, a rising rate or a fixed number of iterations.
 
 import { iterationsDue } from "../../node/plan/schedule/iteration-shares.ts";
 import type { Executor, Plan, Threshold } from "../../node/plan/types.ts";
 import type { Random } from "../base/random.ts";
 import { constantRate } from "../world/plan.ts";
 
-/** A plan, and what the target is to get of it. */
-export interface Drawn {
+/** A generated plan, with the load that the target should receive from it. */
+export interface DrawnPlan {
   readonly plan: Plan;
-  /** Iterations in all. */
+  /** The total number of iterations in the plan. */
   readonly planned: number;
-  /** The most in any second. */
+  /** The maximum number of iterations that the plan starts in any second. */
   readonly perSecond: number;
 }
 
-/** A simulated virtual user starts one every quarter of a second. */
-const PER_USER = 4;
-/** Part of the time that a fixed number of iterations takes at most, if nothing is amiss. */
-const IN_TIME = 0.6;
+/** A simulated VU starts this many iterations per second. */
+const ITERATIONS_PER_VU_SECOND = 4;
+/** Without faults, a plan with fixed iterations needs at most this fraction of its maximum duration. */
+const MAX_DURATION_FRACTION = 0.6;
 
-export function drawPlan(name: string, random: Random): Drawn {
+export function drawPlan(name: string, random: Random): DrawnPlan {
   const seconds = 2 + random.below(25);
   const drawn = random.next() < 0.7 ? drawRate(seconds, random) : drawIterations(seconds, random);
   const base = constantRate(name, 1, seconds);
@@ -59,7 +59,7 @@ function drawRate(seconds: number, random: Random): Load {
 
 function drawIterations(seconds: number, random: Random): Load {
   const vus = 1 + random.below(40);
-  const each = Math.max(1, Math.floor(random.next() * IN_TIME * PER_USER * seconds));
+  const each = Math.max(1, Math.floor(random.next() * MAX_DURATION_FRACTION * ITERATIONS_PER_VU_SECOND * seconds));
   const isShared = random.next() < 0.5;
   const executor = {
     kind: isShared ? "shared-iterations" : "per-vu-iterations",
@@ -67,10 +67,10 @@ function drawIterations(seconds: number, random: Random): Load {
     iterations: isShared ? vus * each - random.below(vus) : each,
     maxDurationMs: seconds * 1000,
   } as const;
-  return { executor, planned: iterationsDue(executor), perSecond: PER_USER * vus };
+  return { executor, planned: iterationsDue(executor), perSecond: ITERATIONS_PER_VU_SECOND * vus };
 }
 
-/** Some that hold if nothing is counted twice: a run that they end was judged wrongly. */
+/** Draws thresholds that pass unless something is counted twice, so a run that they abort reveals a defect. */
 function drawThresholds(planned: number, random: Random): Threshold[] {
   const common = { tags: {}, abortOnFail: true, delayAbortEvalMs: 0 } as const;
   const failed = {

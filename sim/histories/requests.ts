@@ -1,4 +1,4 @@
-// Publishes plans and stops runs as the API does: each plan with a hash of its own, and an answer to everything.
+// Publishes plans and stops runs as the API does, with a distinct hash for each plan and a reply to every request.
 
 import type { Reply, Effect, In } from "../../node/core/events.ts";
 import { hash32 } from "../../node/core/view/rings.ts";
@@ -6,44 +6,47 @@ import type { Plan } from "../../node/plan/types.ts";
 import { type MakeMachine, productionCore } from "../agent/inspect.ts";
 import type { World } from "../world/world.ts";
 
-type Heard = (answer: Reply) => void;
+type OnReply = (reply: Reply) => void;
 
 export class Requests {
-  readonly #heard = new Map<number, Heard>();
-  /** Downwards: those of the world itself go upwards. */
+  readonly #callbacks = new Map<number, OnReply>();
+  /** These tokens count down so that they never collide with the tokens of `World`, which count up. */
   #nextToken = -1;
 
-  /** The production core. `World` gives all plans one hash and nobody the answer to a stop, so these are heard at the machine. */
+  /**
+   * Creates a production core whose replies are intercepted, because `World` gives all plans one hash and drops replies
+   * to a stop.
+   */
   readonly make: MakeMachine = (self, localMs, tables) => {
     const machine = productionCore(self, localMs, tables);
     const handle = machine.handle.bind(machine);
     machine.handle = (input: In, nowMs: number) => {
       const effects = handle(input, nowMs);
-      if (input.kind === "publish" || input.kind === "stop") this.#hear(effects);
+      if (input.kind === "publish" || input.kind === "stop") this.#dispatchReplies(effects);
       return effects;
     };
     return machine;
   };
 
-  publish(world: World, on: string, plan: Plan, keyHash: string | null, heard: Heard): void {
+  publish(world: World, on: string, plan: Plan, keyHash: string | null, onReply: OnReply): void {
     const planHash = hash32(JSON.stringify(plan), 0).toString(16).padStart(8, "0");
-    world.input(on, { kind: "publish", token: this.#expect(heard), plan, document: "", planHash, keyHash });
+    world.input(on, { kind: "publish", token: this.#expect(onReply), plan, document: "", planHash, keyHash });
   }
 
-  stop(world: World, on: string, run: string, heard: Heard): void {
-    world.input(on, { kind: "stop", token: this.#expect(heard), run });
+  stop(world: World, on: string, run: string, onReply: OnReply): void {
+    world.input(on, { kind: "stop", token: this.#expect(onReply), run });
   }
 
-  #expect(heard: Heard): number {
-    this.#heard.set(this.#nextToken, heard);
+  #expect(onReply: OnReply): number {
+    this.#callbacks.set(this.#nextToken, onReply);
     return this.#nextToken--;
   }
 
-  #hear(effects: readonly Effect[]): void {
+  #dispatchReplies(effects: readonly Effect[]): void {
     for (const effect of effects) {
       if (effect.kind !== "answer") continue;
-      this.#heard.get(effect.token)?.(effect.reply);
-      this.#heard.delete(effect.token);
+      this.#callbacks.get(effect.token)?.(effect.reply);
+      this.#callbacks.delete(effect.token);
     }
   }
 }

@@ -1,4 +1,4 @@
-// Plays a history in a world of its own, and lets time pass until nothing of it goes on any more.
+// Executes a history in a new simulated world, and advances time until all of its runs have ended.
 
 import type { Reply } from "../../node/core/events.ts";
 import type { RunId, RunRecord } from "../../node/core/records.ts";
@@ -6,72 +6,78 @@ import { isActive } from "../../node/core/runs/run-record.ts";
 import type { Agent } from "../agent/agent.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
 import { Random } from "../base/random.ts";
-import { askAgents, type Told } from "../checks/summary-queries.ts";
-import { LOOK_EVERY_MS, ViewWatch } from "../checks/view-watch.ts";
+import { querySummaries, type SummaryReply } from "../checks/summary-queries.ts";
+import { VIEW_POLL_MS, ViewWatch } from "../checks/view-watch.ts";
 import type { Line } from "../scenarios/inject.ts";
 import { World } from "../world/world.ts";
 import { Arrivals } from "./arrivals.ts";
-import { type Deed, type History, HISTORY_MS, type Timed } from "./history.ts";
-import type { Drawn } from "./plans.ts";
+import { type Action, type History, HISTORY_MS, type TimedAction } from "./history.ts";
+import type { DrawnPlan } from "./plans.ts";
 import { Requests } from "./requests.ts";
 
 const SETTLE_MS = 6000;
-/** From the last deed until two swarms that did not meet do so. */
+/** Two swarms that are still separate are merged this long after the last action. */
 const APART_MS = 5000;
-/** From then until all have one view, and runs that waited for agents have begun. */
+/** After the final merge, the agents get this long to agree on a view and to start runs that waited for agents. */
 const MEET_MS = 15_000;
-/** No run lasts as long. */
+/** The limit on waiting for runs to end. No generated run lasts this long. */
 const MAX_MS = 120_000;
-/** From the end of the last run until all reports are in. */
+/** All reports have arrived this long after the last run has ended. */
 const AFTER_MS = 16_000;
-/** So many are left at least: with fewer there is no majority of what was. */
+/**
+ * Leaves and crashes are skipped at this swarm size, because fewer agents could not form a majority of the previous
+ * view.
+ */
 const MIN_AGENTS = 3;
 const DRIFT_PPM = 50;
 
-/** By then whoever has started has been let in. */
-export const LET_IN_MS = 5000;
+/** A new agent is admitted to the swarm within this time after it starts. */
+export const ADMISSION_MS = 5000;
 
-/** All times are milliseconds since the simulation began. `hasty`: an agent leaves that may not have been let in. */
+/**
+ * A period in which a fault was active, in milliseconds since the simulation began. The kind `hasty` means that an
+ * agent left before it was certain to have been admitted.
+ */
 export interface Disturbance {
-  readonly kind: "crash" | "cut" | "pause" | "slow" | "merge" | "hasty";
+  readonly kind: "crash" | "partition" | "pause" | "slow" | "merge" | "hasty";
   readonly fromMs: number;
   readonly untilMs: number;
 }
 
 export interface Run {
   readonly id: RunId;
-  readonly drawn: Drawn;
-  /** As it was when it was published. */
+  readonly drawn: DrawnPlan;
+  /** The run's record at the time it was published. */
   readonly record: RunRecord;
   /**
-   * Of the agents that it was given to and that did not know of it, several if they had the same key before they met; and of those
-   * that knew of it, and were cut off and founded a swarm of their own before it began.
+   * The lineages that may each start this run. There are several if separate swarms received it under the same key, or
+   * if isolated agents that knew the run founded their own swarm before it began.
    */
   readonly lineages: Set<string>;
   readonly stopsMs: number[];
-  /** What every agent says of it in the end. */
-  told: readonly Told[];
+  /** The summary that each agent returns for this run at the end. */
+  replies: readonly SummaryReply[];
 }
 
-export interface Played {
+export interface Execution {
   readonly history: History;
   readonly world: World;
   readonly arrivals: Arrivals;
   readonly views: ViewWatch;
   readonly runs: readonly Run[];
-  /** Answers to those whose plan was not taken. */
+  /** The kinds of the replies to publish requests that were refused. */
   readonly refusals: readonly Reply["kind"][];
   readonly disturbances: readonly Disturbance[];
-  /** Whether all runs ended. */
-  readonly isOver: boolean;
+  /** True if all runs ended within the time limit. */
+  readonly allEnded: boolean;
   readonly timeline: readonly Line[];
 }
 
-export function play(history: History): Played {
-  return new Play(history).played();
+export function execute(history: History): Execution {
+  return new HistoryRunner(history).run();
 }
 
-class Play {
+class HistoryRunner {
   readonly #history: History;
   readonly #requests = new Requests();
   readonly #world: World;
@@ -90,21 +96,21 @@ class Play {
     this.#views = new ViewWatch(this.#world);
   }
 
-  played(): Played {
-    const { agents, apart, deeds } = this.#history;
+  run(): Execution {
+    const { agents, apart, actions } = this.#history;
     for (let i = 0; i < agents; i++) this.#world.join();
     if (apart > 0) this.#world.joinApart(apart);
-    this.#pass(SETTLE_MS);
+    this.#advance(SETTLE_MS);
     const fromMs = this.#world.elapsedMs;
-    for (const timed of deeds) this.#world.at(fromMs + timed.atMs, () => this.#do(timed));
-    const ends = deeds.map(({ atMs, deed }) => atMs + ("forMs" in deed ? deed.forMs : 0));
-    this.#pass(Math.max(HISTORY_MS, ...ends) + APART_MS);
+    for (const timed of actions) this.#world.at(fromMs + timed.atMs, () => this.#perform(timed));
+    const ends = actions.map(({ atMs, action }) => atMs + ("forMs" in action ? action.forMs : 0));
+    this.#advance(Math.max(HISTORY_MS, ...ends) + APART_MS);
     if (apart > 0) this.#merge();
-    this.#pass(MEET_MS);
-    for (let waitedMs = 0; this.#isOn() && waitedMs < MAX_MS; waitedMs += 1000) this.#pass(1000);
-    const isOver = !this.#isOn();
-    this.#pass(AFTER_MS);
-    for (const run of this.#runs.values()) run.told = askAgents(this.#world, this.#world.running(), run.id);
+    this.#advance(MEET_MS);
+    for (let waitedMs = 0; this.#hasActiveRun() && waitedMs < MAX_MS; waitedMs += 1000) this.#advance(1000);
+    const allEnded = !this.#hasActiveRun();
+    this.#advance(AFTER_MS);
+    for (const run of this.#runs.values()) run.replies = querySummaries(this.#world, this.#world.running(), run.id);
     return {
       history: this.#history,
       world: this.#world,
@@ -113,15 +119,15 @@ class Play {
       runs: [...this.#runs.values()],
       refusals: this.#refusals,
       disturbances: this.#disturbances,
-      isOver,
+      allEnded,
       timeline: this.#timeline,
     };
   }
 
-  #pass(ms: number): void {
-    for (let passedMs = 0; passedMs < ms; passedMs += LOOK_EVERY_MS) {
-      this.#world.runFor(LOOK_EVERY_MS);
-      this.#views.look();
+  #advance(ms: number): void {
+    for (let passedMs = 0; passedMs < ms; passedMs += VIEW_POLL_MS) {
+      this.#world.runFor(VIEW_POLL_MS);
+      this.#views.poll();
       for (const { id } of this.#world.running()) this.#lookForFounder(id);
     }
   }
@@ -137,8 +143,8 @@ class Play {
     }
   }
 
-  /** Whether some agent has a run that has a start, and has not ended. */
-  #isOn(): boolean {
+  /** Returns true if any agent has a run that has a start time and has not ended. */
+  #hasActiveRun(): boolean {
     return this.#world.running().some(({ id, clock, engine }) => {
       const nowMs = clock.at(this.#world.elapsedMs) + engine.offsetMs;
       return this.#world
@@ -148,78 +154,78 @@ class Play {
     });
   }
 
-  #do({ pick, deed }: Timed): void {
+  #perform({ pick, action }: TimedAction): void {
     const able = this.#world.running().filter((agent) => !agent.isFrozen);
     const on = able[Math.floor(pick * able.length)];
     if (on === undefined) return;
-    switch (deed.kind) {
+    switch (action.kind) {
       case "publish":
-        return this.#publish(able, on, deed);
+        return this.#publish(able, on, action);
       case "stop":
-        return this.#stop(on, deed.which === "all" ? "all" : this.#runAt(deed.which));
-      case "ask":
-        return this.#world.ask(on.id, this.#runAt(deed.which), () => {});
+        return this.#stop(on, action.which === "all" ? "all" : this.#runAt(action.which));
+      case "query":
+        return this.#world.querySummary(on.id, this.#runAt(action.which), () => {});
       case "join":
         this.#world.join();
-        return this.#say(`agent ${this.#world.agents.length - 1} starts`);
+        return this.#log(`agent ${this.#world.agents.length - 1} starts`);
       case "merge":
         return this.#merge();
-      case "cut":
-        return this.#cut(deed);
+      case "partition":
+        return this.#partition(action);
       case "leave":
       case "crash":
       case "unplug":
         if (able.length <= MIN_AGENTS) return;
-        this.#say(`${deed.kind}: agent ${on.index}`);
-        if (deed.kind === "leave") return this.#leave(on);
+        this.#log(`${action.kind}: agent ${on.index}`);
+        if (action.kind === "leave") return this.#leave(on);
         this.#disturb("crash", 0);
-        return this.#world[deed.kind](on.id);
+        return this.#world[action.kind](on.id);
       case "pause":
       case "slow":
-        this.#disturb(deed.kind, deed.forMs);
-        this.#say(`${deed.kind}: agent ${on.index} for ${deed.forMs} ms`);
-        return deed.kind === "pause"
-          ? this.#world.pause(on.id, deed.forMs, deed.clockToo)
-          : this.#world.slow(on.id, [20, 400], deed.forMs);
+        this.#disturb(action.kind, action.forMs);
+        this.#log(`${action.kind}: agent ${on.index} for ${action.forMs} ms`);
+        return action.kind === "pause"
+          ? this.#world.pause(on.id, action.forMs, action.clockToo)
+          : this.#world.slow(on.id, [20, 400], action.forMs);
     }
   }
 
-  #publish(able: readonly Agent[], any: Agent, { drawn, key, on: which }: Extract<Deed, { kind: "publish" }>): void {
+  #publish(able: readonly Agent[], any: Agent, { drawn, key, on: which }: Extract<Action, { kind: "publish" }>): void {
     const on = which === "newest" ? able.at(-1)! : any;
     const leaves = which === "leaver" && able.length > MIN_AGENTS;
     if (leaves) this.#leave(on);
-    this.#requests.publish(this.#world, on.id, drawn.plan, key, (answer) => {
-      if (answer.kind !== "published") return void this.#refusals.push(answer.kind);
-      const { run: record, created } = answer;
+    this.#requests.publish(this.#world, on.id, drawn.plan, key, (reply) => {
+      if (reply.kind !== "published") return void this.#refusals.push(reply.kind);
+      const { run: record, created } = reply;
       const { id } = record.spec;
-      const where = `agent ${on.index}${leaves ? ", which leaves" : ""}`;
-      this.#say(`${drawn.plan.name} is published on ${where}: ${created ? "new" : "known"} run ${id}`);
+      const where = `agent ${on.index}${leaves ? ", which is leaving" : ""}`;
+      this.#log(`${drawn.plan.name} is published on ${where}: ${created ? "new" : "known"} run ${id}`);
       const { lineage } = this.#world.agent(on.id).view();
       const known = this.#runs.get(id);
       if (known === undefined)
-        this.#runs.set(id, { id, drawn, record, lineages: new Set([lineage]), stopsMs: [], told: [] });
+        this.#runs.set(id, { id, drawn, record, lineages: new Set([lineage]), stopsMs: [], replies: [] });
       else if (created) known.lineages.add(lineage);
     });
   }
 
   #stop(on: Agent, which: RunId): void {
     const atMs = this.#world.elapsedMs;
-    this.#requests.stop(this.#world, on.id, which, (answer) => {
-      if (answer.kind !== "stopped") return;
-      this.#say(`agent ${on.index} stops ${answer.runs.join(" ") || "nothing"}`);
-      for (const id of answer.runs) this.#runs.get(id)?.stopsMs.push(atMs);
+    this.#requests.stop(this.#world, on.id, which, (reply) => {
+      if (reply.kind !== "stopped") return;
+      this.#log(`agent ${on.index} stops ${reply.runs.join(" ") || "nothing"}`);
+      for (const id of reply.runs) this.#runs.get(id)?.stopsMs.push(atMs);
     });
   }
 
-  #cut({ forMs, part, style, seed }: Extract<Deed, { kind: "cut" }>): void {
+  #partition({ forMs, part, style, seed }: Extract<Action, { kind: "partition" }>): void {
     const all = new Random(seed).shuffled(this.#world.running());
     const count = Math.max(1, Math.round(part * all.length));
     const sides = [all.slice(count), all.slice(0, count)];
-    this.#disturb("cut", forMs);
-    this.#say(
-      `cut (${style}) for ${forMs} ms: ${sides.map((side) => side.map(({ index }) => index).join(" ")).join(" | ")}`,
+    this.#disturb("partition", forMs);
+    this.#log(
+      `partition (${style}) for ${forMs} ms: ${sides.map((side) => side.map(({ index }) => index).join(" ")).join(" | ")}`,
     );
-    const cut = this.#world.cut(
+    const cut = this.#world.partition(
       { style, oneWay: false, parts: [1 - part, part] },
       sides.map((side) => side.map(({ id }) => id)),
     );
@@ -228,17 +234,17 @@ class Play {
 
   #leave(on: Agent): void {
     const mergedMs = this.#disturbances.findLast(({ kind }) => kind === "merge")?.fromMs ?? 0;
-    if (this.#world.elapsedMs < Math.max(on.startedAtMs, mergedMs) + LET_IN_MS) this.#disturb("hasty", 0);
+    if (this.#world.elapsedMs < Math.max(on.startedAtMs, mergedMs) + ADMISSION_MS) this.#disturb("hasty", 0);
     this.#world.leave(on.id);
   }
 
   #merge(): void {
     this.#disturb("merge", 0);
-    this.#say("the swarms meet");
+    this.#log("the swarms meet");
     this.#world.merge();
   }
 
-  /** One of those there have been; "" if there was none. */
+  /** Selects one of the runs published so far by a number from 0 to 1. Returns "" if there are none. */
   #runAt(which: number): RunId {
     return [...this.#runs.keys()][Math.floor(which * this.#runs.size)] ?? "";
   }
@@ -248,7 +254,7 @@ class Play {
     this.#disturbances.push({ kind, fromMs, untilMs: fromMs + forMs });
   }
 
-  #say(text: string): void {
+  #log(text: string): void {
     this.#timeline.push({ atMs: this.#world.elapsedMs, text });
   }
 }

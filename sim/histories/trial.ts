@@ -1,36 +1,36 @@
-// One history, played and judged.
+// Executes one history and checks its guarantees.
 
 import { drawHistory, type Kind } from "./history.ts";
-import { type Finding, judge } from "./invariants.ts";
-import { play, type Played } from "./run.ts";
+import { type Finding, checkHistory } from "./invariants.ts";
+import { execute, type Execution } from "./run.ts";
 
-/** Names a history: the same one gives the same findings. */
+/** Identifies a history. The same trial always produces the same findings. */
 export interface Trial {
   readonly kind: Kind;
   readonly seed: number;
-  /** Numbers of the deeds left out. */
+  /** The numbers of the actions to omit. */
   readonly without: readonly number[];
 }
 
-export interface Tried {
+export interface TrialResult {
   readonly findings: readonly Finding[];
-  /** null if the simulation broke off. */
-  readonly played: Played | null;
+  /** The execution is null if the simulation threw an error. */
+  readonly execution: Execution | null;
 }
 
-export function tryHistory({ kind, seed, without }: Trial): Tried {
+export function runTrial({ kind, seed, without }: Trial): TrialResult {
   try {
-    const played = play(drawHistory(kind, seed, new Set(without)));
-    return { findings: judge(played), played };
+    const execution = execute(drawHistory(kind, seed, new Set(without)));
+    return { findings: checkHistory(execution), execution };
   } catch (cause) {
     return {
-      findings: [{ promise: "no errors", detail: cause instanceof Error ? cause.message : String(cause) }],
-      played: null,
+      findings: [{ guarantee: "no errors", detail: cause instanceof Error ? cause.message : String(cause) }],
+      execution: null,
     };
   }
 }
 
-/** The command that plays it again, and tells what happens in it. */
+/** Returns the command that replays a trial and prints its timeline. */
 export function replay({ kind, seed, without }: Trial): string {
   const left = without.length === 0 ? "" : ` --without ${without.join(",")}`;
   return `npm run -s sim:histories -- --kind ${kind} --from ${seed} --seeds 1${left}`;

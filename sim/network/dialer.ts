@@ -1,4 +1,4 @@
-// Dialling in the simulator, as mesh/dialer.ts does it: hold links to wanted members, knock where agents may be found.
+// Simulates the mesh's dialer, which keeps links to wanted members and dials discovered addresses to find other agents.
 
 import type { In } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
@@ -11,13 +11,16 @@ import type { Directory } from "./directory.ts";
 import type { Links } from "./links.ts";
 import type { Partitions } from "./partitions.ts";
 
-/** The figures of mesh/dialer.ts. */
+/** These four values mirror those of the real dialer in node/mesh. */
 const ROUND_MS = 1000;
 const REDISCOVER_MS = 5000;
-const KNOCKS = 8;
+const DISCOVERY_DIALS = 8;
 const DIAL_TIMEOUT_MS = 3000;
-/** How often a kernel that gets no answer asks again, or looks whether a process that hangs takes the connection. */
-const ASK_AGAIN_MS = 1000;
+/**
+ * A dial is retried at the first interval if the peer is unreachable, and at the second if the peer's process is
+ * stalled.
+ */
+const SYN_RETRY_MS = 1000;
 const ACCEPT_POLL_MS = 100;
 
 export interface DialerParts {
@@ -36,7 +39,7 @@ export class Dialer {
     this.#parts = parts;
   }
 
-  /** The loop of an agent, from its start on. */
+  /** Runs one round of an agent's dial loop and schedules the next round. */
   start(agent: Agent): void {
     if (!agent.isRunning) return;
     for (const member of agent.wanted) this.dial(agent, member.id, true);
@@ -50,37 +53,46 @@ export class Dialer {
     for (const member of members) this.dial(agent, member.id, true);
   }
 
-  /** Dials unless there is a link or a dial under way. `reports`: the machine hears if it is refused. */
-  dial(agent: Agent, to: MemberId, reports: boolean, frame?: Frame): void {
+  /**
+   * Dials a peer unless a link or a dial to it exists. If `reportsRefusal` is set, the state machine learns of a
+   * refusal.
+   */
+  dial(agent: Agent, to: MemberId, reportsRefusal: boolean, frame?: Frame): void {
     if (to === agent.id || agent.links.has(to)) return;
     const { queue, network } = this.#parts;
     const underWay = agent.dialling.get(to);
     if (underWay !== undefined) {
-      underWay.reports ||= reports;
+      underWay.reportsRefusal ||= reportsRefusal;
       if (frame !== undefined) underWay.frames.push(frame);
       return;
     }
     const frames = frame === undefined ? [] : [frame];
-    const dial: Dial = { reports, frames, deadlineMs: queue.nowMs + DIAL_TIMEOUT_MS };
+    const dial: Dial = { reportsRefusal, frames, deadlineMs: queue.nowMs + DIAL_TIMEOUT_MS };
     agent.dialling.set(to, dial);
-    this.#ask(agent, to, dial, 2 * network.latencyMs() + (network.isHostile ? network.handshakeLossMs() : 0));
+    this.#scheduleAttempt(
+      agent,
+      to,
+      dial,
+      2 * network.latencyMs() + (network.isUnreliable ? network.handshakeLossMs() : 0),
+    );
   }
 
   #discover(agent: Agent): void {
     const { queue, network, directory } = this.#parts;
     const alone = agent.links.size === 0;
-    if (!alone && queue.nowMs < agent.nextKnockMs) return;
-    agent.nextKnockMs = queue.nowMs + REDISCOVER_MS * network.random.between(0.5, 1.5);
-    for (const other of directory.sample(agent, alone ? KNOCKS : 1, network.random)) this.dial(agent, other.id, false);
+    if (!alone && queue.nowMs < agent.nextDiscoveryMs) return;
+    agent.nextDiscoveryMs = queue.nowMs + REDISCOVER_MS * network.random.between(0.5, 1.5);
+    for (const other of directory.sample(agent, alone ? DISCOVERY_DIALS : 1, network.random))
+      this.dial(agent, other.id, false);
   }
 
-  #ask(agent: Agent, to: MemberId, dial: Dial, afterMs: number): void {
+  #scheduleAttempt(agent: Agent, to: MemberId, dial: Dial, afterMs: number): void {
     const { queue } = this.#parts;
     const atMs = Math.min(queue.nowMs + afterMs, dial.deadlineMs);
-    queue.push(atMs, KIND.call, null, () => this.#answer(agent, to, dial));
+    queue.push(atMs, KIND.call, null, () => this.#attempt(agent, to, dial));
   }
 
-  #answer(agent: Agent, to: MemberId, dial: Dial): void {
+  #attempt(agent: Agent, to: MemberId, dial: Dial): void {
     if (!agent.isRunning) return;
     const { queue, partitions, links, directory } = this.#parts;
     const other = directory.get(to);
@@ -92,20 +104,20 @@ export class Dialer {
       path === "silent" ||
       (other && partitions.path(other.index, agent.index) !== "open")
     ) {
-      return this.#ask(agent, to, dial, ASK_AGAIN_MS);
+      return this.#scheduleAttempt(agent, to, dial, SYN_RETRY_MS);
     }
     if (other === undefined || !other.isRunning) return this.#refused(agent, to, dial);
-    // Its kernel takes the connection, but nobody does the handshake.
-    if (other.isStalled) return this.#ask(agent, to, dial, ACCEPT_POLL_MS);
+    // The kernel of a stalled peer accepts the connection, but the process does not complete the handshake.
+    if (other.isStalled) return this.#scheduleAttempt(agent, to, dial, ACCEPT_POLL_MS);
     agent.dialling.delete(to);
     links.establish(agent, other);
-    const wire = agent.links.get(to);
-    if (wire !== undefined) for (const frame of dial.frames) links.send(wire, frame);
+    const end = agent.links.get(to);
+    if (end !== undefined) for (const frame of dial.frames) links.send(end, frame);
   }
 
   #refused(agent: Agent, to: MemberId, dial: Dial): void {
     agent.dialling.delete(to);
-    // Somebody else's dial may have made the link in the meantime.
-    if (dial.reports && !agent.links.has(to)) this.#parts.input(agent, { kind: "refused", peer: to });
+    // The peer's own dial may have established the link in the meantime.
+    if (dial.reportsRefusal && !agent.links.has(to)) this.#parts.input(agent, { kind: "refused", peer: to });
   }
 }

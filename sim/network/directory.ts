@@ -1,14 +1,20 @@
-// Who exists and where to knock: all agents by id, and what DNS says of each realm.
+// Keeps all simulated agents by id, and simulates the DNS records through which the agents of a realm find each other.
 
 import type { MemberId } from "../../node/core/records.ts";
 import type { Agent } from "../agent/agent.ts";
 import type { Random } from "../base/random.ts";
 
 export class Directory {
-  /** In the order of their start, those that are gone too: an agent's index is its place here. */
+  /**
+   * All agents in the order in which they started, including those that have exited. An agent's index is its position
+   * here.
+   */
   readonly agents: Agent[] = [];
   readonly #byId = new Map<MemberId, Agent>();
-  /** Addresses that DNS gives out, by realm: of agents that run, or whose machine nobody has found dead yet. */
+  /**
+   * The agents that DNS lists for each realm. An agent whose host lost power stays listed, as nothing has noticed the
+   * failure.
+   */
   readonly #realms = new Map<number, Agent[]>();
 
   add(agent: Agent): void {
@@ -21,14 +27,14 @@ export class Directory {
     return this.#byId.get(id);
   }
 
-  /** DNS gives out its address no longer. */
+  /** Removes an agent's address from DNS. */
   forget(agent: Agent): void {
     const realm = this.#realm(agent.realm);
     const index = realm.indexOf(agent);
     if (index >= 0) realm.splice(index, 1);
   }
 
-  /** From now on all agents find each other. */
+  /** Merges all realms, so that every agent can discover every other agent. */
   merge(): void {
     const all = this.#realm(0);
     for (const [realm, agents] of this.#realms) {
@@ -39,11 +45,11 @@ export class Directory {
     }
   }
 
-  /** Up to `count` different others of an agent's realm that it has no link to. */
+  /** Returns up to `count` distinct random agents from the realm of `agent` to which it has no link. */
   sample(agent: Agent, count: number, random: Random): Agent[] {
     const realm = this.#realm(agent.realm);
     const found = new Set<Agent>();
-    // A few tries more than wanted, since some draws hit oneself, a link or the same one twice.
+    // The loop allows extra tries, because a draw may hit the agent itself, a linked peer or a duplicate.
     for (let tries = 0; tries < 2 * count + 2 && found.size < count && realm.length > 1; tries++) {
       const other = random.pick(realm);
       if (other !== agent && !agent.links.has(other.id)) found.add(other);

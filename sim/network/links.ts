@@ -1,24 +1,24 @@
-// Links: TCP connections between agents, how they are made, what gets across, and how they end.
+// Simulates the TCP connections between agents: how they open, deliver frames, retransmit and close.
 
 import type { In } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
 import { FRAME_LISTS } from "../../node/core/limits.ts";
-import { type Agent, Wire } from "../agent/agent.ts";
+import { type Agent, LinkEnd } from "../agent/agent.ts";
 import { KIND } from "../base/event-kinds.ts";
 import { type Network, RETRANSMIT_MS } from "../base/latency.ts";
 import type { EventQueue } from "../base/queue.ts";
 import type { Partitions } from "./partitions.ts";
 
-/** How long an end tries before it gives the link up. */
+/** A link end retransmits for this long before it closes the link. */
 const GIVE_UP_MS = 15_000;
-/** A crash closes the sockets; peers notice within a round trip or so. */
+/** The kernel closes the sockets of a crashed process after about this delay. */
 const CLOSE_DELAY_MS = 50;
-/** A firewall's answer. */
+/** A rejecting firewall resets a link within this delay. */
 const REJECT_DELAY_MS = 10;
 
 const LISTS = Object.keys(FRAME_LISTS) as (keyof typeof FRAME_LISTS)[];
 
-/** The end of the stream, in order with the frames before it. */
+/** This marker stands for the end of the stream, and is delivered in order after the frames before it. */
 const CLOSE: Frame = Object.freeze({});
 
 export interface LinksHost {
@@ -30,11 +30,14 @@ export class Links {
   readonly #network: Network;
   readonly #partitions: Partitions;
   readonly #host: LinksHost;
-  /** Frames sent. */
+  /** The total number of frames sent. */
   frames = 0;
-  /** When the last frame on each wire arrives, since links keep order. In one place: a field would be boxed anew each time. */
+  /**
+   * The arrival time of the last frame from each link end, which keeps frames in order. The times are in a typed array
+   * because V8 would box a number field again on every write.
+   */
   #lastArrivalMs = new Float64Array(1024);
-  #wires = 0;
+  #endCount = 0;
 
   constructor(queue: EventQueue, network: Network, partitions: Partitions, host: LinksHost) {
     this.#queue = queue;
@@ -43,13 +46,13 @@ export class Links {
     this.#host = host;
   }
 
-  /** A connection has been made. An end that the peer still holds of an older one is closed first. */
+  /** Creates a link between two agents. If the peer still holds an end of an older link, that end is closed first. */
   establish(from: Agent, to: Agent): void {
     if (from.links.has(to.id)) return;
     const stale = to.links.get(from.id);
     if (stale !== undefined) this.#end(stale);
-    const there = this.#wire(from, to);
-    const back = this.#wire(to, from);
+    const there = this.#createEnd(from, to);
+    const back = this.#createEnd(to, from);
     there.back = back;
     back.back = there;
     from.links.set(to.id, there);
@@ -58,89 +61,91 @@ export class Links {
     this.#host.input(to, { kind: "linkUp", peer: from.id });
   }
 
-  /** @throws on a frame that no agent would take */
-  send(wire: Wire, frame: Frame): void {
+  /** @throws if the frame has a longer list than a real agent would accept */
+  send(end: LinkEnd, frame: Frame): void {
     for (const list of LISTS) {
       const count = frame[list]?.length ?? 0;
-      if (count > FRAME_LISTS[list]) throw new Error(`${wire.from.id} tells ${count} ${list} in a frame`);
+      if (count > FRAME_LISTS[list]) throw new Error(`${end.from.id} sends ${count} ${list} in a frame`);
     }
     this.frames++;
-    this.#transmit(wire, frame);
+    this.#transmit(end, frame);
   }
 
-  /** What was sent before still gets across. */
-  unlink(wire: Wire): void {
-    const { from, to } = wire;
-    this.#transmit(wire, CLOSE);
-    wire.isUp = false;
-    wire.lingers = true;
-    if (from.links.get(to.id) === wire) from.links.delete(to.id);
+  /** Closes a link gracefully. Frames that were already sent are still delivered. */
+  unlink(end: LinkEnd): void {
+    const { from, to } = end;
+    this.#transmit(end, CLOSE);
+    end.isUp = false;
+    end.lingers = true;
+    if (from.links.get(to.id) === end) from.links.delete(to.id);
     this.#queue.push(this.#queue.nowMs, KIND.input, from, { kind: "linkDown", peer: to.id });
   }
 
-  /** The process is gone: its kernel closes what it held. `atOnce` if it had time to close them itself. */
+  /**
+   * Closes all links of a process that has exited. `atOnce` is true if the process closed them itself before it exited.
+   */
   closeAll(agent: Agent, atOnce: boolean): void {
-    for (const wire of agent.links.values()) {
+    for (const end of agent.links.values()) {
       const delayMs = atOnce ? 0 : CLOSE_DELAY_MS * this.#network.random.between(0.5, 1.5);
       this.#queue.push(this.#queue.nowMs + delayMs, KIND.call, null, () => {
-        if (!wire.isUp) return;
-        this.#transmit(wire, CLOSE);
-        wire.isUp = false;
-        wire.lingers = atOnce;
+        if (!end.isUp) return;
+        this.#transmit(end, CLOSE);
+        end.isUp = false;
+        end.lingers = atOnce;
       });
     }
     agent.links.clear();
   }
 
-  arrive(wire: Wire, frame: Frame): void {
-    const { back } = wire;
-    if (!back.isUp) return frame === CLOSE || back.lingers ? undefined : this.#reset(wire);
-    if (!wire.to.isRunning) return;
+  arrive(end: LinkEnd, frame: Frame): void {
+    const { back } = end;
+    if (!back.isUp) return frame === CLOSE || back.lingers ? undefined : this.#reset(end);
+    if (!end.to.isRunning) return;
     if (frame === CLOSE) return this.#end(back);
-    this.#host.input(wire.to, { kind: "frame", from: wire.from.id, frame });
+    this.#host.input(end.to, { kind: "frame", from: end.from.id, frame });
   }
 
-  retry(wire: Wire): void {
-    if (wire.held.length === 0) return;
+  retry(end: LinkEnd): void {
+    if (end.held.length === 0) return;
     const nowMs = this.#queue.nowMs;
-    if (!this.#isBlocked(wire.from, wire.to)) {
-      const { held } = wire;
-      wire.held = [];
-      wire.isHeld = false;
-      for (const frame of held) this.#transmit(wire, frame);
+    if (!this.#isBlocked(end.from, end.to)) {
+      const { held } = end;
+      end.held = [];
+      end.isHeld = false;
+      for (const frame of held) this.#transmit(end, frame);
       return;
     }
-    const giveUpMs = wire.heldSinceMs + GIVE_UP_MS;
+    const giveUpMs = end.heldSinceMs + GIVE_UP_MS;
     if (nowMs >= giveUpMs) {
-      wire.held = [];
-      if (wire.isUp) this.#end(wire);
+      end.held = [];
+      if (end.isUp) this.#end(end);
       return;
     }
-    wire.retryMs *= 2;
-    this.#queue.push(Math.min(nowMs + wire.retryMs, giveUpMs), KIND.retry, wire, null);
+    end.retryMs *= 2;
+    this.#queue.push(Math.min(nowMs + end.retryMs, giveUpMs), KIND.retry, end, null);
   }
 
-  /** After cuts have changed, or a machine has lost power. */
+  /** Re-evaluates which links are blocked. Call this after the partitions have changed or a host has lost power. */
   refresh(agents: Iterable<Agent>): void {
     for (const { links } of agents) {
-      for (const wire of links.values()) {
-        const isBlocked = this.#isBlocked(wire.from, wire.to);
-        wire.isHeld = isBlocked || wire.held.length > 0;
-        if (!isBlocked || this.#partitions.path(wire.from.index, wire.to.index) !== "reject") continue;
+      for (const end of links.values()) {
+        const isBlocked = this.#isBlocked(end.from, end.to);
+        end.isHeld = isBlocked || end.held.length > 0;
+        if (!isBlocked || this.#partitions.path(end.from.index, end.to.index) !== "reject") continue;
         const atMs = this.#queue.nowMs + this.#network.random.between(0, REJECT_DELAY_MS);
-        this.#queue.push(atMs, KIND.turn, wire.from, () => this.#end(wire));
+        this.#queue.push(atMs, KIND.turn, end.from, () => this.#end(end));
       }
     }
   }
 
-  #wire(from: Agent, to: Agent): Wire {
-    const index = this.#wires++;
+  #createEnd(from: Agent, to: Agent): LinkEnd {
+    const index = this.#endCount++;
     if (index === this.#lastArrivalMs.length) {
       const before = this.#lastArrivalMs;
       this.#lastArrivalMs = new Float64Array(2 * index);
       this.#lastArrivalMs.set(before);
     }
-    return new Wire(index, from, to, this.#isBlocked(from, to));
+    return new LinkEnd(index, from, to, this.#isBlocked(from, to));
   }
 
   #isBlocked(from: Agent, to: Agent): boolean {
@@ -148,45 +153,45 @@ export class Links {
     return this.#partitions.path(from.index, to.index) !== "open";
   }
 
-  #transmit(wire: Wire, frame: Frame): void {
-    if (wire.isHeld) return this.#hold(wire, frame);
+  #transmit(end: LinkEnd, frame: Frame): void {
+    if (end.isHeld) return this.#hold(end, frame);
     const network = this.#network;
     const nowMs = this.#queue.nowMs;
     let atMs = nowMs + network.latencyMs();
-    if (network.isHostile) {
+    if (network.isUnreliable) {
       atMs += network.retransmissionMs();
-      if (network.duplicates()) this.#queue.push(atMs + network.latencyMs(), KIND.frame, wire, frame);
-      if (network.reorders()) return this.#queue.push(atMs + network.detourMs(), KIND.frame, wire, frame);
+      if (network.duplicates()) this.#queue.push(atMs + network.latencyMs(), KIND.frame, end, frame);
+      if (network.reorders()) return this.#queue.push(atMs + network.detourMs(), KIND.frame, end, frame);
     }
     const last = this.#lastArrivalMs;
-    if (atMs < last[wire.index]!) atMs = last[wire.index]!;
-    last[wire.index] = atMs;
-    this.#queue.push(atMs, KIND.frame, wire, frame);
+    if (atMs < last[end.index]!) atMs = last[end.index]!;
+    last[end.index] = atMs;
+    this.#queue.push(atMs, KIND.frame, end, frame);
   }
 
-  #hold(wire: Wire, frame: Frame): void {
-    if (wire.held.length === 0) {
-      wire.isHeld = true;
-      wire.heldSinceMs = this.#queue.nowMs;
-      wire.retryMs = RETRANSMIT_MS;
-      this.#queue.push(this.#queue.nowMs + RETRANSMIT_MS, KIND.retry, wire, null);
+  #hold(end: LinkEnd, frame: Frame): void {
+    if (end.held.length === 0) {
+      end.isHeld = true;
+      end.heldSinceMs = this.#queue.nowMs;
+      end.retryMs = RETRANSMIT_MS;
+      this.#queue.push(this.#queue.nowMs + RETRANSMIT_MS, KIND.retry, end, null);
     }
-    wire.held.push(frame);
+    end.held.push(frame);
   }
 
-  /** Nobody holds the other end any more: its host says so, if it can be heard. */
-  #reset(wire: Wire): void {
-    if (!wire.isUp || this.#isBlocked(wire.to, wire.from)) return;
-    this.#queue.push(this.#queue.nowMs + this.#network.latencyMs(), KIND.frame, wire.back, CLOSE);
+  /** Handles a frame for a closed link end. The peer's host responds with a reset, if the return path is open. */
+  #reset(end: LinkEnd): void {
+    if (!end.isUp || this.#isBlocked(end.to, end.from)) return;
+    this.#queue.push(this.#queue.nowMs + this.#network.latencyMs(), KIND.frame, end.back, CLOSE);
   }
 
-  /** `from` learns that its end is closed. */
-  #end(wire: Wire): void {
-    if (!wire.isUp) return;
-    const { from, to } = wire;
-    wire.isUp = false;
-    wire.held = [];
-    if (from.links.get(to.id) === wire) from.links.delete(to.id);
+  /** Closes a link end and notifies the agent that holds it. */
+  #end(end: LinkEnd): void {
+    if (!end.isUp) return;
+    const { from, to } = end;
+    end.isUp = false;
+    end.held = [];
+    if (from.links.get(to.id) === end) from.links.delete(to.id);
     this.#host.input(from, { kind: "linkDown", peer: to.id });
   }
 }

@@ -1,34 +1,37 @@
-// Where the network is cut: partitions that are in force, each with its sides and what happens to what crosses it.
+// Tracks the active network partitions, each with its sides and its effect on packets that cross it.
 
 import { hash32 } from "../../node/core/view/rings.ts";
 
 /**
- * `silent`: what crosses is lost and nobody is told. `reject`: a firewall answers for the other side; links are reset at
- * once and dialling is refused.
+ * A `silent` partition drops packets without notice. In a `reject` partition a firewall resets links at once and
+ * refuses dials.
  */
 export type PartitionStyle = "silent" | "reject";
 
-/** What becomes of a packet from one agent to another. */
+/** What happens to a packet sent from one agent to another. */
 export type Path = "open" | PartitionStyle;
 
 export interface PartitionOptions {
   readonly style: PartitionStyle;
   /**
-   * Only packets that leave side 0 are cut. Silent: side 0 hears but is not heard. Reject: side 0 sees its links reset
-   * and is refused, the other sides see silence.
+   * If true, the partition is asymmetric and acts on packets that leave side 0. With `silent`, side 0 receives but is
+   * not heard. With `reject`, side 0 sees resets and refusals, while the other sides see silence.
    */
   readonly oneWay: boolean;
-  /** Parts of all agents on each side; they decide where those go that start while the cut lasts. None: only those named are on any side. */
+  /**
+   * The relative sizes of the sides, used to place agents that start during the partition. If the list is empty, the
+   * partition affects only the agents named at its creation.
+   */
   readonly parts: readonly number[];
 }
 
-/** One partition. Sides are numbered from 0. */
+/** A network partition whose sides are numbered from 0. */
 export class Partition {
   readonly options: PartitionOptions;
   readonly #sides = new Map<number, number>();
   readonly #seed: number;
 
-  /** `sides[i]` lists the agents, by index, on side i. */
+  /** `sides[i]` lists the indices of the agents on side i. */
   constructor(options: PartitionOptions, sides: readonly (readonly number[])[], seed: number) {
     this.options = options;
     this.#seed = seed;
@@ -49,12 +52,12 @@ export class Partition {
     if (side === this.sideOf(to)) return "open";
     const { style, oneWay } = this.options;
     if (!oneWay || side === 0) return style;
-    // Answers of the side that rejects do not come out either, so dialling it leads nowhere; but frames do arrive at
-    // a side that is cut silently.
+    // Replies from the rejecting side are blocked too, so the other sides see silence. In a silent asymmetric
+    // partition, frames still reach side 0.
     return style === "reject" ? "silent" : "open";
   }
 
-  /** By the agent's index alone, so that the same agent falls on the same side whatever else happens. */
+  /** Chooses a side from a hash of the agent's index, so that the choice does not depend on other events. */
   #drawn(agent: number): number {
     const total = this.options.parts.reduce((sum, part) => sum + part, 0);
     let at = (hash32(String(agent), this.#seed) / 2 ** 32) * total;
@@ -63,24 +66,24 @@ export class Partition {
   }
 }
 
-/** All cuts in force. */
+/** The set of all active partitions. */
 export class Partitions {
   readonly #partitions: Partition[] = [];
 
-  add(cut: Partition): void {
-    this.#partitions.push(cut);
+  add(partition: Partition): void {
+    this.#partitions.push(partition);
   }
 
-  remove(cut: Partition): void {
-    const index = this.#partitions.indexOf(cut);
+  remove(partition: Partition): void {
+    const index = this.#partitions.indexOf(partition);
     if (index >= 0) this.#partitions.splice(index, 1);
   }
 
-  /** What happens to a packet; a firewall answers before the silence beyond it can. */
+  /** Returns what happens to a packet. If several partitions apply, a reject takes precedence over silent loss. */
   path(from: number, to: number): Path {
     let worst: Path = "open";
-    for (const cut of this.#partitions) {
-      const path = cut.path(from, to);
+    for (const partition of this.#partitions) {
+      const path = partition.path(from, to);
       if (path === "reject") return path;
       if (path === "silent") worst = path;
     }

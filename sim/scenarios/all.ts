@@ -1,13 +1,13 @@
-// Every scenario there is, by name.
+// Lists all simulator scenarios and looks them up by name.
 
 import { LoadswarmError } from "../../node/common/errors.ts";
 import { nearest } from "../../node/plan/syntax/suggest.ts";
 import { ADMISSIONS } from "./admissions.ts";
-import { REST } from "./idle.ts";
+import { IDLE } from "./idle.ts";
 import { LOSSES } from "./losses.ts";
 import { MIXTURES } from "./mixtures.ts";
 import { NETWORK } from "./network.ts";
-import { SPLITS } from "./partitions.ts";
+import { PARTITIONS } from "./partitions.ts";
 import { RAMP_INS } from "./ramp-ins.ts";
 import { REJECTS } from "./rejects.ts";
 import { SCALING } from "./scaling.ts";
@@ -19,15 +19,15 @@ export const SCENARIOS: readonly Scenario[] = [
   ...ADMISSIONS,
   ...RAMP_INS,
   ...LOSSES,
-  ...SPLITS,
+  ...PARTITIONS,
   ...REJECTS,
   ...STALLS,
   ...NETWORK,
-  ...REST,
+  ...IDLE,
   ...MIXTURES,
 ];
 
-/** @throws LoadswarmError USAGE, naming what comes near. */
+/** @throws LoadswarmError USAGE with suggestions of similar names if the scenario does not exist */
 export function scenarioNamed(name: string): Scenario {
   const found = SCENARIOS.find((scenario) => scenario.name === name);
   if (found !== undefined) return found;
@@ -37,14 +37,15 @@ export function scenarioNamed(name: string): Scenario {
   const meant = [...(near === null ? [] : [near]), ...related];
   const hint =
     meant.length > 0
-      ? `Did you mean: ${meant.join(", ")}? All of them: loadswarm sim --list`
-      : "All of them: loadswarm sim --list";
+      ? `Did you mean: ${meant.join(", ")}? To list all scenarios: loadswarm sim --list`
+      : "To list all scenarios: loadswarm sim --list";
   throw new LoadswarmError("USAGE", `there is no scenario ${name}`, hint);
 }
 
-/** Why a scenario makes no sense with so many agents; null if it does. */
-export function whyNot(scenario: Scenario, agents: number): string | null {
-  if (agents < scenario.least) return `needs ${scenario.least} agents`;
-  if (scenario.most !== undefined && agents > scenario.most) return `${scenario.most} agents at most`;
+/** Returns the reason why a scenario cannot run with this number of agents, or null if it can. */
+export function unsupportedReason(scenario: Scenario, agents: number): string | null {
+  if (agents < scenario.minAgents) return `needs ${scenario.minAgents} agents`;
+  if (scenario.maxAgents !== undefined && agents > scenario.maxAgents)
+    return `allows at most ${scenario.maxAgents} agents`;
   return null;
 }

@@ -1,33 +1,44 @@
-// The promises' figures (DESIGN, section 1), and those derived from them, in one place.
+// Defines the bounds that the scenarios check. They are those of docs/guarantees.md, or are derived from them.
 
 import { ZOMBIE_LINK_MS } from "../../node/core/limits.ts";
-import type { MarkKind, Promised } from "./scenario.ts";
+import type { MarkKind, Guarantee } from "./scenario.ts";
 
-/** P3: the others see connections close. */
+/** The takeover bound if the other agents see the failed agent's connections close. */
 export const CLOSED_MS = 3000;
-/** The same while other changes are being agreed (docs on view agreement: repeated commits). */
+/**
+ * The takeover bound for closed connections while other membership changes are being agreed, which takes several
+ * commits.
+ */
 export const CLOSED_IN_CHURN_MS = 5500;
-/** P3: nothing closes. */
+/** The takeover target if an agent falls silent and its connections stay open. */
 export const SILENT_MS = 7000;
-/** P3's own figure: of two agents each has more patience with the other, and behind a cut of one way silence begins later. */
+/**
+ * The guaranteed takeover bound for a silent agent. It applies where the target cannot be met: a swarm of two uses a
+ * longer timeout, and in an asymmetric partition the silence begins later.
+ */
 export const SILENT_AT_WORST_MS = 8000;
-/** Those who hear nothing, and are heard all the same, fall silent only when they give up their links. */
-export const DEAF_MS = ZOMBIE_LINK_MS + SILENT_AT_WORST_MS;
-/** A stopped process that goes on has its place again. */
+/**
+ * The takeover bound for agents that can send but not receive. They fall silent only once they close their dead links.
+ */
+export const CANNOT_RECEIVE_MS = ZOMBIE_LINK_MS + SILENT_AT_WORST_MS;
+/** A paused process carries its share again within this time after it resumes. */
 const RESUMED_MS = 3000;
-/** TCP comes back to a healed link only at its next retransmission, as long after the heal as the cut lasted. */
+/**
+ * The recovery bound after a partition heals. TCP resumes only at its next retransmission, which can take as long as
+ * the partition lasted.
+ */
 export const HEALED_MS = 10_000;
 
-export function takesOver(after: MarkKind | readonly MarkKind[], withinMs: number): Promised {
-  return { promise: "takes over", after: typeof after === "string" ? [after] : after, withinMs };
+export function takesOver(after: MarkKind | readonly MarkKind[], withinMs: number): Guarantee {
+  return { name: "takes over", after: typeof after === "string" ? [after] : after, withinMs };
 }
 
 export const AFTER_HEAL = takesOver("heal", HEALED_MS);
 export const AFTER_RESUME = takesOver("resume", RESUMED_MS);
-export const SEAMLESS: Promised = { promise: "seamless", within: 0.01 };
-export const NEWCOMERS: Promised = { promise: "newcomers", withinMs: 5000 };
-export const CONSERVES: Promised = { promise: "conserves" };
-export const SAME_SUMMARY: Promised = { promise: "same summary" };
-export const NO_FALSE_STOPS: Promised = { promise: "no false stops" };
-export const NO_FALSE_LOSSES: Promised = { promise: "no false losses" };
-export const STOPS: Promised = { promise: "stops", withinMs: 1000, isolatedMs: 10_000 };
+export const SEAMLESS: Guarantee = { name: "seamless", within: 0.01 };
+export const NEWCOMERS: Guarantee = { name: "newcomers", withinMs: 5000 };
+export const CONSERVES: Guarantee = { name: "conserves" };
+export const SAME_SUMMARY: Guarantee = { name: "same summary" };
+export const NO_FALSE_STOPS: Guarantee = { name: "no false stops" };
+export const NO_FALSE_LOSSES: Guarantee = { name: "no false losses" };
+export const STOPS: Guarantee = { name: "stops", withinMs: 1000, isolatedMs: 10_000 };

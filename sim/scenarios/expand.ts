@@ -1,17 +1,18 @@
-// From a scenario and a seed to what happens exactly: every number drawn, so that a fault can be left out alone.
+// Expands a scenario and a seed into a concrete list of faults. Each fault gets its own time and seed, so it can be
+// omitted without changing the rest.
 
 import { Random } from "../base/random.ts";
 import type { Drawn, Fault, HowMany, Planned, Scenario } from "./scenario.ts";
 
 export interface TimedFault {
-  /** Its number in the scenario, from 1: how it is left out. */
+  /** Faults are numbered from 1 within the scenario, and `--without` refers to these numbers. */
   readonly number: number;
-  /** Milliseconds since the load began. */
+  /** The time of the fault, in milliseconds since the load began. */
   readonly atMs: number;
   readonly fault: Fault;
-  /** As in `Planned`, or null. */
+  /** If not null, the fault is delayed until this long after the next new agent is admitted. */
   readonly afterAdmissionMs: number | null;
-  /** For what is chosen when it happens: leaving out another fault changes nothing about it. */
+  /** The seed for random choices made while the fault is applied, which keeps them independent of other faults. */
   readonly seed: number;
 }
 
@@ -19,7 +20,7 @@ export function draw(drawn: Drawn, random: Random): number {
   return typeof drawn === "number" ? drawn : random.between(drawn[0], drawn[1]);
 }
 
-/** Every fault with its time, in order. */
+/** Returns the scenario's faults for a seed, sorted by time. */
 export function expand(scenario: Scenario, seed: number, without: ReadonlySet<number>): TimedFault[] {
   const random = new Random(seed ^ 0x5eed);
   return [...scenario.timeline, ...mixed(scenario, random)]
@@ -34,26 +35,26 @@ export function expand(scenario: Scenario, seed: number, without: ReadonlySet<nu
 function mixed({ mixture }: Scenario, random: Random): Planned[] {
   if (mixture === undefined) return [];
   const { of, count, atS } = mixture;
-  const [least, most] = count;
-  const some = random.shuffled(of).slice(0, least + random.below(most - least + 1));
+  const [min, max] = count;
+  const some = random.shuffled(of).slice(0, min + random.below(max - min + 1));
   return some.map((fault) => ({ atS, fault }));
 }
 
-/** `agents`: as many as the scenario is run with; `there`: as many as there are to choose from. */
-export function howMany(who: HowMany, agents: number, there = Number.POSITIVE_INFINITY): number {
+/** Resolves `who` to a number. `agents` is the scenario's swarm size, and the result is capped at `available`. */
+export function howMany(who: HowMany, agents: number, available = Number.POSITIVE_INFINITY): number {
   const wanted =
     who === "all"
-      ? there
+      ? available
       : who === "minority"
         ? Math.ceil(agents / 2) - 1
         : "count" in who
           ? who.count
           : Math.max(1, Math.round(who.part * agents));
-  return Math.min(wanted, there);
+  return Math.min(wanted, available);
 }
 
-/** How many of `there` agents fall on each side: in proportion, none empty while there are enough. */
-export function sides(parts: readonly number[], there: number): number[] {
+/** Divides `available` agents among the sides in proportion to `parts`. No side is empty if there are enough agents. */
+export function sides(parts: readonly number[], available: number): number[] {
   const total = parts.reduce((sum, part) => sum + part, 0);
   const sizes: number[] = [];
   let before = 0;
@@ -61,8 +62,8 @@ export function sides(parts: readonly number[], there: number): number[] {
   parts.forEach((part, side) => {
     until += part;
     const sidesLeft = parts.length - 1 - side;
-    const most = Math.max(0, there - before - sidesLeft);
-    const size = Math.min(most, Math.max(Math.min(1, most), Math.round((until / total) * there) - before));
+    const max = Math.max(0, available - before - sidesLeft);
+    const size = Math.min(max, Math.max(Math.min(1, max), Math.round((until / total) * available) - before));
     sizes.push(size);
     before += size;
   });

@@ -1,4 +1,5 @@
-// What befalls a swarm at rest just before a load is published, when nobody has been listening closely.
+// Defines scenarios whose faults strike a swarm in idle mode, when heartbeats are rare, shortly before a load is
+// published.
 
 import {
   AFTER_HEAL,
@@ -13,116 +14,131 @@ import {
 } from "./bounds.ts";
 import type { Fault, HowMany, Planned, Scenario } from "./scenario.ts";
 
-/** Long enough to come to rest, and to stay so for a while. */
-const REST_S = 24;
-/** From publishing to the load: what is promised from a moment at rest on is promised from the publishing on. */
+/** This many seconds are enough for a swarm to enter idle mode and stay in it for a while. */
+const IDLE_S = 24;
+/**
+ * The load starts this long after it is published. For a fault in idle mode, the takeover bound counts from publishing.
+ */
 const LEAD_MS = 2000;
-/** Around the publishing. */
+/**
+ * This range, in seconds relative to the start of the load, covers the moment of publishing and the time just before
+ * it.
+ */
 const JUST_BEFORE = [-3.5, -1.9] as const;
 const QUARTER: HowMany = { part: 0.25 };
 
-function atRest(
+function whileIdle(
   name: string,
-  says: string,
-  least: number,
+  description: string,
+  minAgents: number,
   seconds: number,
   timeline: readonly Planned[],
   guarantees: Scenario["guarantees"],
 ): Scenario {
   return {
     name: `rest-${name}`,
-    says: `at rest, then a load: ${says}`,
-    least,
+    description: `idle swarm, then a load: ${description}`,
+    minAgents,
     seconds,
-    restS: REST_S,
+    idleS: IDLE_S,
     timeline,
     guarantees,
   };
 }
 
-const just = (fault: Fault): Planned => ({ atS: JUST_BEFORE, fault });
-const CUT = { kind: "cut", style: "silent" } as const;
+const aroundPublishing = (fault: Fault): Planned => ({ atS: JUST_BEFORE, fault });
+const PARTITION = { kind: "partition", style: "silent" } as const;
 
-export const REST: readonly Scenario[] = [
-  atRest("calm", "nothing else happens", 1, 12, [], [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES, SAME_SUMMARY]),
-  atRest(
+export const IDLE: readonly Scenario[] = [
+  whileIdle("calm", "no faults", 1, 12, [], [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES, SAME_SUMMARY]),
+  whileIdle(
     "crash",
     "a quarter is killed",
     3,
     20,
-    [just({ kind: "crash", who: QUARTER })],
+    [aroundPublishing({ kind: "crash", who: QUARTER })],
     [takesOver("crash", CLOSED_MS)],
   ),
-  atRest(
+  whileIdle(
     "silent",
     "a quarter loses power",
     3,
     24,
-    [just({ kind: "unplug", who: QUARTER })],
+    [aroundPublishing({ kind: "unplug", who: QUARTER })],
     [takesOver("unplug", SILENT_MS - LEAD_MS)],
   ),
-  atRest(
+  whileIdle(
     "join",
-    "a quarter more starts",
+    "the swarm grows by a quarter",
     1,
     20,
-    [just({ kind: "join", who: QUARTER })],
+    [aroundPublishing({ kind: "join", who: QUARTER })],
     [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES],
   ),
-  atRest("leave", "a quarter leaves", 4, 20, [just({ kind: "leave", who: QUARTER })], [SEAMLESS, NO_FALSE_STOPS]),
-  atRest(
+  whileIdle(
+    "leave",
+    "a quarter leaves",
+    4,
+    20,
+    [aroundPublishing({ kind: "leave", who: QUARTER })],
+    [SEAMLESS, NO_FALSE_STOPS],
+  ),
+  whileIdle(
     "split",
-    "60 | 40 are cut, and both sides may be given it",
+    "a 60 | 40 partition, and both sides may receive the plan",
     3,
     45,
-    [just({ ...CUT, parts: [60, 40], forS: [14, 20] }), { atS: [-1.9, -1.5], fault: { kind: "republish" } }],
+    [
+      aroundPublishing({ ...PARTITION, parts: [60, 40], forS: [14, 20] }),
+      { atS: [-1.9, -1.5], fault: { kind: "republish" } },
+    ],
     [AFTER_HEAL],
   ),
-  atRest(
+  whileIdle(
     "split-long-ago",
-    "60 | 40 are cut for a while before and after",
+    "a 60 | 40 partition begins well before the load and lasts into it",
     3,
     40,
-    [{ atS: [-12, -6], fault: { ...CUT, parts: [60, 40], forS: 18 } }],
+    [{ atS: [-12, -6], fault: { ...PARTITION, parts: [60, 40], forS: 18 } }],
     [AFTER_HEAL],
   ),
-  atRest(
+  whileIdle(
     "one-way",
-    "60 % are not heard by the others around its publishing, who begin anew alone",
+    "60 % become inaudible to the rest around publishing, and the rest found new swarms",
     3,
     45,
-    [just({ ...CUT, parts: [60, 40], oneWay: true, forS: [14, 20] })],
+    [aroundPublishing({ ...PARTITION, parts: [60, 40], oneWay: true, forS: [14, 20] })],
     [AFTER_HEAL],
   ),
-  atRest(
+  whileIdle(
     "three-ways",
-    "40 | 30 | 30 are cut, so that those who do not know of it begin anew",
+    "a 40 | 30 | 30 partition, in which the sides that lack the plan found new swarms",
     3,
     45,
-    [just({ ...CUT, parts: [40, 30, 30], forS: [14, 20] })],
+    [aroundPublishing({ ...PARTITION, parts: [40, 30, 30], forS: [14, 20] })],
     [AFTER_HEAL],
   ),
   {
-    ...atRest(
+    ...whileIdle(
       "majority-restarts",
-      "most are killed and started again a while before, so that nobody is left who could let them in",
+      "most agents were killed and restarted earlier, so no majority was left to admit them",
       2,
       12,
       [{ atS: [-38, -36], fault: { kind: "restart", who: { part: 0.6 }, afterS: [0.2, 4] } }],
-      [SEAMLESS, NO_FALSE_STOPS, { promise: "one view", withinMs: 30_000 }],
+      [SEAMLESS, NO_FALSE_STOPS, { name: "one view", withinMs: 30_000 }],
     ),
-    restS: 44,
+    idleS: 44,
   },
   {
-    ...atRest(
+    ...whileIdle(
       "mixture",
-      "two to five faults drawn by the seed a while before, also of most agents",
+      "two to five random faults happened earlier, some of them to most agents",
       2,
       12,
       [],
-      [SEAMLESS, NO_FALSE_STOPS, { promise: "one view", withinMs: 45_000 }],
+      [SEAMLESS, NO_FALSE_STOPS, { name: "one view", withinMs: 45_000 }],
     ),
-    restS: 112,
+    idleS: 112,
     mixture: {
       of: [
         { kind: "restart", who: { part: 0.6 }, afterS: [0.2, 4] },
@@ -131,36 +147,37 @@ export const REST: readonly Scenario[] = [
         { kind: "join", who: { part: 0.5 }, overS: 3 },
         { kind: "leave", who: { part: 0.6 } },
         { kind: "pause", who: { part: 0.6 }, forS: [2, 20] },
-        { ...CUT, parts: [50, 50], forS: [5, 25] },
-        { ...CUT, parts: [40, 30, 30], forS: [5, 25] },
-        { kind: "cut", style: "reject", parts: [60, 40], forS: [5, 25] },
+        { ...PARTITION, parts: [50, 50], forS: [5, 25] },
+        { ...PARTITION, parts: [40, 30, 30], forS: [5, 25] },
+        { kind: "partition", style: "reject", parts: [60, 40], forS: [5, 25] },
       ],
       count: [2, 5],
       atS: [-108, -75],
     },
   },
-  atRest(
+  whileIdle(
     "sigstop",
-    "up to 40 % stand still for 6 s",
+    "up to 40 % are paused for 6 s",
     3,
     30,
-    [just({ kind: "pause", who: { part: 0.4 }, forS: 6 })],
+    [aroundPublishing({ kind: "pause", who: { part: 0.4 }, forS: 6 })],
     [AFTER_RESUME],
   ),
   {
-    // Each loss costs TCP 0.2 s, at any of ten hops, and a dial a second: of thousands of agents some answer too late, 9 of 1,500.
-    ...atRest(
+    // Each loss delays TCP by 0.2 s on any of ten hops, and a dial by 1 s. In large swarms a few agents therefore reply
+    // too late (9 of 1,500).
+    ...whileIdle(
       "loss-10",
-      "10 % of all packets are lost all the time",
+      "10 % packet loss throughout",
       2,
       20,
       [],
-      [NO_FALSE_STOPS, NO_FALSE_LOSSES, { promise: "answers", withinMs: 2000, withoutPart: 0.01 }],
+      [NO_FALSE_STOPS, NO_FALSE_LOSSES, { name: "answers", withinMs: 2000, withoutPart: 0.01 }],
     ),
     network: { lossRate: 0.1 },
   },
   {
-    ...atRest(
+    ...whileIdle(
       "clocks-5min",
       "wall clocks are wrong by up to 5 minutes",
       2,

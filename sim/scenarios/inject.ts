@@ -1,4 +1,4 @@
-// Does to a world what a scenario says, and notes when what happened.
+// Injects a scenario's faults into a simulated world and records when each one happened.
 
 import type { Agent } from "../agent/agent.ts";
 import type { Conditions } from "../base/latency.ts";
@@ -10,36 +10,39 @@ import type { Fault, Mark, MarkKind } from "./scenario.ts";
 type Of<K extends Fault["kind"]> = Extract<Fault, { readonly kind: K }>;
 
 export interface Line {
-  /** Milliseconds since the simulation began. */
+  /** The time of the event, in milliseconds since the simulation began. */
   readonly atMs: number;
   readonly text: string;
 }
 
-/** What only the one who published can do. */
+/** The operations on the run itself, which the code that published the run provides. */
 export interface Control {
   stop(on: Agent): void;
   scale(on: Agent, factor: number): void;
   republish(on: Agent): void;
 }
 
-export class Attack {
+export class FaultInjector {
   readonly #world: World;
-  /** As many agents as the scenario is run with. */
+  /** The swarm size with which the scenario is run. */
   readonly #agents: number;
   readonly #control: Control;
-  /** Of the fault that is being applied. */
+  /** The number of the fault that is being applied. */
   #number: number | null = null;
   readonly marks: Mark[];
   readonly timeline: Line[] = [];
-  /** Agents that an unhealed cut has separated from most others, by index. */
-  readonly #cutOff = new Map<object, ReadonlySet<number>>();
-  /** What the network is like without the changes that last, and those. */
+  /** For each active partition, the indices of the agents that it separates from the majority. */
+  readonly #isolated = new Map<object, ReadonlySet<number>>();
+  /**
+   * `#undisturbed` holds the network conditions from before the active changes, and `#disturbances` holds those
+   * changes.
+   */
   #undisturbed: Conditions | null = null;
   readonly #disturbances = new Set<Partial<Conditions>>();
-  /** Of `stop`: who could hear of it at that moment. */
-  couldHear: ((agent: number) => boolean) | null = null;
+  /** After a `stop` fault, this function returns whether an agent was reachable at the time of the stop. */
+  wasReachable: ((agent: number) => boolean) | null = null;
 
-  /** `marks`: what has happened before. */
+  /** `marks` holds the events that happened before the first fault. */
   constructor(world: World, agents: number, control: Control, marks: Mark[]) {
     this.#world = world;
     this.#agents = agents;
@@ -63,8 +66,8 @@ export class Attack {
         return this.#pause(fault, random);
       case "slow":
         return this.#slow(fault, random);
-      case "cut":
-        return this.#cut(fault, random);
+      case "partition":
+        return this.#partition(fault, random);
       case "sever":
         return this.#sever(fault, random);
       case "network":
@@ -72,45 +75,50 @@ export class Attack {
       case "saturate":
         return this.#saturate(fault, random);
       case "stop": {
-        const on = this.#oneOfMost(random);
-        const cutOff = [...this.#cutOff.values()];
-        this.couldHear = (agent) => cutOff.every((some) => !some.has(agent));
+        const on = this.#oneOfMajority(random);
+        const isolated = [...this.#isolated.values()];
+        this.wasReachable = (agent) => isolated.every((some) => !some.has(agent));
         this.#control.stop(on);
-        return this.#note("stop", `stop, asked of one agent`);
+        return this.#note("stop", `one agent is asked to stop the run`);
       }
       case "scale":
-        this.#control.scale(this.#oneOfMost(random), fault.to);
-        return this.#say(`${fault.to} times the plan's rate, asked of one agent`);
+        this.#control.scale(this.#oneOfMajority(random), fault.to);
+        return this.#log(`one agent is asked to scale the rate by ${fault.to}`);
       case "republish":
         this.#control.republish(random.pick(this.#world.running()));
-        return this.#say("the same plan is published to another agent");
+        return this.#log("the same plan is published to another agent");
       case "merge":
         this.#world.merge();
-        return this.#note("merge", "the swarms can find each other");
+        return this.#note("merge", "the swarms can now discover each other");
     }
   }
 
-  /** Running agents chosen by the fault's own seed. Who stands still is spared: it would only be worse off. */
+  /** Chooses running agents with the fault's own seed. Agents that are already paused are not chosen. */
   #choose(who: Parameters<typeof howMany>[0], random: Random): Agent[] {
-    const there = this.#world.running().filter((agent) => !agent.isFrozen);
-    return random.shuffled(there).slice(0, howMany(who, this.#agents, there.length));
+    const candidates = this.#world.running().filter((agent) => !agent.isFrozen);
+    return random.shuffled(candidates).slice(0, howMany(who, this.#agents, candidates.length));
   }
 
-  /** On the side of the majority while the network is cut. */
-  #oneOfMost(random: Random): Agent {
-    const cutOff = [...this.#cutOff.values()];
-    const well = this.#world
+  /** Chooses a running agent, on the majority side if the network is partitioned. */
+  #oneOfMajority(random: Random): Agent {
+    const isolated = [...this.#isolated.values()];
+    const reachable = this.#world
       .running()
-      .filter((agent) => !agent.isFrozen && cutOff.every((some) => !some.has(agent.index)));
-    return random.pick(well.length > 0 ? well : this.#world.running());
+      .filter((agent) => !agent.isFrozen && isolated.every((some) => !some.has(agent.index)));
+    return random.pick(reachable.length > 0 ? reachable : this.#world.running());
   }
 
   #end({ kind, who, oldestFirst }: Of<"crash" | "unplug" | "leave">, random: Random): void {
-    const there = this.#world.running();
+    const candidates = this.#world.running();
     const chosen =
-      oldestFirst === true ? there.slice(0, howMany(who, this.#agents, there.length)) : this.#choose(who, random);
+      oldestFirst === true
+        ? candidates.slice(0, howMany(who, this.#agents, candidates.length))
+        : this.#choose(who, random);
     for (const agent of chosen) this.#world[kind](agent.id);
-    this.#note(kind, `${{ crash: "kill -9", unplug: "power lost", leave: "SIGTERM" }[kind]}: ${people(chosen.length)}`);
+    this.#note(
+      kind,
+      `${{ crash: "kill -9", unplug: "power lost", leave: "SIGTERM" }[kind]}: ${agentCount(chosen.length)}`,
+    );
   }
 
   #join({ who, overS = 0 }: Of<"join">, random: Random): void {
@@ -121,7 +129,7 @@ export class Attack {
     }
     this.#note(
       "join",
-      `${people(count)} ${count === 1 ? "starts" : "start"}${overS === 0 ? "" : ` within ${overS} s`}`,
+      `${agentCount(count)} ${count === 1 ? "starts" : "start"}${overS === 0 ? "" : ` within ${overS} s`}`,
     );
     if (overS > 0) this.#after(overS, () => this.#mark("join"));
   }
@@ -135,7 +143,7 @@ export class Attack {
         this.#mark("join");
       });
     }
-    this.#note("crash", `kill -9: ${people(chosen.length)}, each started afresh`);
+    this.#note("crash", `kill -9: ${agentCount(chosen.length)}, each replaced by a new one`);
   }
 
   #pause({ who, forS, clockToo }: Of<"pause">, random: Random): void {
@@ -144,10 +152,10 @@ export class Attack {
     for (const agent of chosen) this.#world.pause(agent.id, seconds * 1000, clockToo);
     this.#note(
       "pause",
-      `${clockToo ? "machines stand still" : "SIGSTOP"} for ${seconds.toFixed(1)} s: ${people(chosen.length)}`,
+      `${clockToo ? "hosts are paused" : "SIGSTOP"} for ${seconds.toFixed(1)} s: ${agentCount(chosen.length)}`,
     );
     this.#after(seconds, () =>
-      this.#note("resume", `${clockToo ? "they go on" : "SIGCONT"}: ${people(chosen.length)}`),
+      this.#note("resume", `${clockToo ? "hosts resume" : "SIGCONT"}: ${agentCount(chosen.length)}`),
     );
   }
 
@@ -157,38 +165,42 @@ export class Attack {
     for (const agent of chosen) this.#world.slow(agent.id, byMs, seconds * 1000);
     this.#note(
       "pause",
-      `main thread late by ${byMs.join("-")} ms for ${seconds.toFixed(1)} s: ${people(chosen.length)}`,
+      `main thread delayed by ${byMs.join("-")} ms for ${seconds.toFixed(1)} s: ${agentCount(chosen.length)}`,
     );
-    this.#after(seconds, () => this.#note("resume", "main threads are well again"));
+    this.#after(seconds, () => this.#note("resume", "main threads are no longer delayed"));
   }
 
-  #cut(fault: Of<"cut">, random: Random): void {
+  #partition(fault: Of<"partition">, random: Random): void {
     const endMs = this.#world.elapsedMs + 1000 * draw(fault.forS, random);
     const { flappingS } = fault;
-    const phase = (isCut: boolean): void => {
+    const phase = (isPartitioned: boolean): void => {
       if (this.#world.elapsedMs >= endMs) return;
       const leftS = (endMs - this.#world.elapsedMs) / 1000;
       const forS = flappingS === undefined ? leftS : Math.min(leftS, random.between(flappingS[0], flappingS[1]));
-      if (isCut) this.#cutOnce(fault, forS, random);
-      this.#after(forS, () => phase(!isCut));
+      if (isPartitioned) this.#partitionOnce(fault, forS, random);
+      this.#after(forS, () => phase(!isPartitioned));
     };
     phase(true);
   }
 
-  #cutOnce({ parts, style, oneWay = false, bothWaysAfterS }: Of<"cut">, forS: number, random: Random): void {
+  #partitionOnce(
+    { parts, style, oneWay = false, bothWaysAfterS }: Of<"partition">,
+    forS: number,
+    random: Random,
+  ): void {
     const agents = random.shuffled(this.#world.running());
     const sizes = sides(parts, agents.length);
     const groups = sizes.map((size) => agents.splice(0, size));
-    const cutNow = (isOneWay: boolean) =>
-      this.#world.cut(
+    const partitionNow = (isOneWay: boolean) =>
+      this.#world.partition(
         { parts, style, oneWay: isOneWay },
         groups.map((group) => group.map((agent) => agent.id)),
       );
-    const cut = cutNow(oneWay);
-    const most = Math.max(...sizes);
-    const isLost = (size: number, side: number): boolean => side !== sizes.indexOf(most) || 2 * size <= this.#agents;
-    this.#cutOff.set(
-      cut,
+    const partition = partitionNow(oneWay);
+    const largest = Math.max(...sizes);
+    const isLost = (size: number, side: number): boolean => side !== sizes.indexOf(largest) || 2 * size <= this.#agents;
+    this.#isolated.set(
+      partition,
       new Set(
         groups
           .filter((group, side) => isLost(group.length, side))
@@ -196,20 +208,20 @@ export class Attack {
           .map((agent) => agent.index),
       ),
     );
-    const how = `${style}${oneWay ? ", one way" : ""}`;
-    this.#note("cut", `the network is cut, ${how}: ${sizes.join(" | ")}`);
+    const how = `${style}${oneWay ? ", asymmetric" : ""}`;
+    this.#note("partition", `the network is partitioned, ${how}: ${sizes.join(" | ")}`);
     if (bothWaysAfterS !== undefined) {
       const afterS = Math.min(forS, draw(bothWaysAfterS, random));
       this.#after(afterS, () => {
-        const other = cutNow(false);
-        this.#say("and the other way");
+        const other = partitionNow(false);
+        this.#log("the partition now blocks both directions");
         this.#after(forS - afterS, () => this.#world.heal(other));
       });
     }
     this.#after(forS, () => {
-      this.#world.heal(cut);
-      this.#cutOff.delete(cut);
-      this.#note("heal", "the cut is healed");
+      this.#world.heal(partition);
+      this.#isolated.delete(partition);
+      this.#note("heal", "the partition heals");
     });
   }
 
@@ -220,11 +232,11 @@ export class Attack {
       .slice(0, peers)
       .forEach((peer, i) => {
         this.#after(2 * i * eachS, () => {
-          const cut = this.#world.cut({ parts: [], style, oneWay: false }, [[agent.id], [peer]]);
-          this.#note("cut", `the path between two agents is cut, ${style}`);
+          const partition = this.#world.partition({ parts: [], style, oneWay: false }, [[agent.id], [peer]]);
+          this.#note("partition", `the path between two agents fails, ${style}`);
           this.#after(eachS, () => {
-            this.#world.heal(cut);
-            this.#note("heal", "the path is healed");
+            this.#world.heal(partition);
+            this.#note("heal", "the path is restored");
           });
         });
       });
@@ -235,13 +247,13 @@ export class Attack {
     const before = this.#disturbances.size === 0 ? network.conditions : this.#undisturbed!;
     this.#undisturbed = before;
     this.#disturbances.add(change);
-    const become = (): void => network.become(Object.assign({ ...before }, ...this.#disturbances));
+    const become = (): void => network.change(Object.assign({ ...before }, ...this.#disturbances));
     become();
-    this.#note("network", `the network: ${JSON.stringify(change)} for ${forS} s`);
+    this.#note("network", `network conditions change to ${JSON.stringify(change)} for ${forS} s`);
     this.#after(forS, () => {
       this.#disturbances.delete(change);
       become();
-      this.#note("network", "the network is calm again");
+      this.#note("network", "the network conditions are restored");
     });
   }
 
@@ -253,7 +265,7 @@ export class Attack {
     become(to);
     this.#note(
       "saturate",
-      `${people(chosen.length)} can send ${Math.round(100 * to)} % of what is theirs for ${forS} s`,
+      `${agentCount(chosen.length)} can send only ${Math.round(100 * to)} % of their share for ${forS} s`,
     );
     this.#after(forS, () => become(1));
   }
@@ -268,18 +280,18 @@ export class Attack {
 
   #note(kind: MarkKind, text: string): void {
     this.#mark(kind);
-    this.#say(text);
+    this.#log(text);
   }
 
   #mark(kind: MarkKind): void {
     this.marks.push({ atMs: this.#world.elapsedMs, kind });
   }
 
-  #say(text: string): void {
+  #log(text: string): void {
     this.timeline.push({ atMs: this.#world.elapsedMs, text: `[${this.#number}] ${text}` });
   }
 }
 
-function people(count: number): string {
+function agentCount(count: number): string {
   return `${count} agent${count === 1 ? "" : "s"}`;
 }

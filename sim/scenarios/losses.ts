@@ -1,4 +1,4 @@
-// Agents that are lost: killed, unplugged, restarted.
+// Defines scenarios in which agents are killed, lose power or are restarted.
 
 import { CLOSED_IN_CHURN_MS, CLOSED_MS, NEWCOMERS, SAME_SUMMARY, SILENT_MS, takesOver } from "./bounds.ts";
 import type { HowMany, Scenario } from "./scenario.ts";
@@ -8,8 +8,8 @@ const QUARTER: HowMany = { part: 0.25 };
 function crash(name: string, what: string, who: HowMany): Scenario {
   return {
     name,
-    says: `kill -9 of ${what}: their connections close`,
-    least: 3,
+    description: `kill -9 of ${what}: their connections close`,
+    minAgents: 3,
     seconds: 25,
     timeline: [{ atS: [4, 6], fault: { kind: "crash", who } }],
     guarantees: [takesOver("crash", CLOSED_MS), SAME_SUMMARY],
@@ -19,8 +19,8 @@ function crash(name: string, what: string, who: HowMany): Scenario {
 function unplug(name: string, what: string, who: HowMany): Scenario {
   return {
     name,
-    says: `power lost at ${what}: nothing closes, nothing answers`,
-    least: 3,
+    description: `power loss at ${what}: connections stay open but silent`,
+    minAgents: 3,
     seconds: 28,
     timeline: [{ atS: [4, 6], fault: { kind: "unplug", who } }],
     guarantees: [takesOver("unplug", SILENT_MS), SAME_SUMMARY],
@@ -36,40 +36,40 @@ export const LOSSES: readonly Scenario[] = [
   unplug("silent-minority", "all but a bare majority", "minority"),
   {
     name: "crash-in-sequence",
-    says: "one agent after another is killed, two seconds apart",
-    least: 7,
+    description: "three agents are killed, two seconds apart",
+    minAgents: 7,
     seconds: 32,
     timeline: [4, 6, 8].map((atS) => ({ atS, fault: { kind: "crash", who: { count: 1 } } as const })),
     guarantees: [takesOver("crash", CLOSED_IN_CHURN_MS)],
   },
   {
     name: "restart-quarter",
-    says: "a quarter is killed and starts again with fresh ids within 2 s",
-    least: 3,
+    description: "a quarter is killed and restarts with new ids within 2 s",
+    minAgents: 3,
     seconds: 28,
     timeline: [{ atS: [4, 6], fault: { kind: "restart", who: QUARTER, afterS: [0.5, 2] } }],
     guarantees: [takesOver(["crash", "join"], CLOSED_IN_CHURN_MS), NEWCOMERS],
   },
   {
     name: "restart-storm",
-    says: "a quarter is killed and started again, three times within 6 s",
-    least: 5,
+    description: "a quarter is killed and restarted, three times within 6 s",
+    minAgents: 5,
     seconds: 34,
     timeline: [4, 7, 10].map((atS) => ({
       atS,
       fault: { kind: "restart", who: QUARTER, afterS: [0.2, 1] } as const,
     })),
-    guarantees: [takesOver("join", CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
+    guarantees: [takesOver("join", CLOSED_IN_CHURN_MS), { name: "newcomers", withinMs: 8000 }],
   },
   {
     name: "restart-generations",
-    says: "all but a bare majority is killed and started again, four times: soon nearly nobody is left who was there before",
-    least: 20,
+    description: "all but a bare majority are killed and restarted four times, so few original agents remain",
+    minAgents: 20,
     seconds: 44,
     timeline: [4, 9, 14, 19].map((atS) => ({
       atS,
       fault: { kind: "restart", who: "minority", afterS: [0.2, 1] } as const,
     })),
-    guarantees: [takesOver("join", CLOSED_IN_CHURN_MS), { promise: "newcomers", withinMs: 8000 }],
+    guarantees: [takesOver("join", CLOSED_IN_CHURN_MS), { name: "newcomers", withinMs: 8000 }],
   },
 ];

@@ -1,30 +1,30 @@
-// Bad networks without a partition, swarms that meet, and plans published twice.
+// Defines scenarios with bad but unpartitioned networks, swarms that meet, and plans that are published twice.
 
 import type { PartitionStyle } from "../network/partitions.ts";
 import { NO_FALSE_LOSSES, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS, STOPS, takesOver } from "./bounds.ts";
 import type { Scenario } from "./scenario.ts";
 
-const UNMOVED = [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES] as const;
+const UNAFFECTED = [SEAMLESS, NO_FALSE_STOPS, NO_FALSE_LOSSES] as const;
 
 function loss(percent: number): Scenario {
   return {
     name: `loss-${percent}`,
-    says: `${percent} % of all packets are lost, for 60 s`,
-    least: 2,
+    description: `${percent} % packet loss for 60 s`,
+    minAgents: 2,
     seconds: 85,
     timeline: [{ atS: 4, fault: { kind: "network", change: { lossRate: percent / 100 }, forS: 60 } }],
-    guarantees: UNMOVED,
+    guarantees: UNAFFECTED,
   };
 }
 
 function brokenPaths(style: PartitionStyle): Scenario {
   return {
     name: `paths-${style}`,
-    says: `one agent is cut from three of its neighbours, from one at a time for 4 s: ${style === "reject" ? "links are reset" : "silently"}`,
-    least: 3,
+    description: `the paths from one agent to three neighbours fail in turn, for 4 s each: ${style === "reject" ? "links are reset" : "silently"}`,
+    minAgents: 3,
     seconds: 30,
     timeline: [{ atS: [3, 4], fault: { kind: "sever", style, peers: 3, eachS: 4 } }],
-    guarantees: UNMOVED,
+    guarantees: UNAFFECTED,
   };
 }
 
@@ -38,53 +38,56 @@ export const NETWORK: readonly Scenario[] = [
   brokenPaths("reject"),
   {
     name: "far-and-lossy",
-    says: "100 ± 50 ms and 5 % loss from the start",
-    // Two cannot ask a third: of 150 pairs one stopped for 0.2 s, after three losses in a row.
-    least: 3,
+    description: "100 ± 50 ms latency and 5 % packet loss from the start",
+    // Two agents have no third to relay for them. In 1 of 150 runs with two, an agent stopped for 0.2 s after three
+    // losses in a row.
+    minAgents: 3,
     seconds: 40,
-    // A load begins when it does by the clock of whoever is given it, and that is known within a second or two.
-    restS: 5,
+    // The start of a load follows the clock of the agent that receives the plan, and the others need a second or two to
+    // learn that clock.
+    idleS: 5,
     network: FAR,
     timeline: [{ atS: 6, fault: { kind: "join", who: { part: 0.25 } } }],
-    // A clock can be told only as far as the network is even, so that of few agents one, with a third of the rate, may begin
-    // or end 300 ms before the others: a tenth of one second, or 2 % of five. And of 250 some hear of a view only after it has taken
-    // effect: until all have, the newcomers' fifth of the rate waits for the next half second.
-    // Every lost frame keeps hundreds waiting behind it, until whoever asks thousands waits no longer and says whose results are missing.
+    // The bounds are wider here for three reasons. Jitter limits clock synchronisation, so in a small swarm an agent
+    // with a third of the rate may start or end 300 ms early, which is a tenth of one second. With 250 agents, some
+    // learn of a view only after it takes effect, and the new agents' fifth of the rate waits for the next window until
+    // all have. Each lost frame also blocks hundreds behind it, so a query over thousands of agents times out and
+    // reports whose results are missing.
     guarantees: [
-      { promise: "seamless", within: 0.2 },
+      { name: "seamless", within: 0.2 },
       NO_FALSE_STOPS,
       NO_FALSE_LOSSES,
-      { promise: "answers", withinMs: 8000, without: 2, withoutPart: 0.1 },
+      { name: "answers", withinMs: 8000, without: 2, withoutPart: 0.1 },
     ],
   },
   {
     name: "duplicates",
-    says: "2 % of the frames arrive twice and 5 % after later ones, which TCP never does",
-    least: 2,
+    description: "2 % of frames are duplicated and 5 % are reordered, which TCP never does",
+    minAgents: 2,
     seconds: 45,
     timeline: [{ atS: 4, fault: { kind: "network", change: { duplicateRate: 0.02, reorderRate: 0.05 }, forS: 20 } }],
-    guarantees: UNMOVED,
+    guarantees: UNAFFECTED,
   },
   {
     name: "stop",
-    says: "the run is stopped, asked of any agent",
-    least: 1,
+    description: "a random agent is asked to stop the run",
+    minAgents: 1,
     seconds: 25,
     timeline: [{ atS: [4, 6], fault: { kind: "stop" } }],
     guarantees: [STOPS, SAME_SUMMARY],
   },
   {
     name: "publish-twice",
-    says: "the same plan is given to another agent just before the load begins",
-    least: 2,
+    description: "the same plan is published to a second agent just before the load begins",
+    minAgents: 2,
     seconds: 22,
     timeline: [{ atS: [-1.99, -1.9], fault: { kind: "republish" } }],
-    guarantees: [{ promise: "one run" }, SEAMLESS],
+    guarantees: [{ name: "one run" }, SEAMLESS],
   },
   {
     name: "idle-meets-busy",
-    says: "an idle swarm finds one with a load on",
-    least: 2,
+    description: "an idle swarm discovers a swarm that is running a load",
+    minAgents: 2,
     seconds: 30,
     swarms: [
       { part: 0.5, loadS: 30 },
@@ -95,20 +98,20 @@ export const NETWORK: readonly Scenario[] = [
   },
   {
     name: "busy-meets-busy",
-    says: "two swarms with a load each find each other; one ends first",
-    least: 2,
+    description: "two swarms, each with a load, discover each other; one load ends first",
+    minAgents: 2,
     seconds: 50,
     swarms: [
       { part: 0.5, loadS: 20 },
       { part: 0.5, loadS: 50 },
     ],
     timeline: [{ atS: 5, fault: { kind: "merge" } }],
-    guarantees: [SEAMLESS, NO_FALSE_STOPS, SAME_SUMMARY, { promise: "one view", withinMs: 35_000 }],
+    guarantees: [SEAMLESS, NO_FALSE_STOPS, SAME_SUMMARY, { name: "one view", withinMs: 35_000 }],
   },
   {
     name: "twice-begun",
-    says: "two swarms that have not met are given the same run, and find each other while it is on in both",
-    least: 2,
+    description: "two separate swarms receive the same run, and discover each other while both are running it",
+    minAgents: 2,
     seconds: 50,
     swarms: [
       { part: 0.5, loadS: 30 },
@@ -117,25 +120,25 @@ export const NETWORK: readonly Scenario[] = [
     sameRun: true,
     timeline: [{ atS: 5, fault: { kind: "merge" } }],
     guarantees: [
-      // Until they meet, nobody can know better.
-      { promise: "never more", atMost: 2.1 },
-      { promise: "once again", after: "merge", withinMs: 10_000 },
+      // Until the swarms meet, neither can know that the other offers the same load.
+      { name: "never more", atMost: 2.1 },
+      { name: "once again", after: "merge", withinMs: 10_000 },
       takesOver("merge", 10_000),
       NO_FALSE_STOPS,
       SAME_SUMMARY,
-      { promise: "one run" },
-      { promise: "one view", withinMs: 35_000 },
+      { name: "one run" },
+      { name: "one view", withinMs: 35_000 },
     ],
   },
   {
     name: "cut-off-newcomer",
-    says: "agents start behind a cut and are let in when it heals",
-    least: 3,
+    description: "agents start during a partition and are admitted when it heals",
+    minAgents: 3,
     seconds: 40,
     timeline: [
-      { atS: 4, fault: { kind: "cut", parts: [80, 20], style: "silent", forS: 10 } },
+      { atS: 4, fault: { kind: "partition", parts: [80, 20], style: "silent", forS: 10 } },
       { atS: 6, fault: { kind: "join", who: { part: 0.25 } } },
     ],
-    guarantees: [takesOver("heal", 10_000), { promise: "newcomers", withinMs: 20_000 }],
+    guarantees: [takesOver("heal", 10_000), { name: "newcomers", withinMs: 20_000 }],
   },
 ];

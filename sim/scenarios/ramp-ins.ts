@@ -1,4 +1,5 @@
-// Newcomers whose share is so large that they take it in steps: weights are unequal, and change, while other things happen.
+// Defines scenarios in which new agents ramp in to a large share in steps, so that weights are unequal and keep
+// changing.
 
 import { AFTER_HEAL, NEWCOMERS, NO_FALSE_STOPS, SAME_SUMMARY, SEAMLESS } from "./bounds.ts";
 import type { Planned, Scenario } from "./scenario.ts";
@@ -9,8 +10,8 @@ const JOIN: Planned = { atS: [4, 5], fault: { kind: "join", who: { part: 0.25 },
 export const RAMP_INS: readonly Scenario[] = [
   {
     name: "ramp-in",
-    says: "a quarter more starts while each carries 10,000 a second, and takes its share in three steps",
-    least: 1,
+    description: "the swarm grows by a quarter at 10,000 iterations/s per agent, and new agents ramp in in three steps",
+    minAgents: 1,
     seconds: 24,
     ratePerAgent: RATE_PER_AGENT,
     timeline: [JOIN],
@@ -18,11 +19,11 @@ export const RAMP_INS: readonly Scenario[] = [
   },
   {
     name: "ramp-in-and-reject",
-    says: "the same, and 60 | 40 are reset at any of the steps",
-    least: 2,
+    description: "a rejecting 60 | 40 partition begins while new agents ramp in",
+    minAgents: 2,
     seconds: 45,
     ratePerAgent: RATE_PER_AGENT,
-    timeline: [JOIN, { atS: [6, 14], fault: { kind: "cut", parts: [60, 40], style: "reject", forS: [8, 12] } }],
+    timeline: [JOIN, { atS: [6, 14], fault: { kind: "partition", parts: [60, 40], style: "reject", forS: [8, 12] } }],
     guarantees: [AFTER_HEAL],
   },
 ];

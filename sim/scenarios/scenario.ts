@@ -1,100 +1,117 @@
-// What a scenario is: agents, faults over time, and the promises that must hold all the same. Plain data.
+// Defines the types of a simulator scenario, which is plain data: a timeline of faults and the guarantees that must
+// hold.
 
 import type { Conditions } from "../base/latency.ts";
 import type { PartitionStyle } from "../network/partitions.ts";
 
-/** A number, or one drawn between two by the seed. */
+/** A fixed number, or a range from which a number is drawn with the seed. */
 export type Drawn = number | readonly [number, number];
 
-/** How many, of as many agents as the scenario is run with. */
+/** A number of agents, either absolute or relative to the swarm size with which the scenario is run. */
 export type HowMany =
   | { readonly count: number }
-  /** At least one. */
+  /** This fraction of the agents, but at least one agent. */
   | { readonly part: number }
-  /** The most that leave a majority: one fewer than half. */
+  /** The largest number of agents whose loss still leaves a majority. */
   | "minority"
   | "all";
 
-/** Agents are chosen by the seed among those that run. */
+/** A fault to inject. The affected agents are chosen at random among those that are running. */
 export type Fault =
   | { readonly kind: "crash" | "unplug" | "leave"; readonly who: HowMany; readonly oldestFirst?: boolean }
   | { readonly kind: "join"; readonly who: HowMany; readonly overS?: number }
-  /** kill -9, and a fresh one in its place after a while. */
+  /** Kills agents with SIGKILL and starts a replacement for each after `afterS` seconds. */
   | { readonly kind: "restart"; readonly who: HowMany; readonly afterS: Drawn }
-  /** `clockToo`: not a process stands still, but a virtual machine, while it is moved or saved. */
+  /**
+   * Pauses processes. With `clockToo` their clocks pause as well, as in a virtual machine that is migrated or
+   * snapshotted.
+   */
   | { readonly kind: "pause"; readonly who: HowMany; readonly forS: Drawn; readonly clockToo?: true }
-  /** The main thread comes round only after as long as this. */
+  /** Delays every turn of the main thread's event loop by a time in the range `byMs`. */
   | { readonly kind: "slow"; readonly who: HowMany; readonly byMs: readonly [number, number]; readonly forS: Drawn }
   | {
-      readonly kind: "cut";
+      readonly kind: "partition";
       readonly parts: readonly number[];
       readonly style: PartitionStyle;
       readonly oneWay?: boolean;
-      /** With `oneWay`: the other way is cut as well after this. */
+      /** An asymmetric partition blocks the other direction too after this many seconds. */
       readonly bothWaysAfterS?: Drawn;
       readonly forS: Drawn;
-      /** Cut, heal, cut again …: each phase as long as this. */
+      /**
+       * If set, the partition alternately applies and heals, and each phase lasts a number of seconds in this range.
+       */
       readonly flappingS?: readonly [number, number];
     }
-  /** One agent is cut from `peers` of those it has links to, in turn: from each for `eachS`, with as long a pause between. */
+  /**
+   * Breaks the paths from one agent to `peers` of its neighbours in turn, each for `eachS` seconds with an equal gap
+   * between.
+   */
   | { readonly kind: "sever"; readonly style: PartitionStyle; readonly peers: number; readonly eachS: number }
   | { readonly kind: "network"; readonly change: Partial<Conditions>; readonly forS: number }
-  /** They can send only this part of what is theirs. */
+  /** Limits agents to sending the fraction `to` of their share. */
   | { readonly kind: "saturate"; readonly who: HowMany; readonly to: number; readonly forS: number }
   | { readonly kind: "stop" }
-  /** The run's rate becomes so many times what its plan says. */
+  /** Sets the run's rate to `to` times the planned rate. */
   | { readonly kind: "scale"; readonly to: number }
-  /** The same plan again, to another agent. */
+  /** Publishes the same plan again, to a random agent. */
   | { readonly kind: "republish" }
-  /** Swarms that have not met find each other. */
+  /** Lets separate swarms discover each other. */
   | { readonly kind: "merge" };
 
 export interface Planned {
-  /** Seconds since the load began. */
+  /** The time of the fault, in seconds since the load began. */
   readonly atS: Drawn;
   readonly fault: Fault;
-  /** Not at once then, but so long after the next newcomer knows that it is let in: some know of its view, others do not. */
+  /** Delays the fault until this long after the next new agent is admitted, when only some agents know the new view. */
   readonly afterAdmissionMs?: Drawn;
 }
 
-/** Times are milliseconds; P2, P3 … are those of the design. */
-export type Promised =
-  /** P2. At most this many times the rate in any second. Always promised; state it for another bound. */
-  | { readonly promise: "never more"; readonly atMost: number }
-  /** P2. From such a moment until no more than the rate is offered, for good: swarms that had not met have one run each. */
-  | { readonly promise: "once again"; readonly after: MarkKind; readonly withinMs: number }
-  /** P3. From each such moment until 99 % of the rate are offered for good, or until the next such moment. */
-  | { readonly promise: "takes over"; readonly after: readonly MarkKind[]; readonly withinMs: number }
-  /** P3. The same from the last of all changes. */
-  | { readonly promise: "recovers"; readonly withinMs: number }
-  /** P4. Every second of the run within this of the rate. */
-  | { readonly promise: "seamless"; readonly within: number }
-  /** P4. Whoever starts while the load lasts carries some after this. */
-  | { readonly promise: "newcomers"; readonly withinMs: number }
-  /** P5. Nothing is offered so long after the stop, by those who can hear of it and by those who cannot. */
-  | { readonly promise: "stops"; readonly withinMs: number; readonly isolatedMs: number }
-  /** P1, P6. Each arrival is sent by one agent, and what the target counted is what is reported. */
-  | { readonly promise: "conserves" }
-  /** P9. */
-  | { readonly promise: "same summary" }
+/**
+ * A guarantee that the simulator checks, with its bound. docs/internals/testing.md maps these names to the documented
+ * guarantees.
+ */
+export type Guarantee =
+  /** No second has more than `atMost` times the rate. This is always checked, and a scenario may set another bound. */
+  | { readonly name: "never more"; readonly atMost: number }
+  /** Within `withinMs` of the event `after`, two swarms that started the same run offer its rate only once. */
+  | { readonly name: "once again"; readonly after: MarkKind; readonly withinMs: number }
   /**
-   * P9. Whoever is asked in the end answers after this at the latest, for all that took part and have not crashed; where a network
-   * loses answers, `without` so many at most or that part of all, whichever is more. Always promised.
+   * Within `withinMs` of each event in `after`, the swarm offers 99 % of the rate and keeps it up until the next event.
    */
-  | { readonly promise: "answers"; readonly withinMs: number; readonly without?: number; readonly withoutPart?: number }
-  /** After the last change everybody has one view of everybody. Always promised; state it for another bound. */
-  | { readonly promise: "one view"; readonly withinMs: number }
-  /** Always promised. */
-  | { readonly promise: "no forks" }
-  /** No agent that runs loses its lease. */
-  | { readonly promise: "no false stops" }
-  /** No agent that runs is said to be lost. */
-  | { readonly promise: "no false losses" }
-  | { readonly promise: "one run" };
+  | { readonly name: "takes over"; readonly after: readonly MarkKind[]; readonly withinMs: number }
+  /** Within `withinMs` of the last event of any kind, the swarm offers 99 % of the rate for good. */
+  | { readonly name: "recovers"; readonly withinMs: number }
+  /** In every second of the run, the offered rate deviates from the plan by at most the fraction `within`. */
+  | { readonly name: "seamless"; readonly within: number }
+  /** An agent that starts during the load carries a share within `withinMs`. */
+  | { readonly name: "newcomers"; readonly withinMs: number }
+  /** Reachable agents stop offering load within `withinMs` of a stop, and isolated agents within `isolatedMs`. */
+  | { readonly name: "stops"; readonly withinMs: number; readonly isolatedMs: number }
+  /** Each arrival is sent by exactly one agent, and the summary matches the target's count. */
+  | { readonly name: "conserves" }
+  /** Every agent returns the same summary. */
+  | { readonly name: "same summary" }
+  /**
+   * Every agent returns a summary within `withinMs` that covers all agents that have not crashed. On a lossy network it
+   * may lack `without` agents or the fraction `withoutPart`, whichever is more. This is always checked.
+   */
+  | { readonly name: "answers"; readonly withinMs: number; readonly without?: number; readonly withoutPart?: number }
+  /**
+   * All agents agree on the members within `withinMs` of the last event. This is always checked, and a scenario may set
+   * another bound.
+   */
+  | { readonly name: "one view"; readonly withinMs: number }
+  /** No two views with the same lineage and number have different members. This is always checked. */
+  | { readonly name: "no forks" }
+  /** No running agent loses its lease. */
+  | { readonly name: "no false stops" }
+  /** No running agent is reported as lost. */
+  | { readonly name: "no false losses" }
+  | { readonly name: "one run" };
 
-export type GuaranteeName = Promised["promise"];
+export type GuaranteeName = Guarantee["name"];
 
-/** Moments from which recovery is measured, and after which views may change. */
+/** The kinds of events from which recovery is measured and after which views may change. */
 export type MarkKind =
   | "crash"
   | "unplug"
@@ -102,7 +119,7 @@ export type MarkKind =
   | "join"
   | "pause"
   | "resume"
-  | "cut"
+  | "partition"
   | "heal"
   | "network"
   | "saturate"
@@ -110,35 +127,41 @@ export type MarkKind =
   | "merge";
 
 export interface Mark {
-  /** Milliseconds since the simulation began. */
+  /** The time of the event, in milliseconds since the simulation began. */
   readonly atMs: number;
   readonly kind: MarkKind;
 }
 
 export interface Scenario {
   readonly name: string;
-  /** One line: what happens. */
-  readonly says: string;
-  /** Fewer agents, or more, make no sense for it. */
-  readonly least: number;
-  readonly most?: number;
-  /** How long the load lasts, seconds; what follows the last change must leave time for one view. */
+  /** A one-line description of what happens in the scenario. */
+  readonly description: string;
+  /** The scenario supports swarm sizes from `minAgents` to `maxAgents`. */
+  readonly minAgents: number;
+  readonly maxAgents?: number;
+  /** The duration of the load. It must leave the agents time to agree on a view after the last fault. */
   readonly seconds: number;
-  /** Arrivals per second for each agent, where that matters: then only shares are simulated, however few the agents. */
+  /** Sets the arrivals per second for each agent. If set, only shares are simulated, even in a small swarm. */
   readonly ratePerAgent?: number;
   readonly clocks?: { readonly skewMs?: number; readonly driftPpm?: number };
-  /** From the very beginning. */
+  /** These network conditions apply from the start of the simulation. */
   readonly network?: Partial<Conditions>;
-  /** Part of the agents that start before the load; the others join by faults. */
+  /** The fraction of the agents that start before the load. The rest are started by `join` faults. */
   readonly startWith?: number;
-  /** How long all stand idle with one view before the load is published; faults may come in that time. */
-  readonly restS?: number;
-  /** Swarms that do not know of each other at first; each part with or without a load of so many seconds. */
+  /** The swarm idles for this many seconds before the load is published. Faults may happen during that time. */
+  readonly idleS?: number;
+  /**
+   * Divides the agents into swarms that are separate at first. Each runs a load of `loadS` seconds, or none if that is
+   * null.
+   */
   readonly swarms?: readonly { readonly part: number; readonly loadS: number | null }[];
-  /** They all are given the same plan, under one key. */
+  /** If true, all swarms receive the same plan under the same idempotency key. */
   readonly sameRun?: boolean;
   readonly timeline: readonly Planned[];
-  /** Some of these faults besides, each once at most: so many, at such times. */
+  /**
+   * Adds a random selection of the faults in `of`, each at most once. `count` bounds their number and `atS` their
+   * times.
+   */
   readonly mixture?: { readonly of: readonly Fault[]; readonly count: readonly [number, number]; readonly atS: Drawn };
-  readonly guarantees: readonly Promised[];
+  readonly guarantees: readonly Guarantee[];
 }

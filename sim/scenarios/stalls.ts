@@ -1,4 +1,4 @@
-// Processes that stand still or come round late, and clocks that are wrong.
+// Defines scenarios with paused or slow processes, slow frames and wrong clocks.
 
 import { AFTER_HEAL, AFTER_RESUME, NO_FALSE_LOSSES, NO_FALSE_STOPS, SEAMLESS, SILENT_MS, takesOver } from "./bounds.ts";
 import type { Scenario } from "./scenario.ts";
@@ -6,8 +6,8 @@ import type { Scenario } from "./scenario.ts";
 function sigstop(seconds: number, guarantees: Scenario["guarantees"]): Scenario {
   return {
     name: `sigstop-${seconds}`,
-    says: `up to 40 % are stopped for ${seconds} s and go on`,
-    least: 3,
+    description: `up to 40 % are paused for ${seconds} s and then resume`,
+    minAgents: 3,
     seconds: seconds + 26,
     timeline: [{ atS: [4, 5], fault: { kind: "pause", who: { part: 0.4 }, forS: seconds } }],
     guarantees: [AFTER_RESUME, ...guarantees],
@@ -23,16 +23,16 @@ export const STALLS: readonly Scenario[] = [
   sigstop(60, [takesOver("pause", SILENT_MS)]),
   {
     name: "machines-paused",
-    says: "up to 20 % stand still with their clocks for 0.6-6 s, as virtual machines do while they are moved",
-    least: 3,
+    description: "up to 20 % are paused together with their clocks for 0.6-6 s, as in a VM migration",
+    minAgents: 3,
     seconds: 32,
     timeline: [{ atS: [4, 5], fault: { kind: "pause", who: { part: 0.2 }, forS: [0.6, 6], clockToo: true } }],
     guarantees: [AFTER_RESUME],
   },
   {
     name: "sigstop-in-joins",
-    says: "a fifth is stopped for 6 s while a quarter more starts",
-    least: 5,
+    description: "a fifth is paused for 6 s while the swarm grows by a quarter",
+    minAgents: 5,
     seconds: 34,
     timeline: [
       { atS: [4, 5], fault: { kind: "pause", who: { part: 0.2 }, forS: 6 } },
@@ -42,31 +42,31 @@ export const STALLS: readonly Scenario[] = [
   },
   {
     name: "slow-agents",
-    says: "a tenth handles what comes in 200-2000 ms late, for 20 s",
-    least: 3,
+    description: "a tenth handles its inputs 200-2000 ms late for 20 s",
+    minAgents: 3,
     seconds: 45,
     timeline: [{ atS: 4, fault: { kind: "slow", who: { part: 0.1 }, byMs: [200, 2000], forS: 20 } }],
-    // They may have been given up a moment before.
+    // The slow agents may have been removed from the view just before they recover.
     guarantees: [takesOver("resume", SILENT_MS)],
   },
   {
     name: "saturated",
-    says: "a fifth can send only half of what is theirs, for 15 s",
-    least: 3,
+    description: "a fifth can send only half of its share for 15 s",
+    minAgents: 3,
     seconds: 40,
     timeline: [{ atS: 5, fault: { kind: "saturate", who: { part: 0.2 }, to: 0.5, forS: 15 } }],
-    // Shares move to the others, and back until long after.
+    // Shares move to the other agents and return only slowly, so the view keeps changing long after the fault.
     guarantees: [
       NO_FALSE_STOPS,
       NO_FALSE_LOSSES,
       takesOver("saturate", 10_000),
-      { promise: "one view", withinMs: 40_000 },
+      { name: "one view", withinMs: 40_000 },
     ],
   },
   {
     name: "clocks-25ms",
-    says: "clocks differ by up to 25 ms and 200 ppm",
-    least: 2,
+    description: "clocks differ by up to 25 ms and 200 ppm",
+    minAgents: 2,
     seconds: 30,
     clocks: { skewMs: 25, driftPpm: 200 },
     timeline: [],
@@ -74,17 +74,17 @@ export const STALLS: readonly Scenario[] = [
   },
   {
     name: "clocks-25ms-split",
-    says: "clocks differ by up to 25 ms and 200 ppm, and 60 | 40 are cut",
-    least: 3,
+    description: "a 60 | 40 partition while clocks differ by up to 25 ms and 200 ppm",
+    minAgents: 3,
     seconds: 45,
     clocks: { skewMs: 25, driftPpm: 200 },
-    timeline: [{ atS: 5, fault: { kind: "cut", parts: [60, 40], style: "silent", forS: [14, 18] } }],
-    guarantees: [takesOver("cut", SILENT_MS), AFTER_HEAL],
+    timeline: [{ atS: 5, fault: { kind: "partition", parts: [60, 40], style: "silent", forS: [14, 18] } }],
+    guarantees: [takesOver("partition", SILENT_MS), AFTER_HEAL],
   },
   {
     name: "clocks-5min",
-    says: "wall clocks are wrong by up to 5 minutes when agents start",
-    least: 2,
+    description: "wall clocks are wrong by up to 5 minutes when agents start",
+    minAgents: 2,
     seconds: 30,
     clocks: { skewMs: 300_000, driftPpm: 50 },
     timeline: [{ atS: 6, fault: { kind: "join", who: { part: 0.25 } } }],
@@ -92,27 +92,27 @@ export const STALLS: readonly Scenario[] = [
   },
   {
     name: "slow-frames",
-    says: "every frame takes 1-2 s for 10 s",
-    least: 3,
+    description: "every frame takes 1-2 s for 10 s",
+    minAgents: 3,
     seconds: 40,
     timeline: [{ atS: 5, fault: { kind: "network", change: SLOW_FLUSH, forS: 10 } }],
     guarantees: [takesOver("network", 15_000)],
   },
   {
     name: "slow-frames-split",
-    says: "frames take 1-2 s, and 60 | 40 are cut",
-    least: 3,
+    description: "a 60 | 40 partition while frames take 1-2 s",
+    minAgents: 3,
     seconds: 55,
     timeline: [
       { atS: 4, fault: { kind: "network", change: SLOW_FLUSH, forS: 20 } },
-      { atS: 6, fault: { kind: "cut", parts: [60, 40], style: "silent", forS: 14 } },
+      { atS: 6, fault: { kind: "partition", parts: [60, 40], style: "silent", forS: 14 } },
     ],
     guarantees: [takesOver("network", 15_000)],
   },
   {
     name: "slow-frames-joins",
-    says: "frames take 1-2 s, and a quarter more starts",
-    least: 3,
+    description: "the swarm grows by a quarter while frames take 1-2 s",
+    minAgents: 3,
     seconds: 45,
     timeline: [
       { atS: 4, fault: { kind: "network", change: SLOW_FLUSH, forS: 15 } },

@@ -1,4 +1,4 @@
-// The plan that simulated swarms run: a constant rate, one request an iteration.
+// Builds the plan that simulated swarms run, which has a constant rate and one request per iteration.
 
 import type { Plan } from "../../node/plan/types.ts";
 

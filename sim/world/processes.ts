@@ -1,8 +1,9 @@
-// Runs the machines of all agents: hands them what is due, does what they say, and stops them as SIGSTOP would.
+// Runs the state machines of all simulated agents. It delivers their inputs, executes their effects and pauses them as
+// SIGSTOP would.
 
 import type { Reply, Effect, In, SwarmEvent } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
-import type { Agent, Wire } from "../agent/agent.ts";
+import type { Agent, LinkEnd } from "../agent/agent.ts";
 import { EventHash } from "../base/event-hash.ts";
 import { KIND } from "../base/event-kinds.ts";
 import type { Network } from "../base/latency.ts";
@@ -12,7 +13,7 @@ import type { Directory } from "../network/directory.ts";
 import type { Links } from "../network/links.ts";
 
 const REPORT_EVERY_MS = 1000;
-/** More events than this at one instant: some agent asks for ever to be woken at once. */
+/** More events than this at one instant mean a livelock, in which an agent keeps requesting an immediate wake-up. */
 const MAX_AT_ONCE = 5_000_000;
 
 export interface ProcessesParts {
@@ -25,7 +26,7 @@ export interface ProcessesParts {
 }
 
 export class Processes {
-  readonly answers = new Map<number, (answer: Reply) => void>();
+  readonly replyCallbacks = new Map<number, (reply: Reply) => void>();
   readonly #parts: ProcessesParts;
   readonly #queue: EventQueue;
   readonly #hash = new EventHash();
@@ -41,7 +42,7 @@ export class Processes {
 
   started(agent: Agent): void {
     const { dialer, network } = this.#parts;
-    // As agent/runtime/shell.ts does, so that the machine can ask for what it needs from now on.
+    // Like agent/runtime/shell.ts, this sends a first `wake` input so that the state machine can request its timers.
     this.input(agent, { kind: "wake" });
     dialer.start(agent);
     const report = (): void => {
@@ -59,11 +60,11 @@ export class Processes {
       this.#dispatch(queue.kind, queue.subject, queue.payload);
       atOnce = queue.nowMs === lastMs ? atOnce + 1 : 0;
       lastMs = queue.nowMs;
-      if (atOnce > MAX_AT_ONCE) throw new Error(`time stands still at ${lastMs} ms`);
+      if (atOnce > MAX_AT_ONCE) throw new Error(`virtual time is stuck at ${lastMs} ms`);
     }
   }
 
-  /** One input for an agent's machine, as soon as its main thread runs. */
+  /** Delivers an input to an agent's state machine, or queues the input if the agent's main thread is stalled. */
   input(agent: Agent, input: In): void {
     if (!agent.isRunning) return;
     if (agent.isStalled) {
@@ -76,7 +77,7 @@ export class Processes {
     for (let i = 0; i < effects.length; i++) this.#run(agent, effects[i]!);
   }
 
-  /** The main thread stands still until then. */
+  /** Stalls an agent's main thread until `untilMs`. Its load threads keep running. */
   stall(agent: Agent, untilMs: number): void {
     if (!agent.isRunning) return;
     agent.isStalled = true;
@@ -84,7 +85,7 @@ export class Processes {
     this.#queue.push(untilMs, KIND.call, null, () => this.#resume(agent));
   }
 
-  /** All threads stand still until then. */
+  /** Freezes all threads of an agent until `untilMs`. */
   freeze(agent: Agent, untilMs: number): void {
     if (!agent.isRunning) return;
     if (!agent.isFrozen) agent.engine.run(agent.clock.at(this.#queue.nowMs));
@@ -93,7 +94,9 @@ export class Processes {
     this.stall(agent, untilMs);
   }
 
-  /** The load threads first, with the lease they know of; then the timers that are due, then what came in. */
+  /**
+   * Resumes an agent. The load threads run first, with their old lease, followed by due timers and then queued inputs.
+   */
   #resume(agent: Agent): void {
     const nowMs = this.#queue.nowMs;
     if (!agent.isRunning) return;
@@ -104,7 +107,7 @@ export class Processes {
     if (!agent.isStalled || nowMs < agent.stalledUntilMs) return;
     agent.isStalled = false;
     if (agent.wakeAtMs <= nowMs) this.#wake(agent);
-    // A turn may stall it again: then the rest waits on.
+    // A queued event may stall the agent again, in which case the remaining events return to its inbox.
     const waiting = agent.inbox.splice(0);
     for (const { kind, subject, payload } of waiting) this.#dispatch(kind, subject, payload);
   }
@@ -112,20 +115,20 @@ export class Processes {
   #dispatch(kind: number, subject: unknown, payload: unknown): void {
     switch (kind) {
       case KIND.frame: {
-        const wire = subject as Wire;
-        if (wire.to.isStalled) return this.#wait(wire.to, kind, subject, payload);
-        return this.#parts.links.arrive(wire, payload as Frame);
+        const end = subject as LinkEnd;
+        if (end.to.isStalled) return this.#wait(end.to, kind, subject, payload);
+        return this.#parts.links.arrive(end, payload as Frame);
       }
       case KIND.wake: {
         const agent = subject as Agent;
-        // Another timer has taken this one's place.
+        // This timer event is stale, because another timer has replaced it.
         if (agent.timerAtMs !== this.#queue.nowMs) return;
         agent.timerAtMs = Number.POSITIVE_INFINITY;
         if (agent.isStalled) return;
         return agent.wakeAtMs > this.#queue.nowMs ? this.#setTimer(agent) : this.#wake(agent);
       }
       case KIND.retry:
-        return this.#parts.links.retry(subject as Wire);
+        return this.#parts.links.retry(subject as LinkEnd);
       case KIND.input:
         return this.input(subject as Agent, payload as In);
       case KIND.turn: {
@@ -145,23 +148,23 @@ export class Processes {
 
   #run(agent: Agent, effect: Effect): void {
     const { links, dialer, event } = this.#parts;
-    // Nearly all of them are this one.
+    // Nearly all effects are sends, so that case is tested first.
     if (effect.kind === "send") {
-      const wire = agent.links.get(effect.to);
-      return wire === undefined ? dialer.dial(agent, effect.to, true, effect.frame) : links.send(wire, effect.frame);
+      const end = agent.links.get(effect.to);
+      return end === undefined ? dialer.dial(agent, effect.to, true, effect.frame) : links.send(end, effect.frame);
     }
     const localMs = agent.clock.at(this.#queue.nowMs);
     switch (effect.kind) {
       case "broadcast":
-        // Gossip reaches those who can be reached; the links flood the same news, so the simulator leaves it to them.
+        // The simulator omits gossipsub, because the links flood the same updates to every reachable agent.
         return;
       case "neighbours":
         return dialer.hold(agent, effect.members);
       case "probe":
         return dialer.dial(agent, effect.member.id, true);
       case "unlink": {
-        const wire = agent.links.get(effect.peer);
-        return wire === undefined ? undefined : links.unlink(wire);
+        const end = agent.links.get(effect.peer);
+        return end === undefined ? undefined : links.unlink(end);
       }
       case "wakeAt":
         agent.wakeAtMs = effect.atMs === Number.POSITIVE_INFINITY ? effect.atMs : agent.clock.fires(effect.atMs);
@@ -173,8 +176,8 @@ export class Processes {
       case "assign":
         return agent.engine.assign(effect.assignment, localMs);
       case "answer": {
-        const then = this.answers.get(effect.token);
-        this.answers.delete(effect.token);
+        const then = this.replyCallbacks.get(effect.token);
+        this.replyCallbacks.delete(effect.token);
         return then?.(effect.reply);
       }
       case "emit":
@@ -184,7 +187,7 @@ export class Processes {
     }
   }
 
-  /** An event earlier than needed is left in the queue, and looks again when it comes. */
+  /** Queues a timer event unless an earlier one is queued. An event that fires too early schedules the next one. */
   #setTimer(agent: Agent): void {
     if (agent.wakeAtMs >= agent.timerAtMs || agent.wakeAtMs === Number.POSITIVE_INFINITY) return;
     agent.timerAtMs = Math.max(agent.wakeAtMs, this.#queue.nowMs);

@@ -1,4 +1,5 @@
-// A seeded world in virtual time: agents that run the production core, a network between them, and what befalls both.
+// Implements a seeded world in virtual time, with agents that run the production core, a network and methods that
+// inject faults.
 
 import type { Reply, In, SwarmEvent } from "../../node/core/events.ts";
 import type { SwarmMachine } from "../../node/core/machine.ts";
@@ -25,9 +26,11 @@ const START_LEAD_MS = 2000;
 
 export interface WorldOptions {
   readonly make: MakeMachine;
-  /** `arrivals`: every single one, for small swarms. `shares`: only who offers what part of the rate. */
+  /**
+   * `arrivals` simulates every arrival and suits small swarms. `shares` only tracks each agent's fraction of the rate.
+   */
   readonly fidelity: "arrivals" | "shares";
-  /** Clocks are wrong by up to this when agents start, and fast or slow by up to that. */
+  /** Each clock starts with an error of up to `skewMs` and drifts by up to `driftPpm`. */
   readonly skewMs: number;
   readonly driftPpm: number;
   event(agent: Agent, event: SwarmEvent): void;
@@ -77,7 +80,7 @@ export class World {
     return EPOCH_MS + this.#queue.nowMs;
   }
 
-  /** Since the simulation began. */
+  /** The virtual time since the simulation began. */
   get elapsedMs(): number {
     return this.#queue.nowMs;
   }
@@ -86,7 +89,7 @@ export class World {
     return this.#processes.eventHash;
   }
 
-  /** What has arrived by now. */
+  /** The simulated target, after all arrivals that are due by now have been delivered to it. */
   get target(): Target {
     for (const agent of this.#directory.agents) {
       if (agent.isRunning && !agent.isFrozen) agent.engine.run(agent.clock.at(this.#queue.nowMs));
@@ -102,7 +105,7 @@ export class World {
     return this.#queue.taken;
   }
 
-  /** All agents there have ever been, oldest first. */
+  /** All agents that were ever started, oldest first. */
   get agents(): readonly Agent[] {
     return this.#directory.agents;
   }
@@ -111,17 +114,17 @@ export class World {
     return this.#directory.agents.filter((agent) => agent.isRunning);
   }
 
-  /** Ids of agents that run, oldest first. */
+  /** Returns the ids of the running agents, oldest first. */
   living(): string[] {
     return this.running().map((agent) => agent.id);
   }
 
-  /** The machine of an agent in a world of production cores. */
+  /** Returns an agent's state machine. The world must be running the production core. */
   agent(id: string): SwarmMachine {
     return this.#get(id).machine as Machine & SwarmMachine;
   }
 
-  /** Ids of the members an agent holds links to, or dials until it does. */
+  /** Returns the ids of the members to which an agent wants links, whether or not those links are up. */
   wantedBy(id: string): string[] {
     return this.#get(id).wanted.map((member) => member.id);
   }
@@ -130,50 +133,58 @@ export class World {
     return this.#directory.get(id);
   }
 
-  /** Starts an agent that knocks at some that run already, chosen at random. */
+  /** Starts an agent that dials randomly chosen running agents to join them. Returns the new agent's id. */
   join(): string {
     return this.#start(0).id;
   }
 
-  /** Starts agents that know of each other only: a swarm of their own, until `introduce` or `merge`. */
+  /**
+   * Starts agents that can discover only each other, so they form a separate swarm until `introduce` or `merge` is
+   * called.
+   */
   joinApart(count: number): string[] {
     const realm = this.#nextRealm++;
     return Array.from({ length: count }, () => this.#start(realm).id);
   }
 
-  /** Has one agent dial another. */
+  /** Makes the agent `id` dial the agent `to`. */
   introduce(id: string, to: string): void {
     this.#dialer.dial(this.#get(id), to, false);
   }
 
-  /** From now on all agents find each other's addresses. */
+  /** Lets all agents discover each other's addresses from now on. */
   merge(): void {
     this.#directory.merge();
   }
 
-  /** kill -9: nothing more is sent, and its links close. */
+  /** Kills an agent as SIGKILL would. The agent sends nothing more, and its links close. */
   crash(id: string): void {
     this.#kill(this.#get(id), "crashed");
   }
 
-  /** The machine loses power: nothing closes, nothing answers. */
+  /** Cuts the power to an agent's host. The agent's links stay open but silent. */
   unplug(id: string): void {
     this.#kill(this.#get(id), "unplugged");
   }
 
-  /** SIGTERM: resolved by the machine's own `left`. */
+  /** Sends SIGTERM to an agent, which exits when its state machine emits the `left` effect. */
   leave(id: string): void {
     this.#processes.input(this.#get(id), { kind: "leave" });
   }
 
-  /** SIGSTOP for a while: nothing runs, its links stay up, and what comes in waits. `clockToo`: as if it were the whole machine. */
+  /**
+   * Pauses an agent as SIGSTOP would. Its links stay up and its inputs are queued. With `clockToo` its clock pauses
+   * too.
+   */
   pause(id: string, forMs: number, clockToo = false): void {
     const agent = this.#get(id);
     this.#processes.freeze(agent, this.#queue.nowMs + forMs);
-    if (clockToo) agent.clock.standStill(this.#queue.nowMs, forMs);
+    if (clockToo) agent.clock.pause(this.#queue.nowMs, forMs);
   }
 
-  /** Its main thread comes round only after as long as this, again and again; its load threads are well. */
+  /**
+   * Repeatedly stalls an agent's main thread for a random time in the given range. Its load threads are not affected.
+   */
   slow(id: string, [fromMs, toMs]: readonly [number, number], forMs: number): void {
     const agent = this.#get(id);
     const untilMs = this.#queue.nowMs + forMs;
@@ -186,29 +197,29 @@ export class World {
     turn();
   }
 
-  /** It can send only this part of what is its share. */
+  /** Limits an agent to sending the fraction `capacity` of its current share. */
   saturate(id: string, capacity: number): void {
     const agent = this.#get(id);
     if (agent.isRunning) agent.engine.saturate(capacity, agent.clock.at(this.#queue.nowMs));
   }
 
-  /** Cuts the network until the cut is healed. Sides are lists of agents. */
-  cut(options: PartitionOptions, sides: readonly (readonly string[])[]): Partition {
+  /** Partitions the network until `heal` is called. Each side is a list of agent ids. */
+  partition(options: PartitionOptions, sides: readonly (readonly string[])[]): Partition {
     const indices = sides.map((side) => side.map((id) => this.#get(id).index));
-    const cut = new Partition(options, indices, this.#random.seed());
-    this.#partitions.add(cut);
+    const partition = new Partition(options, indices, this.#random.seed());
+    this.#partitions.add(partition);
     this.#links.refresh(this.running());
-    return cut;
+    return partition;
   }
 
-  heal(cut: Partition): void {
-    this.#partitions.remove(cut);
+  heal(partition: Partition): void {
+    this.#partitions.remove(partition);
     this.#links.refresh(this.running());
   }
 
-  publish(id: string, plan: Plan, then: (answer: Reply) => void = () => {}, keyHash: string | null = null): void {
+  publish(id: string, plan: Plan, then: (reply: Reply) => void = () => {}, keyHash: string | null = null): void {
     const token = this.#nextToken++;
-    this.#processes.answers.set(token, then);
+    this.#processes.replyCallbacks.set(token, then);
     this.#processes.input(this.#get(id), {
       kind: "publish",
       token,
@@ -223,35 +234,35 @@ export class World {
     this.#processes.input(this.#get(id), { kind: "stop", token: this.#nextToken++, run });
   }
 
-  /** Calls back when it answers. */
-  scale(id: string, run: string, factor: number, then: (answer: Reply) => void): void {
+  /** Asks an agent to scale a run's rate by `factor`, and calls `then` with the reply. */
+  scale(id: string, run: string, factor: number, then: (reply: Reply) => void): void {
     const token = this.#nextToken++;
-    this.#processes.answers.set(token, then);
+    this.#processes.replyCallbacks.set(token, then);
     this.#processes.input(this.#get(id), { kind: "scale", token, run, factor });
   }
 
-  /** One input for an agent's machine, as soon as its main thread runs. */
+  /** Delivers an input to an agent's state machine, or queues the input if the agent's main thread is stalled. */
   input(id: string, input: In): void {
     this.#processes.input(this.#get(id), input);
   }
 
-  /** Asks an agent; calls back when it answers. */
-  ask(id: string, run: string, then: (answer: Reply) => void): void {
+  /** Queries an agent for a run's summary, and calls `then` with the reply. */
+  querySummary(id: string, run: string, then: (reply: Reply) => void): void {
     const token = this.#nextToken++;
-    this.#processes.answers.set(token, then);
+    this.#processes.replyCallbacks.set(token, then);
     this.#processes.input(this.#get(id), { kind: "summarise", token, run });
   }
 
-  /** Asks an agent and lets time pass until it has answered. */
+  /** Queries an agent for a run's summary, and advances time until the agent replies. */
   summary(id: string, run: string): Reply {
     const found: Reply[] = [];
-    this.ask(id, run, (answer) => found.push(answer));
+    this.querySummary(id, run, (reply) => found.push(reply));
     for (let waited = 0; found.length === 0 && waited < 5000; waited += 10) this.runFor(10);
     if (found[0] === undefined) throw new Error(`${id} gave no summary of ${run} within 5 s`);
     return found[0];
   }
 
-  /** Calls back at that time, in milliseconds since the simulation began. */
+  /** Schedules a callback for a time in milliseconds since the simulation began. */
   at(elapsedMs: number, then: () => void): void {
     this.#queue.push(elapsedMs, KIND.call, null, then);
   }
@@ -292,7 +303,7 @@ export class World {
   }
 }
 
-/** The same text as names of properties are kept: two of these are told apart without looking into them. */
+/** Interns a string by using it as a property name. V8 compares two interned strings by address, which is faster. */
 function interned(text: string): string {
   return Object.keys({ [text]: true })[0]!;
 }

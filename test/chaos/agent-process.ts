@@ -1,4 +1,4 @@
-// One real agent on a host of its own, and its API, which answers on that host's loopback only.
+// Runs one real agent in its own network namespace and calls its API, which listens only on that namespace's loopback.
 
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -14,10 +14,10 @@ const MAIN = new URL("../../node/main.ts", import.meta.url).pathname;
 const COMPILE_CACHE = new URL("../../node_modules/.cache/node", import.meta.url).pathname;
 const MESH_PORT = 7400;
 export const API_PORT = 7480;
-/** Twenty that start at once on two cores take ten seconds. */
+/** The startup timeout is generous, because twenty agents that start at once on two cores take ten seconds. */
 const READY_MS = 60_000;
 const API_MS = 3000;
-/** From SIGTERM until the process is gone; a leave takes a change of view, and gives up after 8 s. */
+/** The timeout from SIGTERM to exit. A graceful leave needs a view change, and the agent gives up on that after 8 s. */
 const LEAVE_MS = 15_000;
 
 export interface AgentOptions {
@@ -27,14 +27,14 @@ export interface AgentOptions {
   readonly keyFile: string;
   readonly target: string;
   readonly logFile: string;
-  /** The program: this repository's by default. */
+  /** The path of the program to run. The default is this repository's entry point. */
   readonly main?: string;
 }
 
 export class AgentProcess {
   readonly host: Host;
   readonly member: string;
-  /** When it was up, milliseconds since the epoch. */
+  /** The time at which the agent became ready, in milliseconds since the epoch. */
   readonly upMs = Date.now();
   readonly #child: ChildProcess;
 
@@ -44,7 +44,7 @@ export class AgentProcess {
     this.#child = child;
   }
 
-  /** Resolves when the agent is up. @throws when it ends before, or takes a minute */
+  /** Starts an agent and resolves when it is ready. @throws if the agent exits first or takes more than a minute */
   static async start(net: Netns, options: AgentOptions): Promise<AgentProcess> {
     const { host, name } = options;
     const args = ["agent", "--listen", `${host.ip}:${MESH_PORT}`, "--api", `127.0.0.1:${API_PORT}`, "--name", name];
@@ -59,7 +59,7 @@ export class AgentProcess {
     const failed = (why: string) => new Error(`${name} ${why}; see ${options.logFile}`);
     const ready = await Promise.race([
       once(createInterface(child.stdout!), "line") as Promise<[string]>,
-      once(child, "exit").then(() => Promise.reject(failed("ended before it was ready"))),
+      once(child, "exit").then(() => Promise.reject(failed("exited before it was ready"))),
       sleep(READY_MS, null, { ref: false }).then(() => Promise.reject(failed("was not ready in time"))),
     ]);
     return new AgentProcess(host, (JSON.parse(ready[0]) as { member: string }).member, child);
@@ -69,7 +69,7 @@ export class AgentProcess {
     return this.#child.pid!;
   }
 
-  /** SIGKILL: no chance to say goodbye. Resolves when the process is gone. */
+  /** Sends SIGKILL, so the agent cannot notify its peers. Resolves when the process has exited. */
   async kill(): Promise<void> {
     const exited = once(this.#child, "exit");
     this.#child.kill("SIGKILL");
@@ -84,36 +84,36 @@ export class AgentProcess {
     this.#child.kill("SIGCONT");
   }
 
-  /** SIGTERM; resolves when the process is gone. @throws when that takes too long */
+  /** Sends SIGTERM and resolves when the process has exited. @throws if that takes longer than `LEAVE_MS` */
   async leave(): Promise<void> {
     const exited = once(this.#child, "exit");
     this.#child.kill("SIGTERM");
-    const failed = () => Promise.reject(new Error(`the agent on ${this.host.ip} does not leave`));
+    const failed = () => Promise.reject(new Error(`the agent on ${this.host.ip} did not exit after SIGTERM`));
     await Promise.race([exited, sleep(LEAVE_MS, null, { ref: false }).then(failed)]);
   }
 
-  /** Asks the API. @throws unless it answers with a 2xx in time */
-  async ask<T>(method: "GET" | "POST", path: string, body = ""): Promise<T> {
-    const asked = request({
+  /** Sends a request to the agent's API. @throws unless a 2xx response arrives in time */
+  async request<T>(method: "GET" | "POST", path: string, body = ""): Promise<T> {
+    const outgoing = request({
       host: this.host.ip,
       port: API_PORT,
       method,
       path,
-      // The port is forwarded to loopback; the API answers no other name.
+      // The port is forwarded to loopback, and the API rejects any other Host header.
       headers: { host: "127.0.0.1", "content-length": Buffer.byteLength(body) },
       signal: AbortSignal.timeout(API_MS),
     });
-    asked.end(body);
-    const [response] = (await once(asked, "response")) as [IncomingMessage];
-    const answer = await text(response);
-    if (response.statusCode! >= 300) throw new Error(`${method} ${path}: ${response.statusCode} ${answer}`);
-    return JSON.parse(answer) as T;
+    outgoing.end(body);
+    const [response] = (await once(outgoing, "response")) as [IncomingMessage];
+    const responseText = await text(response);
+    if (response.statusCode! >= 300) throw new Error(`${method} ${path}: ${response.statusCode} ${responseText}`);
+    return JSON.parse(responseText) as T;
   }
 
-  /** Ids of the living members, in order, as this agent sees them; null while it does not answer. */
+  /** Returns the sorted ids of the members that this agent considers alive, or null if the agent does not respond. */
   async members(): Promise<string | null> {
     try {
-      const { members } = await this.ask<{ members: { id: string; state: string }[] }>("GET", "/api/v1/members");
+      const { members } = await this.request<{ members: { id: string; state: string }[] }>("GET", "/api/v1/members");
       const living = members.filter(({ state }) => state === "alive").map(({ id }) => id);
       return living.sort().join(" ");
     } catch {

@@ -1,4 +1,5 @@
-// Slow time: a second of the processes takes as many of the kernel's as was asked for, and all of them have the same clock.
+// Tests time dilation, which slows the clocks of a process and its children by a common factor relative to the kernel's
+// clock.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -10,7 +11,10 @@ const skip = process.env["CI"] === undefined && missing !== null ? missing : fal
 const FACTOR = 8;
 const SLEEP_MS = 250;
 
-/** Slows itself down; then sleeps, and asks a child with an environment of its own for the time. The kernel's is not slowed down. */
+/**
+ * This program restarts itself in dilated time, times a sleep against the kernel's undilated clock, and reads the clock
+ * of a child process.
+ */
 const PROGRAM = `
   const { again, mustSlowDown, sameTime, slower } = await import(${JSON.stringify(new URL("../support/dilation.ts", import.meta.url).href)});
   const { execFileSync } = await import("node:child_process");
@@ -25,22 +29,22 @@ const PROGRAM = `
   console.log(JSON.stringify({ factor: slower(), sleptMs, sleptKernelMs, before, child, after: Date.now() }));
 `;
 
-describe("how much slower time is to pass", () => {
+describe("the time dilation factor", () => {
   const rows: readonly [string, NodeJS.ProcessEnv, boolean, number][] = [
-    ["not at all, if nobody asks for it", {}, false, 1],
-    ["8 times, not yet", { CHAOS_SLOWER: "8" }, true, 1],
-    ["8 times, as it does", { CHAOS_SLOWER: "8", FAKETIME: "+0 x0.125" }, false, 8],
-    ["once", { CHAOS_SLOWER: "1" }, false, 1],
+    ["is 1 if CHAOS_SLOWER is not set", {}, false, 1],
+    ["is still 1 before the restart under faketime", { CHAOS_SLOWER: "8" }, true, 1],
+    ["is 8 after the restart under faketime", { CHAOS_SLOWER: "8", FAKETIME: "+0 x0.125" }, false, 8],
+    ["is 1 if CHAOS_SLOWER is 1", { CHAOS_SLOWER: "1" }, false, 1],
   ];
   for (const [name, environment, must, factor] of rows) {
     it(name, () => assert.deepEqual([mustSlowDown(environment), slower(environment)], [must, factor]));
   }
   for (const text of ["0.5", "-3", "much", "1000", ""]) {
-    it(`is refused: "${text}"`, () =>
+    it(`is rejected if it is "${text}"`, () =>
       assert.throws(() => mustSlowDown({ CHAOS_SLOWER: text }), /a number from 1 to 100/));
   }
 
-  it("is passed on to children, and nothing else is", () => {
+  it("is passed on to child processes without the rest of the environment", () => {
     assert.deepEqual(sameTime({ FAKETIME: "+0 x0.5", LD_PRELOAD: "lib", HOME: "/root" }), {
       LD_PRELOAD: "lib",
       FAKETIME: "+0 x0.5",
@@ -48,8 +52,8 @@ describe("how much slower time is to pass", () => {
   });
 });
 
-describe("a program in slow time", { skip }, () => {
-  it("sleeps so many times longer, and has the same clock as its children", () => {
+describe("a program in dilated time", { skip }, () => {
+  it("sleeps longer by the dilation factor and shares its clock with its children", () => {
     assert.equal(missing, null, "CI must have faketime");
     const environment = { ...process.env, CHAOS_SLOWER: String(FACTOR) };
     const text = execFileSync(process.execPath, ["--input-type=module", "-e", PROGRAM], {
@@ -58,9 +62,9 @@ describe("a program in slow time", { skip }, () => {
     });
     const { factor, sleptMs, sleptKernelMs, before, child, after } = JSON.parse(text);
     assert.equal(factor, FACTOR);
-    // Timers may come a millisecond early; the kernel counts in hundredths of a second here.
+    // Timers may fire a millisecond early, and /proc/uptime has a resolution of 10 ms.
     assert.ok(sleptMs >= SLEEP_MS - 1, `${sleptMs} ms`);
-    assert.ok(sleptKernelMs >= FACTOR * (SLEEP_MS - 1) - 20, `${sleptKernelMs} ms of the kernel's`);
+    assert.ok(sleptKernelMs >= FACTOR * (SLEEP_MS - 1) - 20, `${sleptKernelMs} ms by the kernel's clock`);
     assert.ok(before <= child && child <= after, `${before} <= ${child} <= ${after}`);
   });
 });

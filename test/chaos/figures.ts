@@ -1,41 +1,47 @@
-// What the target's log says of a run. Pure: hits in, figures out.
+// Computes the measurements of a run from the target's access log, with pure functions.
 //
-// Agents share the cores of one machine here, which no swarm's do; what that costs is not held against them. When the
-// machine stands still for S ms, as a thread that only keeps time sees it, S ms' worth of requests may come a window
-// later. And agents that wait for a core for W ms drop W ms' worth, as they must.
+// Unlike a real swarm, the agents here share the cores of one host, and the measurements allow for that. If a timer
+// thread sees the host stall for S ms, then S ms' worth of requests may arrive in the next window. Agents that wait W
+// ms for a core correctly drop W ms' worth of requests.
 
 import type { Hit } from "./nginx-log.ts";
 
 export const WINDOW_MS = 1000;
-/** A window is full with 99 % of what was due in it. */
+/** A window counts as full if it has this fraction of the arrivals that were due in it. */
 const FULL = 0.99;
-/** Later than this after it was due, a request is not what the plan asked for. */
+/** A request that arrives more than this long after its due time counts as missing. */
 const ON_TIME_MS = 1000;
-/** Of a window: what the agents waited is mostly many short waits that cost nothing. */
+/** At most this much CPU wait is excused per window, because most waits are short and drop no requests. */
 const MAX_EXCUSED_MS = 50;
-/** Nor may it hide a crash: a window that lacks more than this part of one agent's share is not excused. */
+/**
+ * A window that lacks more than this fraction of one agent's share is never excused, so that CPU wait cannot hide a
+ * crash.
+ */
 const MAX_OF_A_SHARE = 0.75;
 
-/** What the machine took from everybody between two instants, milliseconds: its longest stall, or what all waited. */
+/**
+ * Returns the milliseconds that the host cost the agents in an interval, as its longest stall or as their mean CPU
+ * wait.
+ */
 export type TakenMs = (fromMs: number, toMs: number) => number;
 
 export interface Schedule {
-  /** Of arrival 0, milliseconds since the epoch. */
+  /** The due time of arrival 0, in milliseconds since the epoch. */
   readonly startMs: number;
-  /** Arrivals a second, of the whole swarm. */
+  /** The swarm's total rate in arrivals per second. */
   readonly rate: number;
-  /** Who share them, at most. */
+  /** The maximum number of agents that share the rate. */
   readonly agents: number;
 }
 
 export interface Worst {
-  /** Requests in the fullest window over those in the plan. */
+  /** The number of requests in the busiest window divided by the planned number. */
   readonly ratio: number;
-  /** The same, with what the machine's stalls pushed into each window counted as planned. */
+  /** The ratio of the busiest window after allowing for requests that host stalls pushed into it. */
   readonly excused: number;
 }
 
-/** The fullest second, wherever it begins, that ended between two instants. `hits` in the order of their times. */
+/** Finds the busiest sliding second that ends between `fromMs` and `toMs`. `hits` must be sorted by time. */
 export function worstSecond(hits: readonly Hit[], fromMs: number, toMs: number, rate: number, stall: TakenMs): Worst {
   let [ratio, excused] = [0, 0];
   let first = 0;
@@ -50,7 +56,7 @@ export function worstSecond(hits: readonly Hit[], fromMs: number, toMs: number, 
   return { ratio, excused };
 }
 
-/** Requests between two instants that repeat an arrival. */
+/** Counts the requests between `fromMs` and `toMs` that repeat an earlier arrival. */
 export function twice(hits: readonly Hit[], fromMs: number, toMs: number): number {
   const seen = new Set<number>();
   let repeated = 0;
@@ -62,13 +68,16 @@ export function twice(hits: readonly Hit[], fromMs: number, toMs: number): numbe
 }
 
 export interface Recovery {
-  /** From `fromMs` until the first second after which all are full; null if the last is not. */
+  /** The time from `fromMs` until every later second is full, or null if the last second is not full. */
   readonly ms: number | null;
-  /** Arrivals in the emptiest second over those in the plan. */
+  /** The number of arrivals in the emptiest second divided by the planned number. */
   readonly lowest: number;
 }
 
-/** How the schedule was kept by the arrivals due between two instants; each counts once, and only if on time. */
+/**
+ * Measures how well the arrivals due in an interval kept to the schedule. Each arrival counts once, and only if it was
+ * on time.
+ */
 export function recovery(
   hits: readonly Hit[],
   fromMs: number,
@@ -84,7 +93,7 @@ export function recovery(
     if (k >= from && k < to && atMs - dueMs(k) < ON_TIME_MS) kept[k - from] = 1;
   }
   const window = Math.round((rate * WINDOW_MS) / 1000);
-  const mostMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
+  const maxExcusedMs = Math.max(0, Math.min(MAX_EXCUSED_MS, (MAX_OF_A_SHARE / agents - (1 - FULL)) * WINDOW_MS));
   let count = 0;
   let lowest = 1;
   let lastLow: number | null = null;
@@ -93,7 +102,7 @@ export function recovery(
     if (i < window - 1) continue;
     lowest = Math.min(lowest, count / window);
     const first = from + i - window + 1;
-    const takenMs = Math.min(mostMs, taken(dueMs(first), dueMs(first) + WINDOW_MS));
+    const takenMs = Math.min(maxExcusedMs, taken(dueMs(first), dueMs(first) + WINDOW_MS));
     if (count + (takenMs * rate) / 1000 < FULL * window) lastLow = first;
   }
   if (lastLow === null) return { ms: 0, lowest };
@@ -101,7 +110,7 @@ export function recovery(
   return { ms: lastLow + 1 + window > to ? null : ms, lowest };
 }
 
-/** Milliseconds from an instant until the last request; 0 if none came. `hits` in the order of their times. */
+/** Returns the time from `instantMs` to the last request, or 0 if none came later. `hits` must be sorted by time. */
 export function lastAfter(hits: readonly Hit[], instantMs: number): number {
   return Math.max(0, (hits.at(-1)?.atMs ?? 0) - instantMs);
 }

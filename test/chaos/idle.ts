@@ -1,27 +1,27 @@
-// npm run chaos:idle: what an agent of a quiet swarm costs, by the kernel's own count of its process and its network.
+// Implements `npm run chaos:idle`, which measures the CPU time and traffic of an idle agent from the kernel's counters.
 //
-// Measured with 8 and 40 agents, each on a host of its own and with the swarm key; what 200 would cost follows from how many
-// frames the simulator counts for each size. CHAOS_AGENTS: instead of 40.
+// It measures swarms of 8 and 40 agents (or CHAOS_AGENTS), each agent in its own network namespace and with a swarm
+// key. The cost at 200 agents is extrapolated from the number of frames that the simulator counts at each size.
 
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { World } from "../../sim/world/world.ts";
 import type { AgentProcess } from "./agent-process.ts";
-import type { Place } from "./run-scenario.ts";
+import type { Testbed } from "./run-scenario.ts";
 import { Swarm } from "./swarm.ts";
-import { agentsWanted, chaosMissing, openPlace } from "./testbed.ts";
+import { agentsWanted, chaosMissing, openTestbed } from "./testbed.ts";
 
 const FEW = 8;
 const FAR_MORE = 200;
-/** Until everybody is linked, every clock has been compared often enough, and the swarm rests. */
+/** This wait lets all agents link up, synchronise their clocks and enter idle mode. */
 const SETTLE_MS = 60_000;
 const MEASURE_MS = 60_000;
 const JOIN_MS = 120_000;
-/** Clock ticks per second in /proc (USER_HZ), 100 on every Linux. */
+/** The number of clock ticks per second in /proc (USER_HZ), which is 100 on Linux. */
 const USER_HZ = 100;
 const SEED = 1;
 
-/** Of one agent, per second. */
+/** The resources that one agent uses per second. */
 interface Cost {
   readonly cpuPercent: number;
   readonly sentBytes: number;
@@ -34,8 +34,8 @@ interface Reading {
   readonly receivedBytes: number;
 }
 
-async function measure(place: Place, agents: number): Promise<Cost> {
-  const swarm = new Swarm(place.net, place.judge);
+async function measure(testbed: Testbed, agents: number): Promise<Cost> {
+  const swarm = new Swarm(testbed.net, testbed.target);
   try {
     await swarm.grow(agents);
     await swarm.untilOneView(JOIN_MS);
@@ -77,7 +77,7 @@ function less(after: Reading, before: Reading): Reading {
   };
 }
 
-/** Frames that an agent sends each second in a quiet swarm of that size, simulated. */
+/** Simulates an idle swarm of the given size and returns the frames that one agent sends per second. */
 function framesPerSecond(agents: number): number {
   const seconds = 20;
   const world = new World(SEED);
@@ -95,23 +95,23 @@ async function main(): Promise<number> {
     return process.env["CI"] === undefined ? 0 : 1;
   }
   const many = agentsWanted(40);
-  const place = await openPlace(many);
+  const testbed = await openTestbed(many);
   try {
     const costs: { agents: number; frames: number; cost: Cost }[] = [];
     for (const agents of [FEW, many]) {
-      const [cost, frames] = [await measure(place, agents), framesPerSecond(agents)];
+      const [cost, frames] = [await measure(testbed, agents), framesPerSecond(agents)];
       costs.push({ agents, frames, cost });
       print(`${agents} agents, measured`, frames, cost);
     }
     const [few, more] = costs as [(typeof costs)[0], (typeof costs)[0]];
     const frames = framesPerSecond(FAR_MORE);
-    // What comes with each frame, and what an agent costs without any.
+    // The cost is extrapolated linearly, as a fixed part plus a part per frame.
     const at = (of: keyof Cost) =>
       more.cost[of] + ((more.cost[of] - few.cost[of]) / (more.frames - few.frames)) * (frames - more.frames);
     const far = { cpuPercent: at("cpuPercent"), sentBytes: at("sentBytes"), receivedBytes: at("receivedBytes") };
     print(`${FAR_MORE} agents, extrapolated`, frames, far);
   } finally {
-    await place.close();
+    await testbed.close();
   }
   return 0;
 }

@@ -1,15 +1,15 @@
-// npm run chaos: every scenario, one after the other, and the table of what the target saw.
+// Implements `npm run chaos`, which runs every chaos scenario in turn and prints a table of what the target received.
 //
-// CHAOS_AGENTS: agents at most (40). CHAOS_ONLY: only scenarios whose name contains this. CHAOS_TABLE: file for the
-// table. CHAOS_LOGS: folder for the agents' logs. CHAOS_SLOWER: all processes' time passes so many times more slowly, for more
-// agents than the cores can feed.
+// CHAOS_AGENTS sets the maximum number of agents (default 40). CHAOS_ONLY selects scenarios whose name contains its
+// value. CHAOS_TABLE names a file for the table, and CHAOS_LOGS a folder for the agents' logs. CHAOS_SLOWER slows time
+// for all processes by a factor, which allows more agents than the cores could otherwise run.
 
 import { writeFileSync } from "node:fs";
 import { again, faketimeMissing, mustSlowDown } from "../support/dilation.ts";
-import { play, type Row } from "./run-scenario.ts";
+import { runScenario, type Row } from "./run-scenario.ts";
 import { FULL } from "./scenarios.ts";
-import { agentsWanted, chaosMissing, openPlace } from "./testbed.ts";
-import { broken, TABLE_HEAD, tableLine } from "./verdict.ts";
+import { agentsWanted, chaosMissing, openTestbed } from "./testbed.ts";
+import { violations, TABLE_HEAD, tableLine } from "./verdict.ts";
 
 async function main(): Promise<number> {
   const missing = chaosMissing() ?? (mustSlowDown() ? faketimeMissing() : null);
@@ -20,30 +20,30 @@ async function main(): Promise<number> {
   if (mustSlowDown()) return again();
   const only = process.env["CHAOS_ONLY"] ?? "";
   const rows: Row[] = [];
-  let unplayed = 0;
-  const place = await openPlace(agentsWanted(40));
+  let failed = 0;
+  const testbed = await openTestbed(agentsWanted(40));
   console.log(TABLE_HEAD);
   try {
     for (const scenario of FULL.filter(({ name }) => name.includes(only))) {
-      // A scenario that could not be played to its end says so, and the others still tell something.
-      const played = await play(scenario, place).catch((error: Error) => error);
-      if (played instanceof Error) {
-        unplayed++;
-        console.error(`  ${scenario.name}: ${played.message}`);
+      // A scenario that throws is reported, and the remaining scenarios still run.
+      const result = await runScenario(scenario, testbed).catch((error: Error) => error);
+      if (result instanceof Error) {
+        failed++;
+        console.error(`  ${scenario.name}: ${result.message}`);
         continue;
       }
-      for (const row of played) {
+      for (const row of result) {
         rows.push(row);
         console.log(tableLine(row));
-        for (const fault of broken(row)) console.error(`  broken: ${fault}`);
+        for (const violation of violations(row)) console.error(`  violated: ${violation}`);
       }
     }
   } finally {
-    await place.close();
+    await testbed.close();
   }
   const file = process.env["CHAOS_TABLE"];
   if (file !== undefined) writeFileSync(file, `${[TABLE_HEAD, ...rows.map(tableLine)].join("\n")}\n`);
-  return unplayed > 0 || rows.some((row) => broken(row).length > 0) ? 1 : 0;
+  return failed > 0 || rows.some((row) => violations(row).length > 0) ? 1 : 0;
 }
 
 process.exitCode = await main();

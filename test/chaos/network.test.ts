@@ -1,4 +1,4 @@
-// The hosts and the firewall themselves: what is cut is cut, and nothing else.
+// Tests the network namespaces and the firewall of the chaos tests, which must block exactly the intended traffic.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
@@ -11,7 +11,7 @@ import { chaosMissing } from "./testbed.ts";
 
 const PORT = 9000;
 const SLOWER = 2;
-/** Prints every datagram that comes. */
+/** This program prints every datagram that it receives. */
 const LISTENER = `
   const socket = require("node:dgram").createSocket("udp4");
   socket.on("message", (message) => console.log(String(message).trim()));
@@ -46,8 +46,11 @@ describe("hosts in namespaces", { skip }, () => {
     net.on(from, "bash", ["-c", `echo ${message} >/dev/udp/${ip}/${PORT}`]);
   }
 
-  /** What comes from one host to the other while the firewall is as it is: a mark sent after it was healed ends it. */
-  async function heard(from: Host, to: Host): Promise<string[]> {
+  /**
+   * Returns the datagrams that pass the current firewall rules. An end marker sent after healing shows that no more
+   * will come.
+   */
+  async function received(from: Host, to: Host): Promise<string[]> {
     const lines: string[] = [];
     const ended = new Promise<void>((resolve) => {
       listeners.get(to)!.on("line", (line) => (line === "end" ? resolve() : lines.push(line)));
@@ -62,44 +65,59 @@ describe("hosts in namespaces", { skip }, () => {
   }
 
   const rows: { name: string; set: () => void; forth: number; back: number }[] = [
-    { name: "hear each other", set: () => undefined, forth: 2, back: 2 },
-    { name: "do not when they are parted", set: () => firewall.partition([[a!], [b!]]), forth: 0, back: 0 },
-    { name: "are parted one way", set: () => firewall.partition([[a!], [b!]], { oneWay: true }), forth: 0, back: 2 },
-    { name: "on the same side hear each other", set: () => firewall.partition([[a!, b!], []]), forth: 2, back: 2 },
-    { name: "hear everything when none is lost", set: () => firewall.loss(0), forth: 2, back: 2 },
+    { name: "can reach each other", set: () => undefined, forth: 2, back: 2 },
+    {
+      name: "cannot reach each other across a partition",
+      set: () => firewall.partition([[a!], [b!]]),
+      forth: 0,
+      back: 0,
+    },
+    {
+      name: "can send in only one direction across an asymmetric partition",
+      set: () => firewall.partition([[a!], [b!]], { oneWay: true }),
+      forth: 0,
+      back: 2,
+    },
+    {
+      name: "can reach each other on the same side of a partition",
+      set: () => firewall.partition([[a!, b!], []]),
+      forth: 2,
+      back: 2,
+    },
+    { name: "receive every packet at a loss rate of 0 %", set: () => firewall.loss(0), forth: 2, back: 2 },
   ];
   for (const { name, set, forth, back } of rows) {
     it(name, async () => {
       set();
-      assert.equal((await heard(a!, b!)).length, forth);
+      assert.equal((await received(a!, b!)).length, forth);
       set();
-      assert.equal((await heard(b!, a!)).length, back);
+      assert.equal((await received(b!, a!)).length, back);
     });
   }
 
-  it("do not hear all of it when half is lost", () => {
+  it("lose about half of the packets at a loss rate of 50 %", () => {
     firewall.loss(50);
     net.on(a!, "bash", ["-c", `for i in {1..100}; do echo $i >/dev/udp/${b!.ip}/${PORT}; done`]);
-    // Of a hundred, fewer than 15 or more than 85 are lost once in 10^13 times.
+    // The probability that fewer than 15 or more than 85 of 100 packets are lost is about 1 in 10^13.
     assert.ok(firewall.lost() >= 15 && firewall.lost() <= 85, `${firewall.lost()} of 100`);
   });
 
-  it("reach outside while they are parted", async () => {
+  it("can reach the outside address during a partition", async () => {
     const outside = createSocket("udp4");
     await new Promise<void>((resolve) => outside.bind(PORT, net.outside, resolve));
     firewall.partition([[a!], [b!]]);
     const message = once(outside, "message");
-    send(a!, net.outside, "judge");
-    assert.equal(String((await message)[0]).trim(), "judge");
+    send(a!, net.outside, "outside");
+    assert.equal(String((await message)[0]).trim(), "outside");
     outside.close();
   });
 
-  it("send again as much later as their time is slower, and so does what is outside", () => {
+  it("have a retransmission timeout scaled by the time dilation, as does the outside route", () => {
     const [host, outside] = [net.on(a!, "ip", ["route"]), execute("ip", ["route", "get", a!.ip])];
     for (const route of [host, outside]) assert.match(route, new RegExp(`rto_min (lock )?${200 * SLOWER}ms`));
   });
 
-  it("have their connections reset by a firewall that rejects", () => {
+  it("have their connections reset by a rejecting firewall", () => {
     const connect = (): string => net.on(a!, "bash", ["-c", `: </dev/tcp/${b!.ip}/${PORT}`]);
     firewall.heal();
     connect();

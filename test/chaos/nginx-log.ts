@@ -1,4 +1,4 @@
-// nginx outside the swarm's network as the judge: who asked for what, and when, to the millisecond.
+// Runs nginx as the target outside the swarm's network. Its access log records the sender and time of every request.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 const PORT = 8080;
 const NGINX = "/usr/sbin/nginx";
 
-/** Why nginx cannot be used; null if it can. */
+/** Returns the reason why nginx cannot be used, or null if it is available. */
 export function nginxMissing(): string | null {
   try {
     execFileSync(NGINX, ["-v"], { stdio: "ignore" });
@@ -19,13 +19,13 @@ export function nginxMissing(): string | null {
   }
 }
 
-/** One request, as the target saw it. */
+/** One request as recorded in the target's access log. */
 export interface Hit {
-  /** Milliseconds since the epoch. */
+  /** The time of the request, in milliseconds since the epoch. */
   readonly atMs: number;
-  /** Address of the agent. */
+  /** The IP address of the agent that sent the request. */
   readonly from: string;
-  /** Number of the arrival in the swarm's sequence. */
+  /** The number of the arrival in the swarm-wide sequence. */
   readonly k: number;
 }
 
@@ -41,16 +41,16 @@ export class Judge {
   }
 
   static async start(ip: string): Promise<Judge> {
-    const folder = mkdtempSync(join(tmpdir(), "loadswarm-judge-"));
+    const folder = mkdtempSync(join(tmpdir(), "loadswarm-target-"));
     writeFileSync(join(folder, "nginx.conf"), configuration(folder, ip));
-    // Before the judged, so that a busy machine delays them and not their times in the log.
+    // nginx runs at a higher priority than the agents, so that a busy host does not distort the timestamps in its log.
     const nginx = [NGINX, "-p", folder, "-c", join(folder, "nginx.conf")];
     const child = spawn("nice", ["-n", "-10", "setpriv", "--pdeathsig", "KILL", ...nginx], { stdio: "ignore" });
-    const judge = new Judge(folder, ip, child);
+    const target = new Judge(folder, ip, child);
     for (let tries = 0; ; tries++) {
       try {
-        await fetch(`${judge.url}/ready`);
-        return judge;
+        await fetch(`${target.url}/ready`);
+        return target;
       } catch (cause) {
         if (tries === 100) throw cause;
         await sleep(50);
@@ -58,10 +58,10 @@ export class Judge {
     }
   }
 
-  /** The path for a plan's step: what the log tells of every request. */
+  /** Plans request this path, which puts the run id and the arrival number into the access log. */
   static readonly path = "/hit?run={{ run }}&k={{ iterationInTest }}";
 
-  /** All requests of a run, in the order of their times. */
+  /** Returns all requests of a run, sorted by time. */
   hits(run: string): Hit[] {
     const hits: Hit[] = [];
     for (const line of readFileSync(join(this.#folder, "access.log"), "utf8").split("\n")) {
@@ -72,8 +72,8 @@ export class Judge {
     return hits;
   }
 
-  /** Starts with an empty log. */
-  forget(): void {
+  /** Empties the access log. */
+  clearLog(): void {
     truncateSync(join(this.#folder, "access.log"));
   }
 
@@ -85,7 +85,7 @@ export class Judge {
   }
 }
 
-/** One process, every request logged at once, connections kept for as long as the run lasts. */
+/** Configures nginx with one process, an unbuffered access log, and connections that stay open for the whole run. */
 function configuration(folder: string, ip: string): string {
   return `
     daemon off;
@@ -94,8 +94,8 @@ function configuration(folder: string, ip: string): string {
     error_log ${folder}/error.log;
     events { worker_connections 4096; }
     http {
-      log_format judge '$msec $remote_addr $request_uri';
-      access_log ${folder}/access.log judge;
+      log_format hits '$msec $remote_addr $request_uri';
+      access_log ${folder}/access.log hits;
       client_body_temp_path ${folder}/body;
       proxy_temp_path ${folder}/proxy;
       fastcgi_temp_path ${folder}/fastcgi;

@@ -1,4 +1,4 @@
-// Plays a scenario with a real swarm, and measures each of its phases from the target's log.
+// Runs a chaos scenario against a swarm of real agents, and measures each phase from the target's log.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Netns } from "../support/netns.ts";
@@ -11,50 +11,57 @@ import type { Fault, Phase, Scenario } from "./scenarios.ts";
 import { Starvation } from "./starvation.ts";
 import { type Run, Swarm } from "./swarm.ts";
 
-/** Until the agents that were started have found each other. */
+/** The timeout for newly started agents to agree on a view. */
 const JOIN_MS = 60_000;
-/** Until the whole rate is offered for the first time: forty agents that prepare their threads share two cores. */
+/**
+ * The timeout for first reaching the full rate. It is long because forty agents may prepare their threads on two cores.
+ */
 const WARM_UP_MS = 60_000;
-/** So long it must have been offered without a gap. */
+/** The swarm counts as warmed up once it has offered the full rate for this long without a gap. */
 const WARM_MS = 3000;
 const POLL_MS = 500;
-/** After a stop, and after the last phase's last request was due. */
-const AFTERGLOW_MS = 3000;
+/** This wait after the stop lets late requests reach the target's log. */
+const DRAIN_MS = 3000;
 
-export interface Place {
+export interface Testbed {
   readonly net: Netns;
-  readonly judge: Judge;
+  readonly target: Judge;
   readonly metronome: Metronome;
-  /** Requests a second, of the whole swarm. */
+  /** The swarm's total rate in requests per second. */
   readonly rate: number;
 }
 
-/** What was measured of one phase; times in milliseconds, null where a limit passed first. */
+/** The measurements of one phase. Times are in milliseconds, and null means that the event did not happen in time. */
 export interface Row {
   readonly scenario: string;
   readonly phase: Phase;
   readonly agents: number;
   readonly worst: Worst;
   readonly twice: number;
-  /** From the beginning of the fault, as long as it lasted; undefined where the run was stopped in it. */
+  /**
+   * The recovery measured from the start of the fault while it lasted, or undefined if the run was stopped in that
+   * time.
+   */
   readonly full: Recovery | undefined;
-  /** From its end; undefined for a fault without one. */
+  /** The recovery measured from the end of the fault, or undefined for a permanent fault. */
   readonly fullAgain: Recovery | undefined;
   readonly oneViewMs: number | null;
-  /** From the start of an agent until its first request, the longest; undefined where none was started. */
+  /** The longest time from an agent's start to its first request, or undefined if no agent was started. */
   readonly usefulMs: number | null | undefined;
-  /** Last request after the stop, of the agents that could hear of it and of any; undefined before the last phase. */
+  /**
+   * The time from the stop to the last request of the reachable agents and of all agents. Only the last phase has it.
+   */
   readonly stop: { readonly connectedMs: number; readonly anyMs: number } | undefined;
-  /** Packets that the network lost on order; undefined where it was not told to. */
+  /** The number of packets that the firewall dropped, or undefined if the phase did not use the firewall. */
   readonly lostPackets: number | undefined;
-  /** The machine's longest stall. */
+  /** The longest stall of the host during the phase. */
   readonly stallMs: number;
-  /** Part of the time that an agent waited for a core. */
+  /** The fraction of the time that an agent waited for a core, on average. */
   readonly waited: number;
 }
 
-/** When what happened, milliseconds since the epoch. */
-interface Course {
+/** The record of what happened in one phase. Instants are in milliseconds since the epoch. */
+interface PhaseRecord {
   readonly phase: Phase;
   readonly agents: number;
   readonly beginMs: number;
@@ -67,38 +74,38 @@ interface Course {
 
 interface Stop {
   readonly atMs: number;
-  /** Addresses of the agents that could hear of it. */
+  /** The addresses of the agents that were reachable when the run was stopped. */
   readonly connected: ReadonlySet<string>;
 }
 
-class Player {
-  readonly #place: Place;
+class ScenarioRunner {
+  readonly #testbed: Testbed;
   readonly #firewall: Firewall;
   readonly #swarm: Swarm;
   readonly #starvation: Starvation;
   #lostPackets: number | undefined;
   #stop: Stop | null = null;
 
-  constructor(place: Place) {
-    this.#place = place;
-    this.#firewall = new Firewall(place.net);
-    this.#swarm = new Swarm(place.net, place.judge);
+  constructor(testbed: Testbed) {
+    this.#testbed = testbed;
+    this.#firewall = new Firewall(testbed.net);
+    this.#swarm = new Swarm(testbed.net, testbed.target);
     this.#starvation = new Starvation(() => this.#swarm.agents.map(({ pid }) => pid));
   }
 
-  async play(scenario: Scenario): Promise<Row[]> {
+  async run(scenario: Scenario): Promise<Row[]> {
     try {
-      this.#place.judge.forget();
-      await this.#swarm.grow(scenario.agents(this.#place.net.hosts.length));
+      this.#testbed.target.clearLog();
+      await this.#swarm.grow(scenario.agents(this.#testbed.net.hosts.length));
       await this.#swarm.untilOneView(JOIN_MS);
-      // The first to be killed is the one published to: the others must know all that it knew.
-      const run = await this.#swarm.publish(this.#swarm.agents.at(-1)!, this.#place.rate);
-      await untilFull(this.#place, run);
-      const courses: Course[] = [];
-      for (const phase of scenario.phases) courses.push(await this.#run(phase));
+      // The plan is published to the agent that is killed first, to show that the run does not depend on that agent.
+      const run = await this.#swarm.publish(this.#swarm.agents.at(-1)!, this.#testbed.rate);
+      await untilFull(this.#testbed, run);
+      const records: PhaseRecord[] = [];
+      for (const phase of scenario.phases) records.push(await this.#runPhase(phase));
       if (this.#stop === null) await this.#stopRun(this.#swarm.agents);
-      await sleep(AFTERGLOW_MS);
-      return this.#measure(scenario.name, courses, run);
+      await sleep(DRAIN_MS);
+      return this.#measure(scenario.name, records, run);
     } finally {
       this.#starvation.stop();
       this.#firewall.heal();
@@ -106,19 +113,19 @@ class Player {
     }
   }
 
-  async #run(phase: Phase): Promise<Course> {
+  async #runPhase(phase: Phase): Promise<PhaseRecord> {
     const agents = this.#swarm.agents.length;
     this.#lostPackets = undefined;
     const beginMs = Date.now();
     await this.#apply(phase.fault);
-    const endMs = LASTING.has(phase.fault.kind) ? Date.now() : null;
+    const endMs = TEMPORARY.has(phase.fault.kind) ? Date.now() : null;
     const oneViewMs = await this.#swarm.oneViewAfter(1000 * phase.settleS);
     const lostPackets = this.#lostPackets;
     const started = this.#swarm.agents.filter(({ upMs }) => upMs >= beginMs);
     return { phase, agents, beginMs, endMs, oneViewMs, started, lostPackets, nextMs: Date.now() };
   }
 
-  /** Resolves when the fault has ended, or has been done where it has no end. */
+  /** Injects a fault. Resolves when a temporary fault has ended, or when a permanent fault has been applied. */
   async #apply(fault: Fault): Promise<void> {
     const { agents } = this.#swarm;
     const last = (count: number): readonly AgentProcess[] => agents.slice(agents.length - count);
@@ -134,22 +141,22 @@ class Player {
         for (const agent of paused) agent.resume();
         return;
       }
-      case "split":
-        return this.#split(fault);
+      case "partition":
+        return this.#partition(fault);
       case "loss":
         this.#firewall.loss(fault.percent);
         await sleep(1000 * fault.forS);
         return this.#heal();
       case "grow":
-        return this.#swarm.grow(fault.to(this.#place.net.hosts.length), 1);
+        return this.#swarm.grow(fault.to(this.#testbed.net.hosts.length), 1);
       case "shrink":
-        return this.#swarm.leave(last(agents.length - fault.to(this.#place.net.hosts.length)));
+        return this.#swarm.leave(last(agents.length - fault.to(this.#testbed.net.hosts.length)));
       case "restartEach":
         return this.#swarm.restartEach();
     }
   }
 
-  async #split(fault: Extract<Fault, { kind: "split" }>): Promise<void> {
+  async #partition(fault: Extract<Fault, { kind: "partition" }>): Promise<void> {
     const groups = partsOf(this.#swarm.agents, fault.parts);
     const hosts = groups.map((group) => group.map(({ host }) => host));
     const untilMs = Date.now() + 1000 * fault.forS;
@@ -171,22 +178,22 @@ class Player {
     this.#firewall.heal();
   }
 
-  /** Tells the first of these, who are connected with each other. */
+  /** Asks the first of the given agents to stop the run. The agents must be able to reach each other. */
   async #stopRun(connected: readonly AgentProcess[]): Promise<void> {
     this.#stop = { atMs: Date.now(), connected: new Set(connected.map(({ host }) => host.ip)) };
-    await connected[0]!.ask("POST", "/api/v1/stop");
+    await connected[0]!.request("POST", "/api/v1/stop");
   }
 
-  #measure(scenario: string, courses: readonly Course[], run: Run): Row[] {
-    const { judge, metronome, rate, net } = this.#place;
-    const hits = judge.hits(run.id);
+  #measure(scenario: string, records: readonly PhaseRecord[], run: Run): Row[] {
+    const { target, metronome, rate, net } = this.#testbed;
+    const hits = target.hits(run.id);
     const schedule = { startMs: run.startMs, rate, agents: net.hosts.length };
     const stall = (fromMs: number, toMs: number): number => longestStall(metronome, fromMs, toMs);
     const waited = (fromMs: number, toMs: number): number => this.#starvation.waitedMs(fromMs, toMs);
     const stop = this.#stop!;
     const connectedHits = hits.filter(({ from }) => stop.connected.has(from));
     const stopped = { connectedMs: lastAfter(connectedHits, stop.atMs), anyMs: lastAfter(hits, stop.atMs) };
-    return courses.map(({ phase, agents, beginMs, endMs, oneViewMs, started, lostPackets, nextMs }) => {
+    return records.map(({ phase, agents, beginMs, endMs, oneViewMs, started, lostPackets, nextMs }) => {
       const kept = (fromMs: number, toMs: number): Recovery | undefined =>
         toMs > stop.atMs ? undefined : recovery(hits, fromMs, toMs, schedule, waited);
       return {
@@ -199,7 +206,7 @@ class Player {
         fullAgain: endMs === null ? undefined : kept(endMs, nextMs),
         oneViewMs,
         usefulMs: longestUntilUseful(hits, started),
-        stop: phase === courses.at(-1)!.phase ? stopped : undefined,
+        stop: phase === records.at(-1)!.phase ? stopped : undefined,
         lostPackets,
         stallMs: stall(beginMs, nextMs),
         waited: waited(beginMs, nextMs) / (nextMs - beginMs),
@@ -208,13 +215,13 @@ class Player {
   }
 }
 
-/** Resolves when the whole rate is offered. @throws if it never is */
-export async function untilFull({ judge, rate, net }: Omit<Place, "metronome">, run: Run): Promise<void> {
+/** Resolves when the swarm offers the full rate. @throws if that does not happen within `WARM_UP_MS` */
+export async function untilFull({ target, rate, net }: Omit<Testbed, "metronome">, run: Run): Promise<void> {
   for (const untilMs = run.startMs + WARM_UP_MS; Date.now() < untilMs; await sleep(POLL_MS)) {
     const toMs = Date.now() - POLL_MS;
     if (toMs - WARM_MS < run.startMs) continue;
     const { lowest } = recovery(
-      judge.hits(run.id),
+      target.hits(run.id),
       toMs - WARM_MS,
       toMs,
       { startMs: run.startMs, rate, agents: net.hosts.length },
@@ -222,25 +229,28 @@ export async function untilFull({ judge, rate, net }: Omit<Place, "metronome">, 
     );
     if (lowest === 1) return;
   }
-  throw new Error("the whole rate was never offered");
+  throw new Error("the swarm never offered the full rate");
 }
 
-/** Faults that are undone. */
-const LASTING: ReadonlySet<Fault["kind"]> = new Set(["pause", "split", "loss"]);
+/** These faults are temporary and are undone at the end of their duration. */
+const TEMPORARY: ReadonlySet<Fault["kind"]> = new Set(["pause", "partition", "loss"]);
 
-/** Plays a scenario with a swarm of its own, of as many agents as there are hosts at most. */
-export function play(scenario: Scenario, place: Place): Promise<Row[]> {
-  return new Player(place).play(scenario);
+/** Runs a scenario with a new swarm, which has at most one agent per host of the testbed. */
+export function runScenario(scenario: Scenario, testbed: Testbed): Promise<Row[]> {
+  return new ScenarioRunner(testbed).run(scenario);
 }
 
-/** Cuts a list into parts of these fractions. */
+/** Splits a list into consecutive parts whose sizes are the given fractions. */
 function partsOf<T>(list: readonly T[], fractions: readonly number[]): T[][] {
   let sum = 0;
   const ends = fractions.map((fraction) => Math.round((sum += fraction) * list.length));
   return ends.map((end, i) => list.slice(ends[i - 1] ?? 0, end));
 }
 
-/** From the start of an agent until its first request, the longest; null if there was none, undefined without agents. */
+/**
+ * Returns the longest time from an agent's start to its first request. The result is null if an agent sent nothing, and
+ * undefined if `started` is empty.
+ */
 export function longestUntilUseful(hits: readonly Hit[], started: readonly AgentProcess[]): number | null | undefined {
   const waits = started.map(({ host, upMs }) => {
     const first = hits.find(({ from, atMs }) => from === host.ip && atMs >= upMs);

@@ -1,5 +1,5 @@
-// How long the agents' threads were ready to run and had no core, as the kernel counts it: what the machine took from
-// each of them, which a thread that keeps time on another core does not see.
+// Measures how long the agents' threads were runnable but had no core, from the kernel's scheduler statistics. A timer
+// thread on another core cannot see this delay.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { slower } from "../support/dilation.ts";
@@ -9,7 +9,7 @@ const SAMPLE_MS = 500;
 interface Sample {
   readonly fromMs: number;
   readonly toMs: number;
-  /** Mean over the agents, each of whom waited as long as that of its threads that waited longest. */
+  /** The mean wait over all agents, where an agent's wait is that of its most delayed thread. */
   readonly waitedMs: number;
 }
 
@@ -17,7 +17,7 @@ export class Starvation {
   readonly #pids: () => readonly number[];
   readonly #samples: Sample[] = [];
   readonly #timer: NodeJS.Timeout;
-  /** Nanoseconds so far, by thread. */
+  /** The cumulative wait of each thread at the last sample, in nanoseconds. */
   #waitedNs = new Map<string, number>();
   #lastMs = Date.now();
 
@@ -26,7 +26,7 @@ export class Starvation {
     this.#timer = setInterval(() => this.#sample(), SAMPLE_MS);
   }
 
-  /** Milliseconds that an agent waited for a core between two instants, on average. */
+  /** Returns the milliseconds that an agent waited for a core between `fromMs` and `toMs`, averaged over the agents. */
   waitedMs(fromMs: number, toMs: number): number {
     const within = this.#samples.filter((sample) => sample.toMs > fromMs && sample.fromMs < toMs);
     return within.reduce((sum, { waitedMs }) => sum + waitedMs, 0);
@@ -42,19 +42,22 @@ export class Starvation {
     const pids = this.#pids();
     let sumNs = 0;
     for (const pid of pids) {
-      let mostNs = 0;
+      let maxNs = 0;
       for (const [thread, ns] of waitedByThread(pid)) {
         now.set(thread, ns);
-        mostNs = Math.max(mostNs, ns - (before.get(thread) ?? ns));
+        maxNs = Math.max(maxNs, ns - (before.get(thread) ?? ns));
       }
-      sumNs += mostNs;
+      sumNs += maxNs;
     }
     this.#samples.push({ fromMs, toMs, waitedMs: sumNs / 1e6 / slower() / Math.max(1, pids.length) });
     [this.#waitedNs, this.#lastMs] = [now, toMs];
   }
 }
 
-/** Second figure of https://docs.kernel.org/scheduler/sched-stats.html#proc-pid-schedstat; none of a dead process. */
+/**
+ * Returns the wait of each thread in nanoseconds, or an empty list if the process has exited. The wait is the second
+ * field of https://docs.kernel.org/scheduler/sched-stats.html#proc-pid-schedstat.
+ */
 function waitedByThread(pid: number): [string, number][] {
   try {
     return readdirSync(`/proc/${pid}/task`).map((thread) => {

@@ -1,4 +1,4 @@
-// Where a swarm can be tormented: namespaces, a firewall, a judge; and why not, where not.
+// Sets up the testbed of the chaos tests (network namespaces and an nginx target) and reports missing prerequisites.
 
 import { freemem } from "node:os";
 import { slower } from "../support/dilation.ts";
@@ -6,37 +6,38 @@ import { Netns, netnsMissing } from "../support/netns.ts";
 import { nftMissing } from "../support/nftables.ts";
 import { Metronome } from "../support/stall-detector.ts";
 import { Judge, nginxMissing } from "./nginx-log.ts";
-import type { Place } from "./run-scenario.ts";
+import type { Testbed } from "./run-scenario.ts";
 
-/** An agent holds 80 to 130 MB. */
+/** The memory budget per agent. An agent uses 80 to 130 MB. */
 const AGENT_BYTES = 150 * 1024 * 1024;
 const RATE = 400;
 
-/** Why there can be no chaos here; null if there can. In CI that is a failure, elsewhere a visible skip. */
+/** Returns the reason why chaos tests cannot run here, or null. Callers fail in CI and skip visibly elsewhere. */
 export function chaosMissing(): string | null {
   return netnsMissing() ?? nftMissing() ?? nginxMissing();
 }
 
-/** `CHAOS_AGENTS`, or as many as usual. @throws if the machine has no memory for them */
+/** Returns `CHAOS_AGENTS`, or `usual` if that is not set. @throws if the host lacks the memory for so many agents */
 export function agentsWanted(usual: number): number {
   const wanted = Number(process.env["CHAOS_AGENTS"] ?? usual);
-  const room = Math.floor(freemem() / AGENT_BYTES);
+  const capacity = Math.floor(freemem() / AGENT_BYTES);
   if (!Number.isInteger(wanted) || wanted < 8) throw new Error("CHAOS_AGENTS must be a number of at least 8");
-  if (wanted > room) throw new Error(`there is memory for ${room} agents, not for ${wanted}: set CHAOS_AGENTS=${room}`);
+  if (wanted > capacity)
+    throw new Error(`there is memory for ${capacity} agents, not for ${wanted}: set CHAOS_AGENTS=${capacity}`);
   return wanted;
 }
 
-export interface OpenPlace extends Place {
+export interface OpenTestbed extends Testbed {
   close(): Promise<void>;
 }
 
-export async function openPlace(agents: number): Promise<OpenPlace> {
+export async function openTestbed(agents: number): Promise<OpenTestbed> {
   const net = new Netns(agents, slower());
-  const judge = await Judge.start(net.outside);
+  const target = await Judge.start(net.outside);
   const metronome = new Metronome();
   const close = async (): Promise<void> => {
-    await Promise.all([judge.stop(), metronome.stop()]);
+    await Promise.all([target.stop(), metronome.stop()]);
     net.close();
   };
-  return { net, judge, metronome, rate: RATE, close };
+  return { net, target, metronome, rate: RATE, close };
 }

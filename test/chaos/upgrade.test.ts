@@ -1,5 +1,6 @@
-// A rolling upgrade in the middle of a run: agents of the version before are replaced one by one by today's, as a DaemonSet
-// does it; both versions are one swarm and carry one run, published to the old and stopped by the new. nginx's log is the judge.
+// Tests a rolling upgrade during a run. Agents of the last release are replaced one by one with the current code, as a
+// DaemonSet would do. Both versions must form one swarm and carry one run, which an old agent receives and a new agent
+// stops. The load is measured from nginx's log.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -15,27 +16,30 @@ import type { Hit } from "./nginx-log.ts";
 import { longestStall, longestUntilUseful, untilFull } from "./run-scenario.ts";
 import { Starvation } from "./starvation.ts";
 import { type Run, Swarm } from "./swarm.ts";
-import { chaosMissing, type OpenPlace, openPlace } from "./testbed.ts";
+import { chaosMissing, type OpenTestbed, openTestbed } from "./testbed.ts";
 
 const AGENTS = 3;
-/** P2 and P4. */
-const MOST = 1.05;
+/** These two bounds come from the guarantees "never more" and "seamless scaling". */
+const MAX_RATIO = 1.05;
 const USEFUL_MS = 5000;
 const JOIN_MS = 60_000;
-/** After the last one has been replaced; and, after the stop, until the last answers are in the log. */
+/**
+ * The test waits `SETTLE_MS` after the last replacement, and `DRAIN_MS` after the stop for the last requests to be
+ * logged.
+ */
 const SETTLE_MS = 2000;
-const AFTERGLOW_MS = 2000;
+const DRAIN_MS = 2000;
 const DONE_MS = 20_000;
-/** Played again only where the machine itself stood still for so long. */
+/** A failed attempt is repeated only if the host stalled for longer than `STALL_MS`. */
 const ATTEMPTS = 2;
 const STALL_MS = 30;
 
-interface Course {
+interface PhaseRecord {
   readonly hits: readonly Hit[];
   readonly replaced: readonly string[];
-  /** While there are both, from an old agent and from a new one. */
+  /** The summaries from one old and one new agent, taken while both versions were running. */
   readonly mixed: readonly Summary[];
-  /** In the end, from everybody. */
+  /** The final summaries from all agents. */
   readonly last: readonly Summary[];
   readonly worst: Worst;
   readonly twice: number;
@@ -44,84 +48,85 @@ interface Course {
   readonly stallMs: number;
 }
 
-const missing = chaosMissing();
-const noRelease = hasOlderCommit() ? false : "the commit of the last release is not in this clone";
-const skip = process.env["CI"] === undefined && missing !== null ? missing : noRelease;
+const missing =
+  chaosMissing() ??
+  (hasOlderCommit() ? null : "the commit of the last release is not in this clone (git fetch --unshallow)");
+const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
 
 describe("a rolling upgrade mid-run", { skip }, () => {
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-upgrade-"));
-  let place: OpenPlace | undefined;
-  let course: Course;
+  let testbed: OpenTestbed | undefined;
+  let record: PhaseRecord;
 
   before(async () => {
-    assert.equal(missing, null, "CI must have namespaces, nftables and nginx");
-    place = await openPlace(AGENTS);
+    assert.equal(missing, null, `CI must be able to run the upgrade test: ${missing}`);
+    testbed = await openTestbed(AGENTS);
     const older = checkOutOlder(join(folder, "older"));
     for (let attempt = 1; ; attempt++) {
-      course = await upgrade(place, older);
-      const { kept, worst, stallMs } = course;
-      if (attempt === ATTEMPTS || (kept.ms === 0 && worst.excused <= MOST) || stallMs <= STALL_MS) break;
-      console.log(`# promises broken, but the machine itself stood still for ${stallMs} ms: played again`);
+      record = await upgrade(testbed, older);
+      const { kept, worst, stallMs } = record;
+      if (attempt === ATTEMPTS || (kept.ms === 0 && worst.excused <= MAX_RATIO) || stallMs <= STALL_MS) break;
+      console.log(`# guarantees were violated, but the host stalled for ${stallMs} ms: retrying`);
     }
   });
 
   after(async () => {
-    await place?.close();
+    await testbed?.close();
     rmSync(folder, { recursive: true });
   });
 
-  it("every agent was replaced, and every one of either version did its part", () => {
-    assert.equal(course.replaced.length, AGENTS);
-    assert.equal(course.last[0]!.agents.reported, 2 * AGENTS);
+  it("replaces every agent, and the agents of both versions report results", () => {
+    assert.equal(record.replaced.length, AGENTS);
+    assert.equal(record.last[0]!.agents.reported, 2 * AGENTS);
   });
 
-  it("keeps the rate in every second, neither more nor less, and nothing is asked twice", (t) => {
-    const { kept, worst } = course;
+  it("keeps the planned rate in every second and sends no arrival twice", (t) => {
+    const { kept, worst } = record;
     t.diagnostic(
-      `emptiest second ${kept.lowest.toFixed(3)}, fullest ${worst.ratio.toFixed(3)} of the rate, twice ${course.twice}`,
+      `emptiest second ${kept.lowest.toFixed(3)}, busiest ${worst.ratio.toFixed(3)} of the rate, ${record.twice} sent twice`,
     );
     assert.equal(kept.ms, 0, `${kept.lowest} of the rate in the emptiest second`);
-    assert.ok(worst.excused <= MOST, `${worst.excused} of the rate in the fullest second`);
-    assert.equal(course.twice, 0);
+    assert.ok(worst.excused <= MAX_RATIO, `${worst.excused} of the rate in the busiest second`);
+    assert.equal(record.twice, 0);
   });
 
-  it("a new agent carries load within 5 s", () => {
-    assert.ok(typeof course.usefulMs === "number" && course.usefulMs <= USEFUL_MS, `${course.usefulMs}`);
+  it("lets a new agent carry load within 5 s", () => {
+    assert.ok(typeof record.usefulMs === "number" && record.usefulMs <= USEFUL_MS, `${record.usefulMs}`);
   });
 
-  it("while there are both, an agent of either version answers for both", () => {
-    assert.equal(course.mixed.length, 2);
-    for (const { agents, state } of course.mixed)
+  it("lets an agent of either version return a summary that covers both versions", () => {
+    assert.equal(record.mixed.length, 2);
+    for (const { agents, state } of record.mixed)
       assert.deepEqual([agents.coverage, agents.lost, state], [1, 0, "running"]);
   });
 
-  it("in the end the target has counted what was reported, by whomever it is asked", () => {
-    const [first, ...others] = course.last;
+  it("ends with the same summary from every agent, which matches the target's count", () => {
+    const [first, ...others] = record.last;
     for (const other of others) assert.deepEqual(other, first);
     const { scheduled, started, dropped, lost } = first!.iterations;
-    assert.deepEqual([started, lost, first!.agents.lost], [course.hits.length, 0, 0]);
+    assert.deepEqual([started, lost, first!.agents.lost], [record.hits.length, 0, 0]);
     assert.equal(scheduled, started + Object.values(dropped).reduce((sum, count) => sum + count, 0));
   });
 });
 
-async function upgrade(place: OpenPlace, older: string): Promise<Course> {
-  const { net, judge, metronome, rate } = place;
-  const swarm = new Swarm(net, judge);
+async function upgrade(testbed: OpenTestbed, older: string): Promise<PhaseRecord> {
+  const { net, target, metronome, rate } = testbed;
+  const swarm = new Swarm(net, target);
   const starvation = new Starvation(() => swarm.agents.map(({ pid }) => pid));
   try {
-    judge.forget();
+    target.clearLog();
     swarm.main = older;
     await swarm.grow(AGENTS);
     await swarm.untilOneView(JOIN_MS);
     const old = swarm.agents;
     const run = await swarm.publish(old[0]!, rate);
-    await untilFull(place, run);
+    await untilFull(testbed, run);
     const fromMs = Date.now();
     swarm.main = undefined;
     const mixed: Summary[] = [];
     for (const [i, agent] of old.entries()) {
       await swarm.restart(agent);
-      // As minReadySeconds has a DaemonSet wait: it is ready before it has met the others.
+      // An agent is ready before it has joined the swarm, so the test waits as a DaemonSet does with minReadySeconds.
       await swarm.untilOneView(JOIN_MS);
       if (i === 0)
         mixed.push(...(await Promise.all([swarm.agents[0]!, swarm.agents.at(-1)!].map((each) => summary(each, run)))));
@@ -129,10 +134,10 @@ async function upgrade(place: OpenPlace, older: string): Promise<Course> {
     await sleep(SETTLE_MS);
     const toMs = Date.now();
     const fresh = swarm.agents;
-    await fresh[0]!.ask("POST", `/api/v1/runs/${run.id}/stop`);
-    await sleep(AFTERGLOW_MS);
+    await fresh[0]!.request("POST", `/api/v1/runs/${run.id}/stop`);
+    await sleep(DRAIN_MS);
     const last = await settled(fresh, run);
-    const hits = judge.hits(run.id);
+    const hits = target.hits(run.id);
     const waited = (from: number, to: number) => starvation.waitedMs(from, to);
     return {
       hits,
@@ -152,17 +157,19 @@ async function upgrade(place: OpenPlace, older: string): Promise<Course> {
 }
 
 function summary(agent: AgentProcess, { id }: Run): Promise<Summary> {
-  return agent.ask<Summary>("GET", `/api/v1/runs/${id}`);
+  return agent.request<Summary>("GET", `/api/v1/runs/${id}`);
 }
 
-/** What everybody says once the run is over everywhere. @throws if it never is */
+/**
+ * Returns the summaries of all agents once the run has ended everywhere. @throws if that takes longer than `DONE_MS`
+ */
 async function settled(agents: readonly AgentProcess[], run: Run): Promise<Summary[]> {
   for (const sinceMs = performance.now(); ; await sleep(500)) {
     const all = await Promise.all(agents.map((agent) => summary(agent, run)));
     if (all.every(({ state, agents: { coverage } }) => state === "stopped" && coverage === 1)) return all;
     if (performance.now() - sinceMs < DONE_MS) continue;
     throw new Error(
-      `the run is never over: ${JSON.stringify(all.map(({ state, agents, iterations }) => ({ state, agents, iterations })))}`,
+      `the run did not end: ${JSON.stringify(all.map(({ state, agents, iterations }) => ({ state, agents, iterations })))}`,
     );
   }
 }

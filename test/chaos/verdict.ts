@@ -1,37 +1,38 @@
-// Which promises a phase broke, and the table of all phases.
+// Checks the measurements of a chaos phase against its bounds, and formats the table of all phases.
 
 import type { Row } from "./run-scenario.ts";
 
-/** P2: in any second, whatever happens. */
-const MOST = 1.05;
-/** P5: from the stop until the last request of those who can hear of it. */
+/** The "never more" guarantee allows at most this multiple of the rate in any second, under any fault. */
+const MAX_RATIO = 1.05;
+/** The "stop" guarantee allows this many seconds from the stop until the last request of a reachable agent. */
 const STOP_S = 1;
 
-/** What was promised and is not so, in words; empty if all was kept. */
-export function broken(row: Row): string[] {
+/** Describes each guarantee that a phase violated. The list is empty if all guarantees held. */
+export function violations(row: Row): string[] {
   const { worst, full, fullAgain, oneViewMs, usefulMs, stop, lostPackets } = row;
-  const { promised } = row.phase;
-  const faults: string[] = [];
+  const { bounds } = row.phase;
+  const found: string[] = [];
   const within = (what: string, ms: number | null | undefined, limitS: number | undefined): void => {
     if (limitS === undefined || (ms ?? Infinity) <= 1000 * limitS) return;
-    faults.push(`${what}: ${cell(ms)} (s), and promised within ${limitS}`);
+    found.push(`${what}: ${cell(ms)} (s), but the bound is ${limitS} s`);
   };
-  if (worst.excused > MOST) faults.push(`${worst.excused.toFixed(3)} of the rate in a second, not ${MOST}`);
-  if (lostPackets === 0) faults.push("the network lost nothing: this was no test");
-  within("99 % of the rate from the fault on", full?.ms, promised.fullS);
-  within("99 % of the rate from the end of the fault on", fullAgain?.ms, promised.fullAgainS);
-  within("one view", oneViewMs, promised.oneViewS);
-  within("the first request of a new agent", usefulMs, promised.usefulS);
-  if (stop === undefined) return faults;
-  within("the last request of those who could hear of the stop", stop.connectedMs, STOP_S);
-  within("the last request", stop.anyMs, promised.stopS);
-  return faults;
+  if (worst.excused > MAX_RATIO)
+    found.push(`${worst.excused.toFixed(3)} of the rate in a second, but the bound is ${MAX_RATIO}`);
+  if (lostPackets === 0) found.push("the firewall dropped no packets, so the fault had no effect");
+  within("99 % of the rate after the start of the fault", full?.ms, bounds.fullS);
+  within("99 % of the rate after the end of the fault", fullAgain?.ms, bounds.fullAgainS);
+  within("one view", oneViewMs, bounds.oneViewS);
+  within("the first request of a new agent", usefulMs, bounds.usefulS);
+  if (stop === undefined) return found;
+  within("the last request of the reachable agents after the stop", stop.connectedMs, STOP_S);
+  within("the last request", stop.anyMs, bounds.stopS);
+  return found;
 }
 
 const HEADER = [
   "scenario",
   "agents",
-  "fullest second, × rate",
+  "busiest second, × rate",
   "sent twice",
   "emptiest second",
   "≥ 99 % after the fault, s",
@@ -39,14 +40,14 @@ const HEADER = [
   "one view, s",
   "new agents' first request, s",
   "last request after stop, s",
-  "machine's longest stall, ms",
+  "longest host stall, ms",
   "waiting for a core, %",
-  "kept",
+  "held",
 ];
 
 export const TABLE_HEAD = `${line(HEADER)}\n${line(HEADER.map(() => "---"))}`;
 
-/** One line of the table. */
+/** Formats the measurements of one phase as a Markdown table row. */
 export function tableLine(row: Row): string {
   const { worst, full, fullAgain } = row;
   const ratio = worst.ratio.toFixed(2);
@@ -64,11 +65,14 @@ export function tableLine(row: Row): string {
     cell(row.stop?.anyMs),
     row.stallMs.toFixed(0),
     (100 * row.waited).toFixed(1),
-    broken(row).length === 0 ? "yes" : "**no**",
+    violations(row).length === 0 ? "yes" : "**no**",
   ]);
 }
 
-/** undefined = not to be measured here; null = not before the limit. */
+/**
+ * Formats a time in seconds. Undefined means that it does not apply, and null means that the event did not happen in
+ * time.
+ */
 function cell(ms: number | null | undefined): string {
   if (ms === undefined) return "–";
   return ms === null ? "never" : seconds(ms);

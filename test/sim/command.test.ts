@@ -1,4 +1,4 @@
-// `loadswarm sim`: what it prints, writes and exits with.
+// Tests the output, the files and the exit codes of `loadswarm sim`.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -15,7 +15,7 @@ after(() => rmSync(folder, { recursive: true }));
 const sim = (...argv: string[]): ReturnType<typeof runCli> => runCli(["sim", ...argv]);
 
 describe("loadswarm sim", () => {
-  it("prints the timeline, each promise with its worst value, a picture and the event hash; exit code 0", async () => {
+  it("prints the timeline, the worst value of each guarantee, a chart and the event hash, and exits with 0", async () => {
     const { code, out } = await sim("--agents", "3", "--scenario", "crash-one", "--seed", "5");
     assert.equal(code, 0, out);
     assert.match(out, /^crash-one: .*\n3 agents, seed 5\n/);
@@ -26,7 +26,7 @@ describe("loadswarm sim", () => {
     assert.match(out, /\nevent hash [0-9a-f]{8}\n$/);
   });
 
-  it("gives the same for the same seed, and something else for another", async () => {
+  it("prints the same output for the same seed, and different output for another seed", async () => {
     const [first, again, other] = await Promise.all(
       ["8", "8", "9"].map((seed) => sim("--agents", "3", "--scenario", "crash-one", "--seed", seed)),
     );
@@ -34,7 +34,7 @@ describe("loadswarm sim", () => {
     assert.notEqual(first!.out, other!.out);
   });
 
-  it("writes a page that needs nothing else, and prints JSON instead of text", async () => {
+  it("writes a self-contained HTML page, and prints JSON instead of text", async () => {
     const page = join(folder, "page.html");
     const { code, out } = await sim("--agents", "1", "--json", "--html", page);
     assert.equal(code, 0);
@@ -52,39 +52,35 @@ describe("loadswarm sim", () => {
   });
 
   const wrong: readonly [string, string[], RegExp][] = [
-    [
-      "a scenario that there is not",
-      ["--scenario", "crash-won"],
-      /there is no scenario crash-won\n +Did you mean: crash-one/,
-    ],
+    ["an unknown scenario", ["--scenario", "crash-won"], /there is no scenario crash-won\n +Did you mean: crash-one/],
     ["too few agents", ["--scenario", "split-60-40", "--agents", "2"], /split-60-40 needs 3 agents/],
-    ["no agents", ["--agents", "0"], /--agents/],
-    ["a fault that there is not", ["--scenario", "crash-one", "--without", "99"], /crash-one has no fault 99/],
-    ["a fault that has no number", ["--without", "first"], /first is not the number of a fault/],
-    ["something it does not know", ["--scenari", "calm"], /did you mean|Did you mean/],
+    ["zero agents", ["--agents", "0"], /--agents/],
+    ["an unknown fault number", ["--scenario", "crash-one", "--without", "99"], /crash-one has no fault 99/],
+    ["a fault number that is not a number", ["--without", "first"], /first is not the number of a fault/],
+    ["an unknown flag", ["--scenari", "calm"], /did you mean|Did you mean/],
   ];
   for (const [what, argv, message] of wrong) {
-    it(`refuses ${what} with exit code 104 and says what would be right`, async () => {
+    it(`rejects ${what} with exit code 104 and a helpful message`, async () => {
       const { code, err } = await sim(...argv);
       assert.equal(code, 104);
       assert.match(err, message);
     });
   }
 
-  it("leaves out the faults it is told to", async () => {
+  it("omits the faults listed in --without", async () => {
     const { out } = await sim("--agents", "5", "--scenario", "churn", "--without", "1,3");
     assert.doesNotMatch(out, /\[1\]|\[3\]/);
     assert.match(out, /\[2\] SIGTERM/);
   });
 });
 
-describe("the picture in a terminal", () => {
-  it("shows what is offered from nothing to too much, and the plan's rate as a dotted line", () => {
+describe("the terminal chart", () => {
+  it("shows offered rates from zero to above the plan, and the planned rate as a dotted line", () => {
     const samples = [...new Array(300).fill(0), ...new Array(300).fill(1), ...new Array(300).fill(2)] as number[];
     const lines = terminalChart(samples, 10);
     assert.equal(lines.length, 9);
     assert.match(lines[0]!, /^ +2\.25 ┤/);
-    assert.match(lines[7]!, /^ +0\.00 ┤⣀/, "nothing at first");
+    assert.match(lines[7]!, /^ +0\.00 ┤⣀/, "the rate is zero at first");
     assert.match(lines.at(-1)!, /9 s$/);
     assert.ok(
       lines.some((line) => /^ +1\.00 ┤[⠁⠂⠄⡀⠀]+/.test(line)),
@@ -93,9 +89,9 @@ describe("the picture in a terminal", () => {
   });
 });
 
-describe("the table of a soak", () => {
+describe("the soak table", () => {
   const finding = { promise: "never more", bound: 1.05, unit: "x", detail: "" } as const;
-  it("shows the worst of all seeds, and how to see again what was broken", () => {
+  it("shows the worst value of all seeds and the command that replays each violation", () => {
     const job = { scenario: "calm", agents: 3, error: null };
     const table = soakTable(
       [

@@ -1,4 +1,4 @@
-// Machines that are no swarm, to try the simulator and those who judge: one that only talks, and one that agrees on nothing.
+// Provides fake state machines for testing the simulator and its checks.
 
 import type { Reply, Effect, In } from "../../node/core/events.ts";
 import type { Frame } from "../../node/core/frame.ts";
@@ -8,11 +8,11 @@ import type { AdoptedView, Machine } from "../../sim/agent/inspect.ts";
 
 const FLUSH_MS = 100;
 
-/** Sends the same small frame to every peer ten times a second. */
+/** A state machine that sends a small frame to every peer ten times a second and offers no load. */
 export class Flood implements Machine {
   readonly #links = new Set<MemberId>();
   #nextMs: number;
-  heard = 0;
+  received = 0;
 
   constructor(localMs: number) {
     this.#nextMs = localMs;
@@ -20,7 +20,7 @@ export class Flood implements Machine {
 
   handle(input: In, localMs: number): readonly Effect[] {
     if (input.kind === "frame") {
-      this.heard++;
+      this.received++;
       return NOTHING;
     }
     if (input.kind === "linkUp") this.#links.add(input.peer);
@@ -36,10 +36,10 @@ export class Flood implements Machine {
 
 const NOTHING: readonly Effect[] = [];
 
-/** Writes down what comes in and when; does what the test tells it to. */
+/** A state machine that records each input with its time, and returns the effects that the test has queued. */
 export class Recorder implements Machine {
   readonly log: { readonly atMs: number; readonly input: In }[] = [];
-  /** Done with the next input. */
+  /** These effects are returned in response to the next input. */
   todo: Effect[] = [];
 
   handle(input: In, localMs: number): readonly Effect[] {
@@ -47,8 +47,8 @@ export class Recorder implements Machine {
     return this.todo.splice(0);
   }
 
-  /** Kinds of inputs, with frames told by their `gathered` id. */
-  heard(): string[] {
+  /** Returns the kinds of the recorded inputs. A frame is identified by the id of its `queryResponse`. */
+  received(): string[] {
     return this.log.map(({ input }) =>
       input.kind === "frame" ? `frame ${input.frame.queryResponse?.id}` : input.kind,
     );
@@ -58,8 +58,9 @@ export class Recorder implements Machine {
 export const numbered = (id: number): Frame => ({ queryResponse: { id } });
 
 /**
- * A swarm that agrees on nothing: each splits the rate among those it has links to, at once, and takes any closed link
- * or unanswered dial for a death. Numbers its views by their size, so that different ones have equal numbers.
+ * A state machine without view agreement. Each agent immediately splits the rate among its linked peers, and treats a
+ * closed link or a refused dial as a crash. Views are numbered by their size, so different views can have the same
+ * number.
  */
 export class Naive implements Machine {
   readonly #self: MemberId;
@@ -78,7 +79,7 @@ export class Naive implements Machine {
   handle(input: In, localMs: number): readonly Effect[] {
     switch (input.kind) {
       case "wake":
-        // Says something every second, without which no cut is ever noticed.
+        // The agent sends a frame every second, because a partition is noticed only when there is traffic.
         return [
           { kind: "lease", untilMs: Number.POSITIVE_INFINITY },
           { kind: "wakeAt", atMs: localMs + 1000 },
@@ -86,7 +87,7 @@ export class Naive implements Machine {
         ];
       case "linkUp":
         this.#peers.add(input.peer);
-        return [...this.#tell(input.peer), ...this.#assign()];
+        return [...this.#sendRun(input.peer), ...this.#assign()];
       case "linkDown":
       case "refused":
         this.#peers.delete(input.peer);
@@ -95,23 +96,23 @@ export class Naive implements Machine {
         this.#run = { spec: specOf(input, this.#self, localMs), control: controlOf(this.#self, localMs + 2000) };
         return [
           { kind: "answer", token: input.token, reply: published(this.#run) },
-          ...this.#tellAll(),
+          ...this.#broadcastRun(),
           ...this.#assign(),
         ];
       case "frame":
         if (this.#run !== null || input.frame.runs?.[0] === undefined) return NOTHING;
         this.#run = input.frame.runs[0];
-        return [...this.#tellAll(), ...this.#assign()];
+        return [...this.#broadcastRun(), ...this.#assign()];
       default:
         return NOTHING;
     }
   }
 
-  #tellAll(): Effect[] {
-    return [...this.#peers].flatMap((peer) => this.#tell(peer));
+  #broadcastRun(): Effect[] {
+    return [...this.#peers].flatMap((peer) => this.#sendRun(peer));
   }
 
-  #tell(to: MemberId): Effect[] {
+  #sendRun(to: MemberId): Effect[] {
     return this.#run === null ? [] : [{ kind: "send", to, frame: { runs: [this.#run] } }];
   }
 

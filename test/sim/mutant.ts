@@ -1,4 +1,5 @@
-// Attacks the simulator's copy in a folder of its own, seed after seed, until a promise breaks. Run by mutations.test.ts.
+// Runs a scenario on a mutated copy of the code, seed after seed, until a guarantee is violated. mutations.test.ts
+// starts this script.
 
 import { pathToFileURL } from "node:url";
 
@@ -9,8 +10,8 @@ const { scenarioNamed } = await import(pathToFileURL(`${folder}/sim/scenarios/al
 for (let seed = 1; seed <= Number(seeds); seed++) {
   const outcome = runScenario({ scenario: scenarioNamed(scenario), agents: Number(agents), seed });
   if (outcome.held) continue;
-  const broken = outcome.findings.filter((finding: { held: boolean }) => !finding.held);
-  console.log(`seed ${seed}: ${broken.map((finding: { promise: string }) => finding.promise).join(", ")}`);
+  const violated = outcome.findings.filter((finding: { held: boolean }) => !finding.held);
+  console.log(`seed ${seed}: ${violated.map((finding: { promise: string }) => finding.promise).join(", ")}`);
   process.exit(0);
 }
 console.log(`not caught by ${seeds} seeds`);

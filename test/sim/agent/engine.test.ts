@@ -1,4 +1,5 @@
-// A simulated engine offers what a real one would: within its lease, on its own clock, and nothing late.
+// Tests that the simulated engine behaves like the real one: it respects its lease, uses its own clock and drops late
+// arrivals.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -23,7 +24,7 @@ function assignment(more: Partial<Assignment> = {}): Assignment {
   };
 }
 
-/** An engine that owns the whole rate from second 0 to 10. */
+/** Creates an engine that owns the whole rate from second 0 to second 10. */
 function engine(
   more: Partial<Assignment> = {},
   skewMs = 0,
@@ -41,18 +42,18 @@ function secondsOf(target: Target): number[] {
 }
 
 describe("the simulated engine", () => {
-  it("offers nothing before its first lease, and nothing due after one has ended", () => {
+  it("offers nothing before its first lease or after a lease has ended", () => {
     const { engine: one, target, at } = engine();
     one.lease(at(4000), at(1999));
     one.run(at(10_000));
     assert.deepEqual(
       secondsOf(target),
       [0, 0, 100, 100, 1, 0, 0, 0, 0, 0],
-      "what is due at the very end of the lease is sent",
+      "an arrival due at the very end of the lease is sent",
     );
   });
 
-  it("passes over what was due without a lease when it gets another, and counts none of it as its own", () => {
+  it("skips the arrivals that were due between two leases and does not count them as its own", () => {
     const { engine: one, target, at } = engine();
     one.lease(at(3000), at(-1));
     one.lease(at(9000), at(5999));
@@ -61,7 +62,7 @@ describe("the simulated engine", () => {
     assert.equal(one.reports(at(10_000))[0]?.totals.scenarios[0]?.scheduled, target.timesMs.length);
   });
 
-  it("sends nothing of what a stop kept back longer than 50 ms, and counts it as late", () => {
+  it("drops the arrivals that a pause delayed by more than 50 ms and counts them as late", () => {
     const { engine: one, target, at } = engine();
     one.lease(Infinity, at(-1));
     one.run(at(2000));
@@ -72,7 +73,7 @@ describe("the simulated engine", () => {
     assert.deepEqual([scenario?.scheduled, scenario?.started, scenario?.dropped[0]], [1000, 806, 194]);
   });
 
-  it("that was stopped beyond its lease sends nothing when it goes on", () => {
+  it("sends nothing on resuming if its lease ended during the pause", () => {
     const { engine: one, target, at } = engine();
     one.lease(at(3000), at(-1));
     one.run(at(2000));
@@ -81,7 +82,7 @@ describe("the simulated engine", () => {
     assert.equal(one.reports(at(8000))[0]?.totals.scenarios[0]?.dropped[0], 100, "due before the lease ended");
   });
 
-  it("offers nothing more of a run that is over when swarm time steps back before its end", () => {
+  it("does not resume an ended run when swarm time steps back", () => {
     const { engine: one, target, at } = engine();
     one.lease(Infinity, at(-1));
     one.assign(assignment({ endAtMs: EPOCH_MS + 3000 }), at(2000));
@@ -94,20 +95,20 @@ describe("the simulated engine", () => {
     assert.deepEqual([shares, one.reports(at(9000))[0]?.done], [0, true]);
   });
 
-  it("keeps swarm time by its own clock and the offset it is told", () => {
+  it("derives swarm time from its own clock and the given offset", () => {
     const { engine: one, target, at } = engine({}, 300_000);
     one.lease(Infinity, at(-1));
     one.run(at(10_000));
     assert.deepEqual(secondsOf(target), new Array(10).fill(100));
   });
 
-  it("goes by the clock alone for a plan that holds on", () => {
+  it("ignores the lease for a plan with onMinority: hold", () => {
     const { engine: one, target, at } = engine({ ignoresLease: true });
     one.run(at(10_000));
     assert.equal(target.timesMs.length, 1000);
   });
 
-  it("offers its share at each instant, whatever it simulates", () => {
+  it("reports the share that it holds and the share that it offers at each instant", () => {
     const segments = [
       { fromMs: 0, stripe: { low: 0, width: CIRCLE / 4 } },
       { fromMs: EPOCH_MS + 5000, stripe: { low: 0, width: CIRCLE / 2 } },

@@ -1,4 +1,4 @@
-// Compact records behave as a Map does, and compact ids as a Set, but for the order in which they are listed.
+// Tests that `CompactRecords` behaves like a Map and `CompactIds` like a Set, apart from their iteration order.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,7 +11,7 @@ const recordOf = (id: MemberId) => unknown({ id, incarnation: 1, weight: 1, from
 const byId = (a: MemberRecord, b: MemberRecord) => (a.id < b.id ? -1 : 1);
 
 describe("compact records", () => {
-  it("are those of a Map, whatever is done to them, each agent with its own", () => {
+  it("match a Map under random operations, separately for each agent", () => {
     forSeeds(50, (random) => {
       const ids = new SharedIds();
       const agents = [0, 1].map(() => ({ compact: new CompactRecords(ids), map: new Map<MemberId, MemberRecord>() }));
@@ -36,7 +36,7 @@ describe("compact records", () => {
     });
   });
 
-  it("are listed in the same order by all agents: that in which ids were first heard of", () => {
+  it("are listed by all agents in the order in which the ids were first used", () => {
     const ids = new SharedIds();
     const [one, other] = [new CompactRecords(ids), new CompactRecords(ids)];
     for (const id of "cab") one.set(id, recordOf(id));
@@ -51,7 +51,7 @@ describe("compact records", () => {
       );
   });
 
-  it("of nobody are not found, nor do they number anybody", () => {
+  it("do not find an unknown id, and do not assign it a number", () => {
     const ids = new SharedIds();
     const records = new CompactRecords(ids);
     records.delete("a");
@@ -60,7 +60,7 @@ describe("compact records", () => {
 });
 
 describe("compact ids", () => {
-  it("are those of a Set, whatever is done to them, each agent with its own", () => {
+  it("match a Set under random operations, separately for each agent", () => {
     forSeeds(50, (random) => {
       const ids = new SharedIds();
       const agents = [0, 1].map(() => ({ compact: new CompactIds(ids), set: new Set<MemberId>() }));
@@ -79,7 +79,7 @@ describe("compact ids", () => {
     });
   });
 
-  it("are listed in the order in which they were first heard of", () => {
+  it("are listed in the order in which they were first used", () => {
     const ids = new SharedIds();
     const [one, other] = [new CompactIds(ids), new CompactIds(ids)];
     const all = Array.from({ length: 70 }, (_, i) => `m${i}`);

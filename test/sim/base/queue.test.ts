@@ -1,4 +1,4 @@
-// Virtual time hands out events in order, whatever the order in which they were pushed.
+// Tests that the event queue returns events in time order, and that simulated clocks drift and pause correctly.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,13 +14,13 @@ function taken(queue: EventQueue, untilMs = Infinity): unknown[] {
 
 describe("the event queue", () => {
   for (const seed of [1, 2, 3]) {
-    it(`hands out 4,000 events by time, and by order of pushing at the same time (seed ${seed})`, () => {
+    it(`returns 4,000 events ordered by time and then by insertion (seed ${seed})`, () => {
       const random = new Random(seed);
       const queue = new EventQueue();
       const waiting: { atMs: number; order: number }[] = [];
       const found: unknown[] = [];
       const expected: unknown[] = [];
-      // Pushing and taking by turns, at few different times, near and far.
+      // The loop alternates pushes and takes, with a few distinct delays both within and beyond the buckets' horizon.
       for (let order = 0; order < 4000; order++) {
         const atMs = queue.nowMs + random.pick([0, 0.1, 1, 1, 3.7, 50, 700, 20_000]) * random.below(4);
         queue.push(atMs, 0, null, order);
@@ -37,7 +37,7 @@ describe("the event queue", () => {
     });
   }
 
-  it("stops at the time it is given, that instant included", () => {
+  it("returns events up to and including the given time", () => {
     const queue = new EventQueue();
     for (const atMs of [5, 10, 10.001]) queue.push(atMs, 0, null, atMs);
     assert.deepEqual(taken(queue, 10), [5, 10]);
@@ -45,7 +45,7 @@ describe("the event queue", () => {
     assert.deepEqual(taken(queue, 11), [10.001]);
   });
 
-  it("does what is due in the past now", () => {
+  it("treats an event in the past as due now", () => {
     const queue = new EventQueue();
     queue.take(100);
     queue.push(50, 0, null, "late");
@@ -55,10 +55,10 @@ describe("the event queue", () => {
 });
 
 describe("a local clock", () => {
-  /** Twice: while its machine is moved, and moved back. */
+  /** Pauses the clock twice, as if its virtual machine were migrated and then migrated back. */
   function stopped(clock: LocalClock): LocalClock {
-    clock.standStill(1000, 500);
-    clock.standStill(3000.5, 100_000);
+    clock.pause(1000, 500);
+    clock.pause(3000.5, 100_000);
     return clock;
   }
   const clocks = [
@@ -68,7 +68,7 @@ describe("a local clock", () => {
     stopped(new LocalClock(5, 100)),
   ];
   for (const clock of clocks) {
-    it(`of ${clock.skewMs} ms and ${clock.driftPpm} ppm never fires a timer before its time, nor much after`, () => {
+    it(`with a skew of ${clock.skewMs} ms and a drift of ${clock.driftPpm} ppm fires timers neither early nor noticeably late`, () => {
       const random = new Random(5);
       for (let i = 0; i < 10_000; i++) {
         const localMs = clock.at(random.between(0, 1e6)) + random.between(0, 1000);
@@ -78,7 +78,7 @@ describe("a local clock", () => {
     });
   }
 
-  it("stands still with its machine, and goes on from there", () => {
+  it("pauses with its host and resumes from the same time", () => {
     const clock = stopped(new LocalClock(0, 0));
     const times = [
       [999, 999],
@@ -94,21 +94,21 @@ describe("a local clock", () => {
     assert.deepEqual(
       [1000, 2500.5, 2501].map((ms) => clock.virtual(EPOCH_MS + ms)),
       [1000, 3000.5, 103_001],
-      "the first time at which it is so late",
+      "the first virtual time at which the clock shows each value",
     );
   });
 
-  it("stands still until the later end if it is told to twice at a time", () => {
+  it("stays paused until the later end of two overlapping pauses", () => {
     const until = (...stops: readonly [number, number][]) => {
       const clock = new LocalClock(0, 0);
-      for (const [fromMs, forMs] of stops) clock.standStill(fromMs, forMs);
+      for (const [fromMs, forMs] of stops) clock.pause(fromMs, forMs);
       return [1400, 1600, 3000].map((ms) => clock.at(ms) - EPOCH_MS);
     };
     assert.deepEqual(until([1000, 500], [1200, 800]), [1000, 1000, 2000]);
     assert.deepEqual(until([1000, 500], [1200, 100]), [1000, 1100, 2500]);
   });
 
-  it("gains what it drifts, and begins as wrong as it is", () => {
+  it("starts with its skew and gains time at its drift rate", () => {
     const clock = new LocalClock(1000, 200);
     assert.equal(clock.at(0) - new LocalClock(0, 0).at(0), 1000);
     assert.ok(Math.abs(clock.at(1e6) - clock.at(0) - 1_000_200) < 0.001);

@@ -1,11 +1,12 @@
-// The judges can say no: machines that break a promise are found out, and the same seed breaks it again.
+// Tests that the simulator's checks can fail: they detect faulty state machines, and the same seed reproduces the
+// failure.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { MakeMachine } from "../../../sim/agent/inspect.ts";
-import { leastAverage, worstAverage } from "../../../sim/checks/rate-meter.ts";
+import { minAverage, maxAverage } from "../../../sim/checks/rate-meter.ts";
 import { runScenario } from "../../../sim/run.ts";
-import { SCENARIOS, scenarioNamed, whyNot } from "../../../sim/scenarios/all.ts";
+import { SCENARIOS, scenarioNamed, unsupportedReason } from "../../../sim/scenarios/all.ts";
 import { sides } from "../../../sim/scenarios/expand.ts";
 import type { GuaranteeName, Scenario } from "../../../sim/scenarios/scenario.ts";
 import { shrink } from "../../../sim/shrink.ts";
@@ -14,39 +15,39 @@ import { Flood, Naive } from "../fakes.ts";
 const naive: MakeMachine = (self) => new Naive(self.id);
 const flood: MakeMachine = (_, localMs) => new Flood(localMs);
 
-function broken(scenario: Scenario, make: MakeMachine, agents = 10): GuaranteeName[] {
+function violated(scenario: Scenario, make: MakeMachine, agents = 10): GuaranteeName[] {
   const { findings } = runScenario({ scenario, agents, seed: 1, make });
   return findings.filter(({ held }) => !held).map(({ promise }) => promise);
 }
 
-describe("a swarm that agrees on nothing", () => {
+describe("a swarm without view agreement", () => {
   const cases: readonly [string, GuaranteeName, string][] = [
-    ["reject", "never more", "two halves, each with the whole rate"],
-    ["split-60-40", "never more", "the same, once links are given up"],
-    ["split-60-40", "no forks", "views of one size and different members"],
-    ["silent-one", "takes over", "the same with one agent"],
-    ["join-one", "seamless", "who joins has a share before the others know"],
-    ["stop", "stops", "nobody listens"],
-    ["crash-one", "same summary", "nobody answers"],
-    ["calm", "conserves", "nobody says what was sent"],
+    ["reject", "never more", "both sides offer the whole rate"],
+    ["split-60-40", "never more", "both sides offer the whole rate once their links time out"],
+    ["split-60-40", "no forks", "views have the same number but different members"],
+    ["silent-one", "takes over", "the silent agent's share is not taken over in time"],
+    ["join-one", "seamless", "a new agent takes a share before the other agents know of it"],
+    ["stop", "stops", "the agents ignore the stop"],
+    ["crash-one", "same summary", "no agent returns a summary"],
+    ["calm", "conserves", "no agent reports what it sent"],
   ];
-  for (const [name, promise, why] of cases) {
-    it(`is found out by "${promise}" in ${name}: ${why}`, () => {
-      assert.ok(broken(scenarioNamed(name), naive).includes(promise));
+  for (const [name, guarantee, why] of cases) {
+    it(`violates "${guarantee}" in ${name}: ${why}`, () => {
+      assert.ok(violated(scenarioNamed(name), naive).includes(guarantee));
     });
   }
 
-  it("keeps its promises where nothing happens that needs agreement, but for answers, which it never gives", () => {
-    const calm: Scenario = { ...scenarioNamed("calm"), guarantees: [{ promise: "seamless", within: 0.01 }] };
-    assert.deepEqual(broken(calm, naive, 1), ["answers"]);
+  it("violates only the check for summary replies when nothing needs agreement", () => {
+    const calm: Scenario = { ...scenarioNamed("calm"), guarantees: [{ name: "seamless", within: 0.01 }] };
+    assert.deepEqual(violated(calm, naive, 1), ["answers"]);
   });
 });
 
-describe("machines that offer nothing", () => {
-  it("break what promises load, and none of the promises not to offer more", () => {
-    const found = broken(scenarioNamed("join-one"), flood);
+describe("state machines that offer no load", () => {
+  it("violate the guarantees that require load, but not those that limit it", () => {
+    const found = violated(scenarioNamed("join-one"), flood);
     assert.deepEqual(found, ["one view", "answers", "seamless", "newcomers", "conserves"]);
-    assert.deepEqual(broken(scenarioNamed("mixture"), flood, 1), ["one view", "answers", "recovers"]);
+    assert.deepEqual(violated(scenarioNamed("mixture"), flood, 1), ["one view", "answers", "recovers"]);
   });
 });
 
@@ -57,10 +58,10 @@ describe("a failing run", () => {
     const failed = runScenario(options);
     assert.ok(!failed.held);
     const { without, outcome } = shrink(options, { ...failed, findings: failed.findings.slice(0, 1) });
-    assert.deepEqual([without, outcome.faults.map(({ fault }) => fault.kind)], [[1], ["cut"]]);
+    assert.deepEqual([without, outcome.faults.map(({ fault }) => fault.kind)], [[1], ["partition"]]);
   });
 
-  it("is the same run again, event for event, and another one with another seed", () => {
+  it("repeats event for event with the same seed, and differs with another seed", () => {
     for (const scenario of ["churn", "split-flapping", "clocks-25ms-split", "loss-10"].map(scenarioNamed)) {
       const hash = (seed: number): string => runScenario({ scenario, agents: 5, seed, make: flood }).eventHash;
       assert.equal(hash(4), hash(4));
@@ -72,23 +73,23 @@ describe("a failing run", () => {
 describe("averages over a second", () => {
   const steps = [...new Array(150).fill(1), ...new Array(50).fill(2), ...new Array(150).fill(1)] as number[];
   it("find the worst second wherever it begins", () => {
-    assert.equal(worstAverage(steps, 1000).value, 1.5);
+    assert.equal(maxAverage(steps, 1000).value, 1.5);
     assert.equal(
       Math.round(
         100 *
-          leastAverage(
+          minAverage(
             steps.map((x) => 2 - x),
             1000,
           ).value,
       ) / 100,
       0.5,
     );
-    assert.ok(worstAverage(steps, 1000).index >= 100 && worstAverage(steps, 1000).index <= 150);
+    assert.ok(maxAverage(steps, 1000).index >= 100 && maxAverage(steps, 1000).index <= 150);
   });
 });
 
 describe("scenarios", () => {
-  it("have each a name of its own, and time for one view after the last fault that has a time", () => {
+  it("have unique names and leave time to agree on a view after their last fault", () => {
     assert.equal(new Set(SCENARIOS.map(({ name }) => name)).size, SCENARIOS.length);
     for (const { name, timeline, mixture, seconds } of SCENARIOS) {
       const mixed = (mixture?.of ?? []).map((fault) => ({ atS: mixture!.atS, fault }));
@@ -101,18 +102,18 @@ describe("scenarios", () => {
     }
   });
 
-  it("say why they make no sense with so few agents, or so many", () => {
-    assert.equal(whyNot(scenarioNamed("split-60-40"), 2), "needs 3 agents");
-    assert.equal(whyNot(scenarioNamed("join-200"), 201), "200 agents at most");
-    assert.equal(whyNot(scenarioNamed("calm"), 1), null);
+  it("give a reason if the number of agents is too small or too large", () => {
+    assert.equal(unsupportedReason(scenarioNamed("split-60-40"), 2), "needs 3 agents");
+    assert.equal(unsupportedReason(scenarioNamed("join-200"), 201), "allows at most 200 agents");
+    assert.equal(unsupportedReason(scenarioNamed("calm"), 1), null);
   });
 
-  it("that do not exist are answered with those that come near", () => {
+  it("are suggested by similar name when the requested one does not exist", () => {
     assert.throws(() => scenarioNamed("split-6040"), { code: "USAGE", hint: /split-60-40/ });
     assert.throws(() => scenarioNamed("zzz"), { code: "USAGE", hint: /--list/ });
   });
 
-  it("cut agents in the parts they say, and leave no side empty while there are enough", () => {
+  it("partition agents in the given proportions, and leave no side empty if there are enough agents", () => {
     const table: readonly [number[], number, number[]][] = [
       [[60, 40], 20, [12, 8]],
       [[60, 40], 5, [3, 2]],

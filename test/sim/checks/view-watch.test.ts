@@ -1,4 +1,4 @@
-// What counts as one view: the same members everywhere; and who ends with an older view has not agreed.
+// Tests when `ViewWatch` sees agreement: all agents must have the same members, and none may end with an older view.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,7 +13,7 @@ function view(number: number, members: readonly string[] = BOTH): AdoptedView {
   return { lineage: "l", number, members };
 }
 
-/** Agents a and b were looked at every second, with these views. */
+/** Returns a `ViewWatch` that has seen the given pairs of views at agents a and b, one pair per second. */
 function watched(...seen: readonly (readonly [AdoptedView, AdoptedView])[]): ViewWatch {
   const world = { elapsedMs: 0, running: () => agents };
   const agents = BOTH.map((id, index) => {
@@ -21,24 +21,24 @@ function watched(...seen: readonly (readonly [AdoptedView, AdoptedView])[]): Vie
     return { index, id, isStalled: false, clock: { at: (ms: number) => ms }, engine: { offsetMs: 0 }, machine };
   });
   const watch = new ViewWatch(world as unknown as World);
-  for (; world.elapsedMs < 1000 * seen.length; world.elapsedMs += 1000) watch.look();
+  for (; world.elapsedMs < 1000 * seen.length; world.elapsedMs += 1000) watch.poll();
   return watch;
 }
 
-describe("one view", () => {
-  it("is there as long as all have the same members, also while other weights are on their way", () => {
+describe("agreement on the view", () => {
+  it("holds while all agents have the same members, even during a change of weights", () => {
     assert.equal(watched([view(1), view(1)], [view(2), view(1)], [view(2), view(2)]).settledAfterMs(0), 0);
   });
 
-  it("is lost while somebody has another member", () => {
+  it("is lost while one agent has a different member list", () => {
     assert.equal(watched([view(1), view(1)], [view(2, ONE_MORE), view(1)], [view(3), view(3)]).settledAfterMs(0), 2000);
   });
 
-  it("is not there at the end if somebody still has an older one, be it of the same members", () => {
+  it("is not reached if an agent ends with an older view, even one with the same members", () => {
     assert.equal(watched([view(1), view(1)], [view(2), view(1)]).settledAfterMs(0), Number.POSITIVE_INFINITY);
   });
 
-  it("has a fork where two of one number differ", () => {
+  it("has a fork if two views with the same number differ", () => {
     assert.equal(watched([view(1), view(1, ONE_MORE)]).forks.length, 1);
   });
 });

@@ -1,4 +1,5 @@
-// Random histories of runs and faults, and what such histories once found; `npm run sim:histories` plays many more.
+// Runs a few random histories, and regression tests for defects that histories revealed. `npm run sim:histories` runs
+// many more.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -6,30 +7,30 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { Reply } from "../../../node/core/events.ts";
 import type { Plan } from "../../../node/plan/types.ts";
-import { askAgents } from "../../../sim/checks/summary-queries.ts";
+import { querySummaries } from "../../../sim/checks/summary-queries.ts";
 import { drawHistory, KINDS } from "../../../sim/histories/history.ts";
-import { replay, tryHistory } from "../../../sim/histories/trial.ts";
+import { replay, runTrial } from "../../../sim/histories/trial.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
 
 const SEEDS = Array.from({ length: 24 }, (_, i) => i + 1);
 
-describe("random histories break no promise", () => {
+describe("random histories violate no guarantee", () => {
   for (const kind of KINDS) {
     it(kind, () => {
       for (const seed of SEEDS) {
         const trial = { kind, seed, without: [] };
-        assert.deepEqual(tryHistory(trial).findings, [], replay(trial));
+        assert.deepEqual(runTrial(trial).findings, [], replay(trial));
       }
     });
   }
 });
 
-/** Publishes a plan; the run's id is there once the agent has answered. */
+/** Publishes a plan. The `id` of the returned object is filled in once the agent has replied. */
 function published(world: World, on: string, plan: Plan): { id: string } {
   const run = { id: "" };
-  world.publish(on, plan, (answer: Reply) => {
-    if (answer.kind === "published") run.id = answer.run.spec.id;
+  world.publish(on, plan, (reply: Reply) => {
+    if (reply.kind === "published") run.id = reply.run.spec.id;
   });
   return run;
 }
@@ -39,29 +40,32 @@ function swarm(seed: number, agents: number): { world: World; ids: string[] } {
   return { world, ids: Array.from({ length: agents }, () => world.join()) };
 }
 
-describe("what random histories found", () => {
-  it("all agents tell the same members of a run after a healed split", () => {
+describe("regressions from random histories", () => {
+  it("all agents report the same participants of a run after a partition has healed", () => {
     for (const seed of [0, 1, 2]) {
       const { world, ids } = swarm(seed, 4);
       world.runFor(10_000);
-      const cut = world.cut({ style: "reject", oneWay: false, parts: [1, 1] }, [ids.slice(0, 2), ids.slice(2)]);
-      // The half with the first member goes on.
+      const partition = world.partition({ style: "reject", oneWay: false, parts: [1, 1] }, [
+        ids.slice(0, 2),
+        ids.slice(2),
+      ]);
+      // The half that contains the member with the lowest id keeps the quorum.
       const run = published(world, [...ids].sort()[0]!, constantRate("short", 40, 3));
       world.runFor(8000);
-      world.heal(cut);
+      world.heal(partition);
       world.runFor(15_000);
-      const told = askAgents(world, world.running(), run.id).map(({ summary }) => summary?.agents);
-      assert.equal(told[0]?.lost, 0);
+      const participants = querySummaries(world, world.running(), run.id).map(({ summary }) => summary?.agents);
+      assert.equal(participants[0]?.lost, 0);
       assert.deepEqual(
-        told,
-        ids.map(() => told[0]),
+        participants,
+        ids.map(() => participants[0]),
         `seed ${seed}`,
       );
     }
   });
 
-  it("what a leaver sent is reported though the run was stopped at once", () => {
-    // When it leaves and how soon the others hear of the end have to meet: one seed in sixty.
+  it("the requests of a leaving agent are reported even if the run is stopped right away", () => {
+    // Only about one seed in sixty makes the leave coincide with the spread of the stop, and these seeds do.
     for (const seed of [6, 208, 240, 280]) {
       const { world, ids } = swarm(seed, 4);
       world.runFor(8000 + 37 * seed);
@@ -72,16 +76,16 @@ describe("what random histories found", () => {
       world.runFor(2600 - leavesMs);
       world.stop(ids[0]!, run.id);
       world.runFor(8000);
-      const answer = world.summary(ids[0]!, run.id);
+      const reply = world.summary(ids[0]!, run.id);
       assert.equal(
-        answer.kind === "summary" && answer.summary.iterations.started,
+        reply.kind === "summary" && reply.summary.iterations.started,
         world.target.timesMs.length,
         `seed ${seed}`,
       );
     }
   });
 
-  it("nobody leaves an older swarm for a run that waits for agents", () => {
+  it("no agent leaves an older swarm for a run that is waiting for agents", () => {
     for (const seed of [0, 1, 2]) {
       const { world, ids } = swarm(seed, 6);
       world.runFor(2000);
@@ -106,26 +110,26 @@ describe("npm run sim:histories", () => {
     return spawnSync(process.execPath, [main, ...argv], { encoding: "utf8" });
   };
 
-  it("tells a history alone in full, without what is left out", () => {
+  it("prints the timeline of a single history, and omits the actions listed in --without", () => {
     const one = ["--kind", "apart", "--from", "3", "--seeds", "1"];
     const { status, stdout } = histories(...one);
     assert.equal(status, 0);
-    assert.match(stdout, /^\d+ agents, and \d that they have not met\n.*the swarms meet\n.*\n1 histories with /s);
-    const all = drawHistory("apart", 3).deeds.map(({ number }) => number);
+    assert.match(stdout, /^\d+ agents, and \d in a separate swarm\n.*the swarms meet\n.*\n1 histories with /s);
+    const all = drawHistory("apart", 3).actions.map(({ number }) => number);
     assert.match(
       histories(...one, "--without", all.join(",")).stdout,
-      /\n1 histories with 0 runs and 0 arrivals: no broken promises\n$/,
+      /\n1 histories with 0 runs and 0 arrivals: no violations\n$/,
     );
   });
 
-  it("knows that agents that were cut off and founded swarms of their own may each begin a run that waited", () => {
+  it("accepts that isolated agents that founded their own swarms may each start a waiting run", () => {
     const { status, stdout } = histories("--kind", "apart", "--from", "10001597", "--seeds", "1");
     assert.equal(status, 0, stdout);
   });
 
-  it("refuses a kind that there is not", () => {
+  it("rejects an unknown kind", () => {
     const { status, stderr } = histories("--kind", "wild");
     assert.equal(status, 104);
-    assert.match(stderr, /there is no wild\n {2}Choose one of calm, crash, cut, apart/);
+    assert.match(stderr, /unknown kind wild\n {2}Choose one of calm, crash, cut, apart/);
   });
 });

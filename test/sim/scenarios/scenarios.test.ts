@@ -1,4 +1,5 @@
-// Every promise in every scenario, with few agents and few seeds; `npm run sim:soak` does the same with many.
+// Checks every guarantee in every scenario with small swarms and a few seeds. `npm run sim:soak` does the same at
+// scale.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,7 +9,7 @@ import { Random } from "../../../sim/base/random.ts";
 import { SAMPLE_MS } from "../../../sim/checks/rate-meter.ts";
 import { outcomeText, replay } from "../../../sim/report.ts";
 import { type Outcome, guaranteesOf, runScenario } from "../../../sim/run.ts";
-import { SCENARIOS, scenarioNamed, whyNot } from "../../../sim/scenarios/all.ts";
+import { SCENARIOS, scenarioNamed, unsupportedReason } from "../../../sim/scenarios/all.ts";
 import { CLOSED_IN_CHURN_MS } from "../../../sim/scenarios/bounds.ts";
 import type { Scenario } from "../../../sim/scenarios/scenario.ts";
 
@@ -18,28 +19,28 @@ const SIZES: readonly { readonly agents: number; readonly seeds: readonly number
   { agents: 20, seeds: [1] },
 ];
 
-/** Costs more than all others together. */
+/** This scenario is left to the soak, because it takes longer than all other scenarios together. */
 const LEFT_TO_SOAK = new Set(["join-200"]);
 
 for (const { agents, seeds } of SIZES) {
-  describe(`${agents} agents keep every promise`, () => {
+  describe(`${agents} agents keep every guarantee`, () => {
     for (const scenario of SCENARIOS) {
-      const reason = whyNot(scenario, agents);
+      const reason = unsupportedReason(scenario, agents);
       if (reason !== null || LEFT_TO_SOAK.has(scenario.name)) continue;
-      it(`${scenario.name}: ${scenario.says}`, () => {
-        for (const seed of seeds) keepsAll(scenario, agents, seed);
+      it(`${scenario.name}: ${scenario.description}`, () => {
+        for (const seed of seeds) assertGuarantees(scenario, agents, seed);
       });
     }
   });
 }
 
 describe("200 agents", () => {
-  it("take over within 7 s what 80 carried that fell silent: it took 7.14 s with a lease of ten windows", () => {
-    keepsAll(scenarioNamed("sigstop-20"), 200, 7);
+  it("take over the shares of 80 silent agents within 7 s", () => {
+    assertGuarantees(scenarioNamed("sigstop-20"), 200, 7);
   });
 });
 
-describe("a bare majority goes on though one of it has lost all its neighbours in silence", () => {
+describe("a bare majority continues even if all neighbours of one of its members fall silent", () => {
   const rows = [
     ["silent-minority", 21, 110],
     ["silent-minority", 41, 13],
@@ -47,58 +48,59 @@ describe("a bare majority goes on though one of it has lost all its neighbours i
     ["split-50-50", 20, 213],
   ] as const;
   for (const [name, agents, seed] of rows)
-    it(`${name}, ${agents} agents, seed ${seed}`, () => void keepsAll(scenarioNamed(name), agents, seed));
+    it(`${name}, ${agents} agents, seed ${seed}`, () => void assertGuarantees(scenarioNamed(name), agents, seed));
 });
 
-it("a loss that takes three views is made good within 7 s: it took 7.4 s while only the observers of the last two had a say", () => {
-  keepsAll(scenarioNamed("silent-minority"), 21, 221);
+it("a loss that takes three view changes is taken over within 7 s", () => {
+  assertGuarantees(scenarioNamed("silent-minority"), 21, 221);
 });
 
-it("nobody is lost for having had observers who left long ago", () => {
+it("no agent is declared lost because its former observers left long ago", () => {
   const timeline: Scenario["timeline"] = [
     { atS: 2, fault: { kind: "leave", who: { part: 0.8 } } },
     { atS: 3, fault: { kind: "join", who: { part: 0.8 } } },
     { atS: 14, fault: { kind: "network", change: { lossRate: 0.1 }, forS: 25 } },
   ];
-  const says = "most agents are replaced, and later a tenth of all packets is lost";
-  keepsAll(
+  const description = "most agents are replaced, and later a tenth of all packets is lost";
+  assertGuarantees(
     {
       name: "replaced-then-lossy",
-      says,
-      least: 3,
+      description,
+      minAgents: 3,
       seconds: 45,
       timeline,
-      guarantees: [{ promise: "no false losses" }],
+      guarantees: [{ name: "no false losses" }],
     },
     80,
     2,
   );
 });
 
-describe("agents of 1 to 64 threads keep every promise", () => {
+describe("agents with 1 to 64 threads keep every guarantee", () => {
   const THREADS = [1, 1, 2, 4, 15, 64];
-  // Who outweighs all others together needs several steps to shed half of its share: docs/reliability.md, "Known limits".
+  // `saturated` is excluded, because an agent that outweighs all the rest sheds its share too slowly (see "Known
+  // limits" in docs/guarantees.md).
   const scenarios = SCENARIOS.filter(
-    (one) => whyNot(one, 5) === null && !LEFT_TO_SOAK.has(one.name) && one.name !== "saturated",
+    (one) => unsupportedReason(one, 5) === null && !LEFT_TO_SOAK.has(one.name) && one.name !== "saturated",
   );
   for (const scenario of scenarios) {
     it(scenario.name, () => {
-      // Other weights for each, and the same whatever scenarios are added.
+      // Seeding by name gives each scenario its own weights, which do not change when scenarios are added.
       const seed = crc32(scenario.name);
       const random = new Random(seed);
-      keepsAll(scenario, 5, seed, (self, localMs, tables) =>
+      assertGuarantees(scenario, 5, seed, (self, localMs, tables) =>
         productionCore({ ...self, weight: random.pick(THREADS) }, localMs, tables),
       );
     });
   }
 });
 
-// "takes over" is timed from the last change before the rate is back; here a later change does not begin the count anew.
-describe(`among agents that come, go and crash the rate is never missing for more than ${CLOSED_IN_CHURN_MS} ms in a row`, () => {
+// The "takes over" check restarts its timer at each new fault. This test bounds the whole gap across several faults.
+describe(`while agents join, leave and crash, the rate is never low for more than ${CLOSED_IN_CHURN_MS} ms in a row`, () => {
   for (const name of ["churn", "restart-quarter", "restart-storm", "restart-generations"]) {
     it(name, () => {
       for (const seed of [2, 3, 4]) {
-        const { series, fromMs, untilMs } = keepsAll(scenarioNamed(name), 20, seed).loads[0]!;
+        const { series, fromMs, untilMs } = assertGuarantees(scenarioNamed(name), 20, seed).loads[0]!;
         let [gapMs, longestMs] = [0, 0];
         for (const offered of series.offered.slice(series.indexOf(fromMs), series.indexOf(untilMs))) {
           gapMs = offered < 0.99 ? gapMs + SAMPLE_MS : 0;
@@ -110,12 +112,12 @@ describe(`among agents that come, go and crash the rate is never missing for mor
   }
 });
 
-function keepsAll(scenario: Scenario, agents: number, seed: number, make = productionCore): Outcome {
+function assertGuarantees(scenario: Scenario, agents: number, seed: number, make = productionCore): Outcome {
   const outcome = runScenario({ scenario, agents, seed, make });
-  const judged = outcome.findings.map(({ promise }) => promise);
+  const checked = outcome.findings.map(({ promise }) => promise);
   assert.deepEqual(
-    judged,
-    guaranteesOf(scenario).map(({ promise }) => promise),
+    checked,
+    guaranteesOf(scenario).map(({ name }) => name),
   );
   assert.ok(outcome.held, `${outcomeText(outcome)}\n${replay(outcome)}`);
   return outcome;

@@ -1,4 +1,4 @@
-// A fixed number of iterations over a simulated swarm: whatever happens none is started twice, and all is accounted for.
+// Tests fixed iterations in a simulated swarm. Under any fault, no iteration starts twice and all are accounted for.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,20 +6,20 @@ import type { Summary } from "../../../node/core/summary-type.ts";
 import { type Lease, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
 import { CIRCLE } from "../../../node/plan/schedule/stripe.ts";
 import type { IterationsExecutor, Plan } from "../../../node/plan/types.ts";
-import { DealtWork } from "../../../sim/agent/fixed-iterations.ts";
+import { FixedIterationsWork } from "../../../sim/agent/fixed-iterations.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
 
 const ITERATIONS = 1_999;
-const USERS = 60;
-/** From publishing to the start. */
+const VUS = 60;
+/** The run starts this long after it is published. */
 const LEAD_MS = 2_000;
-/** As long as the users take for all iterations, if nobody goes. */
-const BUSY_MS = (ITERATIONS / USERS) * 250;
+/** The time that the VUs need for all iterations if no agent is lost. */
+const BUSY_MS = (ITERATIONS / VUS) * 250;
 
 function planOf(): Plan {
-  const timed = constantRate("dealt", 1, 1);
-  const executor = { kind: "shared-iterations", vus: USERS, iterations: ITERATIONS, maxDurationMs: 120_000 } as const;
+  const timed = constantRate("fixed", 1, 1);
+  const executor = { kind: "shared-iterations", vus: VUS, iterations: ITERATIONS, maxDurationMs: 120_000 } as const;
   return { ...timed, scenarios: [{ ...timed.scenarios[0]!, executor }] };
 }
 
@@ -30,7 +30,10 @@ interface Outcome {
   readonly summary: Summary;
 }
 
-/** A swarm to which something happens so long after the start, or before it. */
+/**
+ * Runs the plan on a swarm and calls `what` at `afterMs` from the start of the run. A negative time is before the
+ * start.
+ */
 function outcomeOf(
   seed: number,
   agents: number,
@@ -44,56 +47,65 @@ function outcomeOf(
   }
   world.runFor(15_000);
   let run = "";
-  world.publish(world.living()[0]!, planOf(), (answer) => {
-    if (answer.kind === "published") run = answer.run.spec.id;
+  world.publish(world.living()[0]!, planOf(), (reply) => {
+    if (reply.kind === "published") run = reply.run.spec.id;
   });
   world.runFor(LEAD_MS + afterMs);
   what(world, world.living());
   world.runFor(40_000);
   const living = world.living();
-  const answer = world.summary(living.at(-1)!, run);
-  assert.equal(answer.kind, "summary");
+  const reply = world.summary(living.at(-1)!, run);
+  assert.equal(reply.kind, "summary");
   const states = living.map((id) => world.agent(id).runs.get(run)?.control.stopReason ?? null);
-  return { world, hits: world.target.timesMs.length, states, summary: (answer as { summary: Summary }).summary };
+  return { world, hits: world.target.timesMs.length, states, summary: (reply as { summary: Summary }).summary };
 }
 
-function assertAccounted({ world, hits, states, summary }: Outcome, mayHide: number): void {
+function assertAccounted({ world, hits, states, summary }: Outcome, maxUnreported: number): void {
   const { scheduled, started, dropped, lost } = summary.iterations;
   const droppedTotal = Object.values(dropped).reduce((sum, count) => sum + count, 0);
   assert.equal(world.target.duplicates, 0, "started twice");
   assert.ok(hits <= ITERATIONS);
   assert.deepEqual([summary.state, scheduled, started + droppedTotal + lost], ["finished", ITERATIONS, ITERATIONS]);
-  assert.ok(hits >= started && hits - started <= mayHide, `the target counted ${hits}, reported are ${started}`);
+  assert.ok(
+    hits >= started && hits - started <= maxUnreported,
+    `the target counted ${hits}, but ${started} were reported`,
+  );
   assert.deepEqual(
     new Set(states),
     new Set(["finished"]),
-    "every agent knows that it is over, long before maxDuration",
+    "every agent knows that the run has ended, long before maxDuration",
   );
 }
 
-/** [what happens, who makes it happen, whether all iterations are started for all that, what a second of it may hide] */
+/**
+ * Each row has a label, the fault, whether all iterations still start, and how many started iterations may go
+ * unreported.
+ */
 const EVENTS: readonly (readonly [string, (world: World, ids: readonly string[]) => void, boolean, number])[] = [
   ["nothing happens", () => {}, true, 0],
-  ["two agents come", (world) => [world.join(), world.join()], true, 0],
+  ["two agents join", (world) => [world.join(), world.join()], true, 0],
   ["an agent leaves", (world, ids) => world.leave(ids[1]!), false, 0],
-  ["an agent crashes", (world, ids) => world.crash(ids[1]!), false, USERS * 5],
-  ["a machine loses power", (world, ids) => world.unplug(ids[1]!), false, USERS * 5],
-  ["an agent stands still for three seconds", (world, ids) => world.pause(ids[1]!, 3_000), false, 0],
-  ["an agent stands still for fifteen seconds", (world, ids) => world.pause(ids[1]!, 15_000), false, 0],
+  ["an agent crashes", (world, ids) => world.crash(ids[1]!), false, VUS * 5],
+  ["a host loses power", (world, ids) => world.unplug(ids[1]!), false, VUS * 5],
+  ["an agent is paused for three seconds", (world, ids) => world.pause(ids[1]!, 3_000), false, 0],
+  ["an agent is paused for fifteen seconds", (world, ids) => world.pause(ids[1]!, 15_000), false, 0],
   [
-    "a part is cut off, and comes back",
+    "an agent is partitioned and rejoins",
     (world, ids) => {
-      const cut = world.cut({ style: "silent", oneWay: false, parts: [1, 4] }, [ids.slice(0, 1), ids.slice(1)]);
-      world.at(world.elapsedMs + 12_000, () => world.heal(cut));
+      const partition = world.partition({ style: "silent", oneWay: false, parts: [1, 4] }, [
+        ids.slice(0, 1),
+        ids.slice(1),
+      ]);
+      world.at(world.elapsedMs + 12_000, () => world.heal(partition));
     },
     false,
     0,
   ],
 ];
 
-describe("iterations dealt in a simulated swarm, when", () => {
-  for (const [name, what, isComplete, mayHide] of EVENTS) {
-    it(`${name}, before the start or in the middle`, () => {
+describe("fixed iterations are all accounted for and none starts twice when", () => {
+  for (const [name, what, isComplete, maxUnreported] of EVENTS) {
+    it(`${name}, before or during the run`, () => {
       for (const [seed, afterMs] of [
         [1, -1_500],
         [2, -300],
@@ -101,26 +113,29 @@ describe("iterations dealt in a simulated swarm, when", () => {
         [4, BUSY_MS - 500],
       ] as const) {
         const outcome = outcomeOf(seed, 5, afterMs, what);
-        assertAccounted(outcome, mayHide);
+        assertAccounted(outcome, maxUnreported);
         if (isComplete) assert.deepEqual([outcome.hits, outcome.summary.iterations.lost], [ITERATIONS, 0]);
       }
     });
   }
 });
 
-/** [what was when it started, lease, iterations started by somebody who hears of it five seconds later] */
+/**
+ * Each row has a label, the lease at the start of the run, and the iterations started by an agent that learns of the
+ * run 5 s late.
+ */
 const LATE: readonly (readonly [string, Partial<Lease>, number])[] = [
   ["had a lease", {}, 40],
-  ["had none", { lapsedAtMs: 900, renewedAtMs: 3_000 }, 0],
+  ["had no lease", { lapsedAtMs: 900, renewedAtMs: 3_000 }, 0],
 ];
 
-describe("who hears of iterations only once they have begun", () => {
+describe("an agent that learns of fixed iterations after their start", () => {
   for (const [what, gap, started] of LATE) {
-    it(`${what} then: ${started} started, none of them in the past`, () => {
+    it(`starts ${started}, none of them backdated, if it ${what} at the start`, () => {
       const plan = planOf();
       const executor: IterationsExecutor = { kind: "per-vu-iterations", vus: 4, iterations: 10, maxDurationMs: 60_000 };
       const segments = [{ fromMs: 0, stripe: { low: 0, width: CIRCLE } }];
-      const work = new DealtWork(
+      const work = new FixedIterationsWork(
         { run: "late", plan, startAtMs: 1_000, endAtMs: 61_000, graceMs: 0, segments },
         executor,
         6_000,

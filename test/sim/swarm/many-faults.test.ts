@@ -1,4 +1,5 @@
-// Many changes at once on 50 simulated agents: nothing is sent twice, and what no crash took is sent once.
+// Tests many simultaneous changes in a swarm of 50 simulated agents. No arrival is sent twice, and only crashes lose
+// arrivals.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -12,7 +13,7 @@ import { assertHeld } from "../rates.ts";
 
 const RATE = 1000;
 const SECONDS = 15;
-/** The id of a run published three seconds after time began, as `swarm` and the tests do. */
+/** The id of a run that is published three seconds into the simulation, as these tests do. */
 const RUN = `p-simulate-${Math.floor((EPOCH_MS + 3000) / 2000).toString(36)}`;
 const STEADY = plan(RATE, SECONDS);
 
@@ -28,7 +29,7 @@ function swarm(seed: number, agents: number): World {
   return world;
 }
 
-/** 50 agents under load, `faults` at virtual seconds since the start of the run. */
+/** Runs a plan on 50 agents. The keys of `faults` are seconds since the start of the run. */
 function run(seed: number, faults: Record<number, (world: World) => void>, what: Plan = STEADY): Ran {
   const world = swarm(seed, 50);
   world.publish(world.living()[0]!, what);
@@ -48,9 +49,9 @@ function perSecond({ world, startMs }: Ran): number[] {
 }
 
 function summaryOf(world: World, agent: string): Summary {
-  const answer = world.summary(agent, RUN);
-  assert.equal(answer.kind, "summary");
-  return (answer as { summary: Summary }).summary;
+  const reply = world.summary(agent, RUN);
+  assert.equal(reply.kind, "summary");
+  return (reply as { summary: Summary }).summary;
 }
 
 function shareOf(world: World, agent: string): number {
@@ -67,7 +68,8 @@ for (const seed of [1, 2, 3]) {
     it("churn: ten joins and ten leaves within a second lose no arrival and send none twice", () => {
       const churn: Record<number, (world: World) => void> = {};
       for (let i = 0; i < 10; i++) {
-        // Just before a window, on which changes take effect: the news of the join must not be late for it.
+        // The joins come just before a window boundary, where changes take effect, so there is little time to gossip
+        // them.
         churn[5.451 + i / 200] = (world) => world.join();
         churn[5.05 + i / 10] = (world) => world.leave(world.living()[i * 3]!);
       }
@@ -78,7 +80,7 @@ for (const seed of [1, 2, 3]) {
       assert.equal(ran.world.living().length, 50);
     });
 
-    it("a plan given to two agents at nearly the same moment is one run with one start", () => {
+    it("a plan published to two agents at nearly the same moment becomes one run with one start", () => {
       const world = swarm(seed, 50);
       const [first, last] = [world.living()[0]!, world.living()[49]!];
       world.publish(first, STEADY);
@@ -91,7 +93,7 @@ for (const seed of [1, 2, 3]) {
       assert.equal(world.agent(first).runs.all().length, 1);
     });
 
-    it("P9: what a crashed agent did is still known when everybody who held its report has left, one after another", () => {
+    it("any peer: a crashed agent's results survive when all of its replicas leave one after another", () => {
       const world = swarm(seed, 14);
       const [crashing, ...others] = world.living();
       world.publish(crashing!, STEADY);
@@ -110,7 +112,7 @@ for (const seed of [1, 2, 3]) {
       assert.ok(hidden >= 0 && hidden <= RATE / 14 + 1, `${hidden} hits beyond what is reported`);
     });
 
-    it("P9: who joins after a run has ended changes nothing about it, nor does who crashes then", () => {
+    it("any peer: joins and crashes after the end of a run do not change its summary", () => {
       const world = swarm(seed, 8);
       world.publish(world.living()[0]!, STEADY);
       world.runFor(SECONDS * 1000 + 5000);
@@ -123,7 +125,7 @@ for (const seed of [1, 2, 3]) {
       assert.deepEqual(before.agents, { planned: 8, reported: 8, lost: 0, coverage: 1 });
     });
 
-    it("P4: idle agents that have met each other before they meet a busy swarm lose it no arrival", () => {
+    it("seamless scaling: a busy swarm loses no arrival when an idle swarm joins it", () => {
       const world = new World(seed);
       const busy = [world.join(), world.join(), world.join()];
       world.runFor(3000);
@@ -138,9 +140,10 @@ for (const seed of [1, 2, 3]) {
       assert.equal(summaryOf(world, busy[2]!).agents.planned, 6);
     });
 
-    it("of two runs that one plan became across a boundary of time, one goes before it has begun", () => {
+    it("if one plan becomes two runs across a time boundary, one of them is stopped before it starts", () => {
       const world = swarm(seed, 50);
-      // Each names the run by its own idea of swarm time: one is a little before the boundary, the other behind it.
+      // Each agent derives the run id from its own swarm time. One publishes just before the boundary and the other
+      // just after it.
       const aheadMs = (id: string): number => {
         const { clock, engine } = world.find(id)!;
         return clock.at(world.elapsedMs) + engine.offsetMs - world.nowMs;
@@ -161,7 +164,7 @@ for (const seed of [1, 2, 3]) {
       assert.equal(world.target.duplicates, 0);
     });
 
-    it("25 graceful leaves at once lose nothing, and the other half holds together", () => {
+    it("25 simultaneous graceful leaves lose nothing, and the remaining agents stay connected", () => {
       const ran = run(seed, {
         6: (world) =>
           world
@@ -184,7 +187,7 @@ for (const seed of [1, 2, 3]) {
       }
     });
 
-    it("two crashes at once are made good within three seconds, and both are accounted for", () => {
+    it("two simultaneous crashes are taken over within three seconds, and both are accounted for", () => {
       const ran = run(seed, {
         6: (world) => {
           const living = world.living();
@@ -200,7 +203,7 @@ for (const seed of [1, 2, 3]) {
       assert.equal(summary.iterations.scheduled, summary.iterations.started + summary.iterations.lost);
     });
 
-    it("a crash while another agent joins costs the crashed share only, and the newcomer carries load", () => {
+    it("a crash during a join loses only the crashed agent's share, and the new agent carries load", () => {
       const ran = run(seed, {
         6: (world) => world.join(),
         6.05: (world) => world.crash(world.living()[4]!),
@@ -214,7 +217,7 @@ for (const seed of [1, 2, 3]) {
       assert.equal(summaryOf(ran.world, newcomer).agents.planned, 51);
     });
 
-    it("the newcomer's only contact crashes before it answers: it finds another", () => {
+    it("a new agent finds another contact if its first one crashes before it replies", () => {
       let newcomer = "";
       const ran = run(seed, {
         6: (world) => void (newcomer = world.join()),
@@ -251,7 +254,7 @@ describe("a threshold that aborts", () => {
   const aborting = (delayAbortEvalMs: number, abortOnFail = true) =>
     plan(RATE, SECONDS, { thresholds: [threshold("count<1", "http_reqs", { abortOnFail, delayAbortEvalMs })] });
 
-  it("stops the run everywhere, with reason aborted, not before it may be judged", () => {
+  it("stops the run on all agents with the reason aborted, but not before delayAbortEval", () => {
     const ran = run(1, {}, aborting(4000));
     const summary = summaryOf(ran.world, ran.world.living()[7]!);
     assert.deepEqual([summary.state, summary.verdict], ["aborted", "fail"]);
@@ -260,7 +263,7 @@ describe("a threshold that aborts", () => {
     assert.equal(ran.world.target.between(ran.startMs + after + 1000, Infinity), 0);
   });
 
-  it("aborts although two of the three judges have crashed", () => {
+  it("aborts the run even if two of the three monitoring agents have crashed", () => {
     const crash = (world: World) =>
       firstInHashOrder(RUN, world.living(), JUDGES)
         .slice(0, 2)
@@ -272,9 +275,9 @@ describe("a threshold that aborts", () => {
   const would = threshold("count>=0", "http_reqs", { abortOnFail: true });
   const mixed = plan(RATE, SECONDS, { thresholds: [threshold("count<1", "http_reqs"), would] });
   const not: readonly [string, Plan][] = [
-    ["a failed threshold that does not abort", aborting(0, false)],
-    ["a failed threshold that does not abort beside one that would", mixed],
-    ["a threshold to be judged after the end", aborting(SECONDS * 1000 + 1)],
+    ["a failed threshold without abortOnFail", aborting(0, false)],
+    ["a failed threshold without abortOnFail next to a passing one with it", mixed],
+    ["a threshold whose evaluation is delayed beyond the end", aborting(SECONDS * 1000 + 1)],
   ];
   for (const [name, what] of not) {
     it(`${name} lets the run finish`, () => {

@@ -1,4 +1,5 @@
-// News of runs that there is no room to remember comes to rest: one such record once went round for ever, and no roll call got through.
+// Tests that gossip about runs too old to be stored dies out. A record that circulated for ever would block the
+// heartbeats.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,7 +10,7 @@ import { EPOCH_MS, World } from "../../../sim/world/world.ts";
 import { plan, runOf } from "../../core/support.ts";
 
 const HOUR_MS = 3_600_000;
-/** Three agents that have nothing to tell send each other a dozen a second. */
+/** This bound is generous, because three agents without updates exchange about a dozen frames a second. */
 const QUIET_FRAMES = 50;
 
 function old(id: string, publishedHoursAgo: number, endedHoursAgo: number): RunRecord {
@@ -22,20 +23,21 @@ function old(id: string, publishedHoursAgo: number, endedHoursAgo: number): RunR
 
 const many = (count: number, make: (id: string) => RunRecord) => Array.from({ length: count }, (_, i) => make(`r${i}`));
 
-describe("a swarm that remembers as many runs as it may falls quiet again after it was told of", () => {
+describe("a swarm with a full run store becomes quiet again after it receives", () => {
   const rows: readonly [string, RunRecord[]][] = [
-    ["an older one", [old("r", 5, 5)]],
-    ["one that ended long before it was published", [old("r", 1, 5)]],
-    ["more older ones than it can remember the names of", many(2 * FORGOTTEN_KEPT, (id) => old(id, 5, 5))],
+    ["an older run", [old("r", 5, 5)]],
+    ["a run that ended long before it was published", [old("r", 1, 5)]],
+    ["more old runs than it can remember the ids of", many(2 * FORGOTTEN_KEPT, (id) => old(id, 5, 5))],
   ];
   for (const [name, runs] of rows) {
     it(name, () => {
       const world = new World(1);
       const [first] = [world.join(), world.join(), world.join()];
-      const tell = (told: RunRecord[]) => world.input(first!, { kind: "frame", from: "", frame: { runs: told } });
+      const deliver = (records: RunRecord[]) =>
+        world.input(first!, { kind: "frame", from: "", frame: { runs: records } });
       world.runFor(3000);
-      tell(many(RUNS_KEPT, (id) => old(`kept-${id}`, 2, 2)));
-      for (const run of runs) tell([run]);
+      deliver(many(RUNS_KEPT, (id) => old(`kept-${id}`, 2, 2)));
+      for (const run of runs) deliver([run]);
       world.runFor(200);
       const before = world.frames;
       world.runFor(300);
@@ -45,7 +47,7 @@ describe("a swarm that remembers as many runs as it may falls quiet again after 
   }
 });
 
-it("a run that was forgotten for having ended before it was published does not come back with a later end", () => {
+it("a run that was evicted because it ended before it was published does not return with a later end", () => {
   const runs = new Runs();
   for (const run of [...many(RUNS_KEPT, (id) => old(id, 3, 3)), old("r", 2, 5)]) runs.merge(run, EPOCH_MS);
   assert.equal(runs.merge(old("r", 2, 1), EPOCH_MS), null);

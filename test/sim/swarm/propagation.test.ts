@@ -1,4 +1,4 @@
-// How soon what is published, and what is stopped, is known everywhere, over neighbour links alone: gossipsub can only be sooner.
+// Tests how fast a plan and a stop reach all agents over neighbour links alone. Gossipsub can only make them faster.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,19 +6,22 @@ import { World } from "../../../sim/world/world.ts";
 import { plan } from "../../core/support.ts";
 
 const AGENTS = 200;
-/** By as many different agents, one after the other. */
+/** This many plans are published in turn, each to a different agent. */
 const PUBLISHED = 5;
 const LIMIT_MS = 500;
 const STEP_MS = 5;
 
-/** Times from now until each agent says so, ascending; Infinity if it does not within a few seconds. */
-function timesUntil(world: World, isSo: (id: string) => boolean): number[] {
+/**
+ * Returns the sorted times until `isSo` holds for each agent. The time is Infinity for an agent that takes more than 4
+ * s.
+ */
+function timesUntil(world: World, condition: (id: string) => boolean): number[] {
   const open = new Set(world.living());
   const times: number[] = [];
   const fromMs = world.elapsedMs;
   while (open.size > 0 && world.elapsedMs < fromMs + 4000) {
     for (const id of open) {
-      if (!isSo(id)) continue;
+      if (!condition(id)) continue;
       open.delete(id);
       times.push(world.elapsedMs - fromMs);
     }
@@ -30,8 +33,8 @@ function timesUntil(world: World, isSo: (id: string) => boolean): number[] {
 const quantile = (times: readonly number[], q: number) =>
   times.toSorted((a, b) => a - b)[Math.ceil(q * times.length) - 1]!;
 
-describe(`of ${AGENTS} agents`, () => {
-  it(`99 % know a plan within ${LIMIT_MS} ms, and a stop as well`, (t) => {
+describe(`in a swarm of ${AGENTS} agents`, () => {
+  it(`99 % learn of a plan, and of a stop, within ${LIMIT_MS} ms`, (t) => {
     const world = new World(1);
     for (let i = 0; i < AGENTS; i++) world.join();
     world.runFor(8000);
@@ -40,8 +43,8 @@ describe(`of ${AGENTS} agents`, () => {
     for (let i = 0; i < PUBLISHED; i++) {
       const by = world.living()[(i * 37) % AGENTS]!;
       let run = "";
-      world.publish(by, { ...plan(10, 3600), name: `plan-${i}` }, (answer) => {
-        if (answer.kind === "published") run = answer.run.spec.id;
+      world.publish(by, { ...plan(10, 3600), name: `plan-${i}` }, (reply) => {
+        if (reply.kind === "published") run = reply.run.spec.id;
       });
       known.push(...timesUntil(world, (id) => run !== "" && world.agent(id).runs.get(run) !== undefined));
       world.stop(world.living()[(i * 53) % AGENTS]!, run);

@@ -1,4 +1,5 @@
-// Gathering in simulated swarms of the production core: within two seconds, over losses, the same from everybody.
+// Tests summary queries in simulated swarms. Every agent must return the same summary within two seconds, despite lost
+// agents.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,14 +12,14 @@ const AGENTS = 200;
 const RATE = 1000;
 const SECONDS = 3;
 
-/** A swarm of so many with a run of that plan that began a moment ago. */
+/** Creates a swarm of the given size in which a run of the plan has just started. */
 function during(agents: number, of: Plan): { world: World; run: string } {
   const world = new World(3);
   for (let i = 0; i < agents; i++) world.join();
   world.runFor(4000);
   let run = "";
-  world.publish(world.living()[0]!, of, (answer) => {
-    if (answer.kind === "published") run = answer.run.spec.id;
+  world.publish(world.living()[0]!, of, (reply) => {
+    if (reply.kind === "published") run = reply.run.spec.id;
   });
   world.runFor(2500);
   return { world, run };
@@ -26,13 +27,13 @@ function during(agents: number, of: Plan): { world: World; run: string } {
 
 function ask(world: World, id: string, run: string): { summary: Summary; tookMs: number } {
   const fromMs = world.elapsedMs;
-  const answer = world.summary(id, run);
-  assert.equal(answer.kind, "summary");
-  return { summary: (answer as { summary: Summary }).summary, tookMs: world.elapsedMs - fromMs };
+  const reply = world.summary(id, run);
+  assert.equal(reply.kind, "summary");
+  return { summary: (reply as { summary: Summary }).summary, tookMs: world.elapsedMs - fromMs };
 }
 
-describe("of many simulated agents", () => {
-  it("any gives the same summary within two seconds, whoever crashes or stands still", () => {
+describe("in a large simulated swarm", () => {
+  it("any agent returns the same summary within two seconds, even if agents crash or are paused", () => {
     const { world, run } = during(AGENTS, plan(RATE, SECONDS));
     world.runFor(SECONDS * 1000 + 1000);
     const agents = { planned: AGENTS, reported: AGENTS, lost: 0, coverage: 1 };
@@ -61,7 +62,7 @@ describe("of many simulated agents", () => {
     assert.equal(texts.size, 1);
   });
 
-  it("three judges see what all did together, and end a run within seconds", () => {
+  it("the three monitoring agents see the swarm's totals and abort a run within seconds", () => {
     const fails = threshold("count<500", "iterations", { abortOnFail: true });
     const { world, run } = during(60, plan(RATE, 60, { thresholds: [fails] }));
     world.runFor(6000);

@@ -1,4 +1,4 @@
-// Who comes while much is going on takes its share in steps, by what its load threads are told to offer.
+// Tests that an agent that joins under heavy load takes its share in steps, as seen in its engine's assignments.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,14 +9,14 @@ const BEFORE = 3;
 const WHOLE_WITHIN_MS = 12_000;
 const LOOK_EVERY_MS = 100;
 
-/** Three agents with a run on, and a fourth that has just started. */
+/** Creates three agents that are running a load, and a fourth agent that has just started. */
 function joined(rate: number, factor = 1) {
   const world = new World(1, { fidelity: "shares" });
   const [first] = Array.from({ length: BEFORE }, () => world.join());
   world.runFor(3000);
   let run = "";
-  world.publish(first!, constantRate("load", rate, 600), (answer) => {
-    if (answer.kind === "published") run = answer.run.spec.id;
+  world.publish(first!, constantRate("load", rate, 600), (reply) => {
+    if (reply.kind === "published") run = reply.run.spec.id;
   });
   world.runFor(3000);
   world.scale(first!, run, factor, () => {});
@@ -24,7 +24,9 @@ function joined(rate: number, factor = 1) {
   return { world, run, newcomer: world.join() };
 }
 
-/** The shares that it offers one after the other, each as the weight that gives it among three of weight 1. */
+/**
+ * Returns the successive shares that an agent offers, each expressed as its weight next to three agents of weight 1.
+ */
 function weightsOffered(world: World, id: string, forMs: number): number[] {
   const agent = world.find(id)!;
   const weights = new Set<number>();
@@ -37,12 +39,12 @@ function weightsOffered(world: World, id: string, forMs: number): number[] {
   return [...weights];
 }
 
-describe("a newcomer takes its share", () => {
+describe("a new agent takes its share", () => {
   const rows: readonly [string, rate: number, factor: number, weights: number[]][] = [
-    ["in three steps where it is 2,000 iterations a second", 8000, 1, [0.25, 0.5, 1]],
-    ["at once where it is less", 7900, 1, [1]],
-    ["in steps where the rate was raised to so many", 4000, 2, [0.25, 0.5, 1]],
-    ["at once where it was lowered", 8000, 0.5, [1]],
+    ["in three steps if the share is 2,000 iterations a second", 8000, 1, [0.25, 0.5, 1]],
+    ["at once if the share is smaller", 7900, 1, [1]],
+    ["in steps if the rate was scaled up to that level", 4000, 2, [0.25, 0.5, 1]],
+    ["at once if the rate was scaled down", 8000, 0.5, [1]],
   ];
   for (const [name, rate, factor, weights] of rows) {
     it(name, () => {
@@ -51,7 +53,7 @@ describe("a newcomer takes its share", () => {
     });
   }
 
-  it("of the next run at once, if the one it came to has ended meanwhile", () => {
+  it("of the next run at once if the run during which it joined has ended", () => {
     const { world, run, newcomer } = joined(8000);
     assert.deepEqual(weightsOffered(world, newcomer, 2500), [0.25]);
     world.stop(newcomer, run);
@@ -60,7 +62,7 @@ describe("a newcomer takes its share", () => {
     assert.deepEqual(weightsOffered(world, newcomer, 5000), [1]);
   });
 
-  it("in full in the end though it was taken for lost on the way", () => {
+  it("in full eventually, even if it was declared lost during the ramp-in", () => {
     const { world, newcomer } = joined(8000);
     assert.deepEqual(weightsOffered(world, newcomer, 2500), [0.25]);
     world.pause(newcomer, 10_000);

@@ -1,4 +1,4 @@
-// A saturated agent's share: with the others within seconds, and back in small steps.
+// Tests that a saturated agent's share moves to the other agents within seconds and returns in small steps.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -10,18 +10,22 @@ const AGENTS = 10;
 const LASTS_MS = 15_000;
 const MOVES_WITHIN_MS = 10_000;
 const LOOK_EVERY_MS = 100;
-/** What was too much is tried again after `retryMs`, and a step comes every `pauseMs` at most. */
+/**
+ * An agent retries a share that saturated it only after `retryMs`, and then grows by at most one step per `pauseMs`.
+ */
 const BACK_WITHIN_MS = CAPACITY.retryMs + 60_000;
 
 interface Sample {
-  /** Since the agent became saturated. */
+  /** The time since the agent became saturated. */
   readonly atMs: number;
-  /** Its share, and what all offer together. */
+  /**
+   * `share` is the saturated agent's share, and `offered` is the fraction of the rate that all agents offer together.
+   */
   readonly share: number;
   readonly offered: number;
 }
 
-/** One agent can send half of its share for a while. */
+/** Samples a run in which one agent can send only half of its share for `LASTS_MS`. */
 function saturated(seed: number): Sample[] {
   const world = new World(seed, { fidelity: "shares" });
   for (let i = 0; i < AGENTS; i++) world.join();
@@ -55,17 +59,17 @@ describe("the share of a saturated agent", () => {
       .slice(1)
       .flatMap(({ share, atMs }, i) => (share > samples[i]!.share ? [{ atMs, by: share / samples[i]!.share }] : []));
 
-    it(`is carried by the others within ${MOVES_WITHIN_MS / 1000} s, seed ${seed}`, () => {
-      assert.ok(first!.offered < 0.99, "something is missing at first");
+    it(`is carried by the other agents within ${MOVES_WITHIN_MS / 1000} s, seed ${seed}`, () => {
+      assert.ok(first!.offered < 0.99, "some load is missing at first");
       const late = samples.filter(({ atMs, offered }) => atMs >= MOVES_WITHIN_MS && offered < 0.99);
       assert.deepEqual(late, []);
     });
 
-    it(`comes back in the end, by a tenth at a time, after ${CAPACITY.goodMs / 1000} good seconds and with pauses, seed ${seed}`, () => {
+    it(`returns in spaced steps of a tenth after ${CAPACITY.goodMs / 1000} healthy seconds, seed ${seed}`, () => {
       assert.ok(rises.length > 5 && Math.min(...samples.map(({ share }) => share)) < 0.6 * first!.share);
       const movedMs = samples.findLast(({ share }, i) => i > 0 && share < samples[i - 1]!.share)!.atMs;
       assert.ok(rises[0]!.atMs >= movedMs + CAPACITY.goodMs - 2 * LOOK_EVERY_MS, `${rises[0]!.atMs} after ${movedMs}`);
-      // Weights are whole hundredths of a worker: a step may be rounded up.
+      // Weights are whole hundredths of a worker, so a step may be rounded up.
       for (const { by } of rises) assert.ok(by <= 1 + CAPACITY.step + 1 / WEIGHT_UNITS, String(by));
       const pauses = rises.slice(1).map(({ atMs }, i) => atMs - rises[i]!.atMs);
       assert.ok(Math.min(...pauses) >= CAPACITY.pauseMs - 1000, String(pauses));

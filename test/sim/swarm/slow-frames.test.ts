@@ -1,4 +1,4 @@
-// What agents are told while every frame takes seconds: not that everybody is gone.
+// Tests that agents do not flood each other with suspicions while every frame takes seconds.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -9,15 +9,15 @@ import { scenarioNamed } from "../../../sim/scenarios/all.ts";
 
 const AGENTS = 60;
 /**
- * For each agent, in 40 s. When everybody accused everybody there were 10,500 and 14,000, and of 1,500 agents each was told of some
- * hundred thousand accusations a second.
+ * The maximum that each agent may receive in 40 s. If all agents suspected each other, the counts would be about 10,500
+ * and 14,000.
  */
-const MOST = { suspicions: 2000, heartbeats: 8000 } as const;
+const MAX_RECEIVED = { suspicions: 2000, heartbeats: 8000 } as const;
 
-it("slow frames make no storm of accusations and opinions", () => {
-  const told = { suspicions: 0, heartbeats: 0 };
+it("slow frames cause no storm of suspicions and heartbeats", () => {
+  const received = { suspicions: 0, heartbeats: 0 };
   const count = (frame: Frame) => {
-    for (const list of ["suspicions", "heartbeats"] as const) told[list] += frame[list]?.length ?? 0;
+    for (const list of ["suspicions", "heartbeats"] as const) received[list] += frame[list]?.length ?? 0;
   };
   const make: MakeMachine = (...self) => {
     const machine = productionCore(...self);
@@ -31,7 +31,7 @@ it("slow frames make no storm of accusations and opinions", () => {
   const { held } = runScenario({ scenario: scenarioNamed("slow-frames"), agents: AGENTS, seed: 1, make });
   assert.equal(held, true);
   for (const list of ["suspicions", "heartbeats"] as const) {
-    const each = told[list] / AGENTS;
-    assert.ok(each > 0 && each < MOST[list], `each agent was told ${Math.round(each)} ${list}`);
+    const each = received[list] / AGENTS;
+    assert.ok(each > 0 && each < MAX_RECEIVED[list], `each agent received ${Math.round(each)} ${list}`);
   }
 });

@@ -1,4 +1,5 @@
-// The promises on 50 simulated agents that run the production core: a join, a leave and a crash under load.
+// Tests the guarantees on 50 simulated agents that run the production core, with a join, a leave and a crash under
+// load.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -9,7 +10,7 @@ import { assertHeld } from "../rates.ts";
 
 const RATE = 1000;
 const SECONDS = 20;
-/** The id of a run published three seconds after time began. */
+/** The id of a run that is published three seconds into the simulation. */
 const RUN = `steady-simulate-${Math.floor((EPOCH_MS + 3000) / 2000).toString(36)}`;
 const SEEDS = [1, 2, 3, 4, 5];
 
@@ -49,11 +50,11 @@ const PLAN: Plan = {
 
 interface Ran {
   readonly world: World;
-  /** When the run's second 0 was. */
+  /** The time at which the run started. */
   readonly startMs: number;
 }
 
-/** 50 agents, a plan, then `faults` at virtual seconds since the start of the run. */
+/** Runs the plan on 50 agents. The keys of `faults` are seconds since the start of the run. */
 function run(seed: number, faults: Record<number, (world: World) => void>): Ran {
   const world = new World(seed);
   for (let i = 0; i < 50; i++) world.join();
@@ -74,20 +75,20 @@ function perSecond({ world, startMs }: Ran): number[] {
 }
 
 function summaryOf(world: World, agent: string): Summary {
-  const answer = world.summary(agent, RUN);
-  assert.equal(answer.kind, "summary", `${agent} knows the run`);
-  return (answer as { summary: Summary }).summary;
+  const reply = world.summary(agent, RUN);
+  assert.equal(reply.kind, "summary", `${agent} knows the run`);
+  return (reply as { summary: Summary }).summary;
 }
 
 for (const seed of SEEDS) {
   describe(`50 simulated agents, seed ${seed}`, () => {
-    it("P1: in a stable view every scheduled arrival is sent by exactly one agent", () => {
+    it("conservation: in a stable view every scheduled arrival is sent by exactly one agent", () => {
       const { world } = run(seed, {});
       assert.equal(world.target.duplicates, 0);
       assert.equal(world.target.distinct(RUN), RATE * SECONDS);
     });
 
-    it("P4: a join and a graceful leave lose no arrival and send none twice", () => {
+    it("seamless scaling: a join and a graceful leave lose no arrival and send none twice", () => {
       const ran = run(seed, { 5: (world) => world.join(), 12: (world) => world.leave(world.living()[7]!) });
       assert.equal(ran.world.target.duplicates, 0);
       assertHeld(perSecond(ran), RATE);
@@ -95,7 +96,7 @@ for (const seed of SEEDS) {
       assert.equal(ran.world.living().length, 50);
     });
 
-    it("P4: whoever joins carries load within five seconds", () => {
+    it("seamless scaling: a new agent carries load within five seconds", () => {
       let newcomer = "";
       const ran = run(seed, { 5: (world) => void (newcomer = world.join()) });
       const record = ran.world.agent(newcomer).members.get(newcomer)!;
@@ -103,7 +104,7 @@ for (const seed of SEEDS) {
       assert.ok(summaryOf(ran.world, newcomer).agents.planned === 51);
     });
 
-    it("P2, P3, P6: a crash is made good within three seconds, nothing is sent twice, and the loss is accounted", () => {
+    it("never more, takeover, accounting: a crash is taken over within three seconds, without duplicates, and its loss is reported", () => {
       const ran = run(seed, { 8: (world) => world.crash(world.living()[3]!) });
       const { target } = ran.world;
       assert.equal(target.duplicates, 0);
@@ -117,19 +118,19 @@ for (const seed of SEEDS) {
       const unseen = target.distinct(RUN) - started;
       assert.ok(
         unseen >= 0 && unseen <= RATE / 50 + 1,
-        `${unseen} hits beyond what is reported: a second of one agent`,
+        `${unseen} hits were not reported, but the limit is one second of one agent`,
       );
       assert.deepEqual({ ...summary.agents }, { planned: 50, reported: 50, lost: 1, coverage: 1 });
     });
 
-    it("P9: every agent gives the same summary, also after the one it was published to is gone", () => {
+    it("any peer: every agent returns the same summary, even after the agent that received the plan has crashed", () => {
       const { world } = run(seed, { 8: (w) => w.crash(w.living()[0]!) });
       const [first, ...rest] = world.living().map((agent) => summaryOf(world, agent));
       assert.equal(first?.state, "finished");
       for (const other of rest) assert.deepEqual(other, first);
     });
 
-    it("P5: a stop reaches every agent within a second", () => {
+    it("stop: a stop reaches every agent within a second", () => {
       const ran = run(seed, { 6: (world) => world.stop(world.living()[49]!, RUN) });
       assert.equal(ran.world.target.between(ran.startMs + 7000, Infinity), 0);
       assert.equal(summaryOf(ran.world, ran.world.living()[1]!).state, "stopped");
@@ -137,7 +138,7 @@ for (const seed of SEEDS) {
   });
 }
 
-it("the same seed gives the same events, another seed others", () => {
+it("the same seed gives the same events, and another seed gives different events", () => {
   const hash = (seed: number) => run(seed, { 5: (world) => world.crash(world.living()[9]!) }).world.eventHash;
   assert.equal(hash(11), hash(11));
   assert.notEqual(hash(11), hash(12));
