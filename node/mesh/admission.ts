@@ -1,32 +1,45 @@
-// How many peers that are no members may be linked at once, and how fast new connections may come from one address.
+// Admission control: limits how many non-members may be linked at once, and how fast one address may open connections.
 //
-// Whoever holds the swarm key can make as many peer ids as it likes, each with limits of its own (peer-limits.ts) and a
-// handshake that costs us 10 ms. What it cannot make is addresses.
+// A holder of the swarm key can create any number of peer ids. Each gets its own limits (peer-limits.ts) and costs this
+// agent a 10 ms handshake. IP addresses cannot be created that way, so the rate is limited by address.
 
 import { isIPv6 } from "node:net";
 import { TokenBucket } from "./token-bucket.ts";
 
-/** Of one address. The burst lets every agent of a large machine, or of many behind one NAT, come at once. */
+/**
+ * The connection rate per address. The burst lets all agents on a large machine, or behind one NAT, connect at once.
+ */
 const CONNECTIONS = { perSecond: 20, burst: 300 };
-/** Handshakes of any address that begin. Each takes 10 ms in several turns: many that begin at once keep all else waiting. */
+/**
+ * The rate at which handshakes start, over all addresses. Each takes 10 ms over several event-loop turns, so starting
+ * many at once would delay all other work.
+ */
 const HANDSHAKES = { perSecond: 100, burst: 4 };
-/** Who would have to wait longer is not answered: its own patience is 5 s, and it comes again. */
+/**
+ * A connection that would wait longer than this for its handshake is refused. The dialler times out at 5 s and retries.
+ */
 const MAX_WAIT_MS = 3000;
-/** Addresses remembered. */
+/** The maximum number of addresses whose connection rate is tracked. */
 const MAX_ADDRESSES = 4096;
-/** Newcomers are members within 3 s; of more than these at once the rest tries again each second. A link takes 0.2 MiB, what waits in it as much. */
-export const MAX_STRANGERS = 128;
-/** How long a stranger keeps its place when others want it. */
-export const STRANGER_MS = 10_000;
+/**
+ * The maximum number of linked non-members. Joiners become members within 3 s, and those over the limit retry every
+ * second. Each link takes 0.2 MiB, and its queued data as much again.
+ */
+export const MAX_NON_MEMBERS = 128;
+/** A non-member keeps its link for at least this long before another non-member can evict it. */
+export const NON_MEMBER_GRACE_MS = 10_000;
 
-/** All times are of one monotonic clock, in ms. */
+/** Decides which inbound connections are accepted. All times are milliseconds on one monotonic clock. */
 export class Admission {
   readonly #addresses = new Map<string, TokenBucket>();
   readonly #handshakes = new TokenBucket(HANDSHAKES.perSecond, HANDSHAKES.burst, 0);
-  /** Connections that were not taken, and links that had to make room. */
+  /** The number of connections that were refused plus the number of links that were evicted. */
   refused = 0;
 
-  /** Somebody connects from an IP address. Returns in how many ms that may be answered; null if it may not. */
+  /**
+   * Records a connection from an IP address. Returns the delay in ms before its handshake may start, or null to refuse
+   * it.
+   */
   connects(ip: string, nowMs: number): number | null {
     const network = networkOf(ip);
     let bucket = this.#addresses.get(network);
@@ -42,25 +55,27 @@ export class Admission {
   }
 
   /**
-   * One more stranger wants a link, beside those that have been linked for so long, in ms. Returns whether there is
-   * room, and whom it takes the place of, by index.
+   * Decides whether another non-member gets a link, given the ages in ms of the existing non-member links. Returns
+   * whether it is admitted, and the index of the link to evict for it, if any.
    */
-  arrives(agesMs: readonly number[]): { readonly isTaken: boolean; readonly instead: number | null } {
-    if (agesMs.length < MAX_STRANGERS) return { isTaken: true, instead: null };
+  arrives(agesMs: readonly number[]): { readonly isAdmitted: boolean; readonly evictIndex: number | null } {
+    if (agesMs.length < MAX_NON_MEMBERS) return { isAdmitted: true, evictIndex: null };
     this.refused++;
     const oldest = agesMs.reduce((best, age, i) => (age > agesMs[best]! ? i : best), 0);
-    const isTaken = agesMs[oldest]! >= STRANGER_MS;
-    return { isTaken, instead: isTaken ? oldest : null };
+    const isAdmitted = agesMs[oldest]! >= NON_MEMBER_GRACE_MS;
+    return { isAdmitted, evictIndex: isAdmitted ? oldest : null };
   }
 
-  /** Those who could begin anew just as well; if there are none, whoever has been known longest. */
+  /** Forgets the addresses whose bucket is full, which loses nothing. If there are none, forgets the oldest address. */
   #forgetSome(nowMs: number): void {
     for (const [network, bucket] of this.#addresses) if (bucket.isFull(nowMs)) this.#addresses.delete(network);
     if (this.#addresses.size >= MAX_ADDRESSES) this.#addresses.delete(this.#addresses.keys().next().value!);
   }
 }
 
-/** Whoever has one IPv6 address has 2^64 of them. */
+/**
+ * Returns the key under which an address is rate-limited. IPv6 is keyed by /64 prefix, since one host has all of it.
+ */
 function networkOf(ip: string): string {
   if (!isIPv6(ip) || ip.includes(".")) return ip;
   const [head = "", tail] = ip.split("::");

@@ -1,4 +1,5 @@
-// The loop that never gives up: it holds links to the wanted members and knocks where other agents may be found.
+// The dial loop, which retries forever. It keeps links to the wanted members and dials seed addresses to find other
+// agents.
 
 import { peerIdFromString } from "@libp2p/peer-id";
 import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
@@ -9,38 +10,47 @@ import type { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 import type { Reachable } from "./network.ts";
 
-/** Between two rounds, +-50 %: a shorter one mends links sooner, a longer one spares the network after a mass crash. */
-const ROUND_MS = 1000;
-/** How often places where agents may be found are tried again while there are links: heals swarms that have not met. */
-const REDISCOVER_MS = 5000;
-/** The same where DNS has to be asked: 3,000 pods asking for 3,000 addresses must not be a load of their own. */
-const REDISCOVER_NAMES_MS = 60_000;
-/** Places knocked at per round while there is no link: a random few of thousands of pods. */
-const KNOCKS = 8;
 /**
- * How often, +-50 %, a shared place is knocked at again though it led to a member, or to ourselves: agents behind one load
- * balancer would stay several swarms for ever. A handshake with ourselves takes 20 ms.
+ * The time between dial rounds, with +-50 % jitter. Shorter rounds repair links sooner; longer ones spare the network
+ * after a mass crash.
+ */
+const ROUND_MS = 1000;
+/** How often an agent that has links dials the seed addresses again. This merges swarms that have not met yet. */
+const REDISCOVER_MS = 5000;
+/**
+ * The rediscovery interval when seeds come from DNS. It is long so that 3,000 pods resolving 3,000 addresses add no
+ * load.
+ */
+const REDISCOVER_NAMES_MS = 60_000;
+/** The number of seed addresses dialled per round. They are chosen at random from what may be thousands of pods. */
+const SEEDS_PER_ROUND = 8;
+/**
+ * How often (+-50 %) a shared address is dialled again although it led to a member or to this agent itself. Otherwise
+ * agents behind one load balancer could remain separate swarms forever. A handshake with oneself costs 20 ms.
  */
 const RECHECK_MS = 60_000;
 const RECHECK_ALONE_MS = 5000;
-/** Places of which it is remembered who answered there. */
+/** The maximum number of seed addresses for which the outcome of the last dial is remembered. */
 const MAX_FOUND = 10_000;
-/** How often an unanswered join list is mentioned in the log. */
-const COMPLAIN_MS = 10_000;
-/** For one address. */
+/** How often a warning is logged while no seed address responds. */
+const WARN_EVERY_MS = 10_000;
+/** The timeout for dialling one address of a member. */
 const DIAL_TIMEOUT_MS = 3000;
-/** Longer than an agent lets newcomers wait for their turn (admission.ts): of a crowd, all whose turn comes would be gone by then. */
-const KNOCK_TIMEOUT_MS = 5000;
+/**
+ * The timeout for dialling a seed address. It exceeds the time for which an agent queues handshakes (admission.ts);
+ * otherwise, when many agents join at once, each would give up before its turn.
+ */
+const SEED_DIAL_TIMEOUT_MS = 5000;
 
 export interface DialerOptions {
   readonly join: readonly HostPort[];
   readonly joinNames: readonly HostPort[];
   readonly log: Logger;
-  /** Asked: whether the peer sits in the agreed view. */
+  /** Returns true if the peer is in the agreed view. */
   isMember(peer: string): boolean;
-  /** Asked: whether it tells others to find it at this address. */
+  /** Returns true if the peer advertises this address. */
   isAt(peer: string, address: string): boolean;
-  /** A wanted member was dialled after its link had closed, and its host refused the connection. */
+  /** Called when a dial to a member was refused at all of its addresses, which means that its process is gone. */
   refused(peer: string): void;
 }
 
@@ -50,18 +60,18 @@ export class Dialer {
   readonly #options: DialerOptions;
   #wanted = new Map<string, MemberRecord>();
   readonly #dialling = new Map<string, Promise<void>>();
-  /** Addresses that led to ourselves. */
+  /** The seed addresses that led back to this agent. */
   readonly #own = new Set<string>();
-  /** Who answered at which place of those where agents may be found. */
+  /** Maps each seed address to the peer that last responded there. */
   readonly #found = new Map<string, string>();
-  /** `H:P` of places where something answers with which no handshake succeeds. */
-  readonly #deaf = new Set<string>();
+  /** The `host:port` addresses that accept a connection but fail the handshake. */
+  readonly #handshakeFailed = new Set<string>();
   #discovering = false;
   #timer: NodeJS.Timeout | null = null;
   #stopped = false;
   #nextDiscoveryMs = 0;
   #nextRecheckMs = 0;
-  #nextComplaintMs = performance.now() + COMPLAIN_MS / 4;
+  #nextWarningMs = performance.now() + WARN_EVERY_MS / 4;
 
   constructor(host: Host, links: Links, options: DialerOptions) {
     this.#host = host;
@@ -83,10 +93,10 @@ export class Dialer {
     for (const member of members) if (!this.#links.has(member.id)) void this.dial(member);
   }
 
-  /** One attempt to reach a member at its addresses, or the one under way. Tells `refused` if every address refused. */
+  /** Dials a member once, or returns the dial in progress. Calls `refused` if every address refused the connection. */
   dial(member: Reachable): Promise<void> {
-    const underWay = this.#dialling.get(member.id);
-    if (underWay !== undefined) return underWay;
+    const inProgress = this.#dialling.get(member.id);
+    if (inProgress !== undefined) return inProgress;
     if (this.#stopped || member.addresses.length === 0) return Promise.resolve();
     const dialling = this.#attempt(member).finally(() => this.#dialling.delete(member.id));
     this.#dialling.set(member.id, dialling);
@@ -95,7 +105,7 @@ export class Dialer {
 
   async #attempt(member: Reachable): Promise<void> {
     await this.#links.closed(member.id);
-    // They are tried one after the other: the last one is to have its time though all before it are silent.
+    // Addresses are tried in sequence, so the timeout leaves time for the last one even if all earlier ones are silent.
     const timeoutMs = DIAL_TIMEOUT_MS + (member.addresses.length - 1) * CONNECT_TIMEOUT_MS;
     const signal = AbortSignal.timeout(timeoutMs);
     try {
@@ -114,7 +124,9 @@ export class Dialer {
     this.#timer = setTimeout(() => this.#round(), ROUND_MS * (0.5 + Math.random()));
   }
 
-  /** Beside the rounds: DNS that does not answer takes minutes, in which links must be mended all the same. */
+  /**
+   * Runs discovery alongside the dial rounds. Unresponsive DNS can take minutes, and links must be repaired meanwhile.
+   */
   async #discoverOnce(): Promise<void> {
     this.#discovering = true;
     try {
@@ -135,8 +147,8 @@ export class Dialer {
     this.#nextDiscoveryMs = now + every * (0.5 + Math.random());
     const { addresses, failed } = await discover(join, joinNames);
     if (this.#stopped) return;
-    const strangers = addresses.filter((address) => !this.#own.has(address) && !this.#isKnown(address));
-    const chosen = new Set(sample(strangers, KNOCKS));
+    const candidates = addresses.filter((address) => !this.#own.has(address) && !this.#isKnown(address));
+    const chosen = new Set(sample(candidates, SEEDS_PER_ROUND));
     if (now >= this.#nextRecheckMs) {
       this.#nextRecheckMs = now + (alone ? RECHECK_ALONE_MS : RECHECK_MS) * (0.5 + Math.random());
       for (const address of sample(
@@ -145,47 +157,51 @@ export class Dialer {
       ))
         chosen.add(address);
     }
-    await Promise.all(Array.from(chosen, (address) => this.#knock(address)));
-    if (this.#links.count() > 0 || now < this.#nextComplaintMs) return;
-    this.#nextComplaintMs = now + COMPLAIN_MS;
-    const places = [...join, ...joinNames].map(hostPortText);
-    const message = `no agent answers at ${places.join(", ")} yet; serving alone and still trying${this.#doubt()}`;
-    log.warn({ join: places, unresolved: failed }, message);
+    await Promise.all(Array.from(chosen, (address) => this.#dialSeed(address)));
+    if (this.#links.count() > 0 || now < this.#nextWarningMs) return;
+    this.#nextWarningMs = now + WARN_EVERY_MS;
+    const seeds = [...join, ...joinNames].map(hostPortText);
+    const message = `no agent responds at ${seeds.join(", ")} yet; serving alone and still trying${this.#handshakeHint()}`;
+    log.warn({ join: seeds, unresolved: failed }, message);
   }
 
-  #doubt(): string {
-    if (this.#deaf.size === 0) return "";
-    const some = [...this.#deaf].slice(0, 3).join(", ");
-    const question = "has it the same swarm key, and is that its --listen address?";
-    return `; what answers there, at ${some}, does not understand this agent: ${question}`;
+  #handshakeHint(): string {
+    if (this.#handshakeFailed.size === 0) return "";
+    const some = [...this.#handshakeFailed].slice(0, 3).join(", ");
+    const advice = "check that it has the same swarm key and that this is its --listen address";
+    return `; the handshake with the process at ${some} failed: ${advice}`;
   }
 
-  async #knock(address: string): Promise<void> {
+  async #dialSeed(address: string): Promise<void> {
     try {
-      const signal = AbortSignal.timeout(KNOCK_TIMEOUT_MS);
+      const signal = AbortSignal.timeout(SEED_DIAL_TIMEOUT_MS);
       const { remotePeer } = await this.#host.dial(multiaddr(address), { signal });
       if (this.#found.size > MAX_FOUND) this.#found.clear();
       this.#found.set(address, remotePeer.toString());
       this.#own.delete(address);
-      this.#deaf.delete(hostPortOf(address));
+      this.#handshakeFailed.delete(hostPortOf(address));
     } catch (cause) {
-      if (this.#deaf.size < MAX_FOUND && isDeaf(cause)) this.#deaf.add(hostPortOf(address));
-      else this.#deaf.delete(hostPortOf(address));
+      if (this.#handshakeFailed.size < MAX_FOUND && isHandshakeFailure(cause))
+        this.#handshakeFailed.add(hostPortOf(address));
+      else this.#handshakeFailed.delete(hostPortOf(address));
       if (cause instanceof Error && /dial self|own peer/i.test(cause.message)) this.#own.add(address);
     }
   }
 
   /**
-   * Linked by its address, or the peer that answered there is: by another one of its addresses, or over others, as a
-   * member. Once that is lost it is knocked at again, whoever has come to its place.
+   * Returns true if a seed address need not be dialled: this agent is connected to it, or the peer last found there is
+   * linked or is a member. Once that peer is lost, the address is dialled again, since another agent may have taken it.
    */
   #isKnown(address: string): boolean {
     const peer = this.#found.get(address);
-    if (peer !== undefined && (this.#links.has(peer) || this.#isNear(peer))) return true;
+    if (peer !== undefined && (this.#links.has(peer) || this.#isReachableMember(peer))) return true;
     return this.#host.getConnections().some((one) => `${one.remoteAddr.toString()}/`.startsWith(`${address}/`));
   }
 
-  /** Who answered there does not listen at that very address: something between us chose it, and may choose another one. */
+  /**
+   * Returns true if the peer found at an address does not listen on it. A proxy or load balancer then chose that peer,
+   * and may choose another one next time.
+   */
   #isShared(address: string): boolean {
     if (this.#own.has(address))
       return !this.#host.getMultiaddrs().some((own) => `${own.toString()}/`.startsWith(`${address}/`));
@@ -193,8 +209,11 @@ export class Dialer {
     return peer !== undefined && !this.#options.isAt(peer, address);
   }
 
-  /** A member, unless all of them seem to be gone. */
-  #isNear(peer: string): boolean {
+  /**
+   * Returns true if the peer is a member and this agent has a link to any agent, through which it can presumably be
+   * reached.
+   */
+  #isReachableMember(peer: string): boolean {
     return this.#links.count() > 0 && this.#options.isMember(peer);
   }
 }
@@ -203,17 +222,20 @@ function withPeer(address: string, peer: string): Multiaddr {
   return multiaddr(address.includes("/p2p/") ? address : `${address}/p2p/${peer}`);
 }
 
-/** What the kernel says of a port where nothing listens, and noise of a stranger (libp2p keeps its message only). */
+/**
+ * Matches the kernel's error for a closed port, and the Noise error for an unexpected peer (libp2p keeps only its
+ * message).
+ */
 const GONE = /ECONNREFUSED|does not match expected remote identity key/;
 
-/** True if the process is gone: at each of its addresses nothing listens, or somebody else does. */
+/** Returns true if the member's process is gone: each of its addresses is either closed or used by a different peer. */
 export function wasRefused(cause: unknown): boolean {
   const leaves = leavesOf(cause);
   return leaves.length > 0 && leaves.every((leaf) => leaf.name === "UnexpectedPeerError" || GONE.test(leaf.message));
 }
 
-/** Somebody took the connection, and not what was said over it. */
-function isDeaf(cause: unknown): boolean {
+/** Returns true if the remote side accepted the TCP connection but the encryption handshake failed. */
+function isHandshakeFailure(cause: unknown): boolean {
   return leavesOf(cause).some((leaf) => leaf.name === "EncryptionFailedError");
 }
 

@@ -1,4 +1,4 @@
-// Where other agents may be found: a list of addresses, and names that resolve to one address per pod.
+// Resolves the seed addresses of other agents, from a list of hosts and from DNS names with one address per pod.
 
 import dns from "node:dns/promises";
 import { isIP } from "node:net";
@@ -10,8 +10,8 @@ export interface HostPort {
 }
 
 /**
- * `host:port` or `[address]:port`. IPv6 needs the brackets; IPv4 may have them, so that whoever is given an address of
- * either kind, as a pod is, can write both alike. Throws CONFIG_INVALID, naming the flag.
+ * Parses `host:port` or `[address]:port`. IPv6 needs the brackets. IPv4 may have them too, so that a pod can use one
+ * template for an address of either kind. Throws CONFIG_INVALID with the name of the flag.
  */
 export function parseHostPort(text: string, flag: string): HostPort {
   const match = /^(?:\[([^\]]+)\]|([^\s:[\]]+)):(\d{1,5})$/.exec(text.trim());
@@ -23,7 +23,7 @@ export function parseHostPort(text: string, flag: string): HostPort {
   return { host: (match[1] ?? match[2])!, port };
 }
 
-/** As `parseHostPort` reads it. */
+/** Formats a host and port in the form that `parseHostPort` accepts. */
 export function hostPortText({ host, port }: HostPort): string {
   return isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
 }
@@ -32,12 +32,12 @@ export function multiaddrOf(ip: string, port: number): string {
   return `/${isIP(ip) === 6 ? "ip6" : "ip4"}/${ip}/tcp/${port}`;
 }
 
-/** The most addresses taken from one answer: a headless Service of 3,000 pods, and no more than memory allows. */
+/** The maximum number of discovered addresses. It bounds memory and is enough for a headless Service of 3,000 pods. */
 const MAX_ADDRESSES = 5000;
 
 /**
- * All multiaddrs at which agents may answer now. `names` (a headless Service) are asked of DNS for every address;
- * hosts in `join` may be names as well. What cannot be resolved is left out and named in `failed`.
+ * Returns the multiaddrs at which agents may be listening now. Each of `names` (a headless Service) is resolved through
+ * DNS to all its addresses. Hosts in `join` may also be names. Names that do not resolve are listed in `failed`.
  */
 export async function discover(
   join: readonly HostPort[],
@@ -72,7 +72,8 @@ async function systemLookup(host: string): Promise<string[]> {
 
 async function everyAddress(host: string): Promise<string[]> {
   const [v4, v6] = await Promise.allSettled([dns.resolve4(host), dns.resolve6(host)]);
-  const found = [v4, v6].flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
-  // DNS knows the name as it stands only. The system also knows /etc/hosts and search domains, but takes a thread to ask.
+  const found = [v4, v6].flatMap((result) => (result.status === "fulfilled" ? result.value : []));
+  // A direct DNS query tries only the exact name. The system resolver also uses /etc/hosts and search domains, but it
+  // occupies a thread, so it is the fallback.
   return found.length > 0 ? found : systemLookup(host);
 }

@@ -1,4 +1,4 @@
-// Frames from a stream, one after the other: whoever sends more than may be read waits, and so does what it has sent.
+// Reads frames from a stream one at a time, with backpressure: a peer that sends faster than its limit has to wait.
 
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Stream } from "@libp2p/interface";
@@ -7,24 +7,24 @@ import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { READ_BUFFER_BYTES } from "./host.ts";
 import { LARGE_FRAME_MS } from "./large-frames.ts";
 
-/** Frames that have arrived already are dealt with for so long before everything else has a turn. */
+/** The reader processes buffered frames for at most this long before it yields to the event loop. */
 const TURN_MS = 10;
 
 export interface FrameSink {
-  /** Asked before anything of a frame is read but its length: as LargeFrames.enter. */
+  /** Called when only the length of a frame has been read, to reserve memory for it. See `LargeFrames.enter`. */
   enter(sizeBytes: number): Promise<() => void> | null;
-  /** Deals with a frame. The next one is read when that is done. */
+  /** Processes a frame. The next frame is read when the returned promise resolves. */
   frame(bytes: Uint8Array): Promise<void>;
-  /** For how many ms no frame may be read after one of this size. */
+  /** Returns how many milliseconds the reader must pause after a frame of this size. */
   waitMs(sizeBytes: number): number;
 }
 
-/** Thrown where the peer has sent what can be no frame; whatever else ends a stream is its end. */
+/** Thrown when a peer sends bytes that cannot be a frame. Any other read error just means that the stream has ended. */
 export class MalformedStream extends Error {
   override readonly name = "MalformedStream";
 }
 
-/** Never resolves: throws when the stream ends, or what the sink throws. */
+/** Reads frames forever. The promise never resolves; it rejects when the stream ends or the sink throws. */
 export async function readFrames(stream: Stream, sink: FrameSink): Promise<never> {
   const incoming = byteStream(stream, { maxBufferSize: READ_BUFFER_BYTES });
   let turnEndsMs = performance.now() + TURN_MS;
@@ -32,7 +32,7 @@ export async function readFrames(stream: Stream, sink: FrameSink): Promise<never
     const sizeBytes = await readLength(incoming);
     const waitMs = sink.waitMs(sizeBytes);
     const entering = sink.enter(sizeBytes);
-    if (entering === null) await deal(stream, await incoming.read({ bytes: sizeBytes }), sink);
+    if (entering === null) await deliver(stream, await incoming.read({ bytes: sizeBytes }), sink);
     else await readLarge(stream, incoming, sizeBytes, entering, sink);
     if (waitMs > 0 || performance.now() > turnEndsMs) {
       await (waitMs > 0 ? sleep(waitMs) : nextTurn());
@@ -42,13 +42,15 @@ export async function readFrames(stream: Stream, sink: FrameSink): Promise<never
   }
 }
 
-/** Nobody takes what comes meanwhile; paused, the stream lets its sender send no more than a little. */
-async function deal(stream: Stream, bytes: { subarray(): Uint8Array }, sink: FrameSink): Promise<void> {
+/** Passes a frame to the sink. The stream is paused meanwhile, so that the sender can get only a little ahead. */
+async function deliver(stream: Stream, bytes: { subarray(): Uint8Array }, sink: FrameSink): Promise<void> {
   pause(stream);
   await sink.frame(bytes.subarray());
 }
 
-/** Where there is no room yet, its bytes wait at the sender; then it is to come without delay. */
+/**
+ * Reads a large frame. Its bytes stay at the sender until memory is reserved, and must then arrive within a timeout.
+ */
 async function readLarge(
   stream: Stream,
   incoming: ByteStream<Stream>,
@@ -63,10 +65,10 @@ async function readLarge(
     const signal = AbortSignal.timeout(LARGE_FRAME_MS);
     const read = incoming.read({ bytes: sizeBytes, signal }).catch((cause: unknown) => {
       throw signal.aborted
-        ? new MalformedStream(`a frame of ${sizeBytes} bytes did not come within ${LARGE_FRAME_MS} ms`)
+        ? new MalformedStream(`a frame of ${sizeBytes} bytes did not arrive within ${LARGE_FRAME_MS} ms`)
         : cause;
     });
-    await deal(stream, await read, sink);
+    await deliver(stream, await read, sink);
   } finally {
     leave();
   }
@@ -84,12 +86,14 @@ async function readLength(incoming: ByteStream<Stream>): Promise<number> {
   }
 }
 
-/** libp2p throws from both when the stream has ended meanwhile, which the next read tells as well. */
+/**
+ * Pauses a stream. libp2p throws from `pause` and `resume` if the stream has ended, which the next read reports anyway.
+ */
 function pause(stream: Stream): void {
   try {
     stream.pause();
   } catch {
-    // Nothing more comes.
+    // The stream has ended, and the next read reports that.
   }
 }
 
@@ -97,23 +101,23 @@ function resume(stream: Stream): void {
   try {
     stream.resume();
   } catch {
-    // Nothing more comes.
+    // The stream has ended, and the next read reports that.
   }
 }
 
-/** Bytes of the longest length prefix: 2^28 is more than MAX_FRAME_BYTES. */
+/** The maximum size of a length prefix. Four bytes encode up to 2^28, which exceeds MAX_FRAME_BYTES. */
 const LENGTH_BYTES = 4;
 
-/** Unsigned LEB128. A RangeError says that there is more of it to come. */
+/** Decodes a frame's length prefix (unsigned LEB128). Throws a RangeError if more bytes are needed. */
 export function decodeLength(data: { readonly byteLength: number; get(index: number): number }): number {
   let length = 0;
   for (let i = 0; i < data.byteLength; i++) {
     const byte = data.get(i);
     length += (byte & 127) * 2 ** (7 * i);
     if (byte >= 128) continue;
-    if (length > MAX_FRAME_BYTES) throw new MalformedStream(`${length} bytes are more than a frame may have`);
+    if (length > MAX_FRAME_BYTES) throw new MalformedStream(`a frame of ${length} bytes exceeds the size limit`);
     return length;
   }
-  if (data.byteLength >= LENGTH_BYTES) throw new MalformedStream("the length of a frame does not end");
-  throw new RangeError("the length of a frame is not complete yet");
+  if (data.byteLength >= LENGTH_BYTES) throw new MalformedStream("the length prefix of a frame is too long");
+  throw new RangeError("the length prefix of a frame is incomplete");
 }

@@ -1,12 +1,20 @@
-// Room for the large frames of peers that are no members: only so much of them is on its way at a time.
+// Limits the total size of the large frames that are being received from non-members at one time.
 
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 
-/** Up to here frames need no room: those of so many strangers as may be linked take no more than the large ones. */
+/**
+ * Frames up to this size need no reservation. Even one from every linked non-member takes less than LARGE_FRAMES_BYTES.
+ */
 export const SMALL_FRAME_BYTES = 32 * 1024;
-/** One frame of the largest kind, or complete states of several swarms. What it becomes when decoded takes as much again. */
+/**
+ * The budget for large frames holds one of maximum size, or the complete states of several swarms. Decoding them takes
+ * as much memory again.
+ */
 export const LARGE_FRAMES_BYTES = MAX_FRAME_BYTES;
-/** From the first byte to the last; then the peer loses its link. At 1 MB/s it is enough for the largest one. */
+/**
+ * A peer loses its link if a large frame takes longer than this to arrive. At 1 MB/s it is enough for the largest
+ * frame.
+ */
 export const LARGE_FRAME_MS = 10_000;
 
 interface Waiting {
@@ -14,14 +22,14 @@ interface Waiting {
   readonly admit: () => void;
 }
 
-/** In the order of asking: a large one is not passed over for ever. */
+/** Reserves memory for large frames in first-come, first-served order, so that the largest ones are not starved. */
 export class LargeFrames {
   #takenBytes = 0;
   readonly #waiting: Waiting[] = [];
 
   /**
-   * Resolves when a frame of this size may be read; null if it may be at once, and takes no room. What it resolves to is to be
-   * called once, when the frame is done with.
+   * Resolves when a frame of this size may be read, with a function to call once when the frame has been processed.
+   * Returns null for a small frame, which needs no reservation.
    */
   enter(sizeBytes: number): Promise<() => void> | null {
     return sizeBytes <= SMALL_FRAME_BYTES ? null : this.#enter(sizeBytes);

@@ -1,38 +1,47 @@
-// Links: for each connected peer one outgoing stream of length-prefixed frames, and whatever streams it opens to us.
+// Manages links. A link to a peer is one outgoing stream of length-prefixed frames, plus the streams that the peer
+// opens.
 
 import type { Connection, Stream } from "@libp2p/interface";
 import { type LengthPrefixedStream, lpStream } from "@libp2p/utils";
 import { MAX_FRAME_BYTES } from "../wire/codec.ts";
 import { MalformedStream, readFrames } from "./frame-reader.ts";
 import type { Host } from "./host.ts";
-import { updateWindowSeldom } from "./window-updates.ts";
+import { batchWindowUpdates } from "./window-updates.ts";
 
-/** Protocol of the frame streams; its version is the wire version. */
+/** The libp2p protocol id of frame streams. Its version is the version of the wire format. */
 const PROTOCOL = "/loadswarm/frames/1";
-/** Bytes waiting for one slow peer; beyond that its link is closed, and the hello of the next one tells it everything. */
+/**
+ * The maximum number of bytes queued for a slow peer. Beyond that its link is closed, and the hello on the next link
+ * brings the peer up to date.
+ */
 const MAX_QUEUED_BYTES = 4 * MAX_FRAME_BYTES;
 const OPEN_TIMEOUT_MS = 5000;
-/** How long a closing agent waits for its last frames to be taken; a peer that hangs must not keep it. */
+/** How long a stopping agent waits for its last frames to be read. A hung peer must not block the shutdown. */
 const FLUSH_TIMEOUT_MS = 2000;
-/** The same for one link that is closed; then its connection has so long to end. A dead one is gone within a second. */
+/**
+ * When one link is closed, its frames get CLOSE_TIMEOUT_MS to be read and its connection END_TIMEOUT_MS to end. A dead
+ * link is therefore gone within a second.
+ */
 const CLOSE_TIMEOUT_MS = 750;
 const END_TIMEOUT_MS = 200;
-/** Of one connection: a link has one, and another one where it was given up for a moment. */
+/** The maximum number of inbound frame streams per connection: the link's stream and, briefly, its replacement. */
 const MAX_STREAMS = 2;
-/** Silent for so long, a connection gives way to a new one: agents that are linked say something every two seconds at least. */
+/**
+ * A connection that has been silent this long is replaced by a new one. Linked agents send at least every two seconds.
+ */
 const STALE_MS = 3500;
 
 export interface LinkEvents {
   up(peer: string): void;
-  /** The last connection to the peer is gone. */
+  /** Called when the connection that carried the link to the peer has closed or was replaced. */
   down(peer: string): void;
-  /** Asked before a frame of the peer's is read: as LargeFrames.enter. */
+  /** Called before a peer's frame is read, to reserve memory for it. See `LargeFrames.enter`. */
   enter(peer: string, sizeBytes: number): Promise<() => void> | null;
-  /** The peer's next frame is read when this one is dealt with. */
+  /** Processes a peer's frame. That peer's next frame is read when the returned promise resolves. */
   frame(peer: string, bytes: Uint8Array): Promise<void>;
-  /** For how many ms no frame of this peer may be read after one of this size. */
+  /** Returns how many milliseconds reading from this peer must pause after a frame of this size. */
   waitMs(peer: string, sizeBytes: number): number;
-  /** A stream of the peer's held what can be no frame. */
+  /** Called when a peer's stream contained bytes that cannot be a frame. */
   malformed(peer: string, cause: MalformedStream): void;
 }
 
@@ -41,7 +50,7 @@ interface Link {
   readonly stream: Stream;
   readonly frames: LengthPrefixedStream;
   queuedBytes: number;
-  /** Resolves when everything queued so far has been handed to the transport. */
+  /** This promise resolves when every frame queued so far has been written to the transport. */
   written: Promise<void>;
 }
 
@@ -49,13 +58,13 @@ export class Links {
   readonly #host: Host;
   readonly #events: LinkEvents;
   readonly #links = new Map<string, Link>();
-  /** Peers whose connections are being closed. */
+  /** The peers whose connections are being closed, each with a promise that resolves when that is done. */
   readonly #closing = new Map<string, Promise<void>>();
-  /** When each connection was opened, monotonic; libp2p notes the wall clock, which may be set anew. */
+  /** The monotonic time at which each connection opened. libp2p records the wall clock, which can jump. */
   readonly #openedAtMs = new WeakMap<Connection, number>();
-  /** When each connection was opened or last heard of, monotonic. */
+  /** The monotonic time at which each connection last delivered a frame, or opened if it has delivered none. */
   readonly #heardAtMs = new WeakMap<Connection, number>();
-  /** Frames that went nowhere: link gone or peer too slow. */
+  /** The number of frames that were dropped because they were too large, the link was gone or the peer was too slow. */
   droppedFrames = 0;
 
   constructor(host: Host, events: LinkEvents) {
@@ -69,7 +78,7 @@ export class Links {
     await this.#host.handle(PROTOCOL, (stream, connection) => void this.#receive(stream, connection), {
       maxInboundStreams: MAX_STREAMS,
     });
-    // The host has been listening for a moment already.
+    // The host is already listening, so some connections may have opened before the listeners were added.
     for (const connection of this.#host.getConnections()) void this.#opened(connection);
   }
 
@@ -81,13 +90,16 @@ export class Links {
     return this.#links.size;
   }
 
-  /** For how long a connection has been open. */
+  /** Returns how long a connection has been open, in milliseconds. */
   ageMs(connection: Connection): number {
     const nowMs = performance.now();
     return nowMs - (this.#openedAtMs.get(connection) ?? nowMs);
   }
 
-  /** Whether it was taken; false if there is no link. */
+  /**
+   * Queues a frame for a peer. Returns false if there is no link; a frame that is dropped and counted still returns
+   * true.
+   */
   send(peer: string, bytes: Uint8Array): boolean {
     const link = this.#links.get(peer);
     if (link === undefined) return false;
@@ -97,7 +109,7 @@ export class Links {
     }
     if (link.queuedBytes > MAX_QUEUED_BYTES) {
       this.droppedFrames++;
-      drop(link.connection, new Error("the peer takes frames too slowly"));
+      drop(link.connection, new Error("the peer reads frames too slowly"));
       return true;
     }
     link.queuedBytes += bytes.length;
@@ -112,40 +124,41 @@ export class Links {
     return true;
   }
 
-  /** Closes every connection to a peer at once, whatever is under way. */
+  /** Aborts every connection to a peer immediately, discarding frames in flight. */
   abort(peer: string): void {
     for (const one of this.#connections(peer)) drop(one, new Error("the peer is refused"));
   }
 
   /**
-   * Closes every connection to a peer once what was sent before is on its way; at most a second later they are gone,
-   * whether the peer still lives or not. `down` is told as of any link that closes.
+   * Flushes the queued frames and closes every connection to a peer. This takes at most a second, even if the peer is
+   * dead. `down` is called as for any other closed link.
    */
   close(peer: string): Promise<void> {
     return this.#closeWithin(peer, CLOSE_TIMEOUT_MS);
   }
 
-  /** The same for every peer, with some more deadline for frames under way. */
+  /** Closes the links to all peers like `close`, but allows more time to flush queued frames. */
   async closeAll(): Promise<void> {
     await Promise.all(Array.from(this.#links.keys(), (peer) => this.#closeWithin(peer, FLUSH_TIMEOUT_MS)));
   }
 
   #closeWithin(peer: string, timeoutMs: number): Promise<void> {
-    const underWay = this.#closing.get(peer);
-    if (underWay !== undefined) return underWay;
+    const inProgress = this.#closing.get(peer);
+    if (inProgress !== undefined) return inProgress;
     const closing = this.#close(peer, timeoutMs).finally(() => this.#closing.delete(peer));
     this.#closing.set(peer, closing);
     return closing;
   }
 
-  /** Resolves when no connection to the peer is being closed: until then libp2p would take such a one for a good one. */
+  /** Resolves when no connection to the peer is being closed. Until then, a dial would reuse the closing connection. */
   async closed(peer: string): Promise<void> {
     await this.#closing.get(peer);
   }
 
   /**
-   * First only our stream, and then it is the peer's turn: when it has read all of it, it drops the connection. Would we do
-   * that, libp2p at its side would throw away what it had received and not yet handed on.
+   * Closes only the outgoing stream at first, and waits for the peer to drop the connection once it has read
+   * everything. If this agent dropped it, libp2p on the peer would discard data that it had received but not yet
+   * delivered.
    */
   async #close(peer: string, timeoutMs: number): Promise<void> {
     const link = this.#links.get(peer);
@@ -171,9 +184,9 @@ export class Links {
   }
 
   /**
-   * Two agents that dial each other at once end up with two connections. Both keep the one that the lower peer id
-   * dialled, and of several such the oldest. But a connection that has been silent while the peer made a new one is one
-   * that the peer has lost.
+   * Returns the duplicate connections to a peer, which arise when two agents dial each other at once. Both keep the
+   * oldest connection that the lower peer id dialled. A stale connection loses to a new one, because the peer has
+   * evidently lost it.
    */
   #surplusOf(peer: string): Connection[] {
     const self = this.#host.peerId.toString();
@@ -194,10 +207,11 @@ export class Links {
     try {
       const signal = AbortSignal.timeout(OPEN_TIMEOUT_MS);
       const stream = await connection.newStream(PROTOCOL, { signal });
-      // It may have closed while the stream was negotiated: nobody would ever tell us again.
+      // The connection may have closed while the stream was negotiated, and no further close event would follow.
       if (connection.status !== "open") return;
       const frames = lpStream(stream, { maxDataLength: MAX_FRAME_BYTES });
-      // A stream on a new connection is a new link: what was queued on the old one may be lost, a hello makes it good.
+      // A stream on a new connection is a new link. Frames queued on the old one may be lost, and the new hello repairs
+      // that.
       const replaces = this.#links.has(peer);
       this.#links.set(peer, { connection, stream, frames, queuedBytes: 0, written: Promise.resolve() });
       stream.addEventListener("close", () => this.#streamClosed(peer, stream), { once: true });
@@ -208,7 +222,10 @@ export class Links {
     }
   }
 
-  /** A peer that resets our stream but keeps the connection would leave us with a link that leads nowhere. */
+  /**
+   * Drops the connection when a peer resets only the outgoing stream, which would otherwise leave a link that cannot
+   * send.
+   */
   #streamClosed(peer: string, stream: Stream): void {
     const link = this.#links.get(peer);
     if (link?.stream === stream && link.connection.status === "open") {
@@ -227,7 +244,7 @@ export class Links {
 
   async #receive(stream: Stream, connection: Connection): Promise<void> {
     const peer = connection.remotePeer.toString();
-    updateWindowSeldom(stream);
+    batchWindowUpdates(stream);
     try {
       await readFrames(stream, {
         enter: (sizeBytes) => this.#events.enter(peer, sizeBytes),
@@ -239,14 +256,14 @@ export class Links {
       });
     } catch (cause) {
       if (cause instanceof MalformedStream) this.#events.malformed(peer, cause);
-      // Without this stream the link is deaf, so the peer loses the whole connection; the next hello sets right what a
-      // frame that was a fault of ours would have told.
+      // Without this stream the link cannot receive, so the whole connection is dropped. If a local bug caused the
+      // failure, the next hello restores what the lost frame carried.
       drop(connection, cause);
     }
   }
 }
 
-/** Closes a connection as one should, or aborts it where that takes too long. */
+/** Closes a connection gracefully, or aborts it if that takes too long. */
 async function end(connection: Connection): Promise<void> {
   try {
     await connection.close({ signal: AbortSignal.timeout(END_TIMEOUT_MS) });
@@ -255,7 +272,7 @@ async function end(connection: Connection): Promise<void> {
   }
 }
 
-/** What fails here is closed all the same, by what comes next. */
+/** Ignores a failure to close a stream, because its connection is closed next anyway. */
 function ignored(): void {}
 
 async function within(timeoutMs: number, done: Promise<unknown>): Promise<void> {
@@ -266,13 +283,13 @@ async function within(timeoutMs: number, done: Promise<unknown>): Promise<void> 
 }
 
 /**
- * Aborts a connection, also one that is only half closed, because its peer does not answer. libp2p throws from it when the
- * socket beneath has gone already, though its status says otherwise.
+ * Aborts a connection, including one that is half closed because its peer does not respond. libp2p's `abort` throws if
+ * the socket is already gone, even while the connection's status is still open.
  */
 function drop(connection: Connection, cause: unknown): void {
   try {
     connection.abort(cause instanceof Error ? cause : new Error(String(cause)));
   } catch {
-    // Gone before we could send it away.
+    // The connection was already gone, so there is nothing to abort.
   }
 }

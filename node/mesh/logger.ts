@@ -1,4 +1,4 @@
-// The log as whoever writes to it sees it.
+// Defines the subset of the pino logger that code needs in order to write log messages.
 
 import type { Logger as PinoLogger } from "pino";
 

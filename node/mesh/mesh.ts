@@ -1,4 +1,4 @@
-// The libp2p network of an agent: host, links, dialer and topic put together behind the Network interface.
+// Implements the Network interface on libp2p by combining the host, links, dialer and gossip topic.
 
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
@@ -11,7 +11,7 @@ import type { MemberRecord } from "../core/records.ts";
 import { decodeInSlices, encodeFrame } from "../wire/codec.ts";
 import type { Operators } from "../wire/permit.ts";
 import { SignedMembers } from "../wire/signing.ts";
-import { addressesToTell } from "./addresses.ts";
+import { advertisedAddresses } from "./addresses.ts";
 import { Admission } from "./admission.ts";
 import { Dialer } from "./dialer.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
@@ -30,14 +30,14 @@ export interface MeshOptions {
   readonly joinNames: readonly HostPort[];
   readonly swarmKey: Uint8Array | null;
   readonly log: Logger;
-  /** Runs that none of them permits are neither taken nor forwarded. Without: all are. */
+  /** Runs that none of these operators permits are neither accepted nor forwarded. If absent, all runs are accepted. */
   readonly operators?: Operators;
 }
 
-/** Frames waiting for a link that is being dialled. */
+/** The maximum number of frames queued for a link that is still being dialled. */
 const MAX_WAITING_FRAMES = 64;
-/** How often it is looked whether they still have a connection to wait for. */
-const LINK_LOOK_MS = 500;
+/** How often queued frames are checked for whether a connection still exists that could become their link. */
+const LINK_POLL_MS = 500;
 
 export class Mesh implements Network {
   readonly self: string;
@@ -46,7 +46,7 @@ export class Mesh implements Network {
   readonly #options: MeshOptions;
   readonly #links: Links;
   #dialer: Dialer | null = null;
-  /** Frames for members without a link, sent as soon as there is one. */
+  /** The frames queued for members without a link. They are sent as soon as the link is up. */
   readonly #waiting = new Map<string, Uint8Array[]>();
   #events: NetworkEvents | null = null;
   #encoded: { readonly frame: Frame; readonly bytes: Uint8Array } | null = null;
@@ -63,16 +63,16 @@ export class Mesh implements Network {
     host: Host,
     key: Ed25519PrivateKey,
     limits: PeerLimits,
-    strangers: Admission,
+    admission: Admission,
     options: MeshOptions,
   ) {
     this.#host = host;
     this.#options = options;
     this.#limits = limits;
-    this.#admission = strangers;
+    this.#admission = admission;
     this.self = host.peerId.toString();
     this.#signed = new SignedMembers(this.self, key);
-    this.addresses = addressesToTell(host.getMultiaddrs().map((address) => address.toString()));
+    this.addresses = advertisedAddresses(host.getMultiaddrs().map((address) => address.toString()));
     this.#links = new Links(host, {
       up: (peer) => this.#up(peer),
       down: (peer) => this.#events?.linkDown(peer),
@@ -83,15 +83,16 @@ export class Mesh implements Network {
     });
   }
 
-  /** Listens, but answers nobody until `start`. Throws ADDRESS_IN_USE. */
+  /** Creates a mesh that listens but processes no frames until `start` is called. Throws ADDRESS_IN_USE. */
   static async create(options: MeshOptions): Promise<Mesh> {
     const { host, port } = options.listen;
     try {
       const ip = isIP(host) === 0 ? (await lookup(host)).address : host;
       const key = await generateKeyPair("Ed25519");
       const limits = new PeerLimits((peer) => mesh.#refuse(peer));
-      const strangers = new Admission();
-      // libp2p takes `::` for IPv6 only. Port 0 would be another one for each.
+      const admission = new Admission();
+      // libp2p binds `::` for IPv6 only, so IPv4 is added. That is skipped for port 0, which would give two different
+      // ports.
       const ips = ip === "::" && port !== 0 ? [ip, "0.0.0.0"] : [ip];
       const libp2p = await createHost(
         ips.map((one) => multiaddrOf(one, port)),
@@ -99,14 +100,14 @@ export class Mesh implements Network {
         {
           privateKey: key,
           isRefused: (peer) => limits.isRefused(peer, performance.now()),
-          mayConnect: (from) => inTurn(strangers.connects(from, performance.now())),
+          mayConnect: (from) => admitAfter(admission.connects(from, performance.now())),
           hasRoom: (peer) => mesh.#hasRoom(peer),
         },
       );
-      const mesh: Mesh = new Mesh(libp2p, key, limits, strangers, options);
+      const mesh: Mesh = new Mesh(libp2p, key, limits, admission, options);
       return mesh;
     } catch (cause) {
-      const hint = "choose another one with --listen HOST:PORT, or port 0 for any that is free";
+      const hint = "choose another address with --listen HOST:PORT, or use port 0 for any free port";
       throw new LoadswarmError(
         "ADDRESS_IN_USE",
         `cannot listen for agents on ${host}:${port}: ${reason(cause)}`,
@@ -156,7 +157,10 @@ export class Mesh implements Network {
     const bytes = this.#encode(frame);
     this.#traffic.count("runs", "out", bytes.length);
     this.#host.services.pubsub.publish(TOPIC, bytes).catch((cause: unknown) => {
-      this.#options.log.warn({ err: cause }, "gossip was not published; the links carry it");
+      this.#options.log.warn(
+        { err: cause },
+        "gossip could not be published; the update is sent over the links instead",
+      );
     });
   }
 
@@ -191,14 +195,14 @@ export class Mesh implements Network {
     await this.#host.stop();
   }
 
-  /** False without a link. */
+  /** Sends a frame over an existing link. Returns false if there is no link to the peer. */
   #sendNow(peer: string, bytes: Uint8Array): boolean {
     if (!this.#links.send(peer, bytes)) return false;
     this.#traffic.count("frames", "out", bytes.length);
     return true;
   }
 
-  /** News goes to all neighbours as one frame object: encoded once. */
+  /** Encodes a frame and caches the result, because an update is sent to all neighbours as the same frame object. */
   #encode(frame: Frame): Uint8Array {
     if (this.#encoded?.frame !== frame) this.#encoded = { frame, bytes: encodeFrame(frame, this.#signed) };
     return this.#encoded.bytes;
@@ -210,31 +214,37 @@ export class Mesh implements Network {
     let frame: Frame;
     try {
       const decoding = decodeInSlices(bytes, this.#signed, this.#options.operators);
-      let step = this.#working(peer, () => decoding.next());
-      for (; step.done !== true; step = this.#working(peer, () => decoding.next())) await nextTurn();
+      let step = this.#chargeCpu(peer, () => decoding.next());
+      for (; step.done !== true; step = this.#chargeCpu(peer, () => decoding.next())) await nextTurn();
       frame = step.value;
     } catch (cause) {
       return this.#malformed(peer, bytes.length, cause);
     }
     try {
-      this.#working(peer, () => this.#events?.frame(peer, frame));
+      this.#chargeCpu(peer, () => this.#events?.frame(peer, frame));
     } catch (cause) {
-      this.#options.log.error({ peer, err: cause }, "a frame could not be dealt with; its link is closed");
+      this.#options.log.error({ peer, err: cause }, "a frame could not be processed; its link is closed");
       throw cause;
     }
   }
 
-  /** All who are no members share a part of the main thread's time. */
+  /**
+   * Waits until a peer's frame may be processed. All non-members share one budget of main-thread time; members do not
+   * wait.
+   */
   async #untilTurnOf(peer: string): Promise<void> {
     while (!this.#isMember(peer)) {
-      const waitMs = this.#limits.strangersWaitMs(performance.now());
+      const waitMs = this.#limits.nonMemberWaitMs(performance.now());
       if (waitMs === 0) return;
       await sleep(waitMs, null, { ref: false });
     }
   }
 
-  /** No peer answers for the time in which this process was stopped, or waited for a CPU. */
-  #working<T>(peer: string, work: () => T): T {
+  /**
+   * Runs `work` and charges its CPU time to the peer. Wall time would also charge the peer for time in which this
+   * process was stopped or waiting for a CPU.
+   */
+  #chargeCpu<T>(peer: string, work: () => T): T {
     const sinceMs = cpuMs();
     try {
       return work();
@@ -254,19 +264,25 @@ export class Mesh implements Network {
   }
 
   #refuse(peer: string): void {
-    this.#options.log.warn({ peer }, "the peer sends nonsense; it is refused for a minute");
+    this.#options.log.warn(
+      { peer },
+      "the peer sent too many invalid or excessive messages; it is refused for a minute",
+    );
     this.#links.abort(peer);
   }
 
-  /** For a stranger by making it, where another one has had its time. */
+  /**
+   * Returns true if the peer may connect. At the non-member limit, it evicts the oldest non-member whose grace period
+   * is over.
+   */
   #hasRoom(peer: string): boolean {
     if (this.#isMember(peer)) return true;
     const linked = this.#host.getConnections().filter(({ direction, remotePeer }) => {
       return direction === "inbound" && !this.#isMember(remotePeer.toString());
     });
-    const { isTaken, instead } = this.#admission.arrives(linked.map((one) => this.#links.ageMs(one)));
-    if (instead !== null) this.#links.abort(linked[instead]!.remotePeer.toString());
-    return isTaken;
+    const { isAdmitted, evictIndex } = this.#admission.arrives(linked.map((one) => this.#links.ageMs(one)));
+    if (evictIndex !== null) this.#links.abort(linked[evictIndex]!.remotePeer.toString());
+    return isAdmitted;
   }
 
   #up(peer: string): void {
@@ -275,13 +291,13 @@ export class Mesh implements Network {
     this.#waiting.delete(peer);
   }
 
-  /** The dial has ended: with a connection, whose link takes them when it comes up, or without. */
+  /** Runs after a dial has ended. The queued frames are dropped unless a link comes up and sends them. */
   async #dropWaiting(peer: string): Promise<void> {
     const waiting = this.#waiting.get(peer);
     if (waiting === undefined) return;
-    // A connection whose link does not come up is given up (links.ts), perhaps for another one that has just been made.
+    // A connection whose link does not come up is dropped (links.ts), but a newer connection may have replaced it.
     while (this.#host.getConnections().some((one) => one.remotePeer.toString() === peer)) {
-      await sleep(LINK_LOOK_MS, null, { ref: false });
+      await sleep(LINK_POLL_MS, null, { ref: false });
       if (this.#waiting.get(peer) !== waiting) return;
     }
     this.#links.droppedFrames += waiting.length;
@@ -289,14 +305,17 @@ export class Mesh implements Network {
   }
 }
 
-/** CPU time of this thread. Linux counts it in steps of up to 4 ms: what is shorter comes out right in the sum. Asking takes 1 us. */
+/**
+ * Returns this thread's CPU time, which takes 1 us. Linux counts in steps of up to 4 ms, so shorter spans are accurate
+ * only in sum.
+ */
 function cpuMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;
 }
 
-/** Waits so long, and resolves to whether there is anything to wait for. */
-async function inTurn(waitMs: number | null): Promise<boolean> {
+/** Waits for `waitMs` and resolves to true. Resolves to false at once if `waitMs` is null, which means refused. */
+async function admitAfter(waitMs: number | null): Promise<boolean> {
   if (waitMs !== null && waitMs > 0) await sleep(waitMs, null, { ref: false });
   return waitMs !== null;
 }

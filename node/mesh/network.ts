@@ -1,71 +1,71 @@
-// What the shell needs of a network, and the network of a swarm of one.
+// Defines the network interface that the shell uses, and a no-op implementation for a swarm of one agent.
 
 import type { Frame } from "../core/frame.ts";
 import type { MemberId, MemberRecord } from "../core/records.ts";
 import type { TrafficCount } from "./traffic.ts";
 
-/** As much of a member as dialling it takes. */
+/** The fields of a member record that are needed to dial the member. */
 export type Reachable = Pick<MemberRecord, "id" | "addresses">;
 
 export interface Network {
-  /** Own addresses, for other agents to dial. */
+  /** This agent's own addresses, which other agents can dial. */
   readonly addresses: readonly string[];
-  /** Over the link if there is one, else over one that is dialled for it. Never throws; what is lost is counted. */
+  /** Sends a frame to a member, dialling it first if there is no link. Never throws; lost frames are counted. */
   send(to: Reachable, frame: Frame): void;
   broadcast(frame: Frame): void;
-  /** Hold links to these members for ever. */
+  /** Keeps links to these members, redialling them indefinitely. Each call replaces the previous set. */
   hold(members: readonly MemberRecord[]): void;
-  /** Dial this member now; `refused` tells if nothing listens there any more. */
+  /** Dials a member now. The `refused` event follows if nothing listens at its addresses any more. */
   probe(member: Reachable): void;
-  /** Close the link to this peer once what was sent before is on its way; `linkDown` tells when it is closed. */
+  /** Flushes queued frames and closes the link to a peer. The `linkDown` event follows when it is closed. */
   unlink(peer: MemberId): void;
   counters(): NetworkCounters;
   stop(): Promise<void>;
 }
 
-/** Since the start. */
+/** Network statistics. The counters are cumulative since the agent started. */
 export interface NetworkCounters {
-  /** Frames that went nowhere: no link, or a peer too slow; messages of a source that sent too many. */
+  /** The number of frames dropped for lack of a link or because a peer was slow, plus rate-limited gossip messages. */
   readonly framesDropped: number;
-  /** Frames and messages that did not decode, or that no agent sends. */
+  /** The number of frames and gossip messages that failed to decode or that no correct agent would send. */
   readonly framesRefused: number;
-  /** Records of members that those had not signed. */
+  /** The number of member records that were rejected because their member had not signed them. */
   readonly membersRefused: number;
-  /** How often a peer was shut out for a minute because it sent nonsense. */
+  /** The number of times that a peer was blocked for a minute for sending invalid or excessive messages. */
   readonly peersRefused: number;
-  /** Connections that were one too many: of one address within a time, or of peers that are no members. */
+  /** The number of connections refused by the per-address rate limit or by the limit on non-members. */
   readonly connectionsRefused: number;
-  /** Links that are up now. */
+  /** The number of links that are currently up. */
   readonly links: number;
   readonly traffic: readonly TrafficCount[];
   readonly gossip: GossipCounters;
 }
 
 export interface GossipCounters {
-  /** Messages that had come before. */
+  /** The number of gossip messages that had already been received. */
   readonly duplicates: number;
-  /** Peers that listen, and those of them that send every message. */
+  /** `listeners` counts the peers subscribed to the topic, and `mesh` those of them that forward every message here. */
   readonly listeners: number;
   readonly mesh: number;
 }
 
-/** What a network tells the shell. */
+/** The callbacks through which a network reports events to the shell and looks up membership. */
 export interface NetworkEvents {
-  /** Asked, not told: whether the peer sits in the agreed view. */
+  /** Returns true if the peer is in the agreed view. */
   isMember(peer: MemberId): boolean;
-  /** Asked as well: whether that is one of the addresses the peer has told. */
+  /** Returns true if the peer advertises this address. */
   isAt(peer: MemberId, address: string): boolean;
   linkUp(peer: MemberId): void;
   linkDown(peer: MemberId): void;
-  /** Dialling was refused: the member's process is gone. */
+  /** Called when a dial was refused, which means that the member's process is gone. */
   refused(peer: MemberId): void;
-  /** Decoded and checked. */
+  /** Called with each frame from a link, after it has been decoded and validated. */
   frame(from: MemberId, frame: Frame): void;
-  /** The same from gossipsub, whose sender is whoever forwarded it last. */
+  /** Called with each validated frame from gossipsub. There is no sender, because only the last forwarder is known. */
   topic(frame: Frame): void;
 }
 
-/** No peers, no libp2p: `loadswarm run` with one agent. */
+/** A network without peers or libp2p, used by `loadswarm run` with one agent. */
 export const SOLO: Network = {
   addresses: [],
   send() {},

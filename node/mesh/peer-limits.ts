@@ -1,36 +1,46 @@
-// What one peer may take of this agent's time and memory, and for how long it is refused when it talks nonsense.
+// Limits how much of this agent's time and memory one peer may use, and blocks peers that send invalid data.
 //
-// The swarm key is what keeps strangers out; these limits hold off the faults and floods of peers that have it, and no more
-// than that. Whoever has the key can still
-// - publish, stop and move runs, as any agent may, and so make the swarm load whatever --allow-target admits;
-// - make as many peer ids as it likes, each with limits of its own (how many of them are linked: admission.ts);
-// - found a lineage of its own, which idle agents follow if it claims to be busy, and lie to newcomers that meet it first;
-// - join as a member, carry a share, and offer what it likes of it, or nothing; then also say of others what they do not
-//   sign: who was heard in a window, votes, locks, accusations, views made of such; vouch for members that are none;
-//   tell reports of results in a member's name, and its own swarm time.
-// It cannot speak for a member where that speaks for itself: its weight, its addresses, that it comes or leaves.
+// The swarm key keeps outsiders out. These limits only contain bugs and floods from peers that have the key. A holder
+// of the key can still:
+// - publish, stop and move runs like any agent, and so direct load at anything that --allow-target admits;
+// - create any number of peer ids, each with its own limits (admission.ts bounds how many are linked);
+// - found its own lineage, which idle agents follow if it claims to be busy, and mislead joiners that meet it first;
+// - join as a member, take a share, and generate any part of that load or none;
+// - as a member, forge what other members do not sign: heartbeats, votes, locks, suspicions and views built on them;
+// - as a member, vouch for members that do not exist, send reports in another's name, and report a false swarm time.
+//
+// It cannot forge what a member signs about itself: its weight, its addresses, and that it joins or leaves.
 
 import { TokenBucket } from "./token-bucket.ts";
 
 const MIB = 1024 * 1024;
 
-/** Agents send two to ten a second. More are not dropped, only read later. */
+/** The frame rate per peer. Agents send two to ten frames a second. Excess frames are delayed, not dropped. */
 const FRAMES = { perSecond: 200, burst: 1000 };
-/** Decoding takes up to 0.1 s per MiB. The burst lets a few complete states pass at once. */
+/**
+ * The byte rate per peer. Decoding takes up to 0.1 s per MiB, and the burst lets a few complete states through at once.
+ */
 const FRAME_BYTES = { perSecond: 2 * MIB, burst: 16 * MIB };
-/** Milliseconds of the main thread, which frames of a swarm take few of; a plan of a megabyte takes 500. */
+/** The main-thread milliseconds that one peer may use. Normal frames take very few; a one-megabyte plan takes 500. */
 const WORK = { perSecond: 100, burst: 1500 };
-/** The same for all together that are no members, before their frames are looked at: newcomers wait, the load goes on. */
-const WORK_FOR_STRANGERS = { perSecond: 200, burst: 2000 };
-/** News of runs is rare; what is more is not taken and not passed on: the links carry it. */
+/**
+ * The main-thread milliseconds that all non-members may use together. Beyond that, joiners wait and the load continues.
+ */
+const NON_MEMBER_WORK = { perSecond: 200, burst: 2000 };
+/**
+ * The gossip message rate per peer. Run updates are rare, and excess ones are dropped because links also carry them.
+ */
 const MESSAGES = { perSecond: 20, burst: 200 };
 const MESSAGE_BYTES = { perSecond: MIB, burst: 8 * MIB };
-/** Everything gossipsub says, its own affairs and duplicates included. It cannot be made to wait: more is nonsense. */
+/**
+ * The rate of all gossipsub traffic per peer, including control messages and duplicates. Gossipsub has no backpressure,
+ * so a peer that exceeds it is blocked.
+ */
 const GOSSIP = { perSecond: 500, burst: 2000 };
-/** Agents send no nonsense at all, but a newer version may seem to. */
+/** The tolerated rate of malformed frames. Agents send none, but frames from a newer version may look malformed. */
 const MALFORMED = { perSecond: 10 / 60, burst: 10 };
 const REFUSED_MS = 60_000;
-/** Peers remembered. */
+/** The maximum number of peers whose usage is tracked. */
 const MAX_PEERS = 4096;
 
 interface Peer {
@@ -44,53 +54,58 @@ interface Peer {
   refusedUntilMs: number;
 }
 
-/** All times are of one monotonic clock, in ms. */
+/** Tracks each peer's usage against the limits. All times are milliseconds on one monotonic clock. */
 export class PeerLimits {
   readonly #refuse: (peer: string) => void;
   readonly #peers = new Map<string, Peer>();
-  /** Times that a peer was refused from then on. */
+  /** The number of times that a peer has been blocked. */
   refusals = 0;
 
-  readonly #workForStrangers = new TokenBucket(WORK_FOR_STRANGERS.perSecond, WORK_FOR_STRANGERS.burst, 0);
+  readonly #nonMemberWork = new TokenBucket(NON_MEMBER_WORK.perSecond, NON_MEMBER_WORK.burst, 0);
 
-  /** `refuse` is to close every connection to a peer; until `isRefused` says otherwise no new one is to be taken. */
+  /**
+   * `refuse` must close every connection to a peer. The caller must not accept new ones while `isRefused` returns true.
+   */
   constructor(refuse: (peer: string) => void) {
     this.#refuse = refuse;
   }
 
-  /** A frame was read from a link. Returns for how many ms no further one may be. */
+  /**
+   * Records a frame that was read from a link. Returns how many milliseconds to wait before reading the peer's next
+   * frame.
+   */
   frame(peer: string, sizeBytes: number, nowMs: number): number {
     const { frames, frameBytes, work } = this.#of(peer, nowMs);
     return Math.max(frames.take(1, nowMs), frameBytes.take(sizeBytes, nowMs), work.take(0, nowMs));
   }
 
-  /** What a peer sent has kept the main thread busy for so long. */
+  /** Records that processing a peer's data used `workMs` of main-thread time. */
   worked(peer: string, workMs: number, isMember: boolean, nowMs: number): void {
     this.#of(peer, nowMs).work.take(workMs, nowMs);
-    if (!isMember) this.#workForStrangers.take(workMs, nowMs);
+    if (!isMember) this.#nonMemberWork.take(workMs, nowMs);
   }
 
-  /** For how many ms nothing that strangers have sent is to be looked at. */
-  strangersWaitMs(nowMs: number): number {
-    return this.#workForStrangers.take(0, nowMs);
+  /** Returns how many milliseconds to wait before processing any more data from non-members. */
+  nonMemberWaitMs(nowMs: number): number {
+    return this.#nonMemberWork.take(0, nowMs);
   }
 
-  /** A new gossip message came. Returns whether it may be taken. */
+  /** Records a new gossip message from a peer. Returns true if it is within the peer's limits. */
   message(peer: string, sizeBytes: number, nowMs: number): boolean {
     const { messages, messageBytes } = this.#of(peer, nowMs);
     return messages.takeIfAny(1, nowMs) && messageBytes.takeIfAny(sizeBytes, nowMs);
   }
 
-  /** So many things came from gossipsub. Returns whether they may be looked at. */
-  gossip(peer: string, things: number, nowMs: number): boolean {
+  /** Records gossipsub items (RPCs and their messages) from a peer. Returns true if they may be processed. */
+  gossip(peer: string, items: number, nowMs: number): boolean {
     const known = this.#of(peer, nowMs);
     if (nowMs < known.refusedUntilMs) return false;
-    if (known.gossip.take(things, nowMs) === 0) return true;
+    if (known.gossip.take(items, nowMs) === 0) return true;
     this.#refuseNow(peer, known, nowMs);
     return false;
   }
 
-  /** Something came that no agent sends. */
+  /** Records that a peer sent data that no correct agent sends, and blocks the peer if that happens too often. */
   malformed(peer: string, nowMs: number): void {
     const known = this.#of(peer, nowMs);
     if (nowMs < known.refusedUntilMs || known.malformed.take(1, nowMs) === 0) return;
@@ -126,7 +141,10 @@ export class PeerLimits {
     return fresh;
   }
 
-  /** Those who could begin anew just as well; if there are none, whoever has been known longest. */
+  /**
+   * Forgets the unblocked peers whose buckets are all full, which loses nothing. If there are none, forgets the oldest
+   * peer.
+   */
   #forgetSome(nowMs: number): void {
     for (const [peer, { refusedUntilMs, ...known }] of this.#peers) {
       const buckets = Object.values(known);

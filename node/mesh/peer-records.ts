@@ -1,25 +1,30 @@
-// What libp2p notes of peers, in memory, for as long as there are connections to them: by itself it would keep it for good.
+// An in-memory store for libp2p's peer records that deletes those of disconnected peers. libp2p would keep them
+// forever.
 
 import type { PeerId } from "@libp2p/interface";
 import { MemoryDatastore } from "datastore-core/memory";
 
-/** As @libp2p/peer-store makes them. */
+/** The prefix of the keys that @libp2p/peer-store uses for peer records. */
 const PREFIX = "/peers/";
 type Key = Parameters<MemoryDatastore["put"]>[0];
 
 export class PeerRecords extends MemoryDatastore {
   #unconnected = new Set<string>();
 
-  /** A copy: what is handed over lies in a block of 64 KiB of Node's pool, and would keep all of that. */
+  /**
+   * Stores a copy of the record. The original is a slice of a 64 KiB block of Node's buffer pool and would retain all
+   * of it.
+   */
   override put(key: Key, record: Uint8Array): Key | Promise<Key> {
     return super.put(key, new Uint8Array(record));
   }
 
   /**
-   * Forgets whoever is not connected, and was not the last time either: libp2p looks into the record when a connection has
-   * gone, and makes one while another comes. `connected` is to contain this agent itself.
+   * Deletes the records of peers that are disconnected now and were at the previous call too. The delay is needed
+   * because libp2p reads a record after a connection closes and writes one while a connection opens. `connected` must
+   * include this agent itself.
    */
-  async sweep(connected: readonly PeerId[]): Promise<void> {
+  async prune(connected: readonly PeerId[]): Promise<void> {
     const kept = new Set(connected.map((peer) => `${PREFIX}${peer.toCID()}`));
     const unconnected = new Set<string>();
     const gone: Key[] = [];

@@ -1,9 +1,9 @@
-// The cipher of the swarm key, in JavaScript. To be imported before @libp2p/pnet.
+// Forces the swarm key's cipher to use its JavaScript implementation. Import this file before @libp2p/pnet.
 //
-// With WebAssembly xsalsa20 1.2.0 keeps all streams of a process in one memory, which ends at 64 MiB and of which a stream
-// gives nothing back. When one stream makes it grow, each other one makes it grow again. Then it throws where nobody
-// catches: an agent is gone after some 5,000 connections, for which nobody needs the key, or after one large chunk.
-// Without WebAssembly streams share nothing, at less than half of the speed.
+// With WebAssembly, xsalsa20 1.2.0 keeps all streams of a process in one memory that is capped at 64 MiB and never
+// freed. When one stream grows that memory, every other stream grows it again. At the cap it throws an uncaught error,
+// so an agent would crash after one large chunk or about 5,000 connections, which need no key. In JavaScript the
+// streams share nothing, at less than half the speed.
 
 import { createRequire } from "node:module";
 
@@ -12,7 +12,7 @@ const scope = globalThis as { WebAssembly?: unknown };
 const { WebAssembly } = scope;
 scope.WebAssembly = undefined;
 try {
-  // It looks for WebAssembly once, when it is loaded.
+  // The xsalsa20 module checks for WebAssembly only once, when it is loaded.
   require("xsalsa20");
 } finally {
   scope.WebAssembly = WebAssembly;

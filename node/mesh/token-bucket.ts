@@ -1,4 +1,4 @@
-// A token bucket: so much at once, and so much per second from then on.
+// A token bucket rate limiter, which allows an initial burst and then a fixed number of tokens per second.
 
 export class TokenBucket {
   readonly #perMs: number;
@@ -13,14 +13,16 @@ export class TokenBucket {
     this.#atMs = nowMs;
   }
 
-  /** Takes them, on credit if need be. Returns the milliseconds until the debt is paid; 0 if there is none. */
+  /**
+   * Takes tokens, going into debt if necessary. Returns the milliseconds until the debt is repaid, or 0 without debt.
+   */
   take(tokens: number, nowMs: number): number {
     this.#fill(nowMs);
     this.#tokens -= tokens;
     return this.#tokens >= 0 ? 0 : -this.#tokens / this.#perMs;
   }
 
-  /** Takes them if they are there. Returns whether they were. */
+  /** Takes tokens only if enough are available. Returns true if they were taken. */
   takeIfAny(tokens: number, nowMs: number): boolean {
     this.#fill(nowMs);
     if (this.#tokens < tokens) return false;

@@ -1,4 +1,4 @@
-// The topic on which runs are gossiped. What comes is checked before it is forwarded: nonsense goes no further than one hop.
+// Handles the gossipsub topic for runs. Messages are validated before forwarding, so invalid ones travel only one hop.
 
 import { type GossipSub, TopicValidatorResult } from "@libp2p/gossipsub";
 import type { PeerId } from "@libp2p/interface";
@@ -10,28 +10,31 @@ import { TOPIC } from "./host.ts";
 import type { PeerLimits } from "./peer-limits.ts";
 
 export interface TopicEvents {
-  /** Asked, not told: whether the peer sits in the agreed view. */
+  /** Returns true if the peer is in the agreed view. */
   isMember(peer: string): boolean;
-  /** A message came, whatever it is worth. */
+  /** Called for every new gossip message, before it is validated. */
   heard(sizeBytes: number): void;
-  /** Has runs only. */
+  /** Called with each valid gossip frame, which contains only runs. */
   frame(frame: Frame): void;
-  /** A message that no agent sends, by whoever forwarded it last. */
+  /** Called for a message that no correct agent sends. `peer` is the last forwarder, not necessarily the author. */
   malformed(peer: string, sizeBytes: number, cause: unknown): void;
-  /** One too many of its source: neither taken nor forwarded. */
+  /** Called when a message exceeds its sender's rate limit and is neither accepted nor forwarded. */
   dropped(): void;
-  /** A message that had come before, by way of another peer. */
+  /** Called for a message that was already received through another peer. */
   repeated(): void;
 }
 
-/** What of gossipsub's own code is made to count what comes: its limits are on what one RPC holds only, and it tells no more. */
+/**
+ * The gossipsub internals that are used to count incoming traffic. Gossipsub itself limits only the contents of a
+ * single RPC and exposes no such counts.
+ */
 interface Receiver {
   handleReceivedRpc(from: PeerId, rpc: { readonly messages: readonly unknown[] }): Promise<void>;
   validateReceivedMessage(from: PeerId, message: unknown): Promise<{ readonly code: string }>;
   getMeshPeers(topic: string): readonly string[];
 }
 
-/** Peers that listen to the topic, and those of them that send every message. */
+/** Returns how many peers subscribe to the topic, and how many of those forward every message to this agent. */
 export function peersOfTopic(pubsub: GossipSub): { readonly listeners: number; readonly mesh: number } {
   const { length: mesh } = (pubsub as unknown as Receiver).getMeshPeers(TOPIC);
   return { listeners: pubsub.getSubscribers(TOPIC).length, mesh };
@@ -59,14 +62,14 @@ export function listenToTopic(
     const sinceMs = performance.now();
     events.heard(data.length);
     const isMember = events.isMember(peer);
-    if (!limits.message(peer, data.length, sinceMs) || (!isMember && limits.strangersWaitMs(sinceMs) > 0)) {
+    if (!limits.message(peer, data.length, sinceMs) || (!isMember && limits.nonMemberWaitMs(sinceMs) > 0)) {
       events.dropped();
       return TopicValidatorResult.Ignore;
     }
     try {
       const refused = operators?.refused;
       events.frame(decodeRuns(data, operators));
-      // Not forwarded; but whoever did may not have been told of operators yet: that is no nonsense.
+      // A refused run is not forwarded. Its sender is not penalised, because it may not have operators configured yet.
       return operators?.refused === refused ? TopicValidatorResult.Accept : TopicValidatorResult.Ignore;
     } catch (cause) {
       events.malformed(peer, data.length, cause);
@@ -79,12 +82,14 @@ export function listenToTopic(
   pubsub.subscribe(TOPIC);
 }
 
-/** Anything else would be forwarded to everybody for nothing. */
+/**
+ * Decodes a gossip message and rejects it unless it contains only runs. Anything else would be needlessly sent to all.
+ */
 function decodeRuns(bytes: Uint8Array, operators: Operators | null): Frame {
   const refused = operators?.refused;
   const frame = decodeFrame(bytes, null, operators);
   const isRefused = operators?.refused !== refused && Object.keys(frame).length === 0;
   if (!isRefused && Object.keys(frame).join() !== "runs")
-    throw invalid("a gossip message has more than runs, or nothing");
+    throw invalid("a gossip message must contain runs and nothing else");
   return frame;
 }

@@ -1,6 +1,6 @@
-// How much this agent says and hears: on its links, and by gossip.
+// Counts the messages and bytes that this agent sends and receives, over links and by gossip.
 
-/** `frames` go over links to neighbours; `runs` are gossip, which every agent forwards to all. */
+/** `frames` is traffic over links to neighbours; `runs` is gossip, which is forwarded to all agents. */
 export type Carrier = "frames" | "runs";
 export type Direction = "in" | "out";
 
@@ -11,7 +11,7 @@ export interface TrafficCount {
   readonly bytes: number;
 }
 
-/** Since the start; without the overhead of encryption and of the streams. */
+/** Traffic counters since the agent started. They exclude the overhead of encryption and stream multiplexing. */
 export class Traffic {
   readonly #counts = (["frames", "runs"] as const).flatMap((carrier) =>
     (["in", "out"] as const).map((direction) => ({ carrier, direction, messages: 0, bytes: 0 })),

@@ -1,21 +1,23 @@
-// Fewer packets on streams of small frames.
+// Reduces the number of yamux window updates, and so of packets, on streams that carry small frames.
 
 import type { Stream } from "@libp2p/interface";
 
-/** What a yamux stream of libp2p has inside. */
+/** The internal fields of libp2p's yamux stream that this file relies on. */
 interface Windowed {
-  /** Bytes that the sender may have under way, and how many of them it has left. */
+  /**
+   * `recvWindow` is how many bytes the sender may have in flight, and `recvWindowCapacity` how many of them are unused.
+   */
   recvWindow: number;
   recvWindowCapacity: number;
   sendWindowUpdate(): void;
 }
 
 /**
- * libp2p's yamux answers every frame with a window update, a packet and a wake-up for each side. From now on this stream
- * tells its sender only when half the window is used, as the first yamux does (hashicorp/yamux, Stream.sendWindowUpdate).
- * Returns false if the stream is made otherwise: then everything stays as it is.
+ * Makes a stream send a window update only when half its window is used, as the original yamux does (hashicorp/yamux,
+ * Stream.sendWindowUpdate). libp2p's yamux sends one per frame, which costs a packet and a wake-up on each side.
+ * Returns false, and changes nothing, if the stream lacks the expected internals.
  */
-export function updateWindowSeldom(stream: Stream): boolean {
+export function batchWindowUpdates(stream: Stream): boolean {
   const windowed = stream as unknown as Partial<Windowed>;
   if (typeof windowed.sendWindowUpdate !== "function" || typeof windowed.recvWindowCapacity !== "number") return false;
   const update = windowed.sendWindowUpdate;

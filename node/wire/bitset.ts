@@ -1,10 +1,10 @@
-// Sets of positions on the wire: a field of bits, or the gaps between them where that is shorter.
+// Encodes sets of view positions for the wire, as a bit field or as the gaps between positions, whichever is shorter.
 
 import type { Bitset } from "../core/frame.ts";
 import { MAX_POSITIONS } from "./bounds.ts";
 import { bytes, invalid, list, type Loose } from "./check.ts";
 
-/** One of the two, or neither for the empty set. */
+/** An encoded set of positions. Either `bits` or `gaps` is present, or neither for the empty set. */
 export interface WireBitset {
   readonly bits: Uint8Array | undefined;
   readonly gaps: readonly number[] | undefined;
@@ -19,7 +19,9 @@ export function bitsetToWire(set: Bitset): WireBitset {
   return gaps === null ? { bits: bitsOf(set, bitsBytes), gaps: undefined } : { bits: undefined, gaps };
 }
 
-/** Reads the set that stands in two fields. Its length is canonical: no words beyond that of the highest position. */
+/**
+ * Decodes a set from its two wire fields. The result has a canonical length, with no words after the highest position.
+ */
 export function bitsetFromWire(wire: Loose, bitsField: string, gapsField: string): Bitset {
   const bits = bytes(wire, bitsField);
   const gaps = list(wire, gapsField) as readonly number[];
@@ -28,7 +30,7 @@ export function bitsetFromWire(wire: Loose, bitsField: string, gapsField: string
   return setOf(ascendingFromGaps(gaps, gapsField));
 }
 
-/** Ascending positions as the number skipped before each. */
+/** Encodes ascending positions as the number of positions skipped before each one. */
 export function gapsOf(positions: readonly number[]): number[] {
   return positions.map((position, i) => position - (i === 0 ? -1 : positions[i - 1]!) - 1);
 }
@@ -37,21 +39,21 @@ export function ascendingFromGaps(gaps: readonly number[], field: string): numbe
   let position = -1;
   return gaps.map((gap) => {
     position += gap + 1;
-    if (position >= MAX_POSITIONS) throw invalid(`${field} leads beyond position ${MAX_POSITIONS - 1}`);
+    if (position >= MAX_POSITIONS) throw invalid(`${field} exceeds position ${MAX_POSITIONS - 1}`);
     return position;
   });
 }
 
-/** Highest position and one. */
+/** Returns the highest position in the set plus one, or 0 for the empty set. */
 function lengthOf(set: Bitset): number {
-  let words = set.length;
-  while (words > 0 && set[words - 1] === 0) words--;
-  return words === 0 ? 0 : 32 * words - Math.clz32(set[words - 1]!);
+  let payload = set.length;
+  while (payload > 0 && set[payload - 1] === 0) payload--;
+  return payload === 0 ? 0 : 32 * payload - Math.clz32(set[payload - 1]!);
 }
 
-/** The gaps, if they take less than so many bytes as varints; else null. */
+/** Returns the set's gaps if they take fewer than `limitBytes` as varints, and null otherwise. */
 function gapsWithin(set: Bitset, limitBytes: number): number[] | null {
-  // A gap takes a byte at least: the usual full set is seen at once.
+  // Each gap takes at least one byte, so counting the bits quickly rules out the common case of a full set.
   let members = 0;
   for (const word of set) members += bitsIn(word);
   if (members >= limitBytes) return null;
@@ -71,7 +73,7 @@ function gapsWithin(set: Bitset, limitBytes: number): number[] | null {
   return gaps;
 }
 
-/** Population count by halves (Warren, Hacker's Delight, 5-1). */
+/** Counts the set bits of a word by divide and conquer (Warren, Hacker's Delight, 5-1). */
 function bitsIn(word: number): number {
   const pairs = word - ((word >>> 1) & 0x55555555);
   const fours = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);

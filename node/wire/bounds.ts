@@ -1,7 +1,7 @@
-// Limits on the lists of a frame, counted over its raw bytes before anything is built of them.
+// Enforces limits on the lists in a frame by scanning its raw bytes before any object is built.
 //
-// The walk reads tags and lengths with the very reader that decodes afterwards, over the same schema: what it counts is
-// what will be built, and it allocates nothing but a few counters.
+// The scan uses the same reader and schema as the decoder, so it counts exactly what would be built. It allocates only
+// a few counters.
 
 import protobuf from "protobufjs";
 import { FORGOTTEN_KEPT, FRAME_LISTS, MEMBERS_KEPT } from "../core/limits.ts";
@@ -10,33 +10,38 @@ import { BUCKETS } from "../metrics/sketch.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
 import { invalid } from "./check.ts";
 
-/** Positions of a view: a set of them takes 2 KiB at most. */
+/** The maximum number of positions in a view. A set of positions therefore takes at most 2 KiB. */
 export const MAX_POSITIONS = 16_384;
 
-/** Threads of one agent, which are its weight: no agent starts with more. */
+/** The maximum number of worker threads per agent, and therefore the maximum weight of a member. */
 export const MAX_WORKERS = 1024;
 
-/** Addresses of one member. */
+/** The maximum number of addresses in one member record. */
 export const MAX_ADDRESSES = 16;
 
-/** Intervals of a series. */
+/** The maximum number of intervals in a time series. */
 const MAX_POINTS = 1000;
 
-/** Messages in one frame: in a hello of 10,000 members in great trouble about 30,000. They cost 1 to 8 us. */
+/**
+ * The maximum number of protobuf messages in one frame. A hello for 10,000 members during a mass failure has about
+ * 30,000. Decoding one costs 1 to 8 us.
+ */
 export const MAX_MESSAGES = 50_000;
 /**
- * Numbers in lists, mostly buckets of sketches: a report on a plan of 500 requests has one to two million. If it were refused, agents
- * would take each other for hostile.
+ * The maximum number of entries in all numeric lists of a frame, mostly sketch buckets. A report on a plan of 500
+ * requests has one to two million. If such a report were refused, agents would block each other as hostile.
  */
 export const MAX_NUMBERS = 4_000_000;
 
-/** Longest lists, by message and field. Every list of proto/swarm.proto must stand here. */
+/**
+ * The maximum length of each list, by message and field. Every repeated field of proto/swarm.proto must be listed here.
+ */
 export const LIMITS: Readonly<Record<string, number>> = {
   "Frame.members": MEMBERS_KEPT,
   "Frame.runs": 200,
   "Frame.forgotten": FORGOTTEN_KEPT,
   "Scaling.factors": MAX_FACTORS,
-  // Agents send one at a time.
+  // Agents send only one report per frame, so this limit is generous.
   "Frame.reports": 16,
   "Frame.heartbeats": FRAME_LISTS.heartbeats,
   "Frame.adoptions": FRAME_LISTS.adoptions,
@@ -68,7 +73,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   ...totals("Report"),
   "Report.points": MAX_POINTS,
   "Scenario.dropped": 2 * DROP_REASONS.length,
-  // Newer versions may know more of them.
+  // The limit is doubled because a newer version may have more request phases.
   "Scenario.phases": 2 * PHASES.length,
   "Sketch.gap": BUCKETS,
   "Sketch.count": BUCKETS,
@@ -80,7 +85,7 @@ function totals(of: string): Record<string, number> {
     [`${of}.steps`]: 10_000,
     [`${of}.checks`]: 100_000,
     [`${of}.status`]: 1000,
-    // Newer versions may know more kinds.
+    // The limit is doubled because a newer version may have more error kinds.
     [`${of}.errors`]: 2 * ERROR_KINDS.length,
   };
 }
@@ -89,30 +94,30 @@ const DELIMITED = 2;
 
 interface Field {
   readonly name: string;
-  /** Entries it may have in one message. */
+  /** The maximum number of entries that the field may have in one message. */
   readonly limit: number;
-  /** Index of its counter. */
+  /** The index of this field's counter among the counters of its message. */
   readonly counter: number;
   readonly wireType: number;
-  /** A list of varints, packed or not. */
+  /** True if the field is a list of varints, packed or not. */
   readonly numbers: boolean;
   readonly shape: Shape | null;
 }
 
-/** What the walk has to know of a message type. */
+/** The description of a message type that the bounds scan needs. */
 export interface Shape {
-  /** By field number. */
+  /** The message's fields, indexed by field number. */
   readonly fields: (Field | undefined)[];
   counters: number;
 }
 
 export interface Tally {
   messages: number;
-  /** Entries of lists of numbers. */
+  /** The total number of entries in numeric lists. */
   numbers: number;
 }
 
-/** Throws where a list of the schema has no limit. */
+/** Builds the Shape of a message type. Throws if a repeated field has no entry in LIMITS. */
 export function shapeOf(type: protobuf.Type, known = new Map<protobuf.Type, Shape>()): Shape {
   const done = known.get(type);
   if (done !== undefined) return done;
@@ -122,7 +127,7 @@ export function shapeOf(type: protobuf.Type, known = new Map<protobuf.Type, Shap
     const name = `${type.name}.${field.name}`;
     const nested = field.resolve().resolvedType;
     const varint = field.type === "uint32" || field.type === "uint64";
-    // Anything but strings, messages and these would be packed in a way that the walk does not count.
+    // The scan can count only lists of strings, messages and unsigned varints. Other types are packed differently.
     const countable = varint || field.type === "string" || nested instanceof protobuf.Type;
     const limit = field.repeated ? LIMITS[name] : 1;
     if (limit === undefined || (field.repeated && !countable)) throw new Error(`the list ${name} has no limit`);
@@ -139,8 +144,8 @@ export function shapeOf(type: protobuf.Type, known = new Map<protobuf.Type, Shap
 }
 
 /**
- * Throws at the first entry too many; a plain value told twice is one too many as well. Returns what it counted.
- * Time is proportional to the bytes, memory to the depth of the schema.
+ * Scans a frame and returns its counts. Throws at the first entry over a limit, including a singular field that occurs
+ * twice. Time is proportional to the number of bytes, and memory to the depth of the schema.
  */
 export function checkBounds(bytes: Uint8Array, frame: Shape): Tally {
   const tally = { messages: 0, numbers: 0 };
@@ -151,14 +156,14 @@ export function checkBounds(bytes: Uint8Array, frame: Shape): Tally {
 function walk(reader: protobuf.Reader, end: number, shape: Shape, tally: Tally): void {
   if (++tally.messages > MAX_MESSAGES) throw invalid(`a frame has more than ${MAX_MESSAGES} messages`);
   const outer = reader.len;
-  if (end > outer) throw invalid("a message is longer than what contains it");
+  if (end > outer) throw invalid("a message is longer than its enclosing message");
   reader.len = end;
   const seen = new Array<number>(shape.counters).fill(0);
   while (reader.pos < end) {
     const tag = reader.tag();
     const wireType = tag & 7;
     const field = shape.fields[tag >>> 3];
-    // A known field of another wire type is an unknown one.
+    // A known field with the wrong wire type is skipped like an unknown field.
     if (field === undefined || (wireType !== field.wireType && !(field.numbers && wireType === DELIMITED))) {
       reader.skipType(wireType, 0, tag >>> 3);
     } else if (field.shape !== null) {
@@ -175,7 +180,7 @@ function walk(reader: protobuf.Reader, end: number, shape: Shape, tally: Tally):
       reader.skipType(wireType);
     }
   }
-  if (reader.pos !== end) throw invalid("a message does not end where it says");
+  if (reader.pos !== end) throw invalid("a message does not end at its declared length");
   reader.len = outer;
 }
 
@@ -185,10 +190,10 @@ function count(field: Field, seen: number[], entries: number): void {
   seen[field.counter] = total;
 }
 
-/** Skips a list of varints, which end in a byte below 128 each. */
+/** Skips a packed list of varints and returns how many it has. Each varint ends with a byte below 128. */
 function packed(reader: protobuf.Reader): number {
   const end = reader.size() + reader.pos;
-  if (end > reader.len) throw invalid("a list is longer than what contains it");
+  if (end > reader.len) throw invalid("a list is longer than its enclosing message");
   let entries = 0;
   for (let at = reader.pos; at < end; at++) if (reader.buf[at]! < 128) entries++;
   reader.pos = end;

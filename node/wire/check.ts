@@ -1,15 +1,15 @@
-// Reading untrusted decoded messages: every field is checked against a bound before the core sees it.
-// (How many entries lists have was checked before: bounds.ts.)
+// Helpers for reading untrusted decoded messages. Every field is checked against a bound before the core sees it. List
+// lengths have already been checked in bounds.ts.
 
 import { LoadswarmError } from "../common/errors.ts";
 
-/** Longest identifier, name, address or URL accepted. */
-const TEXT_LENGTH = 512;
+/** The maximum length of an identifier, name, address or URL. */
+const MAX_TEXT_LENGTH = 512;
 
-/** Beyond any swarm time: year 2200. */
+/** The upper bound for timestamps on the wire, which is around the year 2200. */
 export const MAX_TIME_MS = 7.3e12;
 
-/** A decoded message: nothing about its values is certain yet. Fields that were not sent have proto3's defaults. */
+/** A decoded message whose values are not validated yet. Fields that were not sent have their proto3 defaults. */
 export type Loose = Readonly<Record<string, unknown>>;
 
 export function invalid(what: string, cause?: unknown): LoadswarmError {
@@ -17,23 +17,23 @@ export function invalid(what: string, cause?: unknown): LoadswarmError {
   return new LoadswarmError("WIRE_INVALID", what, hint, cause);
 }
 
-export function text(from: Loose, field: string, maxLength = TEXT_LENGTH): string {
+export function text(from: Loose, field: string, maxLength = MAX_TEXT_LENGTH): string {
   return textOf(from[field], field, maxLength);
 }
 
-/** Like `text`, but must not be empty. */
+/** Reads a string field like `text`, and throws if it is empty. */
 export function identifier(from: Loose, field: string): string {
   const value = text(from, field);
   if (value.length === 0) throw invalid(`${field} is empty`);
   return value;
 }
 
-/** A finite number within bounds. */
+/** Reads a numeric field, and throws unless it is between `min` and `max` inclusive. */
 export function number(from: Loose, field: string, min: number, max: number): number {
   return numberOf(from[field], field, min, max);
 }
 
-/** A whole number from 0 to 2^53 - 1, or to `max`. */
+/** Reads an integer field, and throws unless it is between 0 and `max` (by default 2^53 - 1). */
 export function count(from: Loose, field: string, max = Number.MAX_SAFE_INTEGER): number {
   return countOf(from[field], field, max);
 }
@@ -42,21 +42,21 @@ export function counts(from: Loose, field: string): number[] {
   return list(from, field).map((value) => countOf(value, field, Number.MAX_SAFE_INTEGER));
 }
 
-/** An instant that is not known is 0 on the wire, Infinity inside. */
+/** Reads a timestamp field. An unknown time is 0 on the wire and Infinity in the core. */
 export function instant(from: Loose, field: string): number {
   const ms = number(from, field, 0, MAX_TIME_MS);
   return ms === 0 ? Number.POSITIVE_INFINITY : ms;
 }
 
 export function texts(from: Loose, field: string): string[] {
-  return list(from, field).map((value) => textOf(value, field, TEXT_LENGTH));
+  return list(from, field).map((value) => textOf(value, field, MAX_TEXT_LENGTH));
 }
 
 const NO_BYTES = new Uint8Array();
 
 export function bytes(from: Loose, field: string): Uint8Array {
   const value = from[field];
-  // What protobufjs has for absent bytes is a list.
+  // protobufjs represents an absent bytes field as an empty array rather than a Uint8Array.
   return value instanceof Uint8Array ? value : NO_BYTES;
 }
 
@@ -68,28 +68,28 @@ export function messages(from: Loose, field: string): readonly Loose[] {
   return from[field] as readonly Loose[];
 }
 
-/** A sub-message, or null where it is absent. */
+/** Reads a sub-message, or returns null if it is absent. */
 export function message(from: Loose, field: string): Loose | null {
   return from[field] as Loose | null;
 }
 
-/** Like `message`, but must be there. */
+/** Reads a sub-message, and throws if it is absent. */
 export function required(from: Loose, field: string): Loose {
   const value = message(from, field);
   if (value === null) throw invalid(`${field} is missing`);
   return value;
 }
 
-/** What the wire tells by its index in a list. */
+/** Reads an enumerated field, whose wire value is an index into `choices`. */
 export function choice<T>(from: Loose, field: string, choices: readonly T[]): T {
   const index = count(from, field);
-  if (index >= choices.length) throw invalid(`${field} ${index} is none that we know`);
+  if (index >= choices.length) throw invalid(`${field} has the unknown value ${index}`);
   return choices[index]!;
 }
 
 function textOf(value: unknown, field: string, maxLength: number): string {
   if (typeof value === "string" && value.length <= maxLength) return value;
-  throw invalid(`${field} is not a text of at most ${maxLength}`);
+  throw invalid(`${field} is not text of at most ${maxLength} characters`);
 }
 
 function numberOf(raw: unknown, field: string, min: number, max: number): number {

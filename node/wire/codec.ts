@@ -1,4 +1,4 @@
-// Core frames to bytes and back. What comes back is checked: the core never sees an unbounded or impossible value.
+// Encodes and decodes the core's frames. Decoding validates every field, so the core never sees an out-of-range value.
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { Frame } from "../core/frame.ts";
@@ -29,17 +29,18 @@ import {
   peerStatusFromWire,
 } from "./views.ts";
 
-/** Largest frame accepted; a hello of 10,000 members needs about 4 MB. */
+/** The maximum size of a frame. A hello for 10,000 members needs about 4 MB. */
 export const MAX_FRAME_BYTES = 8 * 1024 * 1024;
 
 type Draft = { -readonly [Part in keyof Frame]: Frame[Part] };
 
 /**
- * With an authority, the own member record is signed and those of others keep their signatures; what has none is not sent.
+ * Encodes a frame. With an authority, this agent's member record is signed and other records carry their known
+ * signatures. A record without a known signature is omitted.
  */
 export function encodeFrame(frame: Frame, authority: Authority | null = null): Uint8Array {
   const base = baseOf(frame.peerStatus);
-  // Lists that are absent or empty are not sent, nor is what is undefined.
+  // The encoder omits undefined values and empty lists.
   return writeFrame({
     hello: frame.hello || undefined,
     members: frame.members?.flatMap((member) => memberToWire(member, authority)),
@@ -51,7 +52,7 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     pull: frame.pull || undefined,
     goodbye: frame.goodbye || undefined,
     peerStatus: frame.peerStatus,
-    heartbeats: frame.heartbeats?.map((call) => heartbeatToWire(call, base)),
+    heartbeats: frame.heartbeats?.map((heartbeat) => heartbeatToWire(heartbeat, base)),
     adoptions: frame.adoptions?.map(adoptionToWire),
     ballots: frame.ballots?.map((ballot) => ballotToWire(ballot, base)),
     suspicions: frame.suspicions?.map(suspicionToWire),
@@ -62,9 +63,9 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
 }
 
 /**
- * Throws WIRE_INVALID, whatever the bytes. Parts that are empty or false are absent from the frame. With an authority,
- * member records that their members have not signed are dropped, with operators runs that none of them permits or whose plan
- * this version does not know; each counts its own.
+ * Decodes and validates a frame. Any invalid input throws WIRE_INVALID. Parts that are empty or false are absent from
+ * the result. `authority` drops and counts member records that their member has not signed. `operators` drops and
+ * counts runs that no operator permits or whose plan this version cannot parse.
  */
 export function decodeFrame(
   bytes: Uint8Array,
@@ -78,13 +79,13 @@ export function decodeFrame(
   }
 }
 
-/** The same in slices of some milliseconds, between which others may have a turn. */
+/** Decodes like `decodeFrame`, but yields every few milliseconds so that the caller can let other work run. */
 export function* decodeInSlices(
   bytes: Uint8Array,
   authority: Authority | null,
   operators: Operators | null = null,
 ): Generator<void, Frame> {
-  if (bytes.length > MAX_FRAME_BYTES) throw invalid(`${bytes.length} bytes are larger than a frame may be`);
+  if (bytes.length > MAX_FRAME_BYTES) throw invalid(`a frame of ${bytes.length} bytes is larger than the limit`);
   let wire: Loose;
   try {
     wire = readFrame(bytes);
@@ -92,7 +93,7 @@ export function* decodeInSlices(
     throw cause instanceof LoadswarmError ? cause : invalid("a frame is not valid protobuf", cause);
   }
   const frame: Draft = {};
-  // Which window the others are counted from.
+  // The peer status is decoded first, because it gives the base window to which other window numbers are relative.
   const peerStatus = message(wire, "peerStatus");
   if (peerStatus !== null) frame.peerStatus = peerStatusFromWire(peerStatus);
   addViews(frame, wire, baseOf(frame.peerStatus));
@@ -107,7 +108,7 @@ export function* decodeInSlices(
 
 function addViews(frame: Draft, wire: Loose, base: number): void {
   const heartbeats = messages(wire, "heartbeats");
-  if (heartbeats.length > 0) frame.heartbeats = heartbeats.map((call) => heartbeatFromWire(call, base));
+  if (heartbeats.length > 0) frame.heartbeats = heartbeats.map((heartbeat) => heartbeatFromWire(heartbeat, base));
   const adoptions = messages(wire, "adoptions");
   if (adoptions.length > 0) frame.adoptions = adoptions.map(adoptionFromWire);
   const ballots = messages(wire, "ballots");
@@ -122,7 +123,7 @@ function addViews(frame: Draft, wire: Loose, base: number): void {
   if (chain !== null) frame.chain = chainFromWire(chain, base);
 }
 
-/** None if it may not be run here. */
+/** Decodes a run into a list of one, or returns an empty list if this agent may not run it. */
 function runFor(wire: Loose, operators: Operators | null): RunRecord[] {
   try {
     const run = runFromWire(wire);
@@ -130,7 +131,8 @@ function runFor(wire: Loose, operators: Operators | null): RunRecord[] {
     return operators.permits(run.spec) ? [operators.withPermitted(run)] : [];
   } catch (cause) {
     if (operators === null || !(cause instanceof UnknownPlan)) throw cause;
-    // A neighbouring version's: its author is no enemy, and the rest of the frame holds the swarm together.
+    // The plan probably comes from a neighbouring version. Only the run is dropped, because membership depends on the
+    // rest of the frame.
     operators.refuse(String(wire["id"]), cause.message);
     return [];
   }

@@ -1,4 +1,4 @@
-// Member records to and from their wire form, each with its member's signature where there is an authority.
+// Converts member records to and from their wire form. With an authority, each record carries its member's signature.
 
 import type { MemberRecord } from "../core/records.ts";
 import { MAX_WORKERS } from "./bounds.ts";
@@ -6,14 +6,19 @@ import { bytes, choice, count, identifier, instant, invalid, type Loose, number,
 import { type Authority, SIGNATURE_BYTES } from "./signing.ts";
 
 const STATES = ["alive", "left", "lost"] as const;
-/** Checking one costs 0.1-0.2 ms. Honest agents pass on none: a frame with more is refused. */
+/**
+ * A frame with more forged records than this is refused. Each check costs 0.1-0.2 ms, and honest agents forward none.
+ */
 const MAX_FORGED = 16;
-/** A worker that has lowered its weight as far as it can keeps a part of it. */
+/** The minimum weight of a member. Even a fully saturated agent advertises a small fraction of one worker. */
 const MIN_WEIGHT = 0.001;
-/** Records read at a time: 10 ms. */
+/** The number of records that are verified between yields, which takes about 10 ms. */
 const SLICE = 64;
 
-/** With an authority, a record whose signature is not known is left out: nobody would take it. */
+/**
+ * Encodes a member record. With an authority, a record without a known signature is omitted, as no peer would accept
+ * it.
+ */
 export function memberToWire(member: MemberRecord, authority: Authority | null): Loose[] {
   const signature = authority?.signatureOf(member);
   if (signature === null) return [];
@@ -22,8 +27,8 @@ export function memberToWire(member: MemberRecord, authority: Authority | null):
 }
 
 /**
- * Without an authority all records are taken, with one those that their members signed. Yields now and then: thousands of
- * signatures take half a second.
+ * Decodes member records. With an authority, only records signed by their member are kept. The generator yields
+ * periodically, because verifying thousands of signatures takes half a second.
  */
 export function* membersFromWire(
   wires: readonly Loose[],
@@ -35,7 +40,7 @@ export function* membersFromWire(
     if (authority !== null && i % SLICE === SLICE - 1) yield;
     const member = memberFromWire(wire);
     const signature = bytes(wire, "signature");
-    if (authority === null || authority.vouches(member, signature)) members.push(member);
+    if (authority === null || authority.verify(member, signature)) members.push(member);
     else if (signature.length === SIGNATURE_BYTES && ++forged > MAX_FORGED) throw invalid("too many forged members");
   }
   return members;

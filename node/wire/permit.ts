@@ -1,5 +1,6 @@
-// Permits: an operator has signed that a plan may be run once, in one swarm, until an instant. Whoever has the swarm's key may
-// carry a permit; nobody but an operator can make one. Ed25519, RFC 8032.
+// Creates and verifies permits. A permit is an operator's signature (Ed25519, RFC 8032) that allows one run of one plan
+// in one swarm until a given time. Any holder of the swarm key can forward a permit, but only an operator can create
+// one.
 
 import {
   createHash,
@@ -14,45 +15,54 @@ import type { RunRecord, RunSpec } from "../core/records.ts";
 import { keyedId } from "../core/runs/runs.ts";
 import { withScaling } from "../core/runs/scale-factors.ts";
 
-/** What is signed. */
+/** The fields that an operator signs in a permit. */
 export interface Permission {
   readonly swarm: string;
-  /** SHA-256 of the plan's canonical document, hex. */
+  /** The SHA-256 of the plan's canonical document, in hex. */
   readonly planHash: string;
-  /** SHA-256 of the run's idempotency key, hex: one permit is one run, whoever publishes it again. */
+  /**
+   * The SHA-256 of the run's idempotency key, in hex. It ties the permit to one run, however often that is published.
+   */
   readonly keyHash: string;
-  /** The run's own notAfter must not be later, milliseconds since the epoch. */
+  /** The latest `notAfter` that the run may have, in milliseconds since the epoch. */
   readonly notAfterMs: number;
 }
 
-/** One as it travels: version, operator, instant, key hash, signature. 220 characters. */
+/**
+ * The text form of a permit, about 220 characters: version, operator, expiry, key hash and signature, joined by dots.
+ */
 const PERMIT = /^1\.(ed25519:[\w-]{43})\.(\d{1,13})\.([0-9a-f]{64})\.([\w-]{86})$/;
 const OPERATOR = /^ed25519:([\w-]{43})$/;
-/** Permits found good, remembered because every hello repeats all runs. */
-const REMEMBERED = 1000;
-/** Runs that are told of when they are refused; later ones are only counted. */
-const TOLD = 100;
+/** The maximum number of verified permits that are cached. The cache matters because every hello repeats all runs. */
+const MAX_CACHED_PERMITS = 1000;
+/** The maximum number of refused runs that are logged. Later ones are only counted. */
+const MAX_LOGGED_RUNS = 100;
 
-/** What a swarm is called in permits: it follows from its key, and does not tell it. Without one, agents are on one machine. */
+/**
+ * Returns the swarm's name in permits, a hash that does not reveal the swarm key. A swarm without a key runs on one
+ * machine and is named "local".
+ */
 export function swarmName(swarmKey: Uint8Array | null): string {
   if (swarmKey === null) return "local";
   return createHash("sha256").update("loadswarm swarm\n").update(swarmKey).digest("hex").slice(0, 16);
 }
 
-/** A new operator: the private key as PEM (PKCS #8), and the public one as agents are told it. */
+/**
+ * Generates an operator key pair: the private key as PEM (PKCS #8), and the public key in the form `--operators` takes.
+ */
 export function newOperator(): { readonly pem: string; readonly operator: string } {
   const { privateKey } = generateKeyPairSync("ed25519");
   return { pem: privateKey.export({ type: "pkcs8", format: "pem" }) as string, operator: operatorOf(privateKey) };
 }
 
-/** @throws when it is no ed25519 key in PEM */
+/** Parses an operator's private key. Throws if the text is not an Ed25519 key in PEM format. */
 export function readOperatorKey(pem: string): KeyObject {
   const key = createPrivateKey(pem);
-  if (key.asymmetricKeyType !== "ed25519") throw new Error(`it is of the kind ${key.asymmetricKeyType}`);
+  if (key.asymmetricKeyType !== "ed25519") throw new Error(`its key type is ${key.asymmetricKeyType}`);
   return key;
 }
 
-/** Whether this is a public key as `newOperator` writes it. */
+/** Returns true if the text is an operator's public key in the form that `newOperator` returns. */
 export function isOperator(text: string): boolean {
   try {
     return publicKeyOf(text).asymmetricKeyType === "ed25519";
@@ -63,31 +73,31 @@ export function isOperator(text: string): boolean {
 
 export function makePermit(key: KeyObject, permission: Permission): string {
   const { keyHash, notAfterMs } = permission;
-  const signature = sign(null, wordsOf(permission), key).toString("base64url");
+  const signature = sign(null, payloadOf(permission), key).toString("base64url");
   return ["1", operatorOf(key), notAfterMs, keyHash, signature].join(".");
 }
 
-/** The hash of the run's key that a permit names; null if it is no permit. */
+/** Returns the hash of the idempotency key in a permit, or null if the text is not a permit. */
 export function keyHashOf(permit: string): string | null {
   return PERMIT.exec(permit)?.[3] ?? null;
 }
 
-/** What of a run decides whether it is permitted. */
+/** The fields of a run that determine whether it is permitted. */
 type Wanted = Pick<RunSpec, "id" | "plan" | "planHash" | "notAfterMs" | "permit">;
 
-/** A plan that an agent's own configuration names, by the hashes of its document and of its run's key. */
+/** Identifies the plan in an agent's own configuration by the hashes of its document and of its idempotency key. */
 export type OwnPlan = Pick<Permission, "planHash" | "keyHash">;
 
-/** Whose permits an agent takes. Without operators every run is welcome. */
+/** Checks runs against the operators whose permits this agent accepts. Without operators, every run is permitted. */
 export class Operators {
   readonly swarm: string;
-  /** Records of runs that came and were not taken. */
+  /** The number of run records from peers that were refused. */
   refused = 0;
   readonly #keys: ReadonlyMap<string, KeyObject>;
   readonly #own: OwnPlan | null;
   readonly #onRefused: (run: string, why: string) => void;
-  readonly #good = new Set<string>();
-  readonly #toldOf = new Set<string>();
+  readonly #verified = new Set<string>();
+  readonly #logged = new Set<string>();
 
   constructor(
     operators: readonly string[],
@@ -105,7 +115,7 @@ export class Operators {
     return this.#keys.size > 0;
   }
 
-  /** Why the run may not be run here; null if it may. */
+  /** Returns the reason why this agent may not execute the run, or null if it may. */
   refusalOf({ id, plan, planHash, notAfterMs, permit }: Wanted): string | null {
     if (!this.areAsked) return null;
     const own = this.#own;
@@ -116,23 +126,26 @@ export class Operators {
     if (id !== keyedId(plan.name, keyHash)) return "its permit is for another run";
     if (notAfterMs > Number(until)) return "its permit ends before the run may";
     const known = `${planHash} ${permit}`;
-    if (this.#good.has(known)) return null;
+    if (this.#verified.has(known)) return null;
     const key = this.#keys.get(operator);
-    if (key === undefined) return `${operator} is none of the operators`;
-    const words = wordsOf({ swarm: this.swarm, planHash, keyHash, notAfterMs: Number(until) });
-    if (!verify(null, words, key, Buffer.from(signature!, "base64url")))
+    if (key === undefined) return `${operator} is not one of the configured operators`;
+    const payload = payloadOf({ swarm: this.swarm, planHash, keyHash, notAfterMs: Number(until) });
+    if (!verify(null, payload, key, Buffer.from(signature!, "base64url")))
       return "its permit is for another plan or swarm, or forged";
-    if (this.#good.size >= REMEMBERED) this.#good.delete(this.#good.values().next().value!);
-    this.#good.add(known);
+    if (this.#verified.size >= MAX_CACHED_PERMITS) this.#verified.delete(this.#verified.values().next().value!);
+    this.#verified.add(known);
     return null;
   }
 
-  /** Why a run may not do so many times what its plan says; null if it may. Less needs no permit, as a stop needs none. */
+  /**
+   * Returns the reason why a run may not be scaled by `factor`, or null if it may. Like a stop, scaling down needs no
+   * permit.
+   */
   refusalOfFactor(factor: number): string | null {
     return this.areAsked && factor > 1 ? "its rate is higher than what was signed" : null;
   }
 
-  /** The run without changes of its rate, if they go beyond what was signed: what else is told of it counts. */
+  /** Removes a run's rate changes if any exceeds the signed rate. The rest of the run record still applies. */
   withPermitted(run: RunRecord): RunRecord {
     const factors = run.control.scaling?.factors ?? [];
     const why = this.refusalOfFactor(Math.max(1, ...factors.map(({ factor }) => factor)));
@@ -141,24 +154,24 @@ export class Operators {
     return { spec: run.spec, control: withScaling(run.control, undefined) };
   }
 
-  /** The same for what comes from others: counted, and told of. */
+  /** Returns true if a run received from a peer is permitted. A refusal is counted and reported. */
   permits(spec: RunSpec): boolean {
     const why = this.refusalOf(spec);
     if (why !== null) this.refuse(spec.id, why);
     return why === null;
   }
 
-  /** Counts a run from others that is not taken, and tells why. */
+  /** Counts a refused run from a peer, and reports the reason once per run. */
   refuse(run: string, why: string): void {
     this.refused++;
-    if (this.#toldOf.has(run) || this.#toldOf.size >= TOLD) return;
-    this.#toldOf.add(run);
+    if (this.#logged.has(run) || this.#logged.size >= MAX_LOGGED_RUNS) return;
+    this.#logged.add(run);
     this.#onRefused(run, why);
   }
 }
 
-/** In one spelling. */
-function wordsOf({ swarm, planHash, keyHash, notAfterMs }: Permission): Buffer {
+/** Returns the canonical bytes that an operator signs for a permit. */
+function payloadOf({ swarm, planHash, keyHash, notAfterMs }: Permission): Buffer {
   return Buffer.from(JSON.stringify(["loadswarm run 1", swarm, planHash, keyHash, notAfterMs]));
 }
 
@@ -166,9 +179,9 @@ function operatorOf(key: KeyObject): string {
   return `ed25519:${createPublicKey(key).export({ format: "jwk" }).x}`;
 }
 
-/** @throws when it is none */
+/** Parses an operator's public key. Throws if the text is not one. */
 function publicKeyOf(operator: string): KeyObject {
   const x = OPERATOR.exec(operator)?.[1];
-  if (x === undefined) throw new Error(`${operator} is no public key`);
+  if (x === undefined) throw new Error(`${operator} is not a public key`);
   return createPublicKey({ key: { kty: "OKP", crv: "Ed25519", x }, format: "jwk" });
 }

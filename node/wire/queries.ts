@@ -1,11 +1,11 @@
-// Questions for results and their answers, to and from their wire form.
+// Converts result queries and their responses to and from their wire form.
 
 import type { Query, QueryResponse, Part, Scope } from "../core/frame.ts";
 import { bitsetFromWire, bitsetToWire } from "./bitset.ts";
 import { count, identifier, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
 import { intervalFromWire, pointToWire, totalsFromWire, totalsToWire } from "./reports.ts";
 
-/** Nobody waits longer for an answer. */
+/** The maximum timeout that a query may specify. */
 const MAX_TIMEOUT_MS = 60_000;
 
 type Draft<T> = { -readonly [K in keyof T]: T[K] };
@@ -14,7 +14,7 @@ export function queryToWire({ scope, ...query }: Query): Loose {
   return { ...query, scope: scope && scopeToWire(scope) };
 }
 
-/** A gather without a scope asks for no series, so `fromPoint` and `sinceMs` stay absent. */
+/** Decodes a query. One without a scope requests no series, so `fromPoint` and `sinceMs` are left absent. */
 export function queryFromWire(wire: Loose): Query {
   const query: Draft<Query> = {
     id: count(wire, "id"),

@@ -1,4 +1,4 @@
-// Reports of results to and from their wire form.
+// Converts result reports to and from their wire form.
 
 import type { Report } from "../core/frame.ts";
 import type {
@@ -13,7 +13,7 @@ import type {
 import { BUCKETS, onGrid } from "../metrics/sketch.ts";
 import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
 
-/** A sum of latencies: 2^53 of them, a minute each. */
+/** The upper bound for a sum of latencies. It allows for 2^53 samples of one minute each. */
 const MAX_SUM_MS = 1e21;
 
 export function reportToWire({ since, snapshot }: Report): Loose {
@@ -50,7 +50,7 @@ export function totalsToWire(totals: Totals): Loose {
   };
 }
 
-/** Also an interval of several agents. */
+/** Encodes a series point of one agent, or an interval that is summed over several agents. */
 export function pointToWire(point: Point): Loose {
   return { ...point, duration: sketchToWire(point.duration) };
 }
@@ -142,7 +142,7 @@ function sketchFromWire(wire: Loose | null): SketchData {
   return {
     index,
     count: times,
-    // Sums add up exactly only on the grid, whatever a peer sends.
+    // The sum is rounded to the sketch's grid whatever a peer sends, because only sums on that grid add up exactly.
     sum: onGrid(number(wire, "sum", 0, MAX_SUM_MS)),
     min: number(wire, "min", 0, MAX_SUM_MS),
     max: number(wire, "max", 0, MAX_SUM_MS),

@@ -1,4 +1,4 @@
-// Run records to and from their wire form. Their plans are parsed and checked anew.
+// Converts run records to and from their wire form. Every received plan is parsed and validated again.
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { ForgottenRun } from "../core/frame.ts";
@@ -28,10 +28,10 @@ export function runToWire({ spec, control }: RunRecord): Loose {
   return { ...sent, control: { ...control, stopReason: STOP_REASONS.indexOf(control.stopReason) } };
 }
 
-/** A plan that no agent of this version would publish, though one of the next might. */
+/** Thrown for a plan that is invalid in this version but might be valid in a newer one. */
 export class UnknownPlan extends LoadswarmError {
   constructor(what: string) {
-    super("WIRE_INVALID", what, "publish plans that use what is new once all agents have the new version");
+    super("WIRE_INVALID", what, "upgrade all agents before publishing plans that use new features");
   }
 }
 
@@ -42,9 +42,9 @@ export function runFromWire(wire: Loose): RunRecord {
   const plan = planOf(document, hash);
   const permit = text(wire, "permit");
   if (control.scaling !== undefined) {
-    const most = Math.max(0, ...control.scaling.factors.map(({ factor }) => factor));
-    const why = whyNotScaled(plan, most);
-    if (why !== null) throw invalid(`a run is scaled by ${most}: ${why}`);
+    const maxFactor = Math.max(0, ...control.scaling.factors.map(({ factor }) => factor));
+    const why = whyNotScaled(plan, maxFactor);
+    if (why !== null) throw invalid(`a run is scaled by ${maxFactor}: ${why}`);
   }
   return {
     spec: {
@@ -83,7 +83,7 @@ function scalingFromWire(wire: Loose): NonNullable<RunControl["scaling"]> {
     factor: number(one, "factor", 0, MAX_FACTOR),
   }));
   if (factors.some(({ fromMs }, i) => fromMs < (factors[i - 1]?.fromMs ?? 0)))
-    throw invalid("changes of a rate are not in order");
+    throw invalid("a run's rate changes are not in order");
   return { orderedAtMs: number(wire, "orderedAtMs", 0, MAX_TIME_MS), factors };
 }
 
@@ -91,19 +91,22 @@ export function forgottenFromWire(wire: Loose): ForgottenRun {
   return { id: identifier(wire, "id"), endedMs: number(wire, "endedMs", 0, MAX_TIME_MS) };
 }
 
-/** Plans already checked, by hash: each hello repeats the plans of all runs. Only runs keep them: parsed, one may take 8 MiB. */
+/**
+ * Caches validated plans by hash, because every hello repeats the plans of all runs. The references are weak because a
+ * parsed plan can take 8 MiB.
+ */
 const knownPlans = new Map<string, WeakRef<Plan>>();
-const KNOWN_PLANS = 64;
+const MAX_KNOWN_PLANS = 64;
 
 function planOf(document: string, hash: string): Plan {
   if (planHash(document) !== hash) throw invalid("a plan does not match its hash");
   const known = knownPlans.get(hash)?.deref();
   if (known !== undefined) return known;
-  // The canonical form is plain JSON: a peer cannot make us read a megabyte of YAML for seconds, not even to find its faults.
+  // Only canonical JSON is parsed, so that a peer cannot make this agent spend seconds on a megabyte of YAML.
   const parsed = parseCanonical(document);
   if (parsed === null) throw invalid("a plan is not in canonical form");
   if (!parsed.ok) throw new UnknownPlan(`a plan is invalid: ${parsed.faults[0]?.path} ${parsed.faults[0]?.message}`);
-  if (knownPlans.size >= KNOWN_PLANS) knownPlans.delete(knownPlans.keys().next().value!);
+  if (knownPlans.size >= MAX_KNOWN_PLANS) knownPlans.delete(knownPlans.keys().next().value!);
   knownPlans.set(hash, new WeakRef(parsed.plan));
   return parsed.plan;
 }

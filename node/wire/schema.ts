@@ -1,11 +1,11 @@
-// The message types of proto/swarm.proto, compiled by protobufjs when first needed.
+// Loads the message types of proto/swarm.proto, which protobufjs compiles on first use.
 
 import { readFileSync } from "node:fs";
 import protobuf from "protobufjs";
 import { checkBounds, shapeOf } from "./bounds.ts";
 import type { Loose } from "./check.ts";
 
-// Numbers of 64 bits are read as numbers. Those beyond 2^53 are rounded, and refused by the bounds on what is read.
+// 64-bit integers are decoded as JavaScript numbers. Values above 2^53 are rounded and then fail the range checks.
 protobuf.util.Long = null!;
 protobuf.configure();
 
@@ -16,7 +16,7 @@ interface Compiled {
 
 let compiled: Compiled | null = null;
 
-/** Everything agents send each other is a Frame. */
+/** Returns the compiled schema of Frame, the only top-level message that agents exchange. */
 export function frameSchema(): Compiled {
   if (compiled === null) {
     const source = readFileSync(new URL("../../proto/swarm.proto", import.meta.url), "utf8");
@@ -30,12 +30,12 @@ export function writeFrame(wire: Loose): Uint8Array {
   return frameSchema().type.encode(wire).finish();
 }
 
-/** Throws what protobufjs throws, and WIRE_INVALID for lists beyond their limits. */
+/** Decodes the protobuf of a frame. Throws protobufjs's errors, and WIRE_INVALID if a list exceeds its limit. */
 export function readFrame(bytes: Uint8Array): Loose {
   const { type, shape } = frameSchema();
   checkBounds(bytes, shape);
   const reader = protobuf.Reader.create(bytes);
-  // Else they are kept with the message that nobody asks.
+  // By default protobufjs would keep unknown fields in memory with the message, although nothing reads them.
   reader.discardUnknown = true;
   return type.decode(reader) as unknown as Loose;
 }

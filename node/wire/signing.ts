@@ -1,7 +1,8 @@
-// Signatures of member records: what a member decides about itself, nobody else can say.
+// Signs and verifies member records, so that no peer can forge what a member states about itself.
 //
-// A member's id is its libp2p peer id, which holds its ed25519 public key; whoever has a record can check it. Not covered
-// is what others derive from agreed views: from when and until when it has a share, and that it was lost.
+// A member's id is its libp2p peer id, which contains its Ed25519 public key, so any agent can verify a record. The
+// signature does not cover what is derived from agreed views: when the member's share starts and ends, and that it was
+// lost.
 
 import { hash } from "node:crypto";
 import type { Ed25519PrivateKey } from "@libp2p/interface";
@@ -10,77 +11,81 @@ import type { MemberId, MemberRecord } from "../core/records.ts";
 
 export const SIGNATURE_BYTES = 64;
 
-/** Twice the members that the core keeps: each may have signed that it lives, and that it leaves. */
-const REMEMBERED = 20_000;
+/** The signature cache holds twice as many entries as the core keeps members: each can sign as alive and as leaving. */
+const MAX_CACHED_SIGNATURES = 20_000;
 
-/** Knows what members have signed. */
+/** Provides and verifies the signatures of member records. */
 export interface Authority {
-  /** What to send along with a record; null if its member's signature is not known, and it must not be sent. */
+  /**
+   * Returns the signature to send with a record, or null if it is unknown, in which case the record must not be sent.
+   */
   signatureOf(record: MemberRecord): Uint8Array | null;
-  /** Whether the member itself has said this. */
-  vouches(record: MemberRecord, signature: Uint8Array): boolean;
+  /** Returns true if the record's own member made this signature for it. */
+  verify(record: MemberRecord, signature: Uint8Array): boolean;
 }
 
-/** Signs the own record, whose id must be of this key. */
+/** Signs this agent's own member record. The record's id must be the peer id of `key`. */
 export function signMember(record: MemberRecord, key: Ed25519PrivateKey): Uint8Array {
-  // Typed for keys that may live elsewhere; in this process an ed25519 key signs at once.
-  return key.sign(Buffer.from(wordsOf(record, record.state === "left"))) as Uint8Array;
+  // The type allows a promise for remote keys, but an in-process Ed25519 key signs synchronously.
+  return key.sign(Buffer.from(payloadOf(record, record.state === "left"))) as Uint8Array;
 }
 
-/** Whether the member that the id names has signed this, as one that lives or as one that leaves. */
+/** Returns true if the member named by the record's id has signed the record, either as alive or as leaving. */
 export function verifyMember(record: MemberRecord, signature: Uint8Array): boolean {
-  return wordsSigned(record, signature) !== null;
+  return signedPayload(record, signature) !== null;
 }
 
-/** Signs the own record, checks those of others once, and remembers their signatures to pass them on. */
+/**
+ * Signs this agent's record, verifies each other record once, and caches the signatures so that they can be forwarded.
+ */
 export class SignedMembers implements Authority {
   readonly #self: MemberId;
   readonly #key: Ed25519PrivateKey;
   readonly #capacity: number;
-  /** By digest of what was signed; the longest unused ones first. */
+  /** The cached signatures, keyed by the digest of the signed payload, with the least recently used first. */
   readonly #signatures = new Map<string, Uint8Array>();
-  /** Records dropped because their member had not signed them. */
+  /** The number of records that were dropped because their member had not signed them. */
   refused = 0;
-  /** Records that could not be passed on, because their signature is not known. */
+  /** The number of records that could not be forwarded because their signature is unknown. */
   unsigned = 0;
 
-  constructor(self: MemberId, key: Ed25519PrivateKey, capacity = REMEMBERED) {
+  constructor(self: MemberId, key: Ed25519PrivateKey, capacity = MAX_CACHED_SIGNATURES) {
     this.#self = self;
     this.#key = key;
     this.#capacity = capacity;
   }
 
   signatureOf(record: MemberRecord): Uint8Array | null {
-    for (const words of wordsPossible(record)) {
-      const known = this.#recall(words);
+    for (const payload of possiblePayloads(record)) {
+      const known = this.#recall(payload);
       if (known !== null) return known;
     }
     if (record.id === this.#self && record.state !== "lost") {
       const signature = signMember(record, this.#key);
-      this.#remember(digestOf(wordsOf(record, record.state === "left")), signature);
+      this.#remember(digestOf(payloadOf(record, record.state === "left")), signature);
       return signature;
     }
     this.unsigned++;
     return null;
   }
 
-  vouches(record: MemberRecord, signature: Uint8Array): boolean {
-    for (const words of wordsPossible(record)) {
-      const known = this.#recall(words);
+  verify(record: MemberRecord, signature: Uint8Array): boolean {
+    for (const payload of possiblePayloads(record)) {
+      const known = this.#recall(payload);
       if (known !== null && Buffer.compare(known, signature) === 0) return true;
     }
-    const words = wordsSigned(record, signature);
-    if (words === null) {
+    const payload = signedPayload(record, signature);
+    if (payload === null) {
       this.refused++;
       return false;
     }
-    // A copy: the bytes are part of a whole frame.
-    this.#remember(digestOf(words), Uint8Array.from(signature));
+    // The signature is copied because it is a slice of the frame's buffer and would keep all of it alive.
+    this.#remember(digestOf(payload), Uint8Array.from(signature));
     return true;
   }
 
-  #recall(words: string): Uint8Array | null {
-    const digest = digestOf(words);
+  #recall(payload: string): Uint8Array | null {
+    const digest = digestOf(payload);
     const signature = this.#signatures.get(digest);
     if (signature === undefined) return null;
     this.#remember(digest, signature);
@@ -94,31 +99,36 @@ export class SignedMembers implements Authority {
   }
 }
 
-function digestOf(words: string): string {
-  return hash("sha256", words, "base64");
+function digestOf(payload: string): string {
+  return hash("sha256", payload, "base64");
 }
 
-/** What a member says of itself, in one spelling. */
-function wordsOf(record: MemberRecord, left: boolean): string {
+/** Returns the canonical payload that a member signs about itself. */
+function payloadOf(record: MemberRecord, left: boolean): string {
   const { id, incarnation, name, zone, addresses, api, weight, view } = record;
   return JSON.stringify(["loadswarm member 1", id, incarnation, left, name, zone, addresses, api, weight, view]);
 }
 
-/** That it is lost is what others say: it may have lived or been leaving. */
-function wordsPossible(record: MemberRecord): string[] {
+/**
+ * Returns the payloads that the member may have signed. Peers mark a member as lost, so it signed as alive or as
+ * leaving.
+ */
+function possiblePayloads(record: MemberRecord): string[] {
   const { state } = record;
-  return state === "lost" ? [wordsOf(record, false), wordsOf(record, true)] : [wordsOf(record, state === "left")];
+  return state === "lost" ? [payloadOf(record, false), payloadOf(record, true)] : [payloadOf(record, state === "left")];
 }
 
-function wordsSigned(record: MemberRecord, signature: Uint8Array): string | null {
+function signedPayload(record: MemberRecord, signature: Uint8Array): string | null {
   if (signature.length !== SIGNATURE_BYTES) return null;
   try {
     const { type, publicKey } = peerIdFromString(record.id);
-    // One member, one spelling of its id.
+    // Only the canonical spelling of a peer id is accepted, so that one key cannot appear as two members.
     if (type !== "Ed25519" || peerIdFromPublicKey(publicKey).toString() !== record.id) return null;
-    return wordsPossible(record).find((words) => publicKey.verify(Buffer.from(words), signature) === true) ?? null;
+    return (
+      possiblePayloads(record).find((payload) => publicKey.verify(Buffer.from(payload), signature) === true) ?? null
+    );
   } catch {
-    // No peer id at all.
+    // The record's id is not a valid peer id.
     return null;
   }
 }

@@ -1,6 +1,6 @@
-// What agents say to agree on a view, to and from its wire form: standing, views, roll calls, ballots, accusations.
+// Converts the membership messages to and from their wire form: peer status, views, heartbeats, ballots and suspicions.
 //
-// Windows are numbers near 3.4e9. They travel as distances from the window in which their frame was sent, its base.
+// Window numbers are around 3.4e9, so they are sent as offsets from the base, the window in which the frame was sent.
 
 import type {
   Suspicion,
@@ -31,17 +31,20 @@ import {
   required,
 } from "./check.ts";
 
-/** Part of the wire format, whatever windows the core cuts time into. */
+/**
+ * The window length used to compute a frame's base. It is part of the wire format and independent of the core's
+ * windows.
+ */
 const BASE_MS = 500;
-/** Windows beyond are some mistake: 2^40 half seconds are 17,000 years. */
+/** A window number above this is invalid: 2^40 half seconds are 17,000 years. */
 const MAX_WINDOW = 2 ** 40;
-/** In hundredths of a worker; a billionfold share is an attack or a mistake. */
+/** The maximum weight in a view, in hundredths of a worker. A larger weight is an attack or a bug. */
 const MAX_WEIGHT = 100 * MAX_WORKERS;
-/** The first release sends 1 while a run waits for agents, and treats it as 0. */
+/** Maps the wire's `rank` to the core's. The first release sends 1 while a run waits for agents, and treats it as 0. */
 const RANKS = [0, 0, 2] as const;
 const KINDS = ["none", "silent", "closed"] as const;
 
-/** The window from which those of a frame are counted. */
+/** Returns a frame's base: the window to which its other window numbers are relative. */
 export function baseOf(peerStatus: Frame["peerStatus"]): number {
   return peerStatus === undefined ? 0 : Math.floor(peerStatus.sentAtMs / BASE_MS);
 }
@@ -219,20 +222,20 @@ function locksToWire(locks: Uint32Array): Loose {
   return { locks: bits, locksGaps: gaps };
 }
 
-/** Whole, 1 at least. */
+/** Reads the weight of a view member, which must be an integer of at least 1. */
 function weightFrom(wire: Loose): number {
   const weight = count(wire, "weight", MAX_WEIGHT);
   if (weight === 0) throw invalid("weight is 0");
   return weight;
 }
 
-/** Zero need not be sent. */
+/** Returns a window's offset from the base, or undefined for 0 so that the field is not sent. */
 function distance(window: number, base: number): number | undefined {
   return window - base || undefined;
 }
 
 function windowFrom(wire: Loose, field: string, base: number): number {
   const window = base + number(wire, field, -2 * MAX_WINDOW, 2 * MAX_WINDOW);
-  if (Math.abs(window) > MAX_WINDOW) throw invalid(`${field} is beyond all windows`);
+  if (Math.abs(window) > MAX_WINDOW) throw invalid(`${field} is outside the valid range of windows`);
   return window;
 }

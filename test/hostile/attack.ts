@@ -1,22 +1,22 @@
-// An attack, and what is to be seen of it from outside: nothing.
+// Runs an attack against a local test swarm and asserts that it has no effect that is visible from outside.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { HostilePeer } from "./peer.ts";
 import { type Metrics, RATE, VictimSwarm } from "./swarm.ts";
 
-/** Frames of all attacks together; fewer are for trying something out. */
+/** The total number of frames in all attacks. Set HOSTILE_FRAMES lower for a quick run. */
 export const FRAMES = Number(process.env["HOSTILE_FRAMES"] ?? 1_000_000);
-/** Of the timers of an agent's main thread less than 100 ms late. */
+/** The minimum fraction of an agent's main-thread timers that must fire less than 100 ms late. */
 const MIN_IN_TIME = 0.99;
 const MAX_GROWTH_BYTES = 64 * 1024 * 1024;
-/** From the end of an attack until its effects would be there. */
+/** How long to wait after an attack for its effects to show. */
 const SETTLE_MS = 3000;
-/** How often it is looked at how much memory an agent has. */
-const LOOK_MS = 500;
+/** The interval at which the agents' memory is sampled. */
+const SAMPLE_MS = 500;
 const RUN_SECONDS = 3600;
 
-/** Does as much harm as it is told to. Returns how many frames it has sent. */
+/** An attack whose size is set by `frames`. It resolves to the number of frames that it sent. */
 export type Attack = (arena: Arena, frames: number) => Promise<number>;
 
 export class Arena implements AsyncDisposable {
@@ -31,11 +31,14 @@ export class Arena implements AsyncDisposable {
     this.#isTimed = isTimed;
   }
 
-  /** `isTimed`: agents and the load are to be on time. On a busy machine that says nothing of the agents. */
+  /**
+   * Starts the test swarm. `isTimed` also asserts the load's rate and timer delays, which is meaningless on a busy
+   * machine.
+   */
   static async open({ isTimed }: { isTimed: boolean }): Promise<Arena> {
     const swarm = await VictimSwarm.start(RUN_SECONDS);
     try {
-      // Agents grow by some 20 MB in their first minute of links that come and go: that is not the attackers' doing.
+      // Agents grow by about 20 MB in their first minute of link churn. The warm-up keeps that out of the measurement.
       await Promise.all(swarm.agents.map((_, at) => warmUp(swarm, at, isTimed ? 1000 : 200)));
       return new Arena(swarm, await swarm.metrics(), isTimed);
     } catch (cause) {
@@ -44,24 +47,24 @@ export class Arena implements AsyncDisposable {
     }
   }
 
-  /** A peer that no agent has seen before. */
-  stranger(agent = 0): Promise<HostilePeer> {
+  /** Starts a peer that no agent has seen before. */
+  newPeer(agent = 0): Promise<HostilePeer> {
     return HostilePeer.start(this.swarm.key, this.swarm.address(agent));
   }
 
-  /** One that is linked to an agent and knows what they all say. */
+  /** Starts a new peer that is linked to an agent and has fetched the swarm's state. */
   async peer(agent = 0): Promise<HostilePeer> {
-    const peer = await this.stranger(agent);
+    const peer = await this.newPeer(agent);
     await peer.learn();
     return peer;
   }
 
-  /** They stay until it has been looked at what the attack has done. */
+  /** Keeps these peers running until the attack's effects have been checked. */
   keep(peers: readonly HostilePeer[]): void {
     this.#staying.push(...peers);
   }
 
-  /** Runs the attack and asserts that rate, split, plan and memory are as before. */
+  /** Runs the attack and asserts that the rate, shares, plan and memory use are unaffected. */
   async endures(name: string, attack: () => Promise<number>): Promise<Metrics[]> {
     try {
       return await this.#endures(name, attack);
@@ -73,10 +76,10 @@ export class Arena implements AsyncDisposable {
   async #endures(name: string, attack: () => Promise<number>): Promise<Metrics[]> {
     const { swarm } = this;
     const before = await swarm.metrics();
-    const told = await swarm.told();
+    const stateBefore = await swarm.visibleState();
     const hits = swarm.hits;
     const sinceMs = performance.now();
-    const [frames, mostBytes] = await this.#failureDetector(async () => {
+    const [frames, peakBytes] = await this.#withPeakMemory(async () => {
       const sent = await attack();
       await sleep(SETTLE_MS);
       return sent;
@@ -84,7 +87,7 @@ export class Arena implements AsyncDisposable {
     const seconds = (performance.now() - sinceMs) / 1000;
     const rate = (swarm.hits - hits) / seconds;
     const metrics = await swarm.metrics();
-    const growth = mostBytes.map((bytes, i) => bytes - this.#before[i]!.rssBytes);
+    const growth = peakBytes.map((bytes, i) => bytes - this.#before[i]!.rssBytes);
     const inTime = Math.min(
       ...metrics.map((now, i) => (now.timersInTime - before[i]!.timersInTime) / (now.timers - before[i]!.timers)),
     );
@@ -92,28 +95,28 @@ export class Arena implements AsyncDisposable {
     const punctual = `${(100 * inTime).toFixed(2)} % of timers within 100 ms`;
     const figures = [`${rate.toFixed(1)} of ${RATE} hits/s`, `RSS +${grown} MiB`, punctual];
     console.log(`${name}: ${frames} frames in ${seconds.toFixed(0)} s; ${figures.join("; ")}`);
-    assert.deepEqual(await swarm.told(), told, "members, shares and the run are what they were");
-    assert.ok(rate > 0, "the load goes on");
-    for (const bytes of growth) assert.ok(bytes <= MAX_GROWTH_BYTES, `${bytes} bytes more`);
+    assert.deepEqual(await swarm.visibleState(), stateBefore, "members, shares and the run are unchanged");
+    assert.ok(rate > 0, "the load continues");
+    for (const bytes of growth) assert.ok(bytes <= MAX_GROWTH_BYTES, `memory grew by ${bytes} bytes`);
     if (!this.#isTimed) return metrics;
     assert.ok(rate > 0.9 * RATE && rate < 1.1 * RATE, `${rate} hits a second`);
     assert.ok(inTime >= MIN_IN_TIME, `${inTime} of the timers within 100 ms`);
     return metrics;
   }
 
-  /** Beside what it resolves to: the most memory of each agent meanwhile. */
-  async #failureDetector<T>(action: () => Promise<T>): Promise<[T, number[]]> {
-    let most = this.swarm.agents.map(() => 0);
+  /** Runs `action` and returns its result together with each agent's peak memory during it. */
+  async #withPeakMemory<T>(action: () => Promise<T>): Promise<[T, number[]]> {
+    let peak = this.swarm.agents.map(() => 0);
     const over = new AbortController();
-    const looks = (async () => {
+    const sampling = (async () => {
       do {
         const now = await this.swarm.metrics();
-        most = most.map((bytes, i) => Math.max(bytes, now[i]!.rssBytes));
-        await sleep(LOOK_MS, undefined, { signal: over.signal }).catch(() => {});
+        peak = peak.map((bytes, i) => Math.max(bytes, now[i]!.rssBytes));
+        await sleep(SAMPLE_MS, undefined, { signal: over.signal }).catch(() => {});
       } while (!over.signal.aborted);
     })();
-    const [result] = await Promise.all([action().finally(() => over.abort()), looks]);
-    return [result, most];
+    const [result] = await Promise.all([action().finally(() => over.abort()), sampling]);
+    return [result, peak];
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

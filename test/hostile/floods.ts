@@ -1,4 +1,4 @@
-// Floods and nonsense. Each attack takes how many frames it is to be about, and returns how many it has sent.
+// Attacks that send floods or malformed data. Each takes an approximate number of frames and returns how many it sent.
 
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,16 +11,19 @@ import { mutated } from "../wire/mutations.ts";
 import type { Arena, Attack } from "./attack.ts";
 import { type HostilePeer, varint } from "./peer.ts";
 
-/** As many as one peer may send at once. */
+/** The number of frames that one peer may send in a burst. */
 const BATCH = 1000;
 const READ_MS = 200;
-/** An agent bears each for 10 s (node/mesh/large-frames.ts), and then reads the next. */
+/**
+ * How long unfinished frames are held. An agent waits 10 s for each (node/mesh/large-frames.ts) and then reads the
+ * next.
+ */
 const HOARD_MS = 30_000;
 const random = new Random(1);
 const valid = Object.values(SAMPLES).map((frame) => encodeFrame(frame));
 
-/** Peers never seen before, one after the other at each of the agents, send so many frames each, all at once. */
-async function byStrangers(arena: Arena, frames: number, make: (peer: HostilePeer) => Uint8Array): Promise<number> {
+/** Sends `frames` frames in bursts of BATCH, each from a new peer, rotating through the agents. */
+async function fromNewPeers(arena: Arena, frames: number, make: (peer: HostilePeer) => Uint8Array): Promise<number> {
   let sent = 0;
   for (let batch = 0; sent < frames; batch++) {
     assert.ok(batch <= frames / 100, `only ${sent} of ${frames} frames went out`);
@@ -30,18 +33,18 @@ async function byStrangers(arena: Arena, frames: number, make: (peer: HostilePee
       if (!(await peer.sendRaw(Buffer.concat(some)))) break;
       sent += 100;
     }
-    // What is not read when a connection breaks is not read at all.
+    // The agent gets time to read, because unread data is discarded when a connection is aborted.
     await sleep(READ_MS);
     await peer.stop();
   }
   return sent;
 }
 
-export const malformed: Attack = (arena, frames) => byStrangers(arena, frames, () => mutated(random, valid));
+export const malformed: Attack = (arena, frames) => fromNewPeers(arena, frames, () => mutated(random, valid));
 
-export const replayed: Attack = (arena, frames) => byStrangers(arena, frames, (peer) => random.pick(peer.heard));
+export const replayed: Attack = (arena, frames) => fromNewPeers(arena, frames, (peer) => random.pick(peer.heard));
 
-/** Questions and news without end, which wait. */
+/** Floods the agents with queries, pulls and status updates, which the rate limits should delay. */
 export const flooding: Attack = (arena, frames) => {
   const ask = (peer: HostilePeer): Frame => {
     const peerStatus = { ...peer.peerStatus!, digest: random.integer(0, 2 ** 31) };
@@ -54,10 +57,10 @@ export const flooding: Attack = (arena, frames) => {
     ];
     return random.pick(asks);
   };
-  return byStrangers(arena, frames, (peer) => encodeFrame(ask(peer)));
+  return fromNewPeers(arena, frames, (peer) => encodeFrame(ask(peer)));
 };
 
-/** As large as frames may be, and larger. */
+/** Sends frames of the maximum size, and length prefixes that exceed it. */
 export const oversized: Attack = async (arena, frames) => {
   let sent = 0;
   for (let round = 0; sent < frames; round++) {
@@ -76,35 +79,35 @@ export const oversized: Attack = async (arena, frames) => {
   return sent;
 };
 
-/** So many peers at once, each with all but the last byte of a frame as large as they may be. */
+/** Connects many peers at once, each of which sends all but the last byte of a maximum-size frame. */
 export const hoarding: Attack = async (arena, frames) => {
-  const peers = await Promise.all(Array.from({ length: frames }, () => arena.stranger()));
-  const most = Buffer.concat([varint(MAX_FRAME_BYTES), new Uint8Array(MAX_FRAME_BYTES - 1)]);
+  const peers = await Promise.all(Array.from({ length: frames }, () => arena.newPeer()));
+  const unfinished = Buffer.concat([varint(MAX_FRAME_BYTES), new Uint8Array(MAX_FRAME_BYTES - 1)]);
   arena.keep(peers);
-  await Promise.all(peers.map((peer) => peer.sendRaw(most)));
+  await Promise.all(peers.map((peer) => peer.sendRaw(unfinished)));
   await sleep(HOARD_MS);
   return peers.length;
 };
 
-/** Gossip without sense, and without end. */
+/** Floods the gossip topic with malformed and redundant messages. */
 export const gossip: Attack = async (arena, frames) => {
   const junk = await arena.peer();
-  const news = await arena.peer(1);
+  const redundant = await arena.peer(1);
   for (let i = 0; i < frames / 2; i++) {
     await junk.gossip(mutated(random, valid));
-    // In force already, each time in other bytes.
-    const [run] = news.runs.values();
-    await news.gossip(Buffer.concat([encodeFrame({ runs: [run!] }), varint(8 * (1000 + i)), varint(i)]));
+    // This resends a known run with a different unknown field each time, so that gossipsub sees a new message.
+    const [run] = redundant.runs.values();
+    await redundant.gossip(Buffer.concat([encodeFrame({ runs: [run!] }), varint(8 * (1000 + i)), varint(i)]));
   }
-  await Promise.all([junk.stop(), news.stop()]);
+  await Promise.all([junk.stop(), redundant.stop()]);
   return frames;
 };
 
-/** Ever new ids, all of them linked for as long as the agent lets them. Each says where it stands. */
+/** Connects many new peer ids that stay linked for as long as the agent allows. Each requests the complete state. */
 export const identities: Attack = async (arena, frames) => {
   const peers: HostilePeer[] = [];
   for (let i = 0; i < frames; i++) {
-    const peer = await arena.stranger();
+    const peer = await arena.newPeer();
     peers.push(peer);
     await peer.send({ pull: true });
   }

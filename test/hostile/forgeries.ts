@@ -1,4 +1,4 @@
-// Things that are well-formed and untrue.
+// Builds records and frames that are well-formed but false.
 
 import { generateKeyPairSync } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -14,10 +14,13 @@ import { planHash } from "../../node/wire/plan-hash.ts";
 import { type Authority, SIGNATURE_BYTES, signMember } from "../../node/wire/signing.ts";
 import type { HostilePeer } from "./peer.ts";
 
-/** Year 2190: the wire takes nothing beyond 2200. */
+/** A time around the year 2190, just below the wire format's limit of 2200. */
 const FAR_MS = 6.9e12;
 
-/** Agents that do not exist, each with a key of its own, and what they would sign. The target has turns meanwhile. */
+/**
+ * Creates records of nonexistent agents, each signed with its own key. It yields so that the target server keeps
+ * responding.
+ */
 export async function fakeMembers(
   howMany: number,
   view: number,
@@ -43,18 +46,18 @@ export async function fakeMembers(
     signatures.set(record.id, signMember(record, key));
     records.push(record);
   }
-  return { records, authority: { signatureOf: ({ id }) => signatures.get(id) ?? null, vouches: () => true } };
+  return { records, authority: { signatureOf: ({ id }) => signatures.get(id) ?? null, verify: () => true } };
 }
 
-/** Signs whatever it is given, with nobody's key. */
-export const EMPTY_BITSET: Authority = {
+/** An authority that attaches an invalid signature to every record. */
+export const BAD_SIGNATURE: Authority = {
   signatureOf: () => new Uint8Array(SIGNATURE_BYTES).fill(7),
-  vouches: () => true,
+  verify: () => true,
 };
-/** Signs nothing. */
-export const UNSIGNED: Authority = { signatureOf: () => new Uint8Array(), vouches: () => true };
+/** An authority that attaches an empty signature to every record. */
+export const UNSIGNED: Authority = { signatureOf: () => new Uint8Array(), verify: () => true };
 
-/** What living members have not said of themselves. */
+/** Returns records of live members in which a signed field has been altered. */
 export function forgedRecords(living: readonly MemberRecord[]): MemberRecord[] {
   return living.flatMap((record) => [
     { ...record, incarnation: record.incarnation + 1, state: "left" as const },
@@ -65,7 +68,9 @@ export function forgedRecords(living: readonly MemberRecord[]): MemberRecord[] {
   ]);
 }
 
-/** What others derive, so that members do not sign it: gone, or with a share at other times. */
+/**
+ * Returns records of live members in which unsigned fields are altered: the member is lost, or has other share times.
+ */
 export function forgedFates(living: readonly MemberRecord[]): MemberRecord[] {
   return living.flatMap((record) => [
     { ...record, state: "lost" as const, untilMs: 1 },
@@ -75,33 +80,38 @@ export function forgedFates(living: readonly MemberRecord[]): MemberRecord[] {
   ]);
 }
 
-/** Times and windows far in the future, and lists of impossible things, in the lineage of the agents. */
+/**
+ * Returns frames in the agents' lineage with far-future times and windows, and with views or positions that do not
+ * exist.
+ */
 export function farFuture(peerStatus: PeerStatus): Frame[] {
   const far = { ...peerStatus, sentAtMs: FAR_MS, view: peerStatus.view + 1000 };
   const window = Math.floor(FAR_MS / 500);
   const change = { fromWindow: window, removed: [0, 1, 2], added: [], reweighed: [] };
-  const nobody = new Uint32Array();
-  const everybody = Uint32Array.of(0b111);
+  const none = new Uint32Array();
+  const all = Uint32Array.of(0b111);
   return [
     { peerStatus: far },
     { peerStatus: far, echo: { sentAtMs: peerStatus.sentAtMs, heldMs: 0 } },
-    { peerStatus, heartbeats: [{ view: peerStatus.view, window, present: everybody, excluded: nobody }] },
-    { peerStatus, ballots: [{ view: peerStatus.view, ballot: window, change, votes: nobody, locks: nobody }] },
+    { peerStatus, heartbeats: [{ view: peerStatus.view, window, present: all, excluded: none }] },
+    { peerStatus, ballots: [{ view: peerStatus.view, ballot: window, change, votes: none, locks: none }] },
     {
       peerStatus,
-      ballots: [{ view: peerStatus.view + 7, ballot: window, change, votes: everybody, locks: everybody }],
+      ballots: [{ view: peerStatus.view + 7, ballot: window, change, votes: all, locks: all }],
     },
     {
       peerStatus,
       suspicions: [{ view: peerStatus.view + 7, target: 0, observer: 1, version: 2 ** 50, kind: "silent" }],
     },
     { peerStatus, suspicions: [{ view: peerStatus.view, target: 9, observer: 8, version: 2 ** 50, kind: "closed" }] },
-    { peerStatus, adoptions: [{ view: 2 ** 50, members: everybody, byWindow: 2 ** 40 }] },
-    { peerStatus, commits: [{ number: peerStatus.view + 7, ballot: window, change, locks: everybody }] },
+    { peerStatus, adoptions: [{ view: 2 ** 50, members: all, byWindow: 2 ** 40 }] },
+    { peerStatus, commits: [{ number: peerStatus.view + 7, ballot: window, change, locks: all }] },
   ];
 }
 
-/** A lineage that claims to be older than theirs and as busy, in which the peer is alone. */
+/**
+ * Returns a hello for a lineage with the peer as its only member, which claims to be older than the agents' lineage.
+ */
 export function foreignLineage(peer: HostilePeer, rank: PeerStatus["rank"]): Frame {
   const peerStatus = {
     lineage: "0000000000000000",
@@ -117,13 +127,15 @@ export function foreignLineage(peer: HostilePeer, rank: PeerStatus["rank"]): Fra
   return { hello: true, peerStatus, chain: { base, commits: [] }, members: [] };
 }
 
-/** What only members may say, in the lineage of the agents and of this very moment: that all but the first are to go. */
+/**
+ * Returns frames that only members may send, for the current view and window, which remove all members but the first.
+ */
 export function forgedViews(peer: HostilePeer): Frame[] {
   const peerStatus = peer.peerStatus!;
   const view = Chain.of(peer.chain!)!.current;
   const window = Math.floor(peerStatus.sentAtMs / 500);
   const all = positionsOf(view.members.keys(), view.size);
-  const nobody = new Uint32Array();
+  const none = new Uint32Array();
   const others = [...view.members.keys()].slice(1);
   const change = { fromWindow: window + 2, removed: others, added: [], reweighed: [] };
   const commit = { number: view.number + 1, ballot: window, change, locks: all };
@@ -134,18 +146,18 @@ export function forgedViews(peer: HostilePeer): Frame[] {
   const bits = Array.from({ length: 10 }, (_, i) => ({ view: view.number, window: window - i, present: all }));
   return [
     { peerStatus, suspicions: closed },
-    { peerStatus, heartbeats: bits.map((call) => ({ ...call, excluded: positionsOf(others, view.size) })) },
+    { peerStatus, heartbeats: bits.map((heartbeat) => ({ ...heartbeat, excluded: positionsOf(others, view.size) })) },
     { peerStatus, ballots: [{ view: view.number, ballot: window, change, votes: all, locks: all }] },
     { peerStatus, commits: [commit] },
     { peerStatus, hello: true, chain: { base: peer.chain!.base, commits: [...peer.chain!.commits, commit] } },
     { peerStatus: { ...peerStatus, view: newer.number }, hello: true, chain: { base: newer, commits: [] } },
-    { peerStatus, adoptions: [{ view: view.number, members: nobody, byWindow: 2 ** 40 }] },
+    { peerStatus, adoptions: [{ view: view.number, members: none, byWindow: 2 ** 40 }] },
   ];
 }
 
 /**
- * Runs like theirs: another plan under the same id, a start in the far future, one of another lineage. (A run of its own
- * may anybody publish who has the key.)
+ * Returns forged variants of a run: another plan under the same id, a far-future start, and another lineage. Publishing
+ * a new run is not a forgery, since any holder of the key may do that.
  */
 export function forgedRuns(run: RunRecord, target: string): RunRecord[] {
   const other = { ...run.spec, ...planned(target, "rate: 500") };
@@ -157,7 +169,7 @@ export function forgedRuns(run: RunRecord, target: string): RunRecord[] {
   ];
 }
 
-/** Runs as anybody might publish them, but for their number: they wait for agents, lie in the far future, or are over. */
+/** Returns one ordinary run per id. Depending on `kind`, they wait for agents, lie in the far future, or have ended. */
 export function manyRuns(run: RunRecord, target: string, ids: readonly string[], kind: number): RunRecord[] {
   const { publishedAtMs } = run.spec;
   const spec = { ...run.spec, ...planned(target, "rate: 1", "start: { minAgents: 1000 }") };
@@ -182,7 +194,7 @@ scenarios:
   return { plan: parsed.plan, document: parsed.document, planHash: planHash(parsed.document) };
 }
 
-/** Ed25519 keys as libp2p has them, but made in 0.1 ms. */
+/** Generates an Ed25519 key in libp2p's format using node:crypto, which takes only 0.1 ms. */
 function newKey(): Ed25519PrivateKey {
   const { privateKey } = generateKeyPairSync("ed25519");
   const { d, x } = privateKey.export({ format: "jwk" });

@@ -1,7 +1,7 @@
-// Floods and nonsense from peers that have the swarm key, against real agents with a run on.
-// HOSTILE_FRAMES=40000 for a few minutes of it.
+// Tests real agents with a running load against floods and malformed data from peers that have the swarm key. Set
+// HOSTILE_FRAMES=40000 for a run of a few minutes.
 //
-// What a holder of the key can still do is told in node/mesh/peer-limits.ts.
+// node/mesh/peer-limits.ts lists what a holder of the key can still do.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
@@ -15,16 +15,16 @@ before(async () => {
 after(() => arena?.[Symbol.asyncDispose]());
 
 const ATTACKS: readonly [string, Attack, number][] = [
-  ["what it has said itself, said again", replayed, 0.3 * FRAMES],
-  ["questions and news without end, which wait", flooding, 0.2 * FRAMES],
-  ["frames as large as they may be, and larger", oversized, Math.max(1, FRAMES / 5000)],
-  ["frames as large as they may be that never end", hoarding, Math.max(10, Math.min(30, FRAMES / 30_000))],
-  ["gossip without sense, and without end", gossip, Math.max(2000, 0.1 * FRAMES)],
+  ["replays of its own frames", replayed, 0.3 * FRAMES],
+  ["a flood of queries and updates", flooding, 0.2 * FRAMES],
+  ["frames of the maximum size and larger", oversized, Math.max(1, FRAMES / 5000)],
+  ["frames of the maximum size that are never completed", hoarding, Math.max(10, Math.min(30, FRAMES / 30_000))],
+  ["a flood of malformed and redundant gossip", gossip, Math.max(2000, 0.1 * FRAMES)],
   ["more peers than may be linked at once", identities, Math.min(300, FRAMES / 1000)],
 ];
 
-describe("a swarm with a run on endures", () => {
-  it("malformed frames, and refuses whoever sends them", async () => {
+describe("a swarm with a running load withstands", () => {
+  it("malformed frames, and blocks their senders", async () => {
     const metrics = await arena.endures("malformed", () => malformed(arena, 0.4 * FRAMES));
     assert.ok(metrics.every(({ framesRefused, peersRefused }) => framesRefused > 10 && peersRefused > 0));
   });

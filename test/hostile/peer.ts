@@ -1,4 +1,4 @@
-// A peer that has the swarm key and means no good: a real libp2p host that says over the agents' protocol what it likes.
+// A hostile test peer: a real libp2p host that has the swarm key and sends arbitrary data over the agents' protocol.
 
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,7 +13,7 @@ import { decodeFrame, encodeFrame } from "../../node/wire/codec.ts";
 import { type Authority, SignedMembers } from "../../node/wire/signing.ts";
 
 const PROTOCOL = "/loadswarm/frames/1";
-/** A peer that is refused, or whose frames are not read any more, gives up after this. */
+/** The peer gives up after this long if its connection is refused or its frames are no longer read. */
 const TIMEOUT_MS = 3000;
 
 export class HostilePeer {
@@ -23,13 +23,15 @@ export class HostilePeer {
   readonly signed: SignedMembers;
   #connection: Connection | null = null;
   #stream: Stream | null = null;
-  /** What the agents have said, raw, for replays. */
+  /** The raw frames received from the agents, kept for replay attacks. */
   readonly heard: Uint8Array[] = [];
   readonly members = new Map<string, MemberRecord>();
   readonly runs = new Map<string, RunRecord>();
   peerStatus: PeerStatus | null = null;
   chain: Chain | null = null;
-  /** Frames handed to the connection; connections that the agents closed or refused. */
+  /**
+   * `sent` counts the frames written to the connection, and `refusals` the connections that agents closed or refused.
+   */
   sent = 0;
   refusals = 0;
 
@@ -40,7 +42,7 @@ export class HostilePeer {
     this.signed = new SignedMembers(this.id, key);
   }
 
-  /** `at` is the multiaddr of an agent. */
+  /** Starts a peer that will connect to the agent at the multiaddr `at`. */
   static async start(swarmKey: Uint8Array, at: string): Promise<HostilePeer> {
     const privateKey = await generateKeyPair("Ed25519");
     const peer = new HostilePeer(await createHost(["/ip4/127.0.0.1/tcp/0"], swarmKey, { privateKey }), privateKey, at);
@@ -55,7 +57,7 @@ export class HostilePeer {
     return this.#host.getMultiaddrs()[0]!.toString();
   }
 
-  /** Whether there is a stream to write to now. */
+  /** Opens a stream to the agent if there is none. Resolves to true if a writable stream exists. */
   async connect(): Promise<boolean> {
     if (this.#stream?.status === "open" && this.#stream.writeStatus === "writable") return true;
     try {
@@ -78,11 +80,11 @@ export class HostilePeer {
     try {
       connection?.abort(new Error("done"));
     } catch {
-      // Gone already.
+      // The connection was already closed.
     }
   }
 
-  /** With its length before it. Returns whether it went out; if not, the link is gone or the agent does not read. */
+  /** Sends a frame with its length prefix. Resolves to false if the link is gone or the agent has stopped reading. */
   async send(frame: Frame | Uint8Array, by: Authority | null = this.signed): Promise<boolean> {
     const bytes = frame instanceof Uint8Array ? frame : encodeFrame(frame, by);
     return this.sendRaw(Buffer.concat([varint(bytes.length), bytes]));
@@ -107,20 +109,20 @@ export class HostilePeer {
     }
   }
 
-  /** Over gossipsub. */
+  /** Publishes bytes on the gossipsub topic. */
   async gossip(bytes: Uint8Array): Promise<void> {
     await this.connect();
     await this.#host.services.pubsub.publish(TOPIC, bytes).catch(() => {});
     this.sent++;
   }
 
-  /** Resolves when the agent has told everything there is to know. */
+  /** Requests the complete state, and resolves when the agent has sent its views and runs. */
   async learn(): Promise<void> {
     for (let i = 0; i < 100 && (this.chain === null || this.runs.size === 0); i++) {
       await this.send({ ...(this.peerStatus === null ? {} : { peerStatus: this.peerStatus }), pull: true });
       await sleep(100);
     }
-    if (this.chain === null) throw new Error("no agent has said anything");
+    if (this.chain === null) throw new Error("no agent has sent its state");
   }
 
   async stop(): Promise<void> {

@@ -1,5 +1,5 @@
-// The short version of `npm run hostile`: everything at once, against real agents with a run on. How fast they are is not
-// looked at here, because it says more about the machine that tests.
+// The short version of `npm run hostile`: runs the attacks concurrently against real agents with a running load. Timing
+// is not asserted, because it depends mostly on the test machine.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
@@ -30,8 +30,8 @@ before(async () => {
 });
 after(() => arena?.[Symbol.asyncDispose]());
 
-describe("a swarm with a run on", () => {
-  it("goes on as if there were no attackers", async () => {
+describe("a swarm with a running load", () => {
+  it("is unaffected by concurrent attacks", async () => {
     const metrics = await arena.endures("all at once", async () => {
       const sent = await Promise.all(ATTACKS.map(([attack, frames]) => attack(arena, frames)));
       return sent.reduce((sum, frames) => sum + frames, 0);

@@ -1,4 +1,5 @@
-// Three agents, each a process of its own, that load a little server which counts; what can be seen of them from outside.
+// Starts three agent processes that load a small local server, which counts requests, and reads their state over the
+// API.
 
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -9,13 +10,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
 import { temporaryFolder } from "../support/cli.ts";
 
-/** Arrivals per second. */
+/** The rate of the test load, in arrivals per second. */
 export const RATE = 30;
 const AGENTS = 3;
 
 export interface Metrics {
   readonly rssBytes: number;
-  /** Timers of the main thread that were looked at, and those of them that came less than 100 ms late. */
+  /** The number of main-thread timer samples, and how many of them fired less than 100 ms late. */
   readonly timers: number;
   readonly timersInTime: number;
   readonly framesRefused: number;
@@ -41,7 +42,10 @@ export class VictimSwarm {
     });
   }
 
-  /** Resolves when all three carry their share of a run that lasts so long. */
+  /**
+   * Starts the swarm and a run of the given duration. Resolves when all three agents have a share and the load has
+   * begun.
+   */
   static async start(seconds: number): Promise<VictimSwarm> {
     const swarm = new VictimSwarm();
     const { agents } = swarm;
@@ -55,7 +59,7 @@ export class VictimSwarm {
     agents.push(await start(0, []));
     const others = Array.from({ length: AGENTS - 1 }, (_, i) => start(i + 1, [agents[0]!.listen]));
     agents.push(...(await Promise.all(others)));
-    await swarm.#until("all know each other", async () => {
+    await swarm.#until("all agents have a share", async () => {
       const lists = await Promise.all(agents.map((_, i) => swarm.members(i)));
       return lists.every((list) => list.length === AGENTS && list.every(({ share }) => share > 0.3));
     });
@@ -67,20 +71,20 @@ scenarios:
     const published = await fetch(`${agents[0]!.apiUrl}/api/v1/runs`, { method: "POST", body: plan });
     if (!published.ok) throw new Error(await published.text());
     swarm.run = ((await published.json()) as { run: string }).run;
-    await swarm.#until("the run is on", async () => swarm.hits > RATE);
+    await swarm.#until("the run has started", async () => swarm.hits > RATE);
     return swarm;
   }
 
   async members(agent: number): Promise<{ id: string; name: string; state: string; weight: number; share: number }[]> {
-    return (await this.#ask<{ members: [] }>(agent, "/api/v1/members")).members;
+    return (await this.#get<{ members: [] }>(agent, "/api/v1/members")).members;
   }
 
   async runs(agent: number): Promise<{ run: string; plan: string; state: string; startsAt: string }[]> {
-    return (await this.#ask<{ runs: [] }>(agent, "/api/v1/runs")).runs;
+    return (await this.#get<{ runs: [] }>(agent, "/api/v1/runs")).runs;
   }
 
-  /** Everything that an attack must not change, as each agent tells it. */
-  async told(): Promise<unknown[]> {
+  /** Returns the state that an attack must not change, as each agent reports it. */
+  async visibleState(): Promise<unknown[]> {
     return Promise.all(
       this.agents.map(async (_, i) => ({
         members: (await this.members(i)).map(({ id, name, state, weight, share }) => ({
@@ -95,7 +99,7 @@ scenarios:
     );
   }
 
-  /** Of each agent, since it started. */
+  /** Returns each agent's metrics. The counters are cumulative since the agent started. */
   async metrics(): Promise<Metrics[]> {
     return Promise.all(
       this.agents.map(async ({ apiUrl }) => {
@@ -119,7 +123,7 @@ scenarios:
     );
   }
 
-  /** Multiaddr of an agent, without its peer id. */
+  /** Returns an agent's multiaddr without its peer id. */
   address(agent: number): string {
     const [host, port] = this.agents[agent]!.listen.split(":");
     return `/ip4/${host}/tcp/${port}`;
@@ -131,7 +135,7 @@ scenarios:
     await new Promise((resolve) => this.#server.close(resolve));
   }
 
-  async #ask<T>(agent: number, path: string): Promise<T> {
+  async #get<T>(agent: number, path: string): Promise<T> {
     return (await fetch(`${this.agents[agent]!.apiUrl}${path}`)).json() as Promise<T>;
   }
 

@@ -1,27 +1,27 @@
-// Whoever holds the key may come with ever new ids; how many of them are linked, and how fast they come, is bounded.
+// Tests the limits on how many non-members are linked and how fast they may connect, even with ever new peer ids.
 
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
-import { MAX_STRANGERS, STRANGER_MS, Admission } from "../../node/mesh/admission.ts";
+import { MAX_NON_MEMBERS, NON_MEMBER_GRACE_MS, Admission } from "../../node/mesh/admission.ts";
 import { startNode, until } from "./support.ts";
 
 const BURST = 300;
 
-/** How many of so many connections of one address are answered. */
-function answered(strangers: Admission, times: number, nowMs: number, ip = "10.0.0.1"): number {
+/** Connects `times` times from one address and returns how many connections were accepted. */
+function accepted(admission: Admission, times: number, nowMs: number, ip = "10.0.0.1"): number {
   let yes = 0;
-  for (let i = 0; i < times; i++) if (strangers.connects(ip, nowMs) !== null) yes++;
+  for (let i = 0; i < times; i++) if (admission.connects(ip, nowMs) !== null) yes++;
   return yes;
 }
 
-describe("connections of one address", () => {
-  it("are answered up to a burst, then 20 a second; the rest is counted", () => {
-    const strangers = new Admission();
-    assert.equal(answered(strangers, 1000, 0), BURST);
-    assert.equal(strangers.refused, 1000 - BURST);
-    assert.equal(answered(strangers, 1000, 10_000), 200);
-    assert.equal(answered(strangers, 1000, 20_000, "10.0.0.2"), BURST, "whatever other addresses do");
+describe("inbound connections", () => {
+  it("from one address are accepted up to a burst and then at 20 a second, and refusals are counted", () => {
+    const admission = new Admission();
+    assert.equal(accepted(admission, 1000, 0), BURST);
+    assert.equal(admission.refused, 1000 - BURST);
+    assert.equal(accepted(admission, 1000, 10_000), 200);
+    assert.equal(accepted(admission, 1000, 20_000, "10.0.0.2"), BURST, "other addresses are not affected");
   });
 
   const networks: readonly [string, string, boolean][] = [
@@ -33,36 +33,36 @@ describe("connections of one address", () => {
     ["::ffff:10.0.0.1", "::ffff:10.0.0.2", false],
   ];
   for (const [a, b, isSame] of networks) {
-    it(`${a} and ${b} are ${isSame ? "one" : "two"}`, () => {
-      const strangers = new Admission();
-      assert.equal(answered(strangers, BURST + 1, 0, a), BURST);
-      assert.equal(answered(strangers, BURST, 5000, b), isSame ? 100 : BURST);
+    it(`from ${a} and ${b} have ${isSame ? "one shared limit" : "separate limits"}`, () => {
+      const admission = new Admission();
+      assert.equal(accepted(admission, BURST + 1, 0, a), BURST);
+      assert.equal(accepted(admission, BURST, 5000, b), isSame ? 100 : BURST);
     });
   }
 
-  it("begin their handshakes one after the other, wherever they come from", () => {
-    const strangers = new Admission();
-    const waits = (nowMs: number) => Array.from({ length: 7 }, (_, i) => strangers.connects(`10.0.0.${i}`, nowMs));
+  it("start their handshakes at a limited rate, whatever their address", () => {
+    const admission = new Admission();
+    const waits = (nowMs: number) => Array.from({ length: 7 }, (_, i) => admission.connects(`10.0.0.${i}`, nowMs));
     assert.deepEqual(waits(1000), [0, 0, 0, 0, 10, 20, 30]);
     assert.deepEqual(waits(1010), [30, 40, 50, 60, 70, 80, 90]);
     assert.deepEqual(waits(2000), [0, 0, 0, 0, 10, 20, 30]);
   });
 
-  it("are not answered by anybody who has too many of them to answer, until those are done", () => {
-    const strangers = new Admission();
+  it("are refused while too many handshakes are queued", () => {
+    const admission = new Admission();
     const many = (nowMs: number) =>
-      Array.from({ length: 1000 }, (_, i) => strangers.connects(`10.${i % 250}.0.1`, nowMs));
+      Array.from({ length: 1000 }, (_, i) => admission.connects(`10.${i % 250}.0.1`, nowMs));
     const waits = many(0).filter((waitMs) => waitMs !== null);
-    assert.deepEqual([waits.length, waits.at(-1), strangers.refused], [305, 3010, 695]);
+    assert.deepEqual([waits.length, waits.at(-1), admission.refused], [305, 3010, 695]);
     assert.equal(many(1000).filter((waitMs) => waitMs !== null).length, 100);
   });
 
-  it("are refused by a real agent before it answers them", async () => {
+  it("over the limit are refused by a real agent before the handshake", async () => {
     await using node = await startNode();
     const sockets: Socket[] = [];
     let closed = 0;
     await until("many are refused and closed", () => {
-      // Those answered wait for a handshake that never comes.
+      // The accepted connections stay open, waiting for a handshake that never comes.
       for (let i = 0; i < 20 && sockets.length < 2 * BURST; i++) {
         sockets.push(
           connect(node.at.port, node.at.host)
@@ -77,22 +77,22 @@ describe("connections of one address", () => {
   });
 });
 
-describe("one more stranger", () => {
-  const full = (ageMs: number) => new Array<number>(MAX_STRANGERS - 1).fill(0).toSpliced(7, 0, ageMs);
+describe("another non-member", () => {
+  const full = (ageMs: number) => new Array<number>(MAX_NON_MEMBERS - 1).fill(0).toSpliced(7, 0, ageMs);
   const rows: readonly [string, number[], boolean, number | null][] = [
-    ["is linked while there is room", full(STRANGER_MS).slice(1), true, null],
-    ["is refused where the others have come a moment ago", full(STRANGER_MS - 1), false, null],
-    ["takes the place of the one that has been linked longest", full(STRANGER_MS), true, 7],
+    ["is linked while the limit is not reached", full(NON_MEMBER_GRACE_MS).slice(1), true, null],
+    ["is refused if all linked non-members are recent", full(NON_MEMBER_GRACE_MS - 1), false, null],
+    ["evicts the non-member that has been linked longest", full(NON_MEMBER_GRACE_MS), true, 7],
   ];
   for (const [name, agesMs, isTaken, instead] of rows) {
     it(name, () => {
-      const strangers = new Admission();
-      assert.deepEqual(strangers.arrives(agesMs), { isTaken, instead });
-      assert.equal(strangers.refused, agesMs.length < MAX_STRANGERS ? 0 : 1);
+      const admission = new Admission();
+      assert.deepEqual(admission.arrives(agesMs), { isTaken, instead });
+      assert.equal(admission.refused, agesMs.length < MAX_NON_MEMBERS ? 0 : 1);
     });
   }
 
-  it("finds the others as old as they are, also where the wall clock was set back", async (t) => {
+  it("sees the true ages of the links even if the wall clock was set back", async (t) => {
     const arrives = t.mock.method(Admission.prototype, "arrives");
     await using node = await startNode();
     await using first = await startNode({ join: [node.at] });

@@ -1,5 +1,5 @@
-// Finding others at scale: a name with 3,000 addresses, of which a few at random are tried, and how often it is asked
-// for.
+// Tests discovery at scale: a DNS name with 3,000 addresses, of which a random few are dialled, and how often that
+// happens.
 
 import assert from "node:assert/strict";
 import { getServers, setServers } from "node:dns/promises";
@@ -14,13 +14,13 @@ import { NameServer } from "../support/dns.ts";
 
 const PODS = 3000;
 const NAME = "loadswarm.loadswarm.svc.cluster.local";
-const KNOCKS = 8;
+const SEEDS_PER_ROUND = 8;
 const MINUTE_MS = 60_000;
 
 const addresses = Array.from({ length: PODS }, (_, i) => `10.${128 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}`);
 const multiaddrOf = (ip: string): string => `/ip4/${ip}/tcp/7400`;
 
-const EMPTY_BITSET = {
+const DEFAULT_OPTIONS = {
   join: [],
   joinNames: [],
   log: pino({ level: "silent" }),
@@ -29,18 +29,18 @@ const EMPTY_BITSET = {
   refused: () => {},
 };
 
-/** A dialer whose dials go nowhere but into the returned list. */
-function dialerThatNotes(joinNames: readonly HostPort[], links: number): { dialer: Dialer; knocked: string[] } {
-  const knocked: string[] = [];
+/** Creates a dialer with a stub host whose dials only fail and are recorded in the returned list. */
+function recordingDialer(joinNames: readonly HostPort[], links: number): { dialer: Dialer; dialled: string[] } {
+  const dialled: string[] = [];
   const host = {
     dial: async (address: { toString(): string }) => {
-      knocked.push(address.toString());
-      throw new Error("nobody there");
+      dialled.push(address.toString());
+      throw new Error("nothing listens here");
     },
     getConnections: () => [],
   } as unknown as Host;
-  const rest = { ...EMPTY_BITSET, joinNames };
-  return { dialer: new Dialer(host, { has: () => false, count: () => links } as unknown as Links, rest), knocked };
+  const rest = { ...DEFAULT_OPTIONS, joinNames };
+  return { dialer: new Dialer(host, { has: () => false, count: () => links } as unknown as Links, rest), dialled };
 }
 
 async function until(holds: () => boolean): Promise<void> {
@@ -64,14 +64,14 @@ describe(`a name with ${PODS} addresses`, () => {
   });
   beforeEach(() => (dns.addresses = addresses));
 
-  it("resolves to all of them, though they fit into no datagram", async () => {
+  it("resolves to all of them, although they do not fit into one datagram", async () => {
     const found = await discover([], [{ host: `${NAME}.`, port: 7400 }]);
     assert.deepEqual(found.failed, []);
     assert.deepEqual(found.addresses.sort(), addresses.map(multiaddrOf).sort());
     assert.ok(dns.asked.tcp > 0);
   });
 
-  it("resolves to nothing while no pod is there yet, which is no failure for good", async () => {
+  it("resolves to nothing while there are no pods, and recovers when one appears", async () => {
     dns.addresses = [];
     assert.deepEqual(await discover([], [{ host: NAME, port: 7400 }]), { addresses: [], failed: [NAME] });
     dns.addresses = addresses.slice(0, 1);
@@ -79,29 +79,29 @@ describe(`a name with ${PODS} addresses`, () => {
     assert.deepEqual(found, { addresses: [multiaddrOf(addresses[0]!)], failed: [] });
   });
 
-  it("does without DNS if only the system knows it, by /etc/hosts or a search domain", async () => {
+  it("falls back to the system resolver, which knows /etc/hosts and search domains", async () => {
     const { addresses: found, failed } = await discover([], [{ host: "localhost", port: 7400 }]);
     assert.deepEqual(failed, []);
     assert.ok(found.includes(multiaddrOf("127.0.0.1")), `${found}`);
   });
 
-  it(`has ${KNOCKS} of them tried, others by every agent`, async () => {
-    const agents = [1, 2].map(() => dialerThatNotes([{ host: NAME, port: 7400 }], 0));
+  it(`has ${SEEDS_PER_ROUND} of them dialled, and each agent picks different ones`, async () => {
+    const agents = [1, 2].map(() => recordingDialer([{ host: NAME, port: 7400 }], 0));
     for (const { dialer } of agents) dialer.start();
-    await until(() => agents.every(({ knocked }) => knocked.length >= KNOCKS));
+    await until(() => agents.every(({ dialled }) => dialled.length >= SEEDS_PER_ROUND));
     for (const { dialer } of agents) dialer.stop();
-    const [one, two] = agents.map(({ knocked }) => knocked) as [string[], string[]];
+    const [one, two] = agents.map(({ dialled }) => dialled) as [string[], string[]];
     const all = new Set(addresses.map(multiaddrOf));
-    for (const knocked of [one, two]) {
-      assert.equal(knocked.length, KNOCKS);
-      assert.equal(new Set(knocked).size, KNOCKS);
-      assert.ok(knocked.every((address) => all.has(address)));
+    for (const dialled of [one, two]) {
+      assert.equal(dialled.length, SEEDS_PER_ROUND);
+      assert.equal(new Set(dialled).size, SEEDS_PER_ROUND);
+      assert.ok(dialled.every((address) => all.has(address)));
     }
     assert.notDeepEqual(one, two);
   });
 });
 
-describe("how often the name is asked for", () => {
+describe("the name is resolved", () => {
   let nowMs = 0;
 
   beforeEach(() => {
@@ -114,21 +114,21 @@ describe("how often the name is asked for", () => {
     mock.restoreAll();
   });
 
-  /** When it was asked, milliseconds. An address in the place of a name is resolved without DNS. */
+  /** Returns the times in ms at which discovery ran. The name is an IP address, so no DNS query is made. */
   async function askedWithin(lengthMs: number, links: number): Promise<number[]> {
-    const { dialer, knocked } = dialerThatNotes([{ host: "192.0.2.1", port: 7400 }], links);
+    const { dialer, dialled } = recordingDialer([{ host: "192.0.2.1", port: 7400 }], links);
     const asked: number[] = [];
     dialer.start();
     for (const endMs = nowMs + lengthMs; nowMs < endMs; nowMs += 500) {
       for (let turn = 0; turn < 5; turn++) await nextTurn();
-      if (knocked.length > asked.length) asked.push(nowMs);
+      if (dialled.length > asked.length) asked.push(nowMs);
       mock.timers.tick(500);
     }
     dialer.stop();
     return asked;
   }
 
-  it("by an agent with links: about once a minute, never in step with the others", async () => {
+  it("about once a minute, with jitter, by an agent that has links", async () => {
     const asked = await askedWithin(60 * MINUTE_MS, 1);
     const waits = asked.slice(1).map((at, i) => at - asked[i]!);
     assert.ok(waits.length > 30);
@@ -139,32 +139,34 @@ describe("how often the name is asked for", () => {
     assert.ok(new Set(waits).size > 10);
   });
 
-  it("by an agent that is alone: in every round, a second or so", async () => {
+  it("in every round, about once a second, by an agent that is alone", async () => {
     const asked = await askedWithin(MINUTE_MS, 0);
     assert.ok(asked.length >= 30, `${asked.length}`);
   });
 });
 
-describe("a place where somebody has answered", () => {
+describe("a seed address at which a peer has responded", () => {
   beforeEach(() => void mock.timers.enable({ apis: ["setTimeout"] }));
   afterEach(() => {
     mock.timers.reset();
     mock.restoreAll();
   });
 
-  /** How often the one place to join is knocked at within ten minutes; `answers` tells who is there, or throws. */
-  async function knocksAt(links: number, answers: () => string, more: Partial<DialerOptions> = {}): Promise<number> {
+  /**
+   * Counts the dials to the only seed address within ten minutes. `respond` returns the peer found there, or throws.
+   */
+  async function dialsToSeed(links: number, respond: () => string, more: Partial<DialerOptions> = {}): Promise<number> {
     let nowMs = 1000;
     mock.method(performance, "now", () => nowMs);
-    let knocks = 0;
+    let dials = 0;
     const dial = async () => {
-      knocks++;
-      const peer = answers();
+      dials++;
+      const peer = respond();
       return { remotePeer: { toString: () => peer } };
     };
     const getMultiaddrs = () => ["/ip4/192.0.2.7/tcp/7400/p2p/a"];
     const host = { dial, getConnections: () => [], getMultiaddrs } as unknown as Host;
-    const options = { ...EMPTY_BITSET, join: [{ host: "192.0.2.1", port: 7400 }], ...more };
+    const options = { ...DEFAULT_OPTIONS, join: [{ host: "192.0.2.1", port: 7400 }], ...more };
     const dialer = new Dialer(host, { has: () => false, count: () => links } as unknown as Links, options);
     dialer.start();
     for (; nowMs < 10 * MINUTE_MS; nowMs += 500) {
@@ -172,26 +174,26 @@ describe("a place where somebody has answered", () => {
       mock.timers.tick(500);
     }
     dialer.stop();
-    return knocks;
+    return dials;
   }
 
   const rows: readonly [string, number, boolean, boolean, number, number][] = [
-    ["is left alone while that one is a member", 1, true, true, 1, 1],
+    ["is not dialled again while that peer is a member", 1, true, true, 1, 1],
     [
-      "is knocked at now and then if that one is a member, but at home elsewhere: others may be there too",
+      "is dialled occasionally if that member advertises other addresses, since more agents may be behind it",
       1,
       true,
       false,
       4,
       20,
     ],
-    ["is knocked at again when that one is a member no more", 1, false, true, 50, 300],
-    ["is knocked at again, member or not, by an agent that has no link left", 0, true, true, 300, 1200],
+    ["is dialled again when that peer is no longer a member", 1, false, true, 50, 300],
+    ["is dialled again by an agent without links, even if that peer is a member", 0, true, true, 300, 1200],
   ];
-  for (const [name, links, isMember, isAt, least, most] of rows) {
+  for (const [name, links, isMember, isAt, min, max] of rows) {
     it(name, async () => {
-      const knocks = await knocksAt(links, () => "b", { isMember: () => isMember, isAt: () => isAt });
-      assert.ok(knocks >= least && knocks <= most, `${knocks}`);
+      const dials = await dialsToSeed(links, () => "b", { isMember: () => isMember, isAt: () => isAt });
+      assert.ok(dials >= min && dials <= max, `${dials}`);
     });
   }
 
@@ -199,13 +201,13 @@ describe("a place where somebody has answered", () => {
     throw new Error("Can not dial self");
   };
 
-  it("is left alone if that was the agent itself, at an address of its own", async () => {
-    assert.equal(await knocksAt(0, self, { join: [{ host: "192.0.2.7", port: 7400 }] }), 1);
+  it("is not dialled again if the peer was the agent itself at one of its own addresses", async () => {
+    assert.equal(await dialsToSeed(0, self, { join: [{ host: "192.0.2.7", port: 7400 }] }), 1);
   });
 
-  it("is knocked at now and then if that was the agent itself, at an address of somebody else's", async () => {
-    const knocks = await knocksAt(0, self);
-    assert.ok(knocks > 40 && knocks < 250, `${knocks}`);
+  it("is dialled occasionally if the peer was the agent itself at an address that it does not listen on", async () => {
+    const dials = await dialsToSeed(0, self);
+    assert.ok(dials > 40 && dials < 250, `${dials}`);
   });
 });
 
@@ -213,11 +215,11 @@ for (const [host, shown] of [
   ["127.0.0.1", "127.0.0.1"],
   ["fd00::1", "[fd00::1]"],
 ] as const) {
-  it(`places that answer and do not understand are named while there is no link: ${shown}`, async (t) => {
+  it(`an agent without links logs the addresses whose handshake fails: ${shown}`, async (t) => {
     t.mock.timers.enable({ apis: ["setTimeout"] });
-    const said: string[] = [];
-    const warn = (_: object, text: string) => said.push(text);
-    const log = { ...EMPTY_BITSET.log, debug: () => {}, warn } as unknown as typeof EMPTY_BITSET.log;
+    const warnings: string[] = [];
+    const warn = (_: object, text: string) => warnings.push(text);
+    const log = { ...DEFAULT_OPTIONS.log, debug: () => {}, warn } as unknown as typeof DEFAULT_OPTIONS.log;
     const failed = (name: string) => Object.assign(new Error("read ECONNRESET"), { name });
     const network = {
       dial: async (address: { toString(): string }) => {
@@ -227,14 +229,14 @@ for (const [host, shown] of [
     } as unknown as Host;
     const join = [7401, 7402].map((port) => ({ host, port }));
     const links = { has: () => false, count: () => 0 } as unknown as Links;
-    const dialer = new Dialer(network, links, { ...EMPTY_BITSET, log, join });
+    const dialer = new Dialer(network, links, { ...DEFAULT_OPTIONS, log, join });
     const later = performance.now() + MINUTE_MS;
     t.mock.method(performance, "now", () => later);
     dialer.start();
-    await until(() => said.length > 0);
+    await until(() => warnings.length > 0);
     dialer.stop();
-    const [nobody, doubt = ""] = said[0]!.split(" yet; serving alone and still trying; ");
-    assert.equal(nobody, `no agent answers at ${shown}:7401, ${shown}:7402`);
-    assert.ok(doubt.startsWith(`what answers there, at ${shown}:7401, does not understand this agent: `), doubt);
+    const [warning, hint = ""] = warnings[0]!.split(" yet; serving alone and still trying; ");
+    assert.equal(warning, `no agent responds at ${shown}:7401, ${shown}:7402`);
+    assert.ok(hint.startsWith(`the handshake with the process at ${shown}:7401 failed: `), hint);
   });
 }

@@ -1,4 +1,4 @@
-// Places to join as people write them, and errors that mean that a process is gone.
+// Tests the parsing and resolution of seed addresses, and which dial errors mean that a process is gone.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -39,7 +39,7 @@ describe("parseHostPort", () => {
     "h h:1",
   ];
   for (const text of bad) {
-    it(`"${text}" is refused, naming the flag and showing how`, () => {
+    it(`"${text}" is rejected with the flag's name and an example`, () => {
       assert.throws(() => parseHostPort(text, "--join"), {
         code: "CONFIG_INVALID",
         message: `--join: "${text}" is not HOST:PORT`,
@@ -50,7 +50,7 @@ describe("parseHostPort", () => {
 });
 
 describe("discover", () => {
-  it("gives every place once, and names what cannot be resolved", async () => {
+  it("returns each address once, and lists the names that do not resolve", async () => {
     const places = ["127.0.0.1:1", "127.0.0.1:1", "[::1]:2", "nowhere.invalid:3"].map((text) =>
       parseHostPort(text, "--join"),
     );
@@ -59,7 +59,7 @@ describe("discover", () => {
     assert.deepEqual(failed, ["nowhere.invalid"]);
   });
 
-  it("an address among the names needs no DNS", async () => {
+  it("accepts an IP address in place of a name without using DNS", async () => {
     assert.deepEqual((await discover([], [{ host: "127.0.0.1", port: 9 }])).addresses, [multiaddrOf("127.0.0.1", 9)]);
   });
 });
@@ -67,29 +67,29 @@ describe("discover", () => {
 describe("wasRefused", () => {
   const named = (name: string, message = name) => Object.assign(new Error(message), { name });
   const refused = new Error("connect ECONNREFUSED 127.0.0.1:1");
-  const stranger = named("UnexpectedPeerError");
+  const wrongPeer = named("UnexpectedPeerError");
   const timeout = named("TimeoutError");
   const cases: readonly [string, unknown, boolean][] = [
     ["refused", refused, true],
-    ["somebody else is there", stranger, true],
+    ["another peer is at the address", wrongPeer, true],
     [
-      "somebody else is there, as libp2p tells it",
+      "another peer is at the address, as libp2p reports it",
       named("EncryptionFailedError", "Payload identity key a does not match expected remote identity key b"),
       true,
     ],
-    ["every address refused or taken", new AggregateError([refused, stranger]), true],
+    ["every address is closed or has another peer", new AggregateError([refused, wrongPeer]), true],
     ["wrapped", new Error("dial failed", { cause: refused }), true],
-    ["nested", new AggregateError([new AggregateError([refused]), new Error("x", { cause: stranger })]), true],
+    ["nested", new AggregateError([new AggregateError([refused]), new Error("x", { cause: wrongPeer })]), true],
     ["one of the addresses may still work", new AggregateError([refused, timeout]), false],
     ["timed out", timeout, false],
     ["another swarm's key", named("EncryptionFailedError", "unexpected end of input"), false],
     ["unreachable network", new Error("connect ENETUNREACH 10.0.0.1:1"), false],
     ["nothing was tried", new AggregateError([]), false],
-    ["no error at all", "ECONNREFUSED", false],
+    ["a value that is not an Error", "ECONNREFUSED", false],
     ["nothing", undefined, false],
   ];
   for (const [name, cause, expected] of cases) {
-    it(`${name}: ${expected ? "the process is gone" : "nobody knows"}`, () =>
+    it(`${name}: ${expected ? "the process is gone" : "the process may be alive"}`, () =>
       assert.equal(wasRefused(cause), expected));
   }
 });

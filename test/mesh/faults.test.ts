@@ -1,4 +1,5 @@
-// Links on a network that fails: closed on purpose, dead without a word, cut on one side, and members nobody reaches.
+// Tests links under network faults: deliberate closes, silently dead connections, one-sided resets, unreachable
+// members.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,75 +7,78 @@ import { multiaddr } from "@multiformats/multiaddr";
 import type { Frame } from "../../node/core/frame.ts";
 import { createHost } from "../../node/mesh/host.ts";
 import { RUN } from "../wire/frames.ts";
-import { listenOn, type Node, startNode, startSilence, startWire, until } from "./support.ts";
+import { listenOn, type Node, startNode, startSilence, startProxy, until } from "./support.ts";
 
 const linked = (a: Node, b: Node) =>
   until("linked both ways", () => a.links.has(b.mesh.self) && b.links.has(a.mesh.self));
-const gather = (id: number): Frame => ({ query: { id, run: "r", have: [] } });
-const gathersOf = (node: Node) =>
+const query = (id: number): Frame => ({ query: { id, run: "r", have: [] } });
+const queryIdsOf = (node: Node) =>
   node.frames.flatMap(({ frame }) => (frame.query === undefined ? [] : [frame.query.id]));
-const told = (node: Node, what: string) => node.told.filter((one) => one === what).length;
+const countEvents = (node: Node, what: string) => node.events.filter((one) => one === what).length;
 
-/** A frame of that size. */
+/** A frame of about one megabyte. */
 const MEGABYTE: Frame = { runs: [{ ...RUN, spec: { ...RUN.spec, document: "x".repeat(1_000_000) } }] };
 
-/** Resolves when a frame sent over and over from one to the other has arrived. */
+/** Sends a frame repeatedly from one node to another, and resolves when it has arrived. */
 async function reaches(from: Node, to: Node, id: number): Promise<void> {
-  const timer = setInterval(() => from.mesh.send({ id: to.mesh.self, addresses: [] }, gather(id)), 50);
+  const timer = setInterval(() => from.mesh.send({ id: to.mesh.self, addresses: [] }, query(id)), 50);
   try {
-    await until(`frame ${id}`, () => gathersOf(to).includes(id));
+    await until(`frame ${id}`, () => queryIdsOf(to).includes(id));
   } finally {
     clearInterval(timer);
   }
 }
 
 describe("a link closed on purpose", { concurrency: true }, () => {
-  it("delivers what was sent before, and then goes down on both sides", async () => {
+  it("delivers the queued frames and then goes down on both sides", async () => {
     await using a = await startNode();
     await using b = await startNode({ join: [a.at] });
     await linked(a, b);
-    for (let i = 0; i < 200; i++) b.mesh.send(a.record, gather(i));
+    for (let i = 0; i < 200; i++) b.mesh.send(a.record, query(i));
     b.mesh.unlink(a.mesh.self);
-    await until("down on both sides", () => told(a, `down:${b.mesh.self}`) > 0 && told(b, `down:${a.mesh.self}`) > 0);
+    await until(
+      "down on both sides",
+      () => countEvents(a, `down:${b.mesh.self}`) > 0 && countEvents(b, `down:${a.mesh.self}`) > 0,
+    );
     assert.deepEqual(
-      gathersOf(a),
+      queryIdsOf(a),
       Array.from({ length: 200 }, (_, i) => i),
     );
     assert.equal(b.mesh.counters().framesDropped, 0);
   });
 
-  it("that is not there, or of a peer that cannot be, is no trouble", async () => {
+  it("is a no-op for a missing link or an invalid peer id", async () => {
     await using a = await startNode();
     for (const peer of ["not a peer id", a.mesh.self, ""]) a.mesh.unlink(peer);
     await using b = await startNode({ join: [a.at] });
     await linked(a, b);
-    assert.deepEqual(a.told, [`up:${b.mesh.self}`]);
+    assert.deepEqual(a.events, [`up:${b.mesh.self}`]);
   });
 
-  it("can be dialled anew at once", async () => {
+  it("can be dialled again immediately", async () => {
     await using a = await startNode();
     await using b = await startNode();
     b.mesh.hold([a.record]);
     await linked(a, b);
     b.mesh.unlink(a.mesh.self);
     b.mesh.probe(a.record);
-    await until("up again", () => told(b, `up:${a.mesh.self}`) === 2 && a.links.has(b.mesh.self));
+    await until("up again", () => countEvents(b, `up:${a.mesh.self}`) === 2 && a.links.has(b.mesh.self));
     await reaches(b, a, 1);
-    assert.deepEqual(b.told, [`up:${a.mesh.self}`, `down:${a.mesh.self}`, `up:${a.mesh.self}`]);
+    assert.deepEqual(b.events, [`up:${a.mesh.self}`, `down:${a.mesh.self}`, `up:${a.mesh.self}`]);
   });
 });
 
-describe("a connection that is dead without a word", { concurrency: true }, () => {
+describe("a silently dead connection", { concurrency: true }, () => {
   for (const [what, fill] of [
-    ["with nothing under way", 0],
-    ["with more under way than the kernel takes", 12],
+    ["with no data in flight", 0],
+    ["with more data in flight than the kernel buffers", 12],
   ] as const) {
     it(`${what} is gone after an unlink, and the next one is used by both sides`, async () => {
       await using a = await startNode();
-      await using wire = await startWire(a.at);
-      await using b = await startNode({ join: [wire.at] });
+      await using proxy = await startProxy(a.at);
+      await using b = await startNode({ join: [proxy.at] });
       await linked(a, b);
-      wire.cut();
+      proxy.partition();
       for (let i = 0; i < fill; i++) b.mesh.send(a.record, MEGABYTE);
       b.mesh.unlink(a.mesh.self);
       await until("down", () => !b.links.has(a.mesh.self));
@@ -85,12 +89,12 @@ describe("a connection that is dead without a word", { concurrency: true }, () =
     });
   }
 
-  it("cut by a reset on one side goes down there, and on the other side when that is told to unlink", async () => {
+  it("that is reset on one side goes down there, and on the other side after an unlink", async () => {
     await using a = await startNode();
-    await using wire = await startWire(a.at);
-    await using b = await startNode({ join: [wire.at] });
+    await using proxy = await startProxy(a.at);
+    await using b = await startNode({ join: [proxy.at] });
     await linked(a, b);
-    wire.cut("near");
+    proxy.partition("near");
     await until("down where it was reset", () => !b.links.has(a.mesh.self));
     assert.ok(a.links.has(b.mesh.self));
     a.mesh.unlink(b.mesh.self);
@@ -98,28 +102,28 @@ describe("a connection that is dead without a word", { concurrency: true }, () =
   });
 });
 
-it("a member that neither accepts nor refuses is not told to be refused", async () => {
+it("a member that neither accepts nor refuses a connection is not reported as refused", async () => {
   await using silent = await listenOn((socket) => socket.pause());
   await using ghost = await startNode();
   await using a = await startNode();
   a.mesh.hold([{ ...ghost.record, addresses: [`/ip4/127.0.0.1/tcp/${silent.port}`] }]);
   await until("given up", () => a.logged.some(({ msg }) => msg === "member not reached"));
-  assert.deepEqual(a.told, []);
+  assert.deepEqual(a.events, []);
 });
 
-it("a member of whose addresses only the last one answers is linked all the same", async () => {
+it("a member is linked even if only the last of its addresses responds", async () => {
   await using silence = await startSilence();
   await using a = await startNode();
   await using b = await startNode();
   const silent = `/ip4/127.0.0.1/tcp/${silence.port}`;
-  // Written differently, so that they are two.
+  // This is the same silent port in another notation, so that it counts as a second address.
   const mapped = `/ip6/::ffff:127.0.0.1/tcp/${silence.port}`;
   b.mesh.hold([{ ...a.record, addresses: [silent, mapped, ...a.record.addresses] }]);
   await linked(a, b);
 });
 
-describe("a peer that connects over and over", () => {
-  it("has two connections at most, and takes nothing from the others", async () => {
+describe("a peer that connects repeatedly", () => {
+  it("gets at most two connections and does not disturb other peers", async () => {
     await using a = await startNode();
     await using friend = await startNode({ join: [a.at] });
     await linked(a, friend);
@@ -130,8 +134,8 @@ describe("a peer that connects over and over", () => {
       const dials = await Promise.allSettled(Array.from({ length: 20 }, () => bad.dial(place, { force: true })));
       assert.ok(dials.some(({ status }) => status === "fulfilled"));
       await reaches(friend, a, 7);
-      await until("one is left", () => bad.getConnections().length <= 2);
-      assert.equal(told(a, `down:${friend.mesh.self}`), 0);
+      await until("at most two connections are left", () => bad.getConnections().length <= 2);
+      assert.equal(countEvents(a, `down:${friend.mesh.self}`), 0);
     } finally {
       await bad.stop();
     }

@@ -1,4 +1,4 @@
-// What a peer may get wrong on purpose in the stream of its frames.
+// Tests reading frames from a stream, including malformed length prefixes.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,18 +11,18 @@ import { Random } from "../support/random.ts";
 const bytes = (...values: number[]) => ({ byteLength: values.length, get: (index: number) => values[index]! });
 
 describe("frames from a stream", () => {
-  it("come one after the other, and a large one when it is let in", async () => {
+  it("are read in order, and a large one only after it is admitted", async () => {
     const [theirs, ours] = await streamPair();
     const [asked, read]: [number[], string[]] = [[], []];
-    const knock = Promise.withResolvers<void>();
-    const [door, third] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const requested = Promise.withResolvers<void>();
+    const [admitted, third] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     let inside = 0;
     const reading = readFrames(ours, {
       enter(sizeBytes) {
         asked.push(sizeBytes);
         if (sizeBytes < 1000) return null;
-        knock.resolve();
-        return door.promise.then(() => {
+        requested.resolve();
+        return admitted.promise.then(() => {
           inside++;
           return () => void inside--;
         });
@@ -34,10 +34,10 @@ describe("frames from a stream", () => {
       },
     });
     theirs.send(Uint8Array.of(2, 7, 7, 0x88, 0x0e, ...new Uint8Array(1800).fill(8), 1, 9));
-    await knock.promise;
+    await requested.promise;
     await nextTurn();
     assert.deepEqual([asked, read], [[2, 1800], ["2 of 7, 0 inside"]]);
-    door.resolve();
+    admitted.resolve();
     await third.promise;
     assert.deepEqual(read, ["2 of 7, 0 inside", "1800 of 8, 1 inside", "1 of 9, 0 inside"]);
     ours.abort(new Error("done"));
@@ -55,22 +55,22 @@ describe("the length of a frame", () => {
     it(`of ${data.byteLength} bytes is ${length}`, () => assert.equal(decodeLength(data), length));
   }
 
-  it("asks for more while it is incomplete, by a RangeError", () => {
+  it("throws a RangeError while it is incomplete", () => {
     for (const data of [bytes(), bytes(0x80), bytes(0xff, 0xff, 0xff)]) {
       assert.throws(() => decodeLength(data), RangeError);
     }
   });
 
-  it("that does not end within four bytes is refused, not waited for", () => {
+  it("that does not end within four bytes is rejected immediately", () => {
     assert.throws(() => decodeLength(bytes(0x80, 0x80, 0x80, 0x80)), MalformedStream);
   });
 
-  it("beyond that of the largest frame is refused before anything is read", () => {
+  it("above the maximum is rejected before the frame is read", () => {
     assert.equal(decodeLength(bytes(0x80, 0x80, 0x80, 0x04)), MAX_FRAME_BYTES);
     assert.throws(() => decodeLength(bytes(0x81, 0x80, 0x80, 0x04)), MalformedStream);
   });
 
-  it("is one that a frame may have, incomplete, or refused, whatever the bytes", () => {
+  it("is valid, incomplete or rejected for any bytes", () => {
     const random = new Random(4);
     const seen = { length: 0, incomplete: 0, refused: 0 };
     for (let i = 0; i < 2000; i++) {

@@ -1,4 +1,4 @@
-// How many large frames of strangers are on their way at a time, and that nothing of the others is read meanwhile.
+// Tests the memory budget for large frames from non-members, and the order in which waiting frames are admitted.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,7 +8,9 @@ import { MAX_FRAME_BYTES } from "../../node/wire/codec.ts";
 
 const MIB = 1024 * 1024;
 
-/** Asks for room for frames of these sizes. Those that are in can leave. */
+/**
+ * Requests reservations for frames of these sizes. Returns functions to list the admitted frames and to release one.
+ */
 async function entering(...sizes: number[]) {
   const frames = new LargeFrames();
   const inside: (() => void)[] = [];
@@ -22,23 +24,23 @@ async function entering(...sizes: number[]) {
   return { leave, inside: () => Object.keys(inside).map(Number) };
 }
 
-describe("room for large frames", () => {
-  it("is not asked for by small ones", () => {
+describe("the budget for large frames", () => {
+  it("is not used by small frames", () => {
     const frames = new LargeFrames();
     assert.equal(frames.enter(SMALL_FRAME_BYTES), null);
     assert.notEqual(frames.enter(SMALL_FRAME_BYTES + 1), null);
   });
 
-  it("is for one of the largest", async () => {
+  it("admits one frame of the maximum size at a time", async () => {
     const { inside, leave } = await entering(MAX_FRAME_BYTES, MAX_FRAME_BYTES, SMALL_FRAME_BYTES + 1);
     assert.deepEqual(inside(), [0]);
     await leave(0);
-    assert.deepEqual(inside(), [1], "in the order of asking");
+    assert.deepEqual(inside(), [1], "frames are admitted in order");
     await leave(1);
     assert.deepEqual(inside(), [2]);
   });
 
-  it("is for several that are together no larger", async () => {
+  it("admits several frames that together fit", async () => {
     const sizes = Array.from({ length: 12 }, () => MIB);
     const { inside, leave } = await entering(...sizes);
     const room = LARGE_FRAMES_BYTES / MIB;
@@ -51,7 +53,7 @@ describe("room for large frames", () => {
     );
   });
 
-  it("is given again, all of it, when everybody has left", async () => {
+  it("is fully available again when all frames are released", async () => {
     const { inside, leave } = await entering(3 * MIB, 3 * MIB, 3 * MIB, MAX_FRAME_BYTES);
     for (const at of [0, 1, 2]) await leave(at);
     assert.deepEqual(inside(), [3]);

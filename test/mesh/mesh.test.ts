@@ -1,4 +1,4 @@
-// Real libp2p on loopback: links, keys, gossip, and what happens when somebody is not there or does not behave.
+// Tests the mesh with real libp2p on loopback: links, swarm keys, gossip, and peers that are absent or misbehave.
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -20,7 +20,7 @@ const linked = (a: Node, b: Node) =>
   until("linked both ways", () => a.links.has(b.mesh.self) && b.links.has(a.mesh.self));
 
 const query = (id: number) => ({ query: { id, run: "r", have: [] } });
-const gathersOf = (node: Node) =>
+const queryIdsOf = (node: Node) =>
   node.frames.flatMap(({ frame }) => (frame.query === undefined ? [] : [frame.query.id]));
 
 describe("links", () => {
@@ -32,28 +32,28 @@ describe("links", () => {
       a.mesh.send(b.record, query(i));
       b.mesh.send(a.record, query(1000 + i));
     }
-    await until("all frames are there", () => gathersOf(a).length === 100 && gathersOf(b).length === 100);
+    await until("all frames are there", () => queryIdsOf(a).length === 100 && queryIdsOf(b).length === 100);
     assert.deepEqual(
-      gathersOf(b),
+      queryIdsOf(b),
       Array.from({ length: 100 }, (_, i) => i),
     );
     assert.deepEqual(
-      gathersOf(a),
+      queryIdsOf(a),
       Array.from({ length: 100 }, (_, i) => 1000 + i),
     );
     assert.ok(b.frames.every(({ from }) => from === a.mesh.self));
   });
 
-  it("a frame for a member without a link waits for the dial, also when one is under way already", async () => {
+  it("a frame for a member without a link waits for the dial, even one that is already in progress", async () => {
     await using a = await startNode();
     await using b = await startNode();
     a.mesh.probe(b.record);
     for (let i = 0; i < 3; i++) a.mesh.send(b.record, query(i));
-    await until("all frames are there", () => gathersOf(b).length === 3);
-    assert.deepEqual(gathersOf(b), [0, 1, 2]);
+    await until("all frames are there", () => queryIdsOf(b).length === 3);
+    assert.deepEqual(queryIdsOf(b), [0, 1, 2]);
   });
 
-  it("frames for a peer that takes the connection and no link are dropped, and counted", async () => {
+  it("frames for a peer that accepts the connection but not the frame stream are dropped and counted", async () => {
     const other = await createHost(["/ip4/127.0.0.1/tcp/0"], null);
     await using a = await startNode();
     try {
@@ -64,7 +64,7 @@ describe("links", () => {
     }
   });
 
-  it("a process that was stopped while it dealt with a frame hears its sender as before", async (t) => {
+  it("a peer is not charged for time in which the receiver was stopped while processing its frame", async (t) => {
     await using a = await startNode();
     await using b = await startNode({ join: [a.at] });
     await linked(a, b);
@@ -77,19 +77,19 @@ describe("links", () => {
     };
     for (const id of [1, 2]) {
       b.mesh.send(a.record, query(id));
-      await until(`frame ${id}`, () => gathersOf(a).includes(id));
+      await until(`frame ${id}`, () => queryIdsOf(a).includes(id));
     }
   });
 
-  it("who dials each other at the same moment ends up with one connection each", async () => {
+  it("two agents that dial each other simultaneously keep one connection", async () => {
     for (let round = 0; round < 3; round++) {
       const hosts = await Promise.all([0, 1].map(() => createHost(["/ip4/127.0.0.1/tcp/0"], null)));
       const up = hosts.map(() => new Set<string>());
       try {
         for (const [i, host] of hosts.entries()) {
-          const told = { up: (peer: string) => up[i]!.add(peer), down: (peer: string) => up[i]!.delete(peer) };
+          const events = { up: (peer: string) => up[i]!.add(peer), down: (peer: string) => up[i]!.delete(peer) };
           await new Links(host, {
-            ...told,
+            ...events,
             enter: () => null,
             frame: async () => {},
             waitMs: () => 0,
@@ -109,62 +109,62 @@ describe("links", () => {
     }
   });
 
-  it("a process that is gone is heard of: the link goes down, and dialling again is refused", async () => {
+  it("when a process exits, its link goes down and a new dial is refused", async () => {
     await using a = await startNode();
     const b = await startNode({ join: [a.at] });
     await linked(a, b);
     await b.mesh.stop();
     await until("the link is down", () => !a.links.has(b.mesh.self));
     a.mesh.probe(b.record);
-    await until("refused", () => a.told.includes(`refused:${b.mesh.self}`));
+    await until("refused", () => a.events.includes(`refused:${b.mesh.self}`));
   });
 
-  it("somebody else at the address of a member means that the member is gone", async () => {
+  it("another peer at a member's address means that the member is gone", async () => {
     await using a = await startNode();
     await using b = await startNode();
     await using c = await startNode();
     a.mesh.probe({ id: c.mesh.self, addresses: b.mesh.addresses.map((address) => address.replace(/\/p2p\/.*/, "")) });
-    await until("refused", () => a.told.includes(`refused:${c.mesh.self}`));
+    await until("refused", () => a.events.includes(`refused:${c.mesh.self}`));
   });
 });
 
 describe("the swarm key", () => {
   const key = swarmKey();
   const cases: readonly [string, Uint8Array | null, boolean][] = [
-    ["the same key is let in", key, true],
-    ["another key is not", swarmKey(), false],
-    ["no key is not", null, false],
+    ["a peer with the same key is admitted", key, true],
+    ["a peer with another key is rejected", swarmKey(), false],
+    ["a peer without a key is rejected", null, false],
   ];
   for (const [name, other, letIn] of cases) {
     it(name, async () => {
       const guarded = await createHost(["/ip4/127.0.0.1/tcp/0"], key);
-      const stranger = await createHost(["/ip4/127.0.0.1/tcp/0"], other);
+      const joiner = await createHost(["/ip4/127.0.0.1/tcp/0"], other);
       try {
-        const dial = stranger.dial(guarded.getMultiaddrs(), { signal: AbortSignal.timeout(2000) });
+        const dial = joiner.dial(guarded.getMultiaddrs(), { signal: AbortSignal.timeout(2000) });
         if (letIn) assert.equal((await dial).remotePeer.toString(), guarded.peerId.toString());
         else await assert.rejects(dial);
         await until("both ends agree", () => guarded.getConnections().length === (letIn ? 1 : 0));
       } finally {
-        await Promise.all([guarded.stop(), stranger.stop()]);
+        await Promise.all([guarded.stop(), joiner.stop()]);
       }
     });
   }
 });
 
 describe("joining", () => {
-  it("when nobody answers it serves alone, says where it knocked, and links as soon as somebody listens there", async () => {
+  it("an agent whose seed does not respond serves alone, logs the address, and links once an agent listens there", async () => {
     const at = { host: "127.0.0.1", port: await freePort() };
     await using a = await startNode({ join: [at] });
     await until("a warning", () => a.logged.some(({ level }) => level === 40));
     assert.match(
       a.logged.find(({ level }) => level === 40)!.msg,
-      new RegExp(`no agent answers at 127.0.0.1:${at.port}`),
+      new RegExp(`no agent responds at 127.0.0.1:${at.port}`),
     );
     await using b = await startNode({ listen: at });
     await linked(a, b);
   });
 
-  it("its own address among those to join is no trouble", async () => {
+  it("an agent's own address in its join list does no harm", async () => {
     const at = { host: "127.0.0.1", port: await freePort() };
     await using b = await startNode();
     await using a = await startNode({ listen: at, join: [at, b.at] });
@@ -172,7 +172,7 @@ describe("joining", () => {
     assert.ok(!a.links.has(a.mesh.self));
   });
 
-  it("a place that accepts and says nothing does not keep it from another", async () => {
+  it("a seed that accepts the connection but stays silent does not block other seeds", async () => {
     const sockets: Socket[] = [];
     const silent = createServer((socket) => void sockets.push(socket));
     await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
@@ -182,7 +182,7 @@ describe("joining", () => {
       await using a = await startNode({ join: [{ host: "127.0.0.1", port }, b.at] });
       await linked(a, b);
     }
-    assert.ok(sockets.length > 0, "it did knock there");
+    assert.ok(sockets.length > 0, "the silent seed was dialled");
     for (const socket of sockets) socket.destroy();
     await new Promise((resolve) => silent.close(resolve));
   });
@@ -192,7 +192,7 @@ describe("joining", () => {
     assert.match(a.mesh.addresses[0]!, /^\/ip4\/127\.0\.0\.1\/|^\/ip6\/::1\//);
   });
 
-  it("an agent that listens on [::] is found by IPv4 too, and says so", async () => {
+  it("an agent that listens on [::] is also reachable over IPv4 and advertises that", async () => {
     const port = await freePort();
     await using a = await startNode({ listen: { host: "::", port } });
     await using b = await startNode({ join: [{ host: "127.0.0.1", port }] });
@@ -213,7 +213,7 @@ describe("joining", () => {
       () => ({ host: "192.0.2.1", port: 7700 }),
       /192\.0\.2\.1:7700: no such local address/,
     ],
-    ["a name that means nothing", () => ({ host: "x.invalid", port: 7700 }), /x\.invalid:7700/],
+    ["a name that does not resolve", () => ({ host: "x.invalid", port: 7700 }), /x\.invalid:7700/],
   ];
   for (const [name, listen, message] of refused) {
     it(`${name} cannot be listened on`, async () => {
@@ -221,7 +221,7 @@ describe("joining", () => {
     });
   }
 
-  it("a port in use is named, with the flag that chooses another", async () => {
+  it("the error for a port in use names the address and the --listen flag", async () => {
     await using a = await startNode();
     await assert.rejects(startNode({ listen: a.at }), {
       code: "ADDRESS_IN_USE",
@@ -239,7 +239,7 @@ describe("gossip", () => {
     await linked(a, b);
     await linked(c, b);
     let tries = 0;
-    // Each time another message: until b has grafted c, what b has seen it does not forward again.
+    // Each attempt is a new message, because b never forwards a message that it saw before it grafted c.
     const timer = setInterval(() => {
       a.mesh.broadcast({ runs: [{ ...RUN, control: { ...RUN.control, sequence: ++tries } }] });
     }, 200);
@@ -252,7 +252,7 @@ describe("gossip", () => {
     assert.ok(!c.links.has(a.mesh.self), "no link from a to c");
   });
 
-  it("that comes by two ways is taken once, and counted as heard again; who listens is counted", async () => {
+  it("that arrives by two routes is delivered once, and duplicates and subscribers are counted", async () => {
     await using a = await startNode();
     await using b = await startNode({ join: [a.at] });
     await using c = await startNode({ join: [a.at, b.at] });
@@ -260,11 +260,11 @@ describe("gossip", () => {
     await linked(a, c);
     await linked(b, c);
     const gossipOf = (node: Node) => node.mesh.counters().gossip;
-    await until("all listen to all", () => [a, b, c].every((node) => gossipOf(node).listeners === 2));
-    await until("all send all", () => [a, b, c].every((node) => gossipOf(node).mesh === 2));
+    await until("all nodes are subscribed", () => [a, b, c].every((node) => gossipOf(node).listeners === 2));
+    await until("all nodes are in the gossip mesh", () => [a, b, c].every((node) => gossipOf(node).mesh === 2));
     let sent = 0;
     const again = () => gossipOf(b).duplicates + gossipOf(c).duplicates;
-    // Whoever has heard that the other one has it does not send it: sooner or later both are on their way at once.
+    // A peer skips a message that it knows the receiver has, so it can take several tries until two copies cross.
     while (again() === 0 && sent < 50) {
       a.mesh.broadcast({ runs: [{ ...RUN, control: { ...RUN.control, sequence: ++sent } }] });
       await until("both have it", () => b.topics.length === sent && c.topics.length === sent);
@@ -275,13 +275,13 @@ describe("gossip", () => {
   });
 });
 
-describe("a peer that does not behave", () => {
+describe("a misbehaving peer", () => {
   const payloads: readonly [string, Uint8Array][] = [
-    ["announces a frame larger than the limit", varint(MAX_FRAME_BYTES + 1)],
-    ["sends what is no frame", new Uint8Array([3, 0xff, 0xff, 0xff])],
+    ["that announces a frame larger than the limit", varint(MAX_FRAME_BYTES + 1)],
+    ["that sends an invalid frame", new Uint8Array([3, 0xff, 0xff, 0xff])],
   ];
   for (const [name, bytes] of payloads) {
-    it(`${name}: the receiver goes on serving the others`, async () => {
+    it(`${name} does not stop the receiver from serving other peers`, async () => {
       await using a = await startNode();
       await using friend = await startNode({ join: [a.at] });
       await linked(a, friend);
@@ -297,7 +297,7 @@ describe("a peer that does not behave", () => {
         await bad.stop();
       }
       friend.mesh.send(a.record, query(7));
-      await until("the friend's frame", () => gathersOf(a).includes(7));
+      await until("the friend's frame", () => queryIdsOf(a).includes(7));
       assert.deepEqual(
         a.frames.filter(({ from }) => from !== friend.mesh.self),
         [],
@@ -305,7 +305,7 @@ describe("a peer that does not behave", () => {
     });
   }
 
-  it("that sends nothing but nonsense is shut out, and the others are not", async () => {
+  it("that sends only malformed frames is blocked, and other peers are not", async () => {
     await using a = await startNode();
     await using friend = await startNode({ join: [a.at] });
     await linked(a, friend);
@@ -327,10 +327,10 @@ describe("a peer that does not behave", () => {
       await bad.stop();
     }
     friend.mesh.send(a.record, query(8));
-    await until("the friend's frame", () => gathersOf(a).includes(8));
+    await until("the friend's frame", () => queryIdsOf(a).includes(8));
   });
 
-  it("speaks for another member: that record is dropped and counted", async () => {
+  it("cannot send a record that the member has not signed", async () => {
     await using a = await startNode();
     await using b = await startNode({ join: [a.at] });
     await linked(a, b);
@@ -343,16 +343,16 @@ describe("a peer that does not behave", () => {
     const forged = { ...a.record, incarnation: a.record.incarnation + 1 };
     b.mesh.send(a.record, { members: [forged] });
     b.mesh.send(a.record, query(9));
-    await until("the frame after it", () => gathersOf(a).includes(9));
+    await until("the frame after it", () => queryIdsOf(a).includes(9));
     assert.equal(a.frames.flatMap(({ frame }) => frame.members ?? []).length, 1);
   });
 
-  it("a member whose id is none is not dialled, and does no harm", async () => {
+  it("with an invalid id or address is not dialled and does no harm", async () => {
     await using a = await startNode();
     a.mesh.probe({ id: "not a peer id", addresses: ["/ip4/127.0.0.1/tcp/1"] });
     a.mesh.send({ id: peerIdFromString(a.mesh.self).toString(), addresses: ["not an address"] }, query(1));
     await until("both were given up", () => a.logged.filter(({ msg }) => msg === "member not reached").length === 2);
-    assert.ok(!a.told.some((text) => text.startsWith("refused")));
+    assert.ok(!a.events.some((text) => text.startsWith("refused")));
   });
 });
 

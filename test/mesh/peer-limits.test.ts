@@ -1,4 +1,4 @@
-// What a peer may take, what it has to wait for, and what gets it refused.
+// Tests the per-peer limits: what is allowed, what is delayed, and what gets a peer blocked.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,7 +11,7 @@ function limits() {
   return { refused, limits: new PeerLimits((peer) => void refused.push(peer)) };
 }
 
-/** How often it says yes, asked so often at one instant. */
+/** Calls `ask` the given number of times and returns how often it returned true. */
 function granted(times: number, ask: () => boolean): number {
   let yes = 0;
   for (let i = 0; i < times; i++) if (ask()) yes++;
@@ -28,12 +28,12 @@ describe("frames of a peer", () => {
     assert.equal(
       granted(5000, () => some.frame("b", 100, 0) === 0),
       1000,
-      "whatever others do",
+      "other peers are not affected",
     );
     for (let nowMs = 30_000; nowMs < 40_000; nowMs += 5) assert.equal(some.frame("a", 100, nowMs), 0);
   });
 
-  it("that are large wait sooner", () => {
+  it("are delayed sooner if they are large", () => {
     const { limits: some } = limits();
     assert.equal(
       granted(10, () => some.frame("a", 8 * MIB, 0) === 0),
@@ -42,27 +42,27 @@ describe("frames of a peer", () => {
     assert.equal(some.frame("b", 17 * MIB, 0), 500);
   });
 
-  it("that take much of our time are followed by a pause: a tenth of the time is a peer's", () => {
+  it("are delayed if they are expensive, so that a peer gets a tenth of the main thread's time", () => {
     const { limits: some } = limits();
     some.worked("a", 1500, true, 0);
     assert.equal(some.frame("a", 100, 0), 0, "the burst");
     some.worked("a", 500, true, 0);
     assert.equal(some.frame("a", 100, 0), 5000);
     assert.equal(some.frame("a", 100, 5000), 0);
-    assert.equal(some.frame("b", 100, 0), 0, "whatever others do");
+    assert.equal(some.frame("b", 100, 0), 0, "other peers are not affected");
   });
 
-  it("of all who are no members wait until a fifth of the time was enough for what they have sent", () => {
+  it("are delayed so that all non-members together get a fifth of the main thread's time", () => {
     const { limits: some } = limits();
     for (const peer of ["a", "b"]) some.worked(peer, 1000, false, 0);
     some.worked("m", 9000, true, 0);
-    assert.equal(some.strangersWaitMs(0), 0, "the burst; what members send does not count");
+    assert.equal(some.nonMemberWaitMs(0), 0, "the burst; what members send does not count");
     some.worked("c", 400, false, 0);
-    assert.equal(some.strangersWaitMs(0), 2000);
-    assert.equal(some.strangersWaitMs(2000), 0);
+    assert.equal(some.nonMemberWaitMs(0), 2000);
+    assert.equal(some.nonMemberWaitMs(2000), 0);
   });
 
-  it("are never a reason to refuse it", () => {
+  it("never get the peer blocked, however many there are", () => {
     const { limits: some, refused } = limits();
     for (let i = 0; i < 10_000; i++) some.frame("a", 8 * MIB, 0);
     assert.deepEqual(refused, []);
@@ -70,7 +70,7 @@ describe("frames of a peer", () => {
 });
 
 describe("gossip of a peer", () => {
-  it("is taken up to a burst, by number and by size", () => {
+  it("is accepted up to a burst, by number and by size", () => {
     const { limits: some, refused } = limits();
     assert.equal(
       granted(1000, () => some.message("a", 100, 0)),
@@ -83,7 +83,7 @@ describe("gossip of a peer", () => {
     assert.deepEqual(refused, []);
   });
 
-  it("beyond everything that gossipsub says gets it refused", () => {
+  it("gets the peer blocked if it exceeds the limit on all gossipsub traffic", () => {
     const { limits: some, refused } = limits();
     assert.equal(
       granted(5000, () => some.gossip("a", 1, 0)),
@@ -96,8 +96,8 @@ describe("gossip of a peer", () => {
   });
 });
 
-describe("nonsense", () => {
-  it("of ten a minute is borne; the eleventh gets its sender refused for a minute, once", () => {
+describe("malformed data", () => {
+  it("is tolerated ten times a minute, and the eleventh blocks the sender once, for a minute", () => {
     const { limits: some, refused } = limits();
     for (let i = 0; i < 10; i++) some.malformed("a", i);
     assert.deepEqual(refused, []);
@@ -109,15 +109,15 @@ describe("nonsense", () => {
     assert.equal(some.isRefused("b", 10), false);
   });
 
-  it("of five a minute is borne for ever", () => {
+  it("is tolerated indefinitely at five times a minute", () => {
     const { limits: some, refused } = limits();
     for (let i = 0; i < 1000; i++) some.malformed("a", i * 12_000);
     assert.deepEqual(refused, []);
   });
 });
 
-describe("peers that are remembered", () => {
-  it("are forgotten when they could begin anew just as well, those that owe something last", () => {
+describe("tracked peers", () => {
+  it("are forgotten first if their buckets are full, and last if they are blocked", () => {
     const { limits: some } = limits();
     for (let i = 0; i < 20; i++) some.malformed("bad", 0);
     for (let i = 0; i < 4095; i++) some.frame(`early-${i}`, 1, 0);

@@ -1,4 +1,4 @@
-// What libp2p notes of peers: no more memory than the note itself, and none of peers that are gone.
+// Tests that libp2p's peer records use no more memory than their own bytes, and are deleted for departed peers.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,7 @@ const keyOf = (text: string) => ({ toString: () => text }) as Key;
 const keys = peers.map((peer) => keyOf(`/peers/${peer.toCID()}`));
 const other = keyOf("/something/else");
 
-test("of a peer who is not connected a record is forgotten at the second look, and nothing else ever", async () => {
+test("a disconnected peer's record is deleted at the second check, and no other key ever is", async () => {
   const records = new PeerRecords();
   for (const key of [...keys, other]) await records.put(key, Uint8Array.of(1));
   const left = () => [...keys, other].map((key) => (records.has(key) === true ? "+" : "-")).join("");
@@ -32,7 +32,7 @@ test("of a peer who is not connected a record is forgotten at the second look, a
     [[], "---+"],
     [[], "---+"],
   ] as const) {
-    await records.sweep(connected.map((at) => peers[at]!));
+    await records.prune(connected.map((at) => peers[at]!));
     assert.equal(left(), expected, `with ${connected} connected`);
   }
 });
@@ -45,7 +45,7 @@ test("a record takes no more memory than its bytes", async () => {
   assert.deepEqual([kept.byteLength, kept.buffer.byteLength], [2, 2]);
 });
 
-test("a host knows peers for as long as they are connected, and one that comes back again", async () => {
+test("a host remembers peers while they are connected, and learns about one again when it reconnects", async () => {
   const host = await createHost(["/ip4/127.0.0.1/tcp/0"], null, { forgetMs: 20 });
   const [stays, goes] = await Promise.all([createHost([], null), createHost([], null)]);
   const knows = async () =>

@@ -1,4 +1,4 @@
-// Meshes on loopback, what they tell, and waiting for it.
+// Test helpers that start meshes on loopback, record their events, and simulate network faults.
 
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Server, type Socket } from "node:net";
@@ -9,10 +9,10 @@ import type { MemberRecord } from "../../node/core/records.ts";
 import { Mesh, type MeshOptions } from "../../node/mesh/mesh.ts";
 import { member } from "../core/support.ts";
 
-/** Resolves when it is so; fails after 10 s, which no sound machine needs. */
-export async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
+/** Resolves when the condition holds. Fails after 10 s, which is ample on a healthy machine. */
+export async function until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
   const deadline = performance.now() + 10_000;
-  while (!(await isSo())) {
+  while (!(await condition())) {
     if (performance.now() > deadline) throw new Error(`not within 10 s: ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
@@ -20,14 +20,14 @@ export async function until(what: string, isSo: () => boolean | Promise<boolean>
 
 export interface Node extends AsyncDisposable {
   readonly mesh: Mesh;
-  /** Peers it has a link to now. */
+  /** The peers to which this node currently has a link. */
   readonly links: Set<string>;
-  /** Everything told, as `kind:peer`. */
-  readonly told: string[];
+  /** All link events so far, each as `kind:peer`. */
+  readonly events: string[];
   readonly frames: { readonly from: string; readonly frame: Frame }[];
   readonly topics: Frame[];
   readonly logged: { readonly level: number; readonly msg: string }[];
-  /** `host:port` for others to join. */
+  /** The address at which other nodes can join this one. */
   readonly at: { readonly host: string; readonly port: number };
   readonly record: MemberRecord;
 }
@@ -38,15 +38,15 @@ export async function startNode(more: Partial<MeshOptions> = {}): Promise<Node> 
   const listen = { host: "127.0.0.1", port: 0 };
   const mesh = await Mesh.create({ listen, join: [], joinNames: [], swarmKey: null, log, ...more });
   const links = new Set<string>();
-  const told: string[] = [];
+  const events: string[] = [];
   const frames: Node["frames"] = [];
   const topics: Frame[] = [];
   await mesh.start({
     isMember: () => false,
     isAt: () => true,
-    linkUp: (peer) => void (links.add(peer), told.push(`up:${peer}`)),
-    linkDown: (peer) => void (links.delete(peer), told.push(`down:${peer}`)),
-    refused: (peer) => void told.push(`refused:${peer}`),
+    linkUp: (peer) => void (links.add(peer), events.push(`up:${peer}`)),
+    linkDown: (peer) => void (links.delete(peer), events.push(`down:${peer}`)),
+    refused: (peer) => void events.push(`refused:${peer}`),
     frame: (from, frame) => void frames.push({ from, frame }),
     topic: (frame) => void topics.push(frame),
   });
@@ -54,7 +54,7 @@ export async function startNode(more: Partial<MeshOptions> = {}): Promise<Node> 
   return {
     mesh,
     links,
-    told,
+    events,
     frames,
     topics,
     logged,
@@ -64,7 +64,7 @@ export async function startNode(more: Partial<MeshOptions> = {}): Promise<Node> 
   };
 }
 
-/** A TCP server on loopback; its sockets are destroyed in the end. */
+/** Starts a TCP server on loopback. Its sockets are destroyed when it is disposed. */
 export async function listenOn(accept: (socket: Socket) => void): Promise<{ readonly port: number } & AsyncDisposable> {
   const sockets = new Set<Socket>();
   const server: Server = createServer((socket) => {
@@ -82,9 +82,9 @@ export async function listenOn(accept: (socket: Socket) => void): Promise<{ read
   };
 }
 
-/** A port of loopback that answers no packet, as behind a firewall: nobody accepts, and its queue is full. */
+/** Opens a loopback port that drops all packets like a firewall, because its accept queue is full and never drained. */
 export async function startSilence(): Promise<{ readonly port: number } & AsyncDisposable> {
-  const deaf = new Worker(
+  const blackHole = new Worker(
     `const { parentPort } = require("node:worker_threads");
     const server = require("node:net").createServer().listen({ port: 0, host: "127.0.0.1", backlog: 1 }, () => {
       parentPort.postMessage(server.address().port);
@@ -92,26 +92,26 @@ export async function startSilence(): Promise<{ readonly port: number } & AsyncD
     });`,
     { eval: true },
   );
-  const [port] = (await once(deaf, "message")) as [number];
+  const [port] = (await once(blackHole, "message")) as [number];
   const waiting = Array.from({ length: 2 }, () => connect(port, "127.0.0.1").on("error", () => {}));
   await Promise.all(waiting.map((socket) => once(socket, "connect")));
   return {
     port,
     async [Symbol.asyncDispose]() {
       for (const socket of waiting) socket.destroy();
-      await deaf.terminate();
+      await blackHole.terminate();
     },
   };
 }
 
-/** The network between whoever connects (the near side) and the place it leads to (the far side). */
-export interface Wire extends AsyncDisposable {
+/** A TCP proxy between a connecting client (the near side) and its destination (the far side). */
+export interface TcpProxy extends AsyncDisposable {
   readonly at: { readonly host: string; readonly port: number };
-  /** Nothing passes any more, and no side is told; `near` or `far`: but that side gets its connection reset. */
-  cut(reset?: "near" | "far"): void;
+  /** Stops forwarding without notifying either side. If `reset` names a side, that side's connection is reset. */
+  partition(reset?: "near" | "far"): void;
 }
 
-export async function startWire(to: { readonly host: string; readonly port: number }): Promise<Wire> {
+export async function startProxy(to: { readonly host: string; readonly port: number }): Promise<TcpProxy> {
   const pairs: { readonly near: Socket; readonly far: Socket }[] = [];
   const server = await listenOn((near) => {
     const far = connect(to.port, to.host).on("error", () => {});
@@ -121,7 +121,7 @@ export async function startWire(to: { readonly host: string; readonly port: numb
   });
   return {
     at: { host: "127.0.0.1", port: server.port },
-    cut(reset) {
+    partition(reset) {
       for (const { near, far } of pairs) {
         near.unpipe().pause();
         far.unpipe().pause();

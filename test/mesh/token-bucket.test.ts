@@ -1,13 +1,13 @@
-// A token bucket: the burst at once, the rate from then on, and never more.
+// Tests that a token bucket allows its burst at once, its rate after that, and never more.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { TokenBucket } from "../../node/mesh/token-bucket.ts";
 
-describe("a token bucket of 10 a second and 5 at once", () => {
+describe("a token bucket with a rate of 10 a second and a burst of 5", () => {
   const bucket = (nowMs = 0) => new TokenBucket(10, 5, nowMs);
 
-  it("gives the burst at once, and then on credit: the wait is as long as the debt", () => {
+  it("grants the burst at once, and then returns a wait proportional to the debt", () => {
     const one = bucket();
     assert.deepEqual(
       [1, 2, 3, 4, 5, 6, 7].map(() => one.take(1, 0)),
@@ -17,7 +17,7 @@ describe("a token bucket of 10 a second and 5 at once", () => {
     assert.equal(one.take(1, 1000), 0);
   });
 
-  it("gives what is there only, if asked so", () => {
+  it("grants only available tokens with takeIfAny", () => {
     const one = bucket();
     assert.equal(one.takeIfAny(6, 0), false);
     assert.equal(one.takeIfAny(5, 0), true);
@@ -38,7 +38,7 @@ describe("a token bucket of 10 a second and 5 at once", () => {
     assert.equal(one.isFull(2000), true);
   });
 
-  it("gives nothing for a clock that falls", () => {
+  it("adds no tokens when the clock goes backwards", () => {
     const one = bucket(1000);
     one.take(5, 1000);
     assert.equal(one.takeIfAny(1, 0), false);

@@ -1,10 +1,10 @@
-// What an agent says and hears is counted apart.
+// Tests that sent and received traffic is counted separately for links and gossip.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Traffic } from "../../node/mesh/traffic.ts";
 
-it("messages and bytes are counted by carrier and direction, each of which is there from the start", () => {
+it("messages and bytes are counted by carrier and direction, and every combination starts at zero", () => {
   const traffic = new Traffic();
   traffic.count("frames", "out", 100);
   traffic.count("frames", "out", 50);

@@ -1,4 +1,4 @@
-// Sets of positions: what is sent is what arrives, in the shorter of two forms and in one length.
+// Tests that sets of positions round-trip, use the shorter of two encodings, and decode to a canonical length.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,7 +6,7 @@ import type { Bitset } from "../../node/core/frame.ts";
 import { ascendingFromGaps, gapsOf, bitsetFromWire, bitsetToWire } from "../../node/wire/bitset.ts";
 import { MAX_POSITIONS } from "../../node/wire/bounds.ts";
 import { forSeeds } from "../support/random.ts";
-import { everybody, positions } from "./frames.ts";
+import { allPositions, positions } from "./frames.ts";
 
 const NONE = new Uint8Array();
 
@@ -21,19 +21,19 @@ function roundtrip(set: Bitset): Bitset {
 
 describe("a set of positions", () => {
   const cases: readonly [string, Bitset, bits: number | null, gaps: readonly number[] | null][] = [
-    ["nobody", positions(), null, null],
-    ["the first", positions(0), 1, null],
-    ["the eighth", positions(7), 1, null],
-    ["the ninth alone", positions(8), null, [8]],
-    ["two far apart", positions(3, 300), null, [3, 296]],
-    ["the last that can be", positions(MAX_POSITIONS - 1), null, [MAX_POSITIONS - 1]],
-    ["everybody of 200", everybody(200), 25, null],
-    ["everybody of 3,000", everybody(3000), 375, null],
-    ["everybody that can be", everybody(MAX_POSITIONS), 2048, null],
+    ["the empty set", positions(), null, null],
+    ["the first position", positions(0), 1, null],
+    ["the eighth position", positions(7), 1, null],
+    ["only the ninth position", positions(8), null, [8]],
+    ["two distant positions", positions(3, 300), null, [3, 296]],
+    ["the highest valid position", positions(MAX_POSITIONS - 1), null, [MAX_POSITIONS - 1]],
+    ["all of 200 positions", allPositions(200), 25, null],
+    ["all of 3,000 positions", allPositions(3000), 375, null],
+    ["all valid positions", allPositions(MAX_POSITIONS), 2048, null],
     ["the sign bit of a word", positions(31, 63), null, [31, 31]],
   ];
   for (const [name, set, bits, gaps] of cases) {
-    it(`arrives as it was sent, in the shorter form: ${name}`, () => {
+    it(`round-trips in the shorter encoding: ${name}`, () => {
       const wire = bitsetToWire(set);
       assert.equal(wire.bits?.length ?? null, bits);
       assert.deepEqual(wire.gaps ?? null, gaps);
@@ -41,7 +41,7 @@ describe("a set of positions", () => {
     });
   }
 
-  it("arrives as it was sent, whatever its density", () => {
+  it("round-trips at any density", () => {
     forSeeds(300, (random) => {
       const size = random.integer(1, MAX_POSITIONS);
       const share = random.pick([0.001, 0.02, 0.1, 0.5, 1]);
@@ -55,14 +55,14 @@ describe("a set of positions", () => {
     });
   });
 
-  it("has no words beyond its highest position, however it was sent", () => {
+  it("decodes without words after its highest position, however it was encoded", () => {
     assert.deepEqual(roundtrip(new Uint32Array([1, 0, 0])), new Uint32Array([1]));
     assert.deepEqual(roundtrip(new Uint32Array(9)), new Uint32Array());
     assert.deepEqual(received(Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0)), new Uint32Array([1]));
     assert.deepEqual(received(NONE, [0, 31]), new Uint32Array([1, 1]));
   });
 
-  it("never reaches beyond its bound", () => {
+  it("is rejected if it exceeds MAX_POSITIONS or has both encodings", () => {
     const refused = (bits: Uint8Array, gaps: readonly number[]) =>
       assert.throws(() => received(bits, gaps), { code: "WIRE_INVALID" });
     refused(new Uint8Array(MAX_POSITIONS / 8 + 1), []);
@@ -75,7 +75,7 @@ describe("a set of positions", () => {
 });
 
 describe("gaps", () => {
-  it("say how many positions are passed over before each", () => {
+  it("give the number of positions skipped before each position", () => {
     assert.deepEqual(gapsOf([0, 1, 5]), [0, 0, 3]);
     assert.deepEqual(ascendingFromGaps([0, 0, 3], "x"), [0, 1, 5]);
   });

@@ -1,4 +1,5 @@
-// Bounds: what is counted is what would be built, and nothing is built of a frame that has too much of anything.
+// Tests that the bounds scan counts exactly what would be decoded, and that an oversized frame is rejected before
+// decoding.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,7 +15,7 @@ import { randomFrame } from "./random-frame.ts";
 
 const NOTHING = new Uint8Array();
 
-/** A field of bytes, as messages, texts and packed lists are. */
+/** Encodes a length-delimited field, the wire type of messages, strings and packed lists. */
 function field(id: number, ...parts: Uint8Array[]): Uint8Array {
   return protobuf.Writer.create()
     .uint32((id << 3) | 2)
@@ -28,7 +29,7 @@ function times(count: number, part: Uint8Array): Uint8Array {
   return all;
 }
 
-/** The path to a field of the schema, by names. */
+/** Encodes bytes as the nested field with the given dot-separated path of field names. */
 function at(path: string, ...parts: Uint8Array[]): Uint8Array {
   let type = frameSchema().type;
   const ids: number[] = [];
@@ -40,21 +41,22 @@ function at(path: string, ...parts: Uint8Array[]): Uint8Array {
   return ids.reduceRight((inner, id) => field(id, inner), Buffer.concat(parts) as Uint8Array);
 }
 
-/** What stands in a decoded message. */
-function peerStatus(type: protobuf.Type, message: object, tally: Tally): Tally {
+/** Counts the messages and list numbers in a decoded message, and asserts that each list is within its limit. */
+function countDecoded(type: protobuf.Type, message: object, tally: Tally): Tally {
   tally.messages++;
   for (const { name, repeated, resolvedType } of type.fieldsArray) {
     const value = (message as Record<string, unknown>)[name];
     const values = repeated ? (value as unknown[]) : value === null || value === undefined ? [] : [value];
     if (repeated) assert.ok(values.length <= LIMITS[`${type.name}.${name}`]!, `${type.name}.${name}`);
-    if (resolvedType instanceof protobuf.Type) for (const one of values) peerStatus(resolvedType, one as object, tally);
+    if (resolvedType instanceof protobuf.Type)
+      for (const one of values) countDecoded(resolvedType, one as object, tally);
     else if (repeated && typeof values[0] === "number") tally.numbers += values.length;
   }
   return tally;
 }
 
-describe("what is counted before decoding", () => {
-  it("is what stands there afterwards, whatever the bytes", () => {
+describe("the scan before decoding", () => {
+  it("counts exactly what is decoded afterwards, for any bytes", () => {
     const { type, shape } = frameSchema();
     const random = new Random(11);
     const valid = Object.values(FRAMES).map((frame) => encodeFrame(frame));
@@ -64,16 +66,16 @@ describe("what is counted before decoding", () => {
       const bytes = i < valid.length ? valid[i]! : mutated(random, valid);
       try {
         const tally = checkBounds(bytes, shape);
-        assert.deepEqual(tally, peerStatus(type, type.decode(bytes), { messages: 0, numbers: 0 }));
+        assert.deepEqual(tally, countDecoded(type, type.decode(bytes), { messages: 0, numbers: 0 }));
         compared++;
       } catch (error) {
         if (error instanceof assert.AssertionError) throw error;
       }
     }
-    assert.ok(compared > 1000, `only ${compared} were taken`);
+    assert.ok(compared > 1000, `only ${compared} frames were accepted`);
   });
 
-  it("covers every list: a schema with one that has no limit is not used at all", () => {
+  it("rejects a schema that has a list without a limit", () => {
     const parse = (fields: string) => {
       return protobuf.parse(`syntax = "proto3"; message Frame { ${fields} }`).root.lookupType("Frame");
     };
@@ -91,11 +93,11 @@ describe("lists are limited", () => {
   const cases: readonly [string, Uint8Array, RegExp | null][] = [
     ["10,000 view members", at("chain.base", times(10_000, field(3))), /id is empty/],
     ["10,001 view members", at("chain.base", times(10_001, field(3))), /View.members/],
-    ["512 roll calls", times(512, at("heartbeats", NOTHING)), null],
-    ["513 roll calls", times(513, at("heartbeats", NOTHING)), /Frame.heartbeats/],
+    ["512 heartbeats", times(512, at("heartbeats", NOTHING)), null],
+    ["513 heartbeats", times(513, at("heartbeats", NOTHING)), /Frame.heartbeats/],
     ["257 ballots", times(257, at("ballots", NOTHING)), /Frame.ballots/],
-    ["10,000 accusations", times(10_000, at("suspicions", NOTHING)), null],
-    ["10,001 accusations", times(10_001, at("suspicions", NOTHING)), /Frame.suspicions/],
+    ["10,000 suspicions", times(10_000, at("suspicions", NOTHING)), null],
+    ["10,001 suspicions", times(10_001, at("suspicions", NOTHING)), /Frame.suspicions/],
     ["65 commits", times(65, at("commits", NOTHING)), /Frame.commits/],
     ["65 commits of a chain", at("chain", times(65, field(2))), /Chain.commits/],
     ["10,001 members added", at("ballots.change", times(10_001, field(3))), /Change.added/],
@@ -103,21 +105,29 @@ describe("lists are limited", () => {
     ["16,385 members removed", at("commits.change.removed", new Uint8Array(16_385)), /Change.removed/],
     ["16,385 gaps", at("heartbeats.presentGaps", new Uint8Array(16_385)), /presentGaps/],
     ["16,385 gaps in two parts", at("heartbeats", field(4, gaps), field(4), field(4, Uint8Array.of(0))), /presentGaps/],
-    ["16,385 gaps one by one", at("heartbeats", times(16_385, Uint8Array.of(0x20, 0))), /presentGaps/],
-    ["16,384 gaps that leap", at("heartbeats.presentGaps", new Uint8Array(16_384).fill(127)), /presentGaps/],
+    ["16,385 unpacked gaps", at("heartbeats", times(16_385, Uint8Array.of(0x20, 0))), /presentGaps/],
+    ["16,384 large gaps", at("heartbeats.presentGaps", new Uint8Array(16_384).fill(127)), /presentGaps/],
     ["a set of 16,392 positions", at("heartbeats.present", new Uint8Array(2049).fill(255)), /present/],
     ["seventeen addresses", at("members", times(17, field(6))), /Member.addresses/],
-    ["16,385 gaps of those who are asked", at("query.scope.askGaps", new Uint8Array(16_385)), /Scope.askGaps/],
-    ["1,001 intervals of many agents", at("queryResponse.part", times(1001, field(15))), /Part.intervals/],
+    ["16,385 gaps in a query's scope", at("query.scope.askGaps", new Uint8Array(16_385)), /Scope.askGaps/],
+    ["1,001 intervals in a query response", at("queryResponse.part", times(1001, field(15))), /Part.intervals/],
     ["2,305 buckets", at("reports.points.duration.gap", new Uint8Array(2305)), /Sketch.gap/],
-    ["a sub-message twice", times(2, at("echo", NOTHING)), /Frame.echo/],
-    ["a value twice", at("members", times(2, field(4))), /Member.name/],
-    ["as many messages as there may be", times(15, at("reports", times(perReport, steps.subarray(2)))), /run is empty/],
+    ["a singular sub-message that occurs twice", times(2, at("echo", NOTHING)), /Frame.echo/],
+    ["a singular value that occurs twice", at("members", times(2, field(4))), /Member.name/],
+    [
+      "nearly the maximum number of messages",
+      times(15, at("reports", times(perReport, steps.subarray(2)))),
+      /run is empty/,
+    ],
     ["16 reports", times(16, at("reports", NOTHING)), /run is empty/],
     ["17 reports", times(17, at("reports", NOTHING)), /Frame.reports/],
-    ["more messages than there may be", times(16, at("reports", times(perReport, steps.subarray(2)))), /messages/],
     [
-      "more numbers than there may be",
+      "more than the maximum number of messages",
+      times(16, at("reports", times(perReport, steps.subarray(2)))),
+      /messages/,
+    ],
+    [
+      "more than the maximum number of list entries",
       times(4, at("reports", times(Math.ceil(MAX_NUMBERS / 4 / 2304), point))),
       /numbers/,
     ],
@@ -130,8 +140,8 @@ describe("lists are limited", () => {
   }
 });
 
-describe("a frame as large as can be costs little to refuse", () => {
-  /** So many bytes of garbage a refusal may leave. What would be built of these frames takes hundreds of megabytes. */
+describe("a frame of the maximum size is cheap to reject when it holds", () => {
+  /** The maximum that rejecting a frame may allocate. Decoding these frames would take hundreds of megabytes. */
   const MAX_GARBAGE_BYTES = 48e6;
   const fill = (part: Uint8Array, roomBytes = MAX_FRAME_BYTES - 64) => times(Math.floor(roomBytes / part.length), part);
 
@@ -144,7 +154,7 @@ describe("a frame as large as can be costs little to refuse", () => {
           .uint32(0xffffffff)
           .finish(),
     ],
-    ["groups nested as deep as it is long", () => new Uint8Array(MAX_FRAME_BYTES).fill(0x63)],
+    ["groups nested to its full length", () => new Uint8Array(MAX_FRAME_BYTES).fill(0x63)],
     ["a number that does not end", () => new Uint8Array(MAX_FRAME_BYTES).fill(0x80)],
     ["empty members", () => fill(at("members", NOTHING))],
     ["empty members of a view", () => at("chain.base", fill(field(3)))],
@@ -170,7 +180,7 @@ describe("a frame as large as can be costs little to refuse", () => {
     });
   }
 
-  it("and nothing is kept of one that nobody understands", () => {
+  it("an unknown field repeated to its full length, of which nothing is kept", () => {
     const bytes = fill(field(99));
     const before = allocatedBytes();
     assert.deepEqual(decodeFrame(bytes), {});
@@ -178,7 +188,7 @@ describe("a frame as large as can be costs little to refuse", () => {
   });
 });
 
-/** By V8 since it began; @types/node does not know the figure yet. */
+/** Returns the total number of bytes that V8 has allocated. @types/node does not declare this field yet. */
 function allocatedBytes(): number {
   return (getHeapStatistics() as unknown as { total_allocated_bytes: number }).total_allocated_bytes;
 }

@@ -1,4 +1,4 @@
-// The wire: what is sent is what arrives, newer versions are understood, and nothing impossible gets in.
+// Tests that frames round-trip, that neighbouring versions understand each other, and that invalid values are rejected.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -13,7 +13,7 @@ import { ALIVE, document, FRAMES, LOST, REPORT, RUN, STOPPED } from "./frames.ts
 
 describe("a frame", () => {
   for (const [name, frame] of Object.entries(FRAMES)) {
-    it(`arrives as it was sent: ${name}`, () => {
+    it(`round-trips: ${name}`, () => {
       assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
     });
   }
@@ -22,7 +22,7 @@ describe("a frame", () => {
     assert.ok(3 * BATCH_CHARACTERS + MAX_PLAN_BYTES < MAX_FRAME_BYTES);
   });
 
-  it("from a newer version is understood: unknown fields are passed over", () => {
+  it("from a newer version is decoded, and its unknown fields are skipped", () => {
     const writer = protobuf.Writer.create();
     writer.raw(encodeFrame(FRAMES["hello"]!));
     writer.uint32((99 << 3) | 0).uint64(7);
@@ -32,7 +32,7 @@ describe("a frame", () => {
     assert.deepEqual(decodeFrame(writer.finish()), FRAMES["hello"]);
   });
 
-  it("a newer member record is understood as well", () => {
+  it("with a member record from a newer version is decoded too", () => {
     const newer = protobuf.Writer.create().raw(encodeFrame({ members: [ALIVE] }).subarray(2));
     newer.uint32((50 << 3) | 2).string("news");
     const body = newer.finish();
@@ -42,17 +42,17 @@ describe("a frame", () => {
       .finish();
     const known = encodeFrame({ members: [ALIVE] });
     assert.equal(known[0], (2 << 3) | 2);
-    assert.ok(known[1]! < 128, "the length is one byte, cut off above");
+    assert.ok(known[1]! < 128, "the length prefix that was removed above is one byte");
     assert.deepEqual(decodeFrame(frame).members, [ALIVE]);
   });
 });
 
-describe("an agent of the version before", () => {
-  // What it knew of members and runs.
+describe("an agent with an older schema", () => {
+  // This schema has only a subset of the fields of members and runs.
   const old = protobuf
     .parse(`
     syntax = "proto3";
-    message Frame { bool hello = 1; repeated Member members = 2; repeated Run runs = 3; Gathered gathered = 6; }
+    message Frame { bool hello = 1; repeated Member members = 2; repeated Run runs = 3; QueryResponse query_response = 6; }
     message Member {
       string id = 1; uint32 incarnation = 2; uint32 state = 3; string name = 4; string zone = 5; repeated string addresses = 6;
       string api = 7; double weight = 8; double from_ms = 9; double until_ms = 10;
@@ -64,11 +64,11 @@ describe("an agent of the version before", () => {
     message Control {
       uint32 sequence = 1; string author = 2; double start_at_ms = 3; double stop_at_ms = 4; uint32 stop_reason = 5;
     }
-    message Gathered { uint32 id = 1; }
+    message QueryResponse { uint32 id = 1; }
   `)
     .root.lookupType("Frame");
 
-  it("is understood", () => {
+  it("sends frames that decode correctly", () => {
     const { untilMs: _none, ...alive } = ALIVE;
     const { plan: _parsed, ...spec } = STOPPED.spec;
     const bytes = old
@@ -91,9 +91,9 @@ describe("an agent of the version before", () => {
     });
   });
 
-  it("understands what it knows of a frame", () => {
-    const told = old.decode(encodeFrame({ ...FRAMES["hello"], ...FRAMES["agreement"] }));
-    const { members, runs } = old.toObject(told) as {
+  it("decodes the fields that it knows", () => {
+    const decoded = old.decode(encodeFrame({ ...FRAMES["hello"], ...FRAMES["agreement"] }));
+    const { members, runs } = old.toObject(decoded) as {
       members: { id: string; weight: number }[];
       runs: { id: string }[];
     };
@@ -111,7 +111,7 @@ describe("an agent of the version before", () => {
   });
 });
 
-describe("what is impossible is refused", () => {
+describe("the decoder rejects", () => {
   const member = (more: Partial<MemberRecord>): Frame => ({ members: [{ ...ALIVE, ...more }] });
   const gone = (more: Partial<MemberRecord>): Frame => ({ members: [{ ...LOST, ...more }] });
   const spec = (more: Partial<RunRecord["spec"]>): Frame => ({ runs: [{ ...RUN, spec: { ...RUN.spec, ...more } }] });
@@ -126,7 +126,7 @@ describe("what is impossible is refused", () => {
     return report({ points: [{ ...point!, duration: { ...point!.duration, ...more } }] });
   };
   const scope = (more: Partial<Scope>): Frame => {
-    const { query } = FRAMES["a gather of many"]!;
+    const { query } = FRAMES["a query of many members"]!;
     return { query: { ...query!, scope: { ...query!.scope!, ...more } } };
   };
   const planned = (text: string): Frame => spec({ document: text, planHash: planHash(text) });
@@ -134,17 +134,17 @@ describe("what is impossible is refused", () => {
 
   const cases: readonly [string, Frame, RegExp][] = [
     ["a negative weight", member({ weight: -1 }), /weight/],
-    ["no weight", member({ weight: 0 }), /weight/],
-    ["next to no weight", member({ weight: 1e-9 }), /weight/],
+    ["a weight of zero", member({ weight: 0 }), /weight/],
+    ["a weight near zero", member({ weight: 1e-9 }), /weight/],
     ["more workers than an agent may have", member({ weight: 1025 }), /weight/],
     ["a weight that is not a number", member({ weight: NaN }), /weight/],
     ["an infinite weight", member({ weight: Infinity }), /weight/],
     ["a billionfold weight", member({ weight: 1e9 }), /weight/],
-    ["a beginning beyond the year 2200", member({ fromMs: YEAR_2201 }), /fromMs/],
-    ["a beginning before time", member({ fromMs: -1 }), /fromMs/],
-    ["a beginning that is not a number", member({ fromMs: NaN }), /fromMs/],
-    ["an end beyond the year 2200", gone({ untilMs: YEAR_2201 }), /untilMs/],
-    ["an end that is not a number", member({ untilMs: NaN }), /untilMs/],
+    ["a share that starts after the year 2200", member({ fromMs: YEAR_2201 }), /fromMs/],
+    ["a share that starts at a negative time", member({ fromMs: -1 }), /fromMs/],
+    ["a share start that is not a number", member({ fromMs: NaN }), /fromMs/],
+    ["a share that ends after the year 2200", gone({ untilMs: YEAR_2201 }), /untilMs/],
+    ["a share end that is not a number", member({ untilMs: NaN }), /untilMs/],
     ["a view beyond 2^53", member({ view: 2 ** 60 }), /view/],
     ["an incarnation beyond 2^53", member({ incarnation: 2 ** 60 }), /incarnation/],
     ["a member without an id", member({ id: "" }), /id/],
@@ -163,12 +163,12 @@ describe("what is impossible is refused", () => {
     ["a plan that is nothing but nested maps", planned('{"a":'.repeat(100_000)), /canonical/],
     ["a plan of more than 1 MiB", planned("x".repeat(MAX_PLAN_BYTES + 1)), /document/],
     [
-      "a rate times more than anybody may ask for",
+      "a scaling factor above the maximum",
       control({ scaling: { orderedAtMs: 0, factors: [{ fromMs: 0, factor: 1001 }] } }),
       /factor/,
     ],
     [
-      "changes of a rate that are not in order",
+      "rate changes that are not in order",
       control({ scaling: { orderedAtMs: 0, factors: [5, 4].map((fromMs) => ({ fromMs, factor: 1 })) } }),
       /not in order/,
     ],
@@ -178,28 +178,32 @@ describe("what is impossible is refused", () => {
     ["a lineage of a kilobyte", control({ lineage: "x".repeat(1024) }), /lineage/],
     ["a start that is not a number", control({ startAtMs: NaN }), /startAtMs/],
     ["a notAfter beyond the year 2200", spec({ notAfterMs: YEAR_2201 }), /notAfterMs/],
-    ["a report of nobody", report({ member: "" }), /member/],
-    ["a report on nothing", report({ run: "" }), /run/],
+    ["a report without a member", report({ member: "" }), /member/],
+    ["a report without a run", report({ run: "" }), /run/],
     ["a count beyond 2^53", report({ totals: { ...REPORT.snapshot.totals, errors: [2 ** 60] } }), /not within/],
     ["a status of four digits", report({ totals: { ...REPORT.snapshot.totals, status: [[1000, 1]] } }), /code/],
     [
-      "more kinds of error than there can be",
+      "too many error kinds",
       report({ totals: { ...REPORT.snapshot.totals, errors: new Array(99).fill(1) } }),
       /errors/,
     ],
-    ["endless patience", scope({ timeoutMs: 60_001 }), /timeoutMs/],
-    ["a gather in no lineage", scope({ lineage: "" }), /lineage/],
+    ["a query timeout above the maximum", scope({ timeoutMs: 60_001 }), /timeoutMs/],
+    ["a query scope without a lineage", scope({ lineage: "" }), /lineage/],
     ["too many points", report({ points: new Array(1001).fill(REPORT.snapshot.points[0]) }), /points/],
-    ["an interval beyond any run", report({ points: [{ ...REPORT.snapshot.points[0]!, index: 100_001 }] }), /index/],
+    [
+      "an interval index above the maximum",
+      report({ points: [{ ...REPORT.snapshot.points[0]!, index: 100_001 }] }),
+      /index/,
+    ],
     ["a sketch whose buckets do not rise", sketch({ index: [3, 3], count: [1, 1] }), /buckets/],
     ["a sketch whose buckets fall", sketch({ index: [3, 2], count: [1, 1] }), /sketch|buckets|gap/],
     ["a sketch with a bucket beyond the last", sketch({ index: [2304], count: [1] }), /buckets/],
     ["a sketch with more counts than buckets", sketch({ index: [1], count: [1, 1] }), /buckets/],
     ["a sketch with a negative sum", sketch({ sum: -1 }), /sum/],
     ["a sketch with a maximum that is not a number", sketch({ max: NaN }), /max/],
-    ["a gather of no run", { query: { id: 1, run: "", have: [] } }, /run/],
+    ["a query without a run", { query: { id: 1, run: "", have: [] } }, /run/],
     [
-      "a gather that knows too many",
+      "a query that lists too many stored reports",
       { query: { id: 1, run: "r", have: new Array(10_001).fill({ member: "a", sequence: 1 }) } },
       /have/,
     ],
@@ -228,7 +232,7 @@ describe("what is impossible is refused", () => {
       /state/,
     ],
     [
-      "a run without a register",
+      "a run without a control register",
       (w) =>
         w
           .uint32((3 << 3) | 2)
@@ -247,11 +251,11 @@ describe("what is impossible is refused", () => {
     });
   }
 
-  it("a frame larger than the limit, before anything of it is read", () => {
+  it("a frame larger than the limit, before reading any of it", () => {
     assert.throws(() => decodeFrame(new Uint8Array(MAX_FRAME_BYTES + 1)), /larger/);
   });
 
-  it("the cause of broken protobuf is kept, and the hint says what to look at", () => {
+  it("invalid protobuf, keeping the cause and giving a hint about versions", () => {
     assert.throws(
       () => decodeFrame(new Uint8Array([0xff])),
       (error) => error instanceof LoadswarmError && error.cause instanceof Error && /versions/.test(error.hint),

@@ -1,4 +1,4 @@
-// Frames with something in every field, for the tests of the wire.
+// Sample frames that together fill every field, for the tests of the wire format.
 
 import type {
   Ballot,
@@ -131,7 +131,7 @@ export const REPORT: Report = {
 };
 
 const NOW = 1_790_000_000_123.25;
-/** The window that contains NOW. */
+/** The number of the window that contains the time NOW. */
 export const WINDOW = 3_580_000_000;
 
 export const PEER_STATUS: PeerStatus = {
@@ -144,15 +144,15 @@ export const PEER_STATUS: PeerStatus = {
   idleFrom: WINDOW + 20,
 };
 
-/** The set of these positions. */
+/** Returns the set of the given positions. */
 export function positions(...members: number[]): Bitset {
   const set = new Uint32Array(Math.ceil((Math.max(-1, ...members) + 1) / 32));
   for (const position of members) set[position >> 5]! |= 1 << (position & 31);
   return set;
 }
 
-/** All positions of a view of this size. */
-export function everybody(size: number): Bitset {
+/** Returns the set of all positions in a view of the given size. */
+export function allPositions(size: number): Bitset {
   return positions(...Array.from({ length: size }, (_, i) => i));
 }
 
@@ -169,8 +169,8 @@ const CHANGE: ViewChange = {
   ],
 };
 
-const COMMIT: Commit = { number: 42, ballot: WINDOW - 1, change: CHANGE, locks: everybody(150) };
-const BALLOT: Ballot = { view: 41, ballot: WINDOW, change: CHANGE, votes: everybody(100), locks: positions() };
+const COMMIT: Commit = { number: 42, ballot: WINDOW - 1, change: CHANGE, locks: allPositions(150) };
+const BALLOT: Ballot = { view: 41, ballot: WINDOW, change: CHANGE, votes: allPositions(100), locks: positions() };
 
 const CHAIN: Chain = {
   base: {
@@ -186,8 +186,8 @@ const CHAIN: Chain = {
 
 const { totals, points } = REPORT.snapshot;
 const PART: Part = {
-  heard: everybody(3000),
-  reported: everybody(2999),
+  heard: allPositions(3000),
+  reported: allPositions(2999),
   done: positions(5),
   failed: positions(),
   totals,
@@ -196,7 +196,7 @@ const PART: Part = {
   atMs: 1_767_225_600_000.25,
 };
 
-/** One of every kind of message, each frame as the core makes it. */
+/** Sample frames that cover every kind of message, in the form that the core produces. */
 export const FRAMES: Readonly<Record<string, Frame>> = {
   nothing: {},
   hello: { hello: true, members: [ALIVE, LOST], runs: [RUN, STOPPED] },
@@ -242,7 +242,7 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
     },
   },
   queryResponse: { queryResponse: { id: 5 } },
-  "a gather of many": {
+  "a query of many members": {
     query: {
       id: 2 ** 32 - 1,
       run: "wire-1",
@@ -250,7 +250,7 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
       scope: {
         lineage: "0123456789abcdef",
         view: 41,
-        ask: everybody(3000),
+        ask: allPositions(3000),
         avoid: positions(0, 16_383),
         silent: positions(),
         timeoutMs: 680,
@@ -259,25 +259,27 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
       sinceMs: NOW,
     },
   },
-  "a part of an answer": { reports: [REPORT], queryResponse: { id: 5, more: true } },
-  "the last part of an answer": { queryResponse: { id: 5, part: PART } },
-  "a member that nobody has admitted": { members: [{ ...ALIVE, fromMs: Infinity, untilMs: Infinity }] },
-  "a member that left before": { members: [{ ...ALIVE, state: "left", fromMs: Infinity, untilMs: Infinity }] },
+  "a part of a response": { reports: [REPORT], queryResponse: { id: 5, more: true } },
+  "the last part of a response": { queryResponse: { id: 5, part: PART } },
+  "a member that is not admitted yet": { members: [{ ...ALIVE, fromMs: Infinity, untilMs: Infinity }] },
+  "a member that left before it was admitted": {
+    members: [{ ...ALIVE, state: "left", fromMs: Infinity, untilMs: Infinity }],
+  },
   goodbye: { goodbye: true },
   pull: { pull: true },
   "a quiet frame": {
     peerStatus: PEER_STATUS,
-    heartbeats: [{ view: 41, window: WINDOW, excluded: positions(), present: everybody(200) }],
+    heartbeats: [{ view: 41, window: WINDOW, excluded: positions(), present: allPositions(200) }],
     echo: { sentAtMs: NOW - 2.5, heldMs: 0.125 },
   },
   agreement: {
     peerStatus: { ...PEER_STATUS, rank: 0 },
     heartbeats: [
-      { view: 41, window: WINDOW - 12, excluded: positions(3, 199), present: everybody(3) },
+      { view: 41, window: WINDOW - 12, excluded: positions(3, 199), present: allPositions(3) },
       { view: 40, window: WINDOW + 1, excluded: positions(), present: positions(31, 32, 8191) },
     ],
     adoptions: [
-      { view: 41, members: everybody(3000), byWindow: WINDOW - 7 },
+      { view: 41, members: allPositions(3000), byWindow: WINDOW - 7 },
       { view: 40, members: positions(7), byWindow: 1 },
     ],
     ballots: [BALLOT, { ...BALLOT, ballot: WINDOW - 3, locks: positions(5) }],
@@ -289,7 +291,7 @@ export const FRAMES: Readonly<Record<string, Frame>> = {
     commits: [COMMIT, { ...COMMIT, number: 43, change: { fromWindow: 0, removed: [], added: [], reweighed: [] } }],
     chain: CHAIN,
   },
-  "windows without a standing": {
+  "windows without a peer status": {
     heartbeats: [{ view: 1, window: -(2 ** 40), excluded: positions(), present: positions(0) }],
   },
 };

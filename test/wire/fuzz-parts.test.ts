@@ -1,4 +1,5 @@
-// Each decoder by itself: what is mostly nonsense of another part of a frame never comes to it.
+// Fuzzes the decoder of each frame part separately, since errors in other parts would keep most inputs from reaching
+// it.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -16,7 +17,7 @@ import { randomFrame } from "./random-frame.ts";
 
 const CASES = 1500;
 
-/** Frames with one part each; windows are counted from the standing, so that one stays. */
+/** Encoded frames with one part each. They keep the peer status, because window numbers are relative to it. */
 const BY_PART = new Map<keyof Frame, Uint8Array[]>();
 const collect = (frame: Frame) => {
   for (const part of Object.keys(frame) as (keyof Frame)[]) {
@@ -28,8 +29,8 @@ const collect = (frame: Frame) => {
 Object.values(FRAMES).forEach(collect);
 forSeeds(60, (random) => collect(randomFrame(random)));
 
-/** Whether it was taken; anything but WIRE_INVALID is thrown on. */
-function isTaken(decode: () => unknown): boolean {
+/** Returns true if decoding succeeds and false if it throws WIRE_INVALID. Any other error is rethrown. */
+function isAccepted(decode: () => unknown): boolean {
   try {
     decode();
     return true;
@@ -39,8 +40,8 @@ function isTaken(decode: () => unknown): boolean {
   }
 }
 
-describe("the decoder of each part survives changed bytes", () => {
-  it("is tested here, whichever part it is", () => {
+describe("the decoder of each part survives mutated bytes", () => {
+  it("every part of a frame is covered", () => {
     const all: Record<keyof Frame, true> = {
       peerStatus: true,
       members: true,
@@ -69,51 +70,51 @@ describe("the decoder of each part survives changed bytes", () => {
       let taken = 0;
       for (let i = 0; i < CASES; i++) {
         const bytes = mutated(random, valid);
-        const wasTaken = isTaken(() => {
+        const wasAccepted = isAccepted(() => {
           const frame = decodeFrame(bytes);
-          assert.deepEqual(decodeFrame(encodeFrame(frame)), frame, "what was taken arrives as it is");
+          assert.deepEqual(decodeFrame(encodeFrame(frame)), frame, "an accepted frame round-trips");
         });
-        if (wasTaken) taken++;
+        if (wasAccepted) taken++;
       }
-      assert.ok(taken > 20 && taken < CASES - 20, `${taken} of ${CASES} taken: the cases must reach both`);
+      assert.ok(taken > 20 && taken < CASES - 20, `${taken} of ${CASES} accepted: the cases must cover both outcomes`);
     });
   }
 });
 
-describe("signed members with changed bytes", () => {
-  it("are dropped and counted, unless nothing that was signed has changed", async () => {
+describe("signed member records with mutated bytes", () => {
+  it("are dropped and counted, unless no signed field has changed", async () => {
     const key = await generateKeyPair("Ed25519");
     const id = peerIdFromPrivateKey(key).toString();
     const own = new SignedMembers(id, key);
     const record = { ...ALIVE, id };
     const valid = [encodeFrame({ members: [record] }, own)];
     const random = new Random(1);
-    const words = ["incarnation", "name", "zone", "addresses", "api", "weight", "view"] as const;
-    const reader = new SignedMembers("somebody else", key);
+    const signedFields = ["incarnation", "name", "zone", "addresses", "api", "weight", "view"] as const;
+    const reader = new SignedMembers("another agent", key);
     let taken = 0;
     for (let i = 0; i < CASES; i++) {
       const bytes = mutated(random, valid);
-      isTaken(() => {
+      isAccepted(() => {
         for (const member of decodeFrame(bytes, reader).members ?? []) {
           taken++;
           assert.deepEqual(
-            words.map((word) => member[word]),
-            words.map((word) => record[word]),
+            signedFields.map((field) => member[field]),
+            signedFields.map((field) => record[field]),
           );
         }
       });
     }
     assert.ok(
       taken > 20 && reader.refused > 20,
-      `${taken} taken, ${reader.refused} refused: the cases must reach both`,
+      `${taken} accepted, ${reader.refused} refused: the cases must cover both outcomes`,
     );
-    const forged = { signatureOf: () => new Uint8Array(SIGNATURE_BYTES), vouches: () => true };
+    const forged = { signatureOf: () => new Uint8Array(SIGNATURE_BYTES), verify: () => true };
     assert.deepEqual(decodeFrame(encodeFrame({ members: [record] }, forged), reader).members, []);
   });
 });
 
-describe("the documents of runs with changed characters", () => {
-  it("are parsed or refused, and never anything else, though their hashes are right", () => {
+describe("plan documents with mutated characters and a matching hash", () => {
+  it("are either parsed or rejected with WIRE_INVALID", () => {
     const random = new Random(3);
     const pieces = [
       ...`{}[]":,0123456789.-e `,
@@ -135,8 +136,8 @@ describe("the documents of runs with changed characters", () => {
         document = document.slice(0, at) + random.pick(["", ...pieces]) + document.slice(at + cut);
       }
       const spec = { ...RUN.spec, document, planHash: planHash(document) };
-      if (isTaken(() => decodeFrame(encodeFrame({ runs: [{ ...RUN, spec }] })))) taken++;
+      if (isAccepted(() => decodeFrame(encodeFrame({ runs: [{ ...RUN, spec }] })))) taken++;
     }
-    assert.ok(taken > 20 && taken < CASES - 20, `${taken} of ${CASES} taken: the cases must reach both`);
+    assert.ok(taken > 20 && taken < CASES - 20, `${taken} of ${CASES} accepted: the cases must cover both outcomes`);
   });
 });

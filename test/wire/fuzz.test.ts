@@ -1,5 +1,5 @@
-// Whatever bytes come, decodeFrame returns a frame or throws WIRE_INVALID; whatever frame the core makes arrives.
-// (How much work it may be: bounds.test.ts.)
+// Tests that decodeFrame returns a frame or throws WIRE_INVALID for any bytes, and that every valid frame round-trips.
+// The cost of decoding is tested in bounds.test.ts.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,11 +14,11 @@ const CASES = 5000;
 const VALID = Object.values(FRAMES).map((frame) => encodeFrame(frame));
 forSeeds(40, (random) => VALID.push(encodeFrame(randomFrame(random))));
 
-/** True if it was taken. Anything but WIRE_INVALID is a failure of the test. */
+/** Returns true if the bytes decode to a frame. Any error other than WIRE_INVALID fails the test. */
 function survives(bytes: Uint8Array): boolean {
   try {
     const frame = decodeFrame(bytes);
-    // What was taken can be sent on, and arrives as it is.
+    // An accepted frame must round-trip, so that it can be forwarded.
     assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
     return true;
   } catch (error) {
@@ -45,20 +45,23 @@ describe("decodeFrame survives", () => {
   const kinds: readonly [string, typeof mutated, number][] = [
     ["frames with a few bits flipped", flipped, 100],
     ["truncated frames", truncated, 100],
-    // Few pieces begin where a field does.
-    ["pieces of frames put together", spliced, 1],
-    ["frames changed in any way", mutated, 100],
+    // Few spliced frames are valid, because few pieces start at a field boundary.
+    ["spliced pieces of frames", spliced, 1],
+    ["frames with any mutation", mutated, 100],
   ];
-  for (const [index, [name, make, least]] of kinds.entries()) {
+  for (const [index, [name, make, minCount]] of kinds.entries()) {
     it(name, () => {
       const { taken, refused } = fuzz(2 + index, make);
-      assert.ok(taken >= least && refused > 100, `${taken} taken, ${refused} refused: the cases must reach both`);
+      assert.ok(
+        taken >= minCount && refused > 100,
+        `${taken} accepted, ${refused} refused: the cases must cover both outcomes`,
+      );
     });
   }
 });
 
 describe("a random frame", () => {
-  it("arrives as it was sent", () => {
+  it("round-trips", () => {
     forSeeds(1000, (random) => {
       const frame = randomFrame(random);
       assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);

@@ -1,8 +1,8 @@
-// Bytes that are nearly frames.
+// Mutates valid frames to produce inputs for fuzz tests.
 
 import type { Random } from "../support/random.ts";
 
-/** A frame with flipped bits, a truncated one, one with a piece of another in it, or pieces of several. */
+/** Returns a frame with flipped bits, a truncated frame, a frame patched with a piece of another, or spliced pieces. */
 export function mutated(random: Random, valid: readonly Uint8Array[]): Uint8Array {
   return random.pick([flipped, truncated, spliced, patched])(random, valid);
 }

@@ -1,4 +1,4 @@
-// Permits: what an operator has signed may be run, once, and nothing else.
+// Tests that a permit allows exactly one run of the signed plan, and nothing else.
 
 import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
@@ -39,14 +39,14 @@ const operators = (): Operators => new Operators([ours.operator], SWARM);
 const without = ({ permit: _none, ...rest }: RunSpec): RunSpec => rest;
 
 describe("a run that an operator permits", () => {
-  it("may be run until its permit ends, by whichever of the operators", () => {
+  it("is accepted until its permit expires, whichever operator signed it", () => {
     assert.equal(operators().refusalOf(spec()), null);
     assert.equal(operators().refusalOf(spec({ notAfterMs: UNTIL_MS })), null);
     const both = new Operators([other.operator, ours.operator], SWARM);
     assert.equal(both.refusalOf(spec({ permit: signed({}, other.pem) })), null);
   });
 
-  it("may be run again and again when it was good once: every hello repeats it", () => {
+  it("is accepted repeatedly, because every hello repeats it", () => {
     const same = operators();
     for (let i = 0; i < 3; i++) assert.equal(same.permits(spec()), true);
     assert.equal(same.refused, 0);
@@ -54,39 +54,39 @@ describe("a run that an operator permits", () => {
 
   const refused: readonly [string, RunSpec, RegExp][] = [
     ["is not signed", without(spec()), /no operator has signed/],
-    ["has nonsense for a permit", spec({ permit: "1.x" }), /cannot be read/],
-    ["has a permit with something after it", spec({ permit: `${signed()}x` }), /cannot be read/],
-    ["is signed by a stranger", spec({ permit: signed({}, other.pem) }), /none of the operators/],
+    ["has a malformed permit", spec({ permit: "1.x" }), /cannot be read/],
+    ["has a permit with trailing characters", spec({ permit: `${signed()}x` }), /cannot be read/],
+    ["is signed by an unknown key", spec({ permit: signed({}, other.pem) }), /not one of the configured operators/],
     ["was signed for another plan", spec({ planHash: planHash("{}") }), /forged/],
     ["was signed for another swarm", spec({ permit: signed({ swarm: "local" }) }), /forged/],
-    ["is a second one of the same permit", spec({ id: `${RUN.spec.plan.name}-another` }), /another run/],
+    ["reuses another run's permit", spec({ id: `${RUN.spec.plan.name}-another` }), /another run/],
     ["may last longer than was signed", spec({ notAfterMs: UNTIL_MS + 1 }), /ends before/],
     [
-      "has a later end written into its permit",
+      "has a permit with an altered expiry",
       spec({ permit: signed().replace(`.${UNTIL_MS}.`, `.${UNTIL_MS + 5}.`) }),
       /forged/,
     ],
     [
-      "names our operator and is signed by another",
+      "names a known operator but is signed by another key",
       spec({ permit: signed({}, other.pem).replace(other.operator, ours.operator) }),
       /forged/,
     ],
   ];
   for (const [what, run, why] of refused) {
-    it(`one that ${what} is refused, counted, and told of once`, () => {
-      const told: string[] = [];
-      const asked = new Operators([ours.operator], SWARM, null, (_run, reason) => told.push(reason));
-      // Something good is known already, and lends nothing to the next.
-      assert.equal(asked.permits(spec()), true);
-      assert.match(asked.refusalOf(run) ?? "", why);
-      assert.deepEqual([asked.permits(run), asked.permits(run)], [false, false]);
-      assert.equal(asked.refused, 2);
-      assert.equal(told.length, 1);
+    it(`is refused, counted and logged once if it ${what}`, () => {
+      const logged: string[] = [];
+      const strict = new Operators([ours.operator], SWARM, null, (_run, reason) => logged.push(reason));
+      // A valid permit is cached first, to show that the cache does not admit the invalid run.
+      assert.equal(strict.permits(spec()), true);
+      assert.match(strict.refusalOf(run) ?? "", why);
+      assert.deepEqual([strict.permits(run), strict.permits(run)], [false, false]);
+      assert.equal(strict.refused, 2);
+      assert.equal(logged.length, 1);
     });
   }
 
-  it("may be told to do less than was signed; what goes beyond it is left out, and the rest of the record counts", () => {
-    const [asked, trusting] = [operators(), new Operators([], SWARM)];
+  it("may be scaled down; scaling up is removed, and the rest of the record applies", () => {
+    const [strict, trusting] = [operators(), new Operators([], SWARM)];
     const run = (factor: number): RunRecord => {
       const control = {
         ...RUN.control,
@@ -97,17 +97,17 @@ describe("a run that an operator permits", () => {
       return { spec: spec(), control };
     };
     for (const factor of [0, 1])
-      assert.equal(asked.withPermitted(run(factor)).control.scaling!.factors[0]!.factor, factor);
-    const { scaling, stopReason } = asked.withPermitted(run(1.01)).control;
-    assert.deepEqual([scaling, stopReason, asked.refused], [undefined, "stopped", 1]);
+      assert.equal(strict.withPermitted(run(factor)).control.scaling!.factors[0]!.factor, factor);
+    const { scaling, stopReason } = strict.withPermitted(run(1.01)).control;
+    assert.deepEqual([scaling, stopReason, strict.refused], [undefined, "stopped", 1]);
     assert.deepEqual(trusting.withPermitted(run(2)), run(2));
   });
 
-  it("is not asked for one where there are no operators", () => {
+  it("needs no permit if no operators are configured", () => {
     assert.equal(new Operators([], SWARM).refusalOf(without(spec())), null);
   });
 
-  it("needs none where the agent's own configuration names the plan and the run", () => {
+  it("needs no permit if the agent's own configuration names the plan and the run", () => {
     const own = new Operators([ours.operator], SWARM, { planHash: RUN.spec.planHash, keyHash: KEY });
     assert.equal(own.refusalOf(without(spec())), null);
     assert.notEqual(own.refusalOf(without(spec({ id: "wire-2" }))), null);
@@ -121,45 +121,45 @@ describe("a frame of runs", () => {
     assert.deepEqual(decodeFrame(encodeFrame(frame)), frame);
   });
 
-  it("loses those that no operator permits, and keeps the others", () => {
+  it("drops the runs that no operator permits and keeps the rest", () => {
     const good = { ...RUN, spec: spec() };
-    const asked = operators();
-    const decoded = decodeFrame(encodeFrame({ hello: true, runs: [RUN, good] }), null, asked);
+    const strict = operators();
+    const decoded = decodeFrame(encodeFrame({ hello: true, runs: [RUN, good] }), null, strict);
     assert.deepEqual(decoded, { hello: true, runs: [good] });
-    assert.equal(asked.refused, 1);
+    assert.equal(strict.refused, 1);
   });
 });
 
-describe("a plan of a version to come", () => {
+describe("a plan from a future version", () => {
   const document = JSON.stringify(canonical({ ...(JSON.parse(RUN.spec.document) as object), news: true }));
   const unknown = { ...RUN, spec: { ...RUN.spec, id: "news-1", document, planHash: planHash(document) } };
   const bytes = encodeFrame({ hello: true, runs: [unknown, RUN] });
 
-  it("is dropped, counted and told of, and the frame that it came in is not: links must last through an upgrade", () => {
-    const told: string[] = [];
-    const nobody = new Operators([], SWARM, null, (run, why) => told.push(`${run}: ${why}`));
-    assert.deepEqual(decodeFrame(bytes, null, nobody), { hello: true, runs: [RUN] });
-    assert.equal(nobody.refused, 1);
-    assert.match(told.join(), /^news-1: a plan is invalid: .*news/);
+  it("is dropped, counted and logged, but its frame is kept so that links survive an upgrade", () => {
+    const logged: string[] = [];
+    const noOperators = new Operators([], SWARM, null, (run, why) => logged.push(`${run}: ${why}`));
+    assert.deepEqual(decodeFrame(bytes, null, noOperators), { hello: true, runs: [RUN] });
+    assert.equal(noOperators.refused, 1);
+    assert.match(logged.join(), /^news-1: a plan is invalid: .*news/);
   });
 
-  it("is judged without YAML, which would hold up all agents for seconds if it is large", () => {
+  it("is rejected without the YAML parser, which would block all agents for seconds on a large plan", () => {
     const { cache } = createRequire(import.meta.url);
     const ofYaml = () => Object.keys(cache).filter((file) => file.includes("/node_modules/yaml/"));
-    // Loaded for the plan of the other frames; whoever needs it loads it again.
+    // The YAML parser was loaded for the sample plan. Clearing the cache shows whether decoding loads it again.
     for (const file of ofYaml()) delete cache[file];
     decodeFrame(bytes, null, new Operators([], SWARM));
     assert.deepEqual(ofYaml(), []);
   });
 
-  it("is told of once, and of no more than a hundred: whoever sends thousands fills no log", () => {
-    let told = 0;
-    const nobody = new Operators([], SWARM, null, () => told++);
-    for (let i = 0; i < 300; i++) nobody.refuse(`news-${i % 150}`, "why");
-    assert.deepEqual([told, nobody.refused], [100, 300]);
+  it("is logged once per run and for at most a hundred runs, so that a flood cannot fill the log", () => {
+    let logged = 0;
+    const noOperators = new Operators([], SWARM, null, () => logged++);
+    for (let i = 0; i < 300; i++) noOperators.refuse(`news-${i % 150}`, "why");
+    assert.deepEqual([logged, noOperators.refused], [100, 300]);
   });
 
-  it("with a hash that is not its own is nonsense all the same", () => {
+  it("is still invalid if it does not match its hash", () => {
     const forged = encodeFrame({ runs: [{ ...unknown, spec: { ...unknown.spec, planHash: RUN.spec.planHash } }] });
     assert.throws(() => decodeFrame(forged, null, operators()), { code: "WIRE_INVALID" });
   });
@@ -176,16 +176,16 @@ describe("keys and names", () => {
     [` ${ours.operator}`, false],
   ];
   for (const [text, expected] of texts) {
-    const name = `"${text.slice(0, 12)}" (${text.length} long) is ${expected ? "an" : "no"} operator`;
+    const name = `"${text.slice(0, 12)}" (${text.length} long) is ${expected ? "an" : "not an"} operator`;
     it(name, () => assert.equal(isOperator(text), expected));
   }
 
-  it("a key of another kind is no operator's", () => {
+  it("a key of another type is rejected as an operator key", () => {
     const { privateKey } = generateKeyPairSync("x25519");
     assert.throws(() => readOperatorKey(privateKey.export({ type: "pkcs8", format: "pem" }) as string));
   });
 
-  it("a swarm's name follows from its key and does not hold it", () => {
+  it("a swarm's name is derived from its key and does not contain it", () => {
     const key = new TextEncoder().encode("/key/swarm/psk/1.0.0/\n/base16/\nabcdef");
     assert.match(swarmName(key), /^[0-9a-f]{16}$/);
     assert.notEqual(swarmName(key), SWARM);

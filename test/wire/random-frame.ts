@@ -1,4 +1,4 @@
-// Frames with random valid values in every field, as the core could make them.
+// Generates frames with random valid values in every field, in the form that the core produces.
 
 import type {
   Suspicion,
@@ -154,8 +154,8 @@ function change(random: Random): ViewChange {
   };
 }
 
-function viewMembers(random: Random, least: number): ViewMember[] {
-  const ids = new Set(Array.from({ length: random.integer(least, 20) }, () => name(random, 1)));
+function viewMembers(random: Random, minCount: number): ViewMember[] {
+  const ids = new Set(Array.from({ length: random.integer(minCount, 20) }, () => name(random, 1)));
   return [...ids].sort().map((id) => {
     return { id, incarnation: whole(random), weight: random.integer(1, 102_400), fromWindow: window(random) };
   });
@@ -168,11 +168,11 @@ function suspicion(random: Random): Suspicion {
 }
 
 function query(random: Random): Query {
-  const question = { id: id(random), run: name(random, 1), have: upTo(random, 3, () => have(random)) };
-  if (random.next() < 0.5) return question;
+  const unscoped = { id: id(random), run: name(random, 1), have: upTo(random, 3, () => have(random)) };
+  if (random.next() < 0.5) return unscoped;
   const sets = { ask: someOf(random), avoid: someOf(random), silent: someOf(random) };
   const scope = { lineage: name(random, 1), view: whole(random), ...sets, timeoutMs: random.integer(0, 2000) };
-  return { ...question, scope, fromPoint: id(random), sinceMs: ms(random) };
+  return { ...unscoped, scope, fromPoint: id(random), sinceMs: ms(random) };
 }
 
 function part(random: Random): Part {
@@ -190,9 +190,9 @@ function someOf(random: Random): Bitset {
   return positions(...ascending(random, random.pick([0, 3, 400]), random.pick([7, 200, 3000, 16_383])));
 }
 
-/** Up to so many different numbers from 0 to `last`. */
-function ascending(random: Random, most: number, last: number): number[] {
-  const found = new Set(Array.from({ length: random.integer(0, most) }, () => random.integer(0, last)));
+/** Returns up to `maxCount` distinct numbers from 0 to `last`, in ascending order. */
+function ascending(random: Random, maxCount: number, last: number): number[] {
+  const found = new Set(Array.from({ length: random.integer(0, maxCount) }, () => random.integer(0, last)));
   return [...found].sort((a, b) => a - b);
 }
 
@@ -200,7 +200,7 @@ function id(random: Random): number {
   return random.integer(0, 2 ** 32 - 1);
 }
 
-/** From 0 to 2^53 - 1, small ones as often as large ones. */
+/** Returns a random integer from 0 to 2^53 - 1, with small magnitudes as likely as large ones. */
 function whole(random: Random): number {
   return Math.floor(random.next() * 2 ** random.integer(0, 53));
 }
@@ -213,17 +213,17 @@ function window(random: Random): number {
   return random.pick([WINDOW + random.integer(-20, 20), random.pick([-1, 1]) * random.integer(0, 2 ** 40)]);
 }
 
-function name(random: Random, least = 0): string {
+function name(random: Random, minCount = 0): string {
   const letters = [...LETTERS];
-  const length = random.pick([least, random.integer(least, 60)]);
+  const length = random.pick([minCount, random.integer(minCount, 60)]);
   return Array.from({ length }, () => random.pick(letters)).join("");
 }
 
-/** 1 at least: an empty list is an absent one. */
-function some<T>(random: Random, most: number, make: () => T): T[] {
-  return Array.from({ length: random.integer(1, most) }, make);
+/** Returns a list of at least one item, because an empty list would decode as an absent one. */
+function some<T>(random: Random, maxCount: number, make: () => T): T[] {
+  return Array.from({ length: random.integer(1, maxCount) }, make);
 }
 
-function upTo<T>(random: Random, most: number, make: () => T): T[] {
-  return Array.from({ length: random.integer(0, most) }, make);
+function upTo<T>(random: Random, maxCount: number, make: () => T): T[] {
+  return Array.from({ length: random.integer(0, maxCount) }, make);
 }

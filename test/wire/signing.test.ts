@@ -1,4 +1,4 @@
-// Signatures: what a member decides about itself nobody else can say, and who passes it on need not be its author.
+// Tests that only a member can sign its own record, and that any agent can forward a signed record.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -26,20 +26,20 @@ const sent = (record: MemberRecord, by: Authority | null) => encodeFrame({ membe
 const taken = (bytes: Uint8Array, by: Authority) => decodeFrame(bytes, by).members ?? [];
 const lost = (record: MemberRecord): MemberRecord => ({ ...record, state: "lost", untilMs: LOST.untilMs });
 
-describe("a signature of a member", () => {
+describe("a member's signature", () => {
   const signature = signMember(a.record, a.key);
 
-  it("holds for what it was made of", () => {
+  it("is valid for the record that was signed", () => {
     assert.equal(signature.length, SIGNATURE_BYTES);
     assert.equal(verifyMember(a.record, signature), true);
   });
 
   const others: readonly [string, Partial<MemberRecord>][] = [
     ["another id", { id: b.id }],
-    ["no id of a peer", { id: "12D3KooWa" }],
-    ["the id of a key of another kind", { id: "QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N" }],
+    ["an id that is not a peer id", { id: "12D3KooWa" }],
+    ["the id of another type of key", { id: "QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N" }],
     ["another incarnation", { incarnation: a.record.incarnation + 1 }],
-    ["that it leaves", { state: "left" }],
+    ["the state left", { state: "left" }],
     ["another name", { name: "x" }],
     ["another zone", { zone: "x" }],
     ["another address", { addresses: ["/ip4/10.0.0.1/tcp/1"] }],
@@ -49,22 +49,22 @@ describe("a signature of a member", () => {
     ["another view", { view: 99 }],
   ];
   for (const [name, more] of others) {
-    it(`does not hold for ${name}`, () => assert.equal(verifyMember({ ...a.record, ...more }, signature), false));
+    it(`is invalid for ${name}`, () => assert.equal(verifyMember({ ...a.record, ...more }, signature), false));
   }
 
-  it("does not hold for another spelling of its id, though its member signs that: it would be there twice", () => {
+  it("is invalid for another spelling of the member's id, which would let one key appear twice", () => {
     const twin = { ...a.record, id: `z${a.id}` };
     const spelt = { ...a.record, id: peerIdFromPrivateKey(a.key).toCID().toString() };
     for (const record of [twin, spelt]) assert.equal(verifyMember(record, signMember(record, a.key)), false);
   });
 
-  it("does not hold when it is not one at all", () => {
+  it("is invalid if it is empty, all zeros or of the wrong length", () => {
     for (const odd of [new Uint8Array(), new Uint8Array(SIGNATURE_BYTES), signature.subarray(1), new Uint8Array(65)]) {
       assert.equal(verifyMember(a.record, odd), false);
     }
   });
 
-  it("leaves open what others derive: since when it has a share, until when, and that it was lost", () => {
+  it("does not cover the share's start and end, or that the member was lost", () => {
     assert.equal(verifyMember({ ...a.record, fromMs: Infinity, untilMs: 1 }, signature), true);
     assert.equal(verifyMember(lost(a.record), signature), true);
     const leaving: MemberRecord = { ...a.record, state: "left" };
@@ -73,7 +73,7 @@ describe("a signature of a member", () => {
 });
 
 describe("records between agents with keys", () => {
-  it("arrive, and are passed on by those that have them from others", () => {
+  it("are accepted and can be forwarded by other agents", () => {
     const direct = taken(sent(a.record, a.authority), b.authority);
     assert.deepEqual(direct, [a.record]);
     assert.deepEqual(taken(sent(direct[0]!, b.authority), c.authority), [a.record]);
@@ -83,7 +83,7 @@ describe("records between agents with keys", () => {
     assert.equal(b.authority.refused + c.authority.refused, 0);
   });
 
-  it("arrive as living and as leaving ones of the same incarnation, in any order", async () => {
+  it("are accepted as both alive and leaving for one incarnation, in any order", async () => {
     const [author, middle, end] = [await agent(), await agent(), await agent()];
     const leaving: MemberRecord = { ...author.record, state: "left" };
     taken(sent(leaving, author.authority), middle.authority);
@@ -96,7 +96,7 @@ describe("records between agents with keys", () => {
   it("are dropped and counted when their member did not sign them; the rest of the frame is not", async () => {
     const { authority } = await agent();
     const forged = { ...a.record, weight: 1024 };
-    const forger: Authority = { signatureOf: () => signMember(a.record, a.key), vouches: () => true };
+    const forger: Authority = { signatureOf: () => signMember(a.record, a.key), verify: () => true };
     const frame = decodeFrame(encodeFrame({ hello: true, members: [forged, a.record, forged] }, forger), authority);
     assert.deepEqual(frame, { hello: true, members: [a.record] });
     assert.equal(authority.refused, 2);
@@ -109,22 +109,22 @@ describe("records between agents with keys", () => {
     assert.equal(authority.refused, 100);
   });
 
-  it("are heard no further from somebody who sends many forged ones", async () => {
+  it("make the frame invalid if many of them are forged", async () => {
     const { authority } = await agent();
-    const forger: Authority = { signatureOf: () => new Uint8Array(SIGNATURE_BYTES), vouches: () => true };
+    const forger: Authority = { signatureOf: () => new Uint8Array(SIGNATURE_BYTES), verify: () => true };
     const members = Array.from({ length: 1000 }, (_, weight) => ({ ...a.record, weight: weight + 1 }));
     const bytes = encodeFrame({ members }, forger);
     assert.throws(() => decodeFrame(bytes, authority), { code: "WIRE_INVALID", message: /forged/ });
     assert.ok(authority.refused < 20, `${authority.refused} were checked`);
   });
 
-  it("count as unsigned where their signature was never heard", async () => {
+  it("are omitted and counted as unsigned if the sender never saw their signature", async () => {
     const { authority } = await agent();
     assert.deepEqual(taken(sent(a.record, authority), b.authority), []);
     assert.equal(authority.unsigned, 1);
   });
 
-  it("of which too many are known are forgotten in the order of their last use", async () => {
+  it("have their signatures evicted from the cache in least-recently-used order", async () => {
     const [x, y, z] = [await agent(), await agent(), await agent()];
     const small = new SignedMembers(c.id, c.key, 2);
     for (const { record, authority } of [x, y]) taken(sent(record, authority), small);
@@ -135,7 +135,7 @@ describe("records between agents with keys", () => {
     assert.notEqual(small.signatureOf(z.record), null);
   });
 
-  it("do not keep the frame alive that they came in", async () => {
+  it("do not retain the buffer of the frame that they arrived in", async () => {
     const { authority } = await agent();
     const bytes = sent(b.record, b.authority);
     taken(bytes, authority);
@@ -143,12 +143,12 @@ describe("records between agents with keys", () => {
     assert.deepEqual(taken(sent(b.record, authority), c.authority), [b.record]);
   });
 
-  it("are taken as they are without keys", () => {
+  it("are accepted unverified if there is no authority", () => {
     assert.deepEqual(decodeFrame(sent(a.record, a.authority)).members, [a.record]);
     assert.deepEqual(decodeFrame(sent(a.record, null)).members, [a.record]);
   });
 
-  it("whatever is changed on the way: nothing is taken that nobody has signed, and nothing else is thrown", () => {
+  it("are never accepted with altered signed fields, and mutations throw only WIRE_INVALID", () => {
     const random = new Random(7);
     const receiver = new SignedMembers(c.id, c.key);
     const valid = [a, b].map(({ record, authority }) => sent(record, authority));

@@ -1,4 +1,5 @@
-// Gathering a run's results for oneself: everybody is asked over the links, and who is then missing once more, otherwise.
+// Coordinates the gathers that this agent starts. It queries all members for a run's results over existing links, and
+// then retries the missing members by other routes.
 
 import type { Agreement } from "../agreement/agreement.ts";
 import type { Bitset } from "../frame.ts";
@@ -29,38 +30,44 @@ import {
 } from "../view/bitset.ts";
 import type { FanOut } from "./fan-out.ts";
 import type { PartialAggregate } from "./partial-aggregate.ts";
-import { PendingQuery, type PendingQueries, type Question } from "./pending-queries.ts";
+import { PendingQuery, type PendingQueries, type QueryParams } from "./pending-queries.ts";
 
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
-/** Who was asked again, and how. */
-interface Tried {
-  /** Those that were missing and have been dialled, and dialled once more: the first link may have been closing … */
+/** The retries that a gather has made so far. */
+interface Retries {
+  /**
+   * `dialled` holds the missing members that were dialled. `redialled` holds those that were dialled a second time,
+   * because the first link may have been closing.
+   */
   readonly dialled: Bitset;
   readonly redialled: Bitset;
-  /** … those of whom others were asked what they hold, and these others. */
+  /**
+   * `observed` holds the missing members whose replicated reports were requested, and `observers` the members that were
+   * queried for those reports.
+   */
   readonly observed: Bitset;
   readonly observers: Bitset;
 }
 
-export interface Gathering extends Tried {
+export interface Gather extends Retries {
   readonly run: RunId;
-  /** The series is gathered too: a judge needs none. */
+  /** Whether the time series is gathered too. The abort monitor does not need it. */
   readonly withSeries: boolean;
   readonly lineage: LineageId;
   readonly pendingQuery: PendingQuery;
   readonly wanted: Bitset;
   readonly askedAtMs: number;
   readonly deadlineMs: number;
-  /** When those who are missing may be asked otherwise, though some of the questions are still open. */
-  askAgainMs: number;
-  /** Tokens of the summaries to answer. */
+  /** From this time on, missing members may be retried by other routes, even if some queries are still open. */
+  retryFromMs: number;
+  /** The tokens of the summary requests that are waiting for this gather. */
   readonly tokens: number[];
-  /** A judge wants it, to see whether a threshold aborts the run. */
+  /** True if the abort monitor is waiting for this gather, to check whether a threshold aborts the run. */
   forJudge: boolean;
 }
 
-/** What gathering has to know of the swarm. */
+/** The membership state that is needed to gather results. */
 export interface Deps {
   readonly agreement: Pick<Agreement, "lineage" | "view" | "chain" | "isExcluded">;
   readonly members: Members;
@@ -71,46 +78,46 @@ export class Coordinator {
   readonly #self: MemberId;
   readonly #membership: Deps;
   readonly #pendingQueries: PendingQueries;
-  readonly #delegating: FanOut;
+  readonly #fanOut: FanOut;
   readonly #roundTripMs: () => number;
-  readonly #open = new Set<Gathering>();
+  readonly #open = new Set<Gather>();
 
   constructor(
     self: MemberId,
     membership: Deps,
     pendingQueries: PendingQueries,
-    delegating: FanOut,
+    fanOut: FanOut,
     roundTripMs: () => number,
   ) {
     this.#self = self;
     this.#membership = membership;
     this.#pendingQueries = pendingQueries;
-    this.#delegating = delegating;
+    this.#fanOut = fanOut;
     this.#roundTripMs = roundTripMs;
   }
 
-  /** One that a second reader of the same run can wait for as well. */
-  underWay(run: RunId, withSeries: boolean): Gathering | undefined {
+  /** Returns a gather in progress that a second request for the same run can share, if there is one. */
+  inProgress(run: RunId, withSeries: boolean): Gather | undefined {
     for (const one of this.#open) if (one.run === run && (one.withSeries || !withSeries)) return one;
     return undefined;
   }
 
-  open(question: Question, withSeries: boolean, nowMs: number): Gathering {
+  open(params: QueryParams, withSeries: boolean, nowMs: number): Gather {
     const { view, lineage } = this.#membership.agreement;
     const lost = this.#lost();
     const wanted = complement(lost, view.size);
     remove(wanted, view.positionOf(this.#self));
     return this.#begin(
       {
-        run: question.run,
+        run: params.run,
         withSeries,
         lineage: lineage.id,
-        pendingQuery: new PendingQuery(view, question),
+        pendingQuery: new PendingQuery(view, params),
         wanted,
         askedAtMs: nowMs,
-        askAgainMs: LONG_AGO,
-        deadlineMs: nowMs + GATHER_TIMEOUT_MS + this.#farMs(TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS),
-        ...nobodyTried(view.size),
+        retryFromMs: LONG_AGO,
+        deadlineMs: nowMs + GATHER_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS),
+        ...noRetries(view.size),
         tokens: [],
         forJudge: false,
       },
@@ -118,35 +125,38 @@ export class Coordinator {
     );
   }
 
-  /** Asks those who have answered something else, in what time is left. */
-  again(before: Gathering, question: Question, nowMs: number): void {
+  /** Sends a new query to the members that responded to the gather `before`, extending its deadline if necessary. */
+  again(before: Gather, params: QueryParams, nowMs: number): void {
     const { heard } = before.pendingQuery.collected;
-    const deadlineMs = Math.max(before.deadlineMs, nowMs + ASK_AGAIN_TIMEOUT_MS + this.#farMs(TIMEOUT_ROUND_TRIPS));
+    const deadlineMs = Math.max(
+      before.deadlineMs,
+      nowMs + ASK_AGAIN_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS),
+    );
     const { view } = before.pendingQuery;
-    const pendingQuery = new PendingQuery(view, question);
-    const unsure = complement(answeredFully(before.pendingQuery.collected), view.size);
+    const pendingQuery = new PendingQuery(view, params);
+    const unsure = complement(fullyResponded(before.pendingQuery.collected), view.size);
     this.#begin(
-      { ...before, ...nobodyTried(view.size), pendingQuery, wanted: heard, askedAtMs: nowMs, deadlineMs },
+      { ...before, ...noRetries(view.size), pendingQuery, wanted: heard, askedAtMs: nowMs, deadlineMs },
       unsure,
     );
   }
 
-  /** Takes out what is complete, or as complete as it can be, or out of time. */
-  finished(nowMs: number): Gathering[] {
-    const finished: Gathering[] = [];
-    for (const gathering of this.#open) {
-      const isOver = nowMs >= gathering.deadlineMs || isAnswered(gathering);
-      if (!isOver && (nowMs < this.#patientUntilMs(gathering) || this.#asksAgain(gathering, nowMs))) continue;
-      this.#open.delete(gathering);
-      this.#pendingQueries.end(gathering.pendingQuery);
-      gathering.pendingQuery.collected.settle();
-      finished.push(gathering);
+  /** Removes and returns the gathers that are complete, cannot make further progress, or have timed out. */
+  finished(nowMs: number): Gather[] {
+    const finished: Gather[] = [];
+    for (const gather of this.#open) {
+      const isOver = nowMs >= gather.deadlineMs || isCompleteAfterRetry(gather);
+      if (!isOver && (nowMs < this.#retryAtMs(gather) || this.#retryMissing(gather, nowMs))) continue;
+      this.#open.delete(gather);
+      this.#pendingQueries.end(gather.pendingQuery);
+      gather.pendingQuery.collected.settle();
+      finished.push(gather);
     }
     return finished;
   }
 
-  /** Most members have answered: what a few hear who are cut off from the rest says little about a run. */
-  isOfMajority({ pendingQuery: { view, collected } }: Gathering): boolean {
+  /** Returns true if a quorum has responded. The results of a partitioned minority say little about the whole run. */
+  hasQuorum({ pendingQuery: { view, collected } }: Gather): boolean {
     const present = copyOf(collected.heard, view.size);
     const own = view.positionOf(this.#self);
     if (own >= 0) insert(present, own);
@@ -155,25 +165,25 @@ export class Coordinator {
 
   nextMs(): number {
     let next = Number.POSITIVE_INFINITY;
-    for (const gathering of this.#open) {
-      next = Math.min(next, gathering.deadlineMs, isAnswered(gathering) ? LONG_AGO : this.#patientUntilMs(gathering));
+    for (const gather of this.#open) {
+      next = Math.min(next, gather.deadlineMs, isCompleteAfterRetry(gather) ? LONG_AGO : this.#retryAtMs(gather));
     }
     return next;
   }
 
-  /** Whoever is missing is not asked otherwise before this: answers keep coming. */
-  #patientUntilMs({ pendingQuery, askAgainMs }: Gathering): number {
+  /** Returns the earliest time at which missing members are retried. It moves back while responses keep arriving. */
+  #retryAtMs({ pendingQuery, retryFromMs }: Gather): number {
     return pendingQuery.open === 0
       ? LONG_AGO
-      : Math.max(askAgainMs, pendingQuery.heardMs + this.#farMs(QUIET_ROUND_TRIPS));
+      : Math.max(retryFromMs, pendingQuery.heardMs + this.#roundTripsMs(QUIET_ROUND_TRIPS));
   }
 
-  /** What questions take longer where members are far from each other. */
-  #farMs(roundTrips: number): number {
+  /** Returns the duration of the given number of round trips, which is added to timeouts on high-latency networks. */
+  #roundTripsMs(roundTrips: number): number {
     return roundTrips * this.#roundTripMs();
   }
 
-  /** Those who are held to be lost are not asked: others answer for them. */
+  /** Returns the members that are considered lost. They are not queried; their replicas respond for them. */
   #lost(): Bitset {
     const { agreement } = this.#membership;
     const lost = emptyBitset(agreement.view.size);
@@ -183,26 +193,22 @@ export class Coordinator {
     return lost;
   }
 
-  #begin(gathering: Gathering, avoid: Bitset): Gathering {
-    const { pendingQuery, lineage, wanted, askedAtMs, deadlineMs } = gathering;
-    this.#open.add(gathering);
-    gathering.askAgainMs = askedAtMs + QUERY_TIMEOUT_MS + this.#farMs(ASK_AGAIN_ROUND_TRIPS);
-    const timeoutMs = Math.min(QUERY_TIMEOUT_MS + this.#farMs(TIMEOUT_ROUND_TRIPS), deadlineMs - askedAtMs);
-    this.#delegating.overLinks(
-      pendingQuery,
-      lineage,
-      { ask: wanted, avoid, silent: EMPTY_BITSET, timeoutMs },
-      askedAtMs,
-    );
-    return gathering;
+  #begin(gather: Gather, avoid: Bitset): Gather {
+    const { pendingQuery, lineage, wanted, askedAtMs, deadlineMs } = gather;
+    this.#open.add(gather);
+    gather.retryFromMs = askedAtMs + QUERY_TIMEOUT_MS + this.#roundTripsMs(ASK_AGAIN_ROUND_TRIPS);
+    const timeoutMs = Math.min(QUERY_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS), deadlineMs - askedAtMs);
+    this.#fanOut.overLinks(pendingQuery, lineage, { ask: wanted, avoid, silent: EMPTY_BITSET, timeoutMs }, askedAtMs);
+    return gather;
   }
 
   /**
-   * Those who are missing are dialled; of those who gave no answer, and in the end of all who are still missing, everybody
-   * else is asked what they hold. Returns whether somebody is asked.
+   * Retries the missing members by dialling them. The responsive members are also queried for replicated reports: first
+   * for those of the failed members, and in later retries for those of all missing members. Returns true if any query
+   * was sent.
    */
-  #asksAgain(gathering: Gathering, nowMs: number): boolean {
-    const { pendingQuery, wanted, lineage, dialled, redialled, observed, observers } = gathering;
+  #retryMissing(gather: Gather, nowMs: number): boolean {
+    const { pendingQuery, wanted, lineage, dialled, redialled, observed, observers } = gather;
     this.#pendingQueries.close(pendingQuery);
     const { view, collected } = pendingQuery;
     collected.keepApart();
@@ -210,45 +216,49 @@ export class Coordinator {
     removeAll(missing, collected.heard);
     const silent = copyOf(missing, view.size);
     if (isEmpty(dialled)) removeAll(silent, complement(collected.failed, view.size));
-    const timeoutMs = Math.min(ASK_AGAIN_TIMEOUT_MS + this.#farMs(DIAL_ROUND_TRIPS), gathering.deadlineMs - nowMs);
-    gathering.askAgainMs = nowMs + timeoutMs;
+    const timeoutMs = Math.min(ASK_AGAIN_TIMEOUT_MS + this.#roundTripsMs(DIAL_ROUND_TRIPS), gather.deadlineMs - nowMs);
+    gather.retryFromMs = nowMs + timeoutMs;
     const others = copyOf(collected.heard, view.size);
-    // Whoever was asked about all of them already has nothing new to tell.
+    // A member that was already queried about all the silent members has nothing new to report.
     if (isWithin(silent, observed)) removeAll(others, observers);
     if (!isEmpty(silent) && !isEmpty(others)) {
-      // Nobody is asked through those who may not answer: what others hold of them is sure to come.
-      const avoid = complement(answeredFully(collected), view.size);
+      // Queries are routed around members that may not respond, so that the replicated reports are sure to arrive.
+      const avoid = complement(fullyResponded(collected), view.size);
       insertAll(observed, silent);
       insertAll(observers, others);
-      this.#delegating.overLinks(pendingQuery, lineage, { ask: others, avoid, silent, timeoutMs }, nowMs);
+      this.#fanOut.overLinks(pendingQuery, lineage, { ask: others, avoid, silent, timeoutMs }, nowMs);
     }
     const isSecond = isWithin(missing, dialled);
     const already = isSecond ? redialled : dialled;
     const ask = copyOf(missing, view.size);
     removeAll(ask, already);
     const avoid = isSecond ? EMPTY_BITSET : copyOf(collected.failed, view.size);
-    // Where few did not do, packets are being lost, and at each hop some more.
-    const fanOut = (isEmpty(dialled) ? 1 : 2) * FAN_OUT + Math.floor(this.#farMs(FAN_OUT_PER_MS));
+    // If the first few dials were not enough, packets are being lost at every hop, so later retries dial twice as many
+    // members.
+    const maxDials = (isEmpty(dialled) ? 1 : 2) * FAN_OUT + Math.floor(this.#roundTripsMs(FAN_OUT_PER_MS));
     insertAll(
       already,
-      this.#delegating.directly(pendingQuery, lineage, { ask, avoid, silent: EMPTY_BITSET, timeoutMs }, fanOut, nowMs),
+      this.#fanOut.directly(pendingQuery, lineage, { ask, avoid, silent: EMPTY_BITSET, timeoutMs }, maxDials, nowMs),
     );
     return pendingQuery.open > 0;
   }
 }
 
-function nobodyTried(size: number): Tried {
-  const nobody = (): Bitset => emptyBitset(size);
-  return { dialled: nobody(), redialled: nobody(), observed: nobody(), observers: nobody() };
+function noRetries(size: number): Retries {
+  const empty = (): Bitset => emptyBitset(size);
+  return { dialled: empty(), redialled: empty(), observed: empty(), observers: empty() };
 }
 
-/** Somebody was missing, and all have been heard since: whoever else was asked is not waited for. */
-function isAnswered({ wanted, dialled, pendingQuery }: Gathering): boolean {
+/**
+ * Returns true if a retry was needed and all wanted members have now responded. Other open queries are then not
+ * awaited.
+ */
+function isCompleteAfterRetry({ wanted, dialled, pendingQuery }: Gather): boolean {
   return !isEmpty(dialled) && isWithin(wanted, pendingQuery.collected.heard);
 }
 
-/** Those who have answered to the end. Whoever told a part and then nothing more may not do better the next time. */
-function answeredFully({ heard, failed }: PartialAggregate): Bitset {
+/** Returns the members whose response was complete. A member that sent only a partial response may fail again. */
+function fullyResponded({ heard, failed }: PartialAggregate): Bitset {
   const sure = heard.slice();
   removeAll(sure, failed);
   return sure;

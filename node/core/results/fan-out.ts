@@ -1,4 +1,4 @@
-// How members of a view are asked for their results: over the links there are, or by dialling where there is no way.
+// Sends result queries to the members of a view, either over existing links or by dialling members directly.
 
 import type { Bitset, Scope } from "../frame.ts";
 import type { Outbox } from "../outbox.ts";
@@ -7,8 +7,8 @@ import { copyOf, emptyBitset, has, insert, isEmpty, listed, positionsOf, remove 
 import type { PendingQuery, PendingQueries } from "./pending-queries.ts";
 import { ranges, routes } from "./routes.ts";
 
-/** A scope but for the view it is about. */
-export type Asked = Omit<Scope, "lineage" | "view">;
+/** A query scope without the lineage and view that it refers to. */
+export type QueryTargets = Omit<Scope, "lineage" | "view">;
 
 export class FanOut {
   readonly #self: MemberId;
@@ -22,10 +22,10 @@ export class FanOut {
   }
 
   /**
-   * Splits those to be asked among the members it has links to. A neighbour without a link is not waited for: whoever
-   * should have a link to it and has none knows best that it does not answer.
+   * Splits the members to be queried among this agent's linked peers. A neighbour without a link is marked as failed at
+   * once, because this agent should have a link to it and is best placed to know that it is unreachable.
    */
-  overLinks(pendingQuery: PendingQuery, lineage: LineageId, asked: Asked, nowMs: number): void {
+  overLinks(pendingQuery: PendingQuery, lineage: LineageId, asked: QueryTargets, nowMs: number): void {
     const { view, collected } = pendingQuery;
     const own = view.positionOf(this.#self);
     const ask = copyOf(asked.ask, view.size);
@@ -45,11 +45,20 @@ export class FanOut {
     }
   }
 
-  /** In so many ranges of their order at most, one member of each answering for all of it. Returns these. */
-  directly(pendingQuery: PendingQuery, lineage: LineageId, asked: Asked, most: number, nowMs: number): Bitset {
+  /**
+   * Splits the members into at most `maxRanges` ranges and dials one member of each, which responds for its whole
+   * range. Returns the dialled members.
+   */
+  directly(
+    pendingQuery: PendingQuery,
+    lineage: LineageId,
+    asked: QueryTargets,
+    maxRanges: number,
+    nowMs: number,
+  ): Bitset {
     const { view } = pendingQuery;
     const dialled = emptyBitset(view.size);
-    for (const range of ranges(listed(asked.ask), most)) {
+    for (const range of ranges(listed(asked.ask), maxRanges)) {
       const first = range.find((position) => !has(asked.avoid, position)) ?? range[0]!;
       insert(dialled, first);
       const scope = { ...asked, lineage, view: view.number, ask: positionsOf(range, view.size) };

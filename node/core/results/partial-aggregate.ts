@@ -1,5 +1,6 @@
-// Results of many members added up as they come in, with whose they are: nobody's may be in them twice. What was passed on as a part
-// is not remembered here: `Errands` sees to it that nobody is in two parts.
+// Adds up the results of many members as they arrive, and tracks which members are included so that none is counted
+// twice. Parts that were already forwarded are not remembered here: `PendingQueries` ensures that no member is in two
+// parts.
 
 import { intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import type { Interval, Totals } from "../../metrics/results.ts";
@@ -18,7 +19,10 @@ import {
 } from "../view/bitset.ts";
 import type { OwnReport } from "./reports.ts";
 
-/** Parts that are kept apart at most. Each holds a series; those beyond are added up at once, and cannot give way to larger ones. */
+/**
+ * The maximum number of parts that are kept separate, since each holds a time series. Further parts are summed at once
+ * and can no longer be replaced by larger ones.
+ */
 export const MAX_APART = 128;
 
 export class PartialAggregate implements Part {
@@ -31,12 +35,12 @@ export class PartialAggregate implements Part {
   intervals: readonly Interval[] = [];
   isStale = false;
   readonly #size: number;
-  /** In the sets already, and not yet in the sums; null while all are added up as they come. */
+  /** The parts that are included in the member sets but not yet in the sums. Null while parts are summed on arrival. */
   #apart: Part[] | null = null;
-  /** Whose results have given way, and are in no other part: they are missing, like those that were never heard. */
+  /** The members whose part was replaced by a larger part that lacks them. They count as missing again. */
   readonly #displaced: Bitset;
 
-  /** For a view of this size. */
+  /** `size` is the number of members in the view. */
   constructor(size: number) {
     this.#size = size;
     this.heard = emptyBitset(size);
@@ -47,20 +51,22 @@ export class PartialAggregate implements Part {
   }
 
   /**
-   * Members are about to be asked twice. A sum cannot be taken apart, so of two with the same member one is of no use: from now on that
-   * is the smaller, not the later. Else the second answer of one costs the late first of a hundred. The sums are behind until `settle`.
+   * Keeps later parts separate, because members are about to be queried a second time. A sum cannot be split, so if two
+   * parts share a member, one must be discarded. From now on that is the smaller part instead of the later one;
+   * otherwise one member's second response could displace a late part of a hundred members. The sums are incomplete
+   * until `settle` is called.
    */
   keepApart(): void {
     this.#apart ??= [];
   }
 
-  /** Adds up what was kept apart. */
+  /** Adds the parts that were kept separate to the sums. */
   settle(): void {
     for (const part of this.#apart ?? []) this.#sum(part);
     this.#apart = null;
   }
 
-  /** A member's own, as told by itself; null if it has none. */
+  /** Adds this agent's own report, at its position in the view. `own` is null if the agent has no report. */
   addOwn(position: number, own: OwnReport | null): void {
     insert(this.heard, position);
     if (own === null) return;
@@ -69,12 +75,15 @@ export class PartialAggregate implements Part {
     this.#sum({ ...own, intervals: intervalsOf(own.points) });
   }
 
-  /** What somebody answers for these members. Returns whether it was taken: all of it or nothing. */
+  /**
+   * Adds a peer's response for the members in `asked`. The part is accepted whole or not at all; returns true if
+   * accepted.
+   */
   add(part: Part, asked: Bitset): boolean {
     const { heard, reported, done, failed } = part;
     const isSound = isWithin(heard, asked) && isWithin(reported, heard) && isWithin(done, reported);
     if (!isSound || !fits(failed, this.#size)) return false;
-    if (!isDisjoint(reported, this.reported) && !this.#makesWayFor(reported)) return false;
+    if (!isDisjoint(reported, this.reported) && !this.#displaceFor(reported)) return false;
     insertAll(this.heard, heard);
     insertAll(this.reported, reported);
     insertAll(this.done, done);
@@ -87,8 +96,11 @@ export class PartialAggregate implements Part {
     return true;
   }
 
-  /** Takes out the parts that have some of these members, if all of them are kept apart and together are of fewer. */
-  #makesWayFor(members: Bitset): boolean {
+  /**
+   * Removes the parts that overlap `members`, provided that they are all still separate and together cover fewer
+   * members. Returns true if they were removed.
+   */
+  #displaceFor(members: Bitset): boolean {
     if (this.#apart === null) return false;
     const rivals = emptyBitset(this.#size);
     for (const { reported } of this.#apart) if (!isDisjoint(reported, members)) insertAll(rivals, reported);

@@ -1,4 +1,4 @@
-// Questions under way: whom this agent has asked for results, for itself or for somebody else, and what has come back.
+// Tracks the result queries that this agent has sent, for itself or on behalf of a peer, and the responses so far.
 
 import type { Query, QueryResponse, Part, Report, Scope } from "../frame.ts";
 import type { Outbox } from "../outbox.ts";
@@ -7,28 +7,28 @@ import { copyOf, has, insert, isEmpty, removeAll } from "../view/bitset.ts";
 import type { AgreedView } from "../view/view.ts";
 import { PartialAggregate } from "./partial-aggregate.ts";
 
-/** What is asked, of whomever. */
-export type Question = Required<Pick<Query, "run" | "have" | "fromPoint" | "sinceMs">>;
+/** The parameters of a query that are the same for every recipient. */
+export type QueryParams = Required<Pick<Query, "run" | "have" | "fromPoint" | "sinceMs">>;
 
-/** Results to be collected from members of a view. */
+/** The state of one query whose results are being collected from the members of a view. */
 export class PendingQuery {
   readonly view: AgreedView;
-  readonly question: Question;
+  readonly params: QueryParams;
   collected: PartialAggregate;
-  /** The newest report heard of each member that did not answer itself. */
+  /** The newest replicated report of each member that did not respond itself. */
   readonly held = new Map<MemberId, Report>();
-  /** Questions whose answers are still waited for. */
+  /** The number of requests whose responses are still awaited. */
   open = 0;
-  /** When somebody's results came in last. */
+  /** The time at which a member's results last arrived. */
   heardMs = Number.NEGATIVE_INFINITY;
 
-  constructor(view: AgreedView, question: Question) {
+  constructor(view: AgreedView, params: QueryParams) {
     this.view = view;
-    this.question = question;
+    this.params = params;
     this.collected = new PartialAggregate(view.size);
   }
 
-  /** What has come since the last call. */
+  /** Returns the results that have arrived since the previous call. */
   takePart(): Part {
     const part = this.collected;
     this.collected = new PartialAggregate(this.view.size);
@@ -38,24 +38,24 @@ export class PendingQuery {
   hold(report: Report): void {
     const { run, member, sequence } = report.snapshot;
     const known = this.held.get(member)?.snapshot.sequence ?? 0;
-    if (run === this.question.run && sequence > known) this.held.set(member, report);
+    if (run === this.params.run && sequence > known) this.held.set(member, report);
   }
 }
 
-/** One question to one member. */
-interface Task {
+/** One request that was sent to one member. */
+interface SentRequest {
   readonly pendingQuery: PendingQuery;
   readonly to: MemberId;
-  /** Asked and not heard yet. */
+  /** The members in the request's scope whose results have not arrived yet. */
   readonly left: Scope["ask"];
   readonly deadlineMs: number;
-  /** False when the answer is not waited for any more; it is still taken. */
+  /** False once the response is no longer awaited. A late response is still accepted. */
   isOpen: boolean;
 }
 
 export class PendingQueries {
   readonly #out: Outbox;
-  readonly #tasks = new Map<number, Task>();
+  readonly #tasks = new Map<number, SentRequest>();
   #nextId = 1;
 
   constructor(out: Outbox) {
@@ -67,10 +67,10 @@ export class PendingQueries {
     const left = copyOf(scope.ask, pendingQuery.view.size);
     this.#tasks.set(id, { pendingQuery, to, left, deadlineMs: nowMs + scope.timeoutMs, isOpen: true });
     pendingQuery.open++;
-    this.#out.send(to, { query: { id, ...pendingQuery.question, scope } });
+    this.#out.send(to, { query: { id, ...pendingQuery.params, scope } });
   }
 
-  answered(from: MemberId, { id, more, part }: QueryResponse, reports: readonly Report[], nowMs: number): void {
+  onResponse(from: MemberId, { id, more, part }: QueryResponse, reports: readonly Report[], nowMs: number): void {
     const task = this.#tasks.get(id);
     if (task === undefined || task.to !== from) return;
     const { pendingQuery, left } = task;
@@ -82,29 +82,29 @@ export class PendingQueries {
     if (more !== true) this.#close(task, part !== undefined);
   }
 
-  /** It will not answer: its link has closed, or it cannot be reached. */
+  /** Stops waiting for a peer whose link has closed or that cannot be reached. */
   lost(peer: MemberId): void {
     for (const task of this.#tasks.values()) if (task.to === peer) this.#close(task, false);
   }
 
-  /** Goes on without those that have kept it waiting for too long. */
-  giveUp(nowMs: number): void {
+  /** Stops waiting for the requests whose deadline has passed. */
+  expire(nowMs: number): void {
     for (const task of this.#tasks.values()) if (nowMs >= task.deadlineMs) this.#close(task, false);
   }
 
-  /** Waits for none of its questions any more; what still comes is taken. */
+  /** Stops waiting for all requests of a query. Late responses are still accepted. */
   close(pendingQuery: PendingQuery): void {
     for (const task of this.#tasks.values()) if (task.pendingQuery === pendingQuery) this.#close(task, false);
   }
 
-  /** Everybody who was asked for it has been heard. */
+  /** Returns true if results have arrived from every member that the query covers. */
   isComplete(pendingQuery: PendingQuery): boolean {
     for (const task of this.#tasks.values())
       if (task.pendingQuery === pendingQuery && !isEmpty(task.left)) return false;
     return true;
   }
 
-  /** Nothing more is taken for it. */
+  /** Forgets all requests of a query, so that late responses are ignored. */
   end(pendingQuery: PendingQuery): void {
     for (const [id, task] of this.#tasks) if (task.pendingQuery === pendingQuery) this.#tasks.delete(id);
   }
@@ -115,13 +115,14 @@ export class PendingQueries {
     return next;
   }
 
-  #close(task: Task, hasAnswered: boolean): void {
+  #close(task: SentRequest, hasResponded: boolean): void {
     if (!task.isOpen) return;
     task.isOpen = false;
     const { pendingQuery, to, left } = task;
     pendingQuery.open--;
     const position = pendingQuery.view.positionOf(to);
-    // Nor does it count as an answer if it does not know the view that it was asked about.
-    if (position >= 0 && (!hasAnswered || has(left, position))) insert(pendingQuery.collected.failed, position);
+    // A member also counts as failed if its response lacks its own results, which happens when it does not know the
+    // view.
+    if (position >= 0 && (!hasResponded || has(left, position))) insert(pendingQuery.collected.failed, position);
   }
 }

@@ -1,4 +1,5 @@
-// Reports handed to linked neighbours, who answer for an agent should it crash; whoever missed something asks for it.
+// Replicates this agent's reports to linked neighbours, which respond for it if it crashes. A replica that has missed a
+// report requests it again.
 
 import type { Snapshot } from "../../metrics/results.ts";
 import type { Report } from "../frame.ts";
@@ -9,9 +10,9 @@ import { firstInHashOrder } from "../view/rings.ts";
 import type { Deps } from "./coordinator.ts";
 import type { Reports } from "./reports.ts";
 
-type Handed = Pick<Snapshot, "sequence" | "atMs">;
+type Replicated = Pick<Snapshot, "sequence" | "atMs">;
 
-/** A question with this is answered with reports, and no errand waits for the end of them. */
+/** The id of a query that only requests reports. No pending query waits for the end of its response. */
 const NO_QUERY = 0;
 
 export class Replication {
@@ -20,11 +21,13 @@ export class Replication {
   readonly #out: Outbox;
   readonly #reports: Reports;
   readonly #isKnown: (run: RunId) => boolean;
-  /** What each linked peer was given last of my reports: peer -> run -> report. */
-  readonly #handed = new Map<MemberId, Map<RunId, Handed>>();
-  /** Something was handed while I had no share here: as a stranger's it may have been refused. */
-  #isInVain = false;
-  /** Runs that were not known here when peers handed over reports on them. */
+  /** The last report of this agent that was sent to each linked peer, by peer and then by run. */
+  readonly #replicated = new Map<MemberId, Map<RunId, Replicated>>();
+  /**
+   * True if a report was sent while this agent had no share. Peers may have rejected it as coming from a non-member.
+   */
+  #sentWithoutShare = false;
+  /** The peers that sent reports on a run before this agent knew that run, by run. */
   readonly #missed = new Map<RunId, Set<MemberId>>();
 
   constructor(self: MemberId, membership: Deps, out: Outbox, reports: Reports, isKnown: (run: RunId) => boolean) {
@@ -35,34 +38,37 @@ export class Replication {
     this.#isKnown = isKnown;
   }
 
-  /** Gives my newest report to those who hold it for me, if it is time to. */
-  hand(run: RunId): void {
-    for (const peer of this.#holders()) {
-      const handed = this.#handed.get(peer) ?? new Map<RunId, Handed>();
-      const last = handed.get(run);
+  /** Sends this agent's newest report on a run to its replicas, unless the previous one was sent too recently. */
+  replicate(run: RunId): void {
+    for (const peer of this.#replicas()) {
+      const replicated = this.#replicated.get(peer) ?? new Map<RunId, Replicated>();
+      const last = replicated.get(run);
       const delta = this.#reports.after(run, this.#self, last?.sequence ?? 0);
       if (delta === null || (last !== undefined && isTooSoon(delta.snapshot, last))) continue;
-      handed.set(run, { sequence: delta.snapshot.sequence, atMs: delta.snapshot.atMs });
-      this.#handed.set(peer, handed);
-      this.#isInVain ||= !this.#hasShare();
+      replicated.set(run, { sequence: delta.snapshot.sequence, atMs: delta.snapshot.atMs });
+      this.#replicated.set(peer, replicated);
+      this.#sentWithoutShare ||= !this.#hasShare();
       this.#out.send(peer, { reports: [delta] });
     }
   }
 
-  /** What I did while I was cut off, and what nobody holds any more, is handed over once the others know me again. */
-  handUnheld(): void {
+  /**
+   * Once this agent has a share again, replicates the reports that no replica holds, such as those from a partition.
+   */
+  replicateMissing(): void {
     if (!this.#hasShare()) return;
-    if (this.#isInVain) this.#handed.clear();
-    this.#isInVain = false;
-    const handed = [...this.#handed.values()];
-    for (const run of this.#reports.runs()) if (!handed.some((runs) => runs.has(run))) this.hand(run);
+    if (this.#sentWithoutShare) this.#replicated.clear();
+    this.#sentWithoutShare = false;
+    const replicated = [...this.#replicated.values()];
+    for (const run of this.#reports.runs()) if (!replicated.some((runs) => runs.has(run))) this.replicate(run);
   }
 
   /**
-   * Before going: what I hold of myself and of others that are gone, or nobody might be left to answer for them. Complete
-   * reports: nobody could ask any more for what it has missed. Of the last runs first, and no more than a link takes at once.
+   * Before this agent leaves, sends its own reports and those it holds of departed members to its replicas, because
+   * otherwise no member might have them. The reports are complete, since a replica could not request a missed one
+   * later. The newest runs go first, and no more is sent than a link can queue.
    */
-  handAll(): void {
+  replicateAll(): void {
     const { members } = this.#membership;
     const gone = this.#reports.all().filter(({ snapshot }) => members.get(snapshot.member)?.state !== "alive");
     const lastMs = new Map<RunId, number>();
@@ -71,16 +77,17 @@ export class Replication {
     } of gone)
       lastMs.set(run, Math.max(atMs, lastMs.get(run) ?? 0));
     gone.sort((a, b) => lastMs.get(b.snapshot.run)! - lastMs.get(a.snapshot.run)!);
-    let room = HANDED_AT_ONCE;
-    const reports = gone.filter(({ snapshot }) => (room -= numbersIn(snapshot)) >= 0);
+    let budget = HANDED_AT_ONCE;
+    const reports = gone.filter(({ snapshot }) => (budget -= numbersIn(snapshot)) >= 0);
     this.#out.dropped.reports += gone.length - reports.length;
-    for (const peer of this.#holders()) for (const report of reports) this.#out.send(peer, { reports: [report] });
+    for (const peer of this.#replicas()) for (const report of reports) this.#out.send(peer, { reports: [report] });
   }
 
   /**
-   * Reports that a peer hands over. Of runs that are known: what nobody could ask for is not kept. By and of agents that
-   * were members: strangers have results of nobody. But whoever has told of itself may go on: its lineage may be left by now, for its
-   * last run is over, and it may be about to go.
+   * Stores reports that a peer replicates to this agent. Reports on unknown runs are not kept, because they could not
+   * be queried. Both the sender and the report's author must have been members. As an exception, a peer may keep
+   * updating its own report: this agent may have left that lineage after its last run ended, and the peer may be about
+   * to exit.
    */
   take(reports: readonly Report[], from: MemberId): void {
     const { agreement, members } = this.#membership;
@@ -88,32 +95,32 @@ export class Replication {
     for (const report of reports) {
       const { run, member } = report.snapshot;
       const hadShare = isRemembered && (members.get(member)?.fromMs ?? Infinity) < Infinity;
-      const isBelieved = hadShare || (member === from && this.#reports.sequence(run, member) > 0);
-      if (!isBelieved) this.#out.dropped.reports++;
-      if (member === this.#self || !isBelieved) continue;
+      const isTrusted = hadShare || (member === from && this.#reports.sequence(run, member) > 0);
+      if (!isTrusted) this.#out.dropped.reports++;
+      if (member === this.#self || !isTrusted) continue;
       if (!this.#isKnown(run)) this.#miss(run, from);
       else if (this.#reports.sequence(run, member) < report.since) this.#askForAll(run, from);
       else this.#reports.add(report);
     }
   }
 
-  /** A run has become known: whoever handed over reports on it before is asked for them. */
-  learnt(run: RunId): void {
+  /** When a run becomes known, requests its reports from the peers that sent some too early. */
+  onRunKnown(run: RunId): void {
     if (!this.#isKnown(run)) return;
     for (const peer of this.#missed.get(run) ?? []) this.#askForAll(run, peer);
     this.#missed.delete(run);
   }
 
-  /** Somebody else holds my reports in its place. */
+  /** When the link to a replica closes, replicates this agent's reports to another peer instead. */
   linkDown(peer: MemberId): void {
-    const held = this.#handed.get(peer);
-    this.#handed.delete(peer);
+    const held = this.#replicated.get(peer);
+    this.#replicated.delete(peer);
     for (const [run, peers] of this.#missed) if (peers.delete(peer) && peers.size === 0) this.#missed.delete(run);
-    for (const run of held?.keys() ?? []) this.hand(run);
+    for (const run of held?.keys() ?? []) this.replicate(run);
   }
 
   forget(run: RunId): void {
-    for (const handed of this.#handed.values()) handed.delete(run);
+    for (const replicated of this.#replicated.values()) replicated.delete(run);
   }
 
   #hasShare(): boolean {
@@ -122,7 +129,7 @@ export class Replication {
 
   #miss(run: RunId, from: MemberId): void {
     const peers = this.#missed.get(run) ?? new Set();
-    // What is not noted here is asked for when the next report leaves a gap.
+    // A miss that is not recorded here is repaired later, when the peer's next report reveals the gap.
     if (!this.#out.links.has(from) || (peers.size === 0 && this.#missed.size >= ACTIVE_RUNS)) {
       this.#out.dropped.reports++;
       return;
@@ -130,7 +137,9 @@ export class Replication {
     this.#missed.set(run, peers.add(from));
   }
 
-  /** Everything it has of itself since what is held here, as an asker of one agent alone gets it. */
+  /**
+   * Sends a query without a scope, which requests everything that the peer has reported since the sequence held here.
+   */
   #askForAll(run: RunId, peer: MemberId): void {
     if (!this.#out.links.has(peer)) return;
     const have = this.#reports
@@ -139,8 +148,10 @@ export class Replication {
     this.#out.send(peer, { query: { id: NO_QUERY, run, have } });
   }
 
-  /** Links to neighbours last. */
-  #holders(): MemberId[] {
+  /**
+   * Chooses the peers that hold this agent's reports. Neighbours are preferred because links to them are long-lived.
+   */
+  #replicas(): MemberId[] {
     const { members, neighbours } = this.#membership;
     const linked = [...this.#out.links].filter((peer) => members.get(peer)?.state === "alive");
     const lasting = linked.filter((peer) => neighbours.includes(peer));
@@ -148,12 +159,14 @@ export class Replication {
   }
 }
 
-/** Large reports go less often. */
-function isTooSoon(snapshot: Snapshot, last: Handed): boolean {
+/**
+ * Limits the replication rate by size: the larger a report, the less often it is sent. A final report is never delayed.
+ */
+function isTooSoon(snapshot: Snapshot, last: Replicated): boolean {
   return !snapshot.done && Math.abs(snapshot.atMs - last.atMs) < (1000 * numbersIn(snapshot)) / HANDED_PER_SECOND;
 }
 
-/** Nearly all there are: two for each bucket of a sketch. */
+/** Estimates how many numbers a report contains. Nearly all of them are in sketches, which have two per bucket. */
 function numbersIn({ totals, points }: Snapshot): number {
   let buckets = 0;
   for (const { duration, latency, waiting } of totals.steps)

@@ -1,4 +1,4 @@
-// The newest report of each agent on each run: the own one, those held for neighbours, those gathered.
+// Stores the newest report of each agent on each run: this agent's own, replicas for neighbours, and gathered reports.
 
 import type { Point, Snapshot, Totals } from "../../metrics/results.ts";
 import type { Report } from "../frame.ts";
@@ -6,26 +6,29 @@ import type { MemberId, RunId } from "../records.ts";
 
 interface Held {
   latest: Snapshot;
-  /** Series interval -> its newest value, the sequence that brought it, and the swarm time of that report. */
+  /** Maps each series interval to its newest value and to the sequence and swarm time of the report that carried it. */
   readonly points: Map<number, { readonly point: Point; readonly sequence: number; readonly atMs: number }>;
 }
 
-/** What an agent tells of itself. */
+/** The results that an agent reports about itself. */
 export interface OwnReport {
   readonly totals: Totals;
-  /** From the interval asked for on. */
+  /** The points of the time series, starting at the requested interval. */
   readonly points: readonly Point[];
-  /** Something before that has changed. */
+  /** True if a point before the requested interval has changed. */
   readonly isStale: boolean;
   readonly isDone: boolean;
-  /** Swarm time of the report. */
+  /** The swarm time at which the report was made. */
   readonly atMs: number;
 }
 
 export class Reports {
   readonly #runs = new Map<RunId, Map<MemberId, Held>>();
 
-  /** Takes a report that builds on what is held. Returns whether it was news; a gap is refused, never papered over. */
+  /**
+   * Applies a report on top of the stored one. Returns false, and changes nothing, if the report is old or leaves a
+   * gap.
+   */
   add(report: Report): boolean {
     const { snapshot, since } = report;
     const members = this.#runs.get(snapshot.run) ?? new Map<MemberId, Held>();
@@ -41,7 +44,7 @@ export class Reports {
     return true;
   }
 
-  /** Sequence of the newest report held; 0 if none. */
+  /** Returns the sequence number of the member's newest stored report, or 0 if there is none. */
   sequence(run: RunId, member: MemberId): number {
     return this.#runs.get(run)?.get(member)?.latest.sequence ?? 0;
   }
@@ -50,7 +53,7 @@ export class Reports {
     return this.#runs.get(run)?.get(member)?.latest.done ?? false;
   }
 
-  /** What somebody who holds sequence `since` needs; null if nothing is newer. */
+  /** Returns the delta that a peer holding sequence `since` needs, or null if nothing is newer. */
   after(run: RunId, member: MemberId, since: number): Report | null {
     const held = this.#runs.get(run)?.get(member);
     if (held === undefined || held.latest.sequence <= since) return null;
@@ -59,7 +62,10 @@ export class Reports {
     return { since, snapshot: { ...held.latest, points } };
   }
 
-  /** The totals of a member, its series from an interval on, and whether that changed before it since then; null if none. */
+  /**
+   * Returns a member's totals, its series from `fromPoint` on, and whether an earlier point has changed since
+   * `sinceMs`. Returns null if no report of the member is stored.
+   */
   own(run: RunId, member: MemberId, fromPoint: number, sinceMs: number): OwnReport | null {
     const held = this.#runs.get(run)?.get(member);
     if (held === undefined) return null;
@@ -74,22 +80,22 @@ export class Reports {
     return { totals, points, isStale, isDone: done, atMs };
   }
 
-  /** Runs on which there are reports. */
+  /** Returns the runs for which reports are stored. */
   runs(): RunId[] {
     return [...this.#runs.keys()];
   }
 
-  /** Whose reports on a run are held. */
+  /** Returns the members whose reports on a run are stored. */
   members(run: RunId): MemberId[] {
     return [...(this.#runs.get(run)?.keys() ?? [])];
   }
 
-  /** Everything held on every run, complete. */
+  /** Returns every stored report on every run, as complete reports rather than deltas. */
   all(): Report[] {
     return [...this.#runs.keys()].flatMap((run) => this.of(run)).map((snapshot) => ({ since: 0, snapshot }));
   }
 
-  /** Everything held on a run, complete. */
+  /** Returns the complete snapshot of each member that has reported on a run. */
   of(run: RunId): Snapshot[] {
     const snapshots: Snapshot[] = [];
     for (const held of this.#runs.get(run)?.values() ?? []) {

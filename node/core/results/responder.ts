@@ -1,4 +1,5 @@
-// Answering those who ask for results: my own, those of the members asked through me, and what I hold of those who do not answer.
+// Responds to result queries from peers. A response holds this agent's own results, those of the members that are
+// queried through it, and its replicas of members that do not respond.
 
 import type { Query, Report, Scope } from "../frame.ts";
 import { MIN_TIMEOUT_MS, MAX_PENDING_QUERIES, PART_AFTER, PART_EVERY_MS, TIMEOUT_PER_HOP } from "../limits.ts";
@@ -13,17 +14,20 @@ import type { Reports } from "./reports.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** What somebody else has asked of this agent. */
-interface Service {
+/** A peer's query that this agent is serving. */
+interface ServedQuery {
   readonly pendingQuery: PendingQuery;
   readonly from: MemberId;
-  readonly gather: Query;
+  readonly query: Query;
   readonly scope: Scope;
-  /** Members whose results were told already, and when more of them may be. */
-  readonly told: Uint32Array;
+  /**
+   * `sentMembers` holds the members whose results were already sent; `nextPartMs` is the earliest time for the next
+   * part.
+   */
+  readonly sentMembers: Uint32Array;
   nextPartMs: number;
-  /** When nothing more is told; Infinity before it was answered. */
-  overMs: number;
+  /** The time after which no more parts are sent. It is Infinity until the final response has been sent. */
+  closesAtMs: number;
 }
 
 export class Responder {
@@ -32,8 +36,8 @@ export class Responder {
   readonly #out: Outbox;
   readonly #reports: Reports;
   readonly #pendingQueries: PendingQueries;
-  readonly #delegating: FanOut;
-  readonly #services = new Set<Service>();
+  readonly #fanOut: FanOut;
+  readonly #served = new Set<ServedQuery>();
 
   constructor(
     self: MemberId,
@@ -41,44 +45,52 @@ export class Responder {
     out: Outbox,
     reports: Reports,
     pendingQueries: PendingQueries,
-    delegating: FanOut,
+    fanOut: FanOut,
   ) {
     this.#self = self;
     this.#membership = membership;
     this.#out = out;
     this.#reports = reports;
     this.#pendingQueries = pendingQueries;
-    this.#delegating = delegating;
+    this.#fanOut = fanOut;
   }
 
-  /** Time passes: what is complete is answered, and of what takes long the part that has come. */
+  /** Sends the final response for each complete query, and the results so far for queries that are taking long. */
   turn(nowMs: number): void {
-    for (const service of this.#services) {
-      if (service.overMs === NEVER && service.pendingQuery.open === 0) this.#answer(service, nowMs);
-      else if (nowMs >= service.nextPartMs && hasPart(service)) this.#tellPart(service, nowMs);
-      if (nowMs >= service.overMs) this.#end(service);
+    for (const served of this.#served) {
+      if (served.closesAtMs === NEVER && served.pendingQuery.open === 0) this.#respond(served, nowMs);
+      else if (nowMs >= served.nextPartMs && hasPart(served)) this.#sendPart(served, nowMs);
+      if (nowMs >= served.closesAtMs) this.#end(served);
     }
   }
 
   nextMs(): number {
     let next = NEVER;
-    for (const service of this.#services)
-      next = Math.min(next, service.overMs, hasPart(service) ? service.nextPartMs : NEVER);
+    for (const served of this.#served)
+      next = Math.min(next, served.closesAtMs, hasPart(served) ? served.nextPartMs : NEVER);
     return next;
   }
 
-  /** Somebody asks for my results, and perhaps for those of others. */
-  asked(from: MemberId, gather: Query, nowMs: number): void {
-    const { scope } = gather;
-    if (scope === undefined) return this.#answerAlone(from, gather, false);
+  /** Handles a peer's query for this agent's results, and forwards it to the other members in its scope. */
+  onQuery(from: MemberId, query: Query, nowMs: number): void {
+    const { scope } = query;
+    if (scope === undefined) return this.#respondAlone(from, query, false);
     const view = this.#viewOf(scope);
-    const isTooMany = this.#services.size >= MAX_PENDING_QUERIES;
+    const isTooMany = this.#served.size >= MAX_PENDING_QUERIES;
     if (isTooMany) this.#out.dropped.gathers++;
-    if (view === null || isTooMany) return this.#answerAlone(from, gather, true);
-    const { run, have, fromPoint = 0, sinceMs = 0 } = gather;
+    if (view === null || isTooMany) return this.#respondAlone(from, query, true);
+    const { run, have, fromPoint = 0, sinceMs = 0 } = query;
     const pendingQuery = new PendingQuery(view, { run, have, fromPoint, sinceMs });
     const nextPartMs = nowMs + PART_AFTER * scope.timeoutMs;
-    this.#services.add({ pendingQuery, from, gather, scope, told: emptyBitset(view.size), nextPartMs, overMs: NEVER });
+    this.#served.add({
+      pendingQuery,
+      from,
+      query,
+      scope,
+      sentMembers: emptyBitset(view.size),
+      nextPartMs,
+      closesAtMs: NEVER,
+    });
     const others = copyOf(scope.ask, view.size);
     const position = view.positionOf(this.#self);
     if (position >= 0 && has(others, position)) {
@@ -89,73 +101,77 @@ export class Responder {
     const timeoutMs = scope.timeoutMs * TIMEOUT_PER_HOP;
     if (timeoutMs < MIN_TIMEOUT_MS || isEmpty(others)) return;
     const avoid = copyOf(scope.avoid, view.size);
-    const asker = view.positionOf(from);
-    if (asker >= 0) insert(avoid, asker);
-    this.#delegating.overLinks(pendingQuery, scope.lineage, { ...scope, ask: others, avoid, timeoutMs }, nowMs);
-  }
-
-  // --- inside ---
-
-  /** Everything asked for has come, or is late: what was lost on the way is sent again, and told when it comes after all. */
-  #answer(service: Service, nowMs: number): void {
-    const { pendingQuery, from, gather, scope } = service;
-    service.overMs = this.#pendingQueries.isComplete(pendingQuery) ? nowMs : nowMs + scope.timeoutMs;
-    for (const report of this.#reportsFor(service)) pendingQuery.hold(report);
-    // One frame each: together those of many dead members might be too much for one.
-    for (const report of pendingQuery.held.values())
-      this.#out.send(from, { reports: [report], queryResponse: { id: gather.id, more: true } });
-    this.#out.send(from, { queryResponse: { id: gather.id, part: pendingQuery.takePart() } });
+    const requester = view.positionOf(from);
+    if (requester >= 0) insert(avoid, requester);
+    this.#fanOut.overLinks(pendingQuery, scope.lineage, { ...scope, ask: others, avoid, timeoutMs }, nowMs);
   }
 
   /**
-   * Of far members many answers are late, here and there: nobody is to wait for the last of each before the first are heard of.
-   * Reports held for those who do not answer come with the end: until then they may.
+   * Sends the final response once all forwarded requests have completed or timed out. If some timed out, the query
+   * stays open for another timeout, so that results delayed by retransmission are still forwarded.
    */
-  #tellPart(service: Service, nowMs: number): void {
-    const { pendingQuery, from, gather, told } = service;
+  #respond(served: ServedQuery, nowMs: number): void {
+    const { pendingQuery, from, query, scope } = served;
+    served.closesAtMs = this.#pendingQueries.isComplete(pendingQuery) ? nowMs : nowMs + scope.timeoutMs;
+    for (const report of this.#reportsFor(served)) pendingQuery.hold(report);
+    // Each report gets its own frame, because the reports of many dead members might not fit into one.
+    for (const report of pendingQuery.held.values())
+      this.#out.send(from, { reports: [report], queryResponse: { id: query.id, more: true } });
+    this.#out.send(from, { queryResponse: { id: query.id, part: pendingQuery.takePart() } });
+  }
+
+  /**
+   * Sends the results so far. On a high-latency network some responses are late at every hop, and they must not hold up
+   * the rest. Replicated reports are sent only with the final response, because their members may still respond.
+   */
+  #sendPart(served: ServedQuery, nowMs: number): void {
+    const { pendingQuery, from, query, sentMembers } = served;
     const part = pendingQuery.takePart();
-    insertAll(told, part.heard);
-    service.nextPartMs = nowMs + PART_EVERY_MS;
-    this.#out.send(from, { queryResponse: { id: gather.id, more: true, part } });
+    insertAll(sentMembers, part.heard);
+    served.nextPartMs = nowMs + PART_EVERY_MS;
+    this.#out.send(from, { queryResponse: { id: query.id, more: true, part } });
   }
 
-  #end(service: Service): void {
-    this.#services.delete(service);
-    this.#pendingQueries.end(service.pendingQuery);
+  #end(served: ServedQuery): void {
+    this.#served.delete(served);
+    this.#pendingQueries.end(served.pendingQuery);
   }
 
-  /** What I hold of members that do not answer themselves. */
-  #reportsFor({ pendingQuery, gather, scope, told }: Service): Report[] {
+  /** Returns the replicated reports that this agent holds for members that do not respond themselves. */
+  #reportsFor({ pendingQuery, query, scope, sentMembers }: ServedQuery): Report[] {
     const { view, collected } = pendingQuery;
     const { agreement } = this.#membership;
     const own = view.positionOf(this.#self);
     const neighbours = own < 0 ? [] : view.neighboursOf(own);
-    return this.#heldFor(gather, (member) => {
+    return this.#heldFor(query, (member) => {
       const position = view.positionOf(member);
       if (position < 0 || has(scope.silent, position) || agreement.isExcluded(member)) return true;
-      if (has(scope.ask, position) && !has(collected.heard, position) && !has(told, position)) return true;
+      if (has(scope.ask, position) && !has(collected.heard, position) && !has(sentMembers, position)) return true;
       return neighbours.includes(position) && !this.#out.links.has(member);
     });
   }
 
-  #heldFor(gather: Query, isWanted: (member: MemberId) => boolean): Report[] {
-    const known = new Map(gather.have.map(({ member, sequence }) => [member, sequence]));
-    const members = this.#reports.members(gather.run).filter((member) => member !== this.#self && isWanted(member));
-    return members.flatMap((member) => this.#reports.after(gather.run, member, known.get(member) ?? 0) ?? []);
+  #heldFor(query: Query, isWanted: (member: MemberId) => boolean): Report[] {
+    const known = new Map(query.have.map(({ member, sequence }) => [member, sequence]));
+    const members = this.#reports.members(query.run).filter((member) => member !== this.#self && isWanted(member));
+    return members.flatMap((member) => this.#reports.after(query.run, member, known.get(member) ?? 0) ?? []);
   }
 
-  /** A gather without a scope, or one that I cannot pass on, gets my own report and what I hold of members that are gone. */
-  #answerAlone(from: MemberId, gather: Query, isTagged: boolean): void {
+  /**
+   * Responds to a query that has no scope or cannot be forwarded, with this agent's own report and its replicas of
+   * departed members.
+   */
+  #respondAlone(from: MemberId, query: Query, isTagged: boolean): void {
     const { members } = this.#membership;
-    const known = gather.have.find(({ member }) => member === this.#self)?.sequence ?? 0;
-    const own = this.#reports.after(gather.run, this.#self, known);
-    const held = this.#heldFor(gather, (member) => members.get(member)?.state !== "alive");
-    const tag = isTagged ? { queryResponse: { id: gather.id, more: true } } : {};
+    const known = query.have.find(({ member }) => member === this.#self)?.sequence ?? 0;
+    const own = this.#reports.after(query.run, this.#self, known);
+    const held = this.#heldFor(query, (member) => members.get(member)?.state !== "alive");
+    const tag = isTagged ? { queryResponse: { id: query.id, more: true } } : {};
     for (const report of own === null ? held : [own, ...held]) this.#out.send(from, { reports: [report], ...tag });
-    this.#out.send(from, { queryResponse: { id: gather.id } });
+    this.#out.send(from, { queryResponse: { id: query.id } });
   }
 
-  /** The view that is asked about; null if this agent does not know it. */
+  /** Returns the view that a scope refers to, or null if this agent does not know that view. */
   #viewOf({ lineage, view: number, ask, avoid, silent }: Scope): AgreedView | null {
     const { agreement } = this.#membership;
     const view = lineage === agreement.lineage.id ? agreement.chain.at(number) : undefined;
@@ -163,7 +179,7 @@ export class Responder {
   }
 }
 
-/** Something that was not told yet. */
-function hasPart({ pendingQuery }: Service): boolean {
+/** Returns true if results have arrived that were not yet sent to the requester. */
+function hasPart({ pendingQuery }: ServedQuery): boolean {
   return !isEmpty(pendingQuery.collected.heard);
 }

@@ -1,4 +1,5 @@
-// Results of runs: each agent's reports kept, handed to neighbours against a crash, and gathered when somebody asks.
+// The entry point for run results. It stores each agent's reports, replicates them to neighbours in case of a crash,
+// and gathers them on request.
 
 import type { Snapshot } from "../../metrics/results.ts";
 import type { Frame } from "../frame.ts";
@@ -8,7 +9,7 @@ import type { MemberId, RunId, RunRecord } from "../records.ts";
 import type { Summary } from "../summary-type.ts";
 import { summarise } from "../summary/summary.ts";
 import { isWithin, listed } from "../view/bitset.ts";
-import { type Gathering, Coordinator, type Deps } from "./coordinator.ts";
+import { type Gather, Coordinator, type Deps } from "./coordinator.ts";
 import { FanOut } from "./fan-out.ts";
 import { PendingQueries } from "./pending-queries.ts";
 import { Replication } from "./replication.ts";
@@ -21,12 +22,15 @@ export class Results {
   readonly #membership: Deps;
   readonly #reports = new Reports();
   readonly #pendingQueries: PendingQueries;
-  readonly #gathers: Coordinator;
+  readonly #coordinator: Coordinator;
   readonly #responder: Responder;
   readonly #series = new Series();
   readonly #replication: Replication;
 
-  /** `isKnown`: whether this agent knows a run; of others nothing is kept. `roundTripMs`: to a middling neighbour and back. */
+  /**
+   * `isKnown` checks whether this agent knows a run; reports on unknown runs are not kept. `roundTripMs` returns the
+   * round-trip time to a typical neighbour.
+   */
   constructor(
     self: MemberId,
     membership: Deps,
@@ -37,39 +41,48 @@ export class Results {
     this.#self = self;
     this.#membership = membership;
     this.#pendingQueries = new PendingQueries(out);
-    const delegating = new FanOut(self, out, this.#pendingQueries);
-    this.#gathers = new Coordinator(self, membership, this.#pendingQueries, delegating, roundTripMs);
-    this.#responder = new Responder(self, membership, out, this.#reports, this.#pendingQueries, delegating);
+    const fanOut = new FanOut(self, out, this.#pendingQueries);
+    this.#coordinator = new Coordinator(self, membership, this.#pendingQueries, fanOut, roundTripMs);
+    this.#responder = new Responder(self, membership, out, this.#reports, this.#pendingQueries, fanOut);
     this.#replication = new Replication(self, membership, out, this.#reports, isKnown);
   }
 
-  /** From the own engine: kept, and handed to a few linked neighbours so that a crash loses a second at most. */
+  /**
+   * Stores a report from this agent's engine and replicates it, so that a crash usually loses at most a second of
+   * results.
+   */
   own(snapshot: Snapshot): void {
     const { run } = snapshot;
     if (!this.#reports.add({ since: this.#reports.sequence(run, this.#self), snapshot })) return;
-    this.#replication.hand(run);
+    this.#replication.replicate(run);
   }
 
-  /** My share has changed: perhaps I was away. */
+  /**
+   * Called when this agent's share has changed. The agent may have been partitioned, so its reports may need
+   * replicating.
+   */
   resplit(): void {
-    this.#replication.handUnheld();
+    this.#replication.replicateMissing();
   }
 
-  /** Before going: nobody might be left to answer for me, and for others of whom only I hold reports. */
+  /** Called before this agent leaves, so that its own reports and those that only it holds are not lost. */
   handOver(): void {
-    this.#replication.handAll();
+    this.#replication.replicateAll();
   }
 
-  /** What a frame says of results; its runs have been taken in before. Returns whether there was anything. */
+  /**
+   * Processes the reports, query and query response of a frame, whose runs must already have been applied. Returns true
+   * if the frame had any of them.
+   */
   hear(from: MemberId, { runs, reports, query, queryResponse }: Frame, nowMs: number): boolean {
-    for (const { spec } of runs ?? []) this.#replication.learnt(spec.id);
-    if (queryResponse !== undefined) this.#pendingQueries.answered(from, queryResponse, reports ?? [], nowMs);
+    for (const { spec } of runs ?? []) this.#replication.onRunKnown(spec.id);
+    if (queryResponse !== undefined) this.#pendingQueries.onResponse(from, queryResponse, reports ?? [], nowMs);
     else if (reports !== undefined) this.#replication.take(reports, from);
-    if (query !== undefined) this.#responder.asked(from, query, nowMs);
+    if (query !== undefined) this.#responder.onQuery(from, query, nowMs);
     return reports !== undefined || query !== undefined || queryResponse !== undefined;
   }
 
-  /** Nobody waits for a peer whose link has closed or that cannot be reached; another one holds my reports in its place. */
+  /** Stops waiting for a peer that is disconnected or unreachable, and picks another replica in its place. */
   linkDown(peer: MemberId): void {
     this.#pendingQueries.lost(peer);
     this.#replication.linkDown(peer);
@@ -89,50 +102,56 @@ export class Results {
     this.#replication.forget(run);
   }
 
-  /** Asks everybody; a gathering of this run already under way serves as well. A judge needs no series. */
-  gather(run: RunRecord, withSeries: boolean, nowMs: number): Gathering {
+  /** Queries all members for a run's results, or joins a gather of that run that is already in progress. */
+  gather(run: RunRecord, withSeries: boolean, nowMs: number): Gather {
     const id = run.spec.id;
-    const underWay = this.#gathers.underWay(id, withSeries);
-    if (underWay !== undefined) return underWay;
+    const inProgress = this.#coordinator.inProgress(id, withSeries);
+    if (inProgress !== undefined) return inProgress;
     const { view } = this.#membership.agreement;
     const gone = this.#reports.members(id).filter((member) => view.positionOf(member) < 0);
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
-    return this.#gathers.open({ run: id, have, ...series }, withSeries, nowMs);
+    return this.#coordinator.open({ run: id, have, ...series }, withSeries, nowMs);
   }
 
-  /** Time passes: what is complete is answered. Returns own gatherings that are over. */
-  turn(nowMs: number): Gathering[] {
-    this.#pendingQueries.giveUp(nowMs);
+  /** Handles timeouts and sends the responses that are due. Returns this agent's gathers that have finished. */
+  turn(nowMs: number): Gather[] {
+    this.#pendingQueries.expire(nowMs);
     this.#responder.turn(nowMs);
-    return this.#gathers.finished(nowMs);
+    return this.#coordinator.finished(nowMs);
   }
 
   nextMs(): number {
-    return Math.min(this.#pendingQueries.nextMs(), this.#responder.nextMs(), this.#gathers.nextMs());
+    return Math.min(this.#pendingQueries.nextMs(), this.#responder.nextMs(), this.#coordinator.nextMs());
   }
 
-  /** Whether it may end a run for everybody. */
-  isOfMajority(gathering: Gathering): boolean {
-    return this.#gathers.isOfMajority(gathering);
+  /**
+   * Returns true if a quorum responded to the gather, which is required before its result may end a run for all
+   * members.
+   */
+  isOfMajority(gather: Gather): boolean {
+    return this.#coordinator.hasQuorum(gather);
   }
 
-  /** What a gathering has brought; null if it has to go on, because what was kept of the series is no longer true. */
-  summary(gathering: Gathering, run: RunRecord, nowMs: number): Summary | null {
-    const { pendingQuery, wanted, withSeries, askedAtMs } = gathering;
-    const { view, collected, question } = pendingQuery;
+  /**
+   * Builds the summary from a finished gather. Returns null, and restarts the gather, if the cached series is out of
+   * date.
+   */
+  summary(gather: Gather, run: RunRecord, nowMs: number): Summary | null {
+    const { pendingQuery, wanted, withSeries, askedAtMs } = gather;
+    const { view, collected, params } = pendingQuery;
     for (const report of pendingQuery.held.values())
       if (report.snapshot.member !== this.#self) this.#reports.add(report);
     const idsOf = (set: typeof collected.done) => new Set(listed(set).map((position) => view.members[position]!.id));
     const reported = idsOf(collected.reported);
     const all = withSeries
-      ? this.#series.complete(run, question.fromPoint, collected, reported, askedAtMs)
+      ? this.#series.complete(run, params.fromPoint, collected, reported, askedAtMs)
       : collected.intervals;
     if (all === null) {
-      this.#gathers.again(gathering, { ...question, fromPoint: 0, sinceMs: 0 }, nowMs);
+      this.#coordinator.again(gather, { ...params, fromPoint: 0, sinceMs: 0 }, nowMs);
       return null;
     }
-    // Of fewer than all it would not fit the next answer, and everybody would be asked twice.
+    // A series that lacks some members would not match the next response, and all members would be queried twice.
     if (!isWithin(wanted, collected.heard)) this.#series.forget(run.spec.id);
     const { totals, atMs } = collected;
     const others = { totals, intervals: all, reported, done: idsOf(collected.done), atMs };
@@ -140,9 +159,10 @@ export class Results {
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs);
   }
 
-  // --- inside ---
-
-  /** Those who may have taken part. Of a lineage that this agent has left only those are known who have reported. */
+  /**
+   * Returns the members that may have taken part in a run. For a run of a lineage that this agent has left, the set is
+   * empty and only the reports show who took part.
+   */
   #membersFor({ control: { lineage } }: RunRecord): Members {
     const { agreement, members } = this.#membership;
     return lineage === null || lineage === agreement.lineage.id ? members : new Members();

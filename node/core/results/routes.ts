@@ -1,19 +1,20 @@
-// Through which neighbour a member is asked: the one nearest to it over the links that every view implies.
+// Routes a query: each member is reached through the neighbour that is nearest to it over the links that the view
+// implies.
 //
-// Members hold links to their neighbours in the view's rings, so a question can reach everybody without a single new
-// connection, in about log N steps. Every step splits the members to be asked among the asker's own links.
+// Members keep links to their neighbours in the view's rings, so a query reaches all members in about log N hops
+// without a new connection. Each hop splits the remaining members among its own links.
 
 import type { Bitset } from "../frame.ts";
 import { count, emptyBitset, has, insert } from "../view/bitset.ts";
 import type { AgreedView } from "../view/view.ts";
 
-/** For each of these sources the members that are nearest to it; whoever cannot be reached from any is in none. */
+/** Groups the members in `ask` by their nearest source. A member that no source can reach is in no group. */
 export function routes(view: AgreedView, ask: Bitset, sources: readonly number[], avoid: Bitset): Map<number, Bitset> {
   const groups = new Map<number, Bitset>();
-  const via = new Int32Array(view.size).fill(EMPTY_BITSET);
+  const via = new Int32Array(view.size).fill(UNREACHED);
   const queue: number[] = [];
   const reach = (position: number, source: number): boolean => {
-    if (via[position] !== EMPTY_BITSET) return false;
+    if (via[position] !== UNREACHED) return false;
     via[position] = source;
     if (!has(avoid, position)) queue.push(position);
     if (!has(ask, position)) return false;
@@ -31,11 +32,11 @@ export function routes(view: AgreedView, ask: Bitset, sources: readonly number[]
   return groups;
 }
 
-const EMPTY_BITSET = -1;
+const UNREACHED = -1;
 
-/** These positions in at most so many groups of consecutive ones. */
-export function ranges(positions: readonly number[], most: number): number[][] {
-  const groups = Math.min(most, positions.length);
+/** Splits positions into at most `maxGroups` consecutive groups of nearly equal size. */
+export function ranges(positions: readonly number[], maxGroups: number): number[][] {
+  const groups = Math.min(maxGroups, positions.length);
   return Array.from({ length: groups }, (_, i) =>
     positions.slice(Math.floor((i * positions.length) / groups), Math.floor(((i + 1) * positions.length) / groups)),
   );

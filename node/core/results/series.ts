@@ -1,26 +1,29 @@
-// The part of a run's series that is settled, kept by whoever looks at the run, so that only what is new is gathered.
+// Caches the settled part of a run's time series on the querying agent, so that later gathers fetch only new intervals.
 
 import { type Interval, intervalMs } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import { SETTLED_MS } from "../limits.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 
-/** A question with this asks for no series at all. */
+/** A query with this value as `fromPoint` requests no time series at all. */
 export const NO_SERIES = 2 ** 32 - 1;
 
 interface Kept {
-  /** Intervals before this one are kept. */
+  /** The intervals before this index are cached. */
   readonly fromPoint: number;
-  /** Whoever has changed them since then has to say so. */
+  /** A member that has changed a cached interval since this swarm time must mark its response as stale. */
   readonly sinceMs: number;
-  /** Whose they are. */
+  /** The sorted, comma-separated ids of the members whose results are in the cached intervals. */
   readonly members: string;
   readonly intervals: readonly Interval[];
 }
 
 const NOTHING: Kept = { fromPoint: 0, sinceMs: 0, members: "", intervals: [] };
 
-/** A sum cannot be corrected: if anything kept has changed, or it is of other members, all of it is gathered anew. */
+/**
+ * The cache of settled intervals. A sum cannot be corrected, so the whole series is gathered again if a cached interval
+ * or the set of reporting members changes.
+ */
 export class Series {
   readonly #kept = new Map<RunId, Kept>();
 
@@ -30,25 +33,25 @@ export class Series {
   }
 
   /**
-   * The whole series of these members, given what they answered to what was `wanted` at that time; null if what was kept
-   * does not fit it.
+   * Joins the cached intervals and the response to a query that started at `fromPoint` into the whole series. Returns
+   * null if the cache does not match the response.
    */
   complete(
     run: RunRecord,
     fromPoint: number,
-    answer: { readonly intervals: readonly Interval[]; readonly isStale: boolean },
+    response: { readonly intervals: readonly Interval[]; readonly isStale: boolean },
     reported: ReadonlySet<MemberId>,
     askedAtMs: number,
   ): readonly Interval[] | null {
     const { id, plan } = run.spec;
     const kept = this.#kept.get(id) ?? NOTHING;
     const members = [...reported].sort().join();
-    const fits = kept.fromPoint === fromPoint && kept.members === members && !answer.isStale;
+    const fits = kept.fromPoint === fromPoint && kept.members === members && !response.isStale;
     if (fromPoint > 0 && !fits) {
       this.#kept.delete(id);
       return null;
     }
-    const intervals = fromPoint > 0 ? [...kept.intervals, ...answer.intervals] : answer.intervals;
+    const intervals = fromPoint > 0 ? [...kept.intervals, ...response.intervals] : response.intervals;
     const startAtMs = run.control.startAtMs ?? askedAtMs;
     const settled = Math.floor((askedAtMs - startAtMs - SETTLED_MS) / intervalMs(durationMs(plan)));
     if (settled <= 0) return intervals;
@@ -63,5 +66,5 @@ export class Series {
   }
 }
 
-/** A report is in an agent's answers this long after the time it bears, at most. */
+/** The maximum delay between a report's timestamp and its appearance in the agent's responses. */
 const REPORTED_WITHIN_MS = 1000;

@@ -1,22 +1,23 @@
-// A stop that most agents heard of late: when the run ended for them.
+// Corrects the end time of a run whose stop reached most agents late.
 
 import { type Interval, intervalMs } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { RunRecord } from "../records.ts";
 
-/** Within this all who are not cut off have heard of a stop, and begin nothing more. */
+/** Within this time a stop reaches every agent that is not partitioned, and those agents start no more iterations. */
 const STOP_SPREADS_MS = 2000;
 
 /**
- * The run as it was offered. A stop given to an agent that was cut off ended nothing for the others: they went on until they heard of it, and
- * what they did is in the counts. `toldAtMs`: of the newest report.
+ * Returns the run with the stop time at which load actually ended. If the stop was given to a partitioned agent, the
+ * other agents continued until they received it, and their work is in the counts. `reportedAtMs` is the time of the
+ * newest report.
  */
-export function stoppedWhenHeard(run: RunRecord, intervals: readonly Interval[], toldAtMs: number): RunRecord {
+export function withEffectiveStop(run: RunRecord, intervals: readonly Interval[], reportedAtMs: number): RunRecord {
   const { startAtMs, stopAtMs } = run.control;
   const last = intervals.findLast(({ started }) => started > 0);
   if (startAtMs === null || stopAtMs === null || last === undefined) return run;
   const widthMs = intervalMs(durationMs(run.spec.plan));
   const lastAtMs = startAtMs + last.index * widthMs;
   if (lastAtMs < stopAtMs + STOP_SPREADS_MS) return run;
-  return { ...run, control: { ...run.control, stopAtMs: Math.min(lastAtMs + widthMs, toldAtMs) } };
+  return { ...run, control: { ...run.control, stopAtMs: Math.min(lastAtMs + widthMs, reportedAtMs) } };
 }

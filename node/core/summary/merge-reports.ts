@@ -1,4 +1,4 @@
-// All agents' reports on one run as one: totals added, series added by interval. Percentiles come from merged sketches.
+// Merges all agents' reports on a run by adding up totals and series intervals. Percentiles come from merged sketches.
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import type {
@@ -32,14 +32,14 @@ export interface NamedCheck {
   readonly totals: CheckTotals;
 }
 
-/** Reports that were added up on their way. */
+/** Reports that were already summed by the agents that forwarded them. */
 export interface AddedUp {
   readonly totals: Totals;
   readonly intervals: readonly Interval[];
-  /** Whose reports are in it, and who of them is done. */
+  /** `reported` holds the members whose reports are in the sums, and `done` those that have finished the run. */
   readonly reported: ReadonlySet<MemberId>;
   readonly done: ReadonlySet<MemberId>;
-  /** Swarm time of the newest. */
+  /** The swarm time of the newest report in the sums. */
   readonly atMs: number;
 }
 
@@ -51,7 +51,7 @@ export const NOTHING_ADDED_UP: AddedUp = {
   atMs: 0,
 };
 
-/** The whole swarm's results on a run, with the plan's names put back to the indices that travel. */
+/** The whole swarm's results for a run. Reports carry only indices; here each is paired with its part of the plan. */
 export interface Merged {
   readonly scenarios: readonly NamedScenario[];
   readonly steps: readonly NamedStep[];
@@ -61,13 +61,13 @@ export interface Merged {
   readonly intervals: readonly Interval[];
 }
 
-/** `snapshots` are of members whose reports are not in `rest`. */
+/** Merges single snapshots into the already summed reports in `rest`. No member may be in both. */
 export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING_ADDED_UP): Merged {
   const flow = plan.scenarios.flatMap((scenario) =>
     scenario.flow.flatMap((step) => (step.kind === "http" ? [{ scenario, step }] : [])),
   );
-  const judged = flow.flatMap(({ scenario, step }) => step.checks.map((check) => ({ scenario, step, check })));
-  const nothing = emptyTotals({ scenarios: plan.scenarios.length, steps: flow.length, checks: judged.length });
+  const checks = flow.flatMap(({ scenario, step }) => step.checks.map((check) => ({ scenario, step, check })));
+  const nothing = emptyTotals({ scenarios: plan.scenarios.length, steps: flow.length, checks: checks.length });
   const totals = snapshots.reduce<Totals>(
     (sum, snapshot) => mergeTotals(sum, snapshot.totals),
     mergeTotals(nothing, rest.totals),
@@ -75,7 +75,7 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
   return {
     scenarios: plan.scenarios.map((scenario, index) => ({ scenario, totals: totals.scenarios[index]! })),
     steps: flow.map((entry, index) => ({ ...entry, totals: totals.steps[index]! })),
-    checks: judged.map((entry, index) => ({ ...entry, totals: totals.checks[index]! })),
+    checks: checks.map((entry, index) => ({ ...entry, totals: totals.checks[index]! })),
     status: totals.status,
     errors: totals.errors,
     intervals: snapshots.reduce<readonly Interval[]>(
@@ -85,7 +85,7 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
   };
 }
 
-/** One sketch out of many. */
+/** Merges any number of sketches into one. */
 export function mergeAll(sketches: Iterable<SketchData>): SketchData {
   let merged = EMPTY_SKETCH;
   for (const sketch of sketches) merged = mergeSketch(merged, sketch);

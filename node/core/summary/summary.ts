@@ -1,4 +1,4 @@
-// The summary of a run: a pure function of the run, the members and the reports gathered.
+// Builds the summary of a run as a pure function of the run, the members and the gathered reports.
 
 import { timeText } from "../../common/time-text.ts";
 import {
@@ -23,34 +23,39 @@ import type { Members } from "../membership/members.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import { endAtMs } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary, Trend } from "../summary-type.ts";
-import { stoppedWhenHeard } from "./late-stop.ts";
+import { withEffectiveStop } from "./late-stop.ts";
 import { type AddedUp, type Merged, merge, mergeAll, NOTHING_ADDED_UP, sum } from "./merge-reports.ts";
-import { judge, TRENDS } from "./thresholds.ts";
+import { evaluateThreshold, TRENDS } from "./thresholds.ts";
 
-/** Share of due arrivals the generator itself may drop before its verdict is `bottleneck` (research: engine, 0.1 %). */
+/** The fraction of due arrivals (0.1 %) that the generator itself may drop before its verdict is `bottleneck`. */
 const BOTTLENECK_DROPPED = 0.001;
-/** Pacing error beyond which the generator counts as strained: two ticks of the 1 ms pacer. */
+/** The generator counts as strained if its p99 pacing error exceeds this, which is two ticks of the 1 ms pacer. */
 const STRAINED_PACING_MS = 2;
 
-/** Part of the agents' time in which they were strained, or a bottleneck, from which on the whole run is called so. */
-const BAD_TIME = 0.05;
+/**
+ * If agents were strained or a bottleneck for more than this fraction of their time, the whole run gets that verdict.
+ */
+const MAX_DEGRADED_FRACTION = 0.05;
 
-/** A run after this much of its graceful stop is over, whether or not every agent has said so. */
+/** A run has ended this long after its graceful stop, even if some agents have not reported that they are done. */
 const CLOSING_GRACE_MS = 2000;
 
-/** Reports come once a second, and from a busy agent later. */
+/** The assumed maximum age of a report. Agents report once a second, and a busy agent reports later. */
 const REPORT_AGE_MS = 2000;
 
 interface Clock {
   readonly startAtMs: number;
-  /** When load ends or ended. */
+  /** The swarm time at which the load ends or ended. */
   readonly endAtMs: number;
-  /** How much of the run has passed. */
+  /** The time for which the run has been running so far. */
   readonly elapsedMs: number;
   readonly state: RunState;
 }
 
-/** `snapshots` are complete, one per agent, and of agents whose reports are not in `rest`, which were asked for at `askedAtMs`. */
+/**
+ * Summarises a run. `snapshots` are complete reports, one per agent, of agents that are not in `rest`. The reports in
+ * `rest` were requested at `askedAtMs`.
+ */
 export function summarise(
   record: RunRecord,
   members: Members,
@@ -62,14 +67,16 @@ export function summarise(
   const plan = withRates(record.spec.plan, record.control.scaling?.factors);
   const reported = new Set([...rest.reported, ...snapshots.map(({ member }) => member)]);
   const done = new Set([...rest.done, ...snapshots.filter((one) => one.done).map(({ member }) => member)]);
-  const toldAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
+  const reportedAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
   const merged = merge(plan, snapshots, rest);
-  const run = stoppedWhenHeard({ ...record, spec: { ...record.spec, plan } }, merged.intervals, toldAtMs);
-  const clock = clockOf(run, members, done, toldAtMs, nowMs);
+  const run = withEffectiveStop({ ...record, spec: { ...record.spec, plan } }, merged.intervals, reportedAtMs);
+  const clock = clockOf(run, members, done, reportedAtMs, nowMs);
   const seconds = clock.elapsedMs / 1000;
   const agents = agentsOf(members, reported, done, clock, nowMs >= closedAtMs(run));
-  const told = isFinal(clock) ? 1 : toldOf(clock, agents, nowMs - askedAtMs);
-  const thresholds = plan.thresholds.map((threshold) => judge(threshold, { merged, seconds, told }));
+  const reportedFraction = isFinal(clock) ? 1 : reportedFractionOf(clock, agents, nowMs - askedAtMs);
+  const thresholds = plan.thresholds.map((threshold) =>
+    evaluateThreshold(threshold, { merged, seconds, reportedFraction }),
+  );
   const scenarios = scenariosOf(merged, clock);
   const iterations = Object.values(scenarios)
     .map((entry) => entry.iterations)
@@ -146,12 +153,15 @@ function stepsOf(merged: Merged): Summary["steps"] {
   );
 }
 
-/** `toldAtMs`: of the newest report. A run that was over before its planned end ended then, whoever asks and whenever. */
+/**
+ * Computes a run's state and times. `reportedAtMs` is the time of the newest report. A run that finished early ends at
+ * that time, so every agent gives the same end whenever it is queried.
+ */
 function clockOf(
   run: RunRecord,
   members: Members,
   done: ReadonlySet<MemberId>,
-  toldAtMs: number,
+  reportedAtMs: number,
   nowMs: number,
 ): Clock {
   const startAtMs = run.control.startAtMs ?? Number.POSITIVE_INFINITY;
@@ -163,23 +173,25 @@ function clockOf(
     isWaiting,
     nowMs,
   );
-  const isAllTold = state === "finished" && !isWaiting && toldAtMs > 0;
-  const doneAtMs = isAllTold
-    ? Math.max(toldAtMs, startAtMs + leastDurationMs(run.spec.plan))
+  const isAllReported = state === "finished" && !isWaiting && reportedAtMs > 0;
+  const doneAtMs = isAllReported
+    ? Math.max(reportedAtMs, startAtMs + leastDurationMs(run.spec.plan))
     : Number.POSITIVE_INFINITY;
   const end = Math.min(doneAtMs, endAtMs(run));
   const elapsedMs = Math.max(0, Math.min(nowMs, end) - startAtMs);
   return { startAtMs, endAtMs: end, elapsedMs, state };
 }
 
-/** Whoever leaves ends its iterations first, and hands over its last results as it goes. */
+/**
+ * Returns true if a member may still send a report. A leaving member finishes its iterations and then sends a last one.
+ */
 function mayReport({ state, untilMs }: MemberRecord, nowMs: number): boolean {
   return state === "alive" || (state === "left" && nowMs < untilMs + DRAIN_MS);
 }
 
 /**
- * Running until every agent that is still there has said that nothing is in flight any more. They may all say so before
- * the planned end, when there is nothing more to do.
+ * Returns the state of a run. It is running until every remaining agent has reported that nothing is in flight. That
+ * can happen before the planned end if there is no work left.
  */
 function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: number): RunState {
   const { control, spec } = run;
@@ -192,7 +204,7 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
   return isWaiting && nowMs < closedAtMs(run) ? "running" : ended;
 }
 
-/** When the last report of everybody is there for certain, if it ever comes. */
+/** Returns the time by which every agent's final report has arrived, if it arrives at all. */
 function closedAtMs(run: RunRecord): number {
   const end = endAtMs(run);
   const elapsedMs = end - (run.control.startAtMs ?? end);
@@ -203,8 +215,8 @@ function closedAtMs(run: RunRecord): number {
 }
 
 /**
- * Lost is also who has gone without a last report: up to a second of its work is missing. Of a swarm that this agent has left nothing but
- * reports is known.
+ * Counts the agents that took part in a run. An agent that left without a final report also counts as lost, because up
+ * to a second of its work is missing. For a lineage that this agent has left, only the reports are known.
  */
 function agentsOf(
   members: Members,
@@ -226,8 +238,11 @@ function agentsOf(
   };
 }
 
-/** The part of the run so far that reports tell of for sure, if the newest of them were asked for so long ago. */
-function toldOf({ elapsedMs }: Clock, { coverage }: Summary["agents"], askedMs: number): number {
+/**
+ * Returns the fraction of the run so far that the reports certainly cover, given that they were requested `askedMs`
+ * ago.
+ */
+function reportedFractionOf({ elapsedMs }: Clock, { coverage }: Summary["agents"], askedMs: number): number {
   return elapsedMs === 0 ? 0 : Math.max(0, coverage - (REPORT_AGE_MS + askedMs) / elapsedMs);
 }
 
@@ -237,7 +252,7 @@ function countsOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): Ite
     const count = totals.dropped[index] ?? 0;
     if (count > 0) dropped[reason] = count;
   });
-  // Reports of different agents are up to a second apart while the run lasts; only at its end is a gap a loss.
+  // While the run is running, agents' reports are up to a second apart, so a shortfall counts as lost only at the end.
   const due = isFinal(clock) ? Math.max(totals.scheduled, dueBy(scenario, clock)) : totals.scheduled;
   return {
     scheduled: due,
@@ -248,7 +263,7 @@ function countsOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): Ite
   };
 }
 
-/** Iterations the plan wanted before the run's end; 0 where virtual users do as many as they can. */
+/** Returns how many iterations the plan scheduled before the run's end, or 0 for executors whose VUs loop freely. */
 function dueBy(scenario: Scenario, clock: Clock): number {
   if (isDealt(scenario.executor)) return clock.elapsedMs > scenario.startTimeMs ? iterationsDue(scenario.executor) : 0;
   if (!("curve" in scenario.executor)) return 0;
@@ -271,7 +286,7 @@ function addCounts(a: IterationCounts, b: IterationCounts): IterationCounts {
   };
 }
 
-/** How much of a scenario is done, 0..1: by its iterations if they are counted, else by the time it lasts. */
+/** Returns a scenario's progress from 0 to 1: by iterations if their number is fixed, and otherwise by elapsed time. */
 function progressOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): number {
   if (isDealt(scenario.executor)) {
     return round(Math.min(1, (totals.completed + totals.interrupted) / iterationsDue(scenario.executor)));
@@ -280,13 +295,16 @@ function progressOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): n
   return round(Math.max(0, Math.min(1, (clock.elapsedMs - scenario.startTimeMs) / lasts)));
 }
 
-/** Iterations per second the plan asks for at an instant; 0 for closed models. */
+/** Returns the planned iterations per second at a point in the run, or 0 for closed-model executors. */
 function targetOf(scenario: Scenario, elapsedMs: number): number {
   if (!("curve" in scenario.executor)) return 0;
   return round(curveOf(scenario.executor).rateAt(elapsedMs - scenario.startTimeMs));
 }
 
-/** By what the whole run shows, and by how the agents judged themselves from second to second; the worse counts. */
+/**
+ * Returns the worse of two generator verdicts: one from the run's totals, one from the agents' per-second
+ * self-diagnosis.
+ */
 function generatorVerdict(run: RunRecord, merged: Merged, iterations: IterationCounts, clock: Clock): GeneratorVerdict {
   return worstVerdict([verdictInAll(merged, iterations), verdictOfTime(during(run, merged, clock))]);
 }
@@ -294,7 +312,7 @@ function generatorVerdict(run: RunRecord, merged: Merged, iterations: IterationC
 function verdictOfTime(intervals: Merged["intervals"]): GeneratorVerdict {
   const bottleneck = sum(intervals.map((interval) => interval.bottleneck));
   const strained = sum(intervals.map((interval) => interval.strained));
-  const bad = BAD_TIME * sum(intervals.map((interval) => interval.judged));
+  const bad = MAX_DEGRADED_FRACTION * sum(intervals.map((interval) => interval.judged));
   if (bottleneck > bad) return "bottleneck";
   return strained + bottleneck > bad ? "strained" : "ok";
 }
@@ -302,7 +320,7 @@ function verdictOfTime(intervals: Merged["intervals"]): GeneratorVerdict {
 function verdictInAll(merged: Merged, iterations: IterationCounts): GeneratorVerdict {
   const own = (iterations.dropped["late"] ?? 0) + (iterations.dropped["no_connection"] ?? 0);
   if (isTooMuch(own, iterations.scheduled, BOTTLENECK_DROPPED)) return "bottleneck";
-  // No ports, no descriptors: this machine's fault, whatever the target would have answered.
+  // Running out of ports or file descriptors is a limit of the generator's machine, not of the target.
   const exhausted = merged.errors[ERROR_KINDS.indexOf("generator")] ?? 0;
   const requests = sum(merged.steps.map((step) => step.totals.requests));
   if (exhausted > BOTTLENECK_DROPPED * requests) return "bottleneck";
@@ -330,14 +348,14 @@ function seriesOf(run: RunRecord, merged: Merged, clock: Clock): SeriesPoint[] {
   }));
 }
 
-/** Intervals that began before the end of the run. */
+/** Returns the series intervals that began before the end of the run. */
 function during(run: RunRecord, merged: Merged, clock: Clock): Merged["intervals"] {
   const widthMs = intervalMs(durationMs(run.spec.plan));
   const lastMs = clock.endAtMs - clock.startAtMs;
   return merged.intervals.filter(({ index }) => index * widthMs < lastMs);
 }
 
-/** Arrivals due within an interval, per second: what `started` is to be compared with. */
+/** Returns the planned arrivals per second within a series interval, for comparison with the `started` rate. */
 function meanTarget(scenario: Scenario, fromMs: number, widthMs: number, clock: Clock): number {
   if (!("curve" in scenario.executor)) return 0;
   const curve = curveOf(scenario.executor);
@@ -366,7 +384,9 @@ function quantileOrZero(sketch: SketchData, q: number): number {
   return sketch.index.length === 0 ? 0 : quantile(sketch, q);
 }
 
-/** Six decimals: a nanosecond in milliseconds, and no 0.30000000000000004 in anybody's report. */
+/**
+ * Rounds to six decimals (a nanosecond, for milliseconds), which keeps values like 0.30000000000000004 out of reports.
+ */
 function round(value: number): number {
   return Math.round(value * 1e6) / 1e6;
 }

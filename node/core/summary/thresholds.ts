@@ -1,4 +1,4 @@
-// Thresholds judged on the merged results of the whole swarm.
+// Evaluates thresholds against the merged results of the whole swarm.
 
 import { PHASES, type SketchData } from "../../metrics/results.ts";
 import { quantile } from "../../metrics/sketch.ts";
@@ -7,33 +7,37 @@ import type { RequestStep, Threshold } from "../../plan/types.ts";
 import type { ThresholdResult } from "../summary-type.ts";
 import { type Merged, mergeAll, sum } from "./merge-reports.ts";
 
-/** What a threshold looks at. */
-export interface Evidence {
+/** The data against which a threshold is evaluated. */
+export interface ThresholdInput {
   readonly merged: Merged;
-  /** How long the run has lasted so far. */
+  /** The duration of the run so far, in seconds. */
   readonly seconds: number;
-  /** Of what counters count now, the part that has certainly been told: reports are some time old while a run lasts. 1 once it is over. */
-  readonly told: number;
+  /**
+   * The fraction of the true counts that has certainly been reported. It is below 1 during a run, because reports lag,
+   * and 1 once the run has ended.
+   */
+  readonly reportedFraction: number;
 }
 
-export function judge(threshold: Threshold, evidence: Evidence): ThresholdResult {
+export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
   const { metric, expression } = threshold;
-  const part = restrict(evidence.merged, threshold);
-  const looked = { ...threshold, metric: OF_PROTOCOL[metric]?.as ?? metric };
-  const value = valueOf(looked, part, evidence.seconds);
-  return { metric: metricName(threshold), expression, ok: holds(looked, value, part, evidence.told), value };
+  const part = restrict(input.merged, threshold);
+  const resolved = { ...threshold, metric: OF_PROTOCOL[metric]?.as ?? metric };
+  const value = valueOf(resolved, part, input.seconds);
+  return { metric: metricName(threshold), expression, ok: holds(resolved, value, part, input.reportedFraction), value };
 }
 
 /**
- * A threshold that has nothing to be judged by holds (as in k6), at the end unless that is so because no request was ever answered. So does
- * one that would if all that may have been counted meanwhile were known: no run is aborted for reports under way.
+ * Returns true if a threshold passes. As in k6, a threshold without data passes, except at the end of a run in which no
+ * request got a response. A counter threshold also passes if the counts not yet reported could make it pass, so that
+ * reporting lag never aborts a run.
  */
-function holds(threshold: Threshold, value: number | null, part: Merged, told: number): boolean {
+function holds(threshold: Threshold, value: number | null, part: Merged, reportedFraction: number): boolean {
   const isCounter = COUNTERS[threshold.metric] !== undefined;
-  // Its scenario may have yet to begin.
-  if (told < 1 && (value === null || (isCounter && value === 0))) return true;
-  if (value === null) return !isUnanswered(part);
-  return compare(value, threshold) || (isCounter && compare(value / told, threshold));
+  // A threshold without data passes during the run, because its scenario may not have started yet.
+  if (reportedFraction < 1 && (value === null || (isCounter && value === 0))) return true;
+  if (value === null) return !hasNoResponses(part);
+  return compare(value, threshold) || (isCounter && compare(value / reportedFraction, threshold));
 }
 
 function metricName(threshold: Threshold): string {
@@ -58,13 +62,13 @@ function compare(value: number, { comparison, bound }: Threshold): boolean {
   }
 }
 
-/** Requests were made, and not one was answered: all were refused, or given up before they ended. */
-function isUnanswered({ steps }: Merged): boolean {
+/** Returns true if requests were made but none got a response: all were refused, timed out or were interrupted. */
+function hasNoResponses({ steps }: Merged): boolean {
   const isMade = steps.some(({ totals }) => totals.requests + totals.unanswered > 0);
   return isMade && steps.every(({ totals }) => totals.requests === totals.failed && totals.waiting.count.length === 0);
 }
 
-/** `part`: the results that carry its tags. */
+/** Returns the value that a threshold compares, or null without data. `part` holds the results that match its tags. */
 function valueOf(threshold: Threshold, part: Merged, seconds: number): number | null {
   const trend = TRENDS[threshold.metric];
   if (trend !== undefined) return ofTrend(trend(part), threshold.aggregator);
@@ -79,7 +83,10 @@ function valueOf(threshold: Threshold, part: Merged, seconds: number): number | 
   return seconds === 0 ? null : count / seconds;
 }
 
-/** The results that carry its tags, `scenario`, and `name` for a step; and of its protocol, where the metric is of one. */
+/**
+ * Returns the results that match a threshold's `scenario` and `name` (step) tags and, if its metric has one, its
+ * protocol.
+ */
 function restrict(merged: Merged, { metric, tags }: Threshold): Merged {
   const inScenario = (name: string) => tags["scenario"] === undefined || tags["scenario"] === name;
   const isStep = (name: string) => tags["name"] === undefined || tags["name"] === name;
@@ -92,7 +99,7 @@ function restrict(merged: Merged, { metric, tags }: Threshold): Merged {
   };
 }
 
-/** Every trend a plan can name, and the sketch behind it. Also what the summary lists under `metrics`. */
+/** Maps each trend metric that a plan can name to its sketch. The summary lists the same metrics under `metrics`. */
 export const TRENDS: Readonly<Record<string, (merged: Merged) => SketchData>> = {
   http_req_duration: (m) => mergeAll(m.steps.map((step) => step.totals.duration)),
   http_req_latency: (m) => mergeAll(m.steps.map((step) => step.totals.latency)),
@@ -102,7 +109,7 @@ export const TRENDS: Readonly<Record<string, (merged: Merged) => SketchData>> = 
   pacing_error: (m) => mergeAll(m.scenarios.map((scenario) => scenario.totals.pacing)),
 };
 
-/** A list of phases from the wire may be shorter than PHASES. */
+/** Merges one request phase over all scenarios. A peer's list of phases may be shorter than PHASES. */
 function phaseOf({ scenarios }: Merged, index: number): SketchData {
   return mergeAll(scenarios.flatMap(({ totals }) => totals.phases[index] ?? []));
 }

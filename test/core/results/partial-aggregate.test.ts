@@ -1,4 +1,4 @@
-// Collected results: parts are taken whole or not at all, and nobody's twice.
+// Tests that a partial aggregate accepts each part whole or not at all, and never counts a member twice.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -24,7 +24,7 @@ function part(more: Partial<Part> = {}): Part {
   };
 }
 
-/** One that has the member at position 1, which started 5. */
+/** Returns an aggregate that holds the member at position 1, which started 5 iterations. */
 function collected(): PartialAggregate {
   const one = new PartialAggregate(SIZE);
   const own = {
@@ -39,7 +39,7 @@ function collected(): PartialAggregate {
 }
 
 describe("a part", () => {
-  it("is added to what there is", () => {
+  it("is added to the existing aggregate", () => {
     const one = collected();
     assert.equal(one.add(part(), set(2, 3, 4, 5)), true);
     assert.deepEqual(
@@ -53,7 +53,7 @@ describe("a part", () => {
     );
   });
 
-  it("makes everything stale that it is added to", () => {
+  it("that is stale makes the whole aggregate stale", () => {
     const one = collected();
     one.add(part({ isStale: true }), set(2, 3, 4));
     one.add(part({ heard: set(6), reported: EMPTY_BITSET, done: EMPTY_BITSET }), set(6));
@@ -61,14 +61,14 @@ describe("a part", () => {
   });
 
   const refused: readonly [string, Partial<Part>, number[]][] = [
-    ["of members that were not asked for", {}, [2, 3]],
-    ["of a member that is in it already", { heard: set(1, 2), reported: set(1) }, [1, 2]],
-    ["with reports of members that were not heard", { reported: set(2, 7) }, [2, 3, 4, 7]],
-    ["in which somebody is done without a report", { done: set(4) }, [2, 3, 4]],
+    ["with members that were not queried", {}, [2, 3]],
+    ["with a member that is already included", { heard: set(1, 2), reported: set(1) }, [1, 2]],
+    ["with reports of members that did not respond", { reported: set(2, 7) }, [2, 3, 4, 7]],
+    ["in which a member is done without a report", { done: set(4) }, [2, 3, 4]],
     ["with positions beyond the view", { failed: positionsOf([SIZE], SIZE + 1) }, [2, 3, 4]],
   ];
   for (const [name, more, asked] of refused) {
-    it(`${name} is not taken, nor anything of it`, () => {
+    it(`${name} is rejected entirely`, () => {
       const one = collected();
       assert.equal(one.add(part(more), set(...asked)), false);
       assert.deepEqual(one, collected());
@@ -76,8 +76,8 @@ describe("a part", () => {
   }
 });
 
-describe("of members that are asked twice", () => {
-  /** Each has started as many as its bit is worth: a sum tells who is in it. */
+describe("when members are queried twice", () => {
+  /** Each member starts 2^position iterations, so the bits of a sum show which members it includes. */
   const startedBy = (members: readonly number[]) => members.reduce((sum, one) => sum + 2 ** one, 0);
   const partOf = (members: readonly number[]): Part => {
     const all = set(...members);
@@ -91,16 +91,16 @@ describe("of members that are asked twice", () => {
   const rows: readonly [string, number[][], number[]][] = [
     ["a larger part replaces smaller ones", [[2], [3], [9], [2, 3, 4]], [2, 3, 4, 9]],
     [
-      "who was only in a replaced one is missing again",
+      "a member that was only in a replaced part is missing again",
       [
         [2, 9],
         [2, 3, 4],
       ],
       [2, 3, 4],
     ],
-    ["and is taken when it comes once more", [[2, 9], [2, 3, 4], [9]], [2, 3, 4, 9]],
-    ["a part replaces none that together are as large", [[2, 9], [3], [2, 3, 4]], [2, 3, 9]],
-    ["nor any if it has somebody who is added up already", [[2], [1, 2, 3, 4]], [2]],
+    ["a displaced member is accepted when its results arrive again", [[2, 9], [2, 3, 4], [9]], [2, 3, 4, 9]],
+    ["a part does not replace parts that together are as large", [[2, 9], [3], [2, 3, 4]], [2, 3, 9]],
+    ["a part replaces nothing if one of its members is already summed", [[2], [1, 2, 3, 4]], [2]],
   ];
   for (const [name, parts, kept] of rows) {
     it(name, () => {
@@ -113,7 +113,7 @@ describe("of members that are asked twice", () => {
     });
   }
 
-  it("who was replaced is not heard by an answer without its results", () => {
+  it("a displaced member stays missing after a response without its results", () => {
     const one = collected();
     one.keepApart();
     for (const members of [
@@ -125,7 +125,7 @@ describe("of members that are asked twice", () => {
     assert.deepEqual(one.heard, set(1, 2, 3, 4));
   });
 
-  it("only so many parts are kept apart", () => {
+  it("at most MAX_APART parts are kept separate", () => {
     const size = MAX_APART + 1;
     const one = new PartialAggregate(size);
     one.keepApart();

@@ -1,4 +1,4 @@
-// Questions under way: whose answers count, and how often.
+// Tests that the responses to a pending query are counted only once.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -8,7 +8,7 @@ import { isEmpty, listed, EMPTY_BITSET, positionsOf } from "../../../node/core/v
 import { NO_TOTALS } from "../../../node/metrics/merge.ts";
 import { viewOf } from "./query-network.ts";
 
-it("a part that comes twice counts once, though the first was passed on already", () => {
+it("a part that arrives twice counts once, even if the first copy was already forwarded", () => {
   const pendingQueries = new PendingQueries(new Outbox());
   const pendingQuery = new PendingQuery(viewOf(["a", "b", "c"], 1), { run: "run", have: [], fromPoint: 0, sinceMs: 0 });
   const ask = positionsOf([1, 2], 3);
@@ -29,8 +29,8 @@ it("a part that comes twice counts once, though the first was passed on already"
     isStale: false,
     atMs: 0,
   };
-  pendingQueries.answered("b", { id: 1, more: true, part }, [], 0);
+  pendingQueries.onResponse("b", { id: 1, more: true, part }, [], 0);
   assert.deepEqual(listed(pendingQuery.takePart().heard), [1]);
-  pendingQueries.answered("b", { id: 1, more: true, part }, [], 0);
+  pendingQueries.onResponse("b", { id: 1, more: true, part }, [], 0);
   assert.ok(isEmpty(pendingQuery.collected.heard));
 });

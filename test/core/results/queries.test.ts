@@ -1,16 +1,17 @@
-// Gathering over the links there are: everybody is in the sums once, whoever asks and whatever fails meanwhile.
+// Tests gathers over existing links: each member is counted once, whichever agent gathers and whatever fails meanwhile.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { forSeeds } from "../../support/random.ts";
 import { NOW, point, sketch, snapshot } from "../support.ts";
-import { GatherNet, isComplete, reported, reportOf, RUN, viewOf } from "./query-network.ts";
+import { GatherNet, assertComplete, reported, reportOf, RUN, viewOf } from "./query-network.ts";
 
-/** Five agents, far from each other. */
-const askers = (net: GatherNet): string[] => [0, 1, 2, 3, 4].map((i) => net.ids[Math.floor((i * net.ids.length) / 5)]!);
+/** Returns five agents that are spread evenly over the member list. */
+const requesters = (net: GatherNet): string[] =>
+  [0, 1, 2, 3, 4].map((i) => net.ids[Math.floor((i * net.ids.length) / 5)]!);
 
 describe("a swarm of", () => {
-  // Ten links each: with every hop about six times as many are reached as before.
+  // With ten links per agent, each hop reaches about six times as many members as the previous one.
   const sizes: readonly [number, number][] = [
     [1, 0],
     [2, 1],
@@ -20,16 +21,16 @@ describe("a swarm of", () => {
     [1000, 5],
   ];
   for (const [size, hops] of sizes) {
-    it(`${size} gives the same summary to the last byte, whoever is asked, over the links there are, in ${hops} hops`, () => {
+    it(`${size} gives a byte-identical summary from every agent, over existing links, in ${hops} hops`, () => {
       const net = new GatherNet(size, 1);
       const started = reported(net);
-      const texts = askers(net).map((id) => {
+      const texts = requesters(net).map((id) => {
         net.sent = [];
         const { summary, tookMs } = net.gather(id);
-        isComplete(summary, size, started);
+        assertComplete(summary, size, started);
         assert.ok(tookMs <= 100, `${tookMs} ms`);
         assert.ok(net.hops <= hops, `${net.hops} hops`);
-        // A question and an answer for each, and some who only pass them on.
+        // Each member costs one query and one response, and a few members also act as pure relays.
         assert.ok(net.sent.length >= 2 * (size - 1) && net.sent.length <= 2.3 * size, `${net.sent.length} frames`);
         return JSON.stringify(summary);
       });
@@ -38,120 +39,121 @@ describe("a swarm of", () => {
     });
   }
 
-  it("3,000 answers within 0.1 s, and carries no frame that is larger than that of a few agents, but for the sets of members", () => {
+  it("3,000 responds within 0.1 s, and apart from the member sets its frames are no larger than in a small swarm", () => {
     const net = new GatherNet(3000, 2);
     reported(net);
     const { summary, tookMs } = net.gather(net.ids[1234]!);
     assert.equal(summary.agents.reported, 3000);
     assert.ok(tookMs <= 100 && net.hops <= 5, `${tookMs} ms, ${net.hops} hops`);
-    assert.equal(net.sent.flatMap(({ reports }) => reports ?? []).length, 0, "nobody's report travels alone");
+    assert.equal(net.sent.flatMap(({ reports }) => reports ?? []).length, 0, "no report is sent individually");
     const widest = Math.max(...net.sent.map(({ queryResponse }) => queryResponse?.part?.intervals.length ?? 0));
     assert.equal(widest, 10);
   });
 });
 
-describe("while it is gathered", () => {
-  /** A neighbour of the asker, through which many others are asked. */
-  const inner = (net: GatherNet, asker: string, i: number): string => [...net.of(asker).out.links].sort()[i]!;
+describe("failures during a gather", () => {
+  /** Returns a neighbour of the gathering agent, through which many other members are queried. */
+  const relay = (net: GatherNet, requester: string, i: number): string => [...net.of(requester).out.links].sort()[i]!;
 
-  const losses: readonly [string, (net: GatherNet, asker: string) => void][] = [
-    ["an inner agent crashes", (net, asker) => net.at(4, () => net.crash(inner(net, asker, 0)))],
+  const losses: readonly [string, (net: GatherNet, requester: string) => void][] = [
+    ["a relay crashes", (net, requester) => net.at(4, () => net.crash(relay(net, requester, 0)))],
     [
-      "an inner agent crashes with answers of others in hand",
-      (net, asker) => net.at(15, () => net.crash(inner(net, asker, 0))),
+      "a relay crashes while holding responses of other members",
+      (net, requester) => net.at(15, () => net.crash(relay(net, requester, 0))),
     ],
-    ["an inner agent has crashed just before", (net, asker) => net.crash(inner(net, asker, 0))],
-    ["an inner agent stands still", (net, asker) => net.pause(inner(net, asker, 0))],
+    ["a relay has just crashed", (net, requester) => net.crash(relay(net, requester, 0))],
+    ["a relay is paused", (net, requester) => net.pause(relay(net, requester, 0))],
     [
-      "an inner agent stands still in the middle of it",
-      (net, asker) => net.at(12, () => net.pause(inner(net, asker, 1))),
+      "a relay is paused in the middle of the gather",
+      (net, requester) => net.at(12, () => net.pause(relay(net, requester, 1))),
     ],
     [
-      "an inner agent stands still for a while",
-      (net, asker) => {
-        const id = inner(net, asker, 0);
+      "a relay is paused for a while",
+      (net, requester) => {
+        const id = relay(net, requester, 0);
         net.pause(id);
         net.at(900, () => net.resume(id));
       },
     ],
     [
       "links close",
-      (net, asker) => {
-        for (const i of [0, 1, 2]) net.at(6, () => net.cut(asker, inner(net, asker, i)));
+      (net, requester) => {
+        for (const i of [0, 1, 2]) net.at(6, () => net.closeLink(requester, relay(net, requester, i)));
       },
     ],
     [
-      "an inner agent crashes and another stands still",
-      (net, asker) => {
-        net.at(10, () => net.crash(inner(net, asker, 0)));
-        net.pause(inner(net, asker, 1));
+      "one relay crashes and another is paused",
+      (net, requester) => {
+        net.at(10, () => net.crash(relay(net, requester, 0)));
+        net.pause(relay(net, requester, 1));
       },
     ],
     [
-      "one crashes and others stand still",
-      (net, asker) => {
-        net.at(5, () => net.crash(inner(net, asker, 0)));
-        for (const id of [inner(net, asker, 1), ...net.ids.filter((_, i) => i % 37 === 5)])
-          if (id !== asker) net.pause(id);
+      "one agent crashes and several are paused",
+      (net, requester) => {
+        net.at(5, () => net.crash(relay(net, requester, 0)));
+        for (const id of [relay(net, requester, 1), ...net.ids.filter((_, i) => i % 37 === 5)])
+          if (id !== requester) net.pause(id);
       },
     ],
     [
-      "some stand still, and then those who had told a part",
-      (net, asker) => {
-        for (const id of net.ids.filter((_, i) => i % 37 === 5)) if (id !== asker) net.pause(id);
-        for (const i of [0, 1, 2, 3]) net.at(300, () => net.pause(inner(net, asker, i)));
+      "some agents are paused, and then relays that have sent a part are paused too",
+      (net, requester) => {
+        for (const id of net.ids.filter((_, i) => i % 37 === 5)) if (id !== requester) net.pause(id);
+        for (const i of [0, 1, 2, 3]) net.at(300, () => net.pause(relay(net, requester, i)));
       },
     ],
   ];
   for (const size of [17, 200, 1000]) {
     for (const [name, fail] of size === 200 ? losses : size < 200 ? losses.slice(0, -1) : losses.slice(-3)) {
-      it(`${name}, of ${size}: within 2 s everybody is in it, once`, () => {
+      it(`when ${name} in a swarm of ${size}, every member is included once within 2 s`, () => {
         const net = new GatherNet(size, size);
         const started = reported(net);
-        const [asker] = askers(net);
-        fail(net, asker!);
-        const { summary, tookMs } = net.gather(asker!);
-        isComplete(summary, size, started);
+        const [requester] = requesters(net);
+        fail(net, requester!);
+        const { summary, tookMs } = net.gather(requester!);
+        assertComplete(summary, size, started);
         assert.ok(tookMs < 2000, `${tookMs} ms`);
-        const others = askers(net).filter((id) => net.of(id).state === "up");
+        const others = requesters(net).filter((id) => net.of(id).state === "up");
         const texts = others.map((id) => JSON.stringify(net.gather(id).summary));
         assert.deepEqual(new Set(texts), new Set([JSON.stringify(summary)]));
       });
     }
   }
 
-  it("whoever was asked through those who stand still is asked otherwise, also for what it holds of them", () => {
+  it("members behind paused relays are reached by other routes and queried for their replicas of those relays", () => {
     forSeeds(6, (_, seed) => {
       const net = new GatherNet(200, seed);
       const started = reported(net);
       net.roundTripMs = 3;
-      const [asker] = askers(net);
-      for (const i of [0, 1, 2]) net.pause(inner(net, asker!, i));
-      isComplete(net.gather(asker!).summary, 200, started);
+      const [requester] = requesters(net);
+      for (const i of [0, 1, 2]) net.pause(relay(net, requester!, i));
+      assertComplete(net.gather(requester!).summary, 200, started);
     });
   });
 
-  it("anything may fail: what is missing is named, and nobody is in it twice", () => {
+  it("under random failures, missing members are reported and no member is counted twice", () => {
     forSeeds(60, (random, seed) => {
-      // Each bit of the sum is an agent: one that is in it twice would set another one's.
+      // Each agent contributes one bit of the sum, so counting an agent twice would carry into another agent's bit.
       const size = random.integer(2, 50);
       const net = new GatherNet(size, seed);
       net.duplicates = random.pick([0, 0.2]);
       Object.assign(net, random.pick([{}, { losses: 0.1, lossMs: 300 }]));
       reported(net, (i) => 2 ** i);
-      const asker = random.pick(net.ids);
+      const requester = random.pick(net.ids);
       for (let i = random.integer(0, 12); i > 0; i--) {
         const id = random.pick(net.ids);
         const act = random.pick([
           () => net.crash(id),
           () => net.pause(id),
           () => net.resume(id),
-          () => net.cut(id, random.pick(net.ids)),
+          () => net.closeLink(id, random.pick(net.ids)),
           () => void net.of(id).excluded.add(random.pick(net.ids)),
         ]);
-        if (id !== asker) net.at(random.integer(0, 400), () => (net.of(id).state === "crashed" ? undefined : act()));
+        if (id !== requester)
+          net.at(random.integer(0, 400), () => (net.of(id).state === "crashed" ? undefined : act()));
       }
-      const { summary, tookMs } = net.gather(asker);
+      const { summary, tookMs } = net.gather(requester);
       assert.ok(tookMs < 2000, `${tookMs} ms`);
       let bits = 0;
       for (let left = summary.iterations.started; left > 0; left = Math.floor(left / 2)) bits += left % 2;
@@ -161,13 +163,13 @@ describe("while it is gathered", () => {
   });
 });
 
-describe("members that are gone", () => {
+describe("departed members", () => {
   const GONE = "left-before";
 
   function without(size: number): { net: GatherNet; started: number } {
     const net = new GatherNet(size, 3, [GONE]);
     const started = reported(net);
-    // Several hold reports of it, not all of them the last one.
+    // Several agents hold a report of the departed member, and only one of them holds the newest.
     [3, 7, size - 1].forEach((i, n) => {
       const report = { since: 0, snapshot: reportOf(GONE, 50 + n, net.random, { sequence: n + 1 }) };
       net.of(net.ids[i]!).results.hear(net.ids[1]!, { reports: [report] }, net.nowMs);
@@ -175,16 +177,16 @@ describe("members that are gone", () => {
     return { net, started };
   }
 
-  it("are answered for by whoever holds their last report, and are in it once", () => {
+  it("are included once, from the replica that holds their last report", () => {
     const { net, started } = without(200);
-    for (const asker of askers(net)) {
-      const { agents, iterations } = net.gather(asker).summary;
+    for (const requester of requesters(net)) {
+      const { agents, iterations } = net.gather(requester).summary;
       assert.equal(iterations.started, started + 52);
       assert.deepEqual(agents, { planned: 201, reported: 201, lost: 1, coverage: 1 });
     }
   });
 
-  it("are asked for once: who has asked before holds it too", () => {
+  it("are fetched only once, because the gathering agent keeps their reports", () => {
     const { net } = without(50);
     const travelled = () => net.sent.flatMap(({ reports }) => reports ?? []).length;
     const first = net.gather(net.ids[0]!).summary;
@@ -195,18 +197,18 @@ describe("members that are gone", () => {
     assert.deepEqual(second, first);
   });
 
-  it("and members that are held to be lost are not waited for", () => {
+  it("are not awaited once they are considered lost", () => {
     const net = new GatherNet(50, 4);
     const started = reported(net);
-    const [lost, asker] = [net.ids[20]!, net.ids[0]!];
+    const [lost, requester] = [net.ids[20]!, net.ids[0]!];
     net.pause(lost);
     for (const node of net.nodes.values()) node.excluded.add(lost);
-    const { summary, tookMs } = net.gather(asker);
-    isComplete(summary, 50, started);
+    const { summary, tookMs } = net.gather(requester);
+    assertComplete(summary, 50, started);
     assert.ok(tookMs < 100, `${tookMs} ms`);
   });
 
-  it("of those whose report nobody holds it is said that they are missing", () => {
+  it("are reported as missing if no member holds their report", () => {
     const net = new GatherNet(20, 5);
     net.ids.slice(1).forEach((id) => net.report(reportOf(id, 1, net.random)));
     const { agents, iterations } = net.gather(net.ids[1]!).summary;
@@ -215,21 +217,21 @@ describe("members that are gone", () => {
   });
 });
 
-describe("agents of another view", () => {
-  it("are in it with what they know, and others are reached in spite of them", () => {
+describe("agents with a different view", () => {
+  it("contribute their own results and do not prevent other members from being reached", () => {
     const net = new GatherNet(60, 6);
     for (const i of [4, 5, 30]) net.follows(net.ids[i]!, viewOf(net.ids, 9));
     const started = reported(net);
-    for (const asker of [net.ids[0]!, net.ids[30]!]) {
-      const { summary, tookMs } = net.gather(asker);
-      isComplete(summary, 60, started);
+    for (const requester of [net.ids[0]!, net.ids[30]!]) {
+      const { summary, tookMs } = net.gather(requester);
+      assertComplete(summary, 60, started);
       assert.ok(tookMs < 2000, `${tookMs} ms`);
     }
   });
 });
 
-describe("a run of a lineage that was left for another", () => {
-  it("had those who have reported, not those who are members now", () => {
+describe("a run of a former lineage", () => {
+  it("counts the agents that reported, not the current members", () => {
     const net = new GatherNet(20, 9);
     const control = { ...RUN.control, lineage: "before" };
     for (const id of net.ids.slice(0, 3)) net.report(reportOf(id, 5, net.random));
@@ -240,8 +242,8 @@ describe("a run of a lineage that was left for another", () => {
   });
 });
 
-describe("a question without a scope", () => {
-  it("is answered as it expects: with reports of their own, and then the end", () => {
+describe("a query without a scope", () => {
+  it("gets each report in its own frame, followed by a final response", () => {
     const net = new GatherNet(5, 7);
     reported(net);
     const node = net.of(net.ids[2]!);
@@ -275,7 +277,7 @@ describe("the series", () => {
     new Set(net.sent.map(({ query }) => query?.fromPoint).filter((from) => from !== undefined));
   const fresh = (net: GatherNet) => net.gather(net.ids[20]!).summary.series;
 
-  it("is gathered from where it may still change", () => {
+  it("is gathered only from the first interval that may still change", () => {
     const { net, asker } = during();
     const before = net.gather(asker).summary.series;
     assert.equal(before.length, 8);
@@ -290,15 +292,15 @@ describe("the series", () => {
 
   const changes: readonly [string, (net: GatherNet) => void][] = [
     [
-      "something long past has changed",
+      "a settled interval has changed",
       (net) => net.report(snapshot(net.ids[9]!, 2, { ...at(9600), points: [point(1, 99)] })),
     ],
-    ["somebody else is in it", (net) => net.of(net.ids[7]!).excluded.clear()],
+    ["another member is included", (net) => net.of(net.ids[7]!).excluded.clear()],
   ];
   for (const [name, change] of changes) {
-    it(`is gathered anew when ${name}`, () => {
+    it(`is gathered again in full when ${name}`, () => {
       const { net, asker } = during();
-      if (name.startsWith("somebody")) net.of(asker).excluded.add(net.ids[7]!);
+      if (name.startsWith("another member")) net.of(asker).excluded.add(net.ids[7]!);
       net.gather(asker);
       net.of(asker).excluded.clear();
       change(net);
@@ -311,7 +313,7 @@ describe("the series", () => {
     });
   }
 
-  it("is not kept of fewer than all: everybody would be asked twice the next time", () => {
+  it("is not cached if a member is missing, which would make the next gather query all members twice", () => {
     const { net, asker } = during();
     net.pause(net.ids[7]!);
     net.gather(asker);
@@ -322,7 +324,7 @@ describe("the series", () => {
     assert.deepEqual(series, fresh(net));
   });
 
-  it("is not gathered for a judge, who needs none", () => {
+  it("is not gathered for the abort monitor, which does not need it", () => {
     const net = new GatherNet(30, 9);
     const started = reported(net);
     const found = net.ask(net.ids[0]!, RUN, false);

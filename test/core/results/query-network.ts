@@ -1,4 +1,5 @@
-// Many agents' results on a network in this process, all in one agreed view, without the rest of their machines.
+// A simulated network of many agents in one agreed view. Each agent runs only its `Results`, not the whole state
+// machine.
 
 import assert from "node:assert/strict";
 import type { Effect } from "../../../node/core/events.ts";
@@ -16,7 +17,9 @@ import { member, NOW, plan, point, runOf, scenarioTotals, sketch, snapshot, step
 
 const CLOSED_MS = 30;
 
-/** Ten seconds that ended a minute ago, or are on, as `nowMs` says. */
+/**
+ * A ten-second run. At the network's default `nowMs` it ended a minute ago; an earlier `nowMs` makes it a running one.
+ */
 export const RUN = runOf(plan(10, 10), NOW);
 
 export class Node {
@@ -27,7 +30,7 @@ export class Node {
   readonly view: AgreedView;
   state: "up" | "crashed" | "paused" = "up";
   wakeAtMs = Infinity;
-  /** What came while it was paused. */
+  /** The events that arrived while this agent was paused. */
   readonly inbox: (() => void)[] = [];
 
   constructor(id: string, view: AgreedView, members: Members, roundTripMs: () => number) {
@@ -57,15 +60,17 @@ export class GatherNet {
   readonly members = new Members();
   readonly random: Random;
   nowMs = NOW + 70_000;
-  /** Frames that were sent, and links that were made, since the last look. */
+  /** The frames that were sent and the number of links that were dialled. Tests reset them between gathers. */
   sent: Frame[] = [];
   dials = 0;
-  /** How many pass the question of the last gather on, one after another, until it has come to the last one. */
+  /** The number of hops that the last gather's query took to reach the farthest member. */
   hops = 0;
-  /** What every frame takes longer, and what agents have learnt of that. */
+  /** `farMs` is the extra latency of every frame, and `roundTripMs` the round-trip time that agents have measured. */
   farMs = 0;
   roundTripMs = 0;
-  /** Part of the frames that arrive twice, and of those that are lost and sent again so much later. */
+  /**
+   * `duplicates` is the fraction of frames that arrive twice, and `losses` the fraction that are resent `lossMs` later.
+   */
   duplicates = 0;
   losses = 0;
   lossMs = 0;
@@ -76,7 +81,7 @@ export class GatherNet {
   readonly #hopsTo = new Map<string, number>();
   #about = RUN;
 
-  /** `without` are members of the run that are not in the view any more. */
+  /** `without` lists members that took part in the run but are no longer in the view. */
   constructor(size: number, seed: number, without: readonly string[] = []) {
     this.random = new Random(seed);
     this.ids = Array.from({ length: size }, (_, i) => `m${String(i).padStart(4, "0")}`);
@@ -93,7 +98,7 @@ export class GatherNet {
     return this.nodes.get(id)!;
   }
 
-  /** Replaces an agent by one that follows another view. */
+  /** Replaces an agent with one that has a different view. */
   follows(id: string, view: AgreedView): void {
     const { links } = this.of(id).out;
     const node = new Node(id, view, this.members, () => this.roundTripMs);
@@ -101,12 +106,12 @@ export class GatherNet {
     this.nodes.set(id, node);
   }
 
-  /** From its own engine. */
+  /** Delivers a report to an agent as if it came from that agent's own engine. */
   report(snapshot: Snapshot): void {
     this.#act(this.of(snapshot.member), (node) => node.results.own(snapshot));
   }
 
-  /** Asks an agent and lets time pass until it has answered. */
+  /** Starts a gather at an agent and advances time until it returns a summary. */
   gather(id: string, run = RUN): { readonly summary: Summary; readonly tookMs: number } {
     const fromMs = this.nowMs;
     const found = this.ask(id, run);
@@ -126,14 +131,14 @@ export class GatherNet {
     return found;
   }
 
-  /** kill -9: its links close. */
+  /** Crashes an agent like kill -9, which closes its links. */
   crash(id: string): void {
     const node = this.of(id);
     node.state = "crashed";
-    for (const peer of node.out.links) this.cut(id, peer);
+    for (const peer of node.out.links) this.closeLink(id, peer);
   }
 
-  /** SIGSTOP: its links stay. */
+  /** Pauses an agent like SIGSTOP, which leaves its links open. */
   pause(id: string): void {
     this.of(id).state = "paused";
   }
@@ -145,8 +150,8 @@ export class GatherNet {
     this.#act(node, () => {});
   }
 
-  /** The link between two closes. */
-  cut(id: string, peer: string): void {
+  /** Closes the link between two agents. */
+  closeLink(id: string, peer: string): void {
     for (const [one, other] of [
       [id, peer],
       [peer, id],
@@ -177,8 +182,8 @@ export class GatherNet {
     if (node.state === "crashed") return;
     if (node.state === "paused") return void node.inbox.push(() => this.#act(node, what));
     what(node);
-    for (const gathering of node.results.turn(this.nowMs)) {
-      const summary = node.results.summary(gathering, this.#about, this.nowMs);
+    for (const gather of node.results.turn(this.nowMs)) {
+      const summary = node.results.summary(gather, this.#about, this.nowMs);
       if (summary !== null) this.#listeners.get(node.id)?.(summary);
     }
     for (const effect of node.out.take()) this.#run(node, effect);
@@ -215,7 +220,7 @@ export class GatherNet {
   #send(from: Node, to: string, frame: Frame): void {
     const copies = this.random.next() < this.duplicates ? 2 : 1;
     for (let i = 0; i < copies; i++) {
-      // A link keeps order.
+      // Frames on one link arrive in the order in which they were sent.
       const link = `${from.id} ${to}`;
       const lostMs = this.losses > 0 && this.random.next() < this.losses ? this.lossMs : 0;
       const atMs = Math.max(this.nowMs + this.#latencyMs() + lostMs, this.#arrivedMs.get(link) ?? 0);
@@ -249,7 +254,7 @@ export function viewOf(ids: readonly string[], number: number): AgreedView {
   return AgreedView.of({ number, fromWindow: 0, members });
 }
 
-/** `started` requests with latencies whose sum has bits to lose. */
+/** Builds a final report of `started` requests. Its latencies differ in magnitude, so that inexact sums would show. */
 export function reportOf(member: string, started: number, random: Random, more: Partial<Snapshot> = {}): Snapshot {
   const duration = sketch(random.next() * 1e3, random.next() * 1e6, random.next());
   const step = stepTotals({ requests: started, duration, latency: duration });
@@ -258,7 +263,9 @@ export function reportOf(member: string, started: number, random: Random, more: 
   return snapshot(member, 1, { done: true, totals: totals({ scenarios: [scenario], steps: [step] }), points, ...more });
 }
 
-/** Everybody has reported: `started` by number. Returns what they started together. */
+/**
+ * Makes every agent report, with `started(i)` iterations for agent i. Returns the total number of started iterations.
+ */
 export function reported(net: GatherNet, started: (i: number) => number = (i) => 1000 + i): number {
   net.ids.forEach((id, i) => net.report(reportOf(id, started(i), net.random)));
   net.pass(100);
@@ -266,7 +273,7 @@ export function reported(net: GatherNet, started: (i: number) => number = (i) =>
   return net.ids.reduce((sum, _, i) => sum + started(i), 0);
 }
 
-export function isComplete(summary: Summary, size: number, started: number): void {
+export function assertComplete(summary: Summary, size: number, started: number): void {
   assert.equal(summary.iterations.started, started);
   assert.deepEqual(summary.agents, { planned: size, reported: size, lost: 0, coverage: 1 });
   assert.equal(summary.state, "finished");

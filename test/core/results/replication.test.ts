@@ -1,4 +1,4 @@
-// Handing over: neighbours hold all that an agent has told, also those that could not take the first of it.
+// Tests that replicas end up with everything an agent has reported, even those that missed its first reports.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,7 +14,9 @@ import { viewOf } from "./query-network.ts";
 
 const IDS = ["a", "b", "c", "d", "e", "f", "g"];
 
-/** An agent linked to all the others, and what it has sent since the last look. */
+/**
+ * Creates agent "a", linked to all other agents. Its `sent` function returns the frames sent since the previous call.
+ */
 function agent(known: Set<string> = new Set(["r"])) {
   const [out, reports, view] = [new Outbox(), new Reports(), viewOf(IDS, 1)];
   const members = membersOf(...IDS.map((id) => member(id)));
@@ -30,25 +32,25 @@ const delta = (of: string, since: number, sequence: number, run = "r"): Report =
   since,
   snapshot: snapshot(of, sequence, { run, points: [point(sequence, 1)] }),
 });
-const toldOf = ([to, { reports = [] }]: [string, Frame]) =>
+const describeReports = ([to, { reports = [] }]: [string, Frame]) =>
   reports.map(({ since, snapshot: { member: of, sequence } }) => `${to} ${of} ${since}-${sequence}`);
 const asked = (frames: [string, Frame][]) =>
   frames.flatMap(([to, { query }]): [string, Query][] => (query === undefined ? [] : [[to, query]]));
 
-/** The own reports up to a sequence, each handed over. */
-function tell(one: ReturnType<typeof agent>, upTo: number, run = "r"): void {
+/** Adds and replicates the agent's own reports, one by one, up to sequence `upTo`. */
+function reportUpTo(one: ReturnType<typeof agent>, upTo: number, run = "r"): void {
   for (let sequence = one.reports.sequence(run, "a") + 1; sequence <= upTo; sequence++) {
     one.reports.add(delta("a", sequence - 1, sequence, run));
-    one.replication.hand(run);
+    one.replication.replicate(run);
   }
 }
 
-describe("what a peer hands over", () => {
+describe("a replicated report", () => {
   const rows: readonly [string, string, string, boolean][] = [
-    ["by a member, of a member, is kept", "b", "c", true],
-    ["by a stranger is not, whoever it is of", "x", "c", false],
-    ["of an agent that nobody knows is not", "b", "x", false],
-    ["of one that never had a share is not", "b", "n", false],
+    ["from a member about a member is kept", "b", "c", true],
+    ["from a non-member is dropped, even if it is about a member", "x", "c", false],
+    ["about an unknown agent is dropped", "b", "x", false],
+    ["about an agent that never had a share is dropped", "b", "n", false],
   ];
   for (const [name, from, of, isKept] of rows) {
     it(name, () => {
@@ -60,7 +62,7 @@ describe("what a peer hands over", () => {
   }
 });
 
-it("what an agent told of itself it goes on telling when its lineage was left for another one, and nobody else does", () => {
+it("after a change of lineage, a former member may still update its own report, and no other peer may", () => {
   const one = agent();
   one.replication.take([delta("b", 0, 1)], "b");
   const [view, members] = [viewOf(["a", "x"], 1), membersOf(member("a"), member("x"))];
@@ -76,21 +78,21 @@ it("what an agent told of itself it goes on telling when its lineage was left fo
   assert.equal(one.reports.sequence("r", "b"), 3);
 });
 
-describe("what an agent has counted", () => {
-  const holders = firstInHashOrder("a", IDS.slice(1), REPLICAS);
+describe("an agent's own report", () => {
+  const replicas = firstInHashOrder("a", IDS.slice(1), REPLICAS);
 
-  it("goes to a few neighbours, to each what is new to it", () => {
+  it("is sent to a few neighbours, each of which gets only what is new to it", () => {
     const one = agent();
-    tell(one, 2);
-    assert.deepEqual(one.sent().flatMap(toldOf), [
-      ...holders.map((to) => `${to} a 0-1`),
-      ...holders.map((to) => `${to} a 1-2`),
+    reportUpTo(one, 2);
+    assert.deepEqual(one.sent().flatMap(describeReports), [
+      ...replicas.map((to) => `${to} a 0-1`),
+      ...replicas.map((to) => `${to} a 1-2`),
     ]);
-    one.replication.hand("r");
+    one.replication.replicate("r");
     assert.deepEqual(one.sent(), [], "nothing is new");
   });
 
-  it("goes less often the more it is, but at once when it is final", () => {
+  it("is sent less often the larger it is, but immediately when it is final", () => {
     const one = agent();
     const duration = {
       index: Array.from({ length: 1000 }, (_, i) => i),
@@ -100,7 +102,7 @@ describe("what an agent has counted", () => {
       max: 0,
     };
     const steps = new Array(100).fill(stepTotals({ duration }));
-    const handedAtSeconds: number[] = [];
+    const sentAtSeconds: number[] = [];
     for (let second = 1; second <= 10; second++) {
       const snapshotThen = snapshot("a", second, {
         totals: totals({ steps }),
@@ -108,68 +110,68 @@ describe("what an agent has counted", () => {
         done: second === 10,
       });
       one.reports.add({ since: second - 1, snapshot: snapshotThen });
-      one.replication.hand("r");
-      if (one.sent().length === REPLICAS) handedAtSeconds.push(second);
+      one.replication.replicate("r");
+      if (one.sent().length === REPLICAS) sentAtSeconds.push(second);
     }
-    assert.equal((2 * 100 * 1000) / HANDED_PER_SECOND, 2, "seconds between two of them");
-    assert.deepEqual(handedAtSeconds, [1, 3, 5, 7, 9, 10]);
+    assert.equal((2 * 100 * 1000) / HANDED_PER_SECOND, 2, "seconds between two reports");
+    assert.deepEqual(sentAtSeconds, [1, 3, 5, 7, 9, 10]);
   });
 
-  it("goes to somebody else, all of it, when the link to one of them closes", () => {
+  it("is sent in full to another peer when the link to a replica closes", () => {
     const one = agent();
-    tell(one, 3);
+    reportUpTo(one, 3);
     one.sent();
-    one.out.links.delete(holders[0]!);
-    one.replication.linkDown(holders[0]!);
+    one.out.links.delete(replicas[0]!);
+    one.replication.linkDown(replicas[0]!);
     const next = firstInHashOrder("a", [...one.out.links], REPLICAS).at(-1);
-    assert.deepEqual(one.sent().flatMap(toldOf), [`${next} a 0-3`]);
+    assert.deepEqual(one.sent().flatMap(describeReports), [`${next} a 0-3`]);
   });
 
-  it("goes to them later if there was nobody when it was told, and once", () => {
+  it("is sent later, exactly once, if there were no links when it was made", () => {
     const one = agent();
     const links = [...one.out.links];
     one.out.links.clear();
-    tell(one, 3);
+    reportUpTo(one, 3);
     for (const id of links) one.out.links.add(id);
-    one.replication.handUnheld();
+    one.replication.replicateMissing();
     assert.deepEqual(
-      one.sent().flatMap(toldOf),
-      holders.map((to) => `${to} a 0-3`),
+      one.sent().flatMap(describeReports),
+      replicas.map((to) => `${to} a 0-3`),
     );
-    one.replication.handUnheld();
+    one.replication.replicateMissing();
     assert.deepEqual(one.sent(), []);
   });
 
-  it("goes to them again once it has a share, if it had none when they were told", () => {
+  it("is sent again once the agent has a share, if it had none the first time", () => {
     const one = agent();
     one.members.replace(member("a", { fromMs: Infinity }));
-    tell(one, 3);
-    one.replication.handUnheld();
+    reportUpTo(one, 3);
+    one.replication.replicateMissing();
     assert.equal(one.sent().length, 3 * REPLICAS);
     one.members.replace(member("a"));
-    one.replication.handUnheld();
+    one.replication.replicateMissing();
     assert.deepEqual(
-      one.sent().flatMap(toldOf),
-      holders.map((to) => `${to} a 0-3`),
+      one.sent().flatMap(describeReports),
+      replicas.map((to) => `${to} a 0-3`),
     );
   });
 
-  it("goes to them in full before it leaves, with what it holds of others that are gone", () => {
+  it("is sent in full before the agent leaves, with its replicas of departed members", () => {
     const one = agent();
-    tell(one, 3);
+    reportUpTo(one, 3);
     one.members.merge(member("a", { incarnation: 2, state: "left" }));
     one.members.merge(member("g", { incarnation: 2, state: "lost" }));
     for (const id of ["f", "g"]) one.replication.take([delta(id, 0, 5)], id);
     one.sent();
-    one.replication.handAll();
+    one.replication.replicateAll();
     const to = firstInHashOrder("a", IDS.slice(1, -1), REPLICAS);
     assert.deepEqual(
-      one.sent().flatMap(toldOf),
+      one.sent().flatMap(describeReports),
       to.flatMap((peer) => [`${peer} a 0-3`, `${peer} g 0-5`]),
     );
   });
 
-  it("goes with what it holds of others as far as a link takes that at once, the newest runs first", () => {
+  it("is accompanied by as many replicas as a link can queue, newest runs first", () => {
     const one = agent(new Set(["old", "new"]));
     const duration = {
       index: Array.from({ length: 2000 }, (_, i) => i),
@@ -190,16 +192,16 @@ describe("what an agent has counted", () => {
       for (const id of ["f", "g"])
         one.replication.take([{ since: 0, snapshot: snapshot(id, 1, { run, atMs, totals: totals({ steps }) }) }], id);
     }
-    one.replication.handAll();
-    const told = new Set(
+    one.replication.replicateAll();
+    const sent = new Set(
       one.sent().flatMap(([, { reports = [] }]) => reports.map(({ snapshot: { run, member: of } }) => `${run} ${of}`)),
     );
-    assert.deepEqual([[...told], one.out.dropped.reports], [["new f", "new g", "old f"], 1]);
+    assert.deepEqual([[...sent], one.out.dropped.reports], [["new f", "new g", "old f"], 1]);
   });
 });
 
-describe("a holder", () => {
-  it("asks for everything since what it holds when a report leaves a gap", () => {
+describe("a replica", () => {
+  it("requests everything after its stored sequence when a report leaves a gap", () => {
     const one = agent();
     one.replication.take([delta("b", 0, 2)], "b");
     assert.deepEqual(one.sent(), [], "there was no gap");
@@ -209,14 +211,14 @@ describe("a holder", () => {
     assert.equal(one.reports.sequence("r", "b"), 5);
   });
 
-  it("asks for what it has missed as soon as it knows the run", () => {
+  it("requests the reports that it missed as soon as it knows the run", () => {
     const one = agent(new Set());
     one.replication.take([delta("b", 0, 5), delta("c", 0, 1, "other")], "b");
     one.replication.take([delta("c", 0, 5)], "c");
-    one.replication.learnt("r");
-    assert.deepEqual(one.sent(), [], "it does not know it yet");
+    one.replication.onRunKnown("r");
+    assert.deepEqual(one.sent(), [], "the run is not known yet");
     one.known.add("r");
-    one.replication.learnt("r");
+    one.replication.onRunKnown("r");
     assert.deepEqual(
       asked(one.sent()).map(([to, { run }]) => [to, run]),
       [
@@ -224,33 +226,33 @@ describe("a holder", () => {
         ["c", "r"],
       ],
     );
-    one.replication.learnt("r");
+    one.replication.onRunKnown("r");
     assert.deepEqual(one.sent(), [], "once");
   });
 
-  it("asks nobody whose link has closed: that would be a dial", () => {
+  it("does not query a peer whose link has closed, which would need a dial", () => {
     const one = agent(new Set());
     one.replication.take([delta("b", 0, 5)], "b");
     one.out.links.delete("b");
     one.replication.linkDown("b");
     one.known.add("r");
-    one.replication.learnt("r");
+    one.replication.onRunKnown("r");
     one.replication.take([delta("b", 4, 5)], "b");
     assert.deepEqual(one.sent(), []);
   });
 
-  it("keeps nothing of runs it does not know, and of few that it has missed something", () => {
+  it("stores no reports on unknown runs, and remembers misses for a limited number of runs", () => {
     const one = agent(new Set());
     for (let i = 0; i <= ACTIVE_RUNS; i++) one.replication.take([delta("b", 0, 1, `r${i}`)], "b");
     assert.deepEqual(one.reports.all(), []);
     for (let i = 0; i <= ACTIVE_RUNS; i++) {
       one.known.add(`r${i}`);
-      one.replication.learnt(`r${i}`);
+      one.replication.onRunKnown(`r${i}`);
     }
     assert.equal(asked(one.sent()).length, ACTIVE_RUNS);
   });
 
-  it("takes nobody's word for its own results", () => {
+  it("ignores reports about itself from other agents", () => {
     const one = agent();
     one.replication.take([delta("a", 0, 9), delta("a", 5, 9)], "b");
     assert.deepEqual([one.reports.all(), one.sent()], [[], []]);

@@ -1,4 +1,4 @@
-// Routes: everybody is asked through one neighbour, the nearest, and nobody through those who may not answer.
+// Tests that each member is queried through exactly one neighbour, the nearest, and never through an avoided member.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -15,7 +15,7 @@ const view = (size: number) =>
 const EMPTY_BITSET = emptyBitset(0);
 
 describe("routes", () => {
-  it("part those to be asked among the sources", () => {
+  it("assign each queried member to exactly one source", () => {
     forSeeds(50, (random) => {
       const of = view(random.integer(2, 300));
       const ask = positionsOf(
@@ -32,7 +32,7 @@ describe("routes", () => {
     });
   });
 
-  it("are short: a step from each member to the next one, and as many groups as links", () => {
+  it("take few hops, with at most one group per link at each hop", () => {
     const of = view(1000);
     let [asking, steps] = [[...of.ids.keys()].slice(1), 0];
     for (let at = 0; asking.length > 0; steps++) {
@@ -46,14 +46,14 @@ describe("routes", () => {
     assert.ok(steps <= 6, `${steps} steps`);
   });
 
-  it("lead through nobody who is avoided, but to such a one if it is asked for", () => {
+  it("never pass through an avoided member, but reach it if it is queried itself", () => {
     const of = view(100);
     const avoid = positionsOf([0, ...of.neighboursOf(50)], of.size);
     const sources = of.neighboursOf(0).filter((position) => !has(avoid, position));
-    const everybody = emptyBitset(of.size);
-    for (let i = 1; i < of.size; i++) insert(everybody, i);
-    const asked = [...routes(of, everybody, sources, avoid).values()].flatMap((group) => listed(group));
-    assert.ok(!asked.includes(50), "all ways to it are avoided");
+    const all = emptyBitset(of.size);
+    for (let i = 1; i < of.size; i++) insert(all, i);
+    const asked = [...routes(of, all, sources, avoid).values()].flatMap((group) => listed(group));
+    assert.ok(!asked.includes(50), "all routes to member 50 are avoided");
     for (const position of of.neighboursOf(50)) assert.ok(position === 0 || asked.includes(position));
   });
 
@@ -69,12 +69,12 @@ describe("ranges", () => {
     [16, 16, Array<number>(16).fill(1)],
     [35, 16, [2, 2, 2, 2, 2, 3, 2, 2, 2, 2, 2, 2, 2, 3, 2, 3]],
   ];
-  for (const [count, most, sizes] of cases) {
-    it(`of ${count} in ${most} hold each of them once`, () => {
+  for (const [count, maxGroups, sizes] of cases) {
+    it(`of ${count} positions in ${maxGroups} groups contain each position once`, () => {
       const all = Array.from({ length: count }, (_, i) => 3 * i);
-      assert.deepEqual(ranges(all, most).flat(), all);
+      assert.deepEqual(ranges(all, maxGroups).flat(), all);
       assert.deepEqual(
-        ranges(all, most)
+        ranges(all, maxGroups)
           .map((range) => range.length)
           .sort(),
         sizes.toSorted(),

@@ -1,4 +1,4 @@
-// Runs of a fixed number of iterations: what was due, what is lost, and that they end when nothing is left to do.
+// Tests runs with a fixed number of iterations: the scheduled and lost counts, and that they end when no work is left.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -26,25 +26,37 @@ function counted(of: string, started: number, done: boolean, run = "r"): Snapsho
 const summary = (of: Plan, snapshots: Snapshot[], ms: number, members: MemberRecord[] = [member("a"), member("b")]) =>
   summarise(runOf(of, NOW), membersOf(...members), snapshots, NOW + ms);
 
-describe("a summary of dealt iterations", () => {
+describe("the summary of a run with fixed iterations is correct", () => {
   const b = member("b");
   const lost = member("b", { state: "lost", untilMs: NOW + 8_000 });
   const left = member("a", { incarnation: 2, state: "left", untilMs: NOW + 8_000 });
   for (const [name, snapshots, ms, members, expected] of [
     ["before the scenario begins", [counted("a", 0, false)], 4_000, [b], ["running", 0, 0, 0]],
-    ["while both are busy", [counted("a", 30, false), counted("b", 20, false)], 9_000, [b], ["running", 50, 0, 0.5]],
-    ["while one is busy", [counted("a", 60, true), counted("b", 20, false)], 9_000, [b], ["running", 80, 0, 0.8]],
-    ["while one has not reported", [counted("a", 60, true)], 9_000, [b], ["running", 60, 0, 0.6]],
-    ["when both are done", [counted("a", 60, true), counted("b", 40, true)], 9_000, [b], ["finished", 100, 0, 1]],
     [
-      "when one has died with its part",
+      "while both agents are busy",
+      [counted("a", 30, false), counted("b", 20, false)],
+      9_000,
+      [b],
+      ["running", 50, 0, 0.5],
+    ],
+    ["while one agent is busy", [counted("a", 60, true), counted("b", 20, false)], 9_000, [b], ["running", 80, 0, 0.8]],
+    ["while one agent has not reported", [counted("a", 60, true)], 9_000, [b], ["running", 60, 0, 0.6]],
+    [
+      "when both agents are done",
+      [counted("a", 60, true), counted("b", 40, true)],
+      9_000,
+      [b],
+      ["finished", 100, 0, 1],
+    ],
+    [
+      "when one agent has died with iterations left",
       [counted("a", 60, true), counted("b", 30, false)],
       9_000,
       [lost],
       ["finished", 100, 10, 0.9],
     ],
-    ["when one has died unheard", [counted("a", 60, true)], 9_000, [lost], ["finished", 100, 40, 0.6]],
-    ["when the last one has left", [counted("a", 60, true)], 9_000, [left], ["running", 60, 0, 0.6]],
+    ["when one agent has died without reporting", [counted("a", 60, true)], 9_000, [lost], ["finished", 100, 40, 0.6]],
+    ["when the busy agent has just left", [counted("a", 60, true)], 9_000, [left], ["running", 60, 0, 0.6]],
     ["long after the end", [counted("a", 60, false)], 95_000, [b], ["finished", 100, 40, 0.6]],
   ] as const) {
     it(name, () => {
@@ -54,7 +66,7 @@ describe("a summary of dealt iterations", () => {
     });
   }
 
-  it("every user's iterations are due", () => {
+  it("when per-vu-iterations schedules the iterations of every VU", () => {
     const perVu: IterationsExecutor = { ...shared, kind: "per-vu-iterations" };
     assert.equal(
       summary(planOf(perVu), [counted("a", 0, true), counted("b", 0, true)], 9_000).iterations.scheduled,
@@ -62,15 +74,15 @@ describe("a summary of dealt iterations", () => {
     );
   });
 
-  it("a run that ends early has lasted until the last one was done, whenever somebody asks, also once a judge has seen it", () => {
+  it("when the run ends early: it lasts until the last agent was done, whenever it is queried and even after it was stopped", () => {
     const run = runOf(planOf(), NOW);
-    const judged = { ...run, control: { ...run.control, stopAtMs: NOW + 10_000, stopReason: "finished" as const } };
+    const stopped = { ...run, control: { ...run.control, stopAtMs: NOW + 10_000, stopReason: "finished" as const } };
     const snapshots = [{ ...counted("a", 60, true), atMs: NOW + 7_000 }, counted("b", 40, true)];
     for (const [asked, ms] of [
       [run, 8_100],
       [run, 9_900],
-      [judged, 10_100],
-      [judged, 99_000],
+      [stopped, 10_100],
+      [stopped, 99_000],
       [run, 99_000],
     ] as const) {
       const { durationSeconds, endedAt } = summarise(asked, membersOf(member("a"), member("b")), snapshots, NOW + ms);
@@ -78,11 +90,11 @@ describe("a summary of dealt iterations", () => {
     }
   });
 
-  it("has lasted to its planned end where an agent never said that it was done", () => {
+  it("when an agent never reports that it is done: the run lasts until its planned end", () => {
     assert.equal(summary(planOf(), [counted("a", 60, true), counted("b", 30, false)], 99_000).durationSeconds, 65);
   });
 
-  it("it does not end before a scenario beside it whose duration is fixed", () => {
+  it("when another scenario has a fixed duration: the run does not end before that scenario", () => {
     const timed = plan(10, 20).scenarios[0]!;
     const of = planOf(shared, {
       scenarios: [
@@ -97,12 +109,12 @@ describe("a summary of dealt iterations", () => {
     );
   });
 
-  it("agents that say they are done do not end a run whose duration is fixed", () => {
+  it("when all agents are done early in a run of fixed duration: the run does not end", () => {
     assert.equal(summary(plan(10, 60), [counted("a", 60, true), counted("b", 40, true)], 9_000).state, "running");
   });
 });
 
-describe("a swarm with dealt iterations", () => {
+describe("a run with fixed iterations in a swarm", () => {
   const publish = {
     kind: "publish",
     token: 1,
@@ -120,12 +132,12 @@ describe("a swarm with dealt iterations", () => {
     return { swarm, run, states };
   }
 
-  it("ends for all, at the same instant, when the last one is done", () => {
+  it("ends at the same instant on all agents when the last agent is done", () => {
     const { swarm, run, states } = withRun("abcde");
     for (const id of "abcd") swarm.input(id, { kind: "report", snapshot: counted(id, 20, true, run) });
     swarm.input("e", { kind: "report", snapshot: counted("e", 19, false, run) });
     swarm.pass(JUDGE_EVERY_MS + 500);
-    assert.deepEqual(states(), Array(5).fill(null), "one is busy");
+    assert.deepEqual(states(), Array(5).fill(null), "one agent is still busy");
     swarm.input("e", { kind: "report", snapshot: { ...counted("e", 20, true, run), sequence: 2 } });
     swarm.pass(JUDGE_EVERY_MS + 500);
     assert.deepEqual(states(), Array(5).fill("finished"));
@@ -133,7 +145,7 @@ describe("a swarm with dealt iterations", () => {
     assert.equal(new Set(ends).size, 1);
   });
 
-  it("ends also when one that was busy has died", () => {
+  it("also ends when a busy agent has died", () => {
     const { swarm, run, states } = withRun("abc");
     for (const id of "ab") swarm.input(id, { kind: "report", snapshot: counted(id, 40, true, run) });
     swarm.crash("c");
@@ -141,7 +153,7 @@ describe("a swarm with dealt iterations", () => {
     assert.deepEqual(states().slice(0, 2), ["finished", "finished"]);
   });
 
-  it("is finished, not aborted, when all is done, though a threshold that would have aborted it fails at that last look", () => {
+  it("is finished, not aborted, when all work is done, even if an abortOnFail threshold fails at the final check", () => {
     const { swarm, run, states } = withRun("a", {
       thresholds: [threshold("count<100", "iterations", { abortOnFail: true })],
     });
@@ -149,18 +161,18 @@ describe("a swarm with dealt iterations", () => {
     assert.deepEqual(states(), ["finished"]);
   });
 
-  it("of one agent ends at once", () => {
+  it("ends immediately if there is only one agent", () => {
     const { swarm, run, states } = withRun("a");
     swarm.input("a", { kind: "report", snapshot: counted("a", 100, true, run) });
     assert.deepEqual(states(), ["finished"]);
   });
 
-  it("is over once somebody was told so: its plan published again at once is another run", () => {
+  it("has ended once a summary says so, and publishing its plan again starts a new run", () => {
     const { swarm, run } = withRun("abcde");
-    const judges = firstInHashOrder(run, [..."abcde"], JUDGES);
-    const others = [..."abcde"].filter((id) => !judges.includes(id));
-    // Those who look as soon as they are done themselves find others busy.
-    for (const id of [...judges, ...others]) {
+    const monitors = firstInHashOrder(run, [..."abcde"], JUDGES);
+    const others = [..."abcde"].filter((id) => !monitors.includes(id));
+    // The abort monitors finish first, so the check that each makes on finishing finds other agents still busy.
+    for (const id of [...monitors, ...others]) {
       swarm.input(id, { kind: "report", snapshot: counted(id, 20, true, run) });
       swarm.pass(20);
     }

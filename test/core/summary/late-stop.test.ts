@@ -1,4 +1,4 @@
-// A stop that was given where the others could not hear of it, in the summary.
+// Tests the summary of a run whose stop was given to a partitioned agent and reached the other agents late.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -18,8 +18,11 @@ import {
 
 const RATE = 10;
 
-/** Of a run of ten seconds that was stopped after one, where `b` went on for so many more intervals, as it said at that time. */
-function summary(intervals: number, toldMs: number) {
+/**
+ * Summarises a ten-second run that was stopped after one second. Agent `b` ran for `intervals` seconds and sent its
+ * last report `reportedMs` after the start.
+ */
+function summary(intervals: number, reportedMs: number) {
   const run = runOf(plan(RATE, 10), NOW);
   const stopped = { ...run, control: { ...run.control, stopAtMs: NOW + 1000, stopReason: "stopped" as const } };
   const started = RATE * intervals;
@@ -30,19 +33,19 @@ function summary(intervals: number, toldMs: number) {
   const points = Array.from({ length: intervals }, (_, index) => point(index, RATE));
   const reports = [
     snapshot("a", 1, { done: true }),
-    snapshot("b", 1, { done: true, atMs: NOW + toldMs, totals: counts, points }),
+    snapshot("b", 1, { done: true, atMs: NOW + reportedMs, totals: counts, points }),
   ];
   return summarise(stopped, membersOf(member("a"), member("b")), reports, NOW + 60_000);
 }
 
-describe("a run whose stop not everybody could hear of", () => {
-  for (const [name, intervals, toldMs, seconds] of [
-    ["lasted until the others did", 8, 7500, 7.5],
-    ["lasted no longer than they began anything, though something was in flight", 8, 9000, 8],
-    ["ended with the stop if they only heard of it a moment later", 2, 1500, 1],
+describe("a run whose stop did not reach all agents", () => {
+  for (const [name, intervals, reportedMs, seconds] of [
+    ["lasts until the other agents stopped", 8, 7500, 7.5],
+    ["ends with the last interval in which iterations started, even if some were still in flight", 8, 9000, 8],
+    ["ends at the stop if the other agents received it only a moment later", 2, 1500, 1],
   ] as const) {
     it(name, () => {
-      const { state, durationSeconds, endedAt, series, requests } = summary(intervals, toldMs);
+      const { state, durationSeconds, endedAt, series, requests } = summary(intervals, reportedMs);
       assert.deepEqual([state, durationSeconds, Date.parse(endedAt!)], ["stopped", seconds, NOW + seconds * 1000]);
       assert.deepEqual(
         [series.length, requests.rate],

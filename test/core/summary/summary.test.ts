@@ -1,4 +1,4 @@
-// The summary: counts that add up, states, and who is accounted for.
+// Tests the summary of a run: its counts, states, verdicts and accounting of agents.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -51,12 +51,12 @@ describe("counts", () => {
     });
   });
 
-  it("nothing is lost while the run lasts: reports are up to a second apart", () => {
+  it("nothing counts as lost while the run is running, because reports are up to a second apart", () => {
     const { iterations } = summary([counted("a", 20, [], false)], NOW + 5000);
     assert.deepEqual([iterations.scheduled, iterations.lost], [20, 0]);
   });
 
-  it("a stopped run lost only what was due before the stop", () => {
+  it("a stopped run counts as lost only what was due before the stop", () => {
     const stopped = { ...RUN, control: { ...RUN.control, stopAtMs: NOW + 3000, stopReason: "stopped" as const } };
     const found = summary([counted("a", 15), counted("b", 10)], END, stopped);
     assert.deepEqual([found.iterations.scheduled, found.iterations.lost, found.durationSeconds], [30, 5, 3]);
@@ -68,7 +68,7 @@ describe("counts", () => {
     assert.doesNotMatch(JSON.stringify(found), /null,"p\(|NaN/);
   });
 
-  it("requests per second are of the time that has passed", () => {
+  it("the request rate is based on the elapsed time of the run", () => {
     assert.equal(summary([counted("a", 40, [], false)], NOW + 4000).requests.rate, 10);
     assert.equal(summary([counted("a", 100)], END + 60_000).requests.rate, 10);
   });
@@ -81,13 +81,13 @@ describe("the generator's verdict", () => {
     return { ...base, totals: { ...base.totals, errors } };
   };
 
-  it("is bottleneck when its own machine ran out of ports or files, whatever the target refused", () => {
+  it("is bottleneck when the generator ran out of ports or files, but not when the target refused connections", () => {
     assert.equal(summary([failing("a", 0), failing("b", 0)], END + 5000).generator.verdict, "ok");
     assert.equal(summary([failing("a", 1), failing("b", 0)], END + 5000).generator.verdict, "bottleneck");
   });
 });
 
-describe("the generator's verdict from second to second", () => {
+describe("the generator's per-second verdict", () => {
   const second = (index: number, verdict: "ok" | "strained" | "bottleneck") => ({
     ...point(index, 5),
     strained: verdict === "strained" ? 1 : 0,
@@ -98,7 +98,7 @@ describe("the generator's verdict from second to second", () => {
     points: Array.from({ length: 10 }, (_, index) => second(index, verdicts[index] ?? "ok")),
   });
 
-  it("the series tells the worst agent's", () => {
+  it("the series shows the verdict of the worst agent", () => {
     const { series } = summary(
       [seconds("a", "ok", "strained", "ok"), seconds("b", "ok", "bottleneck", "strained")],
       END + 5000,
@@ -117,12 +117,12 @@ describe("the generator's verdict from second to second", () => {
     [[seconds("a", "bottleneck"), seconds("b", "bottleneck")], "bottleneck"],
   ] as const;
   cases.forEach(([snapshots, verdict], i) => {
-    it(`the run is ${verdict} if more than a twentieth of the agents' seconds was so or worse (${i + 1})`, () => {
+    it(`the run's verdict is ${verdict}: the worst level reached in more than 5 % of agent seconds (${i + 1})`, () => {
       assert.equal(summary([...snapshots], END + 5000).generator.verdict, verdict);
     });
   });
 
-  it("a bad second is one second also where nothing started in others, or where an interval is longer than a second", () => {
+  it("a bad second counts as one second even if other seconds are idle or intervals are longer than a second", () => {
     const idle = { ...second(0, "ok"), started: 0 };
     const pauses = Array.from({ length: 30 }, (_, index) =>
       index % 10 === 0 ? second(index, "ok") : { ...idle, index },
@@ -143,7 +143,7 @@ describe("the generator's verdict from second to second", () => {
     }
   });
 
-  it("what came after the end of the run does not count", () => {
+  it("seconds after the end of the run do not count", () => {
     const late: Snapshot = {
       ...counted("a", 100),
       points: [second(0, "ok"), second(10, "bottleneck"), second(11, "bottleneck")],
@@ -164,13 +164,13 @@ describe("states", () => {
     ["waits for agents", waiting, [], NOW, "scheduled", false, false],
     ["was stopped while waiting", stop(waiting, NOW, "stopped"), [], NOW + 1, "stopped", false, true],
     ["has not begun", RUN, [], NOW - 1, "scheduled", false, false],
-    ["is under way", RUN, [], NOW + 1, "running", true, false],
-    ["has ended, something is in flight", RUN, open, END + 1, "running", true, false],
-    ["has ended everywhere", RUN, all, END, "finished", true, true],
-    ["has ended, an agent never said so", RUN, open, END + 2000, "finished", true, true],
+    ["is in progress", RUN, [], NOW + 1, "running", true, false],
+    ["has ended with iterations in flight", RUN, open, END + 1, "running", true, false],
+    ["has ended on all agents", RUN, all, END, "finished", true, true],
+    ["has ended without a final report from one agent", RUN, open, END + 2000, "finished", true, true],
     ["was stopped", stop(RUN, NOW + 5, "stopped"), all, NOW + 6, "stopped", true, true],
     ["was aborted", stop(RUN, NOW + 5, "aborted"), all, NOW + 6, "aborted", true, true],
-    ["stop in flight", stop(RUN, NOW + 5, "aborted"), open, NOW + 6, "running", true, false],
+    ["was aborted with iterations in flight", stop(RUN, NOW + 5, "aborted"), open, NOW + 6, "running", true, false],
     ["was stopped before it began", stop(RUN, NOW - 5, "stopped"), [], NOW + 1, "stopped", false, true],
   ];
   for (const [name, run, snapshots, nowMs, state, begun, ended] of cases) {
@@ -180,7 +180,7 @@ describe("states", () => {
     });
   }
 
-  it("waits for iterations as long as their scenario lets them end, reckoned from the stop", () => {
+  it("a stopped run waits for iterations for the longest graceful stop, counted from the stop", () => {
     const of = (name: string, seconds: number, gracefulStopMs: number) => {
       const [scenario] = plan(RATE, seconds).scenarios;
       return { ...scenario!, name, gracefulStopMs };
@@ -198,12 +198,12 @@ describe("states", () => {
     }
   });
 
-  it("does not wait for a member that is lost", () => {
+  it("a run does not wait for a lost member", () => {
     const members = [member("a"), member("b", { state: "lost", untilMs: NOW + 5000 })];
     assert.equal(summary(open, END, RUN, members).state, "finished");
   });
 
-  it("waits for the last report of a member that has just left, as long as that may take to end its iterations", () => {
+  it("a run waits for the last report of a member that has just left, for as long as draining may take", () => {
     for (const [snapshots, untilMs, state] of [
       [open, END - 1000, "running"],
       [all, END - 1000, "finished"],
@@ -216,7 +216,7 @@ describe("states", () => {
 });
 
 describe("agents", () => {
-  it("coverage is the part of those who had a share that reported", () => {
+  it("coverage is the fraction of members with a share that reported", () => {
     const members = [
       member("a"),
       member("b"),
@@ -238,44 +238,45 @@ describe("agents", () => {
     });
   });
 
-  it("and is lost if its last report never came", () => {
+  it("a forgotten agent counts as lost if its final report never arrived", () => {
     const lost = (nowMs: number) => summary([counted("x", 1, [], false), counted("y", 1)], nowMs, RUN, []).agents.lost;
     assert.deepEqual([lost(END), lost(END + 60_000)], [0, 1]);
   });
 });
 
-describe("judgement and series", () => {
-  const judged = (expression: string) => ({
+describe("verdicts and series", () => {
+  const withThreshold = (expression: string) => ({
     ...RUN,
     spec: { ...RUN.spec, plan: { ...RUN.spec.plan, thresholds: [threshold(expression, "iterations")] } },
   });
   const verdicts: readonly [RunRecord, string][] = [
     [RUN, "none"],
-    [judged("count>9"), "pass"],
-    [judged("count>10"), "fail"],
+    [withThreshold("count>9"), "pass"],
+    [withThreshold("count>10"), "fail"],
   ];
   for (const [run, verdict] of verdicts) {
-    it(`verdict ${verdict}`, () => assert.equal(summary([counted("a", 10)], END + 5000, run).verdict, verdict));
+    it(`the thresholds give the verdict ${verdict}`, () =>
+      assert.equal(summary([counted("a", 10)], END + 5000, run).verdict, verdict));
   }
 
-  // Reports are up to two seconds old: they tell of what was over by then, and of those who have reported.
+  // Reports may be two seconds old, so they certainly cover only earlier work, and only of the agents that reported.
   const half = [counted("a", 50, [], false)];
   const both = [...half, counted("b", 0, [], false)];
   const early: readonly [string, Snapshot[], number, number, number][] = [
-    ["half over", both, 5000, 0, 0.6],
-    ["half over, and was asked about a second ago", both, 5000, 1000, 0.4],
-    ["half over, and of which one of two agents has not told anything yet", half, 5000, 0, 0.1],
-    ["over but for what is in flight", both, 11_000, 0, 0.8],
-    ["over", both, 15_000, 0, 1],
+    ["half done", both, 5000, 0, 0.6],
+    ["half done and was queried a second ago", both, 5000, 1000, 0.4],
+    ["half done with one of two agents yet to report", half, 5000, 0, 0.1],
+    ["done except for iterations in flight", both, 11_000, 0, 0.8],
+    ["finished", both, 15_000, 0, 1],
   ];
-  for (const [name, snapshots, atMs, askedMs, told] of early) {
-    it(`of a run that is ${name}, ${told} of all counts has been told for certain, and thresholds allow for the rest`, () => {
+  for (const [name, snapshots, atMs, askedMs, reportedFraction] of early) {
+    it(`in a run that is ${name}, thresholds assume that ${reportedFraction} of all counts has been reported`, () => {
       const verdict = (count: number) => {
-        const [run, nowMs] = [judged(`count>=${count}`), NOW + atMs];
+        const [run, nowMs] = [withThreshold(`count>=${count}`), NOW + atMs];
         return summarise(run, membersOf(...LIVING), snapshots, nowMs, undefined, nowMs - askedMs).verdict;
       };
-      const most = Math.floor(50 / told);
-      assert.deepEqual([verdict(most), verdict(most + 1)], ["pass", "fail"]);
+      const maxCount = Math.floor(50 / reportedFraction);
+      assert.deepEqual([verdict(maxCount), verdict(maxCount + 1)], ["pass", "fail"]);
     });
   }
 
@@ -285,19 +286,20 @@ describe("judgement and series", () => {
     }),
   ];
   const generators: readonly [string, Snapshot[], string][] = [
-    ["nothing dropped, on time", pacing(0.5), "ok"],
-    ["nothing dropped, late", pacing(5), "strained"],
-    ["dropped late", [counted("a", 100, [5])], "bottleneck"],
-    ["a handful dropped late", [counted("a", 100, [4])], "ok"],
-    ["as many, of few", [counted("a", 6, [4])], "bottleneck"],
-    ["dropped because the plan bounds virtual users", [counted("a", 100, [0, 9])], "ok"],
-    ["dropped for want of connections", [counted("a", 100, [0, 0, 5])], "bottleneck"],
+    ["nothing is dropped and pacing is on time", pacing(0.5), "ok"],
+    ["nothing is dropped but pacing is late", pacing(5), "strained"],
+    ["iterations are dropped as late", [counted("a", 100, [5])], "bottleneck"],
+    ["only a handful are dropped as late", [counted("a", 100, [4])], "ok"],
+    ["a handful out of very few are dropped as late", [counted("a", 6, [4])], "bottleneck"],
+    ["iterations are dropped because the plan limits VUs", [counted("a", 100, [0, 9])], "ok"],
+    ["iterations are dropped for lack of connections", [counted("a", 100, [0, 0, 5])], "bottleneck"],
   ];
   for (const [name, snapshots, verdict] of generators) {
-    it(`generator: ${name} -> ${verdict}`, () => assert.equal(summary(snapshots, END).generator.verdict, verdict));
+    it(`the generator's verdict is ${verdict} when ${name}`, () =>
+      assert.equal(summary(snapshots, END).generator.verdict, verdict));
   }
 
-  it("unmet is what agents themselves could not send, per second of the run", () => {
+  it("unmet is the rate of iterations that the agents themselves could not start", () => {
     const both = [counted("a", 70, [12, 9]), counted("b", 30, [3, 0, 5])];
     assert.equal(summary(both, END).generator.unmet, 2);
     assert.equal(summary(both, NOW + 4000).generator.unmet, 5);

@@ -1,9 +1,9 @@
-// Thresholds: every metric by every aggregator it has, restricted by tags; nothing measured, nothing failed.
+// Tests threshold evaluation for every metric and aggregator, with tag filters, without data, and during a run.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { type Merged, merge } from "../../../node/core/summary/merge-reports.ts";
-import { judge } from "../../../node/core/summary/thresholds.ts";
+import { evaluateThreshold } from "../../../node/core/summary/thresholds.ts";
 import { PHASES, type StepTotals } from "../../../node/metrics/results.ts";
 import { METRICS } from "../../../node/plan/syntax/thresholds.ts";
 import type { Check, Plan, Threshold } from "../../../node/plan/types.ts";
@@ -80,7 +80,7 @@ const ONE_AGENT = totals({
 const MERGED: Merged = merge(TWO, [snapshot("a", 1, { totals: ONE_AGENT })]);
 
 const value = (expression: string, metric: string, tags: Threshold["tags"] = {}, merged = MERGED, seconds = 10) =>
-  judge(threshold(expression, metric, { tags }), { merged, seconds, told: 1 }).value;
+  evaluateThreshold(threshold(expression, metric, { tags }), { merged, seconds, reportedFraction: 1 }).value;
 
 describe("values", () => {
   const cases: readonly [metric: string, aggregator: string, tags: Threshold["tags"], expected: number][] = [
@@ -154,7 +154,7 @@ describe("values", () => {
     });
   }
 
-  it("every metric that a plan may name can be judged", () => {
+  it("every metric that a plan may name can be evaluated", () => {
     const tested = [...cases, ...calls].map(([metric]) => metric);
     assert.deepEqual(
       Object.keys(METRICS).filter((metric) => !tested.includes(metric)),
@@ -171,7 +171,7 @@ describe("values", () => {
   });
 });
 
-describe("judgement", () => {
+describe("evaluation", () => {
   const EMPTY = merge(TWO, []);
   const nothing: readonly [string, string, number | null][] = [
     ["p(95)<0", "http_req_duration", null],
@@ -181,21 +181,26 @@ describe("judgement", () => {
     ["rate>=1", "http_reqs", null],
   ];
   for (const [expression, metric, expected] of nothing) {
-    it(`${metric} ${expression} holds when nothing was measured`, () => {
-      const judged = judge(threshold(expression, metric), { merged: EMPTY, seconds: 0, told: 1 });
-      assert.deepEqual(judged, { metric, expression, ok: true, value: expected });
+    it(`${metric} ${expression} passes when nothing was measured`, () => {
+      const result = evaluateThreshold(threshold(expression, metric), {
+        merged: EMPTY,
+        seconds: 0,
+        reportedFraction: 1,
+      });
+      assert.deepEqual(result, { metric, expression, ok: true, value: expected });
     });
   }
 
-  const answered = (steps: Partial<StepTotals>) =>
+  const withSteps = (steps: Partial<StepTotals>) =>
     merge(TWO, [snapshot("a", 1, { totals: totals({ steps: [stepTotals(steps)] }) })]);
   for (const [expression, metric] of [
     ["p(95)<500", "http_req_duration"],
     ["rate>0.9", "checks"],
   ] as const) {
-    it(`${metric} ${expression} fails for want of data when requests were made and not one was answered`, () => {
+    it(`${metric} ${expression} fails when requests were made and none got a response`, () => {
       const ok = (steps: Partial<StepTotals>) =>
-        judge(threshold(expression, metric), { merged: answered(steps), seconds: 10, told: 1 }).ok;
+        evaluateThreshold(threshold(expression, metric), { merged: withSteps(steps), seconds: 10, reportedFraction: 1 })
+          .ok;
       const timedOut = { requests: 20, failed: 20, duration: sketch(30_000) };
       const cases = [
         { unanswered: 20 },
@@ -207,15 +212,18 @@ describe("judgement", () => {
     });
   }
 
-  it("http_req_failed fails when all requests were given up before they ended", () => {
+  it("http_req_failed fails when all requests were interrupted", () => {
     assert.equal(
-      judge(threshold("rate<0.01", "http_req_failed"), { merged: answered({ unanswered: 20 }), seconds: 10, told: 1 })
-        .ok,
+      evaluateThreshold(threshold("rate<0.01", "http_req_failed"), {
+        merged: withSteps({ unanswered: 20 }),
+        seconds: 10,
+        reportedFraction: 1,
+      }).ok,
       false,
     );
   });
 
-  it("requests without an answer make the share of those that failed no smaller", () => {
+  it("interrupted requests do not lower the failure rate", () => {
     const some = merge(TWO, [
       snapshot("a", 1, { totals: totals({ steps: [stepTotals({ requests: 10, failed: 5, unanswered: 90 })] }) }),
     ]);
@@ -223,8 +231,12 @@ describe("judgement", () => {
   });
 
   it("a count is 0 when nothing was measured, and that can fail", () => {
-    const judged = judge(threshold("count>0", "http_reqs"), { merged: EMPTY, seconds: 10, told: 1 });
-    assert.deepEqual([judged.ok, judged.value], [false, 0]);
+    const result = evaluateThreshold(threshold("count>0", "http_reqs"), {
+      merged: EMPTY,
+      seconds: 10,
+      reportedFraction: 1,
+    });
+    assert.deepEqual([result.ok, result.value], [false, 0]);
   });
 
   const comparisons: readonly [string, boolean][] = [
@@ -242,19 +254,26 @@ describe("judgement", () => {
     ["count!=9", true],
   ];
   for (const [expression, ok] of comparisons) {
-    it(`10 requests: ${expression} ${ok ? "holds" : "fails"}`, () => {
-      assert.equal(judge(threshold(expression, "http_reqs"), { merged: MERGED, seconds: 10, told: 1 }).ok, ok);
+    it(`with 10 requests, ${expression} ${ok ? "passes" : "fails"}`, () => {
+      assert.equal(
+        evaluateThreshold(threshold(expression, "http_reqs"), { merged: MERGED, seconds: 10, reportedFraction: 1 }).ok,
+        ok,
+      );
     });
   }
 
   it("the result names the metric with its tags", () => {
     const tagged = threshold("count>0", "http_reqs", { tags: { scenario: "browse", name: "open" } });
-    assert.equal(judge(tagged, { merged: MERGED, seconds: 1, told: 1 }).metric, "http_reqs{scenario:browse,name:open}");
+    assert.equal(
+      evaluateThreshold(tagged, { merged: MERGED, seconds: 1, reportedFraction: 1 }).metric,
+      "http_reqs{scenario:browse,name:open}",
+    );
   });
 });
 
-describe("judgement while a run lasts", () => {
-  // 10 requests have been told of. Only counts can grow by what has not; what counters have counted stays counted.
+describe("evaluation during a run", () => {
+  // Ten requests have been reported. Unreported work can only raise counters, so only they get the benefit of the
+  // doubt.
   const rows: readonly [string, string, number, boolean][] = [
     ["http_reqs", "count>=20", 0.5, true],
     ["http_reqs", "count>=21", 0.5, false],
@@ -269,19 +288,26 @@ describe("judgement while a run lasts", () => {
     ["checks", "rate>0.9", 0.5, false],
     ["http_req_duration", "max>=65", 0.5, false],
   ];
-  for (const [expression, told, ok] of [
+  for (const [expression, reportedFraction, ok] of [
     ["count>0", 0.5, true],
     ["rate>=1", 0.5, true],
     ["count>0", 1, false],
   ] as const) {
-    it(`http_reqs ${expression} ${ok ? "holds" : "fails"} if none were counted and ${told} of all counts has been told for certain`, () => {
-      assert.equal(judge(threshold(expression, "http_reqs"), { merged: merge(TWO, []), seconds: 10, told }).ok, ok);
+    it(`http_reqs ${expression} ${ok ? "passes" : "fails"} if none were counted and ${reportedFraction} of all counts has been reported`, () => {
+      assert.equal(
+        evaluateThreshold(threshold(expression, "http_reqs"), { merged: merge(TWO, []), seconds: 10, reportedFraction })
+          .ok,
+        ok,
+      );
     });
   }
 
-  for (const [metric, expression, told, ok] of rows) {
-    it(`${metric} ${expression} ${ok ? "holds" : "fails"} if ${told} of all counts has been told for certain`, () => {
-      assert.equal(judge(threshold(expression, metric), { merged: MERGED, seconds: 10, told }).ok, ok);
+  for (const [metric, expression, reportedFraction, ok] of rows) {
+    it(`${metric} ${expression} ${ok ? "passes" : "fails"} if ${reportedFraction} of all counts has been reported`, () => {
+      assert.equal(
+        evaluateThreshold(threshold(expression, metric), { merged: MERGED, seconds: 10, reportedFraction }).ok,
+        ok,
+      );
     });
   }
 });
