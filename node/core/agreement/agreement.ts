@@ -104,7 +104,7 @@ export class Agreement {
     return hasUpdates || this.#lease.isShort(windowOf(nowMs)) || this.idleMode.isActivating(nowMs);
   }
 
-  /** Records activity, which keeps the whole swarm out of idle mode for the next `AWAKE_WINDOWS` windows. */
+  /** Records activity, which keeps the whole swarm out of idle mode for the next `IDLE_AFTER_WINDOWS` windows. */
   disturb(nowMs: number): void {
     if (this.idleMode.markActive(nowMs)) this.#becomeActive(nowMs);
   }

@@ -1,5 +1,5 @@
 // This file decides how often agents send frames and heartbeats: in every window while the swarm is active, and only in
-// every `REST_WINDOWS`-th window while it is idle.
+// every `IDLE_HEARTBEAT_WINDOWS`-th window while it is idle.
 //
 // Each frame carries the window from which its sender would be idle, and the latest such window applies to all members.
 // Activity at any agent therefore makes the whole swarm active as fast as gossip spreads.

@@ -12,7 +12,7 @@ const LATER = W + AWAKE_WINDOWS;
 const at = (window: number) => startOf(window) + 1;
 
 describe("an agent enters idle mode", () => {
-  it("after exactly `AWAKE_WINDOWS` windows without activity", () => {
+  it("after exactly `IDLE_AFTER_WINDOWS` windows without activity", () => {
     const one = new IdleMode(at(W));
     assert.equal(one.idleFrom, LATER);
     assert.deepEqual(
@@ -30,7 +30,7 @@ describe("an agent enters idle mode", () => {
   const heard: readonly [string, number, number][] = [
     ["later if a peer announces a later window", LATER + 3, LATER + 3],
     ["no earlier if a peer announces an earlier window", LATER - 3, LATER],
-    ["at most `AWAKE_WINDOWS` windows from now, whatever a peer announces", Infinity, LATER + 5],
+    ["at most `IDLE_AFTER_WINDOWS` windows from now, whatever a peer announces", Infinity, LATER + 5],
   ];
   for (const [name, announced, expected] of heard) {
     it(name, () => {
