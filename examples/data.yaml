@@ -1,4 +1,5 @@
-# Rows from a CSV file: read where the plan is published, carried in it, handed out by the number of the iteration.
+# This plan takes its variables from a CSV file. The file is read when the plan is published and is embedded in the
+# plan. Each iteration picks its row by its iteration number.
 name: data
 target: http://127.0.0.1:8080
 scenarios:

@@ -1,5 +1,5 @@
-# Two hundred devices, each on a connection of its own, that send ten messages a second each.
-# Start something that takes them with: npm run -s loadswarm -- target --sink-port 18000
+# This plan simulates 200 devices. Each has its own TCP connection and sends ten messages per second.
+# Start the TCP sink with `loadswarm target --sink-port 18000`.
 name: devices
 target: tcp://127.0.0.1:18000
 

@@ -1,7 +1,8 @@
-# Is it as fast in the evening as in the morning? A moderate rate for hours shows leaks, and what runs only now and then.
+# This endurance test holds a moderate rate for eight hours to reveal leaks and the effect of periodic jobs.
 name: endurance
 target: http://127.0.0.1:8080
-onMinority: hold # a swarm that a network fault cuts in two goes on, and may offer more than the rate meanwhile
+# During a network partition both sides keep sending load, so the total may exceed the planned rate.
+onMinority: hold
 scenarios:
   steady:
     executor: constant-arrival-rate

@@ -1,6 +1,6 @@
-# A user's journey: search, think, open what was found. The rate ramps up, then stays.
+# This plan models a user who searches, pauses and opens the result. The rate ramps up and then stays constant.
 name: movies-baseline
-target: http://127.0.0.1:8080 # every host the plan may touch stands here (a list is allowed)
+target: http://127.0.0.1:8080 # A plan may only contact the origins named here. A list is allowed.
 start: { minAgents: 1, delay: 1s }
 scenarios:
   browse:

@@ -1,4 +1,4 @@
-# Calls a gRPC method. Start what it calls with: npm run -s loadswarm -- target --grpc-port 50051
+# This plan calls a gRPC method. Start the server with `loadswarm target --grpc-port 50051`.
 name: predictions
 target: http://127.0.0.1:50051
 protos: target/prediction.proto

@@ -1,4 +1,4 @@
-# A spike on top of a base load: does the target survive ten times its rate, and does it recover?
+# This spike test adds ten times the base rate for ten seconds, to show whether the target survives and recovers.
 name: spike
 target: http://127.0.0.1:8080
 scenarios:

@@ -1,4 +1,4 @@
-# From which rate on is it too much? The rate rises step by step, and the run ends as soon as a threshold fails.
+# This stress test finds the rate that overloads the target. The rate rises in steps until a threshold aborts the run.
 name: stress
 target: http://127.0.0.1:8080
 scenarios:
@@ -19,4 +19,5 @@ scenarios:
         expect: { status: 200 }
 thresholds:
   http_req_failed: [{ threshold: "rate<0.01", abortOnFail: true, delayAbortEval: 10s }]
-  http_req_latency: [{ threshold: "p(95)<500", abortOnFail: true, delayAbortEval: 10s }] # grows as soon as answers queue
+  # Latency rises as soon as requests start to queue at the target.
+  http_req_latency: [{ threshold: "p(95)<500", abortOnFail: true, delayAbortEval: 10s }]

@@ -1,4 +1,5 @@
-// The classifier by gRPC: prediction.PredictionService/GetPrediction, without TLS (grpc.io, PROTOCOL-HTTP2).
+// Serves the demo classifier as the gRPC method prediction.PredictionService/GetPrediction, without TLS (grpc.io,
+// PROTOCOL-HTTP2).
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -16,27 +17,27 @@ const RESOURCE_EXHAUSTED = 8;
 const UNIMPLEMENTED = 12;
 const UNAVAILABLE = 14;
 
-/** What befalls a call before it is answered. */
-export interface Trouble {
+/** Decides which delay and which error are injected into a call before the server responds. */
+export interface InjectedFaults {
   delayMs(): number;
   fails(): boolean;
 }
 
 export class GrpcPredictions {
-  /** Calls that arrived, whatever became of them. */
+  /** Counts every call that arrived, whether it succeeded or not. */
   calls = 0;
-  readonly #trouble: Trouble;
+  readonly #faults: InjectedFaults;
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #types = protobuf.parse(readFileSync(new URL("prediction.proto", import.meta.url), "utf8"), {
     keepCase: true,
   }).root;
   #server: Http2Server | null = null;
 
-  constructor(trouble: Trouble) {
-    this.#trouble = trouble;
+  constructor(faults: InjectedFaults) {
+    this.#faults = faults;
   }
 
-  /** Returns the port; 0 = any free one. Rejects with the error of the socket. */
+  /** Starts the server and returns its port; port 0 picks a free one. Rejects with the socket's error. */
   async listen(host: string, port: number): Promise<number> {
     const server = (this.#server = createServer());
     server.on("session", (session) => {
@@ -45,7 +46,7 @@ export class GrpcPredictions {
     });
     server.on("stream", (stream: ServerHttp2Stream, headers) => {
       stream.on("error", () => undefined);
-      void this.#answer(stream, headers[":path"]);
+      void this.#respond(stream, headers[":path"]);
     });
     server.listen(port, host);
     await once(server, "listening");
@@ -61,13 +62,13 @@ export class GrpcPredictions {
     for (const session of this.#sessions) session.destroy();
   }
 
-  async #answer(stream: ServerHttp2Stream, path: string | undefined): Promise<void> {
+  async #respond(stream: ServerHttp2Stream, path: string | undefined): Promise<void> {
     this.calls++;
     const message = await readMessage(stream);
-    const delayMs = this.#trouble.delayMs();
+    const delayMs = this.#faults.delayMs();
     if (delayMs > 0) await new Promise((resolve) => void setTimeout(resolve, delayMs).unref());
-    if (path !== PATH) return end(stream, UNIMPLEMENTED, `there is no ${path}`);
-    if (this.#trouble.fails()) return end(stream, UNAVAILABLE, "injected by --error-rate");
+    if (path !== PATH) return end(stream, UNIMPLEMENTED, `unknown method ${path}`);
+    if (this.#faults.fails()) return end(stream, UNAVAILABLE, "injected by --error-rate");
     if (typeof message === "number") return end(stream, message, "the body must be one message of at most 64 KiB");
     try {
       const { text } = this.#type("PredictionRequest").decode(message) as unknown as { text: string };
@@ -82,7 +83,7 @@ export class GrpcPredictions {
   }
 }
 
-/** The one message of a call, or the code of what is wrong with it. */
+/** Reads the single message of a call. Returns a gRPC status code instead if the body is too large or malformed. */
 async function readMessage(stream: ServerHttp2Stream): Promise<Buffer | number> {
   const chunks: Buffer[] = [];
   let sizeBytes = 0;
@@ -102,14 +103,14 @@ async function readMessage(stream: ServerHttp2Stream): Promise<Buffer | number> 
 
 function end(stream: ServerHttp2Stream, code: number, reason: string, message?: Uint8Array): void {
   if (stream.destroyed) return;
-  const head = { ":status": 200, "content-type": "application/grpc" };
+  const headers = { ":status": 200, "content-type": "application/grpc" };
   const result = {
     "grpc-status": String(code),
     ...(reason === "" ? {} : { "grpc-message": encodeURIComponent(reason) }),
   };
-  if (message === undefined) return void stream.respond({ ...head, ...result }, { endStream: true });
+  if (message === undefined) return void stream.respond({ ...headers, ...result }, { endStream: true });
   stream.once("wantTrailers", () => stream.sendTrailers(result));
-  stream.respond(head, { waitForTrailers: true });
+  stream.respond(headers, { waitForTrailers: true });
   const prefix = Buffer.alloc(PREFIX_BYTES);
   prefix.writeUInt32BE(message.length, 1);
   stream.end(Buffer.concat([prefix, message]));

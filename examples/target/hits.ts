@@ -1,27 +1,29 @@
-// What arrived at the target, counted independently of whoever sent it.
+// Counts the requests that reach the demo target, independently of the load generator's own counters.
 
-/** Seconds of history that /stats shows. */
+/** /stats shows this many seconds of history. */
 const HISTORY_SECONDS = 120;
-/** Distinct `k` values remembered. Beyond it they are only counted as untracked, so memory stays near 100 MB. */
+/**
+ * At most this many distinct `k` values are stored, which keeps memory near 100 MB. Further ones count as untracked.
+ */
 const MAX_KEYS = 1_000_000;
-/** A longer `k` value is not remembered. */
+/** A `k` value longer than this is not stored and counts as untracked. */
 const MAX_KEY_LENGTH = 64;
 
 export interface HitStats {
   total_hits: number;
-  /** RFC 3339: when counting began. */
+  /** The time at which counting began, in RFC 3339 format. */
   since: string;
-  /** [epoch second, hits] for the last 120 seconds, oldest first, the current second last. */
+  /** Holds [epoch second, hits] pairs for the last 120 seconds, from the oldest to the current second. */
   perSecond: [number, number][];
-  /** Values of `k` that had been seen before. */
+  /** The number of hits whose `k` value had been seen before. */
   duplicates: number;
-  /** Different values of `k`. */
+  /** The number of distinct `k` values. */
   distinct: number;
-  /** Values of `k` too long, or too many, to be remembered: whether they repeat is unknown. */
+  /** The number of hits whose `k` value was too long or too many to store, so duplicates among them go unnoticed. */
   untracked: number;
 }
 
-/** Counts hits in all, per second and by their key. */
+/** Counts hits in total, per second and per key. */
 export class HitCounter {
   readonly #nowMs: () => number;
   readonly #maxKeys: number;
@@ -30,7 +32,7 @@ export class HitCounter {
   #keys = new Set<string>();
   #duplicates = 0;
   #untracked = 0;
-  /** Ring of the last seconds; a slot belongs to the second written beside it. */
+  /** A ring buffer of hits per second. `#second` records which second each slot currently counts. */
   #hits = new Uint32Array(HISTORY_SECONDS);
   #second = new Float64Array(HISTORY_SECONDS);
 

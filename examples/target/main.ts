@@ -1,4 +1,4 @@
-// The demo target as a program of its own: node examples/target/main.ts --listen 127.0.0.1:8080
+// Runs the demo target as a standalone program: node examples/target/main.ts --listen 127.0.0.1:8080
 
 import { parseOptions } from "./options.ts";
 import { startTarget } from "./target.ts";

@@ -1,4 +1,4 @@
-// A small data set with IMDb's identifiers.
+// Holds the demo target's small data set of movies and actors, with IMDb's identifiers.
 
 export interface Movie {
   readonly id: string;

@@ -1,8 +1,9 @@
-// Movies and actors after the helium / ngsa demo application: search, look-up, 400 and 404 answers.
+// Implements a movie and actor API modelled on the helium / ngsa demo application: search, lookup by id, and 400 and
+// 404 responses.
 
 import { ACTORS, MOVIES, type Actor, type Movie } from "./movie-data.ts";
 
-export interface Answer {
+export interface JsonResponse {
   readonly status: number;
   readonly body: unknown;
 }
@@ -11,14 +12,14 @@ const MAX_PAGE_SIZE = 1000;
 const DEFAULT_PAGE_SIZE = 100;
 const MAX_PAGE_NUMBER = 10_000;
 
-const bad = (parameter: string, expected: string): Answer => ({
+const bad = (parameter: string, expected: string): JsonResponse => ({
   status: 400,
   body: { status: 400, title: "Parameter validation error", parameter, message: `${parameter} must be ${expected}` },
 });
-const notFound = (what: string): Answer => ({ status: 404, body: { status: 404, message: `${what} not found` } });
+const notFound = (what: string): JsonResponse => ({ status: 404, body: { status: 404, message: `${what} not found` } });
 
-/** Answers `GET /api/movies…` and `GET /api/actors…`; null for any other path. */
-export function answerMovies(path: string, query: URLSearchParams): Answer | null {
+/** Returns the response to `GET /api/movies…` or `GET /api/actors…`, or null for any other path. */
+export function moviesResponse(path: string, query: URLSearchParams): JsonResponse | null {
   const match = /^\/api\/(movies|actors)(?:\/([^/]*))?$/.exec(path);
   if (match === null) return null;
   const [, kind, id] = match;
@@ -26,19 +27,19 @@ export function answerMovies(path: string, query: URLSearchParams): Answer | nul
   return kind === "movies" ? searchMovies(query) : searchActors(query);
 }
 
-function movieById(id: string): Answer {
+function movieById(id: string): JsonResponse {
   if (!/^tt\d{5,9}$/.test(id)) return bad("movieId", "tt followed by 5 to 9 digits");
   const movie = MOVIES.find((each) => each.id === id);
   return movie === undefined ? notFound("Movie") : { status: 200, body: movie };
 }
 
-function actorById(id: string): Answer {
+function actorById(id: string): JsonResponse {
   if (!/^nm\d{5,9}$/.test(id)) return bad("actorId", "nm followed by 5 to 9 digits");
   const actor = ACTORS.find((each) => each.id === id);
   return actor === undefined ? notFound("Actor") : { status: 200, body: actor };
 }
 
-function searchMovies(query: URLSearchParams): Answer {
+function searchMovies(query: URLSearchParams): JsonResponse {
   const q = query.get("q")?.toLowerCase();
   const genre = query.get("genre")?.toLowerCase();
   const year = query.get("year");
@@ -53,13 +54,13 @@ function searchMovies(query: URLSearchParams): Answer {
   });
 }
 
-function searchActors(query: URLSearchParams): Answer {
+function searchActors(query: URLSearchParams): JsonResponse {
   const q = query.get("q")?.toLowerCase();
   if (q !== undefined && (q.length < 2 || q.length > 20)) return bad("q", "between 2 and 20 characters");
   return page(ACTORS, query, (actor: Actor) => q === undefined || actor.name.toLowerCase().includes(q));
 }
 
-function page<T>(all: readonly T[], query: URLSearchParams, matches: (each: T) => boolean): Answer {
+function page<T>(all: readonly T[], query: URLSearchParams, matches: (each: T) => boolean): JsonResponse {
   const size = query.get("pageSize") ?? String(DEFAULT_PAGE_SIZE);
   const number = query.get("pageNumber") ?? "1";
   if (!within(size, 1, MAX_PAGE_SIZE)) return bad("pageSize", `a whole number between 1 and ${MAX_PAGE_SIZE}`);

@@ -1,21 +1,21 @@
-// What the demo target can be told, and the defaults.
+// Defines and parses the demo target's options.
 
 import { parseArgs } from "node:util";
 
 export interface TargetOptions {
   readonly host: string;
-  /** 0 = any free port. */
+  /** The HTTP port; 0 picks a free one. */
   readonly port: number;
-  /** Every answer but those of /stats, /reset and /healthz waits this long, plus or minus a uniform jitter. */
+  /** Responses are delayed by this long, plus or minus a uniform jitter. /stats, /reset and /healthz are exempt. */
   readonly latencyMs: number;
   readonly jitterMs: number;
-  /** Share of answers, 0 to 1, that are a 500. Those requests are counted as hits all the same: they did arrive. */
+  /** The fraction of responses, from 0 to 1, that get status 500. Their requests still count as hits. */
   readonly errorRate: number;
-  /** TCP and UDP sink on this port; 0 = any free port, null = no sink. */
+  /** The port of the TCP and UDP sinks; 0 picks a free one, and null disables the sinks. */
   readonly sinkPort: number | null;
-  /** gRPC on this port; 0 = any free port, null = none. */
+  /** The port of the gRPC server; 0 picks a free one, and null disables gRPC. */
   readonly grpcPort: number | null;
-  /** Where hits are counted for several targets together; null = in memory. */
+  /** The Redis server in which several targets share one hit counter. If null, hits are counted in memory. */
   readonly redis: { readonly host: string; readonly port: number } | null;
 }
 
@@ -30,10 +30,10 @@ export const DEFAULT_OPTIONS: TargetOptions = {
   redis: null,
 };
 
-/** No answer is held back longer than this, whatever is asked for. */
+/** No response is delayed by more than this; longer delays are rejected. */
 export const MAX_DELAY_MS = 60_000;
 
-/** `20ms`, `1.5s`, or plain milliseconds; null if it is none of these or above MAX_DELAY_MS. */
+/** Parses `20ms`, `1.5s` or plain milliseconds. Returns null for any other text and above MAX_DELAY_MS. */
 export function parseDelayMs(text: string): number | null {
   const match = /^(\d+(?:\.\d+)?)(ms|s)?$/.exec(text);
   if (match === null) return null;
@@ -41,7 +41,7 @@ export function parseDelayMs(text: string): number | null {
   return delayMs <= MAX_DELAY_MS ? delayMs : null;
 }
 
-/** `host:port` or `[v6]:port`; null if it is not. */
+/** Parses `host:port` or `[v6]:port`. Returns null for any other text. */
 export function parseAddress(text: string): { host: string; port: number } | null {
   const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);
   const port = Number(match?.[3]);
@@ -49,12 +49,12 @@ export function parseAddress(text: string): { host: string; port: number } | nul
   return { host: match[1] ?? match[2]!, port };
 }
 
-/** The Redis server that REDIS_HOST (and REDIS_PORT, 6379 unless given) names; null without REDIS_HOST. */
+/** Returns the Redis server named by REDIS_HOST and REDIS_PORT (default 6379), or null if REDIS_HOST is unset. */
 export function redisFromEnv(env: Readonly<Record<string, string | undefined>>): TargetOptions["redis"] {
   return env["REDIS_HOST"] ? { host: env["REDIS_HOST"], port: Number(env["REDIS_PORT"] ?? 6379) } : null;
 }
 
-/** Options from a command line; throws an Error that says which value is wrong. */
+/** Parses the command line. Throws an Error that names the invalid value. */
 export function parseOptions(argv: string[], env: Readonly<Record<string, string | undefined>>): TargetOptions {
   const text = { type: "string" } as const;
   const { values } = parseArgs({

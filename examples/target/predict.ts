@@ -1,4 +1,4 @@
-// A toy classifier: deterministic, so that a plan can check its answer.
+// Implements a toy text classifier. It is deterministic, so that a plan can check the response.
 
 import { createHash } from "node:crypto";
 
@@ -14,7 +14,9 @@ export interface Prediction {
   category: string;
 }
 
-/** The first category whose words occur in the text, else `other`; the id is a digest of the text. */
+/**
+ * Classifies the text as the first category whose keywords occur in it, or as `other`. The id is a hash of the text.
+ */
 export function predict(text: string): Prediction {
   const category = CATEGORIES.find(([, words]) => words.test(text))?.[0] ?? "other";
   return { prediction_id: createHash("sha256").update(text).digest("hex").slice(0, 16), text, category };

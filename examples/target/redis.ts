@@ -1,11 +1,11 @@
-// A hit counter shared by several targets: INCR on a Redis server, over RESP.
+// Implements a hit counter that several demo targets share, using INCR on a Redis server over RESP.
 
 import { connect, type Socket } from "node:net";
 
 const KEY = "loadswarm:total_hits";
 const TIMEOUT_MS = 2000;
 const MAX_WAITING = 10_000;
-/** The replies asked for are one short line each; more without a line end is no Redis server. */
+/** Every expected reply is one short line, so a server that sends more than this without a line end is not Redis. */
 const MAX_LINE = 1024;
 
 interface Waiting {
@@ -13,7 +13,7 @@ interface Waiting {
   reject(error: Error): void;
 }
 
-/** Speaks only commands that answer an integer. Connects on first use, and again after an error. */
+/** A minimal Redis client for commands with integer replies. It connects on first use and again after an error. */
 export class RedisCounter {
   readonly #host: string;
   readonly #port: number;
@@ -26,7 +26,10 @@ export class RedisCounter {
     this.#port = port;
   }
 
-  /** The new total. Rejects when the server cannot be reached, refuses, or is silent for two seconds. */
+  /**
+   * Increments the counter and returns the new total. Rejects if the server is unreachable, returns an error, or is
+   * silent for two seconds.
+   */
   increment(): Promise<number> {
     return this.#send(["INCR", KEY]);
   }
@@ -44,7 +47,8 @@ export class RedisCounter {
   }
 
   #send(words: string[]): Promise<number> {
-    if (this.#waiting.length >= MAX_WAITING) return Promise.reject(new Error("too many commands wait for Redis"));
+    if (this.#waiting.length >= MAX_WAITING)
+      return Promise.reject(new Error("too many commands are waiting for Redis"));
     this.#socket ??= this.#open();
     this.#socket.write(`*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`);
     return new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
@@ -55,7 +59,7 @@ export class RedisCounter {
     const fail = (error: Error): void => {
       if (this.#socket === socket) this.#fail(error);
     };
-    socket.setEncoding("latin1").setTimeout(TIMEOUT_MS, () => fail(new Error("Redis is silent")));
+    socket.setEncoding("latin1").setTimeout(TIMEOUT_MS, () => fail(new Error("Redis did not reply in time")));
     socket.on("data", (chunk) => this.#read(String(chunk)));
     socket.on("error", fail);
     socket.on("close", () => fail(new Error("Redis closed the connection")));
@@ -69,7 +73,7 @@ export class RedisCounter {
     for (const line of lines) {
       const first = this.#waiting.shift();
       if (/^:-?\d+$/.test(line)) first?.resolve(Number(line.slice(1)));
-      else first?.reject(new Error(`Redis answered ${line}`));
+      else first?.reject(new Error(`Redis replied ${line}`));
     }
   }
 

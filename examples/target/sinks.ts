@@ -1,12 +1,12 @@
-// TCP and UDP sinks: swallow what is sent and count it.
+// Implements the demo target's TCP and UDP sinks, which count and discard whatever they receive.
 
 import { createSocket, type Socket as UdpSocket } from "node:dgram";
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 
-/** Other ports tried when any free port is wanted and UDP has none left at TCP's number. */
+/** With port 0, binding is tried this many times, because the port that TCP picked may be in use for UDP. */
 const ATTEMPTS = 5;
-/** A TCP connection silent for longer is closed. */
+/** A TCP connection that is silent for longer than this is closed. */
 const IDLE_MS = 60_000;
 
 export interface SinkStats {
@@ -14,14 +14,14 @@ export interface SinkStats {
   udp: { bytes: number; messages: number };
 }
 
-/** A TCP message ends with a line feed; a UDP message is a datagram. */
+/** Counts bytes and messages. A TCP message ends with a line feed, and a UDP message is one datagram. */
 export class Sinks {
   readonly #stats: SinkStats = { tcp: { connections: 0, bytes: 0, messages: 0 }, udp: { bytes: 0, messages: 0 } };
   readonly #open = new Set<Socket>();
   #tcp: Server | null = null;
   #udp: UdpSocket | null = null;
 
-  /** Binds both on one port number and returns it; `port` 0 = any free one. Rejects with the error of the socket. */
+  /** Binds TCP and UDP to the same port and returns it; port 0 picks a free one. Rejects with the socket's error. */
   async listen(host: string, port: number): Promise<number> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -75,7 +75,7 @@ export class Sinks {
       tcp.bytes += chunk.length;
       for (let at = chunk.indexOf(10); at !== -1; at = chunk.indexOf(10, at + 1)) tcp.messages++;
     });
-    // A reset by the sender is its affair; what it sent has been counted.
+    // A reset by the client is not an error here, because the data that it sent has been counted.
     socket.on("error", () => socket.destroy());
     socket.on("close", () => this.#open.delete(socket));
   }

@@ -1,24 +1,24 @@
-// The demo target's HTTP server: something to aim at that counts for itself what reached it.
+// Implements the demo target's HTTP server, which keeps its own count of the requests that reach it.
 
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { GrpcPredictions } from "./grpc.ts";
 import { HitCounter } from "./hits.ts";
-import { answerMovies, type Answer } from "./movies.ts";
+import { moviesResponse, type JsonResponse } from "./movies.ts";
 import { parseDelayMs, type TargetOptions } from "./options.ts";
 import { predict } from "./predict.ts";
 import { RedisCounter } from "./redis.ts";
 import { Sinks } from "./sinks.ts";
 
 const MAX_BODY_BYTES = 64 * 1024;
-/** Longer than load generators keep a connection idle, so that it is never the target that closes a reused one. */
+/** This exceeds the idle timeout of load generators, so the target never closes a connection that is being reused. */
 const KEEP_ALIVE_MS = 65_000;
-/** These answer at once and without injected errors: they are how one looks at the target. */
+/** These paths are for inspecting the target, so they get no injected delay or error. */
 const CONTROL = new Set(["/stats", "/reset", "/healthz"]);
 
 export interface RunningTarget {
-  /** `http://host:port` as bound. */
+  /** The address that the server is bound to, as `http://host:port`. */
   readonly url: string;
   readonly sinkPort: number | null;
   readonly grpcPort: number | null;
@@ -67,13 +67,13 @@ class Target {
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
-      send(response, await this.#answer(request));
+      send(response, await this.#respond(request));
     } catch (error) {
       send(response, { status: 503, body: { error: error instanceof Error ? error.message : String(error) } });
     }
   }
 
-  /** Loads what it takes, and returns the port. */
+  /** Loads the gRPC module, starts its server and returns the port. */
   async listenGrpc(port: number): Promise<number> {
     const { GrpcPredictions: Predictions } = await import("./grpc.ts");
     this.#predictions = new Predictions({ delayMs: () => this.#delayMs(), fails: () => this.#fails() });
@@ -86,19 +86,19 @@ class Target {
     await this.sinks.close();
   }
 
-  async #answer(request: IncomingMessage): Promise<Answer> {
+  async #respond(request: IncomingMessage): Promise<JsonResponse> {
     const url = URL.parse(request.url ?? "/", "http://target");
     if (url === null) return { status: 400, body: { error: "malformed URL" } };
     const body = await readBody(request);
-    if (body === null) return { status: 413, body: { error: `a body has at most ${MAX_BODY_BYTES} bytes` } };
+    if (body === null) return { status: 413, body: { error: `the body must be at most ${MAX_BODY_BYTES} bytes` } };
     const delay = url.searchParams.get("delay");
     const delayMs = delay === null ? this.#delayMs() : parseDelayMs(delay);
     if (delayMs === null) return { status: 400, body: { error: "delay must be a duration up to 60s, like 20ms" } };
-    // The answer is made first: what is counted is the arrival, not the departure.
-    const answer = await this.#route(request.method ?? "GET", url, body);
-    if (CONTROL.has(url.pathname)) return answer;
+    // The response is built before the delay, so that a hit is counted when the request arrives.
+    const result = await this.#route(request.method ?? "GET", url, body);
+    if (CONTROL.has(url.pathname)) return result;
     if (delayMs > 0) await new Promise((resolve) => void setTimeout(resolve, delayMs).unref());
-    return this.#fails() ? { status: 500, body: { error: "injected by --error-rate" } } : answer;
+    return this.#fails() ? { status: 500, body: { error: "injected by --error-rate" } } : result;
   }
 
   #delayMs(): number {
@@ -110,7 +110,7 @@ class Target {
     return Math.random() < this.#options.errorRate;
   }
 
-  async #route(method: string, url: URL, body: string): Promise<Answer> {
+  async #route(method: string, url: URL, body: string): Promise<JsonResponse> {
     switch (`${method} ${url.pathname}`) {
       case "GET /hit":
       case "POST /hit": {
@@ -133,16 +133,16 @@ class Target {
         await this.#redis?.reset();
         return { status: 200, body: { total_hits: 0 } };
       case "POST /predict":
-        return answerPredict(body);
+        return predictResponse(body);
       case "GET /healthz":
         return { status: 200, body: { status: "pass" } };
     }
-    const movies = method === "GET" ? answerMovies(url.pathname, url.searchParams) : null;
+    const movies = method === "GET" ? moviesResponse(url.pathname, url.searchParams) : null;
     return movies ?? { status: 404, body: { error: `nothing at ${method} ${url.pathname}` } };
   }
 }
 
-function answerPredict(body: string): Answer {
+function predictResponse(body: string): JsonResponse {
   let input: unknown;
   try {
     input = JSON.parse(body);
@@ -154,7 +154,7 @@ function answerPredict(body: string): Answer {
   return { status: 200, body: predict(text) };
 }
 
-/** The whole body as text; null if it is too long. */
+/** Reads the whole request body as text. Returns null if it exceeds MAX_BODY_BYTES. */
 async function readBody(request: IncomingMessage): Promise<string | null> {
   const { headers } = request;
   if (headers["content-length"] === undefined && headers["transfer-encoding"] === undefined) return "";
@@ -169,10 +169,10 @@ async function readBody(request: IncomingMessage): Promise<string | null> {
   return Buffer.concat(chunks).toString("utf8");
 }
 
-function send(response: ServerResponse, answer: Answer): void {
-  const body = JSON.stringify(answer.body);
-  // An unread body cannot be skipped over: the connection ends with the refusal.
-  if (answer.status === 413) response.shouldKeepAlive = false;
-  response.writeHead(answer.status, { "content-type": "application/json", "content-length": Buffer.byteLength(body) });
+function send(response: ServerResponse, result: JsonResponse): void {
+  const body = JSON.stringify(result.body);
+  // After a 413 the rest of the request body is unread, so the connection cannot be reused.
+  if (result.status === 413) response.shouldKeepAlive = false;
+  response.writeHead(result.status, { "content-type": "application/json", "content-length": Buffer.byteLength(body) });
   response.end(body);
 }

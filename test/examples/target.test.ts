@@ -1,4 +1,4 @@
-// The demo target counts exactly what reaches it and answers as its documentation says.
+// Tests that the demo target counts exactly the requests that reach it and responds as documented.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -30,7 +30,7 @@ async function target(t: TestContext, options: Partial<TargetOptions> = {}) {
   return { running, call };
 }
 
-test("every hit is counted once, whatever the method, with keys told apart", async (t) => {
+test("every hit is counted once for any method, and duplicate keys are detected", async (t) => {
   const { call } = await target(t);
   const keys = ["0", "1", "2", "2", "3"];
   for (const k of keys) await call("POST", `/hit?k=${k}`);
@@ -54,7 +54,7 @@ test("concurrent hits are all counted", async (t) => {
   assert.deepEqual([body.total_hits, body.distinct, body.duplicates], [200, 200, 0]);
 });
 
-test("hits keep to their second, and only the last 120 seconds are shown", () => {
+test("hits are counted in the second in which they arrive, and only the last 120 seconds are shown", () => {
   let nowMs = 1_000_000_500;
   const hits = new HitCounter(() => nowMs);
   hits.hit(null);
@@ -76,7 +76,7 @@ test("hits keep to their second, and only the last 120 seconds are shown", () =>
   assert.equal(total_hits, 3);
 });
 
-test("keys beyond the bound are counted as untracked, not lost", () => {
+test("keys beyond the limit are counted as untracked", () => {
   const hits = new HitCounter(Date.now, 2);
   for (const key of ["a", "b", "c", "a", "x".repeat(100)]) hits.hit(key);
   const { distinct, duplicates, untracked, total_hits } = hits.stats();
@@ -84,53 +84,54 @@ test("keys beyond the bound are counted as untracked, not lost", () => {
   assert.deepEqual(counted, { distinct: 2, duplicates: 1, untracked: 2, total_hits: 5 });
 });
 
-const ANSWERS: [method: string, path: string, body: string | undefined, status: number, field?: [string, unknown]][] = [
-  ["GET", "/api/movies/tt0133093", undefined, 200, ["title", "The Matrix"]],
-  ["GET", "/api/movies?q=matrix", undefined, 200, ["length", 3]],
-  ["GET", "/api/movies?q=matrix&year=1999", undefined, 200, ["length", 1]],
-  ["GET", "/api/movies?genre=Sci-Fi&pageSize=2&pageNumber=2", undefined, 200, ["length", 2]],
-  ["GET", "/api/movies?q=nothing", undefined, 200, ["length", 0]],
-  ["GET", "/api/actors/nm0000206", undefined, 200, ["name", "Keanu Reeves"]],
-  ["GET", "/api/actors?q=keanu", undefined, 200, ["length", 1]],
-  ["GET", "/api/movies/tt9999999", undefined, 404],
-  ["GET", "/api/movies/matrix", undefined, 400, ["parameter", "movieId"]],
-  ["GET", "/api/movies?q=x", undefined, 400, ["parameter", "q"]],
-  ["GET", "/api/movies?year=abcd", undefined, 400, ["parameter", "year"]],
-  ["GET", "/api/movies?pageSize=0", undefined, 400, ["parameter", "pageSize"]],
-  ["GET", "/api/movies?pageNumber=1.5", undefined, 400, ["parameter", "pageNumber"]],
-  ["GET", "/api/actors/nm1", undefined, 400, ["parameter", "actorId"]],
-  ["POST", "/predict", '{"text":"please refund my invoice"}', 200, ["category", "billing"]],
-  ["POST", "/predict", '{"text":"hello"}', 200, ["category", "other"]],
-  ["POST", "/predict", '{"text":1}', 400],
-  ["POST", "/predict", "not json", 400],
-  ["POST", "/predict", "x".repeat(64 * 1024 + 1), 413],
-  ["GET", "/nothing", undefined, 404],
-  ["DELETE", "/hit", undefined, 404],
-  ["GET", "/hit?delay=forever", undefined, 400],
-  ["GET", "/hit?delay=61s", undefined, 400],
-  ["GET", "/hit?delay=1ms", undefined, 200, ["total_hits", 1]],
-];
+const RESPONSES: [method: string, path: string, body: string | undefined, status: number, field?: [string, unknown]][] =
+  [
+    ["GET", "/api/movies/tt0133093", undefined, 200, ["title", "The Matrix"]],
+    ["GET", "/api/movies?q=matrix", undefined, 200, ["length", 3]],
+    ["GET", "/api/movies?q=matrix&year=1999", undefined, 200, ["length", 1]],
+    ["GET", "/api/movies?genre=Sci-Fi&pageSize=2&pageNumber=2", undefined, 200, ["length", 2]],
+    ["GET", "/api/movies?q=nothing", undefined, 200, ["length", 0]],
+    ["GET", "/api/actors/nm0000206", undefined, 200, ["name", "Keanu Reeves"]],
+    ["GET", "/api/actors?q=keanu", undefined, 200, ["length", 1]],
+    ["GET", "/api/movies/tt9999999", undefined, 404],
+    ["GET", "/api/movies/matrix", undefined, 400, ["parameter", "movieId"]],
+    ["GET", "/api/movies?q=x", undefined, 400, ["parameter", "q"]],
+    ["GET", "/api/movies?year=abcd", undefined, 400, ["parameter", "year"]],
+    ["GET", "/api/movies?pageSize=0", undefined, 400, ["parameter", "pageSize"]],
+    ["GET", "/api/movies?pageNumber=1.5", undefined, 400, ["parameter", "pageNumber"]],
+    ["GET", "/api/actors/nm1", undefined, 400, ["parameter", "actorId"]],
+    ["POST", "/predict", '{"text":"please refund my invoice"}', 200, ["category", "billing"]],
+    ["POST", "/predict", '{"text":"hello"}', 200, ["category", "other"]],
+    ["POST", "/predict", '{"text":1}', 400],
+    ["POST", "/predict", "not json", 400],
+    ["POST", "/predict", "x".repeat(64 * 1024 + 1), 413],
+    ["GET", "/nothing", undefined, 404],
+    ["DELETE", "/hit", undefined, 404],
+    ["GET", "/hit?delay=forever", undefined, 400],
+    ["GET", "/hit?delay=61s", undefined, 400],
+    ["GET", "/hit?delay=1ms", undefined, 200, ["total_hits", 1]],
+  ];
 
-test("answers", async (t) => {
+test("each route returns the documented status and body", async (t) => {
   const { call } = await target(t);
-  for (const [method, path, body, status, field] of ANSWERS) {
-    const answer = await call(method, path, body);
-    assert.equal(answer.status, status, `${method} ${path}`);
-    if (field !== undefined) assert.equal(answer.body[field[0]], field[1], `${method} ${path}`);
+  for (const [method, path, body, status, field] of RESPONSES) {
+    const response = await call(method, path, body);
+    assert.equal(response.status, status, `${method} ${path}`);
+    if (field !== undefined) assert.equal(response.body[field[0]], field[1], `${method} ${path}`);
   }
 });
 
-test("a latency is waited for, and ?delay= overrides it; control paths never wait", async (t) => {
+test("the configured latency delays responses, ?delay= overrides it, and control paths are never delayed", async (t) => {
   const { running, call } = await target(t, { latencyMs: 60_000 });
   assert.equal((await call("GET", "/hit?delay=0")).status, 200);
   assert.equal((await call("GET", "/stats")).body.total_hits, 1);
-  // The slow one is given up after its arrival has been counted: had it been answered at once, this would not throw.
+  // The client gives up on the slow request after its arrival has been counted. An immediate response would not throw.
   const slow = fetch(`${running.url}/hit`, { signal: AbortSignal.timeout(300) });
   await assert.rejects(slow, { name: "TimeoutError" });
   assert.equal((await call("GET", "/stats")).body.total_hits, 2);
 });
 
-test("injected errors spare the control paths and are counted as hits", async (t) => {
+test("injected errors are counted as hits and do not affect the control paths", async (t) => {
   const { call } = await target(t, { errorRate: 1 });
   assert.equal((await call("POST", "/hit")).status, 500);
   assert.equal((await call("GET", "/api/movies/tt0133093")).status, 500);
@@ -150,7 +151,7 @@ test("the sinks count bytes and messages", async (t) => {
   assert.deepEqual(sinks, { tcp: { connections: 1, bytes: 12, messages: 2 }, udp: { bytes: 8, messages: 1 } });
 });
 
-/** Just enough Redis for a counter; commands may arrive split anywhere. */
+/** Starts a fake Redis server that supports only the counter commands, which may arrive split at any byte. */
 async function fakeRedis(t: TestContext) {
   let value = 0;
   const server = createServer((socket) => {
@@ -183,14 +184,14 @@ test("two targets share one Redis counter", async (t) => {
   assert.equal((await a.call("GET", "/hit")).body.total_hits, 1);
 });
 
-test("a Redis that is not there makes a 503, not a crash", async (t) => {
+test("an unreachable Redis server causes a 503 response, not a crash", async (t) => {
   const { call } = await target(t, { redis: { host: "127.0.0.1", port: 1 } });
   const { status, body } = await call("POST", "/hit");
   assert.equal(status, 503);
   assert.match(body.error, /ECONNREFUSED/);
 });
 
-test("option values", () => {
+test("option values are parsed, and invalid ones are rejected with an explanation", () => {
   for (const [text, ms] of [
     ["20ms", 20],
     ["1.5s", 1500],
@@ -216,7 +217,7 @@ test("option values", () => {
   }
 });
 
-test("as a program it prints its address first and ends on SIGTERM", async (t) => {
+test("the standalone program prints its address first and exits on SIGTERM", async (t) => {
   const main = new URL("../../examples/target/main.ts", import.meta.url).pathname;
   const child = spawn(process.execPath, [main, "--listen", "127.0.0.1:0"], { stdio: ["ignore", "pipe", "inherit"] });
   t.after(() => child.kill("SIGKILL"));
@@ -227,7 +228,7 @@ test("as a program it prints its address first and ends on SIGTERM", async (t) =
   assert.deepEqual(await once(child, "exit"), [0, null]);
 });
 
-test("gRPC calls are answered, counted, and fail as they are told to", async (t) => {
+test("gRPC calls are served and counted, and they fail at the configured error rate", async (t) => {
   const plan = (port: number): string => {
     const file = join(mkdtempSync(join(tmpdir(), "loadswarm-grpc-")), "plan.yaml");
     t.after(() => rmSync(dirname(file), { recursive: true }));
@@ -256,7 +257,7 @@ test("gRPC calls are answered, counted, and fail as they are told to", async (t)
   }
 });
 
-test("devices send what they are to, each on its own connection", async (t) => {
+test("the devices example sends its scheduled messages on one connection per device", async (t) => {
   const { running, call } = await target(t, { sinkPort: 0 });
   const file = join(mkdtempSync(join(tmpdir(), "loadswarm-devices-")), "plan.yaml");
   t.after(() => rmSync(dirname(file), { recursive: true }));

@@ -1,4 +1,4 @@
-// Every protocol that plans speak: a request goes to the driver that speaks its own. All but HTTP are loaded when a plan needs them.
+// Routes each request to the driver for its protocol. Every driver except HTTP is loaded only when a plan needs it.
 
 import { createRequire } from "node:module";
 import type { Plan } from "../../plan/types.ts";
@@ -25,30 +25,30 @@ export class Protocols implements Driver {
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
-    if (request.rpc !== undefined) return this.#callDriver().send(request, sink, nowMs);
+    if (request.rpc !== undefined) return this.#grpcDriver().send(request, sink, nowMs);
     if (request.message !== undefined) return this.#messageDriver().send(request, sink, nowMs);
     return this.#http.send(request, sink, nowMs);
   }
 
-  /** Loads what a plan needs, so that no request has to wait for it. */
+  /** Loads the drivers that a plan needs in advance, so that no request has to wait for a module to load. */
   load({ scenarios }: Pick<Plan, "scenarios">): void {
     for (const { http, flow } of scenarios) {
       this.#http.clientOf(http);
       for (const step of flow) {
         if (step.kind !== "http") continue;
-        if (step.grpc !== undefined) this.#callDriver();
+        if (step.grpc !== undefined) this.#grpcDriver();
         if (step.message !== undefined) this.#messageDriver();
         if (step.message?.mqtt !== undefined) this.#messageDriver().loadMqtt();
       }
     }
   }
 
-  /** Of a run's scenario these virtual users live elsewhere now. */
+  /** Closes the connections of a scenario's VUs that have moved to another thread or agent. */
   forget(scenarioKey: string, vus: readonly number[]): void {
     this.#messages?.forget(scenarioKey, vus);
   }
 
-  /** A run is over, and with it the connections that its virtual users had to themselves. */
+  /** Closes the per-VU connections of a run that has ended. */
   end(run: string): void {
     this.#messages?.end(run);
   }
@@ -59,7 +59,7 @@ export class Protocols implements Driver {
     this.#messages?.close();
   }
 
-  #callDriver(): GrpcDriver {
+  #grpcDriver(): GrpcDriver {
     if (this.#grpc !== null) return this.#grpc;
     const { GrpcDriver: Grpc } = require("./grpc/driver.ts") as typeof import("./grpc/driver.ts");
     return (this.#grpc = new Grpc(this.#http.clientOf({ version: 2 })));

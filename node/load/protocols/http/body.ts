@@ -1,35 +1,35 @@
-// A body that is kept: grows as it comes, whatever its length is said to be, so that memory is bounded by what came, and
-// that of all of a thread together by a budget.
+// Buffers response bodies for checks and captures. A buffer grows with the bytes received, whatever length was
+// announced, and all buffers of a thread share one memory budget.
 
 import { KEPT_BODIES_BYTES, KEPT_BODY_BYTES } from "../../limits.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
 
 const NOTHING = Buffer.alloc(0);
 
-/** What bodies take whose requests are under way; each thread has its own. */
-let taken = 0;
+/** The bytes allocated for the bodies of this thread's in-flight requests. */
+let allocatedBytes = 0;
 
-/** Octets of memory that kept bodies take in this thread until their requests have ended. */
+/** Returns how many bytes this thread has allocated for the bodies of in-flight requests. */
 export function keptBytes(): number {
-  return taken;
+  return allocatedBytes;
 }
 
 export class KeptBody {
   #memory: Buffer = NOTHING;
   #length = 0;
 
-  /** False if there is no room for it. */
+  /** Appends bytes to the body. Returns false if that would exceed the limit per body or the thread's budget. */
   append(bytes: Buffer, from: number, to: number): boolean {
     const needed = this.#length + to - from;
     if (needed > KEPT_BODY_BYTES) return false;
     if (needed > this.#memory.length) {
-      // Most bodies come in one piece, and then have just the room they need.
+      // Most bodies arrive in one piece, so the first allocation has the exact size.
       const isFirst = this.#length === 0;
       const doubled = Math.min(KEPT_BODY_BYTES, Math.max(this.#memory.length * 2, FIRST_BODY_BYTES));
       const size = isFirst ? needed : Math.max(needed, doubled);
       const more = size - this.#memory.length;
-      if (taken + more > KEPT_BODIES_BYTES) return false;
-      taken += more;
+      if (allocatedBytes + more > KEPT_BODIES_BYTES) return false;
+      allocatedBytes += more;
       const grown = Buffer.allocUnsafe(size);
       this.#memory.copy(grown, 0, 0, this.#length);
       this.#memory = grown;
@@ -39,9 +39,9 @@ export class KeptBody {
     return true;
   }
 
-  /** Its request has ended: whoever waited looks at it now, and nothing is added to it. */
+  /** Returns the body's memory to the budget when its request ends. The body can still be read, but not appended to. */
   release(): void {
-    taken -= this.#memory.length;
+    allocatedBytes -= this.#memory.length;
   }
 
   bytes(): Buffer {

@@ -1,4 +1,5 @@
-// A request in flight, whichever protocol it goes by: what has happened to it, its limits, and whom to tell of its end.
+// Defines the base class of an in-flight request in any protocol. It holds the timings, enforces the timeout and size
+// limits, and notifies the sink when the request ends.
 
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
@@ -22,8 +23,8 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   before: Expiring | null = null;
   after: Expiring | null = null;
   readonly request: PreparedRequest;
-  /** It was sent before, where the target says that it has not looked at it. */
-  isRepeated = false;
+  /** True if the request is being retried because the target reported that it did not process the first attempt. */
+  isRetry = false;
   #isSettled = false;
   #body: KeptBody | null = null;
   readonly #sink: Sink;
@@ -51,22 +52,22 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   abstract values(name: string): string[];
 
-  /** May it be written now? If not, it is over. */
+  /** Asks the sink whether the request may be written now. If not, this ends the call and returns false. */
   mayBegin(): boolean {
     if (this.#sink.mayBegin()) return true;
-    // What was written once cannot be held back any more.
-    if (this.isRepeated) this.fail("reset");
+    // A request that has already been written cannot count as deferred, so it fails instead.
+    if (this.isRetry) this.fail("reset");
     else if (this.settle(null)) this.#sink.onDeferred();
     return false;
   }
 
-  /** It waited until a connection got free, and may be written now. If not, it is over. */
-  waited(): boolean {
+  /** Records the time spent waiting for a free connection, then checks as `mayBegin` does that writing is allowed. */
+  resumeAfterWait(): boolean {
     this.setup = { blockedMs: monotonicMs() - this.startMs, connectingMs: 0, tlsMs: 0 };
     return this.mayBegin();
   }
 
-  /** The whole answer has come. */
+  /** Ends the call successfully once the complete response has arrived. */
   succeed(endMs: number): void {
     if (this.settle(null, endMs)) this.#sink.onSettled(this);
   }
@@ -79,8 +80,8 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
 
   abstract abort(): Exchange;
 
-  /** A piece of the body; false if it is more than is taken. */
-  protected take(bytes: Buffer, from: number, to: number): boolean {
+  /** Takes a piece of the response body. Returns false if the response exceeds a size limit. */
+  protected acceptBody(bytes: Buffer, from: number, to: number): boolean {
     if (this.request.keepBody) {
       this.#body ??= new KeptBody();
       if (!this.#body.append(bytes, from, to)) return false;
@@ -88,12 +89,12 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return this.bytesReceived <= RESPONSE_BYTES;
   }
 
-  /** What is taken of a body. */
-  protected get mostBytes(): number {
+  /** The largest response body that this request accepts, in bytes. */
+  protected get maxBodyBytes(): number {
     return this.request.keepBody ? KEPT_BODY_BYTES : RESPONSE_BYTES;
   }
 
-  /** False if it was over already. */
+  /** Ends the call without notifying the sink. Returns false if the call had already ended. */
   protected settle(kind: ErrorKind | null, endMs = monotonicMs()): boolean {
     if (this.#isSettled) return false;
     this.#isSettled = true;

@@ -1,80 +1,81 @@
-// Requests to an origin that found no connection: each has one opened for it, or takes one that gets free before.
+// Queues the requests to one origin that found no free connection. Each request gets a new connection in its turn, or
+// takes an existing one that becomes free first.
 
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { HttpCall } from "./call.ts";
-import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, HANDSHAKES } from "./limits.ts";
+import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, MAX_HANDSHAKES } from "./limits.ts";
 
-/** What time it is, and how long this thread has had nothing to do since it began. */
-export interface Idleness {
+/** Gives the current time and the total time that this thread's event loop has been idle. */
+export interface ThreadClock {
   nowMs(): number;
   idleMs(): number;
 }
 
-const OWN: Idleness = { nowMs: monotonicMs, idleMs: () => performance.eventLoopUtilization().idle };
+const THREAD_CLOCK: ThreadClock = { nowMs: monotonicMs, idleMs: () => performance.eventLoopUtilization().idle };
 
-const anywhere = (): boolean => true;
+const alwaysFits = (): boolean => true;
 
-/** It counts until it has ended, or it shows that it is the target's answer that is waited for. */
+/** A TLS handshake. It counts against the limit until it ends or turns out to be waiting for the target. */
 interface Handshake {
   readonly beganMs: number;
-  /** How long the thread had been idle by then. */
+  /** The thread's total idle time when the handshake began. */
   readonly idleMs: number;
   isOver: boolean;
 }
 
 /**
- * Handshakes cost a core a millisecond each. Without a bound, every request that falls due while the first of them are
- * made would begin another, and the stall would feed itself. Those during which the thread was idle are no longer
- * counted: a target that is slow to answer, or does not answer at all, keeps no requests from it.
+ * Limits concurrent TLS handshakes, which cost about a millisecond of CPU each. Without a limit, every request that
+ * becomes due during the first handshakes would start another one, and the stall would feed itself. A handshake during
+ * which the thread was idle stops counting, so a slow or silent target does not reduce the load that it gets.
  */
-export class Line<C extends HttpCall> {
+export class ConnectQueue<C extends HttpCall> {
   readonly #isTls: boolean;
   readonly #open: (call: C) => void;
-  readonly #clock: Idleness;
-  /** In the order in which they began; some are over. */
+  readonly #clock: ThreadClock;
+  /** The handshakes in the order in which they began, including some that no longer count. */
   readonly #handshakes: Handshake[] = [];
-  #counting = 0;
+  #activeHandshakes = 0;
   readonly #waiting: C[] = [];
   #timer: NodeJS.Timeout | null = null;
 
-  /** `open` begins to connect for a request. Without TLS nobody waits. */
-  constructor(isTls: boolean, open: (call: C) => void, clock = OWN) {
+  /** `open` starts a connection for a request. Without TLS it is called at once, and no request is queued. */
+  constructor(isTls: boolean, open: (call: C) => void, clock = THREAD_CLOCK) {
     this.#isTls = isTls;
     this.#open = open;
     this.#clock = clock;
   }
 
-  /** Nobody waits. Those whose requests have ended count until it is their turn. */
+  /** True if the queue is empty. A request that has already ended stays in the queue until it reaches the front. */
   get isEmpty(): boolean {
     return this.#waiting.length === 0;
   }
 
-  /** Has a connection opened for a request, now or when its turn comes. */
-  join(call: C): void {
+  /** Opens a connection for the request now, or queues the request if too many handshakes are in progress. */
+  enqueue(call: C): void {
     if (this.#mayOpen()) return this.#open(call);
     this.#waiting.push(call);
     this.#arm();
   }
 
-  /** A connection was begun. */
-  opened(socket: Socket): void {
+  /** Counts a new socket's TLS handshake against the limit until the handshake completes or the socket closes. */
+  trackHandshake(socket: Socket): void {
     if (!this.#isTls) return;
     const handshake: Handshake = { beganMs: this.#clock.nowMs(), idleMs: this.#clock.idleMs(), isOver: false };
     this.#handshakes.push(handshake);
-    this.#counting++;
+    this.#activeHandshakes++;
     const over = (): void => {
-      this.#leave(handshake);
-      this.#serve();
+      this.#stopCounting(handshake);
+      this.#drain();
     };
     socket.once("secureConnect", over);
     socket.once("close", over);
   }
 
-  /** Whose turn it is, if there is a connection for it; null if nobody waits, or it does not fit there. */
-  next(fits: (call: C) => boolean = anywhere): C | null {
+  /** Removes and returns the first waiting request. Returns null if there is none or if `fits` rejects it. */
+  next(fits: (call: C) => boolean = alwaysFits): C | null {
     for (let call = this.#waiting[0]; call !== undefined; call = this.#waiting[0]) {
       if (!call.isSettled && !fits(call)) return null;
       this.#waiting.shift();
@@ -83,7 +84,7 @@ export class Line<C extends HttpCall> {
     return null;
   }
 
-  /** Whoever waits has failed. */
+  /** Fails all queued requests with the given kind of error. */
   fail(kind: ErrorKind): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -97,32 +98,32 @@ export class Line<C extends HttpCall> {
     for (let first = this.#handshakes[0]; first !== undefined; first = this.#handshakes[0]) {
       if (!first.isOver && first.beganMs > beganMs && first.idleMs > idleMs) break;
       this.#handshakes.shift();
-      this.#leave(first);
+      this.#stopCounting(first);
     }
-    return this.#counting < HANDSHAKES;
+    return this.#activeHandshakes < MAX_HANDSHAKES;
   }
 
-  #leave(handshake: Handshake): void {
+  #stopCounting(handshake: Handshake): void {
     if (handshake.isOver) return;
     handshake.isOver = true;
-    this.#counting--;
+    this.#activeHandshakes--;
   }
 
-  #serve(): void {
+  #drain(): void {
     while (this.#waiting.length > 0 && this.#mayOpen()) {
       const call = this.next();
       if (call !== null) this.#open(call);
     }
   }
 
-  /** It holds no process: the connections do. */
+  /** Starts the poll timer. The timer is unreferenced, because the connections keep the process alive. */
   #arm(): void {
-    this.#timer ??= setTimeout(() => this.#look(), HANDSHAKE_IDLE_MS).unref();
+    this.#timer ??= setTimeout(() => this.#poll(), HANDSHAKE_IDLE_MS).unref();
   }
 
-  #look(): void {
+  #poll(): void {
     this.#timer = null;
-    this.#serve();
+    this.#drain();
     if (this.#waiting.length > 0) this.#arm();
   }
 }

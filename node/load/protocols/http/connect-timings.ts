@@ -1,20 +1,20 @@
-// When a connection came about: the parts of a request's time that went into it.
+// Measures the phases of opening a connection: DNS lookup, TCP connect and TLS handshake.
 
 import type { Socket } from "node:net";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Setup } from "../../base/driver.ts";
 
-export class Opening {
+export class ConnectTimings {
   readonly #openedMs = monotonicMs();
   readonly #isTls: boolean;
   #resolvedMs = 0;
   #connectedMs = 0;
   #securedMs = 0;
 
-  /** `onOpen` is called when it is open, and negotiated if it is TLS. */
+  /** `onOpen` is called when the socket is connected and, with TLS, the handshake is complete. */
   constructor(socket: Socket, isTls: boolean, onOpen: () => void) {
     this.#isTls = isTls;
-    // With several addresses, what failed before the last try is time of connecting.
+    // If a name has several addresses, the failed attempts count as connecting time.
     socket.once("lookup", () => (this.#resolvedMs = monotonicMs()));
     socket.once("connect", () => (this.#connectedMs = monotonicMs()));
     socket.once(isTls ? "secureConnect" : "connect", () => {
@@ -23,7 +23,10 @@ export class Opening {
     });
   }
 
-  /** Of a request that began then, for a connection that is of use now. The target's settings are part of connecting. */
+  /**
+   * Returns the setup phases of a request that started at `startMs` on a connection that became usable at `readyMs`.
+   * Waiting for the target's HTTP/2 SETTINGS counts as connecting.
+   */
   setupOf(startMs: number, readyMs: number): Setup {
     const fromMs = Math.max(this.#resolvedMs, this.#openedMs, startMs);
     const connectedMs = Math.max(this.#connectedMs, fromMs);

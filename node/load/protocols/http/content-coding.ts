@@ -1,4 +1,4 @@
-// The body of an answer as it was before it was packed for the way (RFC 9110, 8.4.1).
+// Decompresses a response body according to its content codings (RFC 9110, 8.4.1).
 
 import {
   brotliDecompressSync,
@@ -12,10 +12,10 @@ import { KEPT_BODY_BYTES } from "../../limits.ts";
 
 const LIMIT = { maxOutputLength: KEPT_BODY_BYTES };
 
-/** Windows of 8 MiB are the most that HTTP allows (RFC 9659, 3); else a few octets could ask for far more memory. */
+/** HTTP limits the zstd window to 8 MiB (RFC 9659, 3). Without the limit, a few bytes could demand far more memory. */
 const ZSTD = { ...LIMIT, params: { [constants.ZSTD_d_windowLogMax]: 23 } };
 
-const UNPACK: ReadonlyMap<string, (body: Buffer) => Buffer> = new Map([
+const DECODERS: ReadonlyMap<string, (body: Buffer) => Buffer> = new Map([
   ["gzip", gunzip],
   ["x-gzip", gunzip],
   ["deflate", inflate],
@@ -23,23 +23,25 @@ const UNPACK: ReadonlyMap<string, (body: Buffer) => Buffer> = new Map([
   ["zstd", (body: Buffer) => zstdDecompressSync(body, ZSTD)],
 ]);
 
-/** More of them nobody applies to one body, but for whoever wants it to take long. */
+/**
+ * A body with more codings than this is left undecoded, because stacking them only serves to waste the client's CPU.
+ */
 const MAX_CODINGS = 3;
 
 /**
- * `coding` is the value of `content-encoding`: what was applied, in that order. The body is returned as it came if there
- * is none, or one that is unknown, as storage services send them; also if it is damaged, or longer than what is kept of a
- * body that is not packed.
+ * Decodes a body. `coding` is the value of `content-encoding`, which lists the codings in the order applied. The body
+ * is returned unchanged if there is no coding or an unknown one (storage services send those), if the body is corrupt,
+ * or if it would decompress to more than KEPT_BODY_BYTES.
  */
 export function unpacked(body: Buffer, coding: string | null): Buffer {
   if (coding === null || body.length === 0) return body;
   const applied = coding
     .toLowerCase()
     .split(",")
-    .map((one) => UNPACK.get(one.trim()));
+    .map((one) => DECODERS.get(one.trim()));
   if (applied.length > MAX_CODINGS || applied.includes(undefined)) return body;
   try {
-    return applied.reduceRight((packed, unpack) => unpack!(packed), body);
+    return applied.reduceRight((encoded, decode) => decode!(encoded), body);
   } catch {
     return body;
   }
@@ -49,7 +51,9 @@ function gunzip(body: Buffer): Buffer {
   return gunzipSync(body, LIMIT);
 }
 
-/** Many leave out the header that the coding asks for; its first octet says "deflate" in four bits. */
+/**
+ * Many servers omit the zlib header that "deflate" requires. The low four bits of the first byte show if it is there.
+ */
 function inflate(body: Buffer): Buffer {
   return (body[0]! & 0x0f) === 8 ? inflateSync(body, LIMIT) : inflateRawSync(body, LIMIT);
 }

@@ -1,9 +1,9 @@
-// Cookies of one virtual user (RFC 6265): kept from answers, sent where they belong, few and short enough to be no burden.
+// Implements the cookie jar of one iteration (RFC 6265), with limits on the number and size of cookies.
 
 import { isIP } from "node:net";
 import type { Cookies } from "../../base/driver.ts";
 import { trimmed } from "./grammar.ts";
-import { COOKIE_BYTES, COOKIES } from "./limits.ts";
+import { MAX_COOKIE_BYTES, MAX_COOKIES } from "./limits.ts";
 
 const MONTH = /jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec/i;
 
@@ -11,62 +11,62 @@ interface Cookie {
   readonly name: string;
   readonly value: string;
   readonly domain: string;
-  /** Only for the host that set it, not for those below it. */
+  /** True if the cookie is sent only to the host that set it, and not to its subdomains. */
   readonly isHostOnly: boolean;
   readonly path: string;
   readonly isSecure: boolean;
-  /** Wall clock, as targets mean it. */
+  /** The expiry is in wall-clock time, because targets send it as a date. */
   readonly expiresAtMs: number;
 }
 
 export class CookieJar implements Cookies {
-  /** By what makes two cookies the same; in the order in which they were first set. */
+  /** The cookies are keyed by domain, path and name, in the order in which they were first set. */
   readonly #cookies = new Map<string, Cookie>();
 
   headerFor(url: URL): string | null {
     const nowMs = Date.now();
-    const sent = [...this.#cookies.values()].filter((cookie) => cookie.expiresAtMs > nowMs && belongs(cookie, url));
+    const sent = [...this.#cookies.values()].filter((cookie) => cookie.expiresAtMs > nowMs && appliesTo(cookie, url));
     if (sent.length === 0) return null;
-    // The sort is stable: of equally long paths the older cookie comes first.
+    // The sort is stable, so the older cookie comes first among those with equally long paths.
     sent.sort((a, b) => b.path.length - a.path.length);
     return sent.map(({ name, value }) => (name === "" ? value : `${name}=${value}`)).join("; ");
   }
 
   store(url: URL, values: readonly string[]): void {
     for (const value of values) {
-      const cookie = value.length > COOKIE_BYTES ? null : parse(value, url);
+      const cookie = value.length > MAX_COOKIE_BYTES ? null : parse(value, url);
       if (cookie !== null) this.#keep(cookie);
     }
   }
 
   #keep(cookie: Cookie): void {
     const key = `${cookie.domain};${cookie.path};${cookie.name}`;
-    // A target takes a cookie back by setting it anew, expired.
+    // A target deletes a cookie by setting it again with an expiry in the past.
     if (cookie.expiresAtMs <= Date.now()) {
       this.#cookies.delete(key);
       return;
     }
     this.#cookies.set(key, cookie);
     const [oldest] = this.#cookies.keys();
-    if (this.#cookies.size > COOKIES && oldest !== undefined) this.#cookies.delete(oldest);
+    if (this.#cookies.size > MAX_COOKIES && oldest !== undefined) this.#cookies.delete(oldest);
   }
 }
 
-function belongs(cookie: Cookie, url: URL): boolean {
+function appliesTo(cookie: Cookie, url: URL): boolean {
   if (cookie.isSecure && url.protocol !== "https:") return false;
-  const isOfHost = cookie.isHostOnly ? url.hostname === cookie.domain : isWithin(url.hostname, cookie.domain);
-  return isOfHost && isBelow(url.pathname, cookie.path);
+  const isOfHost = cookie.isHostOnly ? url.hostname === cookie.domain : domainMatches(url.hostname, cookie.domain);
+  return isOfHost && pathMatches(url.pathname, cookie.path);
 }
 
-function isWithin(host: string, domain: string): boolean {
+function domainMatches(host: string, domain: string): boolean {
   return host === domain || (host.endsWith(`.${domain}`) && isIP(host) === 0);
 }
 
-function isBelow(path: string, prefix: string): boolean {
+function pathMatches(path: string, prefix: string): boolean {
   return path === prefix || (path.startsWith(prefix) && (prefix.endsWith("/") || path[prefix.length] === "/"));
 }
 
-/** Null if it is not for this URL to set. */
+/** Parses a `set-cookie` value. Returns null if the cookie is empty or this URL is not allowed to set it. */
 function parse(text: string, url: URL): Cookie | null {
   const [pair = "", ...attributes] = text.split(";");
   const equals = pair.indexOf("=");
@@ -77,8 +77,8 @@ function parse(text: string, url: URL): Cookie | null {
   const domain = found.get("domain")?.replace(/^\./, "").toLowerCase() ?? "";
   const isSecure = found.has("secure");
   if (isSecure && url.protocol !== "https:") return null;
-  // A domain without a dot is a whole country's, or no domain at all.
-  if (domain !== "" && domain !== url.hostname && (!isWithin(url.hostname, domain) || !domain.includes(".")))
+  // A domain without a dot is a top-level domain or invalid, so the cookie is rejected.
+  if (domain !== "" && domain !== url.hostname && (!domainMatches(url.hostname, domain) || !domain.includes(".")))
     return null;
   const path = found.get("path") ?? "";
   return {
@@ -92,7 +92,7 @@ function parse(text: string, url: URL): Cookie | null {
   };
 }
 
-/** Lower-case names -> values; of several the last counts. */
+/** Maps lower-case attribute names to their values. If an attribute is repeated, the last one wins. */
 function attributesOf(attributes: readonly string[]): Map<string, string> {
   const found = new Map<string, string>();
   for (const attribute of attributes) {
@@ -107,7 +107,7 @@ function expiryOf(attributes: ReadonlyMap<string, string>): number {
   const maxAge = attributes.get("max-age");
   if (maxAge !== undefined && /^-?\d{1,15}$/.test(maxAge)) return Date.now() + Number(maxAge) * 1000;
   const date = attributes.get("expires") ?? "";
-  // Without a month's name and a time it is no date (RFC 6265, 5.1.1), though `Date.parse` takes 0 for the year 2000.
+  // A cookie date needs a month name and a time (RFC 6265, 5.1.1). `Date.parse` alone would read "0" as the year 2000.
   const expires = MONTH.test(date) && date.includes(":") ? Date.parse(date) : Number.NaN;
   return Number.isNaN(expires) ? Number.POSITIVE_INFINITY : expires;
 }

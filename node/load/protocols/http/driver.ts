@@ -1,4 +1,5 @@
-// HTTP by the client that the scenario asks for, our own or undici; with redirects and cookies where it asks for them.
+// Sends HTTP requests through the client that the scenario selects (the built-in HTTP/1.1 or HTTP/2 client, or undici),
+// and adds redirects and cookies if the scenario enables them.
 
 import { createRequire } from "node:module";
 import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../../base/driver.ts";
@@ -12,41 +13,41 @@ const require = createRequire(import.meta.url);
 export class HttpDriver implements Driver {
   readonly #guard: TargetGuard;
   readonly #count: OpenCount;
-  readonly #first: Http1Client;
-  /** These are loaded when a scenario asks for them. */
-  #second: Driver | null = null;
+  readonly #http1: Http1Client;
+  /** The HTTP/2 and undici drivers are loaded only when a scenario needs them. */
+  #http2: Driver | null = null;
   #undici: Driver | null = null;
 
-  /** `count` is of our own clients' connections; undici keeps its own. */
+  /** `count` tracks the connections of the built-in clients only, not those of undici. */
   constructor(guard: TargetGuard, count = new OpenCount()) {
     this.#guard = guard;
     this.#count = count;
-    this.#first = new Http1Client(guard, count);
+    this.#http1 = new Http1Client(guard, count);
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
     const { http, cookies } = request;
-    if (http === undefined && cookies === undefined) return this.#first.send(request, sink, nowMs);
+    if (http === undefined && cookies === undefined) return this.#http1.send(request, sink, nowMs);
     const client = this.clientOf(http);
     if (http?.redirects === undefined && cookies === undefined) return client.send(request, sink, nowMs);
     return new RedirectChain(client, request, sink);
   }
 
-  /** The one that a scenario with these options uses. Asked for before it is needed, it is loaded before. */
+  /** Returns the client for these options and loads it if necessary, so an early call preloads the client. */
   clientOf(http: Pick<HttpOptions, "client" | "version"> | undefined): Driver {
     if (http?.client === "undici") return (this.#undici ??= this.#loadUndici());
-    return (http?.version ?? 1.1) === 1.1 ? this.#first : (this.#second ??= this.#loadSecond());
+    return (http?.version ?? 1.1) === 1.1 ? this.#http1 : (this.#http2 ??= this.#loadHttp2());
   }
 
   close(): void {
-    this.#first.close();
-    this.#second?.close();
+    this.#http1.close();
+    this.#http2?.close();
     this.#undici?.close();
   }
 
-  #loadSecond(): Driver {
+  #loadHttp2(): Driver {
     const { Http2Driver } = require("./h2/driver.ts") as typeof import("./h2/driver.ts");
-    return new Http2Driver(this.#guard, this.#count, this.#first);
+    return new Http2Driver(this.#guard, this.#count, this.#http1);
   }
 
   #loadUndici(): Driver {

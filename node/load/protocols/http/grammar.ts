@@ -1,4 +1,4 @@
-// What octets HTTP/1.1 allows where (RFC 9110, 5; RFC 9112), as tables and patterns.
+// Defines which bytes HTTP allows in which position (RFC 9110, 5; RFC 9112), as lookup tables and patterns.
 
 export const TAB = 0x09;
 export const LF = 0x0a;
@@ -7,32 +7,34 @@ export const SPACE = 0x20;
 export const COLON = 0x3a;
 export const SEMICOLON = 0x3b;
 
-function tableOf(allows: (octet: number) => boolean): Uint8Array {
-  return Uint8Array.from({ length: 256 }, (_, octet) => (allows(octet) ? 1 : 0));
+function tableOf(allows: (byte: number) => boolean): Uint8Array {
+  return Uint8Array.from({ length: 256 }, (_, byte) => (allows(byte) ? 1 : 0));
 }
 
 const TCHAR = /[!#$%&'*+\-.^_`|~0-9A-Za-z]/;
 
-/** Octets of a token, such as the name of a field. */
-export const TOKEN = tableOf((octet) => TCHAR.test(String.fromCharCode(octet)));
+/** This table is 1 for each byte that is allowed in a token, such as a header name. */
+export const TOKEN = tableOf((byte) => TCHAR.test(String.fromCharCode(byte)));
 
-/** Octets of a field value and of a reason phrase: no control character but the tab. */
-export const VALUE = tableOf((octet) => octet === TAB || (octet >= SPACE && octet !== 0x7f));
+/**
+ * This table is 1 for each byte allowed in a header value or reason phrase: all but control characters other than tab.
+ */
+export const VALUE = tableOf((byte) => byte === TAB || (byte >= SPACE && byte !== 0x7f));
 
-/** Value of a hexadecimal digit; 255 for what is none. */
-export const HEX = Uint8Array.from({ length: 256 }, (_, octet) => {
-  const value = Number.parseInt(String.fromCharCode(octet), 16);
+/** This table maps a hexadecimal digit to its value, and any other byte to 255. */
+export const HEX = Uint8Array.from({ length: 256 }, (_, byte) => {
+  const value = Number.parseInt(String.fromCharCode(byte), 16);
   return Number.isNaN(value) ? 255 : value;
 });
 
 export const IS_TOKEN = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
-/** The path and query of a request line: no control character and no space. */
+/** Matches the path and query of a request line, which may contain no control characters or spaces. */
 export const IS_PATH = /^\/[\x21-\x7e\x80-\xff]*$/;
-/** Extensions of a chunk, each with its semicolon (RFC 9112, 7.1.1, without the bad whitespace). */
+/** Matches a chunk's extensions, each with its leading semicolon (RFC 9112, 7.1.1, without the "bad whitespace"). */
 export const IS_CHUNK_EXTENSION =
   /^(?:;[!#$%&'*+\-.^_`|~0-9A-Za-z]+(?:=(?:[!#$%&'*+\-.^_`|~0-9A-Za-z]+|"(?:[\t\x20\x21\x23-\x5b\x5d-\x7e\x80-\xff]|\\[\t\x20-\x7e\x80-\xff])*"))?)+$/;
 
-/** Without the whitespace around it: space and tab, and not what else JavaScript takes for it (RFC 9110, 5.6.3). */
+/** Trims only spaces and tabs (RFC 9110, 5.6.3). `String.trim` would also remove characters such as no-break space. */
 export function trimmed(value: string): string {
   let from = 0;
   let to = value.length;
@@ -45,7 +47,7 @@ function isSpace(code: number): boolean {
   return code === SPACE || code === TAB;
 }
 
-/** The elements of a comma-separated list, in lower case, without empty ones. */
+/** Splits a comma-separated list into lower-case elements and drops the empty ones. */
 export function listOf(value: string): string[] {
   return value
     .toLowerCase()
@@ -54,5 +56,5 @@ export function listOf(value: string): string[] {
     .filter((element) => element !== "");
 }
 
-/** Methods that usually carry a body say so even if it is empty (RFC 9110, 8.6). */
-export const WITH_BODY: ReadonlySet<string> = new Set(["POST", "PUT", "PATCH"]);
+/** Requests with these methods send `content-length` even if the body is empty (RFC 9110, 8.6). */
+export const METHODS_WITH_BODY: ReadonlySet<string> = new Set(["POST", "PUT", "PATCH"]);

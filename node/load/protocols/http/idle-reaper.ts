@@ -1,77 +1,77 @@
-// Closes connections that nobody needs any more: one timer for all those of a client, and few of them at a time.
+// Closes idle connections, a few at a time, with one timer for all connections of a client.
 
 import type { Bagged } from "../../base/bag.ts";
-import { CLOSES_PER_TURN, CLOSING_TICK_MS, SWEEP_MS } from "./limits.ts";
+import { MAX_CLOSES_PER_TICK, CLOSING_TICK_MS, IDLE_SCAN_MS } from "./limits.ts";
 
-/** A connection, as far as it may have nothing to do. */
-export interface Idling extends Bagged {
-  /** Requests that it carries. */
+/** The part of a connection that the idle reaper needs. */
+export interface ReapableConnection extends Bagged {
+  /** The number of requests that the connection carries. */
   readonly load: number;
-  /** It carried nothing when it was looked at last, and has not been given anything since. Taken back by whoever gives it something. */
+  /** The reaper sets this mark when a scan finds the connection idle, and assigning a request clears it. */
   wasIdle: boolean;
-  /** Nothing happens if it is closed already. */
+  /** Closes the connection. This does nothing if the connection is already closed. */
   close(): void;
 }
 
-/** Where connections wait for requests. The last one used is used first, so that those that are not needed rest. */
+/** A connection pool. It reuses the most recently used connection first, so that surplus connections stay idle. */
 export interface Pool {
-  /** All that are open, whether or not they rest. */
-  connections(): readonly Idling[];
-  /** Holds on to nothing that is closed. */
-  tidy(): void;
+  /** Returns all open connections, whether idle or busy. */
+  connections(): readonly ReapableConnection[];
+  /** Drops the pool's references to closed connections. */
+  prune(): void;
 }
 
 /**
- * A moment in which many requests waited leaves as many connections, and the next one may be long in coming. Requests pay
- * nothing for their being closed but a mark that is taken back: what still has its mark at the next look is closed.
+ * Closes the surplus connections that a burst of concurrent requests leaves behind. Each scan marks the idle
+ * connections and closes those still marked from the previous scan, so the only cost per request is clearing a mark.
  */
 export class IdleReaper {
   readonly #pools: () => Iterable<Pool>;
-  #spare: Idling[] = [];
+  #toClose: ReapableConnection[] = [];
   #timer: NodeJS.Timeout | null = null;
 
   constructor(pools: () => Iterable<Pool>) {
     this.#pools = pools;
   }
 
-  /** A connection is being opened. */
+  /** Starts the periodic scan if it is not running. Clients call this whenever they open a connection. */
   watch(): void {
-    this.#timer ??= this.#in(SWEEP_MS);
+    this.#timer ??= this.#schedule(IDLE_SCAN_MS);
   }
 
-  /** There is nothing to look at any more. */
+  /** Stops scanning when the client is closed. */
   stop(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
-    this.#spare = [];
+    this.#toClose = [];
   }
 
-  /** It holds no process: the connections do. */
-  #in(ms: number): NodeJS.Timeout {
-    return setTimeout(() => this.#turn(), ms).unref();
+  /** Schedules the next tick. The timer is unreferenced, because the connections keep the process alive. */
+  #schedule(ms: number): NodeJS.Timeout {
+    return setTimeout(() => this.#tick(), ms).unref();
   }
 
-  #turn(): void {
+  #tick(): void {
     this.#timer = null;
-    if (this.#spare.length === 0) this.#look();
-    for (const connection of this.#spare.splice(-CLOSES_PER_TURN)) if (connection.wasIdle) connection.close();
-    if (this.#spare.length > 0) {
-      this.#timer = this.#in(CLOSING_TICK_MS);
+    if (this.#toClose.length === 0) this.#scan();
+    for (const connection of this.#toClose.splice(-MAX_CLOSES_PER_TICK)) if (connection.wasIdle) connection.close();
+    if (this.#toClose.length > 0) {
+      this.#timer = this.#schedule(CLOSING_TICK_MS);
       return;
     }
     let areOpen = false;
     for (const pool of this.#pools()) {
-      pool.tidy();
+      pool.prune();
       areOpen ||= pool.connections().length > 0;
     }
     if (areOpen) this.watch();
   }
 
-  #look(): void {
+  #scan(): void {
     for (const pool of this.#pools()) {
       for (const connection of pool.connections()) {
         if (connection.load > 0) continue;
-        if (connection.wasIdle) this.#spare.push(connection);
+        if (connection.wasIdle) this.#toClose.push(connection);
         else connection.wasIdle = true;
       }
     }

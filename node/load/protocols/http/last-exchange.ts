@@ -1,4 +1,5 @@
-// What is told of an exchange that takes several requests: the answer to the last of them, unless it is said otherwise.
+// Defines the base class of an exchange that consists of several requests. It reports the last request's values unless
+// a subclass overrides them.
 
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
@@ -8,7 +9,7 @@ const NO_BODY = Buffer.alloc(0);
 
 export abstract class LastExchange implements Exchange {
   readonly startMs = monotonicMs();
-  /** The answer before the one that is waited for. */
+  /** The most recent request that has ended, or null if none has. */
   protected last: Exchange | null = null;
 
   get status(): number {

@@ -1,50 +1,58 @@
-// Bounds of a client, whichever version of HTTP it speaks, each with the consequence of changing it.
+// Defines the limits that the HTTP/1.1 and HTTP/2 clients share, each with the consequence of changing it.
 
 /**
- * Status line and header fields of an answer, interim answers included, or its trailer fields; longer ones are errors of
- * kind "protocol". Node takes 16 kB, Go 10 MB. What a connection keeps for a check of a header grows with it.
+ * Limits a response's status line and headers (including interim responses), and separately its trailers. Anything
+ * larger is an error of kind "protocol". Node allows 16 kB and Go 10 MB. A larger limit raises the memory that a
+ * connection can hold for header checks.
  */
-export const HEAD_BYTES = 64 * 1024;
+export const MAX_HEADER_BYTES = 64 * 1024;
 
-/** What one read takes from a socket, into memory that all connections of a thread share. Smaller means more reads. */
+/** The size of the read buffer that all connections of a client share. A smaller buffer means more reads. */
 export const READ_BYTES = 64 * 1024;
 
-/** A kept body begins with this much memory, whatever the answer says of its length, and doubles. Larger is often wasted. */
+/**
+ * A kept body that arrives in several pieces grows to at least this size and then doubles, whatever length was
+ * announced. A larger value often wastes memory.
+ */
 export const FIRST_BODY_BYTES = 1024;
 
-/** Cookies of one virtual user; beyond it the oldest goes. Browsers keep 180 a site. */
-export const COOKIES = 180;
+/** A cookie jar holds at most this many cookies and then evicts the oldest. Browsers keep 180 per site. */
+export const MAX_COOKIES = 180;
 
-/** A longer cookie is not kept (RFC 6265, 6.1, asks for no less). */
-export const COOKIE_BYTES = 4096;
-
-/**
- * How often connections are looked at; one that has carried nothing from one look to the next is closed, so after half a
- * minute to a minute. Targets keep idle ones for a minute or more (load balancers 60 s, nginx 75 s), and a request that
- * crosses their closing it fails: longer meets that. Shorter has virtual users that pause for longer connect each time, and
- * a target that stalls now and then met with new connections each time, whose ports then rest for a minute (TIME_WAIT).
- */
-export const SWEEP_MS = 30_000;
+/** A cookie longer than this is not stored. RFC 6265, 6.1 requires at least this size. */
+export const MAX_COOKIE_BYTES = 4096;
 
 /**
- * Of those, so many are closed at once, and then others have their turn. A close costs some 20 us, so that more would
- * delay what is due; 10,000 idle connections go in two seconds.
+ * The idle reaper scans at this interval and closes connections that were unused between two scans, so after 30 to 60
+ * s. Targets keep idle connections for a minute or more (load balancers 60 s, nginx 75 s), and a request that races
+ * with their close fails, so a longer interval causes errors. With a shorter one, VUs with long pauses reconnect every
+ * time, and a target that stalls occasionally gets new connections each time, whose ports then stay in TIME_WAIT for a
+ * minute.
  */
-export const CLOSES_PER_TURN = 32;
+export const IDLE_SCAN_MS = 30_000;
+
+/**
+ * The idle reaper closes at most this many connections per tick. A close costs about 20 µs, so more would delay
+ * requests that are due. At this pace, 10,000 idle connections close in two seconds.
+ */
+export const MAX_CLOSES_PER_TICK = 32;
 export const CLOSING_TICK_MS = 5;
 
 /**
- * Handshakes of TLS that a thread has under way with an origin, beyond which requests wait for a connection. More of them
- * make each other slow, and everything else: a core makes about a thousand a second.
+ * A thread runs at most this many TLS handshakes per origin at a time, and further requests are queued. A core
+ * completes about a thousand handshakes per second, so more at once slow down each other and everything else.
  */
-export const HANDSHAKES = 64;
+export const MAX_HANDSHAKES = 64;
 
 /**
- * A handshake during which the thread had nothing to do for so long is not counted: the target lets us wait, which costs
- * nothing. With both, an idle thread opens 2,560 connections a second to a target that is far away. Longer would hold load
- * back from it; shorter lets a burst through.
+ * A handshake stops counting against the limit once the thread has been idle for this long during it, because waiting
+ * for the target costs no CPU. An idle thread can thus open 2,560 connections per second to a distant target. A longer
+ * time would hold back load, and a shorter one lets bursts through.
  */
 export const HANDSHAKE_IDLE_MS = 25;
 
-/** Nor is one that has taken so long, however busy the thread was: a target that is silent does not block it for others. */
+/**
+ * A handshake also stops counting after this long, however busy the thread is, so a silent target cannot block the
+ * queue.
+ */
 export const HANDSHAKE_MS = 1000;

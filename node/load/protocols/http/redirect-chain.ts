@@ -1,4 +1,4 @@
-// A request with what browsers add to it: cookies, and the requests that redirects make of it.
+// Adds browser behaviour to a request: it sends and stores cookies, and it follows redirects.
 
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
@@ -6,7 +6,7 @@ import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../..
 import { LastExchange } from "./last-exchange.ts";
 import { redirected } from "./redirect.ts";
 
-/** One exchange of many: of the last answer, with the time from the first request on and the traffic of all. */
+/** Presents a chain of requests as one exchange, with the last response, the total duration and the total traffic. */
 export class RedirectChain extends LastExchange implements Call, Sink {
   readonly #driver: Driver;
   readonly #sink: Sink;
@@ -30,7 +30,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     return this.#error ?? super.error;
   }
 
-  /** Of the last request; it was blocked while those before it were on their way. */
+  /** Returns the setup phases of the last request. The time spent on earlier requests counts as blocked time. */
   override get setup(): Setup | null | undefined {
     const last = this.last;
     if (last === null || this.#followed === 0 || last.setup === undefined) return last?.setup;
@@ -56,7 +56,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
       return this.#finish();
     }
     const remainingMs = Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs());
-    // A request that may not be sent now is not sent later: the redirect itself is the answer.
+    // If the next request cannot be sent now, it is not sent later, and the redirect is the final response.
     if (remainingMs <= 0 || !this.#sink.mayBegin()) return this.#finish();
     this.#followed++;
     this.#request = next;
@@ -89,7 +89,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     const before = this.last;
     this.#call = null;
     const call = this.#driver.send({ ...request, headers, timeoutMs }, this);
-    // Unless it has ended already.
+    // The call is only kept if it did not already settle inside `send`.
     if (this.last === before) this.#call = call;
   }
 
@@ -118,7 +118,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   }
 }
 
-/** One field holds them all (RFC 6265, 5.4); those that the step itself sends come first. */
+/** Adds the jar's cookies after the step's own, because all cookies must share one header (RFC 6265, 5.4). */
 function withCookie(headers: readonly string[], cookie: string): string[] {
   const all = [...headers];
   for (let i = 0; i + 1 < all.length; i += 2) {

@@ -1,8 +1,8 @@
-// What the requests of a step have in common, put together once.
+// Caches the encoded parts that all requests of a step share.
 
 import type { PreparedRequest } from "../../base/driver.ts";
 
-/** Of what it was put together. */
+/** The inputs that a cache entry was built from. The entry is rebuilt if one of them changes. */
 export interface StepFacts {
   readonly method: string;
   readonly headers: readonly string[];
@@ -13,7 +13,7 @@ export class StepCache<T extends StepFacts> {
   readonly #compose: (request: PreparedRequest) => T | null;
   readonly #known = new WeakMap<object, T>();
 
-  /** `compose` gives null for a request that HTTP does not allow. */
+  /** `compose` builds an entry, or returns null if the request is invalid in HTTP. */
   constructor(compose: (request: PreparedRequest) => T | null) {
     this.#compose = compose;
   }
@@ -23,13 +23,13 @@ export class StepCache<T extends StepFacts> {
     if (step === undefined) return this.#compose(request);
     const known = this.#known.get(step);
     const isSame = known !== undefined && known.headers === headers && known.method === method;
-    if (isSame && known.closesAfter === closesAfterAnswer(request)) return known;
+    if (isSame && known.closesAfter === closesAfterResponse(request)) return known;
     const composed = this.#compose(request);
     if (composed !== null) this.#known.set(step, composed);
     return composed;
   }
 }
 
-export function closesAfterAnswer({ http }: PreparedRequest): boolean {
+export function closesAfterResponse({ http }: PreparedRequest): boolean {
   return http !== undefined && (http.close ?? "keep") !== "keep";
 }

@@ -1,4 +1,5 @@
-// HTTP/1.1 by undici: one client, and so one connection, per request in flight; the last one used is used first.
+// Sends HTTP/1.1 requests with undici. Each in-flight request has its own undici client and thus its own connection,
+// and the most recently used one is reused first.
 
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
@@ -12,34 +13,37 @@ import { classify, RequestError } from "../../base/outcome.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { RESPONSE_BYTES } from "../../limits.ts";
 import { KeptBody } from "./body.ts";
-import { type Idling, type Pool, IdleReaper } from "./idle-reaper.ts";
-import { SWEEP_MS } from "./limits.ts";
+import { type ReapableConnection, type Pool, IdleReaper } from "./idle-reaper.ts";
+import { IDLE_SCAN_MS } from "./limits.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
 const require = createRequire(import.meta.url);
-/** Loaded when a plan asks for it: 60 ms and 8 MB in every worker. */
+/** undici is loaded only when a plan needs it, because loading costs 60 ms and 8 MB in every worker. */
 const undici = (): typeof import("undici") => require("undici") as typeof import("undici");
 
-/** Headers of an answer in undici's form. */
+/** Response headers in the form in which undici delivers them. */
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 const NO_HEADERS: Headers = {};
 
-/** A client and the socket it happens to hold, whose counters say what went over the wire. */
-interface Connection extends Idling {
+/** An undici client with its current socket, whose counters give the bytes sent and received. */
+interface Connection extends ReapableConnection {
   load: number;
   readonly client: Client;
   readonly origin: Origin;
   socket: Socket | null;
 }
 
-/** A scheme, host and port, with its idle connections. */
+/** An origin (scheme, host and port) with its idle connections. */
 interface Origin {
   readonly url: string;
-  /** Addresses are decided about here, because they never reach the guard's `lookup`; names are decided about there. */
+  /**
+   * The guard's error if the host is a forbidden IP address. Addresses are checked here because they never reach the
+   * guard's `lookup`, which checks names.
+   */
   readonly refusal: RequestError | null;
   readonly connect: buildConnector.connector;
-  /** Those that were closed meanwhile are among them until they are met. */
+  /** The idle connections. Closed ones are removed lazily. */
   idle: Connection[];
 }
 
@@ -68,14 +72,14 @@ export class UndiciDriver implements Driver, Pool {
     this.#idleReaper.stop();
   }
 
-  /** The connection is free for the next request. */
+  /** Returns the connection to the pool for the next request. */
   release(connection: Connection): void {
     if (connection.place < 0) return;
     connection.load = 0;
     connection.origin.idle.push(connection);
   }
 
-  /** The connection is in an unknown state: it is closed, and the next request opens another. */
+  /** Closes a connection that is surplus or in an unknown state. The next request opens a new one if needed. */
   discard(connection: Connection): void {
     if (this.#open.delete(connection)) destroy(connection.client);
   }
@@ -84,7 +88,7 @@ export class UndiciDriver implements Driver, Pool {
     return this.#open.all();
   }
 
-  tidy(): void {
+  prune(): void {
     for (const origin of this.#origins.values()) origin.idle = origin.idle.filter(({ place }) => place >= 0);
   }
 
@@ -98,10 +102,10 @@ export class UndiciDriver implements Driver, Pool {
   #addOrigin(url: string): Origin {
     const refusal = this.#guard.refusalOfHost(new URL(url).hostname);
     const connect = undici().buildConnector({
-      // Else undici negotiates HTTP/2 behind our back, which is slower here and no longer what the plan says.
+      // By default undici negotiates HTTP/2, which is slower here and is not what the plan specifies.
       allowH2: false,
       lookup: this.#guard.lookup,
-      // The request's own timeout bounds it.
+      // Connecting needs no timeout of its own, because the request's timeout covers it.
       timeout: 0,
       rejectUnauthorized: true,
     } as buildConnector.BuildOptions);
@@ -116,8 +120,8 @@ export class UndiciDriver implements Driver, Pool {
       allowH2: false,
       headersTimeout: 0,
       bodyTimeout: 0,
-      // Left open as long as ours.
-      keepAliveTimeout: 2 * SWEEP_MS,
+      // Idle connections stay open as long as those of the built-in client.
+      keepAliveTimeout: 2 * IDLE_SCAN_MS,
       connect: (options, callback) => {
         origin.connect(options, (...[error, socket]: [null, Socket] | [Error, null]) => {
           connection.socket = socket;
@@ -136,11 +140,11 @@ export class UndiciDriver implements Driver, Pool {
 
 function destroy(client: Client): void {
   client.destroy().catch(() => {
-    // Destroying twice is the only way to fail, and is what was wanted.
+    // This only fails if the client is already destroyed, which is the desired state.
   });
 }
 
-/** A request in flight and undici's handler for it. */
+/** An in-flight request, which also acts as undici's dispatch handler. */
 class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   status = 0;
   error: ErrorKind | null = null;
@@ -156,7 +160,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   #sentBefore = 0;
   #receivedBefore = 0;
   #settled = false;
-  /** `send` has returned. */
+  /** True once `dispatch` has returned, so a request that starts later has had to wait for its connection. */
   #deferred = false;
   readonly #driver: UndiciDriver;
   readonly #connection: Connection;
@@ -193,7 +197,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
     return this;
   }
 
-  /** Ends the request as failed. */
+  /** Fails the request and notifies the sink. */
   fail(kind: ErrorKind): void {
     if (this.#settled) return;
     this.#end(kind);
@@ -223,7 +227,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   }
 
   onResponseStart(_controller: unknown, status: number, headers: Headers): void {
-    // 1xx answers come before the real one.
+    // Interim (1xx) responses precede the final response and are ignored.
     if (status < 200) return;
     this.status = status;
     this.#headers = headers;

@@ -1,9 +1,10 @@
-// A message in flight: over when it is sent, or when its answer has come.
+// Holds the state of one in-flight socket message. The call ends when the message is sent or, if it awaits a reply,
+// when the reply arrives.
 
 import type { Exchange } from "../../base/driver.ts";
 import { HttpCall } from "../http/call.ts";
 
-/** What carries a message: it hears if nobody waits for its end any more. */
+/** The channel that carries a message. It is notified when the message times out or is aborted. */
 export interface Carrier {
   abandon(): void;
 }
@@ -11,14 +12,14 @@ export interface Carrier {
 export class MessageCall extends HttpCall {
   carrier: Carrier | null = null;
 
-  /** Messages have no headers. */
+  /** Returns nothing, because socket messages have no headers. */
   override values(): string[] {
     return [];
   }
 
-  /** A piece of the answer; false if it is more than is taken. */
+  /** Takes a piece of the reply. Returns false if the reply exceeds a size limit. */
   receive(bytes: Buffer, from = 0, to = bytes.length): boolean {
-    return this.take(bytes, from, to);
+    return this.acceptBody(bytes, from, to);
   }
 
   override expire(): void {

@@ -1,55 +1,56 @@
-// One virtual user's way to a target: opened with its first message, and used for one at a time.
+// Manages one VU's connection to a socket target. The connection opens with the first message and carries one message
+// at a time.
 
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import { classify } from "../../base/outcome.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 
-/** What differs by protocol. */
-export interface Wire {
-  /** Sends the message of a call; `done` when it is handed to the system, or has failed. */
+/** The protocol-specific part of a channel: TCP, TLS, UDP or MQTT. */
+export interface Transport {
+  /** Sends the call's message. `done` is called when the operating system has taken it or the write has failed. */
   write(call: MessageCall, done: (error?: Error | null) => void): void;
-  /** Nothing more will be sent; what was is to arrive. */
+  /** Closes the connection gracefully, so that data already sent still arrives. */
   end(): void;
-  /** At once. */
+  /** Closes the connection immediately. */
   destroy(): void;
 }
 
-/** What a wire tells whoever has it. */
-export interface Line {
-  /** TLS has taken so long. */
-  secured(tlsMs: number): void;
-  /** It may be written to. */
-  opened(): void;
-  /** Bytes came, whether anybody waits for them or not. */
-  came(sizeBytes: number): void;
-  /** The message that waits, if one does. */
-  readonly waiting: MessageCall | null;
-  /** Its answer is there. */
-  answered(): void;
-  /** The wire is of no more use. */
-  lost(error: ErrorKind): void;
+/** The events that a transport reports to its channel. */
+export interface TransportEvents {
+  /** Called when the TLS handshake is complete, with its duration. */
+  onSecure(tlsMs: number): void;
+  /** Called when the transport is ready for messages. */
+  onOpen(): void;
+  /** Called whenever bytes arrive, whether or not a message awaits a reply. */
+  onBytes(sizeBytes: number): void;
+  /** The message in flight, or null if there is none. */
+  readonly inFlight: MessageCall | null;
+  /** Called when the reply to the message in flight is complete. */
+  onReply(): void;
+  /** Called when the transport has failed or closed and cannot be used any more. */
+  onLost(error: ErrorKind): void;
 }
 
-export class Channel implements Carrier, Line {
+export class Channel implements Carrier, TransportEvents {
   isClosed = false;
-  /** Turns that its pool had had when this one was used last. */
-  usedAt = 0;
-  readonly #wire: Wire;
+  /** The pool's turn count when this channel was last used. */
+  lastUsedTurn = 0;
+  readonly #transport: Transport;
   readonly #beganMs = monotonicMs();
   readonly #onClosed: () => void;
   #tlsMs = 0;
   #isOpen = false;
   #call: MessageCall | null = null;
-  /** Octets that came between two messages. */
-  #unasked = 0;
+  /** The bytes received while no message was in flight. They are attributed to the next message. */
+  #unsolicitedBytes = 0;
 
-  constructor(open: (line: Line) => Wire, onClosed: () => void) {
+  constructor(open: (events: TransportEvents) => Transport, onClosed: () => void) {
     this.#onClosed = onClosed;
-    this.#wire = open(this);
+    this.#transport = open(this);
   }
 
-  get waiting(): MessageCall | null {
+  get inFlight(): MessageCall | null {
     return this.#call;
   }
 
@@ -60,11 +61,11 @@ export class Channel implements Carrier, Line {
     if (this.#isOpen) this.#write(call);
   }
 
-  secured(tlsMs: number): void {
+  onSecure(tlsMs: number): void {
     this.#tlsMs = tlsMs;
   }
 
-  opened(): void {
+  onOpen(): void {
     this.#isOpen = true;
     const call = this.#call;
     if (call === null) return;
@@ -74,54 +75,54 @@ export class Channel implements Carrier, Line {
     else this.#call = null;
   }
 
-  came(sizeBytes: number): void {
-    if (this.#call === null) this.#unasked += sizeBytes;
+  onBytes(sizeBytes: number): void {
+    if (this.#call === null) this.#unsolicitedBytes += sizeBytes;
     else {
       this.#call.bytesReceived += sizeBytes;
-      // What came before it was sent is no part of its answer.
+      // Bytes that arrive before the message is written do not count as the start of its reply.
       if (this.#call.writtenMs > 0 && this.#call.firstByteMs === 0) this.#call.firstByteMs = monotonicMs();
     }
   }
 
-  answered(): void {
+  onReply(): void {
     const call = this.#call;
     this.#call = null;
     call?.succeed(monotonicMs());
   }
 
-  lost(kind: ErrorKind): void {
+  onLost(kind: ErrorKind): void {
     const call = this.#call;
-    this.#close((wire) => wire.destroy());
+    this.#close((transport) => transport.destroy());
     call?.fail(kind);
   }
 
-  /** An answer that comes all the same would be taken for that of the next message. */
+  /** Closes the connection after a timeout or abort, because a late reply would be mistaken for the next message's. */
   abandon(): void {
-    this.#close((wire) => wire.destroy());
+    this.#close((transport) => transport.destroy());
   }
 
-  /** Its user is gone. */
+  /** Closes the connection because its VU is gone, gracefully if no message is in flight. */
   end(): void {
     const isIdle = this.#call === null && this.#isOpen;
-    this.#close((wire) => (isIdle ? wire.end() : wire.destroy()));
+    this.#close((transport) => (isIdle ? transport.end() : transport.destroy()));
   }
 
-  #close(how: (wire: Wire) => void): void {
+  #close(how: (transport: Transport) => void): void {
     if (this.isClosed) return;
     this.isClosed = true;
     this.#call = null;
-    how(this.#wire);
+    how(this.#transport);
     this.#onClosed();
   }
 
   #write(call: MessageCall): void {
-    call.bytesReceived += this.#unasked;
-    this.#unasked = 0;
-    this.#wire.write(call, (error) => {
+    call.bytesReceived += this.#unsolicitedBytes;
+    this.#unsolicitedBytes = 0;
+    this.#transport.write(call, (error) => {
       if (call.isSettled || this.#call !== call) return;
-      if (error !== undefined && error !== null) return this.lost(classify(error));
+      if (error !== undefined && error !== null) return this.onLost(classify(error));
       call.writtenMs = monotonicMs();
-      if (call.request.message?.isAnswered !== true) this.answered();
+      if (call.request.message?.isAnswered !== true) this.onReply();
     });
   }
 }

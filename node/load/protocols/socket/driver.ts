@@ -1,4 +1,4 @@
-// Messages over TCP, TLS, UDP and MQTT. Each virtual user has a connection of its own to each target, as devices have.
+// Sends messages over TCP, TLS, UDP and MQTT. Like a real device, each VU has its own connection to each target.
 
 import { createRequire } from "node:module";
 import type { MqttSettings } from "../../../plan/types.ts";
@@ -17,17 +17,17 @@ import { UdpTransport } from "./udp-transport.ts";
 const require = createRequire(import.meta.url);
 
 /**
- * A connection that is not used while each of the others has had so many turns on average is closed: its virtual user is gone. Fewer would
- * close those of users that think for long.
+ * A connection is closed if it goes unused while the other connections average this many turns each, because its VU is
+ * presumably gone. A lower value would close the connections of VUs with long think times.
  */
-const TURNS = 32;
+const MAX_IDLE_TURNS = 32;
 
-/** Connections of one scenario's virtual users to one target. */
+/** The connections from one scenario's VUs to one target. */
 interface Pool {
   readonly endpoint: Endpoint;
-  /** By virtual user, the one used longest ago first. */
+  /** The channels by VU number, with the least recently used one first. */
   readonly channels: Map<number, Channel>;
-  /** Whose turn it is, and how many there were. */
+  /** The VU that sent last. `turns` counts how often the sending VU has changed. */
   vu: number;
   turns: number;
 }
@@ -36,7 +36,7 @@ export class MessageDriver implements Driver {
   readonly #guard: TargetGuard;
   readonly #count: OpenCount;
   readonly #deadlines = new Deadlines();
-  /** By crowd and target. */
+  /** The pools, keyed by scenario key and target origin. */
   readonly #pools = new Map<string, Pool>();
   #mqtt: typeof import("./mqtt-transport.ts") | null = null;
 
@@ -56,19 +56,19 @@ export class MessageDriver implements Driver {
     return call;
   }
 
-  /** Loaded when a plan publishes, so that no message has to wait for it. */
+  /** Loads the MQTT module. This is called before a run starts, so that no message has to wait for it. */
   loadMqtt(): typeof import("./mqtt-transport.ts") {
     return (this.#mqtt ??= require("./mqtt-transport.ts") as typeof import("./mqtt-transport.ts"));
   }
 
-  /** These virtual users live elsewhere now. */
+  /** Closes the connections of VUs that have moved to another thread or agent. */
   forget(scenarioKey: string, vus: readonly number[]): void {
     for (const [key, { channels }] of this.#pools) {
       if (key.startsWith(`${scenarioKey} `)) for (const vu of vus) channels.get(vu)?.end();
     }
   }
 
-  /** Of a run that is over. */
+  /** Closes all connections of a run that has ended. */
   end(run: string): void {
     for (const [key, { channels }] of this.#pools) {
       if (!key.startsWith(`${run}/`)) continue;
@@ -98,9 +98,9 @@ export class MessageDriver implements Driver {
     pool.vu = vu;
     channels.delete(vu);
     channels.set(vu, channel);
-    channel.usedAt = pool.turns;
+    channel.lastUsedTurn = pool.turns;
     const [oldest] = channels.values();
-    if (oldest!.waiting === null && pool.turns - oldest!.usedAt > TURNS * channels.size) oldest!.end();
+    if (oldest!.inFlight === null && pool.turns - oldest!.lastUsedTurn > MAX_IDLE_TURNS * channels.size) oldest!.end();
     return channel;
   }
 
@@ -108,9 +108,11 @@ export class MessageDriver implements Driver {
     this.#count.begin();
     const guard = this.#guard;
     const channel: Channel = new Channel(
-      (line) => {
-        if (mqtt !== undefined) return new (this.loadMqtt().MqttTransport)(endpoint, guard, line, mqtt);
-        return endpoint.isDatagram ? new UdpTransport(endpoint, guard, line) : new TcpTransport(endpoint, guard, line);
+      (events) => {
+        if (mqtt !== undefined) return new (this.loadMqtt().MqttTransport)(endpoint, guard, events, mqtt);
+        return endpoint.isDatagram
+          ? new UdpTransport(endpoint, guard, events)
+          : new TcpTransport(endpoint, guard, events);
       },
       () => {
         this.#count.end();

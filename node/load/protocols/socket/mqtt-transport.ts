@@ -1,4 +1,5 @@
-// Messages to topics of an MQTT broker (3.1.1): introduces itself, publishes, and waits for the broker's word if it is to.
+// Implements an MQTT 3.1.1 publisher. It connects to the broker, publishes messages, and waits for the acknowledgement
+// at QoS 1 and 2.
 
 import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
@@ -7,47 +8,50 @@ import type { MqttSettings } from "../../../plan/types.ts";
 import type { TargetGuard } from "../../base/guard.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
-import type { Line, Wire } from "./channel.ts";
+import type { TransportEvents, Transport } from "./channel.ts";
 import { openStream } from "./tcp-transport.ts";
 
-/** Octets that may have come of one packet: of all that a broker tells a publisher none is longer than a few. */
-const MAX_BYTES = 65_536;
-const MAX_ID = 65_535;
-/** Of a topic, a client's name and the like (MQTT 3.1.1, section 1.5.3). */
+/**
+ * At most this many bytes of an incomplete packet are buffered. A broker only sends a publisher packets of a few bytes.
+ */
+const MAX_PACKET_BYTES = 65_536;
+const MAX_PACKET_ID = 65_535;
+/** MQTT limits strings such as topics and client ids to this size (MQTT 3.1.1, section 1.5.3). */
 const MAX_STRING_BYTES = 65_535;
 
-// Else it writes down all numbers there are before the first packet: 74 ms and 21 MB in each thread.
+// By default mqtt-packet precomputes all 16-bit numbers before its first packet, which costs each thread 74 ms and 21
+// MB.
 writeToStream.cacheNumbers = false;
 
-/** Whether MQTT can carry what the variables have made of the texts. */
+/** Returns true if the topic and credentials are valid in MQTT after their variables have been filled in. */
 export function isSendable({ topic, clientId = "", username = "", password = "" }: MqttSettings): boolean {
   const isShort = [topic, clientId, username, password].every((text) => Buffer.byteLength(text) <= MAX_STRING_BYTES);
   return isShort && topic !== "" && !/[+#\0]/.test(topic);
 }
 
-export class MqttTransport implements Wire {
+export class MqttTransport implements Transport {
   readonly #socket: Socket;
-  readonly #line: Line;
+  readonly #events: TransportEvents;
   #id = 0;
   #isAccepted = false;
 
-  constructor(endpoint: Endpoint, guard: TargetGuard, line: Line, login: MqttSettings) {
-    this.#line = line;
+  constructor(endpoint: Endpoint, guard: TargetGuard, events: TransportEvents, login: MqttSettings) {
+    this.#events = events;
     const parser = newParser();
-    parser.on("packet", (packet) => this.#take(packet));
-    parser.on("error", () => line.lost("protocol"));
-    this.#socket = openStream(endpoint, guard, line, () => void this.#socket.write(connectOf(login)));
+    parser.on("packet", (packet) => this.#onPacket(packet));
+    parser.on("error", () => events.onLost("protocol"));
+    this.#socket = openStream(endpoint, guard, events, () => void this.#socket.write(connectPacket(login)));
     this.#socket.on("data", (bytes: Buffer) => {
-      line.came(bytes.length);
-      if (parser.parse(bytes) > MAX_BYTES) line.lost("too_large");
+      events.onBytes(bytes.length);
+      if (parser.parse(bytes) > MAX_PACKET_BYTES) events.onLost("too_large");
     });
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
     const { body, message } = call.request;
     const { topic, qos, retain } = message!.mqtt!;
-    this.#id = (this.#id % MAX_ID) + 1;
-    const octets = generate({
+    this.#id = (this.#id % MAX_PACKET_ID) + 1;
+    const bytes = generate({
       cmd: "publish",
       topic,
       payload: body ?? "",
@@ -56,11 +60,11 @@ export class MqttTransport implements Wire {
       dup: false,
       messageId: this.#id,
     });
-    call.bytesSent += octets.length;
-    this.#socket.write(octets, done);
+    call.bytesSent += bytes.length;
+    this.#socket.write(bytes, done);
   }
 
-  /** Says goodbye where it may, so that the broker does not take it for lost. */
+  /** Sends DISCONNECT if the session is established, so that the broker does not treat the client as lost. */
   end(): void {
     if (this.#isAccepted) this.#socket.end(generate({ cmd: "disconnect" }));
     else this.#socket.destroy();
@@ -70,21 +74,21 @@ export class MqttTransport implements Wire {
     this.#socket.destroy();
   }
 
-  #take(packet: Packet): void {
-    const isOurs = packet.messageId === this.#id && this.#line.waiting !== null;
+  #onPacket(packet: Packet): void {
+    const isOurs = packet.messageId === this.#id && this.#events.inFlight !== null;
     if (packet.cmd === "connack") {
-      // Twice it would have the message sent twice.
-      if (this.#isAccepted) return this.#line.lost("protocol");
-      if (packet.returnCode !== 0) return this.#line.lost("refused");
+      // A second CONNACK is an error, because handling it would send the message twice.
+      if (this.#isAccepted) return this.#events.onLost("protocol");
+      if (packet.returnCode !== 0) return this.#events.onLost("refused");
       this.#isAccepted = true;
-      this.#line.opened();
+      this.#events.onOpen();
     } else if (packet.cmd === "pubrec" && isOurs) this.#socket.write(generate({ cmd: "pubrel", messageId: this.#id }));
-    else if ((packet.cmd === "puback" || packet.cmd === "pubcomp") && isOurs) this.#line.answered();
+    else if ((packet.cmd === "puback" || packet.cmd === "pubcomp") && isOurs) this.#events.onReply();
   }
 }
 
-/** Without a keepalive: who sends all the time is seen to be there. */
-function connectOf({ clientId = `loadswarm-${randomUUID()}`, username, password }: MqttSettings): Buffer {
+/** Builds the CONNECT packet. Keep-alive is disabled, because a publisher's own messages show that it is alive. */
+function connectPacket({ clientId = `loadswarm-${randomUUID()}`, username, password }: MqttSettings): Buffer {
   const name = username === undefined ? {} : { username };
   const secret = password === undefined ? {} : { password: Buffer.from(password) };
   return generate({

@@ -1,4 +1,4 @@
-// Messages over TCP or TLS: sent as they are, answered by a line.
+// Sends messages over TCP or TLS without any framing. A reply is one line.
 
 import type { Socket } from "node:net";
 import { monotonicMs } from "../../base/clock.ts";
@@ -6,42 +6,51 @@ import type { TargetGuard } from "../../base/guard.ts";
 import { classify } from "../../base/outcome.ts";
 import { type Endpoint, openSocket } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
-import type { Line, Wire } from "./channel.ts";
+import type { TransportEvents, Transport } from "./channel.ts";
 
 const LINE_FEED = 0x0a;
-/** How long a target may take to read what was sent before the end. */
+/** After a graceful close, the target has this long to read the remaining data before the socket is destroyed. */
 const LINGER_MS = 1000;
 
-/** Opens the socket of a wire, and tells the line what becomes of it. `opened`: it may be written to. */
-export function openStream(endpoint: Endpoint, guard: TargetGuard, line: Line, opened: () => void): Socket {
+/**
+ * Opens a TCP or TLS socket and reports its handshake, errors and close to `events`. `opened` is called when the socket
+ * is ready for writing.
+ */
+export function openStream(
+  endpoint: Endpoint,
+  guard: TargetGuard,
+  events: TransportEvents,
+  opened: () => void,
+): Socket {
   const socket = openSocket(endpoint, guard, null, []);
   socket.once("connect", () => {
     const connectedMs = monotonicMs();
     if (!endpoint.isTls) return opened();
     socket.once("secureConnect", () => {
-      line.secured(monotonicMs() - connectedMs);
+      events.onSecure(monotonicMs() - connectedMs);
       opened();
     });
   });
-  socket.on("error", (error) => line.lost(classify(error)));
-  socket.once("close", () => line.lost("reset"));
-  // After our end what still comes is read, and not for ever: unread it would be a reset, which takes from the target what it has not read.
+  socket.on("error", (error) => events.onLost(classify(error)));
+  socket.once("close", () => events.onLost("reset"));
+  // Incoming data is still read for a while after the client's FIN. Closing with unread data would send a reset, which
+  // discards whatever the target has not read yet.
   socket.once("finish", () => setTimeout(() => socket.destroy(), LINGER_MS).unref());
   return socket;
 }
 
-export class TcpTransport implements Wire {
+export class TcpTransport implements Transport {
   readonly #socket: Socket;
 
-  constructor(endpoint: Endpoint, guard: TargetGuard, line: Line) {
-    this.#socket = openStream(endpoint, guard, line, () => line.opened());
-    this.#socket.on("data", (bytes: Buffer) => this.#read(bytes, line));
+  constructor(endpoint: Endpoint, guard: TargetGuard, events: TransportEvents) {
+    this.#socket = openStream(endpoint, guard, events, () => events.onOpen());
+    this.#socket.on("data", (bytes: Buffer) => this.#read(bytes, events));
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
-    const octets = Buffer.from(call.request.body ?? "");
-    call.bytesSent += octets.length;
-    this.#socket.write(octets, done);
+    const bytes = Buffer.from(call.request.body ?? "");
+    call.bytesSent += bytes.length;
+    this.#socket.write(bytes, done);
   }
 
   end(): void {
@@ -52,12 +61,12 @@ export class TcpTransport implements Wire {
     this.#socket.destroy();
   }
 
-  #read(bytes: Buffer, line: Line): void {
-    line.came(bytes.length);
-    const call = line.waiting;
+  #read(bytes: Buffer, events: TransportEvents): void {
+    events.onBytes(bytes.length);
+    const call = events.inFlight;
     if (call?.request.message?.isAnswered !== true) return;
     const end = bytes.indexOf(LINE_FEED);
-    if (!call.receive(bytes, 0, end < 0 ? bytes.length : end)) line.lost("too_large");
-    else if (end >= 0) line.answered();
+    if (!call.receive(bytes, 0, end < 0 ? bytes.length : end)) events.onLost("too_large");
+    else if (end >= 0) events.onReply();
   }
 }

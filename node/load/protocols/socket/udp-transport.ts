@@ -1,28 +1,28 @@
-// Messages as datagrams of UDP: sent as they are, answered by another one.
+// Sends each message as one UDP datagram. A reply is also one datagram.
 
 import { createSocket, type Socket } from "node:dgram";
 import type { TargetGuard } from "../../base/guard.ts";
 import { classify } from "../../base/outcome.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
-import type { Line, Wire } from "./channel.ts";
+import type { TransportEvents, Transport } from "./channel.ts";
 
-export class UdpTransport implements Wire {
+export class UdpTransport implements Transport {
   #socket: Socket | null = null;
   #isClosed = false;
 
-  constructor({ host, port }: Endpoint, guard: TargetGuard, line: Line) {
+  constructor({ host, port }: Endpoint, guard: TargetGuard, events: TransportEvents) {
     guard.lookup(host, {}, (error, address, family) => {
       if (this.#isClosed) return;
-      if (error !== null) return line.lost(classify(error));
-      this.#open(String(address), family === 6 ? "udp6" : "udp4", port, line);
+      if (error !== null) return events.onLost(classify(error));
+      this.#open(String(address), family === 6 ? "udp6" : "udp4", port, events);
     });
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
-    const octets = Buffer.from(call.request.body ?? "");
-    call.bytesSent += octets.length;
-    this.#socket!.send(octets, done);
+    const bytes = Buffer.from(call.request.body ?? "");
+    call.bytesSent += bytes.length;
+    this.#socket!.send(bytes, done);
   }
 
   end(): void {
@@ -35,19 +35,19 @@ export class UdpTransport implements Wire {
     this.#socket = null;
   }
 
-  /** Connected, it hears that nobody listens, and takes datagrams of its target only. */
-  #open(address: string, type: "udp4" | "udp6", port: number, line: Line): void {
+  /** Opens a connected UDP socket, which reports an unreachable port and accepts datagrams only from the target. */
+  #open(address: string, type: "udp4" | "udp6", port: number, events: TransportEvents): void {
     const socket = (this.#socket = createSocket(type));
-    socket.on("error", (error) => line.lost(classify(error)));
+    socket.on("error", (error) => events.onLost(classify(error)));
     socket.on("message", (bytes) => {
-      line.came(bytes.length);
-      const call = line.waiting;
+      events.onBytes(bytes.length);
+      const call = events.inFlight;
       if (call?.request.message?.isAnswered !== true) return;
-      if (call.receive(bytes)) line.answered();
-      else line.lost("too_large");
+      if (call.receive(bytes)) events.onReply();
+      else events.onLost("too_large");
     });
     socket.connect(port, address, (error?: Error) =>
-      error === undefined ? line.opened() : line.lost(classify(error)),
+      error === undefined ? events.onOpen() : events.onLost(classify(error)),
     );
   }
 }

@@ -1,4 +1,4 @@
-// gRPC calls against the server of those who made gRPC, and against servers that do not answer as they should.
+// Tests gRPC calls against the official gRPC server for Python and against misbehaving servers.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -12,7 +12,7 @@ import { valid } from "../../../../node/plan/syntax/read-result.ts";
 import { descriptorIn } from "../../../support/protos.ts";
 import { clientOf, listen, requestTo } from "../http/h1/servers.ts";
 
-/** Debian's, whichever Python comes first in the PATH. */
+/** The tests use Debian's Python, which has python3-grpcio, even if another Python comes first in the PATH. */
 const PYTHON = "/usr/bin/python3";
 const isMissing = spawnSync(PYTHON, ["-c", "import grpc"]).status !== 0;
 const skip =
@@ -47,7 +47,7 @@ async function settled(request: PreparedRequest): Promise<Exchange> {
   return await client.settle(request);
 }
 
-describe("a call to gRPC's own server", { skip }, () => {
+describe("a call to the official gRPC server", { skip }, () => {
   let server: ChildProcess;
   let origin = "";
   before(async () => {
@@ -57,32 +57,32 @@ describe("a call to gRPC's own server", { skip }, () => {
   });
   after(() => void server.kill());
 
-  it("comes back as JSON, with metadata from before and after it", async () => {
-    const answer = await settled(callTo(origin, { text: "ä".repeat(40_000), number: "7" }, ["tenant", "me"]));
-    assert.deepEqual([answer.error, answer.status, answer.header("grpc-status")], [null, 200, "0"]);
-    assert.deepEqual(JSON.parse(String(answer.body)), { text: "ä".repeat(40_000), number: 7 });
-    assert.deepEqual([answer.header("seen"), answer.header("after"), answer.header("none")], ["me", "it", null]);
-    assert.equal(answer.header("deadline"), "True", "it was told how long we wait");
+  it("returns the message as JSON, with initial and trailing metadata", async () => {
+    const response = await settled(callTo(origin, { text: "ä".repeat(40_000), number: "7" }, ["tenant", "me"]));
+    assert.deepEqual([response.error, response.status, response.header("grpc-status")], [null, 200, "0"]);
+    assert.deepEqual(JSON.parse(String(response.body)), { text: "ä".repeat(40_000), number: 7 });
+    assert.deepEqual([response.header("seen"), response.header("after"), response.header("none")], ["me", "it", null]);
+    assert.equal(response.header("deadline"), "True", "the server received the deadline");
   });
 
-  it("ends with the code's status", async () => {
+  it("ends with the HTTP status that corresponds to the gRPC code", async () => {
     for (const [code, status] of GRPC_CODES.slice(1)) {
       const number = numberOfCode(code);
-      const answer = await settled(callTo(origin, {}, ["code", String(number)]));
+      const response = await settled(callTo(origin, {}, ["code", String(number)]));
       assert.deepEqual(
-        [code, answer.error, answer.status, answer.header("grpc-status")],
+        [code, response.error, response.status, response.header("grpc-status")],
         [code, null, status, String(number)],
       );
     }
   });
 
-  it("to a method that it does not have is UNIMPLEMENTED", async () => {
+  it("ends as UNIMPLEMENTED if the server does not have the method", async () => {
     assert.equal((await settled(callTo(origin, {}, [], { path: "/test.Test/Nothing" }))).status, 501);
   });
 });
 
 describe("a call to a server", () => {
-  const prefixed = (...octets: number[]) => Buffer.of(0, 0, 0, 0, octets.length, ...octets);
+  const prefixed = (...byteValues: number[]) => Buffer.of(0, 0, 0, 0, byteValues.length, ...byteValues);
   const longOf = (length: number) => {
     const message = Buffer.alloc(5 + length);
     message.writeUInt32BE(length, 1);
@@ -101,27 +101,39 @@ describe("a call to a server", () => {
     status: number,
     body: string,
   ])[] = [
-    ["that answers", (stream) => whole(stream, prefixed(0x10, 5), OK), null, 200, '{"text":"","number":5}'],
-    ["that says no code", (stream) => whole(stream, prefixed(), {}), "protocol", 200, ""],
-    ["that knows more codes than we", (stream) => whole(stream, prefixed(), { "grpc-status": "99" }), null, 500, ""],
-    ["that says an empty one", (stream) => whole(stream, prefixed(), { "grpc-status": "" }), "protocol", 200, ""],
+    ["that responds correctly", (stream) => whole(stream, prefixed(0x10, 5), OK), null, 200, '{"text":"","number":5}'],
+    ["that sends no grpc-status", (stream) => whole(stream, prefixed(), {}), "protocol", 200, ""],
+    [
+      "that sends an unknown grpc-status",
+      (stream) => whole(stream, prefixed(), { "grpc-status": "99" }),
+      null,
+      500,
+      "",
+    ],
+    [
+      "that sends an empty grpc-status",
+      (stream) => whole(stream, prefixed(), { "grpc-status": "" }),
+      "protocol",
+      200,
+      "",
+    ],
     ["that sends no message", (stream) => whole(stream, Buffer.alloc(0), OK), "protocol", 200, ""],
-    ["that sends half a message", (stream) => whole(stream, Buffer.of(0, 0, 0, 0, 9, 1), OK), "protocol", 200, ""],
-    ["that sends another message", (stream) => whole(stream, prefixed(0x0a, 9), OK), "protocol", 200, ""],
-    ["that sends a long one", (stream) => whole(stream, longOf(1_048_576), OK), "too_large", 200, ""],
-    ["that is a proxy without one behind it", (stream) => whole(stream, Buffer.from("sorry"), {}, 502), null, 502, ""],
+    ["that sends a truncated message", (stream) => whole(stream, Buffer.of(0, 0, 0, 0, 9, 1), OK), "protocol", 200, ""],
+    ["that sends an undecodable message", (stream) => whole(stream, prefixed(0x0a, 9), OK), "protocol", 200, ""],
+    ["that sends an oversized message", (stream) => whole(stream, longOf(1_048_576), OK), "too_large", 200, ""],
+    ["that is a proxy without a backend", (stream) => whole(stream, Buffer.from("sorry"), {}, 502), null, 502, ""],
   ];
   for (const [name, act, error, status, body] of rows) {
     it(`${name} ends as ${error ?? status}`, async () => {
       const server = createServer();
       server.on("stream", act);
       await using target = await listen(server as never);
-      const answer = await settled(callTo(target.origin, {}));
-      assert.deepEqual([answer.error, answer.status, String(answer.body)], [error, status, body]);
+      const response = await settled(callTo(target.origin, {}));
+      assert.deepEqual([response.error, response.status, String(response.body)], [error, status, body]);
     });
   }
 
-  it("has its reason as it was meant, and long answers where nobody looks at them", async () => {
+  it("percent-decodes grpc-message, and accepts a large message that is not decoded", async () => {
     const server = createServer();
     server.on("stream", (stream: ServerHttp2Stream, headers) => {
       if (headers["ill"] === "yes")
@@ -134,10 +146,10 @@ describe("a call to a server", () => {
     assert.deepEqual([error, status], [null, 200]);
   });
 
-  it("is not made if its variables make no message of it", async () => {
+  it("is not sent if its variables produce an invalid message", async () => {
     const server = createServer();
     await using target = await listen(server as never);
-    const answer = await settled(callTo(target.origin, { number: "many" }));
-    assert.deepEqual([answer.error, target.connections()], ["other", 0]);
+    const response = await settled(callTo(target.origin, { number: "many" }));
+    assert.deepEqual([response.error, target.connections()], ["other", 0]);
   });
 });

@@ -1,4 +1,4 @@
-// Memory of bodies that are kept: bounded for all requests together, and given back however they end.
+// Tests that kept response bodies share one memory budget and are released however their requests end.
 
 import assert from "node:assert/strict";
 import type { Server } from "node:net";
@@ -8,69 +8,78 @@ import type { Call, HttpOptions } from "../../../../node/load/base/driver.ts";
 import { KEPT_BODIES_BYTES, KEPT_BODY_BYTES } from "../../../../node/load/limits.ts";
 import { KeptBody, keptBytes } from "../../../../node/load/protocols/http/body.ts";
 import type { ErrorKind } from "../../../../node/metrics/results.ts";
-import { answering, type Client, clientOf, listen, OK, onRequest, requestTo } from "./h1/servers.ts";
-import { answering as answering2, data, goaway, head, ok, speaking } from "./h2/servers.ts";
+import { responding, type Client, clientOf, listen, OK, onRequest, requestTo } from "./h1/servers.ts";
+import { responding as respondingHttp2, data, goaway, head, ok, scriptedServer } from "./h2/servers.ts";
 
-/** What a target may do that has sent a part of its answer. */
-interface Begun {
+/** The actions that a target can take after it has sent part of a response. */
+interface PartialResponse {
   finish(): void;
   hangUp(): void;
-  /** It says that it has not looked at the request; to the next one it gives an answer. */
-  giveBack(): void;
+  /** Sends a GOAWAY that marks the request as unprocessed. The retry then gets a normal response. */
+  sendGoaway(): void;
 }
 
-function begun1(onBegun: (begun: Begun) => void): Server {
+function partialHttp1(onBegun: (begun: PartialResponse) => void): Server {
   return onRequest((socket) => {
     socket.write("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nhello");
     onBegun({
       finish: () => socket.write("hello"),
       hangUp: () => socket.destroy(),
-      giveBack: () => assert.fail("HTTP/1.1 cannot"),
+      sendGoaway: () => assert.fail("HTTP/1.1 cannot"),
     });
   });
 }
 
-function begun2(onBegun: (begun: Begun) => void): Server {
-  return speaking({
+function partialHttp2(onBegun: (begun: PartialResponse) => void): Server {
+  return scriptedServer({
     onRequest: (peer, stream, nth) => {
       if (nth > 1) return peer.send(ok(stream));
       peer.send(head(stream), data(stream, "hello", 0));
       onBegun({
         finish: () => peer.send(data(stream, "hello")),
         hangUp: () => peer.socket.destroy(),
-        giveBack: () => peer.send(goaway(0)),
+        sendGoaway: () => peer.send(goaway(0)),
       });
     },
   });
 }
 
-type End = (begun: Begun, client: Client, call: Call) => void;
+type End = (begun: PartialResponse, client: Client, call: Call) => void;
 
-/** [how a request ends, what makes it end so, kind of error; undefined if nobody is told] */
+/**
+ * Each row holds how the request ends, the action that ends it, and the error kind (undefined if the sink is not
+ * called).
+ */
 const ENDS: readonly (readonly [string, End, ErrorKind | null | undefined])[] = [
-  ["is answered", ({ finish }) => finish(), null],
+  ["succeeds", ({ finish }) => finish(), null],
   ["fails", ({ hangUp }) => hangUp(), "reset"],
   ["times out", () => {}, "timeout"],
   ["is aborted", (_, _client, call) => void call.abort(), undefined],
 ];
-const CLOSED: (typeof ENDS)[number] = ["ends with its client", (_, client) => client.close(), "reset"];
-const GIVEN_BACK: (typeof ENDS)[number] = [
-  "is given back though its answer had begun",
-  ({ giveBack }) => giveBack(),
+const CLOSED: (typeof ENDS)[number] = ["ends because its client is closed", (_, client) => client.close(), "reset"];
+const UNPROCESSED: (typeof ENDS)[number] = [
+  "is marked unprocessed by GOAWAY after its response has begun",
+  ({ sendGoaway }) => sendGoaway(),
   "protocol",
 ];
 
-const CLIENTS: readonly (readonly [string, HttpOptions, typeof begun1, typeof ENDS, () => Server])[] = [
-  ["HTTP/1.1", {}, begun1, [...ENDS, CLOSED], () => answering(OK)],
-  ["HTTP/2", { version: 2 }, begun2, [...ENDS, CLOSED, GIVEN_BACK], () => answering2((stream) => ok(stream))],
-  ["undici", { client: "undici" }, begun1, ENDS, () => answering(OK)],
+const CLIENTS: readonly (readonly [string, HttpOptions, typeof partialHttp1, typeof ENDS, () => Server])[] = [
+  ["HTTP/1.1", {}, partialHttp1, [...ENDS, CLOSED], () => responding(OK)],
+  [
+    "HTTP/2",
+    { version: 2 },
+    partialHttp2,
+    [...ENDS, CLOSED, UNPROCESSED],
+    () => respondingHttp2((stream) => ok(stream)),
+  ],
+  ["undici", { client: "undici" }, partialHttp1, ENDS, () => responding(OK)],
 ];
 
-for (const [name, http, begin, ends, answer] of CLIENTS) {
-  describe(`${name}: the memory of a body`, () => {
+for (const [name, http, begin, ends, respond] of CLIENTS) {
+  describe(`${name}: the memory of a kept body`, () => {
     for (const [how, end, kind] of ends) {
-      it(`is given back when the request ${how}`, { timeout: 20_000 }, async () => {
-        const { promise, resolve } = Promise.withResolvers<Begun>();
+      it(`is released when the request ${how}`, { timeout: 20_000 }, async () => {
+        const { promise, resolve } = Promise.withResolvers<PartialResponse>();
         await using target = await listen(begin(resolve));
         using client = clientOf();
         const { call, settled } = client.start(
@@ -84,8 +93,8 @@ for (const [name, http, begin, ends, answer] of CLIENTS) {
       });
     }
 
-    it("is refused as too_large when others take all there is, and there again when they have ended", async () => {
-      await using target = await listen(answer());
+    it("is refused as too_large while other bodies use the whole budget, and is available again afterwards", async () => {
+      await using target = await listen(respond());
       using client = clientOf();
       const longest = Buffer.alloc(KEPT_BODY_BYTES);
       const others = Array.from({ length: KEPT_BODIES_BYTES / KEPT_BODY_BYTES }, () => new KeptBody());

@@ -1,33 +1,33 @@
-// Requests that wait for a connection while as many handshakes are under way as may be.
+// Tests the queue of requests that wait for a connection while the TLS handshake limit is reached.
 
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { describe, it } from "node:test";
 import { Deadlines } from "../../../../node/load/base/deadlines.ts";
-import { Line } from "../../../../node/load/protocols/http/connect-queue.ts";
+import { ConnectQueue } from "../../../../node/load/protocols/http/connect-queue.ts";
 import { Http1Call } from "../../../../node/load/protocols/http/h1/call.ts";
-import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, HANDSHAKES } from "../../../../node/load/protocols/http/limits.ts";
+import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, MAX_HANDSHAKES } from "../../../../node/load/protocols/http/limits.ts";
 import { requestTo } from "./h1/servers.ts";
 
 const MESSAGE = { head: "", body: null, sizeBytes: 0, closes: false };
 
-/** A line whose clocks stand, and the sockets that were begun for it. */
-function lineOf(isTls = true) {
+/** Creates a connect queue with a manual clock, and records the sockets that it opens. */
+function queueOf(isTls = true) {
   const clock = { nowMs: 1_000_000, idleMs: 1_000 };
   const sockets: EventEmitter[] = [];
   const opened: Http1Call[] = [];
-  const line: Line<Http1Call> = new Line(
+  const queue: ConnectQueue<Http1Call> = new ConnectQueue(
     isTls,
     (call) => {
       const socket = new EventEmitter();
       sockets.push(socket);
       opened.push(call);
-      line.opened(socket as Socket);
+      queue.trackHandshake(socket as Socket);
     },
     { nowMs: () => clock.nowMs, idleMs: () => clock.idleMs },
   );
-  return { clock, sockets, opened, line };
+  return { clock, sockets, opened, queue };
 }
 
 function callOf(kinds: unknown[] = []): Http1Call {
@@ -36,69 +36,69 @@ function callOf(kinds: unknown[] = []): Http1Call {
   return new Http1Call(requestTo("https://shop.test", { timeoutMs: 60_000 }), MESSAGE, sink, new Deadlines());
 }
 
-function join(line: Line<Http1Call>, count: number): Http1Call[] {
+function join(queue: ConnectQueue<Http1Call>, count: number): Http1Call[] {
   const calls = Array.from({ length: count }, () => callOf());
-  for (const call of calls) line.join(call);
+  for (const call of calls) queue.enqueue(call);
   return calls;
 }
 
-describe("requests that wait for a connection", () => {
-  it("has a bounded number of handshakes made at once, the next one when one has ended, in order", () => {
-    const { line, sockets, opened } = lineOf();
-    const calls = join(line, HANDSHAKES + 3);
-    assert.equal(sockets.length, HANDSHAKES);
+describe("the connect queue", () => {
+  it("limits concurrent handshakes and starts the next one, in order, when one ends", () => {
+    const { queue, sockets, opened } = queueOf();
+    const calls = join(queue, MAX_HANDSHAKES + 3);
+    assert.equal(sockets.length, MAX_HANDSHAKES);
     sockets[5]!.emit("secureConnect");
     sockets[5]!.emit("close");
     sockets[7]!.emit("close");
-    assert.deepEqual(opened, calls.slice(0, HANDSHAKES + 2));
-    line.fail("reset");
+    assert.deepEqual(opened, calls.slice(0, MAX_HANDSHAKES + 2));
+    queue.fail("reset");
   });
 
-  it("makes nobody wait without TLS", () => {
-    const { line, sockets } = lineOf(false);
-    join(line, 3 * HANDSHAKES);
-    assert.equal(sockets.length, 3 * HANDSHAKES);
+  it("queues no request without TLS", () => {
+    const { queue, sockets } = queueOf(false);
+    join(queue, 3 * MAX_HANDSHAKES);
+    assert.equal(sockets.length, 3 * MAX_HANDSHAKES);
   });
 
-  it("gives a connection that gets free to whoever waits longest and has not ended", () => {
-    const { line } = lineOf();
-    const [first, second, third] = join(line, HANDSHAKES + 3).slice(HANDSHAKES);
+  it("gives a free connection to the longest-waiting request that has not ended", () => {
+    const { queue } = queueOf();
+    const [first, second, third] = join(queue, MAX_HANDSHAKES + 3).slice(MAX_HANDSHAKES);
     second!.abort();
-    assert.deepEqual([line.next(), line.next(), line.next()], [first, third, null]);
+    assert.deepEqual([queue.next(), queue.next(), queue.next()], [first, third, null]);
   });
 
-  it("keeps its order where the first of them does not fit what gets free", () => {
-    const { line } = lineOf();
-    const [first, second] = join(line, HANDSHAKES + 2).slice(HANDSHAKES);
-    assert.deepEqual([line.next((call) => call !== first), line.isEmpty], [null, false]);
+  it("keeps its order if the first request cannot use the free connection", () => {
+    const { queue } = queueOf();
+    const [first, second] = join(queue, MAX_HANDSHAKES + 2).slice(MAX_HANDSHAKES);
+    assert.deepEqual([queue.next((call) => call !== first), queue.isEmpty], [null, false]);
     first!.abort();
-    assert.deepEqual([line.next((call) => call === second), line.next(), line.isEmpty], [second, null, true]);
+    assert.deepEqual([queue.next((call) => call === second), queue.next(), queue.isEmpty], [second, null, true]);
   });
 
-  it("does not wait for a target that lets an idle thread wait, nor for ever where the thread is busy", (t) => {
+  it("stops counting a handshake when the thread was idle during it, or after a time limit if the thread is busy", (t) => {
     t.mock.timers.enable({ apis: ["setTimeout"] });
-    const { line, sockets, clock } = lineOf();
-    join(line, 3 * HANDSHAKES);
+    const { queue, sockets, clock } = queueOf();
+    join(queue, 3 * MAX_HANDSHAKES);
     const after = (ms: number, idleMs: number): number => {
       clock.nowMs += ms;
       clock.idleMs += idleMs;
       t.mock.timers.tick(ms);
-      return sockets.length / HANDSHAKES;
+      return sockets.length / MAX_HANDSHAKES;
     };
     assert.deepEqual([after(HANDSHAKE_MS - 1, 0), after(HANDSHAKE_IDLE_MS, 0)], [1, 2]);
     assert.deepEqual([after(HANDSHAKE_IDLE_MS, HANDSHAKE_IDLE_MS - 1), after(HANDSHAKE_IDLE_MS, 1)], [2, 3]);
     for (const socket of sockets) socket.emit("close");
-    join(line, HANDSHAKES + 1);
-    assert.equal(sockets.length, 4 * HANDSHAKES);
-    line.fail("reset");
+    join(queue, MAX_HANDSHAKES + 1);
+    assert.equal(sockets.length, 4 * MAX_HANDSHAKES);
+    queue.fail("reset");
   });
 
-  it("fails whoever waits when the target is done with", () => {
-    const { line, sockets } = lineOf();
-    join(line, HANDSHAKES);
+  it("fails all queued requests when the origin is closed", () => {
+    const { queue, sockets } = queueOf();
+    join(queue, MAX_HANDSHAKES);
     const kinds: unknown[] = [];
-    line.join(callOf(kinds));
-    line.fail("reset");
-    assert.deepEqual([kinds, sockets.length], [["reset"], HANDSHAKES]);
+    queue.enqueue(callOf(kinds));
+    queue.fail("reset");
+    assert.deepEqual([kinds, sockets.length], [["reset"], MAX_HANDSHAKES]);
   });
 });

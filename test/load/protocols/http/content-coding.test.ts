@@ -1,4 +1,4 @@
-// Bodies packed in every way that answers use, and in ways that they should not.
+// Tests the decompression of response bodies with valid and invalid content codings.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,42 +12,47 @@ const ZIPPED = gzipSync(PLAIN);
 
 const CASES: readonly (readonly [string, Buffer, string | null, Buffer])[] = [
   ["gzip", ZIPPED, "gzip", PLAIN],
-  ["gzip by its old name", ZIPPED, "X-GZip", PLAIN],
+  ["gzip under its old name x-gzip", ZIPPED, "X-GZip", PLAIN],
   ["deflate", deflateSync(PLAIN), "deflate", PLAIN],
-  ["deflate without its header", deflateRawSync(PLAIN), "deflate", PLAIN],
+  ["deflate without a zlib header", deflateRawSync(PLAIN), "deflate", PLAIN],
   ["brotli", brotliCompressSync(PLAIN), "br", PLAIN],
   ["zstd", zstdCompressSync(PLAIN), "zstd", PLAIN],
-  ["just as long as is kept", gzipSync(Buffer.alloc(KEPT_BODY_BYTES)), "gzip", Buffer.alloc(KEPT_BODY_BYTES)],
-  ["one packed after the other", zstdCompressSync(ZIPPED), "gzip, ZSTD", PLAIN],
-  // As they came:
-  ["one of several that nobody knows", ZIPPED, "gzip, aws-chunked", ZIPPED],
-  ["more than anybody means", ZIPPED, "gzip, gzip, gzip, gzip", ZIPPED],
-  ["nothing packed", ZIPPED, null, ZIPPED],
-  ["an answer without a body", Buffer.alloc(0), "gzip", Buffer.alloc(0)],
+  [
+    "a body that decompresses to exactly the limit",
+    gzipSync(Buffer.alloc(KEPT_BODY_BYTES)),
+    "gzip",
+    Buffer.alloc(KEPT_BODY_BYTES),
+  ],
+  ["two stacked codings", zstdCompressSync(ZIPPED), "gzip, ZSTD", PLAIN],
+  // The following bodies are returned unchanged.
+  ["an unknown coding in a list", ZIPPED, "gzip, aws-chunked", ZIPPED],
+  ["too many codings", ZIPPED, "gzip, gzip, gzip, gzip", ZIPPED],
+  ["no content-encoding header", ZIPPED, null, ZIPPED],
+  ["an empty body", Buffer.alloc(0), "gzip", Buffer.alloc(0)],
   ["identity", PLAIN, "identity", PLAIN],
-  ["a coding that nobody knows", PLAIN, "aws-chunked", PLAIN],
-  ["text that only says it is packed", PLAIN, "gzip", PLAIN],
-  ["a body cut short", ZIPPED.subarray(0, -9), "gzip", ZIPPED.subarray(0, -9)],
+  ["an unknown coding", PLAIN, "aws-chunked", PLAIN],
+  ["plain text that is labelled as gzip", PLAIN, "gzip", PLAIN],
+  ["a truncated body", ZIPPED.subarray(0, -9), "gzip", ZIPPED.subarray(0, -9)],
 ];
 
 for (const [name, body, coding, expected] of CASES) {
-  test(`content coding: ${name}`, () => assert.ok(unpacked(body, coding).equals(expected)));
+  test(`content decoding handles ${name}`, () => assert.ok(unpacked(body, coding).equals(expected)));
 }
 
-for (const [coding, pack] of [
+for (const [coding, compress] of [
   ["gzip", gzipSync],
   ["deflate", deflateSync],
   ["br", brotliCompressSync],
   ["zstd", zstdCompressSync],
 ] as const) {
-  test(`a small body in ${coding} that would unpack to more than is kept of any stays packed`, () => {
-    const bomb = pack(Buffer.alloc(KEPT_BODY_BYTES + 1));
+  test(`a small ${coding} body that would decompress to more than the limit stays compressed`, () => {
+    const bomb = compress(Buffer.alloc(KEPT_BODY_BYTES + 1));
     assert.equal(unpacked(bomb, coding), bomb);
   });
 }
 
 for (const client of ["own", "undici"] as const) {
-  test(`an answer in gzip passes a check of its text, with the ${client} client`, async () => {
+  test(`a gzip response is decompressed before its checks run, with the ${client} client`, async () => {
     await using target = await startTarget((_, response) => response.setHeader("content-encoding", "gzip").end(ZIPPED));
     const checks = [{ name: "id", kind: "json" as const, path: "$.id", equals: "größer" }];
     const { last } = await run(

@@ -1,4 +1,4 @@
-// Both HTTP/1.1 drivers against targets that behave, and many that do not.
+// Tests the built-in HTTP/1.1 client and undici against well-behaved and misbehaving targets.
 
 import assert from "node:assert/strict";
 import { createServer as createHttpServer, type RequestListener } from "node:http";
@@ -10,12 +10,12 @@ import { type GuardPolicy, type Resolve, TargetGuard } from "../../../../node/lo
 import { HttpDriver } from "../../../../node/load/protocols/http/driver.ts";
 import { CERTIFICATE, KEY } from "../../certificate.ts";
 
-/** Listens on a free port and closes every connection in the end. */
+/** Listens on a free port. Disposing of the result closes the server and all its connections. */
 async function listen(server: Server): Promise<{ port: number } & AsyncDisposable> {
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => {
     sockets.add(socket);
-    // What the driver does to the connection is what some of the tests are about.
+    // Socket errors are expected, because some tests make the driver close or reset the connection.
     socket.on("error", () => {});
     socket.on("close", () => sockets.delete(socket));
   });
@@ -29,13 +29,13 @@ async function listen(server: Server): Promise<{ port: number } & AsyncDisposabl
   };
 }
 
-/** A target that answers every request with these bytes. */
-const answering = (bytes: string) => createServer((socket) => socket.on("data", () => socket.write(bytes)));
-/** A target that does this when the first bytes of a request have come. */
+/** Creates a target that responds to every request with these bytes. */
+const responding = (bytes: string) => createServer((socket) => socket.on("data", () => socket.write(bytes)));
+/** Creates a target that runs `act` when the first bytes of a request arrive. */
 const onData = (act: (socket: Socket) => void) => createServer((socket) => socket.once("data", () => act(socket)));
 const http = (listener: RequestListener) => createHttpServer(listener);
 
-/** The client whose turn it is: all of this holds for both. */
+/** The client under test. Every test in this file runs once with each client. */
 let client: "own" | "undici" = "own";
 
 function requestTo(origin: string, more: Partial<PreparedRequest> = {}): PreparedRequest {
@@ -52,7 +52,7 @@ function test(name: string, run: () => Promise<void>): void {
   }
 }
 
-/** Of a sink: its requests may go whenever they can. */
+/** These sink methods always allow a request to begin. */
 const READY = { mayBegin: () => true, onDeferred: () => assert.fail("held") };
 
 function settle(driver: HttpDriver, request: PreparedRequest): Promise<Exchange> {
@@ -67,19 +67,19 @@ function setUp(policy: GuardPolicy = { loopbackOnly: true }, resolve?: Resolve):
 const FAILURES: readonly (readonly [string, () => Server, string])[] = [
   ["resets the connection", () => onData((socket) => socket.resetAndDestroy()), "reset"],
   ["closes the connection", () => onData((socket) => socket.end()), "reset"],
-  ["never answers", () => createServer(), "timeout"],
-  ["stops in the middle", () => answering("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nabc"), "timeout"],
-  ["answers garbage", () => answering("SSH-2.0-OpenSSH_9.6\r\n"), "protocol"],
-  ["sends a header without end", () => answering(`HTTP/1.1 200 OK\r\nx: ${"y".repeat(100_000)}`), "protocol"],
+  ["never responds", () => createServer(), "timeout"],
+  ["stalls in the middle of a body", () => responding("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nabc"), "timeout"],
+  ["responds with garbage", () => responding("SSH-2.0-OpenSSH_9.6\r\n"), "protocol"],
+  ["sends an endless header", () => responding(`HTTP/1.1 200 OK\r\nx: ${"y".repeat(100_000)}`), "protocol"],
   [
-    "cuts its answer short",
+    "truncates its response",
     () => onData((socket) => socket.end("HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nabc")),
     "reset",
   ],
 ];
 
 for (const [what, server, kind] of FAILURES) {
-  test(`a target that ${what} is an error of kind "${kind}"`, async () => {
+  test(`a target that ${what} causes an error of kind "${kind}"`, async () => {
     await using target = await listen(server());
     using driver = setUp();
     const exchange = await settle(driver, requestTo(`http://127.0.0.1:${target.port}`, { timeoutMs: 300 }));
@@ -88,7 +88,7 @@ for (const [what, server, kind] of FAILURES) {
   });
 }
 
-test("a target that does not listen is an error of kind refused", async () => {
+test("a target that does not listen causes an error of kind refused", async () => {
   const target = await listen(createServer());
   await target[Symbol.asyncDispose]();
   using driver = setUp();
@@ -98,7 +98,7 @@ test("a target that does not listen is an error of kind refused", async () => {
   assert.equal(exchange.status, 0);
 });
 
-test("an answer is an answer whatever its status, and the connection is kept", async () => {
+test("a response with any status is not an error, and the connection is reused", async () => {
   let connections = 0;
   const server = http((request, response) => {
     response.writeHead(Number(request.url!.slice(1)), { "X-Two": ["a", "b"] }).end("body");
@@ -117,7 +117,7 @@ test("an answer is an answer whatever its status, and the connection is kept", a
   assert.equal(connections, 1);
 });
 
-test("after a failure the next request has a connection of its own", async () => {
+test("after a failure, the next request gets a new connection", async () => {
   let first = true;
   await using target = await listen(
     http((request, response) => {
@@ -132,12 +132,12 @@ test("after a failure the next request has a connection of its own", async () =>
   assert.equal((await settle(driver, request)).body.toString(), "fine");
 });
 
-test("requests at the same time go over connections of their own, never one behind the other", async () => {
+test("concurrent requests use separate connections and are not pipelined", async () => {
   const waiting: (() => void)[] = [];
   await using target = await listen(
     http((_, response) => {
       waiting.push(() => response.end());
-      if (waiting.length === 5) for (const answer of waiting) answer();
+      if (waiting.length === 5) for (const respond of waiting) respond();
     }),
   );
   using driver = setUp();
@@ -146,14 +146,14 @@ test("requests at the same time go over connections of their own, never one behi
   assert.ok(all.every(({ status }) => status === 200));
 });
 
-test("bytes are counted as they went over the wire, and times are in order", async () => {
+test("byte counts match the bytes on the socket, and the timestamps are in order", async () => {
   const received: Buffer[] = [];
-  const answer = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n";
+  const rawResponse = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n";
   await using target = await listen(
     createServer((socket) =>
       socket.on("data", (chunk: Buffer) => {
         received.push(chunk);
-        if (Buffer.concat(received).toString().endsWith("hello")) socket.write(answer);
+        if (Buffer.concat(received).toString().endsWith("hello")) socket.write(rawResponse);
       }),
     ),
   );
@@ -169,7 +169,7 @@ test("bytes are counted as they went over the wire, and times are in order", asy
     const exchange = await settle(driver, request);
     const bytes = Buffer.concat(received);
     assert.equal(exchange.bytesSent, bytes.length, `round ${round}`);
-    assert.equal(exchange.bytesReceived, answer.length, `round ${round}`);
+    assert.equal(exchange.bytesReceived, rawResponse.length, `round ${round}`);
     assert.match(bytes.toString(), /^POST \/x\?y=1 HTTP\/1\.1\r\n/);
     assert.match(bytes.toString(), /\r\nx-a: 1\r\n/);
     assert.equal(exchange.body.toString(), "abc");
@@ -181,7 +181,7 @@ test("bytes are counted as they went over the wire, and times are in order", asy
   }
 });
 
-test("a body that nobody reads is counted, not kept, however long it is; one that is read has a limit", async () => {
+test("a body that is not kept is only counted, while a kept body has a size limit", async () => {
   const size = 17 * 1024 * 1024;
   await using target = await listen(http((_, response) => response.end(Buffer.alloc(size))));
   using driver = setUp();
@@ -193,7 +193,7 @@ test("a body that nobody reads is counted, not kept, however long it is; one tha
   assert.equal((await settle(driver, request)).error, "too_large");
 });
 
-test("HEAD and empty answers end without a body", async () => {
+test("a 204 response has an empty body for any method", async () => {
   await using target = await listen(http((_, response) => response.writeHead(204).end()));
   using driver = setUp();
   for (const method of ["HEAD", "GET", "DELETE"]) {
@@ -202,7 +202,7 @@ test("HEAD and empty answers end without a body", async () => {
   }
 });
 
-test("a request that HTTP does not allow is an error and reaches nobody", async () => {
+test("an invalid request fails and is not sent", async () => {
   let requests = 0;
   await using target = await listen(http(() => requests++));
   using driver = setUp();
@@ -213,8 +213,8 @@ test("a request that HTTP does not allow is an error and reaches nobody", async 
   assert.equal(requests, 0);
 });
 
-test("an aborted request tells what was sent, and its sink is never called", async () => {
-  const { promise: asked, resolve } = Promise.withResolvers<void>();
+test("an aborted request reports what was sent, and its sink is never called", async () => {
+  const { promise: requested, resolve } = Promise.withResolvers<void>();
   await using target = await listen(createServer((socket) => socket.once("data", () => resolve())));
   using driver = setUp();
   let settled = false;
@@ -222,36 +222,36 @@ test("an aborted request tells what was sent, and its sink is never called", asy
     ...READY,
     onSettled: () => (settled = true),
   });
-  await asked;
+  await requested;
   const exchange = call.abort();
   assert.ok(exchange.writtenMs > 0);
   assert.ok(exchange.bytesSent > 0);
-  // Longer than the timeout of the request, which must be gone with it.
+  // This waits past the request's timeout, which the abort must have cancelled.
   await new Promise((later) => setTimeout(later, 300));
   assert.equal(settled, false);
 });
 
-test("a request that may not begin any more when its connection is there is not sent, and its sink hears of it once", async () => {
+test("a request that may no longer begin when its connection opens is not sent, and its sink is notified once", async () => {
   let requests = 0;
   await using target = await listen(http((_, response) => void (requests++, response.end("ok"))));
   using driver = setUp();
   const request = requestTo(`http://127.0.0.1:${target.port}`);
-  const told: string[] = [];
+  const events: string[] = [];
   await new Promise<void>((held) => {
     driver.send(request, {
-      onSettled: () => told.push("settled"),
+      onSettled: () => events.push("settled"),
       mayBegin: () => false,
-      onDeferred: () => void (told.push("held"), held()),
+      onDeferred: () => void (events.push("held"), held()),
     });
-    assert.deepEqual(told, [], "before it was connected");
+    assert.deepEqual(events, [], "before it was connected");
   });
   const { status } = await settle(driver, request);
   assert.equal(status, 200);
   assert.equal(requests, 1);
-  assert.deepEqual(told, ["held"]);
+  assert.deepEqual(events, ["held"]);
 });
 
-test("a certificate that nobody vouches for is an error of kind tls", async () => {
+test("an untrusted certificate causes an error of kind tls", async () => {
   const server = createHttpsServer({ key: KEY, cert: CERTIFICATE }, (_, response) => response.end());
   await using target = await listen(server);
   using driver = setUp();
@@ -259,13 +259,13 @@ test("a certificate that nobody vouches for is an error of kind tls", async () =
   assert.equal(exchange.error, "tls");
 });
 
-test("TLS with somebody who does not speak it is an error of kind tls", async () => {
+test("a target that does not speak TLS on an https URL causes an error of kind tls", async () => {
   await using target = await listen(http((_, response) => response.end()));
   using driver = setUp();
   assert.equal((await settle(driver, requestTo(`https://127.0.0.1:${target.port}`))).error, "tls");
 });
 
-test("what the guard refuses is never connected to, by address or by name", async () => {
+test("the client never connects to a target that the guard refuses, by address or by name", async () => {
   let connections = 0;
   const server = createServer(() => connections++);
   await using target = await listen(server);
@@ -276,14 +276,14 @@ test("what the guard refuses is never connected to, by address or by name", asyn
   assert.equal(connections, 0);
 });
 
-test("a name is connected to at the address that was checked", async () => {
+test("the client connects to the resolved address that the guard checked", async () => {
   await using target = await listen(http((request, response) => response.end(request.headers.host)));
   using driver = setUp({ loopbackOnly: true }, (_, done) => done(null, [{ address: "127.0.0.1", family: 4 }]));
   const exchange = await settle(driver, requestTo(`http://shop.test:${target.port}`));
   assert.equal(exchange.body.toString(), `shop.test:${target.port}`);
 });
 
-test("a name that does not resolve is an error of kind dns", async () => {
+test("a name that does not resolve causes an error of kind dns", async () => {
   const missing = Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" });
   using driver = setUp({ loopbackOnly: true }, (_, done) => done(missing, []));
   assert.equal((await settle(driver, requestTo("http://nowhere.test"))).error, "dns");

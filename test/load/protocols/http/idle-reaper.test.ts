@@ -1,4 +1,4 @@
-// Connections that nobody needs any more are closed, and no others, whichever client made them; seen from the target.
+// Tests from the target's side that every HTTP client closes its idle connections and no others.
 
 import assert from "node:assert/strict";
 import { createServer as createServer1, type RequestListener } from "node:http";
@@ -11,12 +11,12 @@ import type { Exchange, HttpOptions } from "../../../../node/load/base/driver.ts
 import { TargetGuard } from "../../../../node/load/base/guard.ts";
 import { OpenCount } from "../../../../node/load/base/open-count.ts";
 import { HttpDriver } from "../../../../node/load/protocols/http/driver.ts";
-import { type Idling, IdleReaper } from "../../../../node/load/protocols/http/idle-reaper.ts";
-import { CLOSES_PER_TURN, CLOSING_TICK_MS, SWEEP_MS } from "../../../../node/load/protocols/http/limits.ts";
+import { type ReapableConnection, IdleReaper } from "../../../../node/load/protocols/http/idle-reaper.ts";
+import { MAX_CLOSES_PER_TICK, CLOSING_TICK_MS, IDLE_SCAN_MS } from "../../../../node/load/protocols/http/limits.ts";
 import { CERTIFICATE, KEY } from "../../certificate.ts";
 import { requestTo } from "./h1/servers.ts";
 
-const MANY = 3 * CLOSES_PER_TURN;
+const MANY = 3 * MAX_CLOSES_PER_TICK;
 const credentials = { key: KEY, cert: CERTIFICATE };
 const CLIENTS: readonly (readonly [string, string, HttpOptions, (listener: RequestListener) => Server])[] = [
   ["HTTP/1.1", "http", {}, (listener) => createServer1({ keepAliveTimeout: 0 }, listener)],
@@ -32,7 +32,7 @@ const CLIENTS: readonly (readonly [string, string, HttpOptions, (listener: Reque
   ["undici", "http", { client: "undici" }, (listener) => createServer1({ keepAliveTimeout: 0 }, listener)],
 ];
 
-/** A target that answers when it is told to, and a client of it. */
+/** Creates a target that responds only when the test calls `respond`, together with a client for it. */
 async function pair(scheme: string, http: HttpOptions, serverOf: (listener: RequestListener) => Server) {
   let held: (() => void)[] = [];
   const sockets = new Set<Socket>();
@@ -51,7 +51,7 @@ async function pair(scheme: string, http: HttpOptions, serverOf: (listener: Requ
   const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }), count);
   const request = requestTo(`${scheme}://localhost:${(server.address() as AddressInfo).port}`, {
     http,
-    timeoutMs: 100 * SWEEP_MS,
+    timeoutMs: 100 * IDLE_SCAN_MS,
   });
   const until = async (isSo: () => boolean): Promise<void> => {
     while (!isSo()) await new Promise(setImmediate);
@@ -60,7 +60,7 @@ async function pair(scheme: string, http: HttpOptions, serverOf: (listener: Requ
     new Promise((onSettled) =>
       driver.send(request, { onSettled, mayBegin: () => true, onDeferred: () => assert.fail("held") }),
     );
-  const answer = (): void => {
+  const respond = (): void => {
     for (const each of held.splice(0)) each();
   };
   return {
@@ -69,12 +69,12 @@ async function pair(scheme: string, http: HttpOptions, serverOf: (listener: Requ
     count,
     until,
     send,
-    answer,
-    /** So many requests that are under way at the same time. */
+    respond,
+    /** Sends this many requests concurrently, responds once all have arrived, and returns their errors. */
     async together(requests: number): Promise<(string | null)[]> {
       const sent = Array.from({ length: requests }, send);
       await until(() => held.length === requests);
-      answer();
+      respond();
       return (await Promise.all(sent)).map(({ error }) => error);
     },
     arrived: (requests: number) => until(() => held.length === requests),
@@ -84,7 +84,7 @@ async function pair(scheme: string, http: HttpOptions, serverOf: (listener: Requ
     reset() {
       for (const socket of sockets) socket.resetAndDestroy();
     },
-    /** Only of HTTP/2; the others end. */
+    /** Sends GOAWAY on HTTP/2 connections, and simply closes HTTP/1.1 connections. */
     goaway() {
       for (const session of sessions) session.goaway();
       if (sessions.size === 0) this.end();
@@ -98,14 +98,14 @@ async function pair(scheme: string, http: HttpOptions, serverOf: (listener: Requ
   };
 }
 
-/** Looks, and closes what is due. */
-function look(closes = MANY): void {
-  mock.timers.tick(SWEEP_MS);
-  for (let i = 0; i < closes / CLOSES_PER_TURN; i++) mock.timers.tick(CLOSING_TICK_MS);
+/** Advances the mock timers through one idle scan and the ticks that close the connections it finds. */
+function scan(closes = MANY): void {
+  mock.timers.tick(IDLE_SCAN_MS);
+  for (let i = 0; i < closes / MAX_CLOSES_PER_TICK; i++) mock.timers.tick(CLOSING_TICK_MS);
 }
 
 for (const [what, scheme, http, serverOf] of CLIENTS) {
-  describe(`with ${what} a connection`, { timeout: 60_000 }, () => {
+  describe(`with ${what}, a connection`, { timeout: 60_000 }, () => {
     const trusted = getCACertificates("default");
     before(() => {
       setDefaultCACertificates([...trusted, CERTIFICATE]);
@@ -116,99 +116,105 @@ for (const [what, scheme, http, serverOf] of CLIENTS) {
       mock.timers.reset();
     });
 
-    it("is closed when nobody has used it from one look to the next, the last one used stays, and the count is true", async () => {
+    it("is closed if unused between two scans, while the most recently used one stays open and the count is correct", async () => {
       await using all = await pair(scheme, http, serverOf);
       await all.together(MANY);
-      const most = all.sockets.size;
-      look();
-      assert.equal(all.sockets.size, most);
+      const max = all.sockets.size;
+      scan();
+      assert.equal(all.sockets.size, max);
       await all.together(1);
-      look();
+      scan();
       await all.until(() => all.sockets.size <= 1);
-      if (http.client !== "undici") assert.deepEqual([all.count.made, all.count.open], [most, 1]);
+      if (http.client !== "undici") assert.deepEqual([all.count.made, all.count.open], [max, 1]);
       assert.deepEqual(await all.together(1), [null]);
-      assert.deepEqual([all.connections(), all.sockets.size], [most, 1]);
-      look();
-      look();
+      assert.deepEqual([all.connections(), all.sockets.size], [max, 1]);
+      scan();
+      scan();
       await all.until(() => all.sockets.size === 0);
       assert.equal(all.count.open, 0);
       assert.deepEqual(await all.together(2), [null, null]);
     });
 
-    it("is left alone while a request is on its way, however long that takes", async () => {
+    it("stays open while a request is in flight, however long that takes", async () => {
       await using all = await pair(scheme, http, serverOf);
       const sent = all.send();
       await all.arrived(1);
-      for (let i = 0; i < 4; i++) look();
-      all.answer();
+      for (let i = 0; i < 4; i++) scan();
+      all.respond();
       assert.equal((await sent).error, null);
-      look();
+      scan();
       assert.deepEqual(await all.together(1), [null]);
       assert.equal(all.connections(), 1);
     });
 
     for (const how of ["end", "reset", "goaway"] as const) {
-      it(`that the target closes by ${how} while others of them are closed is gone once`, async () => {
+      it(`that the target closes by ${how} while the reaper is closing others is counted as closed only once`, async () => {
         await using all = await pair(scheme, http, serverOf);
         await all.together(MANY);
-        look();
-        const most = all.sockets.size;
-        // The first of them go, and the target closes those that are left.
-        mock.timers.tick(SWEEP_MS);
+        scan();
+        const max = all.sockets.size;
+        // The reaper closes the first batch, and the target closes the remaining connections.
+        mock.timers.tick(IDLE_SCAN_MS);
         all[how]();
-        // Node's own server forgets sockets of sessions that it has sent away only later.
+        // Node's server drops the sockets of sessions only some time after GOAWAY, so the test watches the client's
+        // count.
         await all.until(() => (http.client === "undici" ? all.sockets.size : all.count.open) === 0);
-        look();
-        if (http.client !== "undici") assert.equal(all.count.made, most);
+        scan();
+        if (http.client !== "undici") assert.equal(all.count.made, max);
         assert.deepEqual(await all.together(2), [null, null]);
       });
     }
   });
 }
 
-describe("a look at very many connections", () => {
+describe("with very many idle connections, the reaper", () => {
   function fakes(count: number) {
-    const open = new Set<Idling>();
-    let tidied = 0;
+    const open = new Set<ReapableConnection>();
+    let pruned = 0;
     for (let i = 0; i < count; i++) {
-      const connection: Idling = { load: 0, wasIdle: false, place: -1, close: () => void open.delete(connection) };
+      const connection: ReapableConnection = {
+        load: 0,
+        wasIdle: false,
+        place: -1,
+        close: () => void open.delete(connection),
+      };
       open.add(connection);
     }
-    const pool = { connections: () => [...open], tidy: () => void tidied++ };
-    return { open, sweep: new IdleReaper(() => [pool]), tidied: () => tidied };
+    const pool = { connections: () => [...open], prune: () => void pruned++ };
+    return { open, reaper: new IdleReaper(() => [pool]), pruned: () => pruned };
   }
 
-  it("closes a few of them a turn, but for those that are used meanwhile, and then rests until there are new ones", (t) => {
+  it("closes a few per tick, skips those that are reused meanwhile, and stops scanning when none are left", (t) => {
     t.mock.timers.enable({ apis: ["setTimeout"] });
-    const { open, sweep, tidied } = fakes(10_000);
-    sweep.watch();
-    sweep.watch();
-    for (let i = 0; i < 2; i++) t.mock.timers.tick(SWEEP_MS);
-    assert.equal(open.size, 10_000 - CLOSES_PER_TURN);
+    const { open, reaper, pruned } = fakes(10_000);
+    reaper.watch();
+    reaper.watch();
+    for (let i = 0; i < 2; i++) t.mock.timers.tick(IDLE_SCAN_MS);
+    assert.equal(open.size, 10_000 - MAX_CLOSES_PER_TICK);
     const used = [...open][0]!;
     used.wasIdle = false;
     let turns = 1;
     for (let before = 0; before !== open.size; turns++) {
       before = open.size;
       t.mock.timers.tick(CLOSING_TICK_MS);
-      assert.ok(before - open.size <= CLOSES_PER_TURN);
+      assert.ok(before - open.size <= MAX_CLOSES_PER_TICK);
     }
-    assert.deepEqual([[...open], turns], [[used], Math.ceil(10_000 / CLOSES_PER_TURN) + 1]);
-    for (let i = 0; i < 2; i++) t.mock.timers.tick(SWEEP_MS);
+    assert.deepEqual([[...open], turns], [[used], Math.ceil(10_000 / MAX_CLOSES_PER_TICK) + 1]);
+    for (let i = 0; i < 2; i++) t.mock.timers.tick(IDLE_SCAN_MS);
     assert.equal(open.size, 0);
-    const looks = tidied();
-    assert.ok(looks > 0);
-    for (let i = 0; i < 9; i++) t.mock.timers.tick(SWEEP_MS);
-    assert.equal(tidied(), looks);
+    const scans = pruned();
+    assert.ok(scans > 0);
+    for (let i = 0; i < 9; i++) t.mock.timers.tick(IDLE_SCAN_MS);
+    assert.equal(pruned(), scans);
   });
 
-  it("ends with the client", (t) => {
+  it("stops when its client is closed", (t) => {
     t.mock.timers.enable({ apis: ["setTimeout"] });
-    const { open, sweep } = fakes(2 * CLOSES_PER_TURN);
-    sweep.watch();
-    for (let i = 0; i < 2; i++) t.mock.timers.tick(SWEEP_MS);
-    sweep.stop();
-    for (let i = 0; i < 9; i++) t.mock.timers.tick(SWEEP_MS);
-    assert.equal(open.size, CLOSES_PER_TURN);
+    const { open, reaper } = fakes(2 * MAX_CLOSES_PER_TICK);
+    reaper.watch();
+    for (let i = 0; i < 2; i++) t.mock.timers.tick(IDLE_SCAN_MS);
+    reaper.stop();
+    for (let i = 0; i < 9; i++) t.mock.timers.tick(IDLE_SCAN_MS);
+    assert.equal(open.size, MAX_CLOSES_PER_TICK);
   });
 });

@@ -1,4 +1,4 @@
-// Redirects and cookies: what is followed, what is sent where, what counts.
+// Tests which redirects are followed, which headers and cookies are sent, and how time and traffic are counted.
 
 import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import type { HttpOptions, PreparedRequest } from "../../../../node/load/base/driver.ts";
 import { CookieJar } from "../../../../node/load/protocols/http/cookies.ts";
 import { planOf, rate, run, scenario, startTarget, step } from "../../support.ts";
-import { answering, clientOf, listen, OK, onRequest, READY, requestTo } from "./h1/servers.ts";
+import { responding, clientOf, listen, OK, onRequest, READY, requestTo } from "./h1/servers.ts";
 
 interface Seen {
   readonly method: string;
@@ -15,7 +15,7 @@ interface Seen {
   readonly body: string;
 }
 
-/** Answers a path `/303?to=…` with that status and location, any other with ok. */
+/** Starts a target that responds to a path like `/303?to=…` with that status and location, and to others with "ok". */
 async function redirecting(seen: Seen[] = []) {
   const server = createServer((request, response) => {
     let body = "";
@@ -34,12 +34,12 @@ async function redirecting(seen: Seen[] = []) {
   return listen(server);
 }
 
-const following = (most: number, ...origins: string[]): HttpOptions => ({
-  redirects: { most, origins: new Set(origins) },
+const following = (max: number, ...origins: string[]): HttpOptions => ({
+  redirects: { most: max, origins: new Set(origins) },
 });
 
 describe("a redirect", () => {
-  it("is an answer like any other unless it is to be followed", async () => {
+  it("is returned as the response unless redirects are enabled", async () => {
     await using target = await redirecting();
     using client = clientOf();
     const exchange = await client.settle(requestTo(target.origin, { path: "/302?to=/x" }));
@@ -56,7 +56,7 @@ describe("a redirect", () => {
     [307, "POST", "POST"],
     [308, "PUT", "PUT"],
   ] as const) {
-    it(`${status} of ${method} becomes ${becomes}, ${becomes === method ? "with" : "without"} what it carries`, async () => {
+    it(`with status ${status} turns ${method} into ${becomes}, ${becomes === method ? "with" : "without"} the body`, async () => {
       const seen: Seen[] = [];
       await using target = await redirecting(seen);
       using client = clientOf();
@@ -78,12 +78,12 @@ describe("a redirect", () => {
     });
   }
 
-  for (const [written, location, asked] of [
+  for (const [written, location, requested] of [
     ["in UTF-8", Buffer.from("/café?q=é"), "/caf%C3%A9?q=%C3%A9"],
     ["in Latin-1", Buffer.from("/café", "latin1"), "/caf%C3%A9"],
     ["escaped", Buffer.from("/caf%C3%A9"), "/caf%C3%A9"],
   ] as const) {
-    it(`to a path that is written ${written} leads there`, async () => {
+    it(`is followed if its path is ${written}`, async () => {
       const paths: string[] = [];
       const moved = `HTTP/1.1 302 x\r\nlocation: ${location.toString("latin1")}\r\ncontent-length: 0\r\n\r\n`;
       await using target = await listen(
@@ -93,17 +93,17 @@ describe("a redirect", () => {
       );
       using client = clientOf();
       await client.settle(requestTo(target.origin, { http: following(1, target.origin) }));
-      assert.deepEqual(paths, ["/", asked]);
+      assert.deepEqual(paths, ["/", requested]);
     });
   }
 
-  it("is followed so many times; then it is the answer", async () => {
+  it("is followed up to the limit and is then returned as the response", async () => {
     await using target = await redirecting();
     using client = clientOf();
     const path = `/302?to=${encodeURIComponent(`/302?to=${encodeURIComponent("/302?to=/x")}`)}`;
     const ends = [];
-    for (const most of [1, 2, 3])
-      ends.push((await client.settle(requestTo(target.origin, { path, http: following(most, target.origin) }))).status);
+    for (const max of [1, 2, 3])
+      ends.push((await client.settle(requestTo(target.origin, { path, http: following(max, target.origin) }))).status);
     assert.deepEqual(ends, [302, 302, 200]);
   });
 
@@ -115,7 +115,7 @@ describe("a redirect", () => {
     "http://[",
     "https://127.0.0.1/",
   ]) {
-    it(`to ${location}, which is no target of the plan, is an error of kind blocked, and nothing is sent there`, async () => {
+    it(`to ${location}, which is not a target of the plan, causes an error of kind blocked`, async () => {
       await using target = await redirecting();
       using client = clientOf({ allow: ["0.0.0.0/0"] });
       const path = `/302?to=${encodeURIComponent(location)}`;
@@ -134,7 +134,7 @@ describe("a redirect", () => {
     assert.equal(exchange.error, "blocked");
   });
 
-  it("to another origin takes no credentials along, and the times and bytes of all count", async () => {
+  it("to another origin drops the credentials, and the time and bytes of all requests count", async () => {
     const seen: Seen[] = [];
     await using other = await redirecting(seen);
     await using target = await redirecting();
@@ -161,22 +161,22 @@ describe("a redirect", () => {
     );
   });
 
-  it("is not followed when nothing more may be sent", async () => {
+  it("is not followed if the sink allows no more requests", async () => {
     const seen: Seen[] = [];
     await using target = await redirecting(seen);
     using client = clientOf();
     const request = requestTo(target.origin, { path: "/302?to=/x", http: following(5, target.origin) });
-    let asked = 0;
-    // The first question is about the first request, which had to connect.
-    const mayBegin = (): boolean => asked++ === 0;
+    let requested = 0;
+    // The first call to `mayBegin` is for the original request, which had to wait for its connection.
+    const mayBegin = (): boolean => requested++ === 0;
     const { status } = await new Promise<{ status: number }>((onSettled) =>
       client.send(request, { ...READY, mayBegin, onSettled }),
     );
     assert.deepEqual([status, seen.length], [302, 1]);
   });
 
-  it("in a circle ends with the timeout of the request or with the last one that is followed", async () => {
-    await using target = await listen(answering("HTTP/1.1 302 x\r\nlocation: /\r\ncontent-length: 0\r\n\r\n"));
+  it("loop ends at the redirect limit or at the request's timeout", async () => {
+    await using target = await listen(responding("HTTP/1.1 302 x\r\nlocation: /\r\ncontent-length: 0\r\n\r\n"));
     using client = clientOf();
     assert.equal((await client.settle(requestTo(target.origin, { http: following(20, target.origin) }))).status, 302);
     await using slow = await listen(
@@ -192,7 +192,7 @@ describe("a redirect", () => {
 });
 
 describe("cookies", () => {
-  it("that an answer sets go with the next request, and along redirects", async () => {
+  it("from a response are sent with later requests and along redirects", async () => {
     const seen: Seen[] = [];
     await using target = await redirecting(seen);
     using client = clientOf();
@@ -207,7 +207,7 @@ describe("cookies", () => {
     );
   });
 
-  it("reach undici's requests as well", async () => {
+  it("are also sent with the undici client", async () => {
     const seen: Seen[] = [];
     await using target = await redirecting(seen);
     using client = clientOf();
@@ -223,7 +223,7 @@ describe("cookies", () => {
     );
   });
 
-  it("are kept for one iteration where the scenario asks for them, and redirects are followed where it asks", async () => {
+  it("last for one iteration in a scenario that enables cookies and redirects", async () => {
     const sent: (string | undefined)[] = [];
     await using target = await startTarget((request, response) => {
       sent.push(`${request.url} ${request.headers.cookie ?? "-"}`);

@@ -1,4 +1,4 @@
-// Messages over TCP and UDP: each virtual user on a connection of its own, and whatever becomes of that.
+// Tests messages over TCP, TLS and UDP, and the life cycle of each VU's connection.
 
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
@@ -14,8 +14,8 @@ import { freePort } from "../../../support/nginx.ts";
 import { CERTIFICATE, KEY } from "../../certificate.ts";
 import { listen, READY } from "../http/h1/servers.ts";
 
-const ASKING = { isAnswered: true };
-const TELLING = { isAnswered: false };
+const AWAITS_REPLY = { isAnswered: true };
+const NO_REPLY = { isAnswered: false };
 
 function setUp(t: TestContext) {
   const count = new OpenCount();
@@ -30,7 +30,7 @@ function setUp(t: TestContext) {
       body,
       timeoutMs: 5_000,
       keepBody: true,
-      message: ASKING,
+      message: AWAITS_REPLY,
       ...more,
     };
     return new Promise<Exchange>((onSettled) => driver.send(request, { ...READY, onSettled, vu, scenarioKey }));
@@ -38,7 +38,7 @@ function setUp(t: TestContext) {
   return { driver, count, send };
 }
 
-/** Calls back with each line, and the socket that it came on. */
+/** Starts a TCP target that calls `act` with the socket and the text of each line received. */
 async function lines(act: (socket: Socket, line: string) => void) {
   const server = createServer((socket) => {
     let text = "";
@@ -54,37 +54,35 @@ async function lines(act: (socket: Socket, line: string) => void) {
   return listen(server, "tcp");
 }
 
-test("a message that is to be answered ends with the line that comes, in however many pieces", async (t) => {
+test("a message that awaits a reply ends with the next line, even if the line arrives in pieces", async (t) => {
   const { send } = setUp(t);
   await using target = await lines((socket, line) => {
     socket.write(`you said `);
     setImmediate(() => socket.write(`${line}\n`));
   });
   for (const word of ["one", "two"]) {
-    const answer = await send(target.origin, `${word}\n`);
-    assert.deepEqual([answer.error, String(answer.body)], [null, `you said ${word}`]);
-    assert.deepEqual([answer.bytesSent, answer.bytesReceived], [4, 13]);
+    const reply = await send(target.origin, `${word}\n`);
+    assert.deepEqual([reply.error, String(reply.body)], [null, `you said ${word}`]);
+    assert.deepEqual([reply.bytesSent, reply.bytesReceived], [4, 13]);
     assert.ok(
-      answer.startMs <= answer.writtenMs &&
-        answer.writtenMs <= answer.firstByteMs &&
-        answer.firstByteMs <= answer.endMs,
+      reply.startMs <= reply.writtenMs && reply.writtenMs <= reply.firstByteMs && reply.firstByteMs <= reply.endMs,
     );
   }
   assert.equal(target.connections(), 1);
 });
 
-test("one that is not ends when it is sent, and what comes all the same is nobody's answer", async (t) => {
+test("a message that awaits no reply ends when it is sent, and a reply that arrives between messages is discarded", async (t) => {
   const { send } = setUp(t);
-  const { promise: answered, resolve } = Promise.withResolvers<void>();
+  const { promise: replied, resolve } = Promise.withResolvers<void>();
   await using target = await lines((socket, line) => void socket.write(`${line}!\n`, () => resolve()));
-  assert.deepEqual([(await send(target.origin, "a\n", { message: TELLING })).error, target.connections()], [null, 1]);
-  await answered;
-  // It is in the socket: the next look at that reads it.
+  assert.deepEqual([(await send(target.origin, "a\n", { message: NO_REPLY })).error, target.connections()], [null, 1]);
+  await replied;
+  // The unwanted reply is now in the socket, and two turns of the event loop make sure that it is read.
   for (let i = 0; i < 2; i++) await new Promise((turn) => setImmediate(turn));
   assert.equal(String((await send(target.origin, "b\n")).body), "b!");
 });
 
-test("each user of each scenario has a connection of its own, until its run ends", async (t) => {
+test("each VU of each scenario has its own connection until its run ends", async (t) => {
   const { driver, count, send } = setUp(t);
   await using target = await lines((socket, line) => socket.write(`${line}\n`));
   const all = [0, 1, 2, 0, 1, 2].map((vu, i) => () => send(target.origin, "x\n", {}, vu, i < 3 ? "run/0" : "run/1"));
@@ -97,24 +95,24 @@ test("each user of each scenario has a connection of its own, until its run ends
   assert.equal(count.open, 1);
 });
 
-test("what was sent arrives, though the connection ends and the target answers all the same", async (t) => {
+test("all sent data arrives when the run ends, even if the target keeps replying", async (t) => {
   const { driver, send } = setUp(t);
-  let heard = 0;
+  let seen = 0;
   const { promise: isOver, resolve } = Promise.withResolvers<Error | null>();
   const server = createServer((socket) => {
     socket.on("data", (bytes) => {
-      heard += bytes.length;
+      seen += bytes.length;
       socket.write("ok\n");
     });
     socket.on("error", resolve).on("end", () => resolve(null));
   });
   await using target = await listen(server, "tcp");
-  for (let i = 0; i < 20; i++) await send(target.origin, "x".repeat(10_000), { message: TELLING });
+  for (let i = 0; i < 20; i++) await send(target.origin, "x".repeat(10_000), { message: NO_REPLY });
   driver.end("run");
-  assert.deepEqual([await isOver, heard], [null, 200_000]);
+  assert.deepEqual([await isOver, seen], [null, 200_000]);
 });
 
-test("over TLS it goes where the certificate is trusted, and says how long that took", async (t) => {
+test("a message over TLS requires a trusted certificate and reports the handshake time", async (t) => {
   const { send } = setUp(t);
   const server = createTlsServer({ key: KEY, cert: CERTIFICATE }, (socket) =>
     socket.on("data", () => socket.write("ok\n")),
@@ -124,23 +122,23 @@ test("over TLS it goes where the certificate is trusted, and says how long that 
   const trusted = getCACertificates("default");
   setDefaultCACertificates([...trusted, CERTIFICATE]);
   t.after(() => setDefaultCACertificates(trusted));
-  // Another crowd: what is trusted is decided with the first connection.
+  // Another scenario key is needed, because a pool fixes its trusted certificates with its first connection.
   const { error, setup } = await send(target.origin, "x\n", {}, 0, "other/0");
   assert.deepEqual([error, setup!.tlsMs > 0, setup!.connectingMs > 0], [null, true, true]);
 });
 
-test("a connection whose user is gone is closed once the others have had many turns", async (t) => {
+test("the connection of a VU that is gone is closed after the other VUs have had many turns", async (t) => {
   const { count, send } = setUp(t);
   await using target = await lines(() => {});
-  for (const vu of [0, 1, 2]) await send(target.origin, "x\n", { message: TELLING }, vu);
-  // Many messages in a row are one turn.
-  for (let i = 0; i < 180; i++) await send(target.origin, "x\n", { message: TELLING }, (i >> 1) % 2);
+  for (const vu of [0, 1, 2]) await send(target.origin, "x\n", { message: NO_REPLY }, vu);
+  // Consecutive messages from the same VU count as one turn.
+  for (let i = 0; i < 180; i++) await send(target.origin, "x\n", { message: NO_REPLY }, (i >> 1) % 2);
   assert.equal(count.open, 3);
-  for (let i = 0; i < 20; i++) await send(target.origin, "x\n", { message: TELLING }, i % 2);
+  for (let i = 0; i < 20; i++) await send(target.origin, "x\n", { message: NO_REPLY }, i % 2);
   assert.equal(count.open, 2);
 });
 
-test("after a timeout there is a new connection, so that no answer is taken for the next one's", async (t) => {
+test("a timeout closes the connection, so that a late reply is not mistaken for the next message's", async (t) => {
   const { send } = setUp(t);
   await using target = await lines((socket, line) =>
     setTimeout(() => socket.write(`${line}\n`), line === "slow" ? 100 : 0),
@@ -150,7 +148,7 @@ test("after a timeout there is a new connection, so that no answer is taken for 
   assert.equal(target.connections(), 2);
 });
 
-test("a connection that the target has closed is opened anew", async (t) => {
+test("a connection that the target has closed is reopened for the next message", async (t) => {
   const { count, send } = setUp(t);
   await using target = await lines((socket, line) => (line === "leave" ? socket.end() : socket.write("ok\n")));
   assert.equal((await send(target.origin, "leave\n")).error, "reset");
@@ -161,7 +159,7 @@ test("a connection that the target has closed is opened anew", async (t) => {
   assert.equal(target.connections(), 3);
 });
 
-test("where nobody listens a message is refused; so it is where the guard forbids", async (t) => {
+test("a message fails as refused on a closed port, and as blocked if the guard forbids the address", async (t) => {
   const { count, send } = setUp(t);
   const port = await freePort();
   assert.equal((await send(`tcp://127.0.0.1:${port}`, "x")).error, "refused");
@@ -171,7 +169,7 @@ test("where nobody listens a message is refused; so it is where the guard forbid
   assert.equal(count.open, 0);
 });
 
-test("a datagram is answered by a datagram, and late ones are nobody's", async (t) => {
+test("the reply to a datagram is one datagram, and late replies are discarded", async (t) => {
   const { send } = setUp(t);
   const socket = createSocket("udp4");
   t.after(() => socket.close());
@@ -190,6 +188,6 @@ test("a datagram is answered by a datagram, and late ones are nobody's", async (
   assert.equal((await send(origin, "late", { timeoutMs: 30 })).error, "timeout");
   await late();
   assert.equal(String((await send(origin, "next")).body), "next!");
-  const told = await send(origin, "x", { message: TELLING });
-  assert.deepEqual([told.error, told.bytesSent], [null, 1]);
+  const events = await send(origin, "x", { message: NO_REPLY });
+  assert.deepEqual([events.error, events.bytesSent], [null, 1]);
 });

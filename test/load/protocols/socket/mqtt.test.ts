@@ -1,4 +1,4 @@
-// Messages to a real MQTT broker, and to something that only looks like one.
+// Tests MQTT publishing against a real broker and against misbehaving fakes.
 
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
@@ -30,25 +30,25 @@ function setUp(t: TestContext) {
   };
 }
 
-test("a topic that MQTT forbids is not sent", async (t) => {
+test("a message with a topic that MQTT forbids is not sent", async (t) => {
   const publish = setUp(t);
   for (const topic of ["", "a/#", "+", "a\0", "ä".repeat(40_000)])
     assert.equal((await publish("mqtt://127.0.0.1:9", "x", { topic })).error, "other");
 });
 
-test("a broker has every message, with each kind of word for it", { skip }, async (t) => {
+test("a real broker receives every message at each QoS level", { skip }, async (t) => {
   const publish = setUp(t);
   await using broker = await Mosquitto.start(LOGIN.username, LOGIN.password);
-  const heard = await broker.listen(LOGIN.username, LOGIN.password);
+  const seen = await broker.listen(LOGIN.username, LOGIN.password);
   const origin = `mqtt://127.0.0.1:${broker.port}`;
   for (const qos of [2, 1, 0] as const) {
     for (const vu of [0, 1]) {
-      const answer = await publish(origin, `${qos} ü ${vu}`, { ...LOGIN, qos, topic: `devices/${vu}` }, vu);
-      assert.deepEqual([answer.error, answer.bytesSent > 10], [null, true]);
+      const reply = await publish(origin, `${qos} ü ${vu}`, { ...LOGIN, qos, topic: `devices/${vu}` }, vu);
+      assert.deepEqual([reply.error, reply.bytesSent > 10], [null, true]);
     }
   }
-  while (heard.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
-  const texts = heard.map(({ topic, text }) => `${topic} ${text}`).sort();
+  while (seen.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
+  const texts = seen.map(({ topic, text }) => `${topic} ${text}`).sort();
   assert.deepEqual(
     texts,
     [0, 1].flatMap((vu) => [0, 1, 2].map((qos) => `devices/${vu} ${qos} ü ${vu}`)),
@@ -58,22 +58,22 @@ test("a broker has every message, with each kind of word for it", { skip }, asyn
 
 const CONNACK = generate({ cmd: "connack", returnCode: 0, sessionPresent: false });
 
-for (const [name, answer, error] of [
-  ["says nothing", Buffer.alloc(0), "timeout"],
-  ["speaks something else", Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n"), "protocol"],
-  ["never says that it has the message", CONNACK, "timeout"],
-  ["says that it has another one", Buffer.concat([CONNACK, generate({ cmd: "puback", messageId: 9 })]), "timeout"],
-  ["welcomes it twice", Buffer.concat([CONNACK, CONNACK]), "protocol"],
+for (const [name, reply, error] of [
+  ["sends nothing", Buffer.alloc(0), "timeout"],
+  ["speaks another protocol", Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n"), "protocol"],
+  ["never acknowledges the message", CONNACK, "timeout"],
+  ["acknowledges another packet id", Buffer.concat([CONNACK, generate({ cmd: "puback", messageId: 9 })]), "timeout"],
+  ["sends CONNACK twice", Buffer.concat([CONNACK, CONNACK]), "protocol"],
   [
-    "begins something endless",
+    "starts an oversized packet",
     Buffer.concat([Buffer.of(0x30, 0xff, 0xff, 0xff, 0x7f), Buffer.alloc(100_000)]),
     "too_large",
   ],
 ] as const) {
-  test(`a broker that ${name} ends a message as ${error}`, async (t) => {
+  test(`a broker that ${name} causes an error of kind ${error}`, async (t) => {
     const publish = setUp(t);
     await using target = await listen(
-      createServer((socket) => void socket.write(answer)),
+      createServer((socket) => void socket.write(reply)),
       "mqtt",
     );
     assert.equal((await publish(target.origin, "x", { qos: 1 }, 0, 200)).error, error);

@@ -1,4 +1,4 @@
-// A request in flight on a connection that carries one behind the other.
+// Holds the state of one in-flight HTTP/1.1 request and collects its response.
 
 import type { Deadlines } from "../../../base/deadlines.ts";
 import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
@@ -7,10 +7,10 @@ import { trimmed } from "../grammar.ts";
 import type { ResponseParser, ResponseSink } from "./parser.ts";
 import type { Message } from "./request.ts";
 
-/** Methods that may be sent twice without more effect than once (RFC 9110, 9.2.2). */
+/** These methods have the same effect whether they are sent once or twice (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"]);
 
-/** What carries a request: it hears if nobody waits for the answer any more. */
+/** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
   abandon(call: Http1Call): void;
 }
@@ -18,7 +18,7 @@ export interface Carrier {
 export class Http1Call extends HttpCall implements ResponseSink {
   readonly message: Message;
   carrier: Carrier | null = null;
-  /** The last of it is handed over to the system. */
+  /** True once the last byte of the request has been handed to the operating system. */
   isWritten = false;
   #head = "";
 
@@ -39,9 +39,9 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return this.fields().flatMap(([field, value]) => (field.toLowerCase() === name ? [value] : []));
   }
 
-  /** Names and values as they came. */
+  /** Returns the response's header names and values in the order received. */
   fields(): (readonly [string, string])[] {
-    // The status line, and the two line ends that close the head, are no fields.
+    // The slice drops the status line and the two empty strings left by the final line ends.
     const lines = this.#head.split("\r\n").slice(1, -2);
     return lines.map((line) => {
       const colon = line.indexOf(":");
@@ -49,9 +49,9 @@ export class Http1Call extends HttpCall implements ResponseSink {
     });
   }
 
-  /** To be sent once more, behind an answer that ended the connection: what came of it before counts only as traffic. */
-  repeat(): void {
-    this.isRepeated = true;
+  /** Resets the call for a retry after an earlier response closed its connection. Only the byte counts are kept. */
+  retry(): void {
+    this.isRetry = true;
     this.isWritten = false;
     this.writtenMs = 0;
     this.carrier = null;
@@ -61,15 +61,15 @@ export class Http1Call extends HttpCall implements ResponseSink {
     if (this.isSettled) return true;
     this.status = parser.status;
     if (this.keepsHead) this.#head = parser.head;
-    return parser.length <= this.mostBytes;
+    return parser.length <= this.maxBodyBytes;
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
-    // Nobody waits for it any more; those behind it wait for its end.
-    return this.isSettled || this.take(bytes, from, to);
+    // The body of an abandoned request is still read and discarded, because pipelined responses follow it.
+    return this.isSettled || this.acceptBody(bytes, from, to);
   }
 
-  /** The connection goes first, so that a request made by the sink finds the pool as it is. */
+  /** Handles a timeout. The connection is updated first, so that a new request from the sink sees the current pool. */
   override expire(): void {
     if (this.isSettled) return;
     this.error = "timeout";

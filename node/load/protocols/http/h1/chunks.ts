@@ -1,8 +1,8 @@
-// Takes the chunked coding off a body (RFC 9112, 7.1), wherever it is cut.
+// Decodes the chunked transfer coding (RFC 9112, 7.1). The input may be split at any byte.
 
 import { CR, HEX, IS_CHUNK_EXTENSION, LF, SEMICOLON, VALUE } from "../grammar.ts";
-import type { Fault } from "./head.ts";
-import { CHUNK_EXTENSION_BYTES } from "./limits.ts";
+import type { ParseError } from "./head.ts";
+import { MAX_CHUNK_EXTENSION_BYTES } from "./limits.ts";
 
 const SIZE = 0;
 const EXTENSION = 1;
@@ -12,30 +12,33 @@ const DATA_CR = 4;
 const DATA_LF = 5;
 const LAST = 6;
 
-/** More say nothing but zero. */
-const SIZE_DIGITS = 16;
+/** A chunk size has at most this many hexadecimal digits, since any more could only be leading zeros. */
+const MAX_SIZE_DIGITS = 16;
 
 export class ChunkParser {
-  fault: Fault | null = null;
+  parseError: ParseError | null = null;
   #state = SIZE;
   #digits = 0;
   #size = 0;
   #extension = "";
 
-  /** The last chunk, which is empty, has come; the trailer follows. */
+  /** True once the final, empty chunk has been read. The trailer section follows it. */
   get isLast(): boolean {
     return this.#state === LAST;
   }
 
   begin(): void {
-    this.fault = null;
+    this.parseError = null;
     this.#next();
   }
 
-  /** Where the last chunk ends, or `to`, or the place of a fault. `onData` is told of every piece of the body. */
+  /**
+   * Parses chunks and passes each piece of the body to `onData`. Returns the offset at which parsing stopped: the end
+   * of the last chunk, the position of an error, or `to`.
+   */
   parse(bytes: Buffer, from: number, to: number, onData: (bytes: Buffer, from: number, to: number) => boolean): number {
     let at = from;
-    while (at < to && this.fault === null && this.#state !== LAST) {
+    while (at < to && this.parseError === null && this.#state !== LAST) {
       if (this.#state === DATA) {
         const end = Math.min(to, at + this.#size);
         this.#size -= end - at;
@@ -57,40 +60,40 @@ export class ChunkParser {
   }
 
   #frame(bytes: Buffer, at: number, to: number): number {
-    const octet = bytes[at]!;
+    const byte = bytes[at]!;
     switch (this.#state) {
       case SIZE:
-        return this.#digit(octet, at);
+        return this.#digit(byte, at);
       case EXTENSION:
         return this.#extend(bytes, at, to);
       case SIZE_LF:
-        if (octet !== LF) return this.#fail("chunk size", at);
+        if (byte !== LF) return this.#fail("chunk size", at);
         this.#state = this.#size === 0 ? LAST : DATA;
         return at + 1;
       case DATA_CR:
-        if (octet !== CR) return this.#fail("chunk end", at);
+        if (byte !== CR) return this.#fail("chunk end", at);
         this.#state = DATA_LF;
         return at + 1;
       default:
-        if (octet !== LF) return this.#fail("chunk end", at);
+        if (byte !== LF) return this.#fail("chunk end", at);
         this.#next();
         return at + 1;
     }
   }
 
-  #digit(octet: number, at: number): number {
-    const value = HEX[octet]!;
+  #digit(byte: number, at: number): number {
+    const value = HEX[byte]!;
     if (value < 16) {
       this.#size = this.#size * 16 + value;
-      if (++this.#digits > SIZE_DIGITS || this.#size > Number.MAX_SAFE_INTEGER) return this.#fail("chunk size", at);
+      if (++this.#digits > MAX_SIZE_DIGITS || this.#size > Number.MAX_SAFE_INTEGER) return this.#fail("chunk size", at);
       return at + 1;
     }
     if (this.#digits === 0) return this.#fail("chunk size", at);
-    if (octet === CR) {
+    if (byte === CR) {
       this.#state = SIZE_LF;
       return at + 1;
     }
-    if (octet !== SEMICOLON) return this.#fail("chunk size", at);
+    if (byte !== SEMICOLON) return this.#fail("chunk size", at);
     this.#state = EXTENSION;
     return at;
   }
@@ -99,15 +102,15 @@ export class ChunkParser {
     let at = from;
     while (at < to && VALUE[bytes[at]!] === 1) at++;
     this.#extension += bytes.toString("latin1", from, at);
-    if (this.#extension.length > CHUNK_EXTENSION_BYTES) return this.#fail("chunk extension", at);
+    if (this.#extension.length > MAX_CHUNK_EXTENSION_BYTES) return this.#fail("chunk extension", at);
     if (at === to) return at;
     if (bytes[at] !== CR || !IS_CHUNK_EXTENSION.test(this.#extension)) return this.#fail("chunk extension", at);
     this.#state = SIZE_LF;
     return at + 1;
   }
 
-  #fail(fault: Fault, at: number): number {
-    this.fault = fault;
+  #fail(parseError: ParseError, at: number): number {
+    this.parseError = parseError;
     return at;
   }
 }

@@ -1,4 +1,5 @@
-// Our own HTTP/1.1 client: origins with their connections, one timer for all timeouts, one memory for all reads.
+// Implements the built-in HTTP/1.1 client. It keeps a connection pool per origin, one timer for all timeouts and one
+// buffer for all reads.
 
 import { Deadlines } from "../../../base/deadlines.ts";
 import type { Call, Driver, PreparedRequest, Sink } from "../../../base/driver.ts";
@@ -16,7 +17,7 @@ export class Http1Client implements Driver {
   readonly #origins = new Map<string, Origin>();
   readonly #deadlines = new Deadlines();
   readonly #idleReaper = new IdleReaper(() => this.#origins.values());
-  /** Reads are dealt with before the next one: no two connections need it at the same time. */
+  /** All connections can share this buffer, because each read is fully processed before the next one starts. */
   readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
   constructor(guard: TargetGuard, count = new OpenCount()) {
@@ -46,7 +47,7 @@ export class Http1Client implements Driver {
     const options = {
       guard: this.#guard,
       count: this.#count,
-      sweep: this.#idleReaper,
+      idleReaper: this.#idleReaper,
       readBuffer: this.#readBuffer,
       depth,
     };

@@ -1,83 +1,84 @@
-// One connection: opens, carries requests one behind the other, reads their answers, and says what was lost with it.
+// Implements one HTTP/1.1 connection. It writes requests in order, reads their responses, and fails or retries the
+// pending requests when it closes.
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { ErrorKind } from "../../../../metrics/results.ts";
 import { monotonicMs } from "../../../base/clock.ts";
 import { classify } from "../../../base/outcome.ts";
-import { Opening } from "../connect-timings.ts";
-import type { Idling } from "../idle-reaper.ts";
+import { ConnectTimings } from "../connect-timings.ts";
+import type { ReapableConnection } from "../idle-reaper.ts";
 import type { Carrier, Http1Call } from "./call.ts";
 import type { HeadCache } from "./head-cache.ts";
 import { BIG_REQUEST_BYTES, KEEP_ALIVE_MARGIN_MS } from "./limits.ts";
 import { ResponseParser } from "./parser.ts";
 
-/** Whose connection it is. */
-export interface Owner {
-  /** Memory to read into. */
+/** The connection pool that an HTTP/1.1 connection belongs to. */
+export interface ConnectionOwner {
+  /** The buffer that the socket reads into. */
   readonly readBuffer: Buffer;
-  /** Shared by all connections to the same target. */
-  readonly memo: HeadCache;
-  /** Begins to connect. */
+  /** All connections to the same origin share this cache. */
+  readonly headCache: HeadCache;
+  /** Creates the socket and starts to connect. */
   open(onread: OnReadOpts): Socket;
-  /** There is room for a request again. */
+  /** Called when the connection can take another request. */
   hasRoom(connection: Connection): void;
-  /** It stood behind an answer that said close, so that the target has not read it, and may be sent again. */
-  repeat(call: Http1Call): void;
-  /** It is closed. */
+  /** Retries a request that was pipelined behind a `connection: close` response, so the target has not processed it. */
+  retry(call: Http1Call): void;
+  /** Called when the connection has been closed. */
   forget(connection: Connection): void;
 }
 
-export class Connection implements Carrier, Idling {
-  /** Neither open nor about to be. */
+export class Connection implements Carrier, ReapableConnection {
+  /** True once the connection has been closed. It is false while the connection is still being opened. */
   isClosed = false;
-  /** No further request may be put on it: an answer is due that nobody waits for any more, and may never come. */
-  isFinal = false;
-  /** It is open. */
+  /** True if the connection takes no more requests, because the response to an abandoned one may never arrive. */
+  isRetired = false;
+  /** True once the socket is connected and any TLS handshake is complete. */
   isReady = false;
-  /** It stands where its owner looks for room. */
+  /** True while the connection is in its pool's free list. */
   isFree = false;
-  /** Nothing may be put behind what it carries, if that is anything. */
-  isTaken = false;
+  /** True if no request may be pipelined behind the one that the connection currently carries. */
+  isExclusive = false;
   wasIdle = false;
   place = -1;
-  readonly #owner: Owner;
+  readonly #owner: ConnectionOwner;
   readonly #isTls: boolean;
   readonly #socket: Socket;
   readonly #parser: ResponseParser;
-  /** Those waiting for the connection or for their answer, in order. */
+  /** The requests that are waiting for the connection to open or for their response, in order. */
   readonly #calls: Http1Call[] = [];
-  readonly #opening: Opening;
-  #isAnswering = false;
+  readonly #timings: ConnectTimings;
+  #isReadingResponse = false;
   #isCorked = false;
-  /** From then on the target may have closed it. */
+  /** From this time on, the target may have closed the connection because of its keep-alive timeout. */
   #staleMs = Number.POSITIVE_INFINITY;
 
-  constructor(owner: Owner, isTls: boolean) {
+  constructor(owner: ConnectionOwner, isTls: boolean) {
     this.#owner = owner;
     this.#isTls = isTls;
-    this.#parser = new ResponseParser(owner.memo);
+    this.#parser = new ResponseParser(owner.headCache);
     const callback = (count: number, bytes: Uint8Array): boolean => {
       this.#read(count, bytes as Buffer);
       return true;
     };
     const socket = owner.open({ buffer: owner.readBuffer, callback });
     this.#socket = socket;
-    this.#opening = new Opening(socket, isTls, () => this.#ready());
+    this.#timings = new ConnectTimings(socket, isTls, () => this.#ready());
     socket.once("end", () => this.#end());
-    socket.on("error", (error) => this.#lose(classify(error)));
-    socket.once("close", () => this.#lose("reset"));
+    socket.on("error", (error) => this.#onLost(classify(error)));
+    socket.once("close", () => this.#onLost("reset"));
   }
 
   get load(): number {
     return this.#calls.length;
   }
 
-  /** A request may be written to it as far as is known. */
+  /** Returns true if a request can be written to the connection, as far as the client can know. */
   isUsable(nowMs: number): boolean {
-    return !this.isClosed && !this.isFinal && (nowMs < this.#staleMs || this.#calls.length > 0);
+    return !this.isClosed && !this.isRetired && (nowMs < this.#staleMs || this.#calls.length > 0);
   }
 
-  /** Writes the request, at once if the connection is open. */
+  /** Assigns the request to this connection and writes it as soon as the connection is open. */
   carry(call: Http1Call, batches: boolean): void {
     call.carrier = this;
     this.wasIdle = false;
@@ -88,24 +89,27 @@ export class Connection implements Carrier, Idling {
   }
 
   /**
-   * Nobody waits for its answer any more. If others wait for theirs, on the same connection, it is read and thrown away;
-   * else the connection is closed.
+   * Gives up a request that timed out or was aborted. If other requests on this connection still await responses, its
+   * response is read and discarded. Otherwise the connection is closed.
    */
   abandon(call: Http1Call): void {
     let isInFront = true;
     for (const other of this.#calls) {
       if (other === call) isInFront = false;
       else if (!other.isSettled) {
-        if (!isInFront) this.isFinal = true;
+        if (!isInFront) this.isRetired = true;
         return;
       }
     }
     this.#calls.length = 0;
-    this.#isAnswering = false;
+    this.#isReadingResponse = false;
     this.close();
   }
 
-  /** Closes it; a reset leaves no port in TIME_WAIT. Whoever waits for an answer hears of it when the socket is gone. */
+  /**
+   * Closes the connection; `resets` sends a TCP reset, which leaves no port in TIME_WAIT. Pending requests fail when
+   * the socket has closed.
+   */
   close(resets = false): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -114,7 +118,7 @@ export class Connection implements Carrier, Idling {
     else this.#socket.destroy();
   }
 
-  /** It is open. Those that come while others are written stand behind them. */
+  /** Writes the waiting requests once the socket is open. Requests added during the loop are written after them. */
   #ready(): void {
     const nowMs = monotonicMs();
     let i = 0;
@@ -125,7 +129,7 @@ export class Connection implements Carrier, Idling {
         if (at >= 0) this.#calls.splice(at, 1);
         continue;
       }
-      call.setup = this.#opening.setupOf(call.startMs, nowMs);
+      call.setup = this.#timings.setupOf(call.startMs, nowMs);
       this.#write(call);
       i++;
     }
@@ -152,11 +156,11 @@ export class Connection implements Carrier, Idling {
 
   #written(call: Http1Call): void {
     call.isWritten = true;
-    // An answer may come before the end of the request.
+    // The response may have started before the request was fully written, and then the timestamp must not move.
     if (call.firstByteMs === 0 && !call.isSettled) call.writtenMs = monotonicMs();
   }
 
-  /** Requests of one turn go in one write. */
+  /** Corks the socket, so that all requests of the current tick go out in one write. */
   #cork(): void {
     this.#isCorked = true;
     this.#socket.cork();
@@ -172,67 +176,69 @@ export class Connection implements Carrier, Idling {
     while (at < count) {
       if (this.isClosed) return;
       const call = this.#calls[0];
-      // Nobody asked: whatever it is, it must not be taken for the answer to the next request.
-      if (call === undefined || call.writtenMs === 0) return this.#lose("protocol");
-      if (!this.#isAnswering) this.#begin(call, nowMs);
+      // The target sent unsolicited data, which must not be mistaken for the response to the next request.
+      if (call === undefined || call.writtenMs === 0) return this.#onLost("protocol");
+      if (!this.#isReadingResponse) this.#begin(call, nowMs);
       call.bytesReceived += count - at;
       at = this.#parser.parse(bytes, at, count);
       call.bytesReceived -= count - at;
-      if (this.#parser.fault !== null) return this.#lose("protocol");
-      if (this.#parser.isRefused) return this.#lose("too_large");
+      if (this.#parser.parseError !== null) return this.#onLost("protocol");
+      if (this.#parser.isRefused) return this.#onLost("too_large");
       if (this.#parser.isEnd) this.#complete(call, nowMs, at < count);
     }
   }
 
   #begin(call: Http1Call, nowMs: number): void {
-    this.#isAnswering = true;
+    this.#isReadingResponse = true;
     call.firstByteMs = nowMs;
     this.#parser.begin(call, call.request.method, call.keepsHead);
   }
 
-  /** The answer is there: first the connection, so that the next request finds it, then whoever waits. */
+  /** Finishes a response. The connection is released before the sink is notified, so the next request can reuse it. */
   #complete(call: Http1Call, nowMs: number, isMore: boolean): void {
     const { persists, keepAliveSeconds } = this.#parser;
-    this.#isAnswering = false;
+    this.#isReadingResponse = false;
     this.#calls.shift();
     this.#staleMs =
       keepAliveSeconds < 0 ? Number.POSITIVE_INFINITY : nowMs + keepAliveSeconds * 1000 - KEEP_ALIVE_MARGIN_MS;
     const isOver =
-      !persists || call.message.closes || !call.isWritten || ((isMore || this.isFinal) && this.#calls.length === 0);
+      !persists || call.message.closes || !call.isWritten || ((isMore || this.isRetired) && this.#calls.length === 0);
     if (isOver) {
       const isAnnounced = this.#parser.saysClose || call.message.closes;
       this.close(call.request.http?.close === "rst");
-      this.#giveBack("reset", isAnnounced);
+      this.#failOrRetryPending("reset", isAnnounced);
     } else {
       this.#owner.hasRoom(this);
     }
     call.succeed(nowMs);
   }
 
-  /** The target has said that it will send no more. */
+  /** Handles the target's end of stream, which either completes a close-delimited response or cuts it short. */
   #end(): void {
     const [call] = this.#calls;
-    if (this.isClosed || call === undefined || !this.#isAnswering || !this.#parser.close()) return this.#lose("reset");
+    if (this.isClosed || call === undefined || !this.#isReadingResponse || !this.#parser.close())
+      return this.#onLost("reset");
     this.#complete(call, monotonicMs(), false);
   }
 
-  /** The connection is no more: with it goes the answer that had begun, and those that had not. */
-  #lose(kind: ErrorKind): void {
-    const isFirstToBlame = this.#isAnswering;
-    this.#isAnswering = false;
+  /** Handles the loss of the connection by failing the response in progress and all requests behind it. */
+  #onLost(kind: ErrorKind): void {
+    const hadResponseStarted = this.#isReadingResponse;
+    this.#isReadingResponse = false;
     this.close();
-    if (isFirstToBlame) this.#calls.shift()?.fail(kind);
-    this.#giveBack(isFirstToBlame ? "reset" : kind, false);
+    if (hadResponseStarted) this.#calls.shift()?.fail(kind);
+    this.#failOrRetryPending(hadResponseStarted ? "reset" : kind, false);
   }
 
   /**
-   * What was written is not sent a second time: the target may have read it before the connection was lost, and would see
-   * more than is reported. Only behind an answer that says close it must not have (RFC 9112, 9.6).
+   * Fails or retries the remaining requests. A written request is normally not sent again: the target may have
+   * processed it, and would then see more requests than are reported. The exception is an idempotent request behind a
+   * `connection: close` response, which the target must not process (RFC 9112, 9.6).
    */
-  #giveBack(kind: ErrorKind, isUnread: boolean): void {
+  #failOrRetryPending(kind: ErrorKind, isUnread: boolean): void {
     for (const call of this.#calls.splice(0)) {
-      const mayRepeat = isUnread && call.isIdempotent && !call.isRepeated && call.writtenMs > 0;
-      if (mayRepeat && !call.isSettled) this.#owner.repeat(call);
+      const mayRetry = isUnread && call.isIdempotent && !call.isRetry && call.writtenMs > 0;
+      if (mayRetry && !call.isSettled) this.#owner.retry(call);
       else call.fail(kind);
     }
   }

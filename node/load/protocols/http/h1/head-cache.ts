@@ -1,24 +1,25 @@
-// The last head that was read whole: a target repeats itself, and the same octets mean the same.
+// Caches the last response head (status line and headers) that was parsed. Targets often send identical heads, and
+// comparing bytes is cheaper than parsing them.
 
-/** What a head says about framing and the connection. */
+/** The parts of a response head that determine message framing and connection reuse. */
 export interface HeadFacts {
   status: number;
-  /** Of the version, 1.0 or 1.1. */
+  /** The minor HTTP version: 0 for HTTP/1.0 and 1 for HTTP/1.1. */
   minor: number;
-  /** -1 without one. */
+  /** The value of `content-length`, or -1 if the header is absent. */
   contentLength: number;
   isChunked: boolean;
-  /** What `connection` says. */
+  /** `closes` and `persists` are true if the `connection` header contains "close" and "keep-alive", respectively. */
   closes: boolean;
   persists: boolean;
-  /** Of `keep-alive: timeout=…`; -1 without one. */
+  /** The value of `keep-alive: timeout=…`, or -1 if there is none. */
   keepAliveSeconds: number;
 }
 
-/** Longer heads are read every time. */
-const LONGEST = 1024;
-/** A target that has so often said something new is looked at only now and then. */
-const TIMEOUT = 32;
+/** A response head longer than this is not cached. */
+const MAX_CACHED_BYTES = 1024;
+/** After this many misses in a row, the cache is consulted only once per this many responses. */
+const MAX_MISSES = 32;
 
 function copyFacts(from: HeadFacts, to: HeadFacts): void {
   to.status = from.status;
@@ -30,7 +31,7 @@ function copyFacts(from: HeadFacts, to: HeadFacts): void {
   to.keepAliveSeconds = from.keepAliveSeconds;
 }
 
-/** For all connections to one origin. */
+/** One cache serves all connections to an origin. */
 export class HeadCache implements HeadFacts {
   status = 0;
   minor = 1;
@@ -39,19 +40,21 @@ export class HeadCache implements HeadFacts {
   closes = false;
   persists = false;
   keepAliveSeconds = -1;
-  readonly #bytes = Buffer.alloc(LONGEST);
-  /** The same memory, four octets at a time. */
-  readonly #words = new Int32Array(this.#bytes.buffer, this.#bytes.byteOffset, LONGEST / 4);
+  readonly #bytes = Buffer.alloc(MAX_CACHED_BYTES);
+  /** A 32-bit view of `#bytes`, which allows comparing four bytes at a time. */
+  readonly #words = new Int32Array(this.#bytes.buffer, this.#bytes.byteOffset, MAX_CACHED_BYTES / 4);
   #length = 0;
-  /** What was read into last, and its words. */
+  /** The most recent read buffer, kept with its 32-bit view so that the view is not created for every response. */
   #source: Buffer | null = null;
   #sourceWords: Int32Array = new Int32Array(0);
   #misses = 0;
 
-  /** Length of the head that begins there, if it is the one that is known, and its facts; else 0. */
-  recall(bytes: Buffer, from: number, to: number, facts: HeadFacts): number {
+  /**
+   * If the input starts with the cached head, this fills `facts` and returns the head's length. Otherwise it returns 0.
+   */
+  lookUp(bytes: Buffer, from: number, to: number, facts: HeadFacts): number {
     const length = this.#length;
-    // Behind another answer in one read it may begin anywhere; then it is simply read.
+    // A head that follows another response in the same read may be unaligned, so it is parsed instead.
     if (length === 0 || to - from < length || from !== 0 || !this.#isWorthwhile()) return 0;
     if (bytes !== this.#source && !this.#view(bytes)) return 0;
     const words = length >> 2;
@@ -62,15 +65,15 @@ export class HeadCache implements HeadFacts {
     return length;
   }
 
-  /** A head that was not recalled has been read whole. */
-  keep(bytes: Buffer, from: number, to: number, facts: HeadFacts): void {
+  /** Records a cache miss and stores the head that was just parsed. */
+  store(bytes: Buffer, from: number, to: number, facts: HeadFacts): void {
     this.#misses++;
-    if (to - from > LONGEST || !this.#isWorthwhile()) return;
+    if (to - from > MAX_CACHED_BYTES || !this.#isWorthwhile()) return;
     this.#length = bytes.copy(this.#bytes, 0, from, to);
     copyFacts(facts, this);
   }
 
-  /** False if its octets cannot be taken four at a time. */
+  /** Creates the 32-bit view of a read buffer. Returns false if the buffer is not aligned to four bytes. */
   #view(bytes: Buffer): boolean {
     if (bytes.byteOffset % 4 !== 0) return false;
     this.#source = bytes;
@@ -79,6 +82,6 @@ export class HeadCache implements HeadFacts {
   }
 
   #isWorthwhile(): boolean {
-    return this.#misses < TIMEOUT || this.#misses % TIMEOUT === 0;
+    return this.#misses < MAX_MISSES || this.#misses % MAX_MISSES === 0;
   }
 }

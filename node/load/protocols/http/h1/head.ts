@@ -1,11 +1,12 @@
-// Reads the head of an answer, or its trailer, octet by octet and wherever it is cut: framing is kept, the rest is checked.
+// Parses a response's head (status line and headers) or its trailers, from input that may be split at any byte. The
+// framing and connection headers are interpreted, and all others are only validated.
 
 import { COLON, CR, LF, listOf, SPACE, TAB, TOKEN, trimmed, VALUE } from "../grammar.ts";
-import { HEAD_BYTES } from "../limits.ts";
+import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { HeadFacts, HeadCache } from "./head-cache.ts";
 
-/** What can be wrong with an answer. All of it is an error of kind "protocol". */
-export type Fault =
+/** The ways in which a response can be malformed. Each is reported as an error of kind "protocol". */
+export type ParseError =
   | "status line"
   | "version"
   | "field name"
@@ -34,7 +35,7 @@ const LENGTH_END = 9;
 const END_LF = 10;
 const DONE = 11;
 
-/** Fields that say where an answer ends and what becomes of the connection. */
+/** These constants identify the headers that determine framing and connection reuse. */
 const OTHER = 0;
 const CONTENT_LENGTH = 1;
 const TRANSFER_ENCODING = 2;
@@ -51,8 +52,11 @@ const PERSISTENT = Buffer.from("keep-alive");
 const VERSION = Buffer.from("HTTP/1.");
 const MAX_LENGTH = Number.MAX_SAFE_INTEGER;
 
-/** Whether these octets are the lower-case ones, in whatever case. Only for octets of a token: CR and `-` differ in one bit. */
-function same(bytes: Buffer, from: number, to: number, lower: Buffer): boolean {
+/**
+ * Compares bytes with a lower-case name, ignoring case. This is only valid for token bytes, because CR and `-` also
+ * differ only in the case bit.
+ */
+function equalsIgnoringCase(bytes: Buffer, from: number, to: number, lower: Buffer): boolean {
   if (to - from !== lower.length) return false;
   for (let i = 0; i < lower.length; i++) if ((bytes[from + i]! | 0x20) !== lower[i]) return false;
   return true;
@@ -60,14 +64,14 @@ function same(bytes: Buffer, from: number, to: number, lower: Buffer): boolean {
 
 function fieldOf(bytes: Buffer, from: number, to: number): number {
   const length = to - from;
-  // Most names have another length than those that matter.
+  // Most header names can be ruled out by their length alone.
   if (length !== 14 && length !== 17 && length !== 10) return OTHER;
-  for (const [name, field] of NAMES) if (same(bytes, from, to, name)) return field;
+  for (const [name, field] of NAMES) if (equalsIgnoringCase(bytes, from, to, name)) return field;
   return OTHER;
 }
 
-function isDigit(octet: number): boolean {
-  return octet >= 0x30 && octet <= 0x39;
+function isDigit(byte: number): boolean {
+  return byte >= 0x30 && byte <= 0x39;
 }
 
 export class HeadParser implements HeadFacts {
@@ -78,26 +82,29 @@ export class HeadParser implements HeadFacts {
   closes = false;
   persists = false;
   keepAliveSeconds = -1;
-  fault: Fault | null = null;
+  parseError: ParseError | null = null;
   #state = STATUS_LINE;
   #isTrailer = false;
-  /** Octets of the status line that have come. */
+  /** The number of status line bytes read so far. */
   #index = 0;
   #field = OTHER;
-  /** What came of a name, or of a value that matters, before the bytes at hand. */
-  #before = "";
-  #octets = 0;
-  readonly #memo: HeadCache;
+  /** The part of a header name, or of an interpreted value, that arrived in earlier reads. */
+  #partial = "";
+  #sizeBytes = 0;
+  readonly #headCache: HeadCache;
 
-  constructor(memo: HeadCache) {
-    this.#memo = memo;
+  constructor(headCache: HeadCache) {
+    this.#headCache = headCache;
   }
 
   get isDone(): boolean {
     return this.#state === DONE;
   }
 
-  /** For the next answer, or for the one after an interim answer, whose octets count. */
+  /**
+   * Prepares for the next response head. After an interim (1xx) response, the bytes read so far still count towards the
+   * size limit.
+   */
   begin(isAfterInterim = false): void {
     this.#state = STATUS_LINE;
     this.#isTrailer = false;
@@ -108,37 +115,40 @@ export class HeadParser implements HeadFacts {
     this.closes = false;
     this.persists = false;
     this.keepAliveSeconds = -1;
-    this.fault = null;
-    this.#before = "";
-    if (!isAfterInterim) this.#octets = 0;
+    this.parseError = null;
+    this.#partial = "";
+    if (!isAfterInterim) this.#sizeBytes = 0;
   }
 
-  /** For the fields after the last chunk. */
+  /** Prepares for the trailer section that follows the last chunk. */
   beginTrailer(): void {
     this.#state = FIELD;
     this.#isTrailer = true;
-    this.#octets = 0;
+    this.#sizeBytes = 0;
   }
 
-  /** Where it ends, or `to`; `isDone` tells. Less after a fault. */
+  /**
+   * Parses input and returns the offset at which parsing stopped: the end of the head (see `isDone`), the position of
+   * an error, or `to`.
+   */
   parse(bytes: Buffer, from: number, to: number): number {
-    if (this.#octets > 0 || this.#isTrailer) return this.#read(bytes, from, to);
-    const known = this.#memo.recall(bytes, from, to, this);
+    if (this.#sizeBytes > 0 || this.#isTrailer) return this.#read(bytes, from, to);
+    const known = this.#headCache.lookUp(bytes, from, to, this);
     if (known > 0) {
       this.#state = DONE;
-      this.#octets = known;
+      this.#sizeBytes = known;
       return from + known;
     }
     const end = this.#read(bytes, from, to);
-    if (this.isDone) this.#memo.keep(bytes, from, end, this);
+    if (this.isDone) this.#headCache.store(bytes, from, end, this);
     return end;
   }
 
   #read(bytes: Buffer, from: number, to: number): number {
     let at = from;
-    while (at < to && this.#state !== DONE && this.fault === null) at = this.#step(bytes, at, to);
-    this.#octets += at - from;
-    if (this.#octets > HEAD_BYTES && this.fault === null) this.fault = "head too long";
+    while (at < to && this.#state !== DONE && this.parseError === null) at = this.#step(bytes, at, to);
+    this.#sizeBytes += at - from;
+    if (this.#sizeBytes > MAX_HEADER_BYTES && this.parseError === null) this.parseError = "head too long";
     return at;
   }
 
@@ -174,25 +184,27 @@ export class HeadParser implements HeadFacts {
     }
   }
 
-  /** Up to the status code; the space after it may be missing if the reason is. */
+  /**
+   * Parses the status line up to the status code. The space after the code may be missing if there is no reason phrase.
+   */
   #statusLine(bytes: Buffer, from: number, to: number): number {
     let at = from;
     let index = this.#index;
     for (; at < to; at++, index++) {
-      const octet = bytes[at]!;
+      const byte = bytes[at]!;
       if (index < 7) {
-        if (octet !== VERSION[index]) return this.#fail(index < 5 ? "status line" : "version", at);
+        if (byte !== VERSION[index]) return this.#fail(index < 5 ? "status line" : "version", at);
       } else if (index === 7) {
-        if (octet !== 0x30 && octet !== 0x31) return this.#fail("version", at);
-        this.minor = octet - 0x30;
+        if (byte !== 0x30 && byte !== 0x31) return this.#fail("version", at);
+        this.minor = byte - 0x30;
       } else if (index === 8) {
-        if (octet !== SPACE) return this.#fail("version", at);
+        if (byte !== SPACE) return this.#fail("version", at);
       } else if (index < 12) {
-        if (!isDigit(octet)) return this.#fail("status line", at);
-        this.status = this.status * 10 + octet - 0x30;
+        if (!isDigit(byte)) return this.#fail("status line", at);
+        this.status = this.status * 10 + byte - 0x30;
       } else {
-        if ((octet !== SPACE && octet !== CR) || this.status < 100) return this.#fail("status line", at);
-        this.#state = octet === CR ? LINE_LF : REASON;
+        if ((byte !== SPACE && byte !== CR) || this.status < 100) return this.#fail("status line", at);
+        this.#state = byte === CR ? LINE_LF : REASON;
         return at + 1;
       }
     }
@@ -213,22 +225,22 @@ export class HeadParser implements HeadFacts {
     let at = from;
     while (at < to && TOKEN[bytes[at]!] === 1) at++;
     if (at === to) {
-      this.#before += bytes.toString("latin1", from, at);
+      this.#partial += bytes.toString("latin1", from, at);
       return at;
     }
-    if (bytes[at] !== COLON || (at === from && this.#before === "")) return this.#fail("field name", at);
-    if (this.#before === "") {
+    if (bytes[at] !== COLON || (at === from && this.#partial === "")) return this.#fail("field name", at);
+    if (this.#partial === "") {
       this.#field = fieldOf(bytes, from, at);
     } else {
-      const name = Buffer.from(this.#before + bytes.toString("latin1", from, at), "latin1");
+      const name = Buffer.from(this.#partial + bytes.toString("latin1", from, at), "latin1");
       this.#field = fieldOf(name, 0, name.length);
-      this.#before = "";
+      this.#partial = "";
     }
-    return this.#begins(at + 1);
+    return this.#beginValue(at + 1);
   }
 
-  /** The value of the field. */
-  #begins(at: number): number {
+  /** Starts a header's value, and rejects a framing header that is duplicated or appears in a trailer. */
+  #beginValue(at: number): number {
     this.#state = VALUE_START;
     if (this.#field !== CONTENT_LENGTH && this.#field !== TRANSFER_ENCODING) return at;
     if (this.#isTrailer) return this.#fail("framing in trailer", at);
@@ -258,7 +270,7 @@ export class HeadParser implements HeadFacts {
     return at;
   }
 
-  /** Optional whitespace and CR after a length. */
+  /** Parses the optional whitespace and the CR after a `content-length` value. */
   #lineEnd(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to && (bytes[at] === SPACE || bytes[at] === TAB)) at++;
@@ -272,26 +284,30 @@ export class HeadParser implements HeadFacts {
     let at = from;
     while (at < to && VALUE[bytes[at]!] === 1) at++;
     if (this.#field !== OTHER && !this.#isTrailer) {
-      // What nginx and many others say in every answer.
-      const isUsual = this.#field === CONNECTION && this.#before === "" && at < to && same(bytes, from, at, PERSISTENT);
+      // This is a fast path for `connection: keep-alive`, which nginx and many other servers send in every response.
+      const isUsual =
+        this.#field === CONNECTION &&
+        this.#partial === "" &&
+        at < to &&
+        equalsIgnoringCase(bytes, from, at, PERSISTENT);
       if (isUsual) this.persists = true;
-      else this.#before += bytes.toString("latin1", from, at);
+      else this.#partial += bytes.toString("latin1", from, at);
     }
     if (at === to) return at;
     if (bytes[at] !== CR) return this.#fail("field value", at);
-    if (this.#before !== "") this.#take(this.#before);
-    else if (this.#field === TRANSFER_ENCODING) this.#take("");
-    this.#before = "";
+    if (this.#partial !== "") this.#interpret(this.#partial);
+    else if (this.#field === TRANSFER_ENCODING) this.#interpret("");
+    this.#partial = "";
     this.#state = LINE_LF;
-    return this.fault === null ? at + 1 : at;
+    return this.parseError === null ? at + 1 : at;
   }
 
-  /** The whole value of a field that matters. */
-  #take(value: string): void {
+  /** Interprets the complete value of a `transfer-encoding`, `connection` or `keep-alive` header. */
+  #interpret(value: string): void {
     if (this.#field === TRANSFER_ENCODING) {
-      // We offer no coding (TE), so a target may use no other.
+      // The client offers no transfer codings in a TE header, so the target may only use "chunked".
       if (trimmed(value).toLowerCase() === "chunked") this.isChunked = true;
-      else this.fault = "transfer-encoding";
+      else this.parseError = "transfer-encoding";
     } else if (this.#field === CONNECTION) {
       for (const option of listOf(value)) {
         if (option === "close") this.closes = true;
@@ -303,8 +319,8 @@ export class HeadParser implements HeadFacts {
     }
   }
 
-  #fail(fault: Fault, at: number): number {
-    this.fault = fault;
+  #fail(parseError: ParseError, at: number): number {
+    this.parseError = parseError;
     return at;
   }
 }

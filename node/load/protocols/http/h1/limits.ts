@@ -1,13 +1,15 @@
-// Bounds of an HTTP/1.1 connection, each with the consequence of changing it.
-
-/** Extensions of one chunk; nobody uses them. Larger lets a target keep us busy with nothing. */
-export const CHUNK_EXTENSION_BYTES = 1024;
+// Defines the limits of an HTTP/1.1 connection, each with the consequence of changing it.
 
 /**
- * A longer request may not fit into the buffers of the system at once: it counts as written when the last of it is
- * handed over. Smaller costs every request a callback.
+ * Limits the extensions of one chunk, which are ignored. A larger limit lets a target waste more of the client's CPU.
+ */
+export const MAX_CHUNK_EXTENSION_BYTES = 1024;
+
+/**
+ * A request larger than this may not fit into the kernel's buffers at once, so it counts as written only when its last
+ * byte is handed over. A smaller value makes more requests pay for a write callback.
  */
 export const BIG_REQUEST_BYTES = 16 * 1024;
 
-/** A connection is not used when the target will close it within this time, as it said in `keep-alive: timeout=…`. */
+/** A connection is not reused if the target's `keep-alive: timeout=…` will expire within this time. */
 export const KEEP_ALIVE_MARGIN_MS = 1000;

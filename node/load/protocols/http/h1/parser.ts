@@ -1,14 +1,14 @@
-// Reads answers from the bytes of a connection, wherever they are cut: head, body by whatever framing, trailer.
+// Parses HTTP/1.1 responses (head, body in any framing, and trailers) from input that may be split at any byte.
 
 import { ChunkParser } from "./chunks.ts";
 import type { HeadCache } from "./head-cache.ts";
-import { type Fault, HeadParser } from "./head.ts";
+import { type ParseError, HeadParser } from "./head.ts";
 
-/** Whom a parser tells what it reads. Both say whether to go on; after false the connection is of no more use. */
+/** Receives the parser's output. If a method returns false, parsing stops and the connection cannot be reused. */
 export interface ResponseSink {
-  /** The head is complete: `status` and `length` of the parser are those of the final answer. */
+  /** Called when the head of the final response is complete. The parser's `status` and `length` are then valid. */
   onHead(parser: ResponseParser): boolean;
-  /** A piece of the body, in memory that is used again afterwards. */
+  /** Called with each piece of the body. The buffer is reused afterwards. */
   onData(bytes: Buffer, from: number, to: number): boolean;
 }
 
@@ -23,54 +23,54 @@ const STOPPED = 6;
 const SWITCHING_PROTOCOLS = 101;
 
 export class ResponseParser {
-  /** What is wrong; the connection is of no more use. */
-  fault: Fault | null = null;
-  /** Octets of the body that the head promises; -1 if it does not say. */
+  /** The reason why the response is malformed, if it is. The connection then cannot be reused. */
+  parseError: ParseError | null = null;
+  /** The body length in bytes that the headers announce, or -1 if they announce none. */
   length = -1;
-  /** The connection may be used again when the answer has ended. */
+  /** True if the connection can be reused after this response. */
   persists = false;
-  /** The target says, or its version of HTTP does, that it reads no further request on this connection. */
+  /** True if the target reads no more requests on this connection, as its headers or its HTTP version indicate. */
   saysClose = false;
-  /** The head as it came, if it is kept; there while `onHead` is called. */
+  /** The raw status line and headers, if they are kept. The value is only valid during `onHead`. */
   head = "";
   readonly #head: HeadParser;
   readonly #chunks = new ChunkParser();
-  readonly #onData = (bytes: Buffer, from: number, to: number): boolean => this.#tell(bytes, from, to);
+  readonly #onData = (bytes: Buffer, from: number, to: number): boolean => this.#emitBody(bytes, from, to);
   #sink: ResponseSink | null = null;
   #phase = END;
   #keepsHead = false;
-  #answersHead = false;
+  #isHeadRequest = false;
   #remaining = 0;
 
-  constructor(memo: HeadCache) {
-    this.#head = new HeadParser(memo);
+  constructor(headCache: HeadCache) {
+    this.#head = new HeadParser(headCache);
   }
 
   get status(): number {
     return this.#head.status;
   }
 
-  /** How long the target keeps the connection, as it says; -1 if it does not. */
+  /** The target's keep-alive timeout in seconds, or -1 if it announced none. */
   get keepAliveSeconds(): number {
     return this.#head.keepAliveSeconds;
   }
 
-  /** The sink wants no more of the answer. */
+  /** True if parsing stopped because the sink rejected the response. */
   get isRefused(): boolean {
-    return this.#phase === STOPPED && this.fault === null;
+    return this.#phase === STOPPED && this.parseError === null;
   }
 
   get isEnd(): boolean {
     return this.#phase === END;
   }
 
-  /** The next answer, to a request of this method. */
+  /** Prepares for the response to a request with this method. */
   begin(sink: ResponseSink, method: string, keepsHead: boolean): void {
     this.#sink = sink;
-    this.#answersHead = method === "HEAD";
+    this.#isHeadRequest = method === "HEAD";
     this.#keepsHead = keepsHead;
     this.#phase = HEAD;
-    this.fault = null;
+    this.parseError = null;
     this.persists = false;
     this.saysClose = false;
     this.length = -1;
@@ -78,16 +78,16 @@ export class ResponseParser {
     this.#head.begin();
   }
 
-  /** Where the answer ends, or `to`. Anything may have happened: look at `fault` and `isEnd`. */
+  /** Parses input and returns the offset at which parsing stopped. The caller must check `parseError` and `isEnd`. */
   parse(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to && this.#phase < END) at = this.#step(bytes, at, to);
-    // An idle connection keeps nothing of what went before, least of all a body.
+    // The sink is dropped so that an idle connection does not keep the last response and its body in memory.
     if (this.#phase >= END) this.#sink = null;
     return at;
   }
 
-  /** The target has closed the connection. True if that ends the answer, false if it cuts it short. */
+  /** Handles a close by the target. Returns true if the close completes the response, and false if it cuts it short. */
   close(): boolean {
     if (this.#phase !== UNTIL_CLOSE) return false;
     this.#phase = END;
@@ -101,12 +101,12 @@ export class ResponseParser {
       case LENGTH: {
         const end = Math.min(to, at + this.#remaining);
         this.#remaining -= end - at;
-        if (this.#tell(bytes, at, end) && this.#remaining === 0) this.#phase = END;
+        if (this.#emitBody(bytes, at, end) && this.#remaining === 0) this.#phase = END;
         return end;
       }
       case CHUNKS: {
         const end = this.#chunks.parse(bytes, at, to, this.#onData);
-        if (this.#chunks.fault !== null) this.#fail(this.#chunks.fault);
+        if (this.#chunks.parseError !== null) this.#fail(this.#chunks.parseError);
         else if (this.#chunks.isLast) {
           this.#head.beginTrailer();
           this.#phase = TRAILER;
@@ -115,12 +115,12 @@ export class ResponseParser {
       }
       case TRAILER: {
         const end = this.#head.parse(bytes, at, to);
-        if (this.#head.fault !== null) this.#fail(this.#head.fault);
+        if (this.#head.parseError !== null) this.#fail(this.#head.parseError);
         else if (this.#head.isDone) this.#phase = END;
         return end;
       }
       default:
-        this.#tell(bytes, at, to);
+        this.#emitBody(bytes, at, to);
         return to;
     }
   }
@@ -128,12 +128,12 @@ export class ResponseParser {
   #readHead(bytes: Buffer, from: number, to: number): number {
     const end = this.#head.parse(bytes, from, to);
     if (this.#keepsHead) this.head += bytes.toString("latin1", from, end);
-    if (this.#head.fault !== null) this.#fail(this.#head.fault);
+    if (this.#head.parseError !== null) this.#fail(this.#head.parseError);
     else if (this.#head.isDone) this.#frame();
     return end;
   }
 
-  /** The head is complete: where does the answer end? RFC 9112, 6.3. */
+  /** Determines from the complete head how the body is framed (RFC 9112, 6.3). */
   #frame(): void {
     const { status, contentLength, isChunked, minor, closes, persists } = this.#head;
     if (status === SWITCHING_PROTOCOLS) return this.#fail("switching protocols");
@@ -145,10 +145,11 @@ export class ResponseParser {
     if (isChunked && minor === 0) return this.#fail("transfer-encoding");
     this.saysClose = closes || (minor === 0 && !persists);
     this.persists = !this.saysClose;
-    if (this.#answersHead || status === 204 || status === 304) {
-      // A body that is announced where none may be might come all the same, and be taken for the next answer. With 304, as
-      // after HEAD, a length announces none: it is that of the answer to the same request without a condition (RFC 9110, 8.6).
-      if (!this.#answersHead && (isChunked || (status === 204 && contentLength > 0))) this.persists = false;
+    if (this.#isHeadRequest || status === 204 || status === 304) {
+      // A body that is announced where none is allowed might still be sent and be mistaken for the next response. In a
+      // 304 or a response to HEAD, `content-length` announces no body: it gives the length of the full response (RFC
+      // 9110, 8.6).
+      if (!this.#isHeadRequest && (isChunked || (status === 204 && contentLength > 0))) this.persists = false;
       this.length = 0;
       this.#phase = END;
     } else if (isChunked) {
@@ -165,14 +166,14 @@ export class ResponseParser {
     this.head = "";
   }
 
-  #tell(bytes: Buffer, from: number, to: number): boolean {
+  #emitBody(bytes: Buffer, from: number, to: number): boolean {
     if (this.#sink!.onData(bytes, from, to)) return true;
     this.#phase = STOPPED;
     return false;
   }
 
-  #fail(fault: Fault): void {
-    this.fault = fault;
+  #fail(parseError: ParseError): void {
+    this.parseError = parseError;
     this.#phase = STOPPED;
   }
 }

@@ -1,54 +1,54 @@
-// The bytes of a request: what all requests of a step have in common is put together once.
+// Encodes HTTP/1.1 requests. The part that all requests of a step share is built only once.
 
 import { IS_VALUE, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
-import { IS_PATH, IS_TOKEN, listOf, WITH_BODY } from "../grammar.ts";
-import { closesAfterAnswer, type StepFacts, StepCache } from "../step-cache.ts";
+import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";
+import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
 
-/** A request as it goes on the wire. */
+/** An encoded HTTP/1.1 request, ready to be written. */
 export interface Message {
-  /** All of it, or all but the body: bytes, or text of one octet a character. */
+  /** Holds the whole request if `body` is null, and otherwise everything before the body. A string is Latin-1. */
   readonly head: Buffer | string;
   readonly body: Buffer | null;
   readonly sizeBytes: number;
-  /** It says that the connection is closed after the answer. */
+  /** True if the request carries `connection: close`. */
   readonly closes: boolean;
 }
 
-/** What the requests of a step have in common, and the last of them. */
-interface Common extends StepFacts {
+/** The parts that all requests of a step share, together with the step's most recent request. */
+interface StepParts extends StepFacts {
   readonly before: string;
-  /** From the version to the last field that does not depend on the body. */
+  /** The text from the HTTP version up to the last header that does not depend on the body. */
   readonly after: string;
   readonly closes: boolean;
-  /** A field says how long the body is; -1 if none does. */
+  /** The value of the step's own `content-length` header, or -1 if it has none. */
   readonly contentLength: number;
   path: string | null;
   body: string | null;
   message: Message | null;
 }
 
-/** Requests to one origin. */
+/** Encodes the requests to one origin. */
 export class RequestEncoder {
   readonly #host: string;
-  readonly #steps = new StepCache<Common>((request) => this.#compose(request));
-  /** A request that was asked for again, perhaps as the same object every time. */
+  readonly #steps = new StepCache<StepParts>((request) => this.#compose(request));
+  /** The last request that was encoded twice in a row. A step without variables passes this same object every time. */
   #constant: PreparedRequest | null = null;
   #message: Message | null = null;
 
-  /** Of the URL, with its port unless that goes without saying. */
+  /** `host` is the URL's host, including the port unless it is the scheme's default. */
   constructor(host: string) {
     this.#host = host;
   }
 
-  /** Null if HTTP does not allow it, or if a field of it is not the user's to set. */
+  /** Returns null if the request is invalid in HTTP or sets a header that is reserved for the client. */
   encode(request: PreparedRequest): Message | null {
     if (request === this.#constant) return this.#message;
     const { path, body } = request;
     const common = this.#steps.of(request);
     if (common === null) return null;
     if (common.path === path && common.body === body) {
-      // Asked for twice, and so perhaps for ever.
+      // A request that is encoded twice is probably constant, so it is converted to a buffer and cached.
       if (common.message !== null && typeof common.message.head !== "string") return common.message;
       common.message = inBytes(messageOf(common, path, body));
       this.#constant = request;
@@ -64,10 +64,10 @@ export class RequestEncoder {
     return message;
   }
 
-  #compose(request: PreparedRequest): Common | null {
+  #compose(request: PreparedRequest): StepParts | null {
     const { method, headers } = request;
     if (!IS_TOKEN.test(method)) return null;
-    const closesAfter = closesAfterAnswer(request);
+    const closesAfter = closesAfterResponse(request);
     let host = this.#host;
     let closes = closesAfter;
     let contentLength = -1;
@@ -106,15 +106,15 @@ export class RequestEncoder {
   }
 }
 
-/** Null if a field says another length than the body has. */
-function messageOf(common: Common, path: string, body: string | null): Message | null {
+/** Builds the request. Returns null if the step's `content-length` header does not match the body. */
+function messageOf(common: StepParts, path: string, body: string | null): Message | null {
   const { before, after, closes, contentLength, method } = common;
   const length = body === null ? 0 : Buffer.byteLength(body);
   if (contentLength >= 0 && contentLength !== length) return null;
-  const isSaid = length > 0 || contentLength >= 0 || WITH_BODY.has(method);
-  const head = `${before}${path}${after}${isSaid ? `content-length: ${length}\r\n` : ""}\r\n`;
+  const sendsLength = length > 0 || contentLength >= 0 || METHODS_WITH_BODY.has(method);
+  const head = `${before}${path}${after}${sendsLength ? `content-length: ${length}\r\n` : ""}\r\n`;
   const sizeBytes = head.length + length;
-  // Octets and characters are as many: every character is ASCII, and one write carries all.
+  // If the body has as many bytes as characters, it is ASCII and can go into the same write as the headers.
   if (body === null || length === body.length)
     return { head: body === null ? head : head + body, body: null, sizeBytes, closes };
   return { head, body: Buffer.from(body), sizeBytes, closes };

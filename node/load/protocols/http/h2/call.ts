@@ -1,4 +1,4 @@
-// A request in flight and the stream it goes on.
+// Holds the state of one in-flight HTTP/2 request and of its stream.
 
 import type { ErrorKind } from "../../../../metrics/results.ts";
 import type { Deadlines } from "../../../base/deadlines.ts";
@@ -6,35 +6,35 @@ import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
 import type { FieldList } from "./headers-reader.ts";
-import { areRegular, type Head } from "./headers.ts";
+import { areRegular, type ResponseHeaders } from "./headers.ts";
 import { STREAM_WINDOW_BYTES } from "./limits.ts";
 import type { Message } from "./request.ts";
 
 const NO_CONTENT = 204;
 const NOT_MODIFIED = 304;
 
-/** What carries a request: it hears if nobody waits for the answer any more. */
+/** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
-  abandon(call: Http2Call, isLate: boolean): void;
+  abandon(call: Http2Call, isTimeout: boolean): void;
 }
 
 export class Http2Call extends HttpCall {
   readonly message: Message;
   carrier: Carrier | null = null;
-  /** Its stream; 0 before it is open. */
+  /** The stream identifier, or 0 before the stream is opened. */
   stream = 0;
-  /** Among the streams of its connection. */
+  /** The call's index in its connection's list of open streams, or -1 if it is not in the list. */
   place = -1;
-  /** How often it was given to another connection. */
+  /** The number of times that the request was moved to another connection. */
   moves = 0;
-  /** Octets of the body that are sent. */
+  /** The number of request body bytes sent so far. */
   bodySent = 0;
-  /** How much more the target takes on this stream. */
+  /** The number of bytes that the target's flow-control window still allows on this stream. */
   sendWindow = 0;
-  /** How much more it may send. */
+  /** The number of bytes that the target may still send on this stream. */
   receiveWindow = STREAM_WINDOW_BYTES;
-  #head: Head | null = null;
-  /** Null before they came. */
+  #headers: ResponseHeaders | null = null;
+  /** The trailer names and values, alternating, or null if no trailers have arrived. */
   #trailers: readonly string[] | null = null;
   #received = 0;
 
@@ -43,13 +43,13 @@ export class Http2Call extends HttpCall {
     this.message = message;
   }
 
-  /** All of it is handed over. */
+  /** True once the headers and the whole body have been passed on for writing. */
   get isWritten(): boolean {
     return this.stream !== 0 && this.bodySent === (this.message.body?.length ?? 0);
   }
 
   override values(name: string): string[] {
-    return valuesIn(this.#head?.fields ?? [], name);
+    return valuesIn(this.#headers?.fields ?? [], name);
   }
 
   trailer(name: string): string | null {
@@ -57,10 +57,10 @@ export class Http2Call extends HttpCall {
     return values.length === 0 ? null : values.join(", ");
   }
 
-  /** It goes to another connection: what came of it before counts only as traffic. */
+  /** Resets the call so that it can be sent on another connection. The byte counts are kept. */
   move(): void {
     this.moves++;
-    this.isRepeated ||= this.writtenMs > 0;
+    this.isRetry ||= this.writtenMs > 0;
     this.writtenMs = 0;
     this.firstByteMs = 0;
     this.stream = 0;
@@ -69,44 +69,44 @@ export class Http2Call extends HttpCall {
     this.carrier = null;
   }
 
-  /** A head or a trailer. False if it can be neither. */
+  /** Handles response headers or trailers. Returns false if the fields are not valid at this point in the stream. */
   onFields(list: FieldList, isEnd: boolean): boolean {
     if (list.isTooLong) return false;
-    if (this.#head !== null) {
+    if (this.#headers !== null) {
       if (this.#trailers !== null || !isEnd || !areRegular(list.fields)) return false;
       this.#trailers = list.fields;
       return true;
     }
-    const { head } = list;
-    if (head === null) return false;
-    if (head.status < 200) return !isEnd;
-    this.#head = head;
-    this.status = head.status;
+    const { headers } = list;
+    if (headers === null) return false;
+    if (headers.status < 200) return !isEnd;
+    this.#headers = headers;
+    this.status = headers.status;
     return true;
   }
 
-  /** What the head promises is more than is taken. */
+  /** True if the `content-length` header announces more than the request accepts. */
   get isTooLong(): boolean {
-    return this.#head !== null && !this.#isBodiless() && this.#head.contentLength > this.mostBytes;
+    return this.#headers !== null && !this.#isBodiless() && this.#headers.contentLength > this.maxBodyBytes;
   }
 
-  /** What is wrong with a piece of the body; null if nothing is. */
+  /** Takes a piece of the response body. Returns the kind of error that it causes, or null if it is acceptable. */
   onData(bytes: Buffer, from: number, to: number): ErrorKind | null {
-    if (this.#head === null || this.#isBodiless()) return "protocol";
+    if (this.#headers === null || this.#isBodiless()) return "protocol";
     this.#received += to - from;
-    const { contentLength } = this.#head;
+    const { contentLength } = this.#headers;
     if (contentLength >= 0 && this.#received > contentLength) return "protocol";
-    return this.take(bytes, from, to) ? null : "too_large";
+    return this.acceptBody(bytes, from, to) ? null : "too_large";
   }
 
-  /** Whether it may end here. */
+  /** True if the stream may end here: the headers have arrived and the body has the announced length. */
   get isWhole(): boolean {
-    if (this.#head === null) return false;
-    const { contentLength } = this.#head;
+    if (this.#headers === null) return false;
+    const { contentLength } = this.#headers;
     return this.#isBodiless() || contentLength < 0 || contentLength === this.#received;
   }
 
-  /** The connection goes first, so that a request made by the sink finds it as it is. */
+  /** Handles a timeout. The connection is updated first, so that a new request from the sink sees its current state. */
   override expire(): void {
     this.carrier?.abandon(this, true);
     this.fail("timeout");

@@ -1,4 +1,5 @@
-// Our own HTTP/2 client: origins with their connections, one timer for all timeouts, one memory for all reads.
+// Implements the built-in HTTP/2 client. It keeps a connection pool per origin, one timer for all timeouts and one
+// buffer for all reads.
 
 import { Deadlines } from "../../../base/deadlines.ts";
 import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../../../base/driver.ts";
@@ -16,11 +17,11 @@ export class Http2Client implements Driver {
   readonly #origins = new Map<string, Origin>();
   readonly #deadlines = new Deadlines();
   readonly #idleReaper = new IdleReaper(() => this.#origins.values());
-  /** What was asked for last: scenarios ask for the same over and over. */
+  /** Caches the most recent origin lookup, because a scenario uses the same origin and options over and over. */
   #latest: Origin | null = null;
   #latestUrl = "";
   #latestHttp: HttpOptions | undefined;
-  /** Reads are dealt with before the next one: no two connections need it at the same time. */
+  /** All connections can share this buffer, because each read is fully processed before the next one starts. */
   readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
   constructor(guard: TargetGuard, count: OpenCount) {
@@ -54,15 +55,15 @@ export class Http2Client implements Driver {
 
   #lookUp(url: string, http: HttpOptions | undefined): Origin {
     const streams = http?.streams ?? 1;
-    const isAsked = http?.version === "auto";
-    const key = streams === 1 && !isAsked ? url : `${url} ${streams} ${isAsked}`;
+    const isAuto = http?.version === "auto";
+    const key = streams === 1 && !isAuto ? url : `${url} ${streams} ${isAuto}`;
     const known = this.#origins.get(key);
     if (known !== undefined) return known;
-    const protocols = isAsked ? ["h2", "http/1.1"] : ["h2"];
+    const protocols = isAuto ? ["h2", "http/1.1"] : ["h2"];
     const origin = new Origin(url, {
       guard: this.#guard,
       count: this.#count,
-      sweep: this.#idleReaper,
+      idleReaper: this.#idleReaper,
       readBuffer: this.#readBuffer,
       streams,
       protocols,

@@ -1,11 +1,12 @@
-// One connection: opens, carries requests on streams beside one another, and says what was lost with it.
+// Implements one HTTP/2 connection. It multiplexes requests on streams, and fails or moves the pending requests when it
+// closes.
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { ErrorKind } from "../../../../metrics/results.ts";
 import { monotonicMs } from "../../../base/clock.ts";
-import { Opening } from "../connect-timings.ts";
-import type { Idling } from "../idle-reaper.ts";
+import { ConnectTimings } from "../connect-timings.ts";
+import type { ReapableConnection } from "../idle-reaper.ts";
 import type { Carrier, Http2Call } from "./call.ts";
 import { FrameReader } from "./frame-reader.ts";
 import {
@@ -17,126 +18,132 @@ import {
   PROTOCOL_ERROR,
 } from "./frames.ts";
 import type { FieldList } from "./headers-reader.ts";
-import { STREAM_WINDOW_BYTES, UNREAD_BYTES } from "./limits.ts";
+import { STREAM_WINDOW_BYTES, MAX_UNREAD_BYTES } from "./limits.ts";
 import { kindOfCode, kindOfSocketError } from "./outcome.ts";
-import { type Conversation, Intake } from "./receiver.ts";
+import { type ReceiverEvents, Receiver } from "./receiver.ts";
 import { Sender } from "./sender.ts";
 import { Streams } from "./streams.ts";
 
-/** Whose connection it is. */
-export interface Owner {
-  /** Memory to read into. */
+/** The connection pool that an HTTP/2 connection belongs to. */
+export interface ConnectionOwner {
+  /** The buffer that the socket reads into. */
   readonly readBuffer: Buffer;
-  /** Streams that may be open at a time on a connection of which nothing is known yet. */
+  /** The number of concurrent streams to assume for a connection whose SETTINGS have not arrived yet. */
   readonly streams: number;
-  /** Begins to connect. */
+  /** Creates the socket and starts to connect. */
   open(onread: OnReadOpts): Socket;
-  /** There may be room for a request again. */
+  /** Called when the connection may be able to take another request. */
   hasRoom(connection: Connection): void;
-  /** The target takes so many streams on a connection; how many of them the plan allows. */
-  learn(streams: number): number;
-  /** It needs another connection; it fails as `kind` if it had too many already. */
+  /** Records the target's limit of concurrent streams, and returns the lower of that and the plan's limit. */
+  applyStreamLimit(streams: number): number;
+  /** Sends the request on another connection, or fails it with `kind` if it has been moved too often. */
   move(call: Http2Call, kind: ErrorKind): void;
-  /** It is closed. */
+  /** Called when the connection has been closed. */
   forget(connection: Connection): void;
 }
 
-export class Connection implements Carrier, Conversation, Idling {
-  /** Neither open nor about to be. */
+export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
+  /** True once the connection has been closed. It is false while the connection is still being opened. */
   isClosed = false;
-  /** The target has introduced itself. */
+  /** True once the target's first SETTINGS frame has arrived. */
   isReady = false;
-  /** It stands where its owner looks for room. */
+  /** True while the connection is in its pool's free list. */
   isFree = false;
   wasIdle = false;
   place = -1;
-  readonly #owner: Owner;
+  readonly #owner: ConnectionOwner;
   readonly #isTls: boolean;
   readonly #socket: Socket;
   readonly #sender: Sender;
-  readonly #intake: Intake;
+  readonly #receiver: Receiver;
   readonly #frames: FrameReader;
   readonly #streams = new Streams();
-  /** Those for which there is no stream yet, in order. */
+  /** The requests that have no stream yet, in order. */
   readonly #waiting: Http2Call[] = [];
-  readonly #opening: Opening;
-  /** We have introduced ourselves. */
-  #isIntroduced = false;
-  /** No further stream is opened. */
+  readonly #timings: ConnectTimings;
+  /** True once the client's connection preface has been sent. */
+  #isPrefaceSent = false;
+  /** True if no more streams may be opened on this connection. */
   #isRetired = false;
   #resets = false;
-  #mostStreams: number;
-  /** When something came last. */
+  #maxStreams: number;
+  /** The time of the most recent read from the socket. */
   #readMs = 0;
-  /** The stream of the data at hand; null if nobody waits for it. */
+  /** The request that the current DATA frame belongs to, or null if that request has already ended. */
   #current: Http2Call | null = null;
   #isLast = false;
-  /** What the target said when it took its leave. */
-  #goodbye = NO_ERROR;
+  /** The error code of the target's GOAWAY frame, or NO_ERROR if there was none. */
+  #goawayCode = NO_ERROR;
 
-  constructor(owner: Owner, isTls: boolean) {
+  constructor(owner: ConnectionOwner, isTls: boolean) {
     this.#owner = owner;
     this.#isTls = isTls;
-    this.#mostStreams = owner.streams;
-    this.#intake = new Intake(this);
-    this.#frames = new FrameReader(this.#intake);
+    this.#maxStreams = owner.streams;
+    this.#receiver = new Receiver(this);
+    this.#frames = new FrameReader(this.#receiver);
     const callback = (count: number, bytes: Uint8Array): boolean => {
       this.#read(count, bytes as Buffer);
       return true;
     };
     const socket = owner.open({ buffer: owner.readBuffer, callback });
     this.#socket = socket;
-    this.#sender = new Sender(socket, owner.streams > 1, () => this.#intake.progress());
-    this.#opening = new Opening(socket, isTls, () => this.#introduce());
-    socket.once("end", () => this.#lose("reset"));
-    socket.on("error", (error) => this.#lose(kindOfSocketError(error)));
-    socket.once("close", () => this.#lose("reset"));
+    this.#sender = new Sender(socket, owner.streams > 1, () => this.#receiver.progress());
+    this.#timings = new ConnectTimings(socket, isTls, () => this.#sendPreface());
+    socket.once("end", () => this.#onLost("reset"));
+    socket.on("error", (error) => this.#onLost(kindOfSocketError(error)));
+    socket.once("close", () => this.#onLost("reset"));
   }
 
-  /** Requests that it carries. */
+  /** The number of requests on this connection, whether they have a stream or are waiting for one. */
   get load(): number {
     return this.#streams.size + this.#waiting.length;
   }
 
   get hasRoom(): boolean {
-    const most = this.isReady ? this.#mostStreams : Math.min(this.#mostStreams, this.#owner.streams);
-    // Behind a request that closes the connection none would get a stream.
-    return !this.isClosed && !this.#isRetired && this.load < most && this.#waiting.at(-1)?.message.closes !== true;
+    const max = this.isReady ? this.#maxStreams : Math.min(this.#maxStreams, this.#owner.streams);
+    // A request that waits behind one that closes the connection would never get a stream.
+    return !this.isClosed && !this.#isRetired && this.load < max && this.#waiting.at(-1)?.message.closes !== true;
   }
 
-  /** Opens a stream for the request, at once if that may be. */
+  /** Assigns the request to this connection and opens a stream for it as soon as that is allowed. */
   carry(call: Http2Call): void {
     call.carrier = this;
     this.wasIdle = false;
-    if (!this.isReady || this.#isRetired || this.#streams.size >= this.#mostStreams)
+    if (!this.isReady || this.#isRetired || this.#streams.size >= this.#maxStreams)
       return void this.#waiting.push(call);
     this.#begin(call);
-    this.#sender.soon();
+    this.#sender.flushSoon();
   }
 
-  /** Nobody waits for its answer any more. If nothing came of the connection since it was sent, the connection is given up. */
-  abandon(call: Http2Call, isLate: boolean): void {
+  /**
+   * Cancels a request that timed out or was aborted. After a timeout, the connection is retired if nothing has arrived
+   * on it since the request was written.
+   */
+  abandon(call: Http2Call, isTimeout: boolean): void {
     const at = this.#waiting.indexOf(call);
     if (at >= 0) this.#waiting.splice(at, 1);
     else if (call.place >= 0) {
       this.#sender.reset(call, CANCEL);
       this.#remove(call);
-      this.#sender.soon();
-      if (isLate && this.#readMs < call.writtenMs) this.#isRetired = true;
+      this.#sender.flushSoon();
+      if (isTimeout && this.#readMs < call.writtenMs) this.#isRetired = true;
     }
-    const isUseless = !this.isReady || this.#isRetired || this.#mostStreams === 0;
+    const isUseless = !this.isReady || this.#isRetired || this.#maxStreams === 0;
     if (this.load === 0 && isUseless) this.close();
     else this.#advance();
   }
 
-  /** Closes it; a reset leaves no port in TIME_WAIT. Whoever waits for an answer hears of it when the socket is gone. */
+  /**
+   * Closes the connection with GOAWAY, or with a TCP reset (which leaves no port in TIME_WAIT) if the scenario asks for
+   * one. Pending requests fail when the socket has closed.
+   */
   close(code = NO_ERROR): void {
     if (this.isClosed) return;
     this.isClosed = true;
     this.#owner.forget(this);
     if (this.#resets && !this.#isTls) return void this.#socket.resetAndDestroy();
-    if (this.#isIntroduced) {
-      this.#sender.sayGoodbye(code);
+    if (this.#isPrefaceSent) {
+      this.#sender.sendGoaway(code);
       this.#sender.flush();
     }
     this.#socket.destroy();
@@ -144,7 +151,7 @@ export class Connection implements Carrier, Conversation, Idling {
 
   onSetting(id: number, value: number): boolean {
     if (id === INITIAL_WINDOW_SIZE) return this.#sender.setInitialWindow(value, this.#streams.all);
-    this.#mostStreams = this.#owner.learn(value);
+    this.#maxStreams = this.#owner.applyStreamLimit(value);
     return true;
   }
 
@@ -158,22 +165,22 @@ export class Connection implements Carrier, Conversation, Idling {
   }
 
   onPing(bytes: Buffer, from: number): void {
-    this.#sender.answerPing(bytes, from);
+    this.#sender.acknowledgePing(bytes, from);
     this.#watchUnread();
   }
 
   onFields(stream: number, list: FieldList, isEnd: boolean, sizeBytes: number): boolean {
     const call = this.#streams.find(stream);
     if (call === null) {
-      this.#intake.overheadBytes += sizeBytes;
+      this.#receiver.overheadBytes += sizeBytes;
       return this.#streams.wasOpened(stream);
     }
     call.bytesReceived += sizeBytes;
     if (call.firstByteMs === 0) call.firstByteMs = this.#readMs;
-    if (!call.onFields(list, isEnd)) this.#break(call, "protocol");
-    else if (call.isTooLong) this.#break(call, "too_large");
+    if (!call.onFields(list, isEnd)) this.#failStream(call, "protocol");
+    else if (call.isTooLong) this.#failStream(call, "too_large");
     else if (isEnd) this.#complete(call);
-    else if (call.status > 0) this.#intake.progress();
+    else if (call.status > 0) this.#receiver.progress();
     return true;
   }
 
@@ -184,7 +191,7 @@ export class Connection implements Carrier, Conversation, Idling {
     call.receiveWindow -= sizeBytes;
     if (call.receiveWindow < 0) return false;
     if (!isEnd && call.receiveWindow < STREAM_WINDOW_BYTES / 2) {
-      this.#sender.openWindow(stream, STREAM_WINDOW_BYTES - call.receiveWindow);
+      this.#sender.sendWindowUpdate(stream, STREAM_WINDOW_BYTES - call.receiveWindow);
       call.receiveWindow = STREAM_WINDOW_BYTES;
     }
     return true;
@@ -194,10 +201,10 @@ export class Connection implements Carrier, Conversation, Idling {
     const call = this.#current;
     if (call === null) return;
     call.bytesReceived += to - from;
-    this.#intake.overheadBytes -= to - from;
+    this.#receiver.overheadBytes -= to - from;
     const kind = call.onData(bytes, from, to);
-    if (kind === null) this.#intake.progress();
-    else this.#break(call, kind);
+    if (kind === null) this.#receiver.progress();
+    else this.#failStream(call, kind);
   }
 
   onBodyEnd(): void {
@@ -216,63 +223,67 @@ export class Connection implements Carrier, Conversation, Idling {
     return true;
   }
 
-  onWindow(stream: number, bytes: number): boolean {
+  onWindowUpdate(stream: number, bytes: number): boolean {
     const call = stream === 0 ? null : this.#streams.find(stream);
     if (stream !== 0 && call === null) return this.#streams.wasOpened(stream);
-    const isRight = bytes > 0 && (call === null ? this.#sender.widen(bytes) : this.#sender.widenStream(call, bytes));
+    const isValid =
+      bytes > 0 &&
+      (call === null ? this.#sender.increaseWindow(bytes) : this.#sender.increaseStreamWindow(call, bytes));
     const code = bytes === 0 ? PROTOCOL_ERROR : FLOW_CONTROL_ERROR;
-    if (isRight) this.#sender.pump();
-    else if (call === null) this.onFault(code);
-    else this.#break(call, "protocol", code);
+    if (isValid) this.#sender.pump();
+    else if (call === null) this.onConnectionError(code);
+    else this.#failStream(call, "protocol", code);
     return true;
   }
 
-  /** The target takes no further streams, and has not looked at those after the last it names (RFC 9113, 6.8). */
-  onGoodbye(lastStream: number, code: number): void {
+  /**
+   * Handles GOAWAY: the target accepts no new streams and has not processed those after `lastStream` (RFC 9113, 6.8).
+   */
+  onGoaway(lastStream: number, code: number): void {
     this.#isRetired = true;
-    this.#goodbye = code;
+    this.#goawayCode = code;
     const kind = code === NO_ERROR ? "refused" : kindOfCode(code);
-    const unseen = [...this.#streams.all].filter(({ stream }) => stream > lastStream);
-    for (const call of unseen) this.#remove(call);
-    const moved = [...unseen, ...this.#waiting.splice(0)];
+    const unprocessed = [...this.#streams.all].filter(({ stream }) => stream > lastStream);
+    for (const call of unprocessed) this.#remove(call);
+    const moved = [...unprocessed, ...this.#waiting.splice(0)];
     if (this.load === 0) this.close();
     for (const call of moved) {
-      // A target that takes a few requests on every connection comes to an end with them.
+      // A target that processes some requests on every connection makes progress, so the move count starts again.
       if (lastStream > 0) call.moves = 0;
       this.#owner.move(call, kind);
     }
   }
 
-  onTaken(bytes: number): void {
-    this.#sender.openWindow(0, bytes);
+  onWindowUsed(bytes: number): void {
+    this.#sender.sendWindowUpdate(0, bytes);
   }
 
-  onFault(code: number): void {
+  onConnectionError(code: number): void {
     this.close(code);
-    this.#lose("protocol");
+    this.#onLost("protocol");
   }
 
-  /** The socket is open. What was negotiated must be what the plan says. */
-  #introduce(): void {
-    if (this.#isTls && (this.#socket as TLSSocket).alpnProtocol !== "h2") return this.#lose("version");
-    this.#isIntroduced = true;
-    this.#sender.introduce();
+  /** Sends the connection preface once the socket is open. With TLS, ALPN must have selected HTTP/2. */
+  #sendPreface(): void {
+    if (this.#isTls && (this.#socket as TLSSocket).alpnProtocol !== "h2") return this.#onLost("version");
+    this.#isPrefaceSent = true;
+    this.#sender.sendPreface();
     this.#sender.flush();
   }
 
-  /** The target has said how many streams it takes; who finds no place has to look elsewhere. */
+  /** Handles the first SETTINGS frame. Requests beyond the target's stream limit move to other connections. */
   #ready(): void {
     this.isReady = true;
-    const surplus = this.#waiting.splice(Math.max(1, this.#mostStreams));
+    const surplus = this.#waiting.splice(Math.max(1, this.#maxStreams));
     const readyMs = monotonicMs();
-    for (const call of this.#waiting) call.setup = this.#opening.setupOf(call.startMs, readyMs);
+    for (const call of this.#waiting) call.setup = this.#timings.setupOf(call.startMs, readyMs);
     for (const call of surplus) this.#owner.move(call, "refused");
   }
 
-  /** Opens streams for those that wait, as many as may be. */
+  /** Opens streams for as many waiting requests as the stream limit allows. */
   #advance(): void {
     if (!this.isReady) return;
-    while (this.#waiting.length > 0 && this.#streams.size < this.#mostStreams && !this.isClosed && !this.#isRetired) {
+    while (this.#waiting.length > 0 && this.#streams.size < this.#maxStreams && !this.isClosed && !this.#isRetired) {
       const call = this.#waiting.shift()!;
       if (!call.isSettled && call.mayBegin()) this.#begin(call);
     }
@@ -283,7 +294,7 @@ export class Connection implements Carrier, Conversation, Idling {
       for (const call of waiting) this.#owner.move(call, "refused");
     }
     this.#owner.hasRoom(this);
-    this.#sender.soon();
+    this.#sender.flushSoon();
   }
 
   #begin(call: Http2Call): void {
@@ -300,17 +311,17 @@ export class Connection implements Carrier, Conversation, Idling {
     this.#streams.delete(call);
     this.#sender.forget(call);
     if (this.#current === call) this.#current = null;
-    // What belongs to no stream belongs to the connection, and so to whoever uses it.
+    // Bytes that belong to no stream are attributed to the next request that ends, so that the totals are complete.
     call.bytesSent += this.#sender.overheadBytes;
     this.#sender.overheadBytes = 0;
-    call.bytesReceived += this.#intake.overheadBytes;
-    this.#intake.overheadBytes = 0;
+    call.bytesReceived += this.#receiver.overheadBytes;
+    this.#receiver.overheadBytes = 0;
   }
 
-  /** The answer is there: first the connection, so that the next request finds it, then whoever waits. */
+  /** Finishes a response. The stream is released before the sink is notified, so the next request finds room. */
   #complete(call: Http2Call): void {
-    if (!call.isWhole) return this.#break(call, "protocol");
-    this.#intake.progress();
+    if (!call.isWhole) return this.#failStream(call, "protocol");
+    this.#receiver.progress();
     if (!call.isWritten) this.#sender.reset(call, NO_ERROR);
     this.#remove(call);
     if (this.#isRetired || this.#waiting.length > 0) this.#advance();
@@ -318,8 +329,8 @@ export class Connection implements Carrier, Conversation, Idling {
     call.succeed(this.#readMs);
   }
 
-  /** The answer is none, or not one that is taken: the stream ends here, and the connection goes on. */
-  #break(call: Http2Call, kind: ErrorKind, code = kind === "protocol" ? PROTOCOL_ERROR : CANCEL): void {
+  /** Fails a malformed or oversized response by resetting its stream. The connection stays open. */
+  #failStream(call: Http2Call, kind: ErrorKind, code = kind === "protocol" ? PROTOCOL_ERROR : CANCEL): void {
     this.#sender.reset(call, code);
     this.#remove(call);
     this.#advance();
@@ -329,26 +340,26 @@ export class Connection implements Carrier, Conversation, Idling {
   #read(count: number, bytes: Buffer): void {
     if (this.isClosed) return;
     this.#readMs = monotonicMs();
-    if (!this.isReady && bytes.toString("latin1", 0, Math.min(count, 5)) === "HTTP/") return this.#lose("version");
+    if (!this.isReady && bytes.toString("latin1", 0, Math.min(count, 5)) === "HTTP/") return this.#onLost("version");
     this.#sender.isReading = true;
     this.#frames.read(bytes, 0, count);
     this.#sender.isReading = false;
     this.#sender.flush();
   }
 
-  /** A target that asks for answers and does not read them. */
+  /** Closes the connection if the target keeps sending PING or SETTINGS but does not read the acknowledgements. */
   #watchUnread(): void {
-    if (this.#sender.unreadBytes > UNREAD_BYTES) this.onFault(ENHANCE_YOUR_CALM);
+    if (this.#sender.unreadBytes > MAX_UNREAD_BYTES) this.onConnectionError(ENHANCE_YOUR_CALM);
   }
 
-  /** The connection is no more, and with it what it carried. */
-  #lose(kind: ErrorKind): void {
+  /** Handles the loss of the connection: open streams fail, and waiting requests fail or move to another connection. */
+  #onLost(kind: ErrorKind): void {
     this.close();
-    const lost = kind === "reset" ? kindOfCode(this.#goodbye) : kind;
+    const lost = kind === "reset" ? kindOfCode(this.#goawayCode) : kind;
     const waiting = this.#waiting.splice(0);
     const open = [...this.#streams.all];
     for (const call of open) this.#remove(call);
-    // What was written is not sent a second time: the target may have read it, and would see more than is reported.
+    // A written request is not retried, because the target may have processed it and would see more than is reported.
     for (const call of open) call.fail(lost);
     for (const call of waiting) {
       if (this.isReady) this.#owner.move(call, lost);

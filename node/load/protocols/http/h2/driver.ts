@@ -1,29 +1,30 @@
-// HTTP/2 by our own client: demanded, or offered to targets that may prefer HTTP/1.1.
+// Sends requests with the built-in HTTP/2 client. With `version: auto`, it falls back to HTTP/1.1 for targets that
+// decline HTTP/2.
 
 import type { Call, Driver, PreparedRequest, Sink } from "../../../base/driver.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import { Http2Client } from "./client.ts";
-import { Offer } from "./negotiation.ts";
+import { NegotiatedCall } from "./negotiation.ts";
 
 export class Http2Driver implements Driver {
   readonly #client: Http2Client;
-  /** For targets that decline; not ours to close. */
-  readonly #older: Driver;
-  /** Origins that have. */
+  /** The HTTP/1.1 driver for targets that decline HTTP/2. It is shared, so this driver does not close it. */
+  readonly #http1: Driver;
+  /** The origins that have declined HTTP/2. */
   readonly #declined = new Set<string>();
 
-  constructor(guard: TargetGuard, count: OpenCount, older: Driver) {
+  constructor(guard: TargetGuard, count: OpenCount, http1: Driver) {
     this.#client = new Http2Client(guard, count);
-    this.#older = older;
+    this.#http1 = http1;
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
     if (request.http?.version !== "auto") return this.#client.send(request, sink, nowMs);
     const { origin } = request;
-    // Without TLS there is nothing to negotiate with.
-    if (!origin.startsWith("https:") || this.#declined.has(origin)) return this.#older.send(request, sink, nowMs);
-    return new Offer(this.#client, this.#older, () => this.#declined.add(origin), request, sink);
+    // Without TLS there is no ALPN to negotiate a version, so `auto` means HTTP/1.1.
+    if (!origin.startsWith("https:") || this.#declined.has(origin)) return this.#http1.send(request, sink, nowMs);
+    return new NegotiatedCall(this.#client, this.#http1, () => this.#declined.add(origin), request, sink);
   }
 
   close(): void {

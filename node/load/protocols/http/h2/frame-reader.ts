@@ -1,30 +1,31 @@
-// Finds the frames in the bytes of a connection, wherever they are cut. Data is passed on as it comes, the rest is put together.
+// Parses HTTP/2 frames from input that may be split at any byte. DATA payloads are passed on as they arrive, and other
+// frames are reassembled first.
 
 import {
   DATA,
   FRAME_SIZE_ERROR,
-  HEAD_LENGTH,
+  FRAME_HEADER_BYTES,
   MAX_31_BITS,
   PADDED,
   PROTOCOL_ERROR,
   read32,
-  USUAL_FRAME_BYTES,
+  DEFAULT_MAX_FRAME_BYTES,
 } from "./frames.ts";
 
-/** Whom it tells what it reads. All of them say whether to go on. */
+/** Receives the frame reader's output. Each method returns whether reading should continue. */
 export interface FrameSink {
-  /** A whole frame that is no data. */
+  /** Called with each complete frame other than DATA. */
   onFrame(type: number, flags: number, stream: number, bytes: Buffer, from: number, to: number): boolean;
-  /** A frame of data begins; its payload is so long, padding and all. */
+  /** Called at the start of a DATA frame. `length` is the size of the payload, including padding. */
   onDataFrame(stream: number, flags: number, length: number): boolean;
-  /** A piece of its data, in memory that is used again afterwards. */
+  /** Called with each piece of a DATA payload. The buffer is reused afterwards. */
   onData(bytes: Buffer, from: number, to: number): boolean;
   onDataEnd(): boolean;
-  /** It is no frame: the connection is of no more use. */
-  onFault(code: number): false;
+  /** Called with an HTTP/2 error code if the input is not a valid frame. The connection cannot be used any more. */
+  onConnectionError(code: number): false;
 }
 
-const HEAD = 0;
+const FRAME_HEADER = 0;
 const PAYLOAD = 1;
 const PAD_LENGTH = 2;
 const BODY = 3;
@@ -32,14 +33,14 @@ const PADDING = 4;
 
 export class FrameReader {
   readonly #sink: FrameSink;
-  #phase = HEAD;
-  /** What came of a head or of a payload before the bytes at hand. */
+  #phase = FRAME_HEADER;
+  /** The part of a frame header or payload that arrived in earlier reads. */
   #held: Buffer | null = null;
   #heldLength = 0;
   #type = 0;
   #flags = 0;
   #stream = 0;
-  /** Octets of the payload that have not been dealt with. */
+  /** The number of payload bytes that have not been processed yet. */
   #remaining = 0;
   #padding = 0;
 
@@ -52,11 +53,11 @@ export class FrameReader {
     while (at >= 0 && at < to) at = this.#step(bytes, at, to);
   }
 
-  /** Where it goes on; -1 if it does not. */
+  /** Processes the next piece of input. Returns the offset at which to continue, or -1 to stop. */
   #step(bytes: Buffer, at: number, to: number): number {
     switch (this.#phase) {
-      case HEAD:
-        return this.#head(bytes, at, to);
+      case FRAME_HEADER:
+        return this.#header(bytes, at, to);
       case PAYLOAD:
         return this.#payload(bytes, at, to);
       case PAD_LENGTH:
@@ -79,25 +80,25 @@ export class FrameReader {
     }
   }
 
-  #head(bytes: Buffer, at: number, to: number): number {
-    if (this.#heldLength === 0 && to - at >= HEAD_LENGTH) return this.#begin(bytes, at, at + HEAD_LENGTH);
-    const end = this.#hold(bytes, at, to, HEAD_LENGTH);
-    if (this.#heldLength < HEAD_LENGTH) return end;
+  #header(bytes: Buffer, at: number, to: number): number {
+    if (this.#heldLength === 0 && to - at >= FRAME_HEADER_BYTES) return this.#begin(bytes, at, at + FRAME_HEADER_BYTES);
+    const end = this.#hold(bytes, at, to, FRAME_HEADER_BYTES);
+    if (this.#heldLength < FRAME_HEADER_BYTES) return end;
     this.#heldLength = 0;
     return this.#begin(this.#held!, 0, end);
   }
 
-  /** The head of the frame is there; the payload comes at `next`. */
-  #begin(head: Buffer, at: number, next: number): number {
-    const length = (head[at]! << 16) | (head[at + 1]! << 8) | head[at + 2]!;
-    if (length > USUAL_FRAME_BYTES) return this.#fail(FRAME_SIZE_ERROR);
-    this.#type = head[at + 3]!;
-    this.#flags = head[at + 4]!;
-    this.#stream = read32(head, at + 5) & MAX_31_BITS;
+  /** Processes a complete frame header. The payload starts at offset `next` of the input. */
+  #begin(header: Buffer, at: number, next: number): number {
+    const length = (header[at]! << 16) | (header[at + 1]! << 8) | header[at + 2]!;
+    if (length > DEFAULT_MAX_FRAME_BYTES) return this.#fail(FRAME_SIZE_ERROR);
+    this.#type = header[at + 3]!;
+    this.#flags = header[at + 4]!;
+    this.#stream = read32(header, at + 5) & MAX_31_BITS;
     this.#remaining = length;
     if (this.#type !== DATA) {
       this.#phase = PAYLOAD;
-      return length > 0 ? next : this.#frame(head, at, at, next);
+      return length > 0 ? next : this.#frame(header, at, at, next);
     }
     if (!this.#sink.onDataFrame(this.#stream, this.#flags, length)) return -1;
     this.#padding = 0;
@@ -120,7 +121,7 @@ export class FrameReader {
   }
 
   #frame(bytes: Buffer, from: number, to: number, next: number): number {
-    this.#phase = HEAD;
+    this.#phase = FRAME_HEADER;
     return this.#sink.onFrame(this.#type, this.#flags, this.#stream, bytes, from, to) ? next : -1;
   }
 
@@ -131,20 +132,20 @@ export class FrameReader {
   }
 
   #dataEnds(next: number): number {
-    this.#phase = HEAD;
+    this.#phase = FRAME_HEADER;
     return this.#sink.onDataEnd() ? next : -1;
   }
 
-  /** Takes what is missing of so many octets; where the rest begins. */
+  /** Buffers input until `length` bytes are held, and returns the offset of the first byte that was not consumed. */
   #hold(bytes: Buffer, at: number, to: number, length: number): number {
-    const held = this.#room(length);
+    const held = this.#ensureCapacity(length);
     const end = Math.min(to, at + length - this.#heldLength);
     bytes.copy(held, this.#heldLength, at, end);
     this.#heldLength += end - at;
     return end;
   }
 
-  #room(length: number): Buffer {
+  #ensureCapacity(length: number): Buffer {
     const held = this.#held;
     if (held !== null && held.length >= length) return held;
     const grown = Buffer.allocUnsafeSlow(Math.max(length, 64));
@@ -153,7 +154,7 @@ export class FrameReader {
   }
 
   #fail(code: number): number {
-    this.#sink.onFault(code);
+    this.#sink.onConnectionError(code);
     return -1;
   }
 }

@@ -1,4 +1,4 @@
-// What frames of HTTP/2 are made of: types, flags, settings and error codes (RFC 9113, 4, 6 and 7).
+// Defines HTTP/2's frame types, flags, settings and error codes (RFC 9113, 4, 6 and 7).
 
 export const DATA = 0;
 export const HEADERS = 1;
@@ -11,7 +11,7 @@ export const GOAWAY = 7;
 export const WINDOW_UPDATE = 8;
 export const CONTINUATION = 9;
 
-/** Flags; END_STREAM is of DATA and HEADERS, ACK of SETTINGS and PING. */
+/** These are the frame flags. END_STREAM applies to DATA and HEADERS, and ACK applies to SETTINGS and PING. */
 export const END_STREAM = 0x1;
 export const ACK = 0x1;
 export const END_HEADERS = 0x4;
@@ -36,20 +36,27 @@ export const ENHANCE_YOUR_CALM = 0xb;
 export const INADEQUATE_SECURITY = 0xc;
 export const HTTP_1_1_REQUIRED = 0xd;
 
-/** Octets before the payload of every frame. */
-export const HEAD_LENGTH = 9;
-/** Longest payload that nobody has to ask for. */
-export const USUAL_FRAME_BYTES = 16_384;
-/** What a peer that says nothing lets us send on a stream, and on the connection. */
-export const USUAL_WINDOW_BYTES = 65_535;
-/** Windows and stream identifiers end here. */
+/** Every frame starts with a header of this many bytes. */
+export const FRAME_HEADER_BYTES = 9;
+/** A frame payload may be this long unless SETTINGS_MAX_FRAME_SIZE allows more. */
+export const DEFAULT_MAX_FRAME_BYTES = 16_384;
+/** The flow-control window of each stream and of the connection starts at this size unless the peer changes it. */
+export const DEFAULT_WINDOW_BYTES = 65_535;
+/** Flow-control windows and stream identifiers cannot exceed this value. */
 export const MAX_31_BITS = 0x7fff_ffff;
 
-/** What a client says first (RFC 9113, 3.4). */
+/** A client starts every HTTP/2 connection with this preface (RFC 9113, 3.4). */
 export const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/** Writes the head of a frame, whose payload begins where this ends. */
-export function writeHead(to: Buffer, at: number, length: number, type: number, flags: number, stream: number): number {
+/** Writes a frame header and returns the offset at which the payload starts. */
+export function writeFrameHeader(
+  to: Buffer,
+  at: number,
+  length: number,
+  type: number,
+  flags: number,
+  stream: number,
+): number {
   to[at] = length >>> 16;
   to[at + 1] = length >>> 8;
   to[at + 2] = length;

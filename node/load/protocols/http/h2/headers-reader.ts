@@ -1,30 +1,33 @@
-// Reads the heads of a connection's answers. A target repeats itself: the same octets with the same table mean the same.
+// Decodes the response header blocks of one connection and caches the last one. Targets often repeat a block, and the
+// same bytes with the same HPACK table decode to the same fields.
 
-import { HEAD_BYTES } from "../limits.ts";
-import { type Head, headOf } from "./headers.ts";
+import { MAX_HEADER_BYTES } from "../limits.ts";
+import { type ResponseHeaders, parseResponseHeaders } from "./headers.ts";
 import { HpackDecoder } from "./hpack.ts";
-import { MEMO_BYTES } from "./limits.ts";
+import { MAX_CACHED_BLOCK_BYTES } from "./limits.ts";
 
-/** A list that is no head of an answer; what is in it, for trailers. */
+/**
+ * A decoded header block. `headers` is null if the fields are not valid response headers, as is the case for trailers.
+ */
 export interface FieldList {
-  readonly head: Head | null;
+  readonly headers: ResponseHeaders | null;
   readonly fields: readonly string[];
-  /** Some of it was left out. */
+  /** True if fields were dropped because the list exceeded the size limit. */
   readonly isTooLong: boolean;
 }
 
-/** Of a list that means the same whatever is in the table. */
+/** This table version marks a cached block that does not depend on the dynamic table. */
 const ANY = -1;
 
-export class HeadReader {
-  readonly #decoder = new HpackDecoder(HEAD_BYTES);
+export class HeadersReader {
+  readonly #decoder = new HpackDecoder(MAX_HEADER_BYTES);
   #known: FieldList | null = null;
   #knownBytes: Buffer | null = null;
   #knownLength = 0;
   #knownVersion = ANY;
   #knownAdded: readonly string[] = [];
 
-  /** Null if it cannot be read: the connection is of no more use. */
+  /** Decodes a header block. Returns null on an HPACK error, after which the connection cannot be used. */
   read(bytes: Buffer, from: number, to: number): FieldList | null {
     if (this.#isKnown(bytes, from, to)) {
       this.#decoder.repeat(this.#knownAdded);
@@ -33,9 +36,9 @@ export class HeadReader {
     const { version } = this.#decoder;
     const fields = this.#decoder.decode(bytes, from, to);
     if (fields === null) return null;
-    const list: FieldList = { head: headOf(fields), fields, isTooLong: this.#decoder.isTooLong };
+    const list: FieldList = { headers: parseResponseHeaders(fields), fields, isTooLong: this.#decoder.isTooLong };
     const { isPure, version: after } = this.#decoder;
-    if ((isPure || version === after) && to - from <= MEMO_BYTES) this.#keep(list, bytes, from, to);
+    if ((isPure || version === after) && to - from <= MAX_CACHED_BLOCK_BYTES) this.#keep(list, bytes, from, to);
     return list;
   }
 

@@ -1,22 +1,22 @@
-// What the head of an answer says, and whether it is one (RFC 9113, 8.1 to 8.3). Trailers as well.
+// Validates and interprets HTTP/2 response headers and trailers (RFC 9113, 8.1 to 8.3).
 
 import { IS_VALUE } from "../../../../plan/syntax/headers.ts";
 import { listOf } from "../grammar.ts";
 
-export interface Head {
+export interface ResponseHeaders {
   readonly status: number;
-  /** -1 without one. */
+  /** The value of `content-length`, or -1 if the header is absent. */
   readonly contentLength: number;
-  /** Names and values in turn, without those that begin with a colon. */
+  /** The header names and values, alternating, without the pseudo-headers. */
   readonly fields: readonly string[];
 }
 
-/** A name in lower case; HTTP/2 has no other. */
+/** Matches a header name, which must be lower case in HTTP/2. */
 const IS_NAME = /^[!#$%&'*+\-.^_`|~0-9a-z]+$/;
 const IS_STATUS = /^[1-9]\d\d$/;
 const SWITCHING_PROTOCOLS = 101;
-/** What HTTP/1.1 says of connections has no meaning here (RFC 9113, 8.2.2). */
-const OF_CONNECTION: ReadonlySet<string> = new Set([
+/** These connection-specific headers of HTTP/1.1 are forbidden in HTTP/2 (RFC 9113, 8.2.2). */
+const CONNECTION_HEADERS: ReadonlySet<string> = new Set([
   "connection",
   "proxy-connection",
   "keep-alive",
@@ -24,8 +24,8 @@ const OF_CONNECTION: ReadonlySet<string> = new Set([
   "upgrade",
 ]);
 
-/** Null if these fields are no head of an answer. */
-export function headOf(fields: readonly string[]): Head | null {
+/** Returns null if the fields are not valid response headers. */
+export function parseResponseHeaders(fields: readonly string[]): ResponseHeaders | null {
   if (fields[0] !== ":status" || !IS_STATUS.test(fields[1]!)) return null;
   const rest = fields.slice(2);
   const status = Number(fields[1]);
@@ -35,19 +35,22 @@ export function headOf(fields: readonly string[]): Head | null {
 }
 
 /**
- * Whether fields may stand where no pseudo-field may, as in trailers. Whitespace around a value makes it malformed to the
- * letter (RFC 9113, 8.2.1), but servers hand on what their configuration says, and no other client minds.
+ * Returns true if all fields are valid and none is a pseudo-header. Whitespace around a value is tolerated although RFC
+ * 9113, 8.2.1 forbids it, because servers pass on configured values as they are and other clients accept them.
  */
 export function areRegular(fields: readonly string[]): boolean {
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i]!;
     const value = fields[i + 1]!;
-    if (!IS_NAME.test(name) || !IS_VALUE.test(value) || OF_CONNECTION.has(name)) return false;
+    if (!IS_NAME.test(name) || !IS_VALUE.test(value) || CONNECTION_HEADERS.has(name)) return false;
   }
   return true;
 }
 
-/** -1 without one; null if it is none. Several that are the same are one (RFC 9110, 8.6). */
+/**
+ * Returns the content length, -1 if there is none, or null if it is invalid. Identical repeated values count as one
+ * (RFC 9110, 8.6).
+ */
 function contentLengthOf(fields: readonly string[]): number | null {
   let found = -1;
   for (let i = 0; i < fields.length; i += 2) {

@@ -1,31 +1,36 @@
-// Reads compressed header fields (HPACK, RFC 7541). Its state belongs to a connection: every block of it must be read, in order.
+// Decodes HPACK header blocks (RFC 7541). The decoder's state belongs to one connection, so it must see every block of
+// that connection in order.
 
 import { decodeHuffman } from "./huffman.ts";
 import { STATIC, STATIC_ENTRIES } from "./static-table.ts";
 
-/** Octets that the dynamic table may take: what a target assumes that is told nothing. */
+/** The dynamic table holds at most this many bytes, which is the default that a target assumes. */
 const TABLE_BYTES = 4096;
-/** What an entry costs beyond its text (RFC 7541, 4.1); so few fit that a ring of so many holds them all. */
+/**
+ * Each table entry costs this many bytes beyond its name and value (RFC 7541, 4.1), which bounds the number of entries.
+ */
 const ENTRY_BYTES = 32;
 const RING = TABLE_BYTES / ENTRY_BYTES;
-/** No number in a block is larger: a longer one is meant to overflow. */
-const MAX_OCTETS_OF_A_NUMBER = 4;
+/** An integer has at most this many continuation bytes. A longer one could only be an attempt to cause an overflow. */
+const MAX_INTEGER_BYTES = 4;
 
 const NOTHING: readonly string[] = [];
 
 export class HpackDecoder {
-  /** Grows with every change of the table. */
+  /** This counter increases with every change to the dynamic table. */
   version = 0;
-  /** The latest list was longer than is allowed: what was over the limit is not in it. */
+  /** True if the last header list exceeded the size limit, in which case the excess fields were dropped. */
   isTooLong = false;
-  /** The latest list does not depend on what is in the table: the same octets mean the same at any time. */
+  /**
+   * True if the last block does not depend on the dynamic table, so the same bytes always decode to the same fields.
+   */
   isPure = true;
-  /** What the latest list put into the table, names and values in turn; the same array as long as nothing else is read. */
+  /** The names and values, alternating, that the last block added to the table. Each decoded block gets a new array. */
   added: readonly string[] = NOTHING;
-  readonly #mostBytes: number;
+  readonly #maxBytes: number;
   readonly #names: string[] = [];
   readonly #values: string[] = [];
-  /** Place of the newest entry. */
+  /** The ring index of the newest table entry. */
   #newest = 0;
   #count = 0;
   #size = 0;
@@ -33,30 +38,33 @@ export class HpackDecoder {
   #at = 0;
   #end = 0;
   #bytes: Buffer = Buffer.alloc(0);
-  #isFaulty = false;
+  #isMalformed = false;
   #adding: string[] = [];
-  /** What is still to be put into the table, and how often. */
+  /** The entries that `repeat` has yet to add to the table, and how many times they must be added. */
   #due: readonly string[] = NOTHING;
   #dueTimes = 0;
 
-  /** Of a list, counted as SETTINGS_MAX_HEADER_LIST_SIZE counts. */
-  constructor(mostBytes: number) {
-    this.#mostBytes = mostBytes;
+  /** `maxBytes` limits the size of a header list, measured as for SETTINGS_MAX_HEADER_LIST_SIZE. */
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
 
-  /** Names and values in turn; null if it is no such block. After that the connection is of no more use. */
+  /**
+   * Decodes a block into alternating names and values. Returns null if the block is malformed, after which the
+   * connection cannot be used.
+   */
   decode(bytes: Buffer, from: number, to: number): string[] | null {
     this.#bytes = bytes;
     this.#at = from;
     this.#end = to;
-    this.#isFaulty = false;
+    this.#isMalformed = false;
     this.isTooLong = false;
     this.isPure = true;
     this.#adding = [];
     if (this.#dueTimes > 0) this.#catchUp();
     const fields: string[] = [];
     let size = 0;
-    while (this.#at < to && !this.#isFaulty) {
+    while (this.#at < to && !this.#isMalformed) {
       const first = bytes[this.#at]!;
       if (first >= 0x20 && first < 0x40) {
         this.isPure = false;
@@ -65,17 +73,17 @@ export class HpackDecoder {
       }
       const before = fields.length;
       this.#field(first, fields);
-      if (this.#isFaulty) break;
+      if (this.#isMalformed) break;
       size += fields[before]!.length + fields[before + 1]!.length + ENTRY_BYTES;
-      if (size <= this.#mostBytes) continue;
+      if (size <= this.#maxBytes) continue;
       this.isTooLong = true;
       fields.length = before;
     }
     this.added = this.#adding;
-    return this.#isFaulty ? null : fields;
+    return this.#isMalformed ? null : fields;
   }
 
-  /** A list that was pure has come once more, and puts the same into the table. */
+  /** Records that a cached block arrived again. Its entries are added to the table lazily, before the next decode. */
   repeat(added: readonly string[]): void {
     if (added.length === 0) return;
     if (added !== this.#due) {
@@ -85,11 +93,11 @@ export class HpackDecoder {
     this.#dueTimes++;
   }
 
-  /** As often as it takes to fill the table: after that, more of the same changes nothing. */
+  /** Adds the pending entries. The repetitions are capped, because more of the same cannot change a full table. */
   #catchUp(): void {
     const due = this.#due;
-    const most = RING + 1;
-    for (let times = Math.min(this.#dueTimes, most); times > 0; times--) {
+    const max = RING + 1;
+    for (let times = Math.min(this.#dueTimes, max); times > 0; times--) {
       for (let i = 0; i < due.length; i += 2) this.#add(due[i]!, due[i + 1]!);
     }
     this.#due = NOTHING;
@@ -107,7 +115,7 @@ export class HpackDecoder {
     const name = index === 0 ? this.#text() : this.#name(index);
     const value = this.#text();
     fields.push(name, value);
-    if (!isAdded || this.#isFaulty) return;
+    if (!isAdded || this.#isMalformed) return;
     this.#add(name, value);
     this.#adding.push(name, value);
   }
@@ -125,7 +133,7 @@ export class HpackDecoder {
   #placeOf(index: number): number {
     this.isPure = false;
     const age = index - STATIC_ENTRIES - 1;
-    if (age < 0 || age >= this.#count) this.#isFaulty = true;
+    if (age < 0 || age >= this.#count) this.#isMalformed = true;
     return (this.#newest - age + RING) % RING;
   }
 
@@ -133,7 +141,7 @@ export class HpackDecoder {
     const size = name.length + value.length + ENTRY_BYTES;
     this.version++;
     this.#shrink(this.#limit - size);
-    // One that is longer than the table only empties it.
+    // An entry that is larger than the table only empties the table.
     if (size > this.#limit) return;
     this.#newest = (this.#newest + 1) % RING;
     this.#names[this.#newest] = name;
@@ -142,9 +150,9 @@ export class HpackDecoder {
     this.#size += size;
   }
 
-  #resize(limit: number, isLate: boolean): void {
-    if (isLate || limit > TABLE_BYTES) {
-      this.#isFaulty = true;
+  #resize(limit: number, isAfterField: boolean): void {
+    if (isAfterField || limit > TABLE_BYTES) {
+      this.#isMalformed = true;
       return;
     }
     this.version++;
@@ -161,16 +169,16 @@ export class HpackDecoder {
     }
   }
 
-  /** A number that begins in the low bits of an octet (RFC 7541, 5.1). */
+  /** Reads an integer that starts in the low bits of a byte (RFC 7541, 5.1). */
   #number(mask: number): number {
-    let value = this.#octet() & mask;
+    let value = this.#byte() & mask;
     if (value < mask) return value;
-    for (let i = 0; i < MAX_OCTETS_OF_A_NUMBER; i++) {
-      const octet = this.#octet();
-      value += (octet & 0x7f) * 2 ** (7 * i);
-      if (octet < 0x80) return value;
+    for (let i = 0; i < MAX_INTEGER_BYTES; i++) {
+      const byte = this.#byte();
+      value += (byte & 0x7f) * 2 ** (7 * i);
+      if (byte < 0x80) return value;
     }
-    this.#isFaulty = true;
+    this.#isMalformed = true;
     return 0;
   }
 
@@ -178,20 +186,20 @@ export class HpackDecoder {
     const isHuffman = this.#at < this.#end && this.#bytes[this.#at]! >= 0x80;
     const length = this.#number(0x7f);
     const from = this.#at;
-    if (this.#isFaulty || length > this.#end - from) {
-      this.#isFaulty = true;
+    if (this.#isMalformed || length > this.#end - from) {
+      this.#isMalformed = true;
       return "";
     }
     this.#at += length;
     if (!isHuffman) return this.#bytes.toString("latin1", from, this.#at);
     const text = decodeHuffman(this.#bytes, from, this.#at);
-    if (text === null) this.#isFaulty = true;
+    if (text === null) this.#isMalformed = true;
     return text ?? "";
   }
 
-  #octet(): number {
+  #byte(): number {
     if (this.#at < this.#end) return this.#bytes[this.#at++]!;
-    this.#isFaulty = true;
+    this.#isMalformed = true;
     return 0;
   }
 }

@@ -1,6 +1,9 @@
-// The Huffman code of HPACK (RFC 7541, 5.2 and Appendix B), read eight bits at a time.
+// Decodes HPACK's Huffman code (RFC 7541, 5.2 and Appendix B), eight bits at a time.
 
-/** Bits of each octet's code, and of the end of string, which has the longest and never occurs. The code is canonical. */
+/**
+ * The code length in bits of each byte value and, last, of the end-of-string symbol. The Huffman code is canonical, so
+ * the lengths determine the codes.
+ */
 // prettier-ignore
 const LENGTHS: readonly number[] = [
   13, 23, 28, 28, 28, 28, 28, 28, 28, 24, 30, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 30, 28, 28, 28, 28, 28, 28, 28, 28, 28,
@@ -17,8 +20,8 @@ const LENGTHS: readonly number[] = [
 const END = 256;
 
 /**
- * Tables of 256 entries, one behind the other: by the next eight bits either the octet and how many of the bits are its own
- * (as octet * 16 + bits), or the table for the bits after them (as its negative number).
+ * Holds consecutive lookup tables of 256 entries, indexed by the next eight bits of input. A positive entry is
+ * `symbol * 16 + bits consumed`, and a negative entry is the negated number of the table for the following bits.
  */
 const TABLES = tables();
 
@@ -53,19 +56,19 @@ function insert(found: number[], symbol: number, code: number, bits: number): vo
   for (let i = 0; i < 1 << (8 - left); i++) found[first + i] = symbol * 16 + left;
 }
 
-/** Shortest code: what is decoded is at most 8/5 as long. */
-const SHORTEST_BITS = 5;
+/** The shortest code has this many bits, so decoded text is at most 8/5 as long as the input. */
+const MIN_CODE_BITS = 5;
 let scratch = Buffer.allocUnsafeSlow(4096);
 
-/** Text of one octet a character; null if it is no such code, or is not filled up as it must be. */
+/** Decodes Huffman-coded bytes to a Latin-1 string. Returns null if the code or its padding is invalid. */
 export function decodeHuffman(bytes: Buffer, from: number, to: number): string | null {
-  const longest = Math.ceil(((to - from) * 8) / SHORTEST_BITS);
-  if (longest > scratch.length) scratch = Buffer.allocUnsafeSlow(longest);
+  const maxLength = Math.ceil(((to - from) * 8) / MIN_CODE_BITS);
+  if (maxLength > scratch.length) scratch = Buffer.allocUnsafeSlow(maxLength);
   let out = 0;
   let table = 0;
   let held = 0;
   let heldBits = 0;
-  /** Bits since the last octet that was whole. */
+  /** The number of bits read since the last complete symbol. */
   let openBits = 0;
   for (let at = from; at < to || heldBits > 0;) {
     if (heldBits < 8 && at < to) {
@@ -90,7 +93,7 @@ export function decodeHuffman(bytes: Buffer, from: number, to: number): string |
     openBits = heldBits;
     table = 0;
   }
-  // What is left over is the beginning of the end of string, and less than an octet of it.
+  // The padding must be a prefix of the end-of-string code (all ones) and shorter than eight bits.
   const isFilled = openBits < 8 && (held & ((1 << openBits) - 1)) === (1 << openBits) - 1;
   return isFilled ? scratch.toString("latin1", 0, out) : null;
 }

@@ -1,35 +1,41 @@
-// Bounds of an HTTP/2 connection, each with the consequence of changing it.
+// Defines the limits of an HTTP/2 connection, each with the consequence of changing it.
 
 /**
- * What we let a target send on one stream before we have taken it. It is taken at once, so memory does not grow with it:
- * smaller makes long answers wait for the way back (4 MB is 340 Mbit/s at 100 ms).
+ * The receive window of one stream. Data is consumed at once, so memory does not grow with the window. A smaller window
+ * makes large responses wait for round trips (4 MiB allows about 340 Mbit/s at 100 ms).
  */
 export const STREAM_WINDOW_BYTES = 4 * 1024 * 1024;
 
-/** The same for all streams of a connection together. */
+/** The receive window that all streams of a connection share. */
 export const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 
 /**
- * Frames that bring neither an answer nor the body of a request further (settings, pings, window updates, resets, empty
- * ones, those of streams that are over), between two that do. With more, the target keeps us busy with nothing and the
- * connection is closed. Fewer may meet a target that gives back in small pieces the window of what was sent last.
+ * The connection is closed after this many consecutive frames that advance neither a response nor a request body
+ * (SETTINGS, PING, WINDOW_UPDATE, RST_STREAM, empty frames, frames of closed streams), because the target is wasting
+ * CPU. A lower limit could hit a target that returns the window of an upload in small pieces.
  */
-export const IDLE_FRAMES = 2_000;
-
-/** What may wait to be written of answers to such frames, beyond which a target that does not read is given up. */
-export const UNREAD_BYTES = 1024 * 1024;
+export const MAX_IDLE_FRAMES = 2_000;
 
 /**
- * How often one after the other a request gets another connection, because the target says it has looked at none of those
- * before, or because it could not be written. More keeps a target busy that takes nothing.
+ * The connection is closed if more than this many bytes wait to be written when the target sends PING or SETTINGS,
+ * because the target is not reading the acknowledgements.
  */
-export const MOVES = 4;
+export const MAX_UNREAD_BYTES = 1024 * 1024;
 
-/** Compressed head of an answer, in all its frames; longer ones are errors of kind "protocol", and so is a longer list. */
-export const HEAD_BLOCK_BYTES = 64 * 1024;
+/**
+ * A request moves to another connection at most this many times in a row, after a GOAWAY that processed no stream or
+ * because it could not be written. A higher limit keeps hitting a target that accepts nothing.
+ */
+export const MAX_MOVES = 4;
 
-/** Heads that are compared with the one before instead of being read; longer ones are read every time. */
-export const MEMO_BYTES = 1024;
+/** Limits a compressed header block, summed over its frames. A larger block is an error of kind "protocol". */
+export const MAX_HEADER_BLOCK_BYTES = 64 * 1024;
 
-/** What a connection gathers before it writes. Larger saves a write now and then, and costs every connection as much. */
+/** A header block up to this size is compared with the previous one, and is not decoded again if they are equal. */
+export const MAX_CACHED_BLOCK_BYTES = 1024;
+
+/**
+ * A connection buffers up to this many bytes before it writes. A larger buffer saves an occasional write but costs
+ * memory on every connection.
+ */
 export const STAGING_BYTES = 16 * 1024;

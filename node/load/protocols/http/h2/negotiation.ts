@@ -1,4 +1,4 @@
-// A request that goes by HTTP/2 if the target offers it, and by HTTP/1.1 if it does not.
+// Implements `version: auto`: a request uses HTTP/2 if the target selects it by ALPN, and HTTP/1.1 otherwise.
 
 import { monotonicMs } from "../../../base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../../base/driver.ts";
@@ -6,26 +6,26 @@ import { LastExchange } from "../last-exchange.ts";
 
 const NO_SETUP: Setup = { blockedMs: 0, connectingMs: 0, tlsMs: 0 };
 
-/** One exchange of at most two: the time of the offer that was declined is part of it, as time of being blocked. */
-export class Offer extends LastExchange implements Call, Sink {
-  readonly #older: Driver;
+/** Presents up to two attempts as one exchange. The time spent on a declined HTTP/2 attempt counts as blocked time. */
+export class NegotiatedCall extends LastExchange implements Call, Sink {
+  readonly #http1: Driver;
   readonly #onDeclined: () => void;
   readonly #request: PreparedRequest;
   readonly #sink: Sink;
   #call: Call | null = null;
   #isDeclined = false;
 
-  constructor(newer: Driver, older: Driver, onDeclined: () => void, request: PreparedRequest, sink: Sink) {
+  constructor(http2: Driver, http1: Driver, onDeclined: () => void, request: PreparedRequest, sink: Sink) {
     super();
-    this.#older = older;
+    this.#http1 = http1;
     this.#onDeclined = onDeclined;
     this.#request = request;
     this.#sink = sink;
-    this.#send(newer, request);
+    this.#send(http2, request);
   }
 
   override get setup(): Setup | null {
-    // A connection that was open already is still one for which the offer had to be declined first.
+    // Even if the HTTP/1.1 connection was already open, the declined HTTP/2 attempt took time that must be reported.
     const setup = this.last?.setup ?? (this.#isDeclined ? NO_SETUP : null);
     if (setup === null) return null;
     return { ...setup, blockedMs: setup.blockedMs + this.last!.startMs - this.startMs };
@@ -39,7 +39,7 @@ export class Offer extends LastExchange implements Call, Sink {
     this.#onDeclined();
     if (!this.#sink.mayBegin()) return this.#sink.onDeferred();
     const timeoutMs = Math.max(1, Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs()));
-    this.#send(this.#older, { ...this.#request, timeoutMs });
+    this.#send(this.#http1, { ...this.#request, timeoutMs });
   }
 
   mayBegin(): boolean {
@@ -59,7 +59,7 @@ export class Offer extends LastExchange implements Call, Sink {
   #send(driver: Driver, request: PreparedRequest): void {
     const before = this.last;
     const call = driver.send(request, this);
-    // Unless it has ended already.
+    // The call is only kept if it did not already settle inside `send`.
     if (this.last === before) this.#call = call;
   }
 }

@@ -1,4 +1,5 @@
-// A scheme, host and port: its connections, of which the last one used is used first, and how requests to it are written.
+// Pools the HTTP/2 connections to one origin (scheme, host and port). The most recently used connection is reused
+// first.
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
@@ -8,36 +9,39 @@ import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";
 import { type Endpoint, endpointOf, openSocket } from "../../../base/socket.ts";
-import { Line } from "../connect-queue.ts";
+import { ConnectQueue } from "../connect-queue.ts";
 import type { Pool, IdleReaper } from "../idle-reaper.ts";
 import type { Http2Call } from "./call.ts";
-import { Connection, type Owner } from "./connection.ts";
-import { MOVES } from "./limits.ts";
+import { Connection, type ConnectionOwner } from "./connection.ts";
+import { MAX_MOVES } from "./limits.ts";
 import { RequestEncoder } from "./request.ts";
 
 export interface OriginOptions {
   readonly guard: TargetGuard;
   readonly count: OpenCount;
-  readonly sweep: IdleReaper;
+  readonly idleReaper: IdleReaper;
   readonly readBuffer: Buffer;
-  /** Streams that the plan allows on a connection. */
+  /** The number of concurrent streams that the plan allows on one connection. */
   readonly streams: number;
-  /** What is offered in the handshake of TLS. */
+  /** The protocols to offer by ALPN in the TLS handshake. */
   readonly protocols: readonly string[];
 }
 
-export class Origin implements Owner, Pool {
+export class Origin implements ConnectionOwner, Pool {
   readonly readBuffer: Buffer;
   readonly encoder: RequestEncoder;
-  /** Addresses are decided about here, because they never reach the guard's `lookup`; names are decided about there. */
+  /**
+   * The guard's error if the host is a forbidden IP address. Addresses are checked here because they never reach the
+   * guard's `lookup`, which checks names.
+   */
   readonly refusal: RequestError | null;
   streams: number;
   readonly #options: OriginOptions;
   readonly #endpoint: Endpoint;
-  /** Connections with room for a request; those that have none any more are among them until they are met. */
+  /** The connections that can take a request. Those that have filled up or closed are removed lazily. */
   #free: Connection[] = [];
   readonly #open = new Bag<Connection>();
-  readonly #line: Line<Http2Call>;
+  readonly #connectQueue: ConnectQueue<Http2Call>;
   #isClosed = false;
 
   constructor(url: string, options: OriginOptions) {
@@ -48,53 +52,54 @@ export class Origin implements Owner, Pool {
     this.encoder = new RequestEncoder(parsed);
     this.refusal = options.guard.refusalOfHost(parsed.hostname);
     this.#endpoint = endpointOf(parsed);
-    this.#line = new Line(this.#endpoint.isTls, (call) => this.#give(this.#connect(), call));
+    this.#connectQueue = new ConnectQueue(this.#endpoint.isTls, (call) => this.#assign(this.#connect(), call));
   }
 
   send(call: Http2Call): void {
     const connection = this.#take();
-    if (connection === null) this.#line.join(call);
-    else this.#give(connection, call);
+    if (connection === null) this.#connectQueue.enqueue(call);
+    else this.#assign(connection, call);
   }
 
   move(call: Http2Call, kind: ErrorKind): void {
     if (call.isSettled) return;
-    if (this.#isClosed || call.moves >= MOVES) return call.fail(kind);
+    if (this.#isClosed || call.moves >= MAX_MOVES) return call.fail(kind);
     call.move();
-    // Time has passed: where it goes now it may be written at once, and nobody would ask, nor tell that it was blocked.
-    if (!call.waited()) return;
+    // The next connection may write the request at once, so the blocked time is recorded and `mayBegin` is checked
+    // here.
+    if (!call.resumeAfterWait()) return;
     this.send(call);
   }
 
   open(onread: OnReadOpts): Socket {
     const { guard, protocols } = this.#options;
     const socket = openSocket(this.#endpoint, guard, onread, protocols);
-    // Where the choice is the target's, one answer is for all: they hear of it before the line lets the next of them ask.
+    // If the target declines HTTP/2, all queued requests fall back at once, before the queue starts another handshake.
     if (protocols.length > 1) {
       socket.once("secureConnect", () => {
-        if ((socket as TLSSocket).alpnProtocol !== "h2") this.#line.fail("version");
+        if ((socket as TLSSocket).alpnProtocol !== "h2") this.#connectQueue.fail("version");
       });
     }
-    this.#line.opened(socket);
+    this.#connectQueue.trackHandshake(socket);
     return socket;
   }
 
   hasRoom(connection: Connection): void {
     if (connection.isFree) return;
     while (connection.hasRoom) {
-      const call = this.#line.next();
+      const call = this.#connectQueue.next();
       if (call === null) break;
-      if (!connection.isReady || call.waited()) connection.carry(call);
+      if (!connection.isReady || call.resumeAfterWait()) connection.carry(call);
     }
     if (connection.isFree || !connection.hasRoom) return;
     connection.isFree = true;
     this.#free.push(connection);
   }
 
-  learn(streams: number): number {
-    const most = Math.min(this.#options.streams, streams);
-    this.streams = Math.max(1, most);
-    return most;
+  applyStreamLimit(streams: number): number {
+    const max = Math.min(this.#options.streams, streams);
+    this.streams = Math.max(1, max);
+    return max;
   }
 
   forget(connection: Connection): void {
@@ -105,17 +110,17 @@ export class Origin implements Owner, Pool {
     return this.#open.all();
   }
 
-  tidy(): void {
+  prune(): void {
     this.#free = this.#free.filter(({ isClosed }) => !isClosed);
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#line.fail("reset");
+    this.#connectQueue.fail("reset");
     for (const connection of this.#open.all()) connection.close();
   }
 
-  #give(connection: Connection, call: Http2Call): void {
+  #assign(connection: Connection, call: Http2Call): void {
     connection.carry(call);
     this.hasRoom(connection);
   }
@@ -132,7 +137,7 @@ export class Origin implements Owner, Pool {
     const connection = new Connection(this, this.#endpoint.isTls);
     this.#open.add(connection);
     this.#options.count.begin();
-    this.#options.sweep.watch();
+    this.#options.idleReaper.watch();
     return connection;
   }
 }

@@ -1,4 +1,4 @@
-// What kind of error it is that a target ends a stream or a connection with (RFC 9113, 7).
+// Maps the error codes with which a target ends a stream or connection (RFC 9113, 7) to error kinds.
 
 import type { ErrorKind } from "../../../../metrics/results.ts";
 import { classify } from "../../../base/outcome.ts";
@@ -20,7 +20,7 @@ const KINDS: ReadonlyMap<number, ErrorKind> = new Map([
   [FRAME_SIZE_ERROR, "protocol"],
   [COMPRESSION_ERROR, "protocol"],
   [HTTP_1_1_REQUIRED, "protocol"],
-  // The target has not looked at it, and will not.
+  // REFUSED_STREAM means that the target has not processed the request and will not.
   [REFUSED_STREAM, "refused"],
   [INADEQUATE_SECURITY, "tls"],
 ]);
@@ -29,7 +29,7 @@ export function kindOfCode(code: number): ErrorKind {
   return KINDS.get(code) ?? "reset";
 }
 
-/** Of an error of the socket. A target that refuses to negotiate HTTP/2 speaks another protocol, whichever way it says so. */
+/** Classifies a socket error. A TLS alert that rejects ALPN means that the target does not support HTTP/2. */
 export function kindOfSocketError(error: Error): ErrorKind {
   const { code } = error as { code?: unknown };
   return code === "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL" ? "version" : classify(error);

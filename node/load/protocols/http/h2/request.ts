@@ -1,40 +1,40 @@
-// The header block of a request: what all requests of a step have in common is put together once.
+// Encodes the header block of an HTTP/2 request. The part that all requests of a step share is built only once.
 //
-// Fields go without Huffman and without the dynamic table, so that the same octets serve every connection and the table of
-// the target stays empty; browsers send fewer of them.
+// The encoder uses neither Huffman coding nor the dynamic table, so the same bytes are valid on every connection and
+// the target's table stays empty. Browsers send somewhat fewer bytes.
 
 import { IS_VALUE, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
-import { IS_PATH, IS_TOKEN, listOf, trimmed, WITH_BODY } from "../grammar.ts";
-import { closesAfterAnswer, type StepFacts, StepCache } from "../step-cache.ts";
+import { IS_PATH, IS_TOKEN, listOf, trimmed, METHODS_WITH_BODY } from "../grammar.ts";
+import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
 import { STATIC } from "./static-table.ts";
 
 export interface Message {
   readonly block: Buffer;
   readonly body: Buffer | null;
-  /** The connection is closed after the answer. */
+  /** True if the connection is to be closed after the response. */
   readonly closes: boolean;
 }
 
-interface Common extends StepFacts {
-  /** Method, scheme and authority. */
+interface StepParts extends StepFacts {
+  /** The encoded :method, :scheme and :authority pseudo-headers. */
   readonly before: Buffer;
-  /** What comes after the path and does not depend on the body. */
+  /** The encoded headers that follow :path and do not depend on the body. */
   readonly after: Buffer;
   readonly closes: boolean;
-  /** A field says how long the body is; -1 if none does. */
+  /** The value of the step's own `content-length` header, or -1 if it has none. */
   readonly contentLength: number;
   path: string | null;
   body: string | Buffer | null;
   message: Message | null;
 }
 
-/** Of a number up to 2^28. */
-const MAX_OCTETS_OF_A_LENGTH = 5;
-/** More than "content-length" and its value take. */
+/** An encoded length up to 2^28 takes at most this many bytes. */
+const MAX_LENGTH_BYTES = 5;
+/** An encoded `content-length` header always fits into this many bytes. */
 const CONTENT_LENGTH_BYTES = 32;
-/** No value in the static table is longer. */
-const MAX_KNOWN = 13;
+/** No value in the static table is longer than this. */
+const MAX_STATIC_VALUE_LENGTH = 13;
 const NAME_INDEX = new Map<string, number>();
 const FIELD_INDEX = new Map<string, number>();
 for (let i = STATIC.length - 2; i >= 0; i -= 2) {
@@ -42,18 +42,18 @@ for (let i = STATIC.length - 2; i >= 0; i -= 2) {
   FIELD_INDEX.set(`${STATIC[i]} ${STATIC[i + 1]}`, i / 2 + 1);
 }
 
-/** Requests to one origin. */
+/** Encodes the requests to one origin. */
 export class RequestEncoder {
   readonly #scheme: string;
   readonly #authority: string;
-  readonly #steps = new StepCache<Common>((request) => this.#compose(request));
+  readonly #steps = new StepCache<StepParts>((request) => this.#compose(request));
 
   constructor(url: URL) {
     this.#scheme = url.protocol.slice(0, -1);
     this.#authority = url.host;
   }
 
-  /** Null if HTTP does not allow it, or if a field of it is not the user's to set. */
+  /** Returns null if the request is invalid in HTTP or sets a header that is reserved for the client. */
   encode(request: PreparedRequest): Message | null {
     const { path } = request;
     const body = request.octets ?? request.body;
@@ -69,10 +69,10 @@ export class RequestEncoder {
     return message;
   }
 
-  #compose(request: PreparedRequest): Common | null {
+  #compose(request: PreparedRequest): StepParts | null {
     const { method, headers } = request;
     if (!IS_TOKEN.test(method)) return null;
-    const closesAfter = closesAfterAnswer(request);
+    const closesAfter = closesAfterResponse(request);
     let authority = this.#authority;
     let closes = closesAfter;
     let contentLength = -1;
@@ -100,40 +100,40 @@ export class RequestEncoder {
   }
 }
 
-/** Null if a field says another length than the body has. */
-function messageOf(common: Common, path: string, written: string | Buffer | null): Message | null {
+/** Builds the request. Returns null if the step's `content-length` header does not match the body. */
+function messageOf(common: StepParts, path: string, written: string | Buffer | null): Message | null {
   const { before, after, closes, contentLength, method } = common;
   const body =
     written === null || written.length === 0 ? null : typeof written === "string" ? Buffer.from(written) : written;
   const length = body?.length ?? 0;
   if (contentLength >= 0 && contentLength !== length) return null;
-  const isSaid = length > 0 || contentLength >= 0 || WITH_BODY.has(method);
-  const block = Buffer.allocUnsafe(before.length + mostBytesOf(":path", path) + after.length + CONTENT_LENGTH_BYTES);
+  const sendsLength = length > 0 || contentLength >= 0 || METHODS_WITH_BODY.has(method);
+  const block = Buffer.allocUnsafe(before.length + maxBytesOf(":path", path) + after.length + CONTENT_LENGTH_BYTES);
   let at = before.copy(block);
   at = writeField(block, at, ":path", path);
   at += after.copy(block, at);
-  if (isSaid) at = writeField(block, at, "content-length", String(length));
+  if (sendsLength) at = writeField(block, at, "content-length", String(length));
   return { block: block.subarray(0, at), body, closes };
 }
 
-/** Fields in octets; names and values in turn. */
+/** Encodes alternating names and values as a header block. */
 export function blockOf(fields: readonly string[]): Buffer {
-  let most = 0;
-  for (let i = 0; i < fields.length; i += 2) most += mostBytesOf(fields[i]!, fields[i + 1]!);
-  const block = Buffer.allocUnsafe(most);
+  let max = 0;
+  for (let i = 0; i < fields.length; i += 2) max += maxBytesOf(fields[i]!, fields[i + 1]!);
+  const block = Buffer.allocUnsafe(max);
   let at = 0;
   for (let i = 0; i < fields.length; i += 2) at = writeField(block, at, fields[i]!, fields[i + 1]!);
   return block.subarray(0, at);
 }
 
-/** With an octet that says what it is, and two lengths. */
-function mostBytesOf(name: string, value: string): number {
-  return 1 + name.length + value.length + 2 * MAX_OCTETS_OF_A_LENGTH;
+/** Returns an upper bound on a field's encoded size: one type byte, two lengths, the name and the value. */
+function maxBytesOf(name: string, value: string): number {
+  return 1 + name.length + value.length + 2 * MAX_LENGTH_BYTES;
 }
 
-/** By its number if it is in the static table, else as it is, and never to be put into a table. */
+/** Writes a field as an index if it is in the static table, and otherwise as a literal without indexing. */
 function writeField(to: Buffer, from: number, name: string, value: string): number {
-  const whole = value.length <= MAX_KNOWN ? FIELD_INDEX.get(`${name} ${value}`) : undefined;
+  const whole = value.length <= MAX_STATIC_VALUE_LENGTH ? FIELD_INDEX.get(`${name} ${value}`) : undefined;
   if (whole !== undefined) {
     to[from] = 0x80 | whole;
     return from + 1;
@@ -153,7 +153,7 @@ function writeText(to: Buffer, from: number, text: string): number {
   return at + to.write(text, at, "latin1");
 }
 
-/** A number in the low bits of an octet and those after it (RFC 7541, 5.1). */
+/** Writes an integer that starts in the low bits of a byte (RFC 7541, 5.1). */
 function writeNumber(to: Buffer, from: number, value: number, mask: number): number {
   if (value < mask) {
     to[from] = value;

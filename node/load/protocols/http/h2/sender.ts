@@ -1,8 +1,9 @@
-// What a connection sends: frames gathered to few writes, and bodies as fast as the target takes them.
+// Writes the frames of an HTTP/2 connection. It batches frames into few writes and sends request bodies as fast as flow
+// control allows.
 
 import type { Socket } from "node:net";
 import { monotonicMs } from "../../../base/clock.ts";
-import { HEAD_BYTES } from "../limits.ts";
+import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { Http2Call } from "./call.ts";
 import {
   ACK,
@@ -12,7 +13,7 @@ import {
   END_HEADERS,
   END_STREAM,
   GOAWAY,
-  HEAD_LENGTH,
+  FRAME_HEADER_BYTES,
   HEADERS,
   INITIAL_WINDOW_SIZE,
   MAX_HEADER_LIST_SIZE,
@@ -21,40 +22,40 @@ import {
   PREFACE,
   RST_STREAM,
   SETTINGS,
-  USUAL_FRAME_BYTES,
-  USUAL_WINDOW_BYTES,
+  DEFAULT_MAX_FRAME_BYTES,
+  DEFAULT_WINDOW_BYTES,
   WINDOW_UPDATE,
   write32,
-  writeHead,
+  writeFrameHeader,
 } from "./frames.ts";
 import { CONNECTION_WINDOW_BYTES, STAGING_BYTES, STREAM_WINDOW_BYTES } from "./limits.ts";
 
-/** Longer pieces of a body are not copied. */
+/** A piece of a body up to this size is copied into the staging buffer, and a longer one is written directly. */
 const COPIED_BYTES = 1024;
 const FIRST_STAGING_BYTES = 256;
-/** Sets the size of the dynamic table to 0, before the first head: we use none (RFC 7541, 6.3). */
+/** This prefix of the first header block sets the size of the unused dynamic table to 0 (RFC 7541, 6.3). */
 const NO_TABLE = Buffer.of(0x20);
 
 export class Sender {
-  /** Octets of frames that belong to no stream, and have not been counted to any request. */
+  /** The sent bytes that belong to no stream and have not yet been attributed to a request. */
   overheadBytes = 0;
-  /** A read is being dealt with: what comes of it is written when it is over. */
+  /** True while the connection processes a read. Frames produced meanwhile are flushed when the read is done. */
   isReading = false;
   readonly #socket: Socket;
-  /** What is sent in one turn goes in one write; else at once. */
+  /** If true, all frames of one tick go out in one write. Otherwise they are written at once. */
   readonly #batches: boolean;
   #isScheduled = false;
   #staging = Buffer.allocUnsafe(FIRST_STAGING_BYTES);
   #staged = 0;
-  /** How much more the target takes on the connection, and on a stream that begins. */
-  #window = USUAL_WINDOW_BYTES;
-  #initialWindow = USUAL_WINDOW_BYTES;
+  /** The remaining send window of the connection. `#initialWindow` is the send window that a new stream starts with. */
+  #window = DEFAULT_WINDOW_BYTES;
+  #initialWindow = DEFAULT_WINDOW_BYTES;
   #isFirst = true;
   readonly #onUpload: () => void;
-  /** Requests with a body that is not sent to its end; whose turn it is comes first. */
+  /** The requests whose bodies are not fully sent, in round-robin order. */
   readonly #uploads: Http2Call[] = [];
 
-  /** `onUpload`: a body got further. */
+  /** `onUpload` is called whenever a piece of a request body is sent. */
   constructor(socket: Socket, batches: boolean, onUpload: () => void) {
     this.#socket = socket;
     this.#batches = batches;
@@ -62,38 +63,38 @@ export class Sender {
     socket.on("drain", () => this.pump());
   }
 
-  /** What waits for the system to take it. */
+  /** The number of bytes that are waiting to be handed to the operating system. */
   get unreadBytes(): number {
     return this.#staged + this.#socket.writableLength;
   }
 
-  /** Preface and settings; the window of the connection is opened wide. */
-  introduce(): void {
-    const settings = [ENABLE_PUSH, 0, INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES, MAX_HEADER_LIST_SIZE, HEAD_BYTES];
+  /** Stages the connection preface and SETTINGS, and enlarges the connection's receive window. */
+  sendPreface(): void {
+    const settings = [ENABLE_PUSH, 0, INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES, MAX_HEADER_LIST_SIZE, MAX_HEADER_BYTES];
     const length = (settings.length / 2) * 6;
-    this.#reserve(PREFACE.length + HEAD_LENGTH + length);
+    this.#reserve(PREFACE.length + FRAME_HEADER_BYTES + length);
     this.#staged += this.#staging.write(PREFACE, this.#staged, "latin1");
-    let at = writeHead(this.#staging, this.#staged, length, SETTINGS, 0, 0);
+    let at = writeFrameHeader(this.#staging, this.#staged, length, SETTINGS, 0, 0);
     for (let i = 0; i < settings.length; i += 2) {
       this.#staging[at++] = 0;
       this.#staging[at++] = settings[i]!;
       at = write32(this.#staging, at, settings[i + 1]!);
     }
     this.#staged = at;
-    this.overheadBytes += PREFACE.length + HEAD_LENGTH + length;
-    this.openWindow(0, CONNECTION_WINDOW_BYTES - USUAL_WINDOW_BYTES);
+    this.overheadBytes += PREFACE.length + FRAME_HEADER_BYTES + length;
+    this.sendWindowUpdate(0, CONNECTION_WINDOW_BYTES - DEFAULT_WINDOW_BYTES);
   }
 
-  /** The head of a request, and of its body what may be sent. */
+  /** Opens a stream by sending the request's headers and as much of its body as flow control allows. */
   open(call: Http2Call, stream: number): void {
     const { block, body } = call.message;
     call.stream = stream;
     call.sendWindow = this.#initialWindow;
     const end = body === null ? END_STREAM : 0;
-    if (!this.#isFirst && block.length <= USUAL_FRAME_BYTES) {
-      const size = HEAD_LENGTH + block.length;
+    if (!this.#isFirst && block.length <= DEFAULT_MAX_FRAME_BYTES) {
+      const size = FRAME_HEADER_BYTES + block.length;
       this.#reserve(size);
-      const at = writeHead(this.#staging, this.#staged, block.length, HEADERS, END_HEADERS | end, stream);
+      const at = writeFrameHeader(this.#staging, this.#staged, block.length, HEADERS, END_HEADERS | end, stream);
       block.copy(this.#staging, at);
       this.#staged += size;
       call.bytesSent += size;
@@ -107,12 +108,15 @@ export class Sender {
     this.pump();
   }
 
-  /** Sends of the bodies what windows and the system take. What waits beyond that would look like a target that does not read. */
+  /**
+   * Sends as much of the request bodies as the windows and the socket accept. Buffering more than that would trigger
+   * the check for a target that does not read.
+   */
   pump(): void {
     const uploads = this.#uploads;
     if (uploads.length === 0) return;
     this.#socket.cork();
-    // Piece by piece in turn, until none of them may send any.
+    // The uploads take turns, one frame each, until none of them can send.
     for (let held = 0; held < uploads.length && !this.#socket.writableNeedDrain;) {
       const call = uploads.shift()!;
       held++;
@@ -127,20 +131,20 @@ export class Sender {
     this.#socket.uncork();
   }
 
-  /** Nothing more of it is sent. */
+  /** Stops sending the request's body. */
   forget(call: Http2Call): void {
     const at = this.#uploads.indexOf(call);
     if (at >= 0) this.#uploads.splice(at, 1);
   }
 
-  /** Ends its stream from our side. */
+  /** Ends the request's stream with RST_STREAM. */
   reset(call: Http2Call, code: number): void {
     this.forget(call);
     call.bytesSent += this.#frame(RST_STREAM, 0, call.stream, code);
   }
 
-  /** Lets the target send so much more; on stream 0, on the connection. */
-  openWindow(stream: number, bytes: number): void {
+  /** Sends a WINDOW_UPDATE that grants the target this many more bytes. Stream 0 stands for the connection. */
+  sendWindowUpdate(stream: number, bytes: number): void {
     this.overheadBytes += this.#frame(WINDOW_UPDATE, 0, stream, bytes);
   }
 
@@ -148,46 +152,48 @@ export class Sender {
     this.overheadBytes += this.#frame(SETTINGS, ACK, 0, null);
   }
 
-  answerPing(bytes: Buffer, from: number): void {
+  acknowledgePing(bytes: Buffer, from: number): void {
     this.overheadBytes += this.#frame(PING, ACK, 0, null, 8);
     bytes.copy(this.#staging, this.#staged - 8, from, from + 8);
   }
 
-  sayGoodbye(code: number): void {
+  sendGoaway(code: number): void {
     this.overheadBytes += this.#frame(GOAWAY, 0, 0, null, 8);
     write32(this.#staging, this.#staged - 8, 0);
     write32(this.#staging, this.#staged - 4, code);
   }
 
-  /** The target takes so much more on the connection. False if that is more than there is. */
-  widen(bytes: number): boolean {
+  /** Increases the connection's send window. Returns false if the window now exceeds 2^31 - 1. */
+  increaseWindow(bytes: number): boolean {
     this.#window += bytes;
     return this.#window <= MAX_31_BITS;
   }
 
-  /** The same on a stream. */
-  widenStream(call: Http2Call, bytes: number): boolean {
+  /** Increases a stream's send window. Returns false if the window now exceeds 2^31 - 1. */
+  increaseStreamWindow(call: Http2Call, bytes: number): boolean {
     call.sendWindow += bytes;
     return call.sendWindow <= MAX_31_BITS;
   }
 
-  /** Streams begin with another window, and those that are open are changed by as much. False if one gets too wide. */
+  /** Applies SETTINGS_INITIAL_WINDOW_SIZE to new and open streams. Returns false if a stream's window overflows. */
   setInitialWindow(bytes: number, open: readonly Http2Call[]): boolean {
     const change = bytes - this.#initialWindow;
     this.#initialWindow = bytes;
-    for (const call of open) if (!this.widenStream(call, change)) return false;
+    for (const call of open) if (!this.increaseStreamWindow(call, change)) return false;
     return true;
   }
 
-  /** Writes what was gathered when this turn is over: after the read at hand, or when others have had their say. */
-  soon(): void {
+  /**
+   * Flushes the staged frames after the current read, at the end of the tick if writes are batched, or else at once.
+   */
+  flushSoon(): void {
     if (this.isReading || this.#isScheduled) return;
     if (!this.#batches) return this.flush();
     this.#isScheduled = true;
     process.nextTick(flush, this);
   }
 
-  /** Writes what was gathered. */
+  /** Writes the staged frames to the socket. */
   flush(): void {
     this.#isScheduled = false;
     if (this.#staged === 0 || this.#socket.destroyed) return;
@@ -201,27 +207,34 @@ export class Sender {
     let from = 0;
     let type = HEADERS;
     do {
-      const to = Math.min(block.length, from + USUAL_FRAME_BYTES);
+      const to = Math.min(block.length, from + DEFAULT_MAX_FRAME_BYTES);
       const flags = (to === block.length ? END_HEADERS : 0) | (from === 0 ? end : 0);
-      this.#reserve(HEAD_LENGTH + to - from);
-      const at = writeHead(this.#staging, this.#staged, to - from, type, flags, call.stream);
+      this.#reserve(FRAME_HEADER_BYTES + to - from);
+      const at = writeFrameHeader(this.#staging, this.#staged, to - from, type, flags, call.stream);
       block.copy(this.#staging, at, from, to);
       this.#staged = at + to - from;
-      call.bytesSent += HEAD_LENGTH + to - from;
+      call.bytesSent += FRAME_HEADER_BYTES + to - from;
       from = to;
       type = CONTINUATION;
     } while (from < block.length);
   }
 
-  /** False if nothing may be sent. */
+  /** Sends the next DATA frame of a request body. Returns false if flow control allows none. */
   #sendPiece(call: Http2Call): boolean {
     const body = call.message.body!;
     const left = body.length - call.bodySent;
-    const length = Math.min(left, this.#window, call.sendWindow, USUAL_FRAME_BYTES);
+    const length = Math.min(left, this.#window, call.sendWindow, DEFAULT_MAX_FRAME_BYTES);
     if (length <= 0) return false;
     const isCopied = length <= COPIED_BYTES;
-    this.#reserve(HEAD_LENGTH + (isCopied ? length : 0));
-    const at = writeHead(this.#staging, this.#staged, length, DATA, length === left ? END_STREAM : 0, call.stream);
+    this.#reserve(FRAME_HEADER_BYTES + (isCopied ? length : 0));
+    const at = writeFrameHeader(
+      this.#staging,
+      this.#staged,
+      length,
+      DATA,
+      length === left ? END_STREAM : 0,
+      call.stream,
+    );
     this.#staged = at;
     const piece = body.subarray(call.bodySent, call.bodySent + length);
     if (isCopied) this.#staged += piece.copy(this.#staging, at);
@@ -232,18 +245,21 @@ export class Sender {
     call.bodySent += length;
     call.sendWindow -= length;
     this.#window -= length;
-    call.bytesSent += HEAD_LENGTH + length;
+    call.bytesSent += FRAME_HEADER_BYTES + length;
     return true;
   }
 
-  /** A frame whose payload is a number, or room for what is put there afterwards; how long it is. */
-  #frame(type: number, flags: number, stream: number, number: number | null, room = 0): number {
-    const length = number === null ? room : 4;
-    this.#reserve(HEAD_LENGTH + length);
-    const at = writeHead(this.#staging, this.#staged, length, type, flags, stream);
+  /**
+   * Stages a frame whose payload is a 32-bit number, or `payloadBytes` for the caller to fill. Returns the frame's
+   * size.
+   */
+  #frame(type: number, flags: number, stream: number, number: number | null, payloadBytes = 0): number {
+    const length = number === null ? payloadBytes : 4;
+    this.#reserve(FRAME_HEADER_BYTES + length);
+    const at = writeFrameHeader(this.#staging, this.#staged, length, type, flags, stream);
     if (number !== null) write32(this.#staging, at, number);
     this.#staged = at + length;
-    return HEAD_LENGTH + length;
+    return FRAME_HEADER_BYTES + length;
   }
 
   #reserve(bytes: number): void {

@@ -1,4 +1,4 @@
-// The static table of HPACK (RFC 7541, Appendix A): names and values in turn; the first has index 1.
+// Holds HPACK's static table (RFC 7541, Appendix A) as alternating names and values. The first entry has index 1.
 
 export const STATIC: readonly string[] = [
   ":authority",

@@ -1,30 +1,30 @@
-// The open streams of a connection, found by their number.
+// Tracks the open streams of an HTTP/2 connection and finds them by their identifier.
 
 import type { Http2Call } from "./call.ts";
 import { MAX_31_BITS } from "./frames.ts";
 
 export class Streams {
   readonly #open: Http2Call[] = [];
-  /** A client's streams have odd numbers. */
+  /** The next stream identifier. Streams that a client opens have odd identifiers. */
   #next = 1;
-  /** Frames of one stream come together. */
+  /** Caches the last lookup, because the frames of one stream tend to arrive together. */
   #latest: Http2Call | null = null;
 
   get size(): number {
     return this.#open.length;
   }
 
-  /** Those that are open now; not to be held on to. */
+  /** Returns the open streams. The array changes as streams open and close, so callers must not keep it. */
   get all(): readonly Http2Call[] {
     return this.#open;
   }
 
-  /** There are no further numbers. */
+  /** True if the connection has run out of stream identifiers. */
   get areUsedUp(): boolean {
     return this.#next > MAX_31_BITS;
   }
 
-  /** Its number. */
+  /** Adds the request and returns the identifier of its new stream. */
   add(call: Http2Call): number {
     call.place = this.#open.length;
     this.#open.push(call);
@@ -35,12 +35,12 @@ export class Streams {
 
   find(stream: number): Http2Call | null {
     if (this.#latest?.stream === stream) return this.#latest;
-    // They are few, and answers come about in the order of the requests.
+    // A linear search is enough, because streams are few and responses arrive roughly in request order.
     for (const call of this.#open) if (call.stream === stream) return (this.#latest = call);
     return null;
   }
 
-  /** It is, or was, one of ours. */
+  /** Returns true if the client has opened this stream, whether or not the stream is still open. */
   wasOpened(stream: number): boolean {
     return stream % 2 === 1 && stream < this.#next;
   }

@@ -1,4 +1,4 @@
-// Connections: kept, closed, found stale; requests behind one another; what is sent twice and what never is.
+// Tests HTTP/1.1 connections: reuse, closing, keep-alive timeouts, pipelining, and which requests are retried.
 
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
@@ -20,9 +20,10 @@ describe("a connection that the target closes while it is idle", () => {
       ["closed", (socket: Socket) => socket.end()],
       ["reset", (socket: Socket) => socket.resetAndDestroy()],
     ] as const) {
-      it(`${method} that crosses the news is lost when it is ${how}: what was written is never written again`, async () => {
+      it(`fails a ${method} that is already on its way when the connection is ${how}, and never retries it`, async () => {
         let seen = 0;
-        // The second request on a connection is read and met with a close, as if it had come a moment too late.
+        // The target reads the second request on a connection and then closes, as if the request had arrived just too
+        // late.
         await using target = await listen(
           onRequest((socket, _, nth) => void (seen++, nth === 2 ? end(socket) : socket.write(OK))),
         );
@@ -37,7 +38,7 @@ describe("a connection that the target closes while it is idle", () => {
     }
   }
 
-  it("is not used any more once the news has come", async () => {
+  it("is not reused once the client has seen the close", async () => {
     await using target = await listen(onRequest((socket) => socket.write(OK)));
     using client = clientOf();
     await client.settle(requestTo(target.origin));
@@ -49,7 +50,7 @@ describe("a connection that the target closes while it is idle", () => {
 });
 
 describe("a connection", () => {
-  it("is kept for the next request, the last one used first", async () => {
+  it("is reused for the next request, most recently used first", async () => {
     const ports: number[] = [];
     await using target = await listen(onRequest((socket) => void (ports.push(socket.remotePort!), socket.write(OK))));
     using client = clientOf();
@@ -59,23 +60,23 @@ describe("a connection", () => {
     assert.equal(new Set(ports.slice(2)).size, 1);
   });
 
-  for (const [what, answer, requests] of [
-    ["says close", CLOSING, 1],
+  for (const [what, response, requests] of [
+    ["sends connection: close", CLOSING, 1],
     ["speaks HTTP/1.0", "HTTP/1.0 200 OK\r\ncontent-length: 2\r\n\r\nok", 1],
     [
-      "speaks HTTP/1.0 and says keep-alive",
+      "speaks HTTP/1.0 and sends keep-alive",
       "HTTP/1.0 200 OK\r\nconnection: Keep-Alive\r\ncontent-length: 2\r\n\r\nok",
       3,
     ],
-    ["says keep-alive: timeout=0", seconds("ok", 0), 1],
-    ["says keep-alive: timeout=60", seconds("ok", 60), 3],
-    ["answers more than it was asked", OK + OK, 1],
-    ["adds a line end to its answer", `${OK}\r\n`, 1],
+    ["sends keep-alive: timeout=0", seconds("ok", 0), 1],
+    ["sends keep-alive: timeout=60", seconds("ok", 60), 3],
+    ["sends two responses to one request", OK + OK, 1],
+    ["adds a line end after its response", `${OK}\r\n`, 1],
   ] as const) {
     it(`to a target that ${what} carries ${requests} of 3 requests`, async () => {
       const counts = new Map<Socket, number>();
       await using target = await listen(
-        onRequest((socket) => void (counts.set(socket, (counts.get(socket) ?? 0) + 1), socket.write(answer))),
+        onRequest((socket) => void (counts.set(socket, (counts.get(socket) ?? 0) + 1), socket.write(response))),
       );
       using client = clientOf();
       for (let i = 0; i < 3; i++) assert.equal((await client.settle(requestTo(target.origin))).body.toString(), "ok");
@@ -83,7 +84,7 @@ describe("a connection", () => {
     });
   }
 
-  it("is kept after a 304 that says how long the body would be", async () => {
+  it("is reused after a 304 with a content-length", async () => {
     await using target = await listen(
       onRequest((socket) => socket.write("HTTP/1.1 304 Not Modified\r\ncontent-length: 43\r\n\r\n")),
     );
@@ -92,7 +93,7 @@ describe("a connection", () => {
     assert.deepEqual([statuses(all), target.connections()], [[304, 304], 1]);
   });
 
-  it("on which something comes that nobody asked for is closed, and what came is no answer", async () => {
+  it("is closed when unsolicited data arrives, and the data is not taken for a response", async () => {
     let later: Socket | null = null;
     await using target = await listen(
       onRequest(
@@ -108,12 +109,12 @@ describe("a connection", () => {
     assert.equal(target.connections(), 2);
   });
 
-  for (const [close, header, news] of [
+  for (const [close, header, closeEvent] of [
     ["keep", "keep-alive", null],
     ["close", "close", "end"],
     ["rst", "close", "ECONNRESET"],
   ] as const) {
-    it(`with close: ${close} says ${header} and ${news === null ? "stays" : `goes with ${news}`}`, async () => {
+    it(`with close: ${close} sends connection: ${header} and ${closeEvent === null ? "stays open" : `closes with ${closeEvent}`}`, async () => {
       const heads: string[] = [];
       const { promise: gone, resolve } = Promise.withResolvers<string>();
       const server = onRequest((socket, head) => void (heads.push(head), socket.write(OK)));
@@ -127,12 +128,12 @@ describe("a connection", () => {
       for (let i = 0; i < 2; i++)
         assert.equal((await client.settle(requestTo(target.origin, { http, step: heads }))).error, null);
       assert.match(heads[1]!, new RegExp(`\r\nconnection: ${header}(\r\n|$)`));
-      assert.equal(target.connections(), news === null ? 1 : 2);
-      if (news !== null) assert.equal(await gone, news);
+      assert.equal(target.connections(), closeEvent === null ? 1 : 2);
+      if (closeEvent !== null) assert.equal(await gone, closeEvent);
     });
   }
 
-  it("carries long requests one after the other", async () => {
+  it("is reused for consecutive large requests", async () => {
     const body = "x".repeat(1024 * 1024);
     const server = onRequest(() => {});
     server.removeAllListeners("connection");
@@ -150,7 +151,7 @@ describe("a connection", () => {
     assert.equal(target.connections(), 1);
   });
 
-  it("goes to the next address of a name if the first one refuses", async () => {
+  it("tries the next address of a name if the first one refuses", async () => {
     await using target = await listen(onRequest((socket) => socket.write(OK)));
     const addresses = [
       { address: "::1", family: 6 },
@@ -163,7 +164,7 @@ describe("a connection", () => {
     assert.equal(target.connections(), 1);
   });
 
-  it("is closed by an answer that comes before the end of a long request", async () => {
+  it("is closed if the response arrives before a large request is fully written", async () => {
     await using target = await listen(onRequest((socket) => socket.write(OK.replace("200 OK", "413 Too Large"))));
     using client = clientOf();
     const request = requestTo(target.origin, { method: "POST", body: "x".repeat(64 * 1024 * 1024) });
@@ -174,21 +175,21 @@ describe("a connection", () => {
   });
 });
 
-it("an idle connection does not hold on to the last answer and its body", async () => {
+it("an idle connection does not keep the last response and its body in memory", async () => {
   setFlagsFromString("--expose-gc");
   const collectGarbage = runInNewContext("gc") as () => void;
   await using target = await listen(onRequest((socket) => socket.write(OK)));
   using client = clientOf();
-  const answer = new WeakRef(await client.settle(requestTo(target.origin)));
-  // Until then nothing goes to which a weak reference was made.
+  const response = new WeakRef(await client.settle(requestTo(target.origin)));
+  // The target of a WeakRef cannot be collected until the current job has ended.
   await new Promise(setImmediate);
   collectGarbage();
-  assert.equal(answer.deref(), undefined);
+  assert.equal(response.deref(), undefined);
   await client.settle(requestTo(target.origin));
   assert.equal(target.connections(), 1);
 });
 
-it("closing the client ends what is on its way, once, and sends nothing again", async () => {
+it("closing the client fails each in-flight request once and retries none", async () => {
   await using target = await listen(onRequest((socket, head) => void (head.includes("/slow") || socket.write(OK))));
   const client = clientOf();
   await client.settle(requestTo(target.origin));
@@ -204,7 +205,7 @@ it("closing the client ends what is on its way, once, and sends nothing again", 
   assert.ok(target.connections() <= 3);
 });
 
-it("all this is done without loading undici", () => {
+it("the built-in client does not load undici", () => {
   const loaded = Object.keys(createRequire(import.meta.url).cache).filter((file) => file.includes("/undici/"));
   assert.deepEqual(loaded, []);
 });
@@ -212,7 +213,7 @@ it("all this is done without loading undici", () => {
 describe("pipelining", () => {
   const http: HttpOptions = { pipelining: 4 };
 
-  it("puts as many requests behind one another as it is told, and gives each its own answer", async () => {
+  it("pipelines requests up to the configured depth and gives each its own response", async () => {
     const waiting: [Socket, string][] = [];
     await using target = await listen(
       onRequest((socket, head) => {
@@ -232,10 +233,10 @@ describe("pipelining", () => {
     assert.equal(target.connections(), 3);
   });
 
-  /** Reads no further request once it has answered one, as one that says close must not (RFC 9112, 9.6). */
+  /** Creates a target that ignores all requests after its `connection: close` response, as RFC 9112, 9.6 requires. */
   const closing = () => onRequest((socket, _, nth) => void (nth === 1 && socket.write(CLOSING)));
 
-  it("sends those behind an answer that says close once more each, and their traffic counts", async () => {
+  it("retries each request behind a connection: close response once, and counts the traffic of both attempts", async () => {
     await using target = await listen(closing());
     using client = clientOf();
     const all = await Promise.all([1, 2].map(() => client.settle(requestTo(target.origin, { http }))));
@@ -244,7 +245,7 @@ describe("pipelining", () => {
     assert.equal(target.connections(), 2);
   });
 
-  it("one that is to be sent again and may not begin any more fails instead of being held", async () => {
+  it("fails a retry that may no longer begin, instead of deferring it", async () => {
     await using target = await listen(closing());
     using client = clientOf();
     let mayBegin = true;
@@ -265,9 +266,9 @@ describe("pipelining", () => {
 
   for (const [what, bytes, kind] of [
     ["closes", "HTTP/1.1 2", "reset"],
-    ["answers garbage", "nonsense\r\n", "protocol"],
+    ["responds with garbage", "nonsense\r\n", "protocol"],
   ] as const) {
-    it(`sends nothing again where the target just ${what}: it may have read all of them`, async () => {
+    it(`retries nothing if the target just ${what}, because it may have read every request`, async () => {
       let seen = 0;
       await using target = await listen(onRequest((socket) => void (++seen % 3 === 0 && socket.end(bytes))));
       using client = clientOf();
@@ -280,7 +281,7 @@ describe("pipelining", () => {
     });
   }
 
-  it("an answer that is too large takes the connection with it", async () => {
+  it("closes the connection after an oversized response", async () => {
     await using target = await listen(
       onRequest(
         (socket, _, nth) =>
@@ -295,7 +296,7 @@ describe("pipelining", () => {
     );
   });
 
-  it("one that times out leaves those behind it their answers, and nothing is put behind them any more", async () => {
+  it("keeps the responses behind a request that timed out, and adds no more requests to that connection", async () => {
     const { promise: isLate, resolve: late } = Promise.withResolvers<void>();
     let seen = 0;
     await using target = await listen(
@@ -320,7 +321,7 @@ describe("pipelining", () => {
     assert.equal(seen, 4);
   });
 
-  it("one that never gets an answer keeps nobody waiting for longer than the timeout of each", async () => {
+  it("ends each request at its own timeout if the first one never gets a response", async () => {
     await using target = await listen(onRequest((socket, head) => void (head.includes("/good") && socket.write(OK))));
     using client = clientOf();
     const all = [50, 100, 150].map((timeoutMs) => client.settle(requestTo(target.origin, { http, timeoutMs })));
@@ -332,25 +333,25 @@ describe("pipelining", () => {
     assert.equal(target.connections(), 2);
   });
 
-  it("one that is aborted behind another leaves that one its answer", async () => {
-    let answer = (): void => {};
-    const { promise: asked, resolve } = Promise.withResolvers<void>();
+  it("still delivers the earlier response if a request behind it is aborted", async () => {
+    let response = (): void => {};
+    const { promise: requested, resolve } = Promise.withResolvers<void>();
     await using target = await listen(
-      onRequest((socket, _, nth) => void (nth === 2 && ((answer = () => socket.write(OK + OK)), resolve()))),
+      onRequest((socket, _, nth) => void (nth === 2 && ((response = () => socket.write(OK + OK)), resolve()))),
     );
     using client = clientOf();
     const front = client.start(requestTo(target.origin, { http }));
     const back = client.start(requestTo(target.origin, { http }));
-    await asked;
+    await requested;
     assert.ok(back.call.abort().bytesSent > 0);
-    answer();
+    response();
     assert.equal((await front.settled).status, 200);
     assert.equal((await client.settle(requestTo(target.origin, { http, timeoutMs: 300 }))).error, "timeout");
     assert.equal(target.connections(), 1);
   });
 
   for (const close of ["close", "rst"] as const) {
-    it(`with close: ${close} writes nothing behind a request that says so`, async () => {
+    it(`with close: ${close} pipelines nothing behind a request that closes the connection`, async () => {
       const places: number[] = [];
       await using target = await listen(
         onRequest((socket, _, nth) => void (places.push(nth), setImmediate(() => socket.write(CLOSING)))),
@@ -363,7 +364,7 @@ describe("pipelining", () => {
     });
   }
 
-  it("puts no request that has an effect behind another, nor another behind it", async () => {
+  it("pipelines no request before or behind a non-idempotent request", async () => {
     const heads: string[] = [];
     await using target = await listen(
       onRequest((socket, head) => void (heads.push(head), setImmediate(() => socket.write(OK)))),
@@ -375,14 +376,14 @@ describe("pipelining", () => {
     assert.equal(target.connections(), 3);
   });
 
-  it("nor on a connection that was opened for one", async () => {
-    const { promise: asked, resolve } = Promise.withResolvers<Socket>();
+  it("pipelines nothing on a connection that was opened for a non-idempotent request", async () => {
+    const { promise: requested, resolve } = Promise.withResolvers<Socket>();
     await using target = await listen(
       onRequest((socket, head) => void (head.startsWith("POST") ? resolve(socket) : socket.write(OK))),
     );
     using client = clientOf();
     const effect = client.settle(requestTo(target.origin, { method: "POST", http }));
-    const socket = await asked;
+    const socket = await requested;
     assert.equal((await client.settle(requestTo(target.origin, { http, timeoutMs: 1000 }))).status, 200);
     socket.write(OK);
     assert.equal((await effect).status, 200);

@@ -1,4 +1,5 @@
-// Targets that do what targets must not: the right kind of error, bounded memory, and the next request goes on as if nothing were.
+// Tests the HTTP/1.1 client against hostile targets. Each must cause the right kind of error, keep memory bounded and
+// leave the next request unaffected.
 
 import assert from "node:assert/strict";
 import { createServer as createHttp2 } from "node:http2";
@@ -8,14 +9,14 @@ import { createServer as createTls } from "node:tls";
 import type { PreparedRequest } from "../../../../../node/load/base/driver.ts";
 import type { Resolve } from "../../../../../node/load/base/guard.ts";
 import { CERTIFICATE, KEY } from "../../../certificate.ts";
-import { answering, clientOf, listen, OK, onRequest, requestTo } from "./servers.ts";
+import { responding, clientOf, listen, OK, onRequest, requestTo } from "./servers.ts";
 
 const HEAD = "HTTP/1.1 200 OK\r\n";
-/** What a request may leave behind, all told: buffers of the one socket on both sides, and garbage not yet collected. */
+/** One request may grow memory by this much, which covers the socket buffers on both sides and uncollected garbage. */
 const MEMORY_BYTES = 96 * 1024 * 1024;
 const TIMEOUT_MS = 400;
 
-/** Sends a piece over and over, as fast as it is taken. */
+/** Sends a piece over and over, as fast as the client reads it. */
 function endless(socket: Socket, head: string, piece: string | Buffer): void {
   socket.write(head);
   const pump = (): void => {
@@ -25,10 +26,10 @@ function endless(socket: Socket, head: string, piece: string | Buffer): void {
   pump();
 }
 
-/** One octet at a time, too slowly to ever come to an end. */
-function drip(socket: Socket, head: string, octet: string): void {
+/** Sends one piece every 20 ms, which is too slow to finish before the timeout. */
+function drip(socket: Socket, head: string, byte: string): void {
   socket.write(head);
-  const timer = setInterval(() => socket.write(octet), 20);
+  const timer = setInterval(() => socket.write(byte), 20);
   socket.on("close", () => clearInterval(timer));
 }
 
@@ -54,14 +55,14 @@ const row = (what: string, kind: string | null, server: () => Server, more: Part
 const counted = { more: { keepBody: false } };
 
 const ROWS: readonly Row[] = [
-  row("resets before it answers", "reset", () => onRequest((socket) => socket.resetAndDestroy())),
-  row("resets as it is connected to", "reset", () => createServer((socket) => socket.resetAndDestroy())),
-  row("closes as it is connected to", "reset", () => createServer((socket) => socket.end())),
-  row("closes before it answers", "reset", () => onRequest((socket) => socket.end())),
-  row("resets in the middle of a head", "reset", () =>
+  row("resets before it responds", "reset", () => onRequest((socket) => socket.resetAndDestroy())),
+  row("resets on accept", "reset", () => createServer((socket) => socket.resetAndDestroy())),
+  row("closes on accept", "reset", () => createServer((socket) => socket.end())),
+  row("closes before it responds", "reset", () => onRequest((socket) => socket.end())),
+  row("resets in the middle of the headers", "reset", () =>
     onRequest((socket) => socket.write(HEAD, () => socket.resetAndDestroy())),
   ),
-  row("closes in the middle of a head", "reset", () => onRequest((socket) => socket.end(HEAD))),
+  row("closes in the middle of the headers", "reset", () => onRequest((socket) => socket.end(HEAD))),
   row("closes in the middle of a body", "reset", () =>
     onRequest((socket) => socket.end(`${HEAD}content-length: 9\r\n\r\nabc`)),
   ),
@@ -71,64 +72,70 @@ const ROWS: readonly Row[] = [
   row("closes before the last chunk", "reset", () =>
     onRequest((socket) => socket.end(`${HEAD}transfer-encoding: chunked\r\n\r\n3\r\nabc\r\n`)),
   ),
-  row("never answers", "timeout", () => createServer()),
-  row("stops in the middle of a head", "timeout", () => answering(`${HEAD}x: y`)),
-  row("stops in the middle of a body", "timeout", () => answering(`${HEAD}content-length: 9\r\n\r\nabc`)),
-  row("drips a head", "timeout", () => onRequest((socket) => drip(socket, HEAD, "x"))),
-  row("drips a value", "timeout", () => onRequest((socket) => drip(socket, `${HEAD}x: `, "y"))),
-  row("drips a body", "timeout", () =>
+  row("never responds", "timeout", () => createServer()),
+  row("stalls in the middle of the headers", "timeout", () => responding(`${HEAD}x: y`)),
+  row("stalls in the middle of a body", "timeout", () => responding(`${HEAD}content-length: 9\r\n\r\nabc`)),
+  row("trickles a header name", "timeout", () => onRequest((socket) => drip(socket, HEAD, "x"))),
+  row("trickles a header value", "timeout", () => onRequest((socket) => drip(socket, `${HEAD}x: `, "y"))),
+  row("trickles a body", "timeout", () =>
     onRequest((socket) => drip(socket, `${HEAD}content-length: 1000000\r\n\r\n`, "x")),
   ),
-  row("drips chunks", "timeout", () =>
+  row("trickles chunks", "timeout", () =>
     onRequest((socket) => drip(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk("x"))),
   ),
-  row("announces 1 GB that is to be kept", "too_large", () => answering(`${HEAD}content-length: 1073741824\r\n\r\n`)),
+  row("announces 1 GB for a body that is kept", "too_large", () =>
+    responding(`${HEAD}content-length: 1073741824\r\n\r\n`),
+  ),
   row(
-    "announces 1 GB and one octet",
+    "announces 1 GB and one byte",
     "too_large",
-    () => answering(`${HEAD}content-length: 1073741825\r\n\r\n`),
+    () => responding(`${HEAD}content-length: 1073741825\r\n\r\n`),
     counted,
   ),
-  row("sends chunks without end that are to be kept", "too_large", () =>
+  row("sends endless chunks for a body that is kept", "too_large", () =>
     onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk(MEGABYTE))),
   ),
   row(
-    "sends tiny chunks without end that are to be kept",
+    "sends endless tiny chunks for a body that is kept",
     "timeout",
     () => onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n`, chunk("x").repeat(1_000))),
     { more: { timeoutMs: 200 } },
   ),
-  // Before a gigabyte has come, on the fastest machine.
-  row("sends without end", "timeout", () => onRequest((socket) => endless(socket, `${HEAD}\r\n`, MEGABYTE)), {
+  // The timeout is short enough to fire before a gigabyte has arrived, even on the fastest machine.
+  row("sends an endless body", "timeout", () => onRequest((socket) => endless(socket, `${HEAD}\r\n`, MEGABYTE)), {
     more: { keepBody: false, timeoutMs: 50 },
   }),
-  row("sends a field without end", "protocol", () => onRequest((socket) => endless(socket, `${HEAD}x: `, MEGABYTE))),
-  row("sends fields without end", "protocol", () =>
+  row("sends an endless header value", "protocol", () =>
+    onRequest((socket) => endless(socket, `${HEAD}x: `, MEGABYTE)),
+  ),
+  row("sends endless headers", "protocol", () =>
     onRequest((socket) => endless(socket, HEAD, "x: y\r\n".repeat(1_000))),
   ),
-  row("sends a trailer without end", "protocol", () =>
+  row("sends endless trailers", "protocol", () =>
     onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n0\r\n`, "x: y\r\n".repeat(1_000))),
   ),
-  row("sends interim answers without end", "protocol", () =>
+  row("sends endless interim responses", "protocol", () =>
     onRequest((socket) => endless(socket, "", "HTTP/1.1 102 Processing\r\n\r\n".repeat(1_000))),
   ),
-  row("sends a chunk extension without end", "protocol", () =>
+  row("sends an endless chunk extension", "protocol", () =>
     onRequest((socket) => endless(socket, `${HEAD}transfer-encoding: chunked\r\n\r\n5;`, "x".repeat(1_000))),
   ),
-  row("sends 10,000 fields", "protocol", () => answering(`${HEAD}${fields(10_000, 10)}content-length: 2\r\n\r\nok`)),
-  row("sends 1,000 fields", null, () => answering(`${HEAD}${fields(1_000, 10)}content-length: 2\r\n\r\nok`)),
-  row("answers garbage", "protocol", () =>
-    answering(Buffer.from(Array.from({ length: 4_096 }, (_, i) => (i * 89 + 7) % 256))),
+  row("sends 10,000 fields", "protocol", () => responding(`${HEAD}${fields(10_000, 10)}content-length: 2\r\n\r\nok`)),
+  row("sends 1,000 fields", null, () => responding(`${HEAD}${fields(1_000, 10)}content-length: 2\r\n\r\nok`)),
+  row("responds with garbage", "protocol", () =>
+    responding(Buffer.from(Array.from({ length: 4_096 }, (_, i) => (i * 89 + 7) % 256))),
   ),
-  row("speaks first, and something else", "protocol", () =>
+  row("sends the greeting of another protocol", "protocol", () =>
     createServer((socket) => socket.write("SSH-2.0-OpenSSH_9.6\r\n")),
   ),
-  row("flips to HTTP/2", "protocol", () => createHttp2() as unknown as Server),
-  row("flips to WebSocket", "protocol", () =>
-    answering("HTTP/1.1 101 Switching Protocols\r\nupgrade: websocket\r\nconnection: upgrade\r\n\r\n"),
+  row("responds in HTTP/2", "protocol", () => createHttp2() as unknown as Server),
+  row("switches to WebSocket", "protocol", () =>
+    responding("HTTP/1.1 101 Switching Protocols\r\nupgrade: websocket\r\nconnection: upgrade\r\n\r\n"),
   ),
-  row("flips to TLS", "protocol", () => onRequest((socket) => socket.write(Buffer.of(0x15, 3, 3, 0, 2, 2, 0x28)))),
-  row("speaks plain text where TLS is asked for", "tls", () => createServer((socket) => socket.end(OK)), {
+  row("responds with a TLS alert", "protocol", () =>
+    onRequest((socket) => socket.write(Buffer.of(0x15, 3, 3, 0, 2, 2, 0x28))),
+  ),
+  row("speaks plain text on an https URL", "tls", () => createServer((socket) => socket.end(OK)), {
     scheme: "https",
   }),
   row("never finishes the handshake", "timeout", () => createServer(), { scheme: "https" }),
@@ -141,7 +148,7 @@ const ROWS: readonly Row[] = [
   row("speaks HTTP/2 only", "tls", () => createTls({ key: KEY, cert: CERTIFICATE, ALPNProtocols: ["h2"] }), {
     scheme: "https",
   }),
-  row("has a certificate nobody vouches for", "tls", () => createTls({ key: KEY, cert: CERTIFICATE }), {
+  row("has an untrusted certificate", "tls", () => createTls({ key: KEY, cert: CERTIFICATE }), {
     scheme: "https",
   }),
 ];
@@ -152,9 +159,9 @@ const memory = (): number => {
 };
 
 for (const { what, server, kind, scheme, more } of ROWS) {
-  test(`a target that ${what}: ${kind ?? "no error"}, memory is bounded, the run goes on`, async () => {
+  test(`a target that ${what} causes ${kind ?? "no error"}; memory is bounded and the next request succeeds`, async () => {
     await using target = await listen(server(), scheme);
-    await using good = await listen(answering(OK));
+    await using good = await listen(responding(OK));
     using client = clientOf();
     const before = memory();
     const exchange = await client.settle(requestTo(target.origin, { timeoutMs: TIMEOUT_MS, ...more }));
@@ -166,10 +173,10 @@ for (const { what, server, kind, scheme, more } of ROWS) {
   });
 }
 
-test("a target that refuses: refused, and the run goes on", async () => {
+test("a target that refuses the connection causes refused, and the next request succeeds", async () => {
   const gone = await listen(createServer());
   await gone[Symbol.asyncDispose]();
-  await using good = await listen(answering(OK));
+  await using good = await listen(responding(OK));
   using client = clientOf();
   const exchange = await client.settle(requestTo(gone.origin));
   assert.deepEqual([exchange.error, exchange.writtenMs, exchange.bytesSent], ["refused", 0, 0]);
@@ -187,16 +194,16 @@ const at =
 
 const NAMES: readonly (readonly [string, Resolve, string])[] = [
   ["does not exist", (_, done) => done(failure("ENOTFOUND"), []), "dns"],
-  ["cannot be looked up now", (_, done) => done(failure("EAI_AGAIN"), []), "dns"],
+  ["fails to resolve temporarily", (_, done) => done(failure("EAI_AGAIN"), []), "dns"],
   ["has no address", at(), "dns"],
-  ["points to the cloud's credentials", at("169.254.169.254"), "blocked"],
-  ["points inside and outside", at("127.0.0.1", "192.0.2.1"), "blocked"],
-  ["is never answered for", () => {}, "timeout"],
+  ["resolves to the cloud metadata address", at("169.254.169.254"), "blocked"],
+  ["resolves to an allowed and a forbidden address", at("127.0.0.1", "192.0.2.1"), "blocked"],
+  ["never resolves", () => {}, "timeout"],
 ];
 
 for (const [what, resolve, kind] of NAMES) {
-  test(`a name that ${what}: ${kind}, nothing is sent, the run goes on`, async () => {
-    await using good = await listen(answering(OK));
+  test(`a name that ${what} causes ${kind}; nothing is sent and the next request succeeds`, async () => {
+    await using good = await listen(responding(OK));
     using client = clientOf({ loopbackOnly: true }, resolve);
     const exchange = await client.settle(requestTo(`http://shop.test:${good.port}`, { timeoutMs: 100 }));
     assert.deepEqual([exchange.error, exchange.writtenMs, exchange.bytesSent], [kind, 0, 0]);
@@ -205,7 +212,7 @@ for (const [what, resolve, kind] of NAMES) {
   });
 }
 
-test("a name that changes is checked anew for every connection: where it points now, or nowhere", async () => {
+test("a name is resolved and checked again for every new connection", async () => {
   await using target = await listen(onRequest((socket, _, nth) => socket.end(nth === 1 ? OK : "")));
   let address = "127.0.0.1";
   using client = clientOf({ loopbackOnly: true }, (host, done) => at(address)(host, done));
@@ -218,7 +225,7 @@ test("a name that changes is checked anew for every connection: where it points 
   assert.equal(target.connections(), 2);
 });
 
-test("a thousand requests at once to a target that resets them: each fails once, and the next one is answered", async () => {
+test("a thousand concurrent requests to a target that resets them fail once each, and the next request succeeds", async () => {
   await using target = await listen(
     onRequest((socket, head) => (head.includes("/good") ? socket.write(OK) : socket.resetAndDestroy())),
   );

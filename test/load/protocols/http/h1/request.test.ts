@@ -1,4 +1,4 @@
-// The bytes of requests, and which requests are not sent at all.
+// Tests how HTTP/1.1 requests are encoded, and which requests are rejected without being sent.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -71,7 +71,7 @@ const REFUSED: readonly Partial<PreparedRequest>[] = [
 
 describe("a request", () => {
   for (const [more, expected] of SENT) {
-    it(`${JSON.stringify(more)} is written as HTTP/1.1 wants it`, () => {
+    it(`${JSON.stringify(more)} is encoded as valid HTTP/1.1`, () => {
       assert.equal(bytesOf(more)!.toString("latin1"), expected);
     });
   }
@@ -84,7 +84,7 @@ describe("a request", () => {
     });
   }
 
-  it("of a step is written the same the first time, the second, and between others", () => {
+  it("is encoded identically with and without the step cache, in any order", () => {
     const own = new RequestEncoder("shop.test:8080");
     const headers = ["x-a", "1"];
     const steps = [{}, {}];
@@ -111,7 +111,7 @@ describe("a request", () => {
     }
   });
 
-  it("that is refused once does not spoil the next of its step", () => {
+  it("that is rejected does not affect the next request of its step", () => {
     const step = {};
     assert.equal(bytesOf({ step, path: "/a b" }), null);
     assert.match(bytesOf({ step, path: "/a" })!.toString(), /^GET \/a /);

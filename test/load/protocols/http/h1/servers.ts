@@ -1,4 +1,4 @@
-// Targets of one connection's behaviour each, and clients to send them requests; shared by the tests of the HTTP/1.1 client.
+// Provides scripted targets and a client wrapper for the tests of the protocol drivers.
 
 import assert from "node:assert/strict";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
@@ -9,20 +9,20 @@ import { Protocols } from "../../../../../node/load/protocols/protocols.ts";
 export interface Listening extends AsyncDisposable {
   readonly origin: string;
   readonly port: number;
-  /** Connections so far. */
+  /** Returns the number of connections accepted so far. */
   readonly connections: () => number;
-  /** Closes every connection there is. */
+  /** Closes all open connections and waits until they are gone. */
   readonly hangUp: () => Promise<void>;
 }
 
-/** Listens on a free port and closes every connection in the end. */
+/** Listens on a free port. Disposing of the result closes the server and all its connections. */
 export async function listen(server: Server, scheme = "http", host = "127.0.0.1"): Promise<Listening> {
   const sockets = new Set<Socket>();
   let connections = 0;
   server.on("connection", (socket: Socket) => {
     connections++;
     sockets.add(socket);
-    // What the client does to the connection is what many of the tests are about.
+    // Socket errors are expected, because many tests make the client close or reset the connection.
     socket.on("error", () => {});
     socket.on("close", () => sockets.delete(socket));
   });
@@ -45,7 +45,7 @@ export async function listen(server: Server, scheme = "http", host = "127.0.0.1"
   };
 }
 
-/** Calls back with each request's head, once it is whole, and the socket it came on. Requests have no bodies here. */
+/** Creates a server that calls `act` with the socket and the head of each request. It does not parse request bodies. */
 export function onRequest(act: (socket: Socket, head: string, nth: number) => void): Server {
   return createServer((socket) => {
     let text = "";
@@ -62,19 +62,19 @@ export function onRequest(act: (socket: Socket, head: string, nth: number) => vo
 }
 
 export const OK = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
-export const answering = (bytes: string | Buffer): Server =>
+export const responding = (bytes: string | Buffer): Server =>
   onRequest((socket) => socket.write(bytes, "latin1" as never));
 
 export function requestTo(origin: string, more: Partial<PreparedRequest> = {}): PreparedRequest {
   return { method: "GET", origin, path: "/", headers: [], body: null, timeoutMs: 5_000, keepBody: true, ...more };
 }
 
-/** Of a sink: its requests may go whenever they can. */
+/** These sink methods always allow a request to begin. */
 export const READY: Omit<Sink, "onSettled"> = { mayBegin: () => true, onDeferred: () => assert.fail("held") };
 
 export interface Client extends Driver, Disposable {
   settle(request: PreparedRequest): Promise<Exchange>;
-  /** The same, and the call that may be aborted. */
+  /** Sends a request like `settle`, and also returns the call so that the test can abort it. */
   start(request: PreparedRequest): { readonly call: Call; readonly settled: Promise<Exchange> };
 }
 

@@ -1,5 +1,5 @@
-// TLS: whom we believe, what is negotiated, and what the second connection is spared; and where the time of a request
-// went.
+// Tests HTTP/1.1 over TLS (certificate checks, ALPN, session resumption, the handshake limit) and the timing phases of
+// a request.
 
 import assert from "node:assert/strict";
 import { createServer as createPlainServer } from "node:net";
@@ -7,15 +7,15 @@ import { after, afterEach, before, beforeEach, describe, it, mock } from "node:t
 import { createServer, getCACertificates, setDefaultCACertificates, type TLSSocket } from "node:tls";
 import type { Exchange } from "../../../../../node/load/base/driver.ts";
 import type { Resolve } from "../../../../../node/load/base/guard.ts";
-import { HANDSHAKES } from "../../../../../node/load/protocols/http/limits.ts";
+import { MAX_HANDSHAKES } from "../../../../../node/load/protocols/http/limits.ts";
 import { CERTIFICATE, KEY } from "../../../certificate.ts";
 import { clientOf, listen, OK, onRequest, requestTo } from "./servers.ts";
 
 const CLOSING = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 2\r\n\r\nok";
 
-function secure(answer: string, seen: (socket: TLSSocket) => void = () => {}) {
+function secure(response: string, seen: (socket: TLSSocket) => void = () => {}) {
   const server = createServer({ key: KEY, cert: CERTIFICATE, ALPNProtocols: ["h2", "http/1.1"] });
-  const plain = onRequest((socket) => socket.write(answer));
+  const plain = onRequest((socket) => socket.write(response));
   server.on("secureConnection", (socket) => {
     seen(socket);
     plain.emit("connection", socket);
@@ -23,18 +23,20 @@ function secure(answer: string, seen: (socket: TLSSocket) => void = () => {}) {
   return server;
 }
 
-/** Makes the first handshake only, and all others wait for ever. The paths that it has been asked for, in order. */
-function narrowDoor(answer: string) {
+/**
+ * Creates a server that completes only its first TLS handshake and stalls all others. It records the requested paths.
+ */
+function singleHandshakeServer(response: string) {
   const paths: string[] = [];
-  const plain = onRequest((socket, head) => void (paths.push(head.split(" ")[1]!), socket.write(answer)));
+  const plain = onRequest((socket, head) => void (paths.push(head.split(" ")[1]!), socket.write(response)));
   const secured = createServer({ key: KEY, cert: CERTIFICATE });
   secured.on("secureConnection", (socket) => plain.emit("connection", socket));
-  const door = createPlainServer();
-  door.once("connection", (socket) => secured.emit("connection", socket));
-  return { door, paths };
+  const server = createPlainServer();
+  server.once("connection", (socket) => secured.emit("connection", socket));
+  return { server, paths };
 }
 
-/** The parts of an exchange's time, in order. */
+/** Returns the durations of an exchange's phases: blocked, connecting, TLS, sending, waiting and receiving. */
 function phases({ setup, startMs, writtenMs, firstByteMs, endMs }: Exchange): number[] {
   const { blockedMs, connectingMs, tlsMs } = setup ?? { blockedMs: 0, connectingMs: 0, tlsMs: 0 };
   const sendingMs = writtenMs - startMs - blockedMs - connectingMs - tlsMs;
@@ -46,7 +48,7 @@ describe("over TLS", () => {
   before(() => setDefaultCACertificates([...trusted, CERTIFICATE]));
   after(() => setDefaultCACertificates(trusted));
 
-  it("http/1.1 is negotiated though the target prefers h2, and the server's name is asked for", async () => {
+  it("http/1.1 is negotiated even if the target prefers h2, and the host name is sent by SNI", async () => {
     const seen: unknown[] = [];
     const server = secure(OK, ({ alpnProtocol, servername }) => seen.push([alpnProtocol, servername]));
     await using target = await listen(server, "https", "localhost");
@@ -55,7 +57,7 @@ describe("over TLS", () => {
     assert.deepEqual(seen, [["http/1.1", "localhost"]]);
   });
 
-  it("a connection that follows another is resumed", async () => {
+  it("later connections resume the TLS session", async () => {
     const resumed: boolean[] = [];
     const server = secure(CLOSING, (socket) => resumed.push(socket.isSessionReused()));
     await using target = await listen(server, "https", "localhost");
@@ -64,7 +66,7 @@ describe("over TLS", () => {
     assert.deepEqual(resumed, [false, true, true]);
   });
 
-  it("a certificate for another name is refused, also where one for this name was believed before", async () => {
+  it("a certificate for another name is rejected, even if it was accepted for its own name before", async () => {
     const resolve: Resolve = (_, done) => done(null, [{ address: "127.0.0.1", family: 4 }]);
     await using target = await listen(secure(CLOSING), "https", "localhost");
     using client = clientOf({ loopbackOnly: true }, resolve);
@@ -72,8 +74,8 @@ describe("over TLS", () => {
     assert.equal((await client.settle(requestTo(`https://shop.test:${target.port}`))).error, "tls");
   });
 
-  it("fifty connections that read into the same memory get each its own answer", async () => {
-    // Long enough to be read in several pieces, which the others' pieces come between.
+  it("fifty connections that share the read buffer each get their own response", async () => {
+    // The body is long enough to need several reads, which interleave with those of the other connections.
     const bodyOf = (path: string): string => path.repeat(20_000);
     const plain = onRequest((socket, head) => {
       const body = bodyOf(head.split(" ")[1]!);
@@ -87,13 +89,13 @@ describe("over TLS", () => {
     for (let round = 0; round < 2; round++) {
       const send = (path: string) => client.settle(requestTo(target.origin, { path, timeoutMs: 20_000 }));
       const all = await Promise.all(paths.map(send));
-      all.forEach(({ body }, i) => assert.ok(body.toString() === bodyOf(paths[i]!), `answer ${i} of round ${round}`));
+      all.forEach(({ body }, i) => assert.ok(body.toString() === bodyOf(paths[i]!), `response ${i} of round ${round}`));
     }
     assert.equal(target.connections(), 50);
   });
 
-  describe("while as many handshakes are under way as may be", () => {
-    // No time passes, and the thread is never idle: all of them count.
+  describe("while the handshake limit is reached", () => {
+    // The clock is frozen and the thread is never idle, so every handshake counts against the limit.
     beforeEach(() => {
       const nowMs = performance.now();
       mock.method(performance, "now", () => nowMs);
@@ -102,28 +104,28 @@ describe("over TLS", () => {
     afterEach(() => mock.restoreAll());
 
     for (const method of ["GET", "POST"]) {
-      it(`${method} that waits comes before what comes later, and opens no more than it needs`, async () => {
-        const { door, paths } = narrowDoor(OK);
-        await using target = await listen(door, "https", "localhost");
+      it(`a queued ${method} is sent before later requests and opens no unnecessary connection`, async () => {
+        const { server, paths } = singleHandshakeServer(OK);
+        await using target = await listen(server, "https", "localhost");
         using client = clientOf();
         const http = { pipelining: 2 };
         const send = (path: string, more = {}) => client.settle(requestTo(target.origin, { path, http, ...more }));
-        const all = Array.from({ length: 2 * HANDSHAKES }, (_, i) => send(`/${i}`));
-        // Two for the next handshake, which begins when the first one ends, and three for whatever gets free.
+        const all = Array.from({ length: 2 * MAX_HANDSHAKES }, (_, i) => send(`/${i}`));
+        // Two requests go to the handshake that starts when the first one ends, and three wait for a free connection.
         all.push(send("/two"), send("/more"), send("/first", { method }), send("/second"), send("/third"));
         await Promise.race(all);
         assert.equal((await send("/later")).error, null);
         assert.deepEqual(paths.slice(2), ["/first", "/second", "/third", "/later"]);
-        assert.equal(target.connections(), HANDSHAKES + 1);
+        assert.equal(target.connections(), MAX_HANDSHAKES + 1);
       });
     }
 
-    it("nobody who waits is put on a connection that the target is about to close", async () => {
-      const { door } = narrowDoor(OK.replace("content-length", "keep-alive: timeout=0\r\ncontent-length"));
-      await using target = await listen(door, "https", "localhost");
+    it("a queued request is not put on a connection that the target is about to close", async () => {
+      const { server } = singleHandshakeServer(OK.replace("content-length", "keep-alive: timeout=0\r\ncontent-length"));
+      await using target = await listen(server, "https", "localhost");
       using client = clientOf();
-      // One of them has a handshake begun for it when the first one ends.
-      const all = Array.from({ length: HANDSHAKES + 2 }, () => client.settle(requestTo(target.origin)));
+      // One of the two queued requests starts a new handshake when the first one ends.
+      const all = Array.from({ length: MAX_HANDSHAKES + 2 }, () => client.settle(requestTo(target.origin)));
       assert.equal((await Promise.race(all)).error, null);
       client.close();
       const sent = (await Promise.all(all)).filter(({ bytesSent }) => bytesSent > 0);
@@ -131,7 +133,7 @@ describe("over TLS", () => {
     });
   });
 
-  it("close: rst is a close", async () => {
+  it("close: rst closes the connection after each response", async () => {
     await using target = await listen(secure(OK), "https", "localhost");
     using client = clientOf();
     const request = requestTo(target.origin, { http: { close: "rst" } });
@@ -139,7 +141,7 @@ describe("over TLS", () => {
     assert.equal(target.connections(), 2);
   });
 
-  it("the parts of a request's time are none of them negative and add up to all of it", async () => {
+  it("the phases of a request are non-negative and add up to its duration", async () => {
     await using target = await listen(secure(OK), "https", "localhost");
     using client = clientOf();
     const first = await client.settle(requestTo(target.origin));
@@ -158,8 +160,8 @@ describe("over TLS", () => {
   });
 });
 
-describe("in the clear", () => {
-  it("there is no time of TLS, and no setup on a connection that is open", async () => {
+describe("without TLS", () => {
+  it("the TLS time is zero, and a reused connection has no setup phases", async () => {
     await using target = await listen(onRequest((socket) => socket.write(OK)));
     using client = clientOf();
     const first = await client.settle(requestTo(target.origin));
@@ -168,7 +170,7 @@ describe("in the clear", () => {
     assert.equal((await client.settle(requestTo(target.origin))).setup, null);
   });
 
-  it("a request that is sent again counts the time that was lost as blocked", async () => {
+  it("a retried request counts the time of its first attempt as blocked", async () => {
     const closing = OK.replace("content-length", "connection: close\r\ncontent-length");
     const server = onRequest((socket, _, nth) => void (nth === 1 && setTimeout(() => socket.write(closing), 50)));
     await using target = await listen(server);
@@ -180,11 +182,11 @@ describe("in the clear", () => {
     assert.ok(phases(again!).every((part) => part >= 0));
   });
 
-  it("a long request is written when its last octet is handed over", async () => {
+  it("a large request counts as written when its last byte is handed to the operating system", async () => {
     const size = 32 * 1024 * 1024;
     const server = onRequest(() => {});
     server.removeAllListeners("connection");
-    // It reads nothing for a while, and then all.
+    // The server reads nothing for 100 ms and then reads everything.
     server.on("connection", (socket) => {
       let bytes = 0;
       socket.pause();

@@ -1,4 +1,4 @@
-// What becomes of requests when a connection ends, politely or not.
+// Tests what happens to requests when an HTTP/2 connection ends, with or without GOAWAY.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,7 +6,7 @@ import { monotonicMs } from "../../../../../node/load/base/clock.ts";
 import type { Exchange } from "../../../../../node/load/base/driver.ts";
 import { clientOf, listen } from "../h1/servers.ts";
 import {
-  answering,
+  responding,
   fieldOf,
   frame,
   goaway,
@@ -16,20 +16,20 @@ import {
   request2,
   reset,
   settings,
-  speaking,
+  scriptedServer,
 } from "./servers.ts";
 
-const streams = (most: number) => ({ http: { version: 2, streams: most } }) as const;
+const streams = (max: number) => ({ http: { version: 2, streams: max } }) as const;
 const kinds = (all: readonly Exchange[]): (string | null)[] => all.map(({ error }) => error);
 const none = (count: number): null[] => new Array<null>(count).fill(null);
 
-describe("a goodbye", () => {
-  it("lets open streams end; what the target has not looked at goes to a new connection, whatever its method", async () => {
+describe("a GOAWAY", () => {
+  it("lets processed streams finish and moves unprocessed requests of any method to a new connection", async () => {
     const seen: string[] = [];
     await using target = await listen(
-      speaking({
+      scriptedServer({
         onRequest: (peer, stream, nth, fields) => {
-          // The first connection looks at two of its four requests.
+          // The first connection processes two of its four requests.
           if (nth <= 2 || nth > 4) seen.push(fieldOf(fields, ":path")!);
           if (nth === 4) peer.send(goaway(3), ok(1), ok(3));
           if (nth > 4) peer.send(ok(stream));
@@ -46,9 +46,9 @@ describe("a goodbye", () => {
     assert.deepEqual([seen.sort(), target.connections()], [["/a", "/b", "/c", "/d"], 2]);
   });
 
-  it("in two parts, as servers say it to be graceful, loses nothing", async () => {
+  it("in two steps, as in a graceful shutdown, loses no request", async () => {
     await using target = await listen(
-      speaking({
+      scriptedServer({
         onRequest: (peer, stream, nth) => {
           if (nth === 1) peer.send(goaway(0x7fff_ffff), frame(PING, 0, 0, "12345678"));
           else peer.send(ok(stream));
@@ -63,17 +63,17 @@ describe("a goodbye", () => {
     assert.equal(target.connections(), 2);
   });
 
-  it("that comes with every request ends as refused, not in an endless circle", async () => {
-    await using target = await listen(speaking({ onRequest: (peer) => peer.send(goaway(0)) }));
+  it("in response to every request ends it as refused instead of retrying forever", async () => {
+    await using target = await listen(scriptedServer({ onRequest: (peer) => peer.send(goaway(0)) }));
     using client = clientOf();
     assert.equal((await client.settle(request2(target.origin))).error, "refused");
     assert.ok(target.connections() < 10, `${target.connections()} connections`);
   });
 
-  it("from a target that takes two requests on every connection, however many are on their way, loses nothing", async () => {
+  it("after two requests on every connection loses no request, however many are in flight", async () => {
     const seen: string[] = [];
     await using target = await listen(
-      speaking({
+      scriptedServer({
         onRequest: (peer, stream, _, fields) => {
           if (stream > 3) return;
           seen.push(fieldOf(fields, ":path")!);
@@ -90,10 +90,10 @@ describe("a goodbye", () => {
     assert.deepEqual([seen.length, new Set(seen).size, target.connections()], [40, 40, 20]);
   });
 
-  it("after each thousandth request, as nginx says it, is noticed by nobody", async () => {
+  it("after a fixed number of requests per connection, as nginx sends it, causes no errors", async () => {
     const served = new Map<Peer, number>();
     await using target = await listen(
-      speaking({
+      scriptedServer({
         onRequest: (peer, stream) => {
           const nth = (served.get(peer) ?? 0) + 1;
           served.set(peer, nth);
@@ -116,10 +116,10 @@ describe("a goodbye", () => {
   });
 });
 
-it("a request that has to look for another connection and may not begin any more is not sent", async () => {
+it("a request that must move to another connection is not sent if it may no longer begin", async () => {
   const seen: string[] = [];
   await using target = await listen(
-    speaking({
+    scriptedServer({
       greeting: settings(3, 1),
       onRequest: (peer, stream, _, fields) => void (seen.push(fieldOf(fields, ":path")!), peer.send(ok(stream))),
     }),
@@ -137,11 +137,11 @@ it("a request that has to look for another connection and may not begin any more
   assert.deepEqual(seen, ["/first"]);
 });
 
-it("a request that the target gives back when nothing may begin any more fails, though a connection is free", async () => {
+it("a request that GOAWAY marks as unprocessed fails if it may no longer begin, even if a connection is free", async () => {
   const seen: string[] = [];
   let holder: Peer | null = null;
   await using target = await listen(
-    speaking({
+    scriptedServer({
       onRequest: (peer, stream, _, fields) => {
         seen.push(fieldOf(fields, ":path")!);
         if (seen.at(-1) === "/hold") holder = peer;
@@ -166,14 +166,14 @@ it("a request that the target gives back when nothing may begin any more fails, 
   assert.deepEqual(seen.toSorted(), ["/hold", "/other", "/other"]);
 });
 
-it("the time before the target gave a request back is time of being blocked, also where a connection is open", async () => {
-  const { promise: asked, resolve } = Promise.withResolvers<Peer>();
+it("the time before GOAWAY moved a request counts as blocked, even if the next connection is already open", async () => {
+  const { promise: requested, resolve } = Promise.withResolvers<Peer>();
   await using target = await listen(
-    speaking({ onRequest: (peer, stream, nth) => void (nth === 1 ? resolve(peer) : peer.send(ok(stream))) }),
+    scriptedServer({ onRequest: (peer, stream, nth) => void (nth === 1 ? resolve(peer) : peer.send(ok(stream))) }),
   );
   using client = clientOf();
   const held = client.settle(request2(target.origin));
-  const holder = await asked;
+  const holder = await requested;
   await client.settle(request2(target.origin));
   const givenBackMs = monotonicMs();
   holder.send(goaway(0));
@@ -183,8 +183,8 @@ it("the time before the target gave a request back is time of being blocked, als
 });
 
 describe("a connection that is lost", () => {
-  it("while it was idle costs nobody an error", async () => {
-    await using target = await listen(answering((stream) => ok(stream)));
+  it("while idle causes no error", async () => {
+    await using target = await listen(responding((stream) => ok(stream)));
     using client = clientOf();
     for (let i = 0; i < 3; i++) {
       assert.equal((await client.settle(request2(target.origin))).error, null);
@@ -193,20 +193,22 @@ describe("a connection that is lost", () => {
     assert.equal(target.connections(), 3);
   });
 
-  it("after a request was written fails it, and it is not written again", async () => {
-    let asked = 0;
+  it("after a request was written fails the request, which is not retried", async () => {
+    let requested = 0;
     await using target = await listen(
-      speaking({ onRequest: (peer, stream) => (++asked, stream === 1 ? peer.send(ok(1)) : peer.socket.destroy()) }),
+      scriptedServer({
+        onRequest: (peer, stream) => (++requested, stream === 1 ? peer.send(ok(1)) : peer.socket.destroy()),
+      }),
     );
     using client = clientOf();
     assert.equal((await client.settle(request2(target.origin))).error, null);
     assert.equal((await client.settle(request2(target.origin))).error, "reset");
-    assert.equal(asked, 2);
+    assert.equal(requested, 2);
   });
 
-  it("takes every stream on it, each of them once, and the next request has another", async () => {
+  it("fails each of its streams once, and the next request gets a new connection", async () => {
     await using target = await listen(
-      speaking({
+      scriptedServer({
         onRequest: (peer, stream, nth) => (nth === 8 ? peer.socket.destroy() : nth > 8 && peer.send(ok(stream))),
       }),
     );
@@ -216,9 +218,9 @@ describe("a connection that is lost", () => {
     assert.equal((await client.settle(request2(target.origin))).error, null);
   });
 
-  it("after the answer to the first of two that came together leaves the second its own", async () => {
+  it("to a timeout with close: close does not affect a concurrent request, which has its own connection", async () => {
     await using target = await listen(
-      speaking({ onRequest: (peer, stream, nth) => void (nth > 1 && peer.send(ok(stream))) }),
+      scriptedServer({ onRequest: (peer, stream, nth) => void (nth > 1 && peer.send(ok(stream))) }),
     );
     using client = clientOf();
     const closing = (timeoutMs: number) =>
@@ -228,9 +230,9 @@ describe("a connection that is lost", () => {
     assert.ok(all[1]!.endMs < all[0]!.endMs);
   });
 
-  it("a thousand resets at once: each request fails once, and the next is answered", async () => {
+  it("is not caused by a thousand stream resets: each request fails once, and the next one succeeds", async () => {
     await using target = await listen(
-      speaking({ onRequest: (peer, stream, nth) => peer.send(nth > 1_000 ? ok(stream) : reset(stream, 8)) }),
+      scriptedServer({ onRequest: (peer, stream, nth) => peer.send(nth > 1_000 ? ok(stream) : reset(stream, 8)) }),
     );
     using client = clientOf();
     const all = await Promise.all(

@@ -1,4 +1,4 @@
-// Frames are found wherever the bytes are cut.
+// Tests that HTTP/2 frames are parsed correctly wherever the input is split.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -6,18 +6,18 @@ import { FrameReader, type FrameSink } from "../../../../../node/load/protocols/
 import { Random } from "../../../../support/random.ts";
 import { DATA, frame, HEADERS, PING, SETTINGS } from "./servers.ts";
 
-/** What is told, with the pieces of a frame's data put together. */
-class Notes implements FrameSink {
-  readonly told: string[] = [];
+/** Records the frame reader's events as strings, with the pieces of each DATA payload joined. */
+class EventRecorder implements FrameSink {
+  readonly events: string[] = [];
   #body = "";
 
   onFrame(type: number, flags: number, stream: number, bytes: Buffer, from: number, to: number): boolean {
-    this.told.push(`${type} ${flags} ${stream} ${bytes.toString("latin1", from, to)}`);
+    this.events.push(`${type} ${flags} ${stream} ${bytes.toString("latin1", from, to)}`);
     return true;
   }
 
   onDataFrame(stream: number, flags: number, length: number): boolean {
-    this.told.push(`data ${stream} ${flags} ${length}`);
+    this.events.push(`data ${stream} ${flags} ${length}`);
     this.#body = "";
     return true;
   }
@@ -28,12 +28,12 @@ class Notes implements FrameSink {
   }
 
   onDataEnd(): boolean {
-    this.told.push(this.#body);
+    this.events.push(this.#body);
     return true;
   }
 
-  onFault(code: number): false {
-    this.told.push(`fault ${code}`);
+  onConnectionError(code: number): false {
+    this.events.push(`error ${code}`);
     return false;
   }
 }
@@ -50,7 +50,7 @@ const FRAMES = Buffer.concat([
   frame(PING, 0, 0, "12345678"),
   frame(HEADERS, 0, 0x8000_0001, "x".repeat(16_384)),
 ]);
-const TOLD = [
+const EXPECTED_EVENTS = [
   "4 0 0 ",
   "1 4 1 block",
   "data 1 0 4",
@@ -67,48 +67,48 @@ const TOLD = [
   `1 0 1 ${"x".repeat(16_384)}`,
 ];
 
-function read(bytes: Buffer, partitions: readonly number[]): string[] {
-  const notes = new Notes();
-  const reader = new FrameReader(notes);
-  // In memory that is used again for each read, as the connection's is.
+function read(bytes: Buffer, splitPoints: readonly number[]): string[] {
+  const recorder = new EventRecorder();
+  const reader = new FrameReader(recorder);
+  // Every read reuses the same buffer, as on a real connection.
   const memory = Buffer.alloc(bytes.length);
   let from = 0;
-  for (const to of [...partitions, bytes.length]) {
+  for (const to of [...splitPoints, bytes.length]) {
     bytes.copy(memory, 0, from, to);
     reader.read(memory, 0, to - from);
     from = to;
   }
-  return notes.told;
+  return recorder.events;
 }
 
-it("all at once, octet by octet, and cut anywhere in two", () => {
-  assert.deepEqual(read(FRAMES, []), TOLD);
+it("frames are parsed alike when they arrive at once, byte by byte, or split in two", () => {
+  assert.deepEqual(read(FRAMES, []), EXPECTED_EVENTS);
   assert.deepEqual(
     read(
       FRAMES,
       Array.from({ length: FRAMES.length - 1 }, (_, i) => i + 1),
     ),
-    TOLD,
+    EXPECTED_EVENTS,
   );
-  for (let at = 1; at < 200; at++) assert.deepEqual(read(FRAMES, [at]), TOLD, `cut at ${at}`);
+  for (let at = 1; at < 200; at++) assert.deepEqual(read(FRAMES, [at]), EXPECTED_EVENTS, `split at ${at}`);
 });
 
-it("cut at random", () => {
+it("frames are parsed alike when the input is split at random", () => {
   const random = new Random(7541);
   for (let round = 0; round < 500; round++) {
-    const partitions = Array.from({ length: 20 }, () => random.integer(1, FRAMES.length - 1)).sort((a, b) => a - b);
-    assert.deepEqual(read(FRAMES, partitions), TOLD, partitions.join());
+    const splitPoints = Array.from({ length: 20 }, () => random.integer(1, FRAMES.length - 1)).sort((a, b) => a - b);
+    assert.deepEqual(read(FRAMES, splitPoints), EXPECTED_EVENTS, splitPoints.join());
   }
 });
 
-const SAD: readonly (readonly [string, Buffer, string])[] = [
-  ["a frame longer than we take", frame(HEADERS, 0, 1, "x".repeat(16_385)), "fault 6"],
-  ["padding longer than the frame", frame(DATA, PADDED, 1, "\x04xxx"), "fault 1"],
-  ["no length of padding where there must be one", frame(DATA, PADDED, 1), "fault 6"],
+const INVALID: readonly (readonly [string, Buffer, string])[] = [
+  ["a frame above the maximum size", frame(HEADERS, 0, 1, "x".repeat(16_385)), "error 6"],
+  ["padding longer than the frame", frame(DATA, PADDED, 1, "\x04xxx"), "error 1"],
+  ["a padded frame without a pad length", frame(DATA, PADDED, 1), "error 6"],
 ];
 
-for (const [what, bytes, fault] of SAD) {
-  it(`${what} is refused, and nothing after it is read`, () => {
-    assert.deepEqual(read(Buffer.concat([bytes, FRAMES]), []).at(-1), fault);
+for (const [what, bytes, expected] of INVALID) {
+  it(`${what} is rejected, and nothing after it is read`, () => {
+    assert.deepEqual(read(Buffer.concat([bytes, FRAMES]), []).at(-1), expected);
   });
 }

@@ -1,4 +1,4 @@
-// Our HTTP/2 client against targets of chance: node:http2 as the other side, and frames that were changed at random.
+// Fuzzes the HTTP/2 client with random requests to node:http2 and with randomly corrupted frames.
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -16,7 +16,7 @@ import type { Exchange, PreparedRequest } from "../../../../../node/load/base/dr
 import { Random } from "../../../../support/random.ts";
 import { clientOf, listen, requestTo } from "../h1/servers.ts";
 import {
-  answering,
+  responding,
   data,
   END_HEADERS,
   frame,
@@ -32,87 +32,87 @@ import {
   WINDOW_UPDATE,
 } from "./servers.ts";
 
-const ASKED = 400;
+const REQUESTS = 400;
 const TEXT = " !#$%&'()*+,-./0123456789:;<=>?@ABCDEFGHIJKLMNOPQRSTUVWXYZ[\\]^_`abcdefghijklmnopqrstuvwxyz{|}~";
-/** node:http2 writes answers in UTF-8, whatever is asked of it; requests are ours. */
+/** Only request headers use non-ASCII characters, because node:http2 always writes response headers in UTF-8. */
 const MORE_TEXT = `${TEXT}äÿ`;
 
-function textOf(random: Random, most: number, octets = TEXT): string {
+function textOf(random: Random, max: number, byteValues = TEXT): string {
   let text = "";
-  for (let left = random.integer(0, most); left > 0; left--) text += random.pick([...octets]);
+  for (let left = random.integer(0, max); left > 0; left--) text += random.pick([...byteValues]);
   return text.trim();
 }
 
-/** What a request asks for is what it is answered with. */
-interface Wish {
+/** Describes the response that the test server sends for one request. */
+interface ResponseSpec {
   readonly status: number;
   readonly fields: Record<string, string>;
   readonly body: string;
-  readonly isLengthSaid: boolean;
+  readonly hasContentLength: boolean;
 }
 
-function wishOf(random: Random): Wish {
+function randomSpec(random: Random): ResponseSpec {
   const fields: Record<string, string> = {};
   for (let left = random.integer(0, 8); left > 0; left--) fields[`x-${random.integer(0, 20)}`] = textOf(random, 60);
   const status = random.pick([200, 201, 204, 304, 404, 418, 500, 599]);
   const isBodiless = status === 204 || status === 304;
   const body = isBodiless ? "" : "b".repeat(random.pick([0, 1, 100, 16_384, 16_385, random.integer(0, 200_000)]));
-  return { status, fields, body, isLengthSaid: !isBodiless && random.next() < 0.5 };
+  return { status, fields, body, hasContentLength: !isBodiless && random.next() < 0.5 };
 }
 
 const digestOf = (text: string): string => `${text.length} ${createHash("sha1").update(text).digest("hex")}`;
 
-/** What a target does with a request, over whichever protocol. */
-function grant(
-  wishes: ReadonlyMap<string, Wish>,
+/** Builds the response to a request, with a header that echoes the request. Both HTTP versions use this function. */
+function responseFor(
+  specs: ReadonlyMap<string, ResponseSpec>,
   path: string,
   method: string,
   headers: IncomingHttpHeaders,
   body: string,
 ) {
-  const wish = wishes.get(path)!;
+  const spec = specs.get(path)!;
   const echo = JSON.stringify({
     method,
     path,
     body: digestOf(body),
     field: Buffer.from(String(headers["x-asked"]), "latin1").toString("hex"),
   });
-  const sent: OutgoingHttpHeaders = { ...wish.fields, "x-echo": Buffer.from(echo).toString("base64") };
-  if (wish.isLengthSaid) sent["content-length"] = String(wish.body.length);
-  return { status: wish.status, sent, body: wish.body };
+  const sent: OutgoingHttpHeaders = { ...spec.fields, "x-echo": Buffer.from(echo).toString("base64") };
+  if (spec.hasContentLength) sent["content-length"] = String(spec.body.length);
+  return { status: spec.status, sent, body: spec.body };
 }
 
-function newer(wishes: ReadonlyMap<string, Wish>): Server {
+function http2(specs: ReadonlyMap<string, ResponseSpec>): Server {
   const server = createHttp2();
-  let asked = 0;
+  let requested = 0;
   server.on("stream", (stream: ServerHttp2Stream, headers) => {
     let body = "";
     stream.setEncoding("latin1").on("data", (text: string) => (body += text));
     stream.on("error", () => {});
     stream.on("end", () => {
-      const answer = grant(wishes, headers[":path"]!, headers[":method"]!, headers, body);
-      stream.respond({ ":status": answer.status, ...answer.sent });
-      stream.end(answer.body);
-      // Every now and then it takes its leave, as servers do that are replaced.
-      if (++asked % 97 === 0) (stream.session as ServerHttp2Session).close();
+      const response = responseFor(specs, headers[":path"]!, headers[":method"]!, headers, body);
+      stream.respond({ ":status": response.status, ...response.sent });
+      stream.end(response.body);
+      // The server sends GOAWAY now and then, as servers do when they are replaced.
+      if (++requested % 97 === 0) (stream.session as ServerHttp2Session).close();
     });
   });
   return server as unknown as Server;
 }
 
-function older(wishes: ReadonlyMap<string, Wish>): Server {
+function http1(specs: ReadonlyMap<string, ResponseSpec>): Server {
   return createHttp1((request, response) => {
     let body = "";
     request.setEncoding("latin1").on("data", (text: string) => (body += text));
     request.on("end", () => {
-      const answer = grant(wishes, request.url!, request.method!, request.headers, body);
+      const planned = responseFor(specs, request.url!, request.method!, request.headers, body);
       response.sendDate = false;
-      response.writeHead(answer.status, answer.sent).end(answer.body);
+      response.writeHead(planned.status, planned.sent).end(planned.body);
     });
   });
 }
 
-/** What two clients must agree on. */
+/** Extracts the parts of an exchange on which the HTTP/1.1 and HTTP/2 clients must agree. */
 function outcomeOf(exchange: Exchange, names: Iterable<string>): object {
   const fields = Object.fromEntries([...names].map((name) => [name, exchange.header(name)]));
   return {
@@ -124,43 +124,43 @@ function outcomeOf(exchange: Exchange, names: Iterable<string>): object {
   };
 }
 
-it(`${ASKED} random requests to node:http2 come back as it answered them, and as HTTP/1.1 says`, async () => {
+it(`${REQUESTS} random requests to node:http2 return what the server sent, and the same as over HTTP/1.1`, async () => {
   const random = new Random(9113);
-  const wishes = new Map<string, Wish>();
+  const specs = new Map<string, ResponseSpec>();
   const requests: Partial<PreparedRequest>[] = [];
-  for (let i = 0; i < ASKED; i++) {
+  for (let i = 0; i < REQUESTS; i++) {
     const method = random.pick(["GET", "GET", "POST", "PUT", "DELETE", "HEAD"]);
     const path = `/${i}?${encodeURIComponent(textOf(random, 200))}`;
     const body =
       method === "POST" || method === "PUT"
         ? "r".repeat(random.pick([0, 1, 1_000, 20_000, random.integer(0, 150_000)]))
         : null;
-    wishes.set(path, wishOf(random));
+    specs.set(path, randomSpec(random));
     requests.push({ method, path, body, headers: ["x-asked", textOf(random, 300, MORE_TEXT)], timeoutMs: 20_000 });
   }
-  await using second = await listen(newer(wishes));
-  await using first = await listen(older(wishes));
+  await using second = await listen(http2(specs));
+  await using first = await listen(http1(specs));
   using client = clientOf();
   const settle = async (one: Partial<PreparedRequest>): Promise<void> => {
-    const wish = wishes.get(one.path!)!;
+    const spec = specs.get(one.path!)!;
     const streams = random.pick([1, 3, 100]);
     const [two, other] = await Promise.all([
       client.settle(request2(second.origin, { ...one, http: { version: 2, streams } })),
       client.settle(requestTo(first.origin, one)),
     ]);
-    const names = Object.keys(wish.fields);
+    const names = Object.keys(spec.fields);
     assert.deepEqual(outcomeOf(two, names), outcomeOf(other, names));
     assert.deepEqual(
       [two.error, two.status, two.body.length],
-      [null, wish.status, one.method === "HEAD" ? 0 : wish.body.length],
+      [null, spec.status, one.method === "HEAD" ? 0 : spec.body.length],
     );
-    for (const name of names) assert.equal(two.header(name), wish.fields[name]);
+    for (const name of names) assert.equal(two.header(name), spec.fields[name]);
   };
-  for (let i = 0; i < ASKED; i += 40) await Promise.all(requests.slice(i, i + 40).map(settle));
+  for (let i = 0; i < REQUESTS; i += 40) await Promise.all(requests.slice(i, i + 40).map(settle));
 });
 
-/** Frames that make sense somewhere, for chance to put them where they do not. */
-const SENSIBLE: readonly ((stream: number) => Buffer)[] = [
+/** Each of these frames is valid in some state. The fuzzer sends them in random order. */
+const VALID_FRAMES: readonly ((stream: number) => Buffer)[] = [
   (stream) => ok(stream),
   (stream) => head(stream),
   (stream) => head(stream, END_HEADERS, "content-length", "4"),
@@ -176,14 +176,14 @@ const SENSIBLE: readonly ((stream: number) => Buffer)[] = [
   () => settings(4, 65_535),
 ];
 
-it("whatever frames are changed, put in another order and cut, every request ends once, and the next one is answered", async () => {
+it("with corrupted, reordered and truncated frames, every request ends exactly once and the next one succeeds", async () => {
   const random = new Random(7540);
-  await using good = await listen(answering((stream) => ok(stream)));
+  await using good = await listen(responding((stream) => ok(stream)));
   await using target = await listen(
-    answering((stream) => {
+    responding((stream) => {
       const parts: Buffer[] = [];
       for (let left = random.integer(1, 8); left > 0; left--)
-        parts.push(random.pick(SENSIBLE)(random.pick([stream, stream, stream, 1, 0, stream + 2])));
+        parts.push(random.pick(VALID_FRAMES)(random.pick([stream, stream, stream, 1, 0, stream + 2])));
       const bytes = Buffer.concat(parts);
       for (let left = random.pick([0, 0, 1, 3]); left > 0; left--)
         bytes[random.integer(0, bytes.length - 1)] = random.integer(0, 255);

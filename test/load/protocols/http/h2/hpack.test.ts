@@ -1,8 +1,8 @@
-// Header compression: the examples of RFC 7541, what is no header block, and the same fields in every form.
+// Tests HPACK with the examples of RFC 7541, malformed header blocks, table eviction and round trips.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { HeadReader } from "../../../../../node/load/protocols/http/h2/headers-reader.ts";
+import { HeadersReader } from "../../../../../node/load/protocols/http/h2/headers-reader.ts";
 import { HpackDecoder } from "../../../../../node/load/protocols/http/h2/hpack.ts";
 import { decodeHuffman } from "../../../../../node/load/protocols/http/h2/huffman.ts";
 import { blockOf } from "../../../../../node/load/protocols/http/h2/request.ts";
@@ -10,10 +10,10 @@ import { STATIC } from "../../../../../node/load/protocols/http/h2/static-table.
 import { Random } from "../../../../support/random.ts";
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
-const MOST = 65_536;
+const MAX = 65_536;
 
 function decodeAll(blocks: readonly string[]): (string[] | null)[] {
-  const decoder = new HpackDecoder(MOST);
+  const decoder = new HpackDecoder(MAX);
   return blocks.map((text) => decoder.decode(hex(text), 0, hex(text).length));
 }
 
@@ -32,7 +32,7 @@ const THIRD = [
   "custom-value",
 ];
 
-/** Appendix C of RFC 7541, those with a default table. */
+/** These are the examples from Appendix C of RFC 7541 that use the default table size. */
 const EXAMPLES: readonly (readonly [string, readonly string[], readonly (readonly string[])[]])[] = [
   [
     "C.2.1 literal with indexing",
@@ -62,8 +62,8 @@ const EXAMPLES: readonly (readonly [string, readonly string[], readonly (readonl
   ],
 ];
 
-/** C.5 and C.6: a table of 256 octets, which we never ask for, is asked for by a size update. */
-const ANSWERS = [
+/** Examples C.5 and C.6 assume a table of 256 bytes, so their first block is prefixed with a table size update. */
+const RESPONSES = [
   [
     ":status",
     "302",
@@ -100,9 +100,9 @@ const ANSWERS = [
   ],
 ];
 const SMALL_TABLE = "3fe101";
-const ANSWER_BLOCKS: readonly (readonly [string, readonly string[]])[] = [
+const RESPONSE_BLOCKS: readonly (readonly [string, readonly string[]])[] = [
   [
-    "C.5 answers",
+    "C.5 responses",
     [
       `${SMALL_TABLE} 4803 3330 3258 0770 7269 7661 7465 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3120 474d 546e 1768 7474 7073 3a2f 2f77 7777 2e65 7861 6d70 6c65 2e63 6f6d`,
       "4803 3330 37c1 c0bf",
@@ -110,7 +110,7 @@ const ANSWER_BLOCKS: readonly (readonly [string, readonly string[]])[] = [
     ],
   ],
   [
-    "C.6 answers in Huffman code",
+    "C.6 responses in Huffman code",
     [
       `${SMALL_TABLE} 4882 6402 5885 aec3 771a 4b61 96d0 7abe 9410 54d4 44a8 2005 9504 0b81 66e0 82a6 2d1b ff6e 919d 29ad 1718 63c7 8f0b 97c8 e9ae 82ae 43d3`,
       "4883 640e ffc1 c0bf",
@@ -119,35 +119,35 @@ const ANSWER_BLOCKS: readonly (readonly [string, readonly string[]])[] = [
   ],
 ];
 
-describe("the examples of RFC 7541", () => {
+describe("the decoder reproduces the examples of RFC 7541", () => {
   for (const [name, blocks, fields] of EXAMPLES) it(name, () => assert.deepEqual(decodeAll(blocks), fields));
-  for (const [name, blocks] of ANSWER_BLOCKS) it(name, () => assert.deepEqual(decodeAll(blocks), ANSWERS));
+  for (const [name, blocks] of RESPONSE_BLOCKS) it(name, () => assert.deepEqual(decodeAll(blocks), RESPONSES));
 });
 
-const SAD: readonly (readonly [string, readonly string[]])[] = [
+const INVALID: readonly (readonly [string, readonly string[]])[] = [
   ["index 0", ["80"]],
   ["an index beyond the tables", ["be"]],
-  ["a name beyond the tables", ["7e 0161"]],
-  ["an entry that was thrown out", ["4001 6101 62", "20 be"]],
-  ["a number that goes on for ever", ["ff ffff ffff ffff"]],
-  ["a number that stops", ["ff 80"]],
-  ["a name that stops", ["4005 6161"]],
-  ["a value that stops", ["4001 6105 62"]],
-  ["a value that is missing", ["4001 61"]],
-  ["a table larger than was offered", ["3fe2 1f"]],
-  ["a table size after a field", ["82 20"]],
-  ["Huffman code filled up with more than seven bits", ["0082 1fff 0161"]],
-  ["Huffman code filled up with zeros", ["0081 18 0161"]],
-  ["Huffman code with the end of string in it", ["0084 ffff ffff 0161"]],
+  ["a name index beyond the tables", ["7e 0161"]],
+  ["an index of an evicted entry", ["4001 6101 62", "20 be"]],
+  ["an overlong integer", ["ff ffff ffff ffff"]],
+  ["a truncated integer", ["ff 80"]],
+  ["a truncated name", ["4005 6161"]],
+  ["a truncated value", ["4001 6105 62"]],
+  ["a missing value", ["4001 61"]],
+  ["a table size above the limit", ["3fe2 1f"]],
+  ["a table size update after a field", ["82 20"]],
+  ["Huffman code with more than seven bits of padding", ["0082 1fff 0161"]],
+  ["Huffman code padded with zeros", ["0081 18 0161"]],
+  ["Huffman code that contains the end-of-string symbol", ["0084 ffff ffff 0161"]],
 ];
 
-describe("what is no header block", () => {
-  for (const [name, blocks] of SAD) {
-    it(`${name} is refused`, () => assert.equal(decodeAll(blocks).at(-1), null));
+describe("a header block with", () => {
+  for (const [name, blocks] of INVALID) {
+    it(`${name} is rejected`, () => assert.equal(decodeAll(blocks).at(-1), null));
   }
 });
 
-it("a list is cut at its limit, and the table is kept all the same", () => {
+it("a header list is truncated at its limit, and the dynamic table is still updated", () => {
   const decoder = new HpackDecoder(100);
   const long = Buffer.concat([hex("40 01 61 01 62"), Buffer.of(0x40, 1, 0x63, 100), Buffer.alloc(100, "x")]);
   assert.deepEqual(decoder.decode(long, 0, long.length), ["a", "b"]);
@@ -156,21 +156,21 @@ it("a list is cut at its limit, and the table is kept all the same", () => {
   assert.equal(decoder.isTooLong, false);
 });
 
-it("an entry longer than the table empties it", () => {
-  const decoder = new HpackDecoder(MOST);
+it("an entry larger than the dynamic table empties the table", () => {
+  const decoder = new HpackDecoder(MAX);
   decoder.decode(hex("40 01 61 01 62"), 0, 5);
   const long = Buffer.concat([hex("40 01 63 7f 81 3f"), Buffer.alloc(127 + 1 + 63 * 128, "x")]);
   assert.equal(decoder.decode(long, 0, long.length)?.[1]?.length, 127 + 1 + 63 * 128);
   assert.equal(decoder.decode(hex("be"), 0, 1), null);
 });
 
-it("of many entries the newest that fit are kept", () => {
-  const decoder = new HpackDecoder(MOST);
+it("the dynamic table keeps the newest entries that fit", () => {
+  const decoder = new HpackDecoder(MAX);
   for (let i = 0; i < 1_000; i++) {
     const add = Buffer.concat([Buffer.of(0x40, 4), Buffer.from(String(i).padStart(4, "0")), Buffer.of(1, 0x61)]);
     assert.ok(decoder.decode(add, 0, add.length));
   }
-  // Each takes 4 + 1 + 32 octets of 4096.
+  // Each entry takes 4 + 1 + 32 of the table's 4096 bytes.
   const kept = Math.floor(4096 / 37);
   assert.deepEqual(decoder.decode(Buffer.of(0x80 | 62), 0, 1), ["0999", "a"]);
   assert.deepEqual(decoder.decode(Buffer.of(0xff, 61 + kept - 127), 0, 2), [
@@ -180,7 +180,7 @@ it("of many entries the newest that fit are kept", () => {
   assert.equal(decoder.decode(Buffer.of(0xff, 62 + kept - 127), 0, 2), null);
 });
 
-it("every field that we write is read as it was", () => {
+it("every field that the client encodes decodes to the same name and value", () => {
   const long = "v".repeat(20_000);
   const fields = [
     ...STATIC,
@@ -199,9 +199,9 @@ it("every field that we write is read as it was", () => {
   assert.deepEqual(new HpackDecoder(1_000_000).decode(bytes, 0, bytes.length), fields);
 });
 
-it("nothing at all is an empty text", () => assert.equal(decodeHuffman(Buffer.alloc(0), 0, 0), ""));
+it("empty Huffman input decodes to an empty string", () => assert.equal(decodeHuffman(Buffer.alloc(0), 0, 0), ""));
 
-it("a head that is known leaves the same in the table as one that is read", () => {
+it("a cached header block has the same effect on the dynamic table as a decoded one", () => {
   const random = new Random(4096);
   const add = (name: string, value: string): Buffer =>
     Buffer.concat([Buffer.of(0x40, name.length), Buffer.from(name), Buffer.of(value.length), Buffer.from(value)]);
@@ -217,16 +217,16 @@ it("a head that is known leaves the same in the table as one that is read", () =
     OK,
   ];
   for (let round = 0; round < 200; round++) {
-    const reader = new HeadReader();
-    const decoder = new HpackDecoder(MOST);
-    let isFaulty = false;
-    for (let i = 0; i < 60 && !isFaulty; i++) {
+    const reader = new HeadersReader();
+    const decoder = new HpackDecoder(MAX);
+    let isMalformed = false;
+    for (let i = 0; i < 60 && !isMalformed; i++) {
       const bytes = random.pick(heads);
-      for (let times = random.integer(1, round % 10 === 0 ? 200 : 3); times > 0 && !isFaulty; times--) {
+      for (let times = random.integer(1, round % 10 === 0 ? 200 : 3); times > 0 && !isMalformed; times--) {
         const read = reader.read(bytes, 0, bytes.length);
         const fields = decoder.decode(bytes, 0, bytes.length);
         assert.deepEqual(read?.fields, fields ?? undefined);
-        isFaulty = fields === null;
+        isMalformed = fields === null;
       }
     }
   }

@@ -1,12 +1,12 @@
-// Requests whose offer of HTTP/2 is declined, as they tell of themselves.
+// Tests the setup timings that a request with `version: auto` reports.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Call, Driver, Exchange, Sink } from "../../../../../node/load/base/driver.ts";
-import { Offer } from "../../../../../node/load/protocols/http/h2/negotiation.ts";
+import { NegotiatedCall } from "../../../../../node/load/protocols/http/h2/negotiation.ts";
 import { READY, requestTo } from "../h1/servers.ts";
 
-/** A driver whose requests end when the test says so. */
+/** Creates a fake driver whose requests end when the test calls `settle`. */
 function driverOf() {
   const sinks: Sink[] = [];
   const driver: Driver = {
@@ -17,14 +17,14 @@ function driverOf() {
 }
 
 for (const isDeclined of [true, false]) {
-  test(`on a connection that was open, one ${isDeclined ? "that was declined first was blocked until then" : "that was taken has no setup"}`, () => {
-    const [newer, older] = [driverOf(), driverOf()];
-    const offer = new Offer(newer.driver, older.driver, () => {}, requestTo("https://shop.test"), {
+  test(`on an open connection, a request ${isDeclined ? "counts a declined HTTP/2 attempt as blocked time" : "whose HTTP/2 attempt is accepted has no setup phases"}`, () => {
+    const [http2, http1] = [driverOf(), driverOf()];
+    const offer = new NegotiatedCall(http2.driver, http1.driver, () => {}, requestTo("https://shop.test"), {
       ...READY,
       onSettled: () => {},
     });
-    if (isDeclined) newer.settle({ error: "version", setup: null });
-    (isDeclined ? older : newer).settle({ error: null, setup: null, startMs: offer.startMs + 7 });
+    if (isDeclined) http2.settle({ error: "version", setup: null });
+    (isDeclined ? http1 : http2).settle({ error: null, setup: null, startMs: offer.startMs + 7 });
     assert.deepEqual(offer.setup, isDeclined ? { blockedMs: 7, connectingMs: 0, tlsMs: 0 } : null);
   });
 }

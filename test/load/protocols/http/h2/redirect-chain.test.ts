@@ -1,4 +1,5 @@
-// Redirects and cookies over HTTP/2; and a plan that is run by it, against a target that ends streams and connections in every way.
+// Tests redirects and cookies over HTTP/2, and runs a plan against a target that ends streams and connections in many
+// different ways.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -18,14 +19,14 @@ import {
   request2,
   reset,
   settings,
-  speaking,
+  scriptedServer,
 } from "./servers.ts";
 
-it("redirects are followed with the cookies they set, on the same connection, as one exchange", async () => {
-  const asked: string[] = [];
-  const server = speaking({
+it("redirects are followed with their cookies on the same connection and count as one exchange", async () => {
+  const requested: string[] = [];
+  const server = scriptedServer({
     onRequest: (peer, stream, nth, fields) => {
-      asked.push(`${fieldOf(fields, ":method")} ${fieldOf(fields, ":path")} ${fieldOf(fields, "cookie") ?? "-"}`);
+      requested.push(`${fieldOf(fields, ":method")} ${fieldOf(fields, ":path")} ${fieldOf(fields, "cookie") ?? "-"}`);
       const moved = block(":status", "303", "location", `/${nth}`, "set-cookie", `c${nth}=1`, "set-cookie", "d=2");
       peer.send(nth < 3 ? frame(HEADERS, END_HEADERS | 1, stream, moved) : ok(stream));
     },
@@ -36,13 +37,13 @@ it("redirects are followed with the cookies they set, on the same connection, as
   const request = request2(target.origin, { method: "POST", body: "x", http: { version: 2, redirects } });
   const exchange = await client.settle({ ...request, cookies: new CookieJar() });
   assert.deepEqual([exchange.status, exchange.error, exchange.body.toString()], [200, null, "ok"]);
-  assert.deepEqual(asked, ["POST / -", "GET /1 c1=1; d=2", "GET /2 c1=1; d=2; c2=1"]);
+  assert.deepEqual(requested, ["POST / -", "GET /1 c1=1; d=2", "GET /2 c1=1; d=2; c2=1"]);
   assert.equal(target.connections(), 1);
 });
 
-it("a redirect to what is no target of the plan is an error of kind blocked", async () => {
+it("a redirect to an origin that is not a target of the plan causes an error of kind blocked", async () => {
   await using target = await listen(
-    speaking({
+    scriptedServer({
       onRequest: (peer, stream) =>
         peer.send(frame(HEADERS, END_HEADERS | 1, stream, block(":status", "302", "location", "http://127.0.0.1:1/"))),
     }),
@@ -53,13 +54,13 @@ it("a redirect to what is no target of the plan is an error of kind blocked", as
 });
 
 for (const streams of [1, 8]) {
-  it(`a target that ends streams and connections in every way it can sees each request once (${streams} at a time)`, async () => {
+  it(`a target that ends streams and connections in many ways sees each request at most once (${streams} at a time)`, async () => {
     const seen: string[] = [];
-    const server = speaking({
+    const server = scriptedServer({
       greeting: settings(3, 100),
       onRequest: (peer, stream, nth, fields) => {
         if (peer.socket.destroyed || peer.socket.writableEnded) return;
-        const last = peer.frames.find(({ type }) => type === GOODBYE);
+        const last = peer.frames.find(({ type }) => type === GOAWAY);
         assert.equal(last, undefined);
         seen.push(fieldOf(fields, ":path")!);
         const way = nth % 16;
@@ -85,4 +86,4 @@ for (const streams of [1, 8]) {
   });
 }
 
-const GOODBYE = 7;
+const GOAWAY = 7;

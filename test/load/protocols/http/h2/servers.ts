@@ -1,4 +1,4 @@
-// A target that speaks HTTP/2 frame by frame, so that a test can make it say anything; shared by the tests of the HTTP/2 client.
+// Provides a frame-level HTTP/2 target for the client's tests, so that a test can send any frame it likes.
 
 import { createServer, type Server, type Socket } from "node:net";
 import type { PreparedRequest } from "../../../../../node/load/base/driver.ts";
@@ -47,7 +47,7 @@ export const u32 = (...values: readonly number[]): Buffer => {
   return bytes;
 };
 
-/** Identifiers and values in turn. */
+/** Builds a SETTINGS frame from alternating identifiers and values. */
 export function settings(...pairs: readonly number[]): Buffer {
   const bytes = Buffer.alloc(pairs.length * 3);
   for (let i = 0; i < pairs.length; i += 2) {
@@ -59,16 +59,16 @@ export function settings(...pairs: readonly number[]): Buffer {
 
 const literal = (text: string): Buffer => {
   const bytes = Buffer.from(text, "latin1");
-  const octets: number[] = [];
+  const byteValues: number[] = [];
   let rest = bytes.length;
   if (rest >= 127) {
-    octets.push(127);
-    for (rest -= 127; rest >= 128; rest >>= 7) octets.push((rest & 127) | 128);
+    byteValues.push(127);
+    for (rest -= 127; rest >= 128; rest >>= 7) byteValues.push((rest & 127) | 128);
   }
-  return Buffer.concat([Buffer.from([...octets, rest]), bytes]);
+  return Buffer.concat([Buffer.from([...byteValues, rest]), bytes]);
 };
 
-/** A header block that uses no table; names and values in turn. */
+/** Builds a header block from alternating names and values, without using any HPACK table. */
 export function block(...fields: readonly string[]): Buffer {
   return Buffer.concat(fields.map((text, i) => Buffer.concat([Buffer.from(i % 2 === 0 ? [0] : []), literal(text)])));
 }
@@ -81,33 +81,33 @@ export const ok = (stream: number, body = "ok"): Buffer => Buffer.concat([head(s
 export const reset = (stream: number, code: number): Buffer => frame(RST_STREAM, 0, stream, u32(code));
 export const goaway = (last: number, code = 0): Buffer => frame(GOAWAY, 0, 0, u32(last, code));
 
-/** A connection as the target has it. */
+/** The target's side of one connection. */
 export interface Peer {
   readonly socket: Socket;
-  /** What has come, without the preface. */
+  /** The frames received so far, after the connection preface. */
   readonly frames: readonly Frame[];
-  /** All octets that have come. */
+  /** Returns the number of bytes received so far. */
   readonly received: () => number;
   send(...parts: readonly Buffer[]): void;
 }
 
 export interface Behaviour {
-  /** What it says first; usual settings, unless something else is given. */
+  /** The bytes that the target sends first. The default is an empty SETTINGS frame. */
   readonly greeting?: Buffer;
-  /** The head of a request is there. `nth` counts over all connections. */
+  /** Called when a request's headers arrive. `nth` counts the requests on all connections. */
   readonly onRequest?: (peer: Peer, stream: number, nth: number, fields: readonly string[]) => void;
   readonly onFrame?: (peer: Peer, frame: Frame) => void;
 }
 
-export function speaking(behaviour: Behaviour): Server {
+export function scriptedServer(behaviour: Behaviour): Server {
   const server = createServer();
   let nth = 0;
-  server.on("connection", (socket) => attend(socket, behaviour, () => ++nth));
+  server.on("connection", (socket) => serveHttp2(socket, behaviour, () => ++nth));
   return server;
 }
 
-/** Behaves so on a socket that something else has accepted. */
-export function attend(socket: Socket, behaviour: Behaviour, count: () => number): void {
+/** Serves HTTP/2 with the given behaviour on a socket that is already accepted. */
+export function serveHttp2(socket: Socket, behaviour: Behaviour, count: () => number): void {
   const frames: Frame[] = [];
   const decoder = new HpackDecoder(1_000_000);
   let bytes: Buffer = Buffer.alloc(0);
@@ -141,17 +141,17 @@ export function attend(socket: Socket, behaviour: Behaviour, count: () => number
   });
 }
 
-/** Answers every request with what is given for its stream. */
-export const answering = (answer: (stream: number, nth: number) => Buffer, greeting?: Buffer): Server =>
-  speaking({
+/** Creates a target that responds to every request with the bytes that `respond` returns for its stream. */
+export const responding = (respond: (stream: number, nth: number) => Buffer, greeting?: Buffer): Server =>
+  scriptedServer({
     ...(greeting === undefined ? {} : { greeting }),
-    onRequest: (peer, stream, nth) => peer.send(answer(stream, nth)),
+    onRequest: (peer, stream, nth) => peer.send(respond(stream, nth)),
   });
 
 export function request2(origin: string, more: Partial<PreparedRequest> = {}): PreparedRequest {
   return requestTo(origin, { ...more, http: { version: 2, ...more.http } });
 }
 
-/** Calls back once. */
+/** Returns the value of the first field with this name in a list of alternating names and values. */
 export const fieldOf = (fields: readonly string[], name: string): string | undefined =>
   fields.find((_, i) => i % 2 === 1 && fields[i - 1] === name);

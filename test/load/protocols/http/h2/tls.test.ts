@@ -1,16 +1,16 @@
-// What is negotiated with TLS: HTTP/2 where it is demanded, the target's choice where it is left to it.
+// Tests ALPN: `version: 2` requires HTTP/2, and `version: auto` lets the target choose.
 
 import assert from "node:assert/strict";
 import type { Socket } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { createServer, getCACertificates, setDefaultCACertificates, type TLSSocket } from "node:tls";
 import type { Exchange, PreparedRequest } from "../../../../../node/load/base/driver.ts";
-import { HANDSHAKES } from "../../../../../node/load/protocols/http/limits.ts";
+import { MAX_HANDSHAKES } from "../../../../../node/load/protocols/http/limits.ts";
 import { CERTIFICATE, KEY } from "../../../certificate.ts";
 import { clientOf, listen, OK, onRequest, requestTo } from "../h1/servers.ts";
-import { attend, head, ok, request2 } from "./servers.ts";
+import { serveHttp2, head, ok, request2 } from "./servers.ts";
 
-/** Speaks what is negotiated. */
+/** Creates a TLS server that speaks HTTP/2 or HTTP/1.1, whichever ALPN selects. */
 function secure(protocols: readonly string[] | null, seen: (socket: TLSSocket) => void = () => {}) {
   const server = createServer({
     key: KEY,
@@ -22,7 +22,7 @@ function secure(protocols: readonly string[] | null, seen: (socket: TLSSocket) =
   server.on("secureConnection", (socket) => {
     seen(socket);
     if (socket.alpnProtocol !== "h2") plain.emit("connection", socket);
-    else attend(socket as Socket, { onRequest: (peer, stream) => peer.send(ok(stream)) }, () => ++nth);
+    else serveHttp2(socket as Socket, { onRequest: (peer, stream) => peer.send(ok(stream)) }, () => ++nth);
   });
   return server;
 }
@@ -35,7 +35,7 @@ describe("over TLS", () => {
   before(() => setDefaultCACertificates([...trusted, CERTIFICATE]));
   after(() => setDefaultCACertificates(trusted));
 
-  it("h2 is all that is offered where the plan demands it, and the server's name is asked for", async () => {
+  it("version 2 offers only h2, and the host name is sent by SNI", async () => {
     const seen: unknown[] = [];
     await using target = await listen(
       secure(["http/1.1", "h2"], ({ alpnProtocol, servername }) => seen.push([alpnProtocol, servername])),
@@ -49,16 +49,16 @@ describe("over TLS", () => {
 
   for (const [what, protocols] of [
     ["offers HTTP/1.1 only", ["http/1.1"]],
-    ["knows nothing of negotiating", null],
+    ["does not support ALPN", null],
   ] as const) {
-    it(`a target that ${what} is an error of kind version where the plan demands HTTP/2, and nothing is sent`, async () => {
+    it(`with version 2, a target that ${what} causes an error of kind version, and nothing is sent`, async () => {
       await using target = await listen(secure(protocols), "https", "localhost");
       using client = clientOf();
       const { error, writtenMs, bytesSent } = await client.settle(request2(target.origin));
       assert.deepEqual([error, writtenMs, bytesSent], ["version", 0, 0]);
     });
 
-    it(`a target that ${what} is spoken to in HTTP/1.1 where that is left to it, and asked only once`, async () => {
+    it(`with version auto, a target that ${what} gets HTTP/1.1 and is offered HTTP/2 only once`, async () => {
       await using target = await listen(secure(protocols), "https", "localhost");
       using client = clientOf();
       const all: Exchange[] = [];
@@ -67,7 +67,7 @@ describe("over TLS", () => {
         all.map(({ error, body }) => [error, body.toString()]),
         new Array(3).fill([null, "ok"]),
       );
-      // One that was declined, and one that is kept.
+      // The first connection declined HTTP/2, and the second one is reused.
       assert.equal(target.connections(), 2);
       const { setup, startMs, writtenMs, firstByteMs, endMs } = all[0]!;
       assert.ok(setup!.blockedMs > 0 && setup!.tlsMs > 0 && setup!.connectingMs > 0);
@@ -85,7 +85,7 @@ describe("over TLS", () => {
     });
   }
 
-  it("of a target that has both, the newer is used where that is left to it, by many at a time", async () => {
+  it("with version auto, a target that supports both versions gets multiplexed HTTP/2", async () => {
     const seen: unknown[] = [];
     await using target = await listen(
       secure(["h2", "http/1.1"], ({ alpnProtocol }) => seen.push(alpnProtocol)),
@@ -101,7 +101,7 @@ describe("over TLS", () => {
     assert.deepEqual(seen, ["h2", "h2"]);
   });
 
-  it("the offer of many at a time that is declined is made good for each of them", async () => {
+  it("concurrent requests all fall back to HTTP/1.1 when HTTP/2 is declined", async () => {
     await using target = await listen(secure(["http/1.1"]), "https", "localhost");
     using client = clientOf();
     const all = await Promise.all(Array.from({ length: 8 }, () => client.settle(auto(target.origin))));
@@ -111,7 +111,7 @@ describe("over TLS", () => {
     );
   });
 
-  it("those that wait for a connection when an offer is declined do not repeat it", async () => {
+  it("queued requests do not offer HTTP/2 again after it was declined", async () => {
     let offers = 0;
     const ALPNCallback = ({ protocols }: { protocols: readonly string[] }): string => {
       if (protocols.includes("h2")) offers++;
@@ -123,13 +123,13 @@ describe("over TLS", () => {
     await using target = await listen(server, "https", "localhost");
     using client = clientOf();
     const request = requestTo(target.origin, { timeoutMs: 20_000, http: { version: "auto" } });
-    const all = await Promise.all(Array.from({ length: 6 * HANDSHAKES }, () => client.settle(request)));
+    const all = await Promise.all(Array.from({ length: 6 * MAX_HANDSHAKES }, () => client.settle(request)));
     assert.ok(all.every(({ status }) => status === 200));
-    // Those that were under way, and a few more where the first answer took long.
-    assert.ok(offers < 3 * HANDSHAKES, `${offers} offers`);
+    // The bound allows for the handshakes already in progress, plus some more if the first one was slow.
+    assert.ok(offers < 3 * MAX_HANDSHAKES, `${offers} offers`);
   });
 
-  it("an offer that is declined when nothing may begin any more is not made good, and its sink hears of it once", async () => {
+  it("a declined request does not fall back if it may no longer begin, and its sink is notified once", async () => {
     await using target = await listen(secure(["http/1.1"]), "https", "localhost");
     using client = clientOf();
     await new Promise<void>((onDeferred) => {
@@ -138,7 +138,7 @@ describe("over TLS", () => {
     assert.equal(target.connections(), 1);
   });
 
-  it("an offer can be aborted before and after it is declined, and its time runs out but once", async () => {
+  it("a request with version auto can be aborted, and one timeout covers both of its attempts", async () => {
     const silent = createServer({ key: KEY, cert: CERTIFICATE, ALPNProtocols: ["http/1.1"] });
     await using target = await listen(silent, "https", "localhost");
     using client = clientOf();
@@ -151,7 +151,7 @@ describe("over TLS", () => {
     assert.ok(lastedMs >= 300, `${lastedMs} ms`);
   });
 
-  it("a connection that follows another is resumed", async () => {
+  it("later connections resume the TLS session", async () => {
     const resumed: boolean[] = [];
     await using target = await listen(
       secure(["h2"], (socket) => resumed.push(socket.isSessionReused())),
@@ -167,10 +167,10 @@ describe("over TLS", () => {
     assert.deepEqual(resumed, [false, true, true]);
   });
 
-  it("forty connections that read into the same memory get each its own answer", async () => {
+  it("forty connections that share the read buffer each get their own response", async () => {
     const server = createServer({ key: KEY, cert: CERTIFICATE, ALPNProtocols: ["h2"] });
     server.on("secureConnection", (socket) =>
-      attend(
+      serveHttp2(
         socket,
         {
           onRequest: (peer, stream, _, fields) => {
@@ -198,7 +198,7 @@ describe("over TLS", () => {
         client.settle(request2(target.origin, { path, timeoutMs: 20_000, http: { version: 2, streams: 2 } })),
       ),
     );
-    all.forEach(({ body }, i) => assert.ok(body.toString() === paths[i]!.repeat(20_000), `answer ${i}`));
+    all.forEach(({ body }, i) => assert.ok(body.toString() === paths[i]!.repeat(20_000), `response ${i}`));
     assert.equal(target.connections(), 40);
   });
 
@@ -206,7 +206,7 @@ describe("over TLS", () => {
     ["1.1", requestTo],
     ["2", request2],
   ] as const) {
-    it(`of 400 requests at once each is answered, over HTTP/${version}, and says how long it waited for a connection`, async () => {
+    it(`400 concurrent requests over HTTP/${version} all succeed and report how long they waited for a connection`, async () => {
       await using target = await listen(secure(["h2", "http/1.1"]), "https", "localhost");
       using client = clientOf();
       const all = await Promise.all(
@@ -230,14 +230,14 @@ describe("over TLS", () => {
       }
       assert.ok(
         all.some(({ setup }) => setup!.connectingMs === 0),
-        "all of them opened a connection",
+        "every request opened its own connection",
       );
       assert.ok(target.connections() < 400, `${target.connections()} connections`);
     });
   }
 });
 
-it("without TLS there is nothing to negotiate: what is left to the target is HTTP/1.1", async () => {
+it("without TLS, version auto uses HTTP/1.1", async () => {
   await using target = await listen(onRequest((socket) => socket.write(OK)));
   using client = clientOf();
   assert.equal((await client.settle(auto(target.origin))).body.toString(), "ok");

@@ -1,8 +1,8 @@
-// Windows: what a target that widens them wrongly costs, a stream or the connection (RFC 9113, 6.9), and long requests that fill them.
+// Tests HTTP/2 flow control: invalid WINDOW_UPDATE frames (RFC 9113, 6.9), and large uploads that fill the windows.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { IDLE_FRAMES, UNREAD_BYTES } from "../../../../../node/load/protocols/http/h2/limits.ts";
+import { MAX_IDLE_FRAMES, MAX_UNREAD_BYTES } from "../../../../../node/load/protocols/http/h2/limits.ts";
 import { clientOf, listen } from "../h1/servers.ts";
 import {
   DATA,
@@ -15,23 +15,23 @@ import {
   request2,
   RST_STREAM,
   settings,
-  speaking,
+  scriptedServer,
   u32,
   WINDOW_UPDATE,
 } from "./servers.ts";
 
 const PROTOCOL_ERROR = 1;
 const FLOW_CONTROL_ERROR = 3;
-const MOST = 0x7fff_ffff;
+const MAX = 0x7fff_ffff;
 
-describe("of a stream, by too much or by nothing", () => {
+describe("an invalid WINDOW_UPDATE on an open stream", () => {
   for (const [by, code] of [
-    [MOST, FLOW_CONTROL_ERROR],
+    [MAX, FLOW_CONTROL_ERROR],
     [0, PROTOCOL_ERROR],
   ] as const) {
-    it(`by ${by}: the stream is reset, and the connection goes on`, async () => {
+    it(`with increment ${by} resets the stream and keeps the connection`, async () => {
       const frames: Frame[] = [];
-      const server = speaking({
+      const server = scriptedServer({
         onFrame: (_, got) => void frames.push(got),
         onRequest: (peer, stream, nth) => peer.send(nth === 1 ? frame(WINDOW_UPDATE, 0, stream, u32(by)) : ok(stream)),
       });
@@ -49,31 +49,31 @@ describe("of a stream, by too much or by nothing", () => {
   }
 });
 
-describe("of the connection by too much or by nothing, or of a stream that never was", () => {
+describe("an invalid WINDOW_UPDATE on the connection or on a stream that was not opened", () => {
   const rows = [
-    [0, MOST, FLOW_CONTROL_ERROR],
+    [0, MAX, FLOW_CONTROL_ERROR],
     [0, 0, PROTOCOL_ERROR],
     [99, 1, PROTOCOL_ERROR],
   ] as const;
   for (const [stream, by, code] of rows) {
-    it(`stream ${stream} by ${by}: the connection is given up, and the target is told why`, async () => {
-      const told = Promise.withResolvers<number>();
-      const server = speaking({
-        onFrame: (_, { type, payload }) => void (type === GOAWAY && told.resolve(payload.readUInt32BE(4))),
+    it(`on stream ${stream} with increment ${by} closes the connection with the matching GOAWAY code`, async () => {
+      const events = Promise.withResolvers<number>();
+      const server = scriptedServer({
+        onFrame: (_, { type, payload }) => void (type === GOAWAY && events.resolve(payload.readUInt32BE(4))),
         onRequest: (peer) => peer.send(frame(WINDOW_UPDATE, 0, stream, u32(by))),
       });
       await using target = await listen(server);
       using client = clientOf();
       assert.equal((await client.settle(request2(target.origin))).error, "protocol");
-      assert.equal(await told.promise, code);
+      assert.equal(await events.promise, code);
     });
   }
 });
 
-describe("long requests are no flood of the target's", () => {
-  it("though it gives back their windows in small pieces", async () => {
+describe("large uploads do not trigger the flood protection", () => {
+  it("if the target returns the windows in small increments", async () => {
     const pieceBytes = 512;
-    const server = speaking({
+    const server = scriptedServer({
       onFrame: (peer, { type, flags, stream, payload }) => {
         if (type !== DATA) return;
         const pieces = Array.from({ length: Math.ceil(payload.length / pieceBytes) }, () =>
@@ -84,21 +84,21 @@ describe("long requests are no flood of the target's", () => {
     });
     await using target = await listen(server);
     using client = clientOf();
-    const body = "x".repeat(2 * IDLE_FRAMES * pieceBytes);
+    const body = "x".repeat(2 * MAX_IDLE_FRAMES * pieceBytes);
     assert.equal((await client.settle(request2(target.origin, { method: "POST", body }))).error, null);
   });
 
-  it("though many of them wait to be written when it asks for answers", async () => {
+  it("if many of them wait to be written while the target sends PINGs", async () => {
     const streams = 200;
     const body = "x".repeat(60_000);
-    const server = speaking({
+    const server = scriptedServer({
       greeting: Buffer.concat([settings(), frame(WINDOW_UPDATE, 0, 0, u32(streams * body.length))]),
       onFrame: (peer, { type, flags, stream }) => {
         if (type === DATA)
           peer.send(frame(PING, 0, 0, "12345678"), ...((flags & END_STREAM) === 0 ? [] : [ok(stream)]));
       },
     });
-    assert.ok(streams * body.length > 10 * UNREAD_BYTES);
+    assert.ok(streams * body.length > 10 * MAX_UNREAD_BYTES);
     await using target = await listen(server);
     using client = clientOf();
     const request = request2(target.origin, { method: "POST", body, http: { version: 2, streams } });

@@ -1,7 +1,7 @@
-// Answers as targets send them and as they never should, cut into random pieces. The same seed, the same bytes.
+// Generates valid and malformed HTTP/1.1 responses, split into random pieces. The same seed gives the same bytes.
 
 import type { Random } from "../../../../../support/random.ts";
-import type { Conversation } from "./outcome.ts";
+import type { FuzzCase } from "./outcome.ts";
 
 const METHODS = ["GET", "GET", "GET", "HEAD", "POST"];
 const STATUS_LINES = [
@@ -167,7 +167,7 @@ function text(random: Random): string {
   return "abc\r\n0\xff".repeat(4).slice(0, random.integer(0, 24));
 }
 
-/** True once in so many times. */
+/** Returns true with a probability of 1 in `times`. */
 const once = (random: Random, times: number): boolean => random.integer(1, times) === 1;
 
 function chunked(random: Random): string {
@@ -180,7 +180,7 @@ function chunked(random: Random): string {
   return `${out}0${once(random, 12) ? random.pick(EXTENSIONS) : ""}\r\n${random.pick(TRAILERS)}\r\n`;
 }
 
-function answer(random: Random): string {
+function response(random: Random): string {
   const fields: string[] = [];
   for (let i = random.integer(0, 4); i > 0; i--)
     fields.push(random.pick(FIELDS.slice(0, once(random, 3) ? FIELDS.length : 18)));
@@ -204,15 +204,15 @@ function mutated(random: Random, bytes: Buffer): Buffer {
   return Buffer.concat([bytes.subarray(0, at), once(random, 2) ? Buffer.of(odd) : Buffer.alloc(0), rest]);
 }
 
-/** Cuts bytes into at most 8 pieces, or into single octets. */
+/** Splits the bytes into at most 8 pieces or, occasionally, into single bytes. */
 export function cut(random: Random, bytes: Buffer): Buffer[] {
-  if (once(random, 12)) return Array.from(bytes, (octet) => Buffer.of(octet));
+  if (once(random, 12)) return Array.from(bytes, (byte) => Buffer.of(byte));
   const at = Array.from({ length: random.integer(0, 7) }, () => random.integer(0, bytes.length)).sort((a, b) => a - b);
   return [0, ...at].map((from, i) => bytes.subarray(from, at[i] ?? bytes.length)).filter((piece) => piece.length > 0);
 }
 
-export function conversation(random: Random): Conversation {
-  let bytes = Buffer.from(answer(random) + (once(random, 8) ? random.pick(NEXT) : ""), "latin1");
+export function conversation(random: Random): FuzzCase {
+  let bytes = Buffer.from(response(random) + (once(random, 8) ? random.pick(NEXT) : ""), "latin1");
   if (once(random, 4)) bytes = mutated(random, bytes) as typeof bytes;
   if (once(random, 10)) bytes = bytes.subarray(0, random.integer(0, bytes.length));
   return { method: random.pick(METHODS), pieces: cut(random, bytes) };

@@ -1,4 +1,5 @@
-// `npm run fuzz [-- CASES [SEED]]`: a million random answers, judged by our client and by undici's parser.
+// Implements `npm run fuzz [-- CASES [SEED]]`, which compares the built-in client with undici's parser on a million
+// random responses.
 
 import { Random } from "../../../../../support/random.ts";
 import { compare } from "./compare.ts";
@@ -8,7 +9,7 @@ import { Oracle } from "./oracle.ts";
 const CASES = Number(process.argv[2] ?? 1_000_000);
 const FROM = Number(process.argv[3] ?? Date.now() % 1_000_000_000);
 
-// Errors are what most of this makes; nobody reads where they come from.
+// Most cases create errors whose stack traces are never read, so capturing them would only cost time.
 Error.stackTraceLimit = 0;
 const oracle = new Oracle();
 const reasons = new Map<string, number>();
@@ -23,10 +24,10 @@ for (let seed = FROM; seed < FROM + CASES; seed++) {
   }
   if (reason === null) agreed++;
   else reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
-  // Timers and immediates of the clients want their turn.
+  // The loop yields now and then, so that the clients' timers and immediates can run.
   if (seed % 1_000 === 0) await new Promise((resolve) => setImmediate(resolve));
 }
-console.log(`${CASES} answers from seed ${FROM}: ${agreed} judged alike, the others for a reason:`);
+console.log(`${CASES} responses from seed ${FROM}: ${agreed} parsed alike; the rest differ for known reasons:`);
 for (const [reason, count] of [...reasons].sort((a, b) => b[1] - a[1]))
   console.log(`${String(count).padStart(8)}  ${reason}`);
 process.exit(0);

@@ -1,13 +1,15 @@
-// undici's parser as the judge of ours: a real undici client on a socket that is only a list of pieces, without waiting.
+// Provides the fuzzer's reference: a real undici client that reads synchronously from a fake socket.
 
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { Client, type Dispatcher } from "undici";
 import { classify } from "../../../../../../node/load/base/outcome.ts";
-import { HEAD_BYTES } from "../../../../../../node/load/protocols/http/limits.ts";
-import { type Conversation, headOf, type Outcome } from "./outcome.ts";
+import { MAX_HEADER_BYTES } from "../../../../../../node/load/protocols/http/limits.ts";
+import { type FuzzCase, headOf, type Outcome } from "./outcome.ts";
 
-/** What undici touches of a socket. Being destroyed is told after the piece at hand, as the event loop would. */
+/**
+ * Implements the parts of a socket that undici uses. Like a real socket, it emits "close" only after the current piece.
+ */
 class FakeSocket extends EventEmitter {
   destroyed = false;
   readonly errored = null;
@@ -15,7 +17,7 @@ class FakeSocket extends EventEmitter {
   readonly writableNeedDrain = false;
   #piece: Buffer | null = null;
   #error: Error | null = null;
-  #isToldClosed = false;
+  #hasEmittedClose = false;
 
   feed(piece: Buffer): void {
     if (this.destroyed) return;
@@ -53,14 +55,14 @@ class FakeSocket extends EventEmitter {
   }
 
   #settle(): void {
-    if (!this.destroyed || this.#isToldClosed) return;
-    this.#isToldClosed = true;
+    if (!this.destroyed || this.#hasEmittedClose) return;
+    this.#hasEmittedClose = true;
     if (this.#error !== null) this.emit("error", this.#error);
     this.emit("close");
   }
 }
 
-/** Collects one answer. */
+/** Collects one response from undici. */
 class Handler implements Dispatcher.DispatchHandler {
   error: unknown = null;
   status = 0;
@@ -104,14 +106,14 @@ export class Oracle {
     allowH2: false,
     headersTimeout: 0,
     bodyTimeout: 0,
-    maxHeaderSize: HEAD_BYTES,
+    maxHeaderSize: MAX_HEADER_BYTES,
     connect: (_options, callback) => {
       this.#socket = new FakeSocket();
       this.#connected = () => callback(null, this.#socket as unknown as Socket);
     },
   });
 
-  judge({ method, pieces }: Conversation): Outcome & { readonly message: string } {
+  evaluate({ method, pieces }: FuzzCase): Outcome & { readonly message: string } {
     const handler = new Handler();
     this.#client.dispatch({ method, path: "/" }, handler);
     this.#connected!();

@@ -1,4 +1,4 @@
-// Our own connection on a socket that is only a list of pieces: parser, limits and everything but the network.
+// Runs the built-in HTTP/1.1 connection on a fake socket, which covers the parser and the limits without a network.
 
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
@@ -6,11 +6,11 @@ import type { OnReadOpts, Socket } from "node:net";
 import { monotonicMs } from "../../../../../../node/load/base/clock.ts";
 import { Deadlines } from "../../../../../../node/load/base/deadlines.ts";
 import { Http1Call } from "../../../../../../node/load/protocols/http/h1/call.ts";
-import { Connection, type Owner } from "../../../../../../node/load/protocols/http/h1/connection.ts";
+import { Connection, type ConnectionOwner } from "../../../../../../node/load/protocols/http/h1/connection.ts";
 import { HeadCache } from "../../../../../../node/load/protocols/http/h1/head-cache.ts";
 import { RequestEncoder } from "../../../../../../node/load/protocols/http/h1/request.ts";
 import { READ_BYTES } from "../../../../../../node/load/protocols/http/limits.ts";
-import { type Conversation, headOf, type Outcome } from "./outcome.ts";
+import { type FuzzCase, headOf, type Outcome } from "./outcome.ts";
 
 class FakeSocket extends EventEmitter {
   destroyed = false;
@@ -31,34 +31,34 @@ const step = {};
 const headers: string[] = [];
 const deadlines = new Deadlines();
 
-/** Whole and in pieces, with a head that is new and one that is known: it must all come to the same. */
-export function ours(conversation: Conversation): Outcome {
-  const memo = new HeadCache();
-  const whole = judge({ ...conversation, pieces: [Buffer.concat(conversation.pieces)] }, memo);
-  const cut = judge(conversation, memo);
-  assert.deepEqual(cut, whole, "cut otherwise");
+/** Parses the input whole and in pieces, with a cold and a warm head cache, and asserts that the outcomes are equal. */
+export function ours(conversation: FuzzCase): Outcome {
+  const headCache = new HeadCache();
+  const whole = evaluate({ ...conversation, pieces: [Buffer.concat(conversation.pieces)] }, headCache);
+  const cut = evaluate(conversation, headCache);
+  assert.deepEqual(cut, whole, "the outcome depends on how the input is split");
   assert.deepEqual(
-    judge({ ...conversation, pieces: [Buffer.concat(conversation.pieces)] }, memo),
+    evaluate({ ...conversation, pieces: [Buffer.concat(conversation.pieces)] }, headCache),
     whole,
-    "the second time",
+    "the outcome changes with a warm head cache",
   );
   return cut;
 }
 
-function judge({ method, pieces }: Conversation, memo: HeadCache): Outcome {
+function evaluate({ method, pieces }: FuzzCase, headCache: HeadCache): Outcome {
   let socket: FakeSocket | null = null;
   let read: OnReadOpts["callback"] | null = null;
-  const owner: Owner = {
+  const owner: ConnectionOwner = {
     readBuffer,
-    memo,
+    headCache,
     open(onread: OnReadOpts): Socket {
       read = onread.callback;
       socket = new FakeSocket();
       return socket as unknown as Socket;
     },
     hasRoom() {},
-    repeat() {
-      throw new Error("a request was repeated that was the first on its connection");
+    retry() {
+      throw new Error("the first request on a connection was retried");
     },
     forget() {},
   };
@@ -86,7 +86,7 @@ function judge({ method, pieces }: Conversation, memo: HeadCache): Outcome {
     for (let at = 0; at < piece.length && !connection.isClosed; at += READ_BYTES) {
       const count = piece.copy(readBuffer, 0, at, at + READ_BYTES);
       read!(count, readBuffer);
-      // What was read must not be looked at any more.
+      // The buffer is overwritten, to catch code that keeps a reference to it after the read.
       readBuffer.fill(0x3f, 0, count);
     }
   }

@@ -1,27 +1,27 @@
-// What a client made of the bytes of a connection, in a form in which two clients can be compared.
+// Defines a fuzz case and its outcome, in a form that allows comparing two clients.
 
 import type { ErrorKind } from "../../../../../../node/metrics/results.ts";
 
-/** What a target sends, and to which request. */
-export interface Conversation {
+/** One fuzz case: the request method and the bytes that the target sends. */
+export interface FuzzCase {
   readonly method: string;
-  /** In the pieces in which it arrives; the target closes the connection after the last. */
+  /** The response bytes, split as they arrive. The target closes the connection after the last piece. */
   readonly pieces: readonly Buffer[];
 }
 
-/** A whole answer, or why there is none. */
+/** The result of a fuzz case, which is either a complete response or an error. */
 export type Outcome = {
   readonly error: ErrorKind | null;
-  /** 0 after an error. */
+  /** The response status, or 0 after an error. */
   readonly status: number;
-  /** Lower-case names with their values, joined; null after an error. */
+  /** The response headers as lines with lower-case names. The string is empty after an error. */
   readonly head: string;
   readonly body: string;
-  /** The connection was kept, when all had come but the end. */
+  /** True if the connection was still reusable just before the target closed it. */
   readonly kept: boolean;
 };
 
-/** Names and values in turn -> lines in order. */
+/** Formats header pairs as lines in their original order, with lower-case names and trimmed values. */
 export function headOf(names: readonly (readonly [string, string])[]): string {
   return names.map(([name, value]) => `${name.toLowerCase()}: ${value.replace(/^[\t ]+|[\t ]+$/g, "")}`).join("\n");
 }
