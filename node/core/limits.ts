@@ -238,7 +238,7 @@ export const APART_KEPT = 16;
  * An agent remembers this many lineages that it has left. If it forgets one that still lists it as a member, a run
  * there may wait for it forever.
  */
-export const LEFT_KEPT = 4;
+export const FORMER_LINEAGES_KEPT = 4;
 /** A leaving agent checks at this interval whether it may exit. */
 export const LEAVE_POLL_MS = 100;
 /**
@@ -303,7 +303,7 @@ export const DAMPING = {
   /** The first loss beyond the free ones delays the rejoin by this much, and each further loss doubles the delay. */
   firstMs: 5000,
   /** The rejoin delay is capped at this value, because all agents must share one view 15 s after a network heals. */
-  mostMs: 8000,
+  maxMs: 8000,
 } as const;
 
 /**
@@ -460,10 +460,10 @@ export const ENDED_RUNS = RUNS_KEPT + ROOM_FOR_OTHERS * ACTIVE_RUNS;
  * The plans of all active runs may total this many characters, and so may those of ended runs. A parsed plan takes
  * about ten bytes per character.
  */
-export const PLAN_CHARACTERS = 2.5 * 1024 * 1024;
+export const MAX_PLAN_CHARACTERS = 2.5 * 1024 * 1024;
 
 /** Wall clocks may be wrong by this much. A run whose times lie further in the future is refused as invalid. */
-export const CLOCKS_APART_MS = 86_400_000;
+export const MAX_WALL_CLOCK_ERROR_MS = 86_400_000;
 
 /**
  * An agent keeps this many member records, including those of departed members. The earliest to depart are forgotten
@@ -492,12 +492,12 @@ export function startOf(window: number): number {
 /** These values control when an overloaded agent lowers its weight and when it raises it again. */
 export const CAPACITY = {
   /** Reports are accumulated until they cover this many arrivals, because fewer are not significant. */
-  leastArrivals: 20,
+  minArrivals: 20,
   /**
    * Reports are accumulated for at most this long. An agent with too few arrivals in that time is never found to be
    * overloaded.
    */
-  addUpMs: 5000,
+  accumulateMs: 5000,
   /**
    * A report is bad if more than this fraction of its arrivals was late. The `bottleneck` verdict starts at a twentieth
    * of it.
@@ -515,7 +515,7 @@ export const CAPACITY = {
   /** A decrease keeps this fraction of the load that the agent sent on time, to leave some headroom. */
   margin: 0.95,
   /** An agent always keeps at least this fraction of its full weight. */
-  least: 0.05,
+  minFraction: 0.05,
   /** The weight is raised only after this long without a bad report. */
   goodMs: 10_000,
   /** A weight that overloaded the agent is not tried again for this long. */

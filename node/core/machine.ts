@@ -4,7 +4,7 @@
 import type { Snapshot } from "../metrics/results.ts";
 import { CIRCLE } from "../plan/schedule/stripe.ts";
 import { AbortMonitor } from "./control/abort-monitor.ts";
-import { Work } from "./control/assignments.ts";
+import { Assignments } from "./control/assignments.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
 import { WeightController } from "./control/weight-controller.ts";
@@ -47,7 +47,7 @@ export class SwarmMachine {
   readonly #results: Results;
   readonly #runStates: RunStates;
   readonly #leaving: GracefulLeave;
-  readonly #work: Work;
+  readonly #assignments: Assignments;
   readonly #weightController: WeightController;
   #nowMs: number;
   #wakeAtMs = NEVER;
@@ -78,12 +78,12 @@ export class SwarmMachine {
     this.#abortMonitor = new AbortMonitor(self.id, this.runs, this.#membership);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.id, self.weight, this.#membership, this.runs);
-    this.#work = new Work(this.#out, this.runs, this.#membership, this.#leaving);
+    this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving);
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
-      rank: () => this.runs.rank(this.#nowMs),
+      activity: () => this.runs.activity(this.#nowMs),
       runsDigest: () => this.runs.digest(),
       lineageRunsDigest: () => this.runs.lineageDigest(),
-      tellAll: (peer) => this.#tellAll(peer),
+      sendState: (peer) => this.#sendState(peer),
     });
   }
 
@@ -92,9 +92,9 @@ export class SwarmMachine {
    * never decrease.
    */
   handle(input: In, localMs: number): Effect[] {
-    const stoodStillMs = input.kind === "frame" ? this.#gossip.catchUp(input.from, input.frame, localMs) : 0;
+    const pausedMs = input.kind === "frame" ? this.#gossip.catchUp(input.from, input.frame, localMs) : 0;
     this.#nowMs = Math.max(this.#time.swarmMs(localMs), this.#nowMs);
-    const dueMs = this.#wakeAtMs - stoodStillMs;
+    const dueMs = this.#wakeAtMs - pausedMs;
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.
     if (!this.#dispatch(input, localMs)) this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#turn(dueMs, localMs);
@@ -151,37 +151,37 @@ export class SwarmMachine {
         this.#leaving.begin(this.#nowMs);
         return false;
       default:
-        this.#ask(input);
+        this.#command(input);
         return false;
     }
   }
 
-  #ask(input: Extract<In, { token: number }>): void {
+  #command(input: Extract<In, { token: number }>): void {
     const { token } = input;
     switch (input.kind) {
       case "publish": {
         const published = this.#publisher.publish(
           input,
           this.#nowMs,
-          !this.#gossip.isChangingOver(this.#time.localMs(this.#nowMs)),
+          !this.#gossip.isSwitchingLineage(this.#time.localMs(this.#nowMs)),
         );
-        if (published.kind === "published" && published.created) this.#work.announce([published.run]);
-        return this.#out.answer(token, published);
+        if (published.kind === "published" && published.created) this.#assignments.announce([published.run]);
+        return this.#out.reply(token, published);
       }
       case "stop": {
         const stopped = this.#publisher.stop(input.run, this.#nowMs);
-        if (stopped === null) return this.#out.answer(token, { kind: "unknownRun" });
-        this.#work.announce(stopped);
-        return this.#out.answer(token, { kind: "stopped", runs: stopped.map((run) => run.spec.id) });
+        if (stopped === null) return this.#out.reply(token, { kind: "unknownRun" });
+        this.#assignments.announce(stopped);
+        return this.#out.reply(token, { kind: "stopped", runs: stopped.map((run) => run.spec.id) });
       }
       case "scale": {
         const scaled = this.#publisher.scale(input.run, input.factor, this.#nowMs);
-        if (scaled.kind === "scaled") this.#work.announce([scaled.run]);
-        return this.#out.answer(token, scaled);
+        if (scaled.kind === "scaled") this.#assignments.announce([scaled.run]);
+        return this.#out.reply(token, scaled);
       }
       case "summarise": {
         const run = this.runs.get(input.run);
-        if (run === undefined) return this.#out.answer(token, { kind: "unknownRun" });
+        if (run === undefined) return this.#out.reply(token, { kind: "unknownRun" });
         this.#results.gather(run, true, this.#nowMs).tokens.push(token);
       }
     }
@@ -192,8 +192,8 @@ export class SwarmMachine {
     if (run === undefined) return;
     this.#results.own(snapshot);
     // This agent may have been the last one with iterations left, in which case the run ends early.
-    const isLooking = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isJudge(run.spec.id);
-    if (isLooking) this.#results.gather(run, false, this.#nowMs).forJudge = true;
+    const shouldCheck = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isMonitor(run.spec.id);
+    if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forJudge = true;
     this.#weightController.report(snapshot, run.spec.plan, this.#nowMs);
   }
 
@@ -215,7 +215,7 @@ export class SwarmMachine {
       this.#membership.heard(from, this.#nowMs, frame.peerStatus.idleFrom);
       if (!this.#membership.hear(frame, from, this.#nowMs)) this.unheard++;
     }
-    this.#work.take(frame, from, this.#nowMs);
+    this.#assignments.take(frame, from, this.#nowMs);
     const isRoutine = !this.#results.hear(from, frame, this.#nowMs) && frame.runs === undefined;
     if (peer !== undefined && frame.peerStatus !== undefined) this.#gossip.compare(peer, localMs);
     return isRoutine;
@@ -229,8 +229,8 @@ export class SwarmMachine {
     const { peerStatus } = frame;
     if (peerStatus === undefined || this.runs.hasCeded(peerStatus)) return false;
     const lineage = { id: peerStatus.lineage, bornMs: peerStatus.bornMs };
-    const isStranger = this.#membership.agreement.view.positionOf(peer.id) < 0;
-    const yields = this.#membership.yieldsTo(peerStatus, this.runs.rank(this.#nowMs));
+    const isNonMember = this.#membership.agreement.view.positionOf(peer.id) < 0;
+    const yields = this.#membership.yieldsTo(peerStatus, this.runs.activity(this.#nowMs));
     if (!yields || !this.#membership.follow(lineage, frame, peer.id, peerStatus.sentAtMs)) return false;
     // The runs of the new lineage are in the same frame or arrived before it.
     this.runs.lineage = lineage.id;
@@ -239,8 +239,8 @@ export class SwarmMachine {
     this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#window = Number.NEGATIVE_INFINITY;
     this.#out.push({ kind: "clock", offsetMs: this.#time.offsetMs });
-    this.#work.assignAll(this.#nowMs);
-    if (isStranger) this.#work.tellRuns(peer.id);
+    this.#assignments.assignAll(this.#nowMs);
+    if (isNonMember) this.#assignments.sendRuns(peer.id);
     return this.#gossip.received(peer, frame, localMs);
   }
 
@@ -248,7 +248,7 @@ export class SwarmMachine {
    * Sends this agent's full state to a peer. Plans can be large, so runs that do not fit into the final frame are sent
    * ahead of it.
    */
-  #tellAll(peer: MemberId): void {
+  #sendState(peer: MemberId): void {
     this.runs.forgetOldest(this.#nowMs);
     const batches = inBatches(this.runs.all());
     const last = batches.pop() ?? [];
@@ -262,22 +262,22 @@ export class SwarmMachine {
 
   /** Does the work that depends on time. `dueMs` is the local time by which this turn should have happened. */
   #turn(dueMs: number, localMs: number): void {
-    const idle = this.runs.rank(this.#nowMs) !== 2;
-    if (this.runs.isOn(this.#nowMs)) this.#membership.agreement.disturb(this.#nowMs);
+    const idle = this.runs.activity(this.#nowMs) !== 2;
+    if (this.runs.hasWork(this.#nowMs)) this.#membership.agreement.disturb(this.#nowMs);
     const decides = this.#gossip.isDue(localMs);
     if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides))
       this.#sharesChanged();
-    if (!this.#membership.hasRequestedJoin && this.#time.isSure(localMs)) {
+    if (!this.#membership.hasRequestedJoin && this.#time.isSynchronised(localMs)) {
       this.#followTime(true, localMs);
-      this.#weightController.beforeKnocking(this.#nowMs);
-      this.#membership.knock();
+      this.#weightController.beforeJoinRequest(this.#nowMs);
+      this.#membership.requestJoin();
     }
     for (const gone of this.#membership.takeGone()) this.#results.linkDown(gone);
     this.#beginWindow(localMs);
-    this.#work.renewLease(this.#time, this.#nowMs);
+    this.#assignments.renewLease(this.#time, this.#nowMs);
     if (this.#nowMs >= this.#dueMs) this.#doWhatIsDue(localMs);
     this.#gossip.turn(localMs, localMs - dueMs);
-    this.#askToBeWoken(localMs);
+    this.#scheduleWake(localMs);
   }
 
   #beginWindow(localMs: number): void {
@@ -285,7 +285,7 @@ export class SwarmMachine {
     if (window <= this.#window) return;
     this.#window = window;
     if (window % FOLLOW_WINDOWS === 0) this.#roundTripMs = Math.min(this.#time.roundTripMs(), MAX_ROUND_TRIP_MS);
-    this.#tellResplit();
+    this.#emitResplit();
     this.#weightController.beginWindow(this.#nowMs);
     if (this.#time.isFarOff(localMs)) this.#membership.hasRequestedJoin = false;
     // The clock may step while the agent has no share or may not generate load, because nothing depends on its time
@@ -301,21 +301,21 @@ export class SwarmMachine {
 
   #sharesChanged(): void {
     this.runs.lineage = this.#membership.agreement.lineage.id;
-    this.#work.assignAll(this.#nowMs);
+    this.#assignments.assignAll(this.#nowMs);
     this.#dueMs = Number.NEGATIVE_INFINITY;
   }
 
   #doWhatIsDue(localMs: number): void {
-    if (!this.#gossip.isChangingOver(localMs)) this.#work.announce(this.#publisher.decide(this.#nowMs));
+    if (!this.#gossip.isSwitchingLineage(localMs)) this.#assignments.announce(this.#publisher.decide(this.#nowMs));
     for (const run of this.#abortMonitor.due(this.#nowMs))
       this.#results.gather(run, false, this.#nowMs).forJudge = true;
     const wasAtMs = this.#leaving.atMs();
-    const mayGo = this.#leaving.turn(this.#nowMs);
-    if (this.#leaving.atMs() !== wasAtMs) this.#work.assignAll(this.#nowMs);
-    if (mayGo) {
+    const mayExit = this.#leaving.turn(this.#nowMs);
+    if (this.#leaving.atMs() !== wasAtMs) this.#assignments.assignAll(this.#nowMs);
+    if (mayExit) {
       // The other members may need this agent's latest lock or adoption to reach a quorum.
-      this.#gossip.tellNews(localMs);
-      this.#work.handOver(this.#nowMs);
+      this.#gossip.flushNow(localMs);
+      this.#assignments.handOver(this.#nowMs);
       this.#results.handOver();
       this.#out.spread({ goodbye: true }, null);
       this.#out.push({ kind: "left" });
@@ -332,7 +332,7 @@ export class SwarmMachine {
   }
 
   /** Emits the `resplit` event when the shares actually change, not when the change is agreed. */
-  #tellResplit(): void {
+  #emitResplit(): void {
     const followed = this.#membership.agreement.followed(this.#nowMs);
     if (followed === this.#followed) return;
     this.#followed = followed;
@@ -350,18 +350,18 @@ export class SwarmMachine {
       // yet.
       const isUnknown =
         run === undefined || summary === undefined || (!this.runs.isOurs(run) && summary.agents.reported === 0);
-      const answer = isUnknown ? ({ kind: "unknownRun" } as const) : ({ kind: "summary", summary } as const);
-      for (const token of gathering.tokens) this.#out.answer(token, answer);
+      const reply = isUnknown ? ({ kind: "unknownRun" } as const) : ({ kind: "summary", summary } as const);
+      for (const token of gathering.tokens) this.#out.reply(token, reply);
       // A partitioned minority may end a run only if it keeps generating the run's load (`onMinority: hold`).
       const mayEnd = run?.spec.plan.onMinority === "hold" || this.#results.isOfMajority(gathering);
       // The end is recorded at once, because a client that sees "finished" may republish the plan immediately and
       // expects a new run.
       if (!isUnknown && mayEnd && (gathering.forJudge || summary.state === "finished"))
-        this.#work.change(this.#abortMonitor.verdict(run, summary, this.#nowMs), this.#nowMs);
+        this.#assignments.change(this.#abortMonitor.verdict(run, summary, this.#nowMs), this.#nowMs);
     }
   }
 
-  #askToBeWoken(localMs: number): void {
+  #scheduleWake(localMs: number): void {
     const { agreement } = this.#membership;
     const next = this.#time.localMs(Math.min(this.#dueMs, agreement.nextMs()));
     // The timer is set slightly late, because conversion between the clocks rounds and an early wake-up would be

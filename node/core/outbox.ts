@@ -34,8 +34,8 @@ export class Outbox {
     for (const peer of this.links) if (peer !== except) this.send(peer, frame);
   }
 
-  answer(token: number, answer: Reply): void {
-    this.push({ kind: "answer", token, reply: answer });
+  reply(token: number, reply: Reply): void {
+    this.push({ kind: "answer", token, reply });
   }
 
   emit(event: SwarmEvent): void {

@@ -34,8 +34,8 @@ const FLOODS: { readonly [what in keyof Dropped]: () => Readonly<Dropped> } = {
   },
   roll_calls() {
     const dropped = nothingDropped();
-    const calls = new Heartbeats(dropped);
-    for (let i = 0; i < LABELS_PER_WINDOW + 3; i++) calls.set(viewOf("abcdefghijkl"), W, Uint32Array.of(i), 0);
+    const heartbeats = new Heartbeats(dropped);
+    for (let i = 0; i < LABELS_PER_WINDOW + 3; i++) heartbeats.set(viewOf("abcdefghijkl"), W, Uint32Array.of(i), 0);
     return dropped;
   },
   members() {
@@ -62,13 +62,13 @@ const FLOODS: { readonly [what in keyof Dropped]: () => Readonly<Dropped> } = {
   gathers() {
     const net = new GatherNet(3, 1);
     const { results, out, view } = net.of(net.ids[0]!);
-    const nobody = new Uint32Array(1);
+    const empty = new Uint32Array(1);
     const scope = {
       lineage: "lineage",
       view: view.number,
       ask: Uint32Array.of(0b111),
-      avoid: nobody,
-      silent: nobody,
+      avoid: empty,
+      silent: empty,
       timeoutMs: 1000,
     };
     for (let id = 1; id <= MAX_PENDING_QUERIES + 3; id++)

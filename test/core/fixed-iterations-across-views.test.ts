@@ -18,7 +18,7 @@ function planOf(): Plan {
 }
 
 /** Returns the stripe that an agent's engine considers its own at the start of the scenario. */
-function dealtTo(agent: Agent): Stripe | null {
+function stripeOf(agent: Agent): Stripe | null {
   let shares: readonly Segment[] = [];
   let startMs: number | null = null;
   for (const effect of agent.effects) {
@@ -37,30 +37,36 @@ const LEAD_MS = 8_000;
  * Runs a swarm in which `what` happens `afterMs` after the scenario starts (before it if negative). Returns the
  * iterations assigned to each agent.
  */
-function happening(
+function runWithEvent(
   afterMs: number,
   what: (swarm: Swarm) => void,
   then: (swarm: Swarm) => void = () => {},
-): { dealt: Map<string, number>; sum: number; owners: Stripe[] } {
+): { assignedCounts: Map<string, number>; sum: number; owners: Stripe[] } {
   const swarm = Swarm.of("abcde");
   const startMs = swarm.nowMs + LEAD_MS;
   let leased: string[] = [];
-  const look = (): void => {
+  const recordLeases = (): void => {
     if (swarm.nowMs <= startMs) leased = leasedOf(swarm);
   };
   swarm.input("a", { kind: "publish", token: 1, plan: planOf(), document: "{}", planHash: "hash", keyHash: null });
-  swarm.pass(LEAD_MS + afterMs, look, 10);
+  swarm.pass(LEAD_MS + afterMs, recordLeases, 10);
   what(swarm);
-  look();
-  swarm.pass(12_000, look, 10);
+  recordLeases();
+  swarm.pass(12_000, recordLeases, 10);
   then(swarm);
   swarm.pass(15_000);
   // An agent that was dead or had no lease at the start never runs any of these iterations.
   const there = [...swarm.agents.values()].filter(({ id }) => leased.includes(id));
-  const stripes = there.map((agent) => ({ id: agent.id, stripe: dealtTo(agent) }));
-  const dealt = new Map(stripes.map(({ id, stripe }) => [id, stripe === null ? 0 : iterationsDealt(SHARED, stripe)]));
+  const stripes = there.map((agent) => ({ id: agent.id, stripe: stripeOf(agent) }));
+  const assignedCounts = new Map(
+    stripes.map(({ id, stripe }) => [id, stripe === null ? 0 : iterationsDealt(SHARED, stripe)]),
+  );
   const owners = stripes.flatMap(({ stripe }) => (stripe === null || stripe.width === 0 ? [] : [stripe]));
-  return { dealt, sum: [...dealt.values()].reduce((a, b) => a + b, 0), owners: owners.sort((a, b) => a.low - b.low) };
+  return {
+    assignedCounts,
+    sum: [...assignedCounts.values()].reduce((a, b) => a + b, 0),
+    owners: owners.sort((a, b) => a.low - b.low),
+  };
 }
 
 function leasedOf(swarm: Swarm): string[] {
@@ -71,7 +77,9 @@ function leasedOf(swarm: Swarm): string[] {
 }
 
 function assertDisjoint(owners: readonly Stripe[]): void {
-  owners.forEach(({ low, width }, i) => assert.ok(low + width <= (owners[i + 1]?.low ?? Infinity), "an iteration is assigned twice"));
+  owners.forEach(({ low, width }, i) =>
+    assert.ok(low + width <= (owners[i + 1]?.low ?? Infinity), "an iteration is assigned twice"),
+  );
 }
 
 const AROUND = Array.from({ length: 13 }, (_, i) => -6_000 + i * 580);
@@ -80,31 +88,34 @@ describe("the assignment of fixed iterations", () => {
   it("gives each iteration exactly one owner, whenever an agent joins", () => {
     let shared = 0;
     for (const ms of AROUND) {
-      const { sum, owners, dealt } = happening(ms, (swarm) => {
+      const { sum, owners, assignedCounts } = runWithEvent(ms, (swarm) => {
         swarm.start("f");
         swarm.link("a", "f");
       });
       assertDisjoint(owners);
       assert.equal(sum, SHARED.iterations, `${ms} ms`);
-      if ((dealt.get("f") ?? 0) > 0) shared++;
+      if ((assignedCounts.get("f") ?? 0) > 0) shared++;
     }
-    assert.ok(shared > 0 && shared < AROUND.length, `the newcomer got iterations in ${shared} cases, but should in some and not in all`);
+    assert.ok(
+      shared > 0 && shared < AROUND.length,
+      `the newcomer got iterations in ${shared} cases, but should in some and not in all`,
+    );
   });
 
   it("gives each iteration exactly one owner, whenever an agent leaves", () => {
     let shared = 0;
     for (const ms of AROUND) {
-      const { sum, owners, dealt } = happening(ms, (swarm) => swarm.input("b", { kind: "leave" }));
+      const { sum, owners, assignedCounts } = runWithEvent(ms, (swarm) => swarm.input("b", { kind: "leave" }));
       assertDisjoint(owners);
       assert.equal(sum, SHARED.iterations, `${ms} ms`);
-      if ((dealt.get("b") ?? 0) > 0) shared++;
+      if ((assignedCounts.get("b") ?? 0) > 0) shared++;
     }
     assert.ok(shared > 0 && shared < AROUND.length);
   });
 
   it("gives no iteration two owners when an agent crashes, and omits none that another agent could take", () => {
     for (const ms of AROUND) {
-      const { sum, owners } = happening(ms, (swarm) => swarm.crash("b"));
+      const { sum, owners } = runWithEvent(ms, (swarm) => swarm.crash("b"));
       assertDisjoint(owners);
       // Five seconds are enough to remove a dead agent. An agent that dies after the start has been assigned its
       // iterations, which are lost.
@@ -117,9 +128,9 @@ describe("the assignment of fixed iterations", () => {
     const sums = new Set<boolean>();
     for (const ms of Array.from({ length: 16 }, (_, i) => -9_900 + i * 660)) {
       for (const parts of ["e", "ab"]) {
-        const { sum, owners } = happening(
+        const { sum, owners } = runWithEvent(
           ms,
-          (swarm) => swarm.cut(parts),
+          (swarm) => swarm.partition(parts),
           (swarm) => swarm.heal(),
         );
         assertDisjoint(owners);
@@ -127,10 +138,6 @@ describe("the assignment of fixed iterations", () => {
         sums.add(sum === SHARED.iterations);
       }
     }
-    assert.deepEqual(
-      sums,
-      new Set([true, false]),
-      "iterations that fall between two owners are lost in some cases",
-    );
+    assert.deepEqual(sums, new Set([true, false]), "iterations that fall between two owners are lost in some cases");
   });
 });

@@ -17,10 +17,10 @@ import {
 import { World } from "../../sim/world/world.ts";
 import { agreementOf, W } from "./agreement/local-swarm.ts";
 import { set, viewOf } from "./agreement/support.ts";
-import { frames, One } from "./gossip/single-agent.ts";
+import { frames, GossipFixture } from "./gossip/single-agent.ts";
 import { member, NOW, plan } from "./support.ts";
 
-const REST_MS = REST_WINDOWS * WINDOW_MS;
+const IDLE_HEARTBEAT_MS = REST_WINDOWS * WINDOW_MS;
 const STEP_MS = 10;
 
 describe("an agent in idle mode", () => {
@@ -28,15 +28,15 @@ describe("an agent in idle mode", () => {
    * Returns the times, in milliseconds since NOW, at which the agent sends to `b` while `b` keeps sending the given
    * frame.
    */
-  function spoken(
-    a: One,
+  function sendTimes(
+    a: GossipFixture,
     forMs: number,
-    says: (a: One) => Frame = (one) => ({ peerStatus: one.peerStatus() }),
+    frameOf: (a: GossipFixture) => Frame = (one) => ({ peerStatus: one.peerStatus() }),
   ): number[] {
     const times: number[] = [];
     for (let ms = 0; ms < forMs; ms += STEP_MS) {
-      a.membership.heard("b", a.nowMs, says(a).peerStatus!.idleFrom);
-      a.hear("b", says(a));
+      a.membership.heard("b", a.nowMs, frameOf(a).peerStatus!.idleFrom);
+      a.hear("b", frameOf(a));
       // Agent `b` must send heartbeats too, or there is no majority.
       const { agreement } = a.membership;
       const heartbeats = [
@@ -55,42 +55,42 @@ describe("an agent in idle mode", () => {
   }
 
   it("sends only at the idle heartbeats, which are at the same instants for all members", () => {
-    const a = new One("b").link("b");
-    spoken(a, AWAKE_WINDOWS * WINDOW_MS + REST_MS);
-    const times = spoken(a, 4 * REST_MS);
+    const a = new GossipFixture("b").link("b");
+    sendTimes(a, AWAKE_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS);
+    const times = sendTimes(a, 4 * IDLE_HEARTBEAT_MS);
     assert.equal(times.length, 4);
     assert.ok(
-      times.every((ms) => (NOW + ms) % REST_MS <= STEP_MS),
+      times.every((ms) => (NOW + ms) % IDLE_HEARTBEAT_MS <= STEP_MS),
       String(times),
     );
   });
 
   it("sends at once when it becomes active, and at the normal rate afterwards", () => {
-    const a = new One("b").link("b");
-    spoken(a, AWAKE_WINDOWS * WINDOW_MS + REST_MS + 600);
+    const a = new GossipFixture("b").link("b");
+    sendTimes(a, AWAKE_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS + 600);
     const fromMs = a.nowMs - NOW;
     a.membership.agreement.disturb(a.nowMs);
-    const times = spoken(a, AWAKE_WINDOWS * WINDOW_MS);
+    const times = sendTimes(a, AWAKE_WINDOWS * WINDOW_MS);
     assert.ok(times[0]! - fromMs <= FLUSH_SOON_MS + 2 * STEP_MS, `${times[0]! - fromMs}`);
     assert.ok(times.length >= AWAKE_WINDOWS);
   });
 
-  const wakers: readonly [string, (a: One) => Frame][] = [
+  const activators: readonly [string, (a: GossipFixture) => Frame][] = [
     ["is in another lineage", (a) => ({ peerStatus: a.peerStatus({ lineage: "other", bornMs: NOW + 1 }) })],
   ];
-  for (const [name, says] of wakers) {
+  for (const [name, frameOf] of activators) {
     it(`sends at the normal rate while one of its peers ${name}`, () => {
-      const a = new One("b").link("b");
-      spoken(a, 2 * AWAKE_WINDOWS * WINDOW_MS, says);
-      assert.ok(spoken(a, 4 * REST_MS, says).length >= 4 * REST_WINDOWS);
+      const a = new GossipFixture("b").link("b");
+      sendTimes(a, 2 * AWAKE_WINDOWS * WINDOW_MS, frameOf);
+      assert.ok(sendTimes(a, 4 * IDLE_HEARTBEAT_MS, frameOf).length >= 4 * REST_WINDOWS);
     });
   }
 
   it("returns to the normal rate when a member record changes", () => {
-    const a = new One("b").link("b");
-    spoken(a, AWAKE_WINDOWS * WINDOW_MS + REST_MS);
+    const a = new GossipFixture("b").link("b");
+    sendTimes(a, AWAKE_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS);
     a.membership.take([member("d")], a.nowMs);
-    assert.ok(spoken(a, REST_MS).length >= REST_WINDOWS);
+    assert.ok(sendTimes(a, IDLE_HEARTBEAT_MS).length >= REST_WINDOWS);
   });
 });
 
@@ -139,7 +139,7 @@ describe("a member in idle mode", () => {
 describe("a swarm", () => {
   const AGENTS = 30;
 
-  function rested(): World {
+  function idleWorld(): World {
     const world = new World(7);
     for (let i = 0; i < AGENTS; i++) world.join();
     world.runFor(AWAKE_WINDOWS * WINDOW_MS + DISSOLVE_MS);
@@ -153,13 +153,13 @@ describe("a swarm", () => {
   };
 
   it("sends about a quarter as many frames in idle mode and keeps its view", () => {
-    const world = rested();
+    const world = idleWorld();
     const numbers = world.living().map((id) => world.agent(id).view().number);
-    const atRest = framesIn(world, 10 * REST_MS);
+    const idleFrames = framesIn(world, 10 * IDLE_HEARTBEAT_MS);
     world.publish(world.living()[0]!, plan(10, 60));
-    world.runFor(REST_MS);
-    const awake = framesIn(world, 10 * REST_MS);
-    assert.ok(atRest <= awake / (REST_WINDOWS - 1), `${atRest} of ${awake}`);
+    world.runFor(IDLE_HEARTBEAT_MS);
+    const activeFrames = framesIn(world, 10 * IDLE_HEARTBEAT_MS);
+    assert.ok(idleFrames <= activeFrames / (REST_WINDOWS - 1), `${idleFrames} of ${activeFrames}`);
     assert.deepEqual(
       world.living().map((id) => world.agent(id).view().number),
       numbers,
@@ -168,10 +168,10 @@ describe("a swarm", () => {
   });
 
   it("still detects a silent member in idle mode, only later", () => {
-    const world = rested();
+    const world = idleWorld();
     const [gone, ...rest] = world.living();
     world.unplug(gone!);
-    world.runFor(REST_MS + 2 * SILENT_MS + 3000);
+    world.runFor(IDLE_HEARTBEAT_MS + 2 * SILENT_MS + 3000);
     assert.ok(rest.every((id) => !world.agent(id).view().members.includes(gone!)));
   });
 });

@@ -27,13 +27,13 @@ function busy(ids: string): Swarm {
 }
 
 /** Advances time and returns the minimum and maximum fraction of the rate that the swarm generated. */
-function watched(swarm: Swarm, ms: number): { least: number; most: number } {
-  let [least, most] = [Number.POSITIVE_INFINITY, 0];
+function watched(swarm: Swarm, ms: number): { min: number; max: number } {
+  let [min, max] = [Number.POSITIVE_INFINITY, 0];
   swarm.pass(ms, () => {
-    least = Math.min(least, swarm.offered());
-    most = Math.max(most, swarm.offered());
+    min = Math.min(min, swarm.offered());
+    max = Math.max(max, swarm.offered());
   });
-  return { least, most };
+  return { min, max };
 }
 
 const near = (actual: number, expected: number) =>
@@ -132,41 +132,44 @@ describe("linked agents", () => {
     swarm.pass(10_000);
     const c = swarm.start("c");
     swarm.link("a", "c");
-    let [toldMs, askedMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
+    let [echoedMs, requestedMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
     swarm.pass(
       3000,
       () => {
-        const wishes = c
+        const joinRequests = c
           .sent()
           .flatMap((frame) => frame.members ?? [])
           .filter(({ id, fromMs }) => id === "c" && fromMs === Infinity);
-        if (wishes.length > 0) askedMs = Math.min(askedMs, swarm.nowMs);
+        if (joinRequests.length > 0) requestedMs = Math.min(requestedMs, swarm.nowMs);
         if (
           swarm
             .of("a")
             .sent("c")
             .some((frame) => frame.echo !== undefined)
         )
-          toldMs = Math.min(toldMs, swarm.nowMs);
+          echoedMs = Math.min(echoedMs, swarm.nowMs);
       },
       1,
     );
     assert.match(swarm.views().join(), /:abc$/);
-    assert.ok(askedMs >= toldMs + latencyMs - 1, `the agent requested to join ${askedMs - toldMs} ms after the first echo was sent`);
+    assert.ok(
+      requestedMs >= echoedMs + latencyMs - 1,
+      `the agent requested to join ${requestedMs - echoedMs} ms after the first echo was sent`,
+    );
   });
 
   it("form one view again after a partition and never exceed the rate", () => {
     const swarm = busy("abcde");
-    swarm.cut("de");
+    swarm.partition("de");
     const during = watched(swarm, 12_000);
-    near(during.most, 1);
+    near(during.max, 1);
     assert.equal(swarm.of("a").view(), `${swarm.of("a").machine.view().number}:abc`);
     assert.equal(swarm.of("d").offered(swarm.nowMs), 0, "the minority generates no load");
     swarm.heal();
     swarm.link("a", "d");
     swarm.link("b", "e");
     const after = watched(swarm, 10_000);
-    near(after.most, 1);
+    near(after.max, 1);
     assert.match(swarm.views().join(), /^\d+:abcde$/);
     near(swarm.offered(), 1);
   });
@@ -177,9 +180,9 @@ describe("an agent that joins during a run", () => {
     const swarm = busy("abc");
     const d = swarm.start("d");
     swarm.link("b", "d");
-    const { least, most } = watched(swarm, 5000);
-    assert.ok(most <= 1 + 1e-6, String(most));
-    assert.ok(least >= 1 - 1e-6, String(least));
+    const { min, max } = watched(swarm, 5000);
+    assert.ok(max <= 1 + 1e-6, String(max));
+    assert.ok(min >= 1 - 1e-6, String(min));
     near(d.offered(swarm.nowMs), 0.25);
   });
 });
@@ -189,10 +192,10 @@ describe("an agent whose process is gone", () => {
     const swarm = busy("abcd");
     for (const agent of swarm.agents.values()) agent.effects.length = 0;
     swarm.crash("d");
-    const { least, most } = watched(swarm, 4000);
+    const { min, max } = watched(swarm, 4000);
     assert.ok(swarm.of("a").effects.some((effect) => effect.kind === "probe" && effect.member.id === "d"));
-    assert.ok(most <= 1 + 1e-6, String(most));
-    near(least, 0.75);
+    assert.ok(max <= 1 + 1e-6, String(max));
+    near(min, 0.75);
     near(swarm.offered(), 1);
     assert.match(swarm.views().join(), /^\d+:abc$/);
     assert.deepEqual(
@@ -235,8 +238,8 @@ describe("an agent that is too slow", () => {
       swarm.input("c", { kind: "report", snapshot: report });
       swarm.pass(1000);
     }
-    const { least, most } = watched(swarm, 5000);
-    assert.ok(most <= 1 + 1e-6 && least >= 1 - 1e-6, `${least} to ${most}`);
+    const { min, max } = watched(swarm, 5000);
+    assert.ok(max <= 1 + 1e-6 && min >= 1 - 1e-6, `${min} to ${max}`);
     const kept = 0.6 * 0.95;
     assert.ok(
       Math.abs(swarm.of("c").offered(swarm.nowMs) - kept / (2 + kept)) < 1e-3,
@@ -279,23 +282,26 @@ describe("a stalled agent", () => {
   it("has given its load threads a lease that ends within a second", () => {
     const swarm = busy("abc");
     const b = swarm.of("b");
-    assert.ok(b.leaseMs <= swarm.nowMs + LEASE_RENEWAL_MS, "the lease ends within the renewal time (swarm time is true time here)");
+    assert.ok(
+      b.leaseMs <= swarm.nowMs + LEASE_RENEWAL_MS,
+      "the lease ends within the renewal time (swarm time is true time here)",
+    );
     assert.ok(b.leaseMs > swarm.nowMs + LEASE_RENEWAL_MS / 2);
   });
 });
 
 describe("agents whose turns come late", () => {
   /** Counts the frames that `a` sends to `b`, on the same side, while the swarm is partitioned into halves. */
-  function inTrouble(lateMs: number): number {
+  function framesInPartition(lateMs: number): number {
     const swarm = Swarm.of("abcdefgh", { lateMs });
-    swarm.cut("abcd");
+    swarm.partition("abcd");
     const before = swarm.of("a").sent("b").length;
     swarm.pass(10_000);
     return swarm.of("a").sent("b").length - before;
   }
 
   it("batch updates for longer than the delay alone explains", () => {
-    const [inTime, late] = [inTrouble(0), inTrouble(60)];
+    const [inTime, late] = [framesInPartition(0), framesInPartition(60)];
     assert.ok(late < 0.75 * inTime, `${late} frames instead of ${inTime}`);
   });
 });
@@ -344,10 +350,10 @@ describe("run events", () => {
     swarm.pass(3000);
     swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 5), ...more });
     swarm.pass(20_000);
-    const told = a
+    const emitted = a
       .events()
       .flatMap((event) => (event.type === "run" ? [[event.state, Math.round(event.atMs - NOW)]] : []));
-    assert.deepEqual(told, [
+    assert.deepEqual(emitted, [
       ["scheduled", 3000],
       ["running", 5000],
       ["finished", 10_000],

@@ -6,15 +6,20 @@ import { describe, it } from "node:test";
 import type { Effect } from "../../node/core/events.ts";
 import type { Frame, PeerStatus } from "../../node/core/frame.ts";
 import { CATCH_UP_MS, SILENT_MS } from "../../node/core/limits.ts";
-import { One } from "./gossip/single-agent.ts";
+import { GossipFixture } from "./gossip/single-agent.ts";
 import { plan } from "./support.ts";
 import { Swarm } from "./swarm.ts";
 
-const STILL_MS = 3000;
+const PAUSE_MS = 3000;
 
 describe("a frame with a timestamp in the future", () => {
   const rows: readonly [string, string, (peerStatus: PeerStatus) => Frame, number][] = [
-    ["reveals the length of a clock pause if it comes from a neighbour", "b", (peerStatus) => ({ peerStatus }), STILL_MS],
+    [
+      "reveals the length of a clock pause if it comes from a neighbour",
+      "b",
+      (peerStatus) => ({ peerStatus }),
+      PAUSE_MS,
+    ],
     [
       "is ignored if it comes from another swarm",
       "b",
@@ -27,8 +32,8 @@ describe("a frame with a timestamp in the future", () => {
   ];
   for (const [name, from, frame, expected] of rows) {
     it(name, () => {
-      const a = new One("bc").link("b", "x");
-      const peerStatus = a.peerStatus({ sentAtMs: a.nowMs + STILL_MS });
+      const a = new GossipFixture("bc").link("b", "x");
+      const peerStatus = a.peerStatus({ sentAtMs: a.nowMs + PAUSE_MS });
       assert.equal(a.gossip.catchUp(from, frame(peerStatus), a.nowMs), expected);
       assert.deepEqual(a.out.take(), expected === 0 ? [] : [{ kind: "clock", offsetMs: expected }]);
     });
@@ -40,7 +45,7 @@ describe("an agent whose clock was paused", () => {
    * Returns the effects of `b`, one of three agents with a run, after it hears its peers again. Each effect has its
    * local time since that moment.
    */
-  function resumed(stillMs: number): { readonly atMs: number; readonly effect: Effect }[] {
+  function resumed(pauseMs: number): { readonly atMs: number; readonly effect: Effect }[] {
     const swarm = Swarm.of("abc");
     swarm.input("a", {
       kind: "publish",
@@ -56,7 +61,7 @@ describe("an agent whose clock was paused", () => {
     const { nowMs } = swarm;
     for (const from of "ac") {
       const { peerStatus } = swarm.of(from).sent("b").at(-1)!;
-      const frame = { peerStatus: { ...peerStatus!, sentAtMs: nowMs + stillMs } };
+      const frame = { peerStatus: { ...peerStatus!, sentAtMs: nowMs + pauseMs } };
       for (const effect of machine.handle({ kind: "frame", from, frame }, nowMs)) done.push({ atMs: 0, effect });
     }
     for (let atMs = 10; atMs <= CATCH_UP_MS; atMs += 10) {
@@ -74,20 +79,20 @@ describe("an agent whose clock was paused", () => {
         [CATCH_UP_MS, true],
       ],
     ],
-    ["for longer than its lease generates no load until it sees a majority", STILL_MS, [[0, false]]],
+    ["for longer than its lease generates no load until it sees a majority", PAUSE_MS, [[0, false]]],
   ];
-  for (const [name, stillMs, expected] of rows) {
+  for (const [name, pauseMs, expected] of rows) {
     it(name, () => {
-      const told = resumed(stillMs).flatMap(({ atMs, effect }) =>
+      const leases = resumed(pauseMs).flatMap(({ atMs, effect }) =>
         effect.kind === "lease" ? [[atMs, effect.untilMs > 0]] : [],
       );
-      assert.deepEqual(told, expected);
+      assert.deepEqual(leases, expected);
     });
   }
 
   it("suspects no member for the silence during the pause", () => {
-    const frames = resumed(STILL_MS).flatMap(({ effect }) => (effect.kind === "send" ? [effect.frame] : []));
-    assert.ok(frames.length > 0 && STILL_MS > SILENT_MS);
+    const frames = resumed(PAUSE_MS).flatMap(({ effect }) => (effect.kind === "send" ? [effect.frame] : []));
+    assert.ok(frames.length > 0 && PAUSE_MS > SILENT_MS);
     assert.deepEqual(
       frames.flatMap((frame) => frame.suspicions ?? []),
       [],

@@ -8,7 +8,7 @@ import { CIRCLE } from "../../node/plan/schedule/stripe.ts";
 import { NOW } from "./support.ts";
 
 const REDIAL_MS = 500;
-const TURNS_AT_ONCE = 10_000;
+const MAX_TURNS_PER_INSTANT = 10_000;
 
 export interface AgentOptions extends Partial<SelfDescription> {
   /** The agent's clock is this far ahead of true time. */
@@ -91,7 +91,7 @@ export class Swarm {
   latencyMs: number;
   readonly #queue: { readonly atMs: number; readonly to: Agent; readonly input: In }[] = [];
   /** No frame passes between these agents and the rest. Their links stay open, as TCP connections do in a partition. */
-  #cut = new Set<string>();
+  #partitioned = new Set<string>();
   #redialMs = NOW;
 
   constructor(latencyMs = 1) {
@@ -163,20 +163,20 @@ export class Swarm {
     for (const peer of Array.from(this.of(id).links)) this.unlink(id, peer);
   }
 
-  cut(ids: string): void {
-    this.#cut = new Set(ids);
+  partition(ids: string): void {
+    this.#partitioned = new Set(ids);
   }
 
   heal(): void {
-    this.cut("");
+    this.partition("");
   }
 
   /** Advances time by `ms` and calls `look` every `everyMs`. */
-  pass(ms: number, look: () => void = () => {}, everyMs = 50): void {
+  pass(ms: number, onStep: () => void = () => {}, everyMs = 50): void {
     const endMs = this.nowMs + ms;
-    for (let lookMs = this.nowMs + everyMs; this.nowMs < endMs; lookMs += everyMs) {
-      this.#passUntil(Math.min(lookMs, endMs));
-      look();
+    for (let stepEndMs = this.nowMs + everyMs; this.nowMs < endMs; stepEndMs += everyMs) {
+      this.#passUntil(Math.min(stepEndMs, endMs));
+      onStep();
     }
   }
 
@@ -188,7 +188,8 @@ export class Swarm {
       const atMs = Math.max(this.nowMs, Math.min(next, wakeMs, this.#redialMs));
       if (atMs > endMs) break;
       if (atMs > sinceMs) [turns, sinceMs] = [0, atMs];
-      if (turns > TURNS_AT_ONCE) throw new Error("the agents keep waking each other or themselves without time advancing");
+      if (turns > MAX_TURNS_PER_INSTANT)
+        throw new Error("the agents keep waking each other or themselves without time advancing");
       this.nowMs = atMs;
       if (this.#redialMs <= atMs) this.#redial();
       else if (next <= wakeMs) this.#arrive();
@@ -216,7 +217,7 @@ export class Swarm {
   }
 
   #reaches(a: string, b: string): boolean {
-    return this.#cut.has(a) === this.#cut.has(b);
+    return this.#partitioned.has(a) === this.#partitioned.has(b);
   }
 
   #send(from: Agent, to: Agent, frame: Frame): void {

@@ -17,7 +17,7 @@ export class AbortMonitor {
   readonly #runs: Runs;
   readonly #membership: Membership;
   /** This maps each run to the swarm time of this agent's next check. */
-  readonly #nextLookMs = new Map<RunId, number>();
+  readonly #nextCheckMs = new Map<RunId, number>();
 
   constructor(self: MemberId, runs: Runs, membership: Membership) {
     this.#self = self;
@@ -31,20 +31,20 @@ export class AbortMonitor {
    */
   due(nowMs: number): RunRecord[] {
     const due: RunRecord[] = [];
-    for (const run of this.#judged(nowMs)) {
+    for (const run of this.#monitored(nowMs)) {
       const startAtMs = run.control.startAtMs!;
-      const next = this.#nextLookMs.get(run.spec.id) ?? startAtMs + JUDGE_EVERY_MS;
+      const next = this.#nextCheckMs.get(run.spec.id) ?? startAtMs + JUDGE_EVERY_MS;
       if (nowMs < next) continue;
-      this.#nextLookMs.set(run.spec.id, nowMs + JUDGE_EVERY_MS);
-      if (this.isJudge(run.spec.id)) due.push(run);
+      this.#nextCheckMs.set(run.spec.id, nowMs + JUDGE_EVERY_MS);
+      if (this.isMonitor(run.spec.id)) due.push(run);
     }
     return due;
   }
 
   nextDueMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
-    for (const run of this.#judged(nowMs)) {
-      next = Math.min(next, this.#nextLookMs.get(run.spec.id) ?? run.control.startAtMs! + JUDGE_EVERY_MS);
+    for (const run of this.#monitored(nowMs)) {
+      next = Math.min(next, this.#nextCheckMs.get(run.spec.id) ?? run.control.startAtMs! + JUDGE_EVERY_MS);
     }
     return next;
   }
@@ -69,15 +69,15 @@ export class AbortMonitor {
   }
 
   forget(run: RunId): void {
-    this.#nextLookMs.delete(run);
+    this.#nextCheckMs.delete(run);
   }
 
-  #judged(nowMs: number): RunRecord[] {
+  #monitored(nowMs: number): RunRecord[] {
     return this.#runs.active(nowMs).filter(({ control, spec }) => control.startAtMs !== null && mayEndEarly(spec.plan));
   }
 
   /** Returns whether this agent is one of the members that monitor the run. */
-  isJudge(run: RunId): boolean {
+  isMonitor(run: RunId): boolean {
     const { agreement } = this.#membership;
     const ids = agreement.view.members.map(({ id }) => id).filter((id) => !agreement.isExcluded(id));
     return firstInHashOrder(run, ids, JUDGES).includes(this.#self);

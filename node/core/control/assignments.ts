@@ -12,7 +12,7 @@ import { endAtMs, isActive, isEnding, stoppedByNow, withdrawn } from "../runs/ru
 import type { Runs } from "../runs/runs.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 
-export class Work {
+export class Assignments {
   readonly #out: Outbox;
   readonly #runs: Runs;
   readonly #membership: Membership;
@@ -29,29 +29,29 @@ export class Work {
 
   /** Merges the run records in a peer's frame, forwards the ones that changed, and updates the assignments. */
   take({ runs = [], forgotten = [] }: Frame, from: MemberId, nowMs: number): void {
-    const news: RunRecord[] = [];
-    for (const told of runs) {
-      const record = this.#runs.isOurs(told) ? stoppedByNow(told, nowMs) : told;
+    const changed: RunRecord[] = [];
+    for (const received of runs) {
+      const record = this.#runs.isOurs(received) ? stoppedByNow(received, nowMs) : received;
       const known = this.#runs.get(record.spec.id);
       const merged = this.#runs.merge(record, nowMs);
       if (merged === null) continue;
-      news.push(merged);
+      changed.push(merged);
       // The sender lacks the stop or has another time for it. It needs a direct reply, because the forwarding below
       // skips the sender.
-      if (merged.control.stopAtMs !== null && told.control.stopAtMs !== merged.control.stopAtMs)
+      if (merged.control.stopAtMs !== null && received.control.stopAtMs !== merged.control.stopAtMs)
         this.#out.send(from, { runs: [merged] });
       // The run continues in another lineage, so this agent's assignment ends now.
       if (known !== undefined && !this.#runs.isOurs(merged)) this.#assign(known, nowMs);
       // A run that ended before this agent learned of it needs no assignment.
       if (known !== undefined || nowMs < endAtMs(merged)) this.#assign(merged);
     }
-    if (news.length > 0) this.#out.spread({ runs: news }, from);
-    for (const run of news) {
-      const twin = this.#runs.surplusTwin(run, nowMs);
+    if (changed.length > 0) this.#out.spread({ runs: changed }, from);
+    for (const run of changed) {
+      const duplicate = this.#runs.duplicateToEnd(run, nowMs);
       // `Publisher` handles a duplicate that is waiting or has started, because a single member must decide that case.
-      if (twin === null || nowMs >= (twin.control.startAtMs ?? Number.NEGATIVE_INFINITY)) continue;
+      if (duplicate === null || nowMs >= (duplicate.control.startAtMs ?? Number.NEGATIVE_INFINITY)) continue;
       // Every agent that knows both runs withdraws the same one, so the withdrawal is not announced.
-      const gone = this.#runs.merge(withdrawn(twin), nowMs);
+      const gone = this.#runs.merge(withdrawn(duplicate), nowMs);
       if (gone !== null) this.#assign(gone);
     }
     this.#runs.takeForgotten(forgotten, nowMs);
@@ -90,7 +90,7 @@ export class Work {
    * Sends all known runs to a member of the swarm that this agent is joining. That member forwards any that are new to
    * it.
    */
-  tellRuns(to: MemberId): void {
+  sendRuns(to: MemberId): void {
     for (const runs of inBatches(this.#runs.all())) this.#out.send(to, { runs });
   }
 

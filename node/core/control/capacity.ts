@@ -34,7 +34,7 @@ interface Before {
 export class Capacity {
   readonly #self: MemberId;
   /** This is the agent's initial weight, which is also its maximum. */
-  readonly #full: number;
+  readonly #fullWeight: number;
   #weight: number;
   readonly #seen = new Map<RunId, Seen>();
   /** Since this time, no run has had too many late arrivals. */
@@ -48,7 +48,7 @@ export class Capacity {
 
   constructor(self: MemberId, weight: number) {
     this.#self = self;
-    this.#full = weight;
+    this.#fullWeight = weight;
     this.#weight = weight;
   }
 
@@ -59,9 +59,9 @@ export class Capacity {
   report(snapshot: Snapshot, plan: Plan, share: number, view: AgreedView, nowMs: number): number | null {
     const seen = this.#seen.get(snapshot.run) ?? { scheduled: 0, late: 0, atMs: nowMs, bad: 0 };
     this.#seen.set(snapshot.run, seen);
-    const news = newsOf(snapshot, plan, seen, nowMs);
-    if (news.scheduled < CAPACITY.leastArrivals) return null;
-    const lateRate = news.late / news.scheduled;
+    const fresh = freshArrivals(snapshot, plan, seen, nowMs);
+    if (fresh.scheduled < CAPACITY.minArrivals) return null;
+    const lateRate = fresh.late / fresh.scheduled;
     if (lateRate > CAPACITY.badRate) this.#goodSinceMs = Number.POSITIVE_INFINITY;
     else if (this.#goodSinceMs === Number.POSITIVE_INFINITY) this.#goodSinceMs = nowMs;
     seen.bad = lateRate > CAPACITY.badRate ? seen.bad + 1 : 0;
@@ -76,14 +76,14 @@ export class Capacity {
 
   #lower(lateRate: number, share: number, view: AgreedView, nowMs: number): number | null {
     for (const seen of this.#seen.values()) seen.bad = 0;
-    const wasFutile = this.#weight < this.#full && this.#movedNothing(share, view);
+    const wasFutile = this.#weight < this.#fullWeight && this.#movedNothing(share, view);
     this.#notBeforeMs = nowMs + (wasFutile ? CAPACITY.retryMs : CAPACITY.pauseMs);
     if (wasFutile) return null;
     this.#before = { weight: this.#weight, share, members: view.members };
     this.#ceiling = this.#weight;
     this.#ceilingUntilMs = nowMs + CAPACITY.retryMs;
     const kept = Math.min(1 - CAPACITY.step, (1 - lateRate) * CAPACITY.margin);
-    return this.#become(Math.max(this.#full * CAPACITY.least, this.#weight * kept));
+    return this.#setWeight(Math.max(this.#fullWeight * CAPACITY.minFraction, this.#weight * kept));
   }
 
   /**
@@ -96,25 +96,25 @@ export class Capacity {
     if (before === null || share <= before.share * CAPACITY.futile) return false;
     let [then, now] = [0, 0];
     for (const { id, weight } of before.members) {
-      const seat = id === this.#self ? undefined : view.memberOf(id);
-      then += seat === undefined ? 0 : weight;
-      now += seat?.weight ?? 0;
+      const member = id === this.#self ? undefined : view.memberOf(id);
+      then += member === undefined ? 0 : weight;
+      now += member?.weight ?? 0;
     }
     const isAlone = view.size === 1;
     return isAlone || this.#weight / before.weight > (now / then) * CAPACITY.futile;
   }
 
   #raise(nowMs: number): number | null {
-    if (this.#weight >= this.#full) return null;
-    const next = Math.min(this.#full, this.#weight * (1 + CAPACITY.step));
+    if (this.#weight >= this.#fullWeight) return null;
+    const next = Math.min(this.#fullWeight, this.#weight * (1 + CAPACITY.step));
     // Weights just below the ceiling are avoided too.
     if (next > this.#ceiling * (1 - CAPACITY.step / 2) && nowMs < this.#ceilingUntilMs) return null;
     this.#before = null;
     this.#notBeforeMs = nowMs + CAPACITY.pauseMs;
-    return this.#become(next);
+    return this.#setWeight(next);
   }
 
-  #become(weight: number): number | null {
+  #setWeight(weight: number): number | null {
     if (weight === this.#weight) return null;
     this.#weight = weight;
     return weight;
@@ -125,7 +125,7 @@ export class Capacity {
  * Returns the arrivals that have not been evaluated yet. Only arrival-rate scenarios count, because other scenarios
  * have no schedule and are never late.
  */
-function newsOf({ totals }: Snapshot, plan: Plan, seen: Seen, nowMs: number): Counted {
+function freshArrivals({ totals }: Snapshot, plan: Plan, seen: Seen, nowMs: number): Counted {
   let scheduled = 0;
   let late = 0;
   plan.scenarios.forEach(({ executor }, i) => {
@@ -135,8 +135,8 @@ function newsOf({ totals }: Snapshot, plan: Plan, seen: Seen, nowMs: number): Co
     scheduled += scenario.scheduled;
     late += scenario.dropped[LATE] ?? 0;
   });
-  const news = { scheduled: scheduled - seen.scheduled, late: late - seen.late };
-  const isOver = news.scheduled >= CAPACITY.leastArrivals || nowMs >= seen.atMs + CAPACITY.addUpMs;
-  if (isOver) Object.assign(seen, { scheduled, late, atMs: nowMs });
-  return news;
+  const fresh = { scheduled: scheduled - seen.scheduled, late: late - seen.late };
+  const isComplete = fresh.scheduled >= CAPACITY.minArrivals || nowMs >= seen.atMs + CAPACITY.accumulateMs;
+  if (isComplete) Object.assign(seen, { scheduled, late, atMs: nowMs });
+  return fresh;
 }

@@ -49,7 +49,7 @@ export class GracefulLeave {
   turn(nowMs: number): boolean {
     if (this.#begunMs === NEVER || this.#isDone) return false;
     if (this.#atMs === NEVER) this.#atMs = this.#endMs(nowMs);
-    this.#isDone = this.#mayGo(nowMs);
+    this.#isDone = this.#mayExit(nowMs);
     return this.#isDone;
   }
 
@@ -66,12 +66,12 @@ export class GracefulLeave {
   #endMs(nowMs: number): number {
     const { untilMs, fromMs } = this.#membership.own();
     if (untilMs !== NEVER) return this.#runs.active(nowMs).length === 0 ? Math.min(untilMs, nowMs) : untilMs;
-    const isOver = fromMs === NEVER || this.#membership.isLastToGo() || nowMs >= this.#begunMs + LEAVE_TIMEOUT_MS;
-    return isOver ? nowMs : NEVER;
+    const endsNow = fromMs === NEVER || this.#membership.isLastToGo() || nowMs >= this.#begunMs + LEAVE_TIMEOUT_MS;
+    return endsNow ? nowMs : NEVER;
   }
 
   /** Returns whether this agent's share has moved and its iterations have finished or used up their drain time. */
-  #mayGo(nowMs: number): boolean {
+  #mayExit(nowMs: number): boolean {
     if (nowMs < this.#atMs) return false;
     if (nowMs >= this.#atMs + DRAIN_MS) return true;
     const { id, fromMs } = this.#membership.own();

@@ -131,7 +131,7 @@ export class Publisher {
     const isWaiting = startAtMs === null;
     // Before a duplicate starts, every agent that knows both runs withdraws it (see `Assignments`).
     if (isWaiting ? !this.#hasEnoughAgents(plan) : nowMs < startAtMs) return null;
-    if (this.#runs.surplusTwin(run, nowMs) === run)
+    if (this.#runs.duplicateToEnd(run, nowMs) === run)
       return isWaiting ? withdrawn(run).control : { stopAtMs: nowMs, stopReason: "stopped" };
     const nextStartMs = nowMs + this.#leadMs(plan);
     const hasTime = nextStartMs + durationMs(plan) <= notAfterMs;

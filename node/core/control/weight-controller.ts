@@ -23,7 +23,7 @@ export class WeightController {
   /** This is the load that the agent can carry, measured in threads. */
   #canCarry: number;
   /** This is the fraction of its capacity that the agent requests. It is 1 except during ramp-in. */
-  #part = 1;
+  #fraction = 1;
   /**
    * The agent's share has matched the requested fraction since this time. The value is null while it does not match.
    */
@@ -43,7 +43,7 @@ export class WeightController {
     const weight = this.#capacity.report(snapshot, plan, agreement.widthAt(nowMs) / CIRCLE, agreement.view, nowMs);
     if (weight === null) return;
     this.#canCarry = weight;
-    this.#ask(this.#part);
+    this.#request(this.#fraction);
   }
 
   forget(run: RunId): void {
@@ -51,29 +51,29 @@ export class WeightController {
   }
 
   /** Starts ramp-in if the load per thread is high. Call this just before the agent requests to join or rejoin. */
-  beforeKnocking(nowMs: number): void {
+  beforeJoinRequest(nowMs: number): void {
     const { agreement } = this.#membership;
     if (agreement.isMember()) return;
     const threads = agreement.view.members.reduce((sum, { weight }) => sum + weight / WEIGHT_UNITS, this.#canCarry);
     const perSecond = this.#runs.active(nowMs).reduce((sum, run) => sum + iterationsPerSecond(run, nowMs), 0);
-    if (perSecond / threads >= RAMP_IN.fromPerSecond) this.#ask(RAMP_IN.first);
+    if (perSecond / threads >= RAMP_IN.fromPerSecond) this.#request(RAMP_IN.first);
   }
 
   beginWindow(nowMs: number): void {
-    if (this.#part === 1) return;
+    if (this.#fraction === 1) return;
     // Ramp-in ends when no run is active, because the next run starts cold on all agents alike.
-    if (this.#runs.active(nowMs).length === 0) return this.#ask(1);
-    const seat = this.#membership.agreement.followed(nowMs)?.memberOf(this.#self);
-    this.#carriesSinceMs = seat?.weight === weightOf(this.#membership.own()) ? (this.#carriesSinceMs ?? nowMs) : null;
-    if (nowMs >= (this.#carriesSinceMs ?? nowMs) + RAMP_IN.carryMs) this.#ask(Math.min(1, 2 * this.#part));
+    if (this.#runs.active(nowMs).length === 0) return this.#request(1);
+    const member = this.#membership.agreement.followed(nowMs)?.memberOf(this.#self);
+    this.#carriesSinceMs = member?.weight === weightOf(this.#membership.own()) ? (this.#carriesSinceMs ?? nowMs) : null;
+    if (nowMs >= (this.#carriesSinceMs ?? nowMs) + RAMP_IN.carryMs) this.#request(Math.min(1, 2 * this.#fraction));
   }
 
-  #ask(part: number): void {
+  #request(fraction: number): void {
     // An agent that stays out because of flap damping rejoins with its previous weight.
     if (this.#membership.own().state !== "alive") return;
-    this.#part = part;
+    this.#fraction = fraction;
     this.#carriesSinceMs = null;
-    this.#membership.reweigh(this.#canCarry * part);
+    this.#membership.reweigh(this.#canCarry * fraction);
   }
 }
 

@@ -23,12 +23,12 @@ import type { TimeSync } from "./time-sync.ts";
 
 /** `Gossip` needs these functions from the rest of the machine. */
 export interface Deps {
-  rank(): PeerStatus["rank"];
+  activity(): PeerStatus["rank"];
   /** These return the digest of all known runs and the digest of this lineage's runs. */
   runsDigest(): number;
   lineageRunsDigest(): number;
   /** Sends this agent's full state to a peer. */
-  tellAll(peer: MemberId): void;
+  sendState(peer: MemberId): void;
 }
 
 /**
@@ -46,19 +46,19 @@ export class Gossip {
   /** This is the largest delay of a turn since the last flush. */
   #lateMs = 0;
   /** Urgent updates are batched for this long before they are sent. */
-  #gatherMs = FLUSH_MS;
+  #batchMs = FLUSH_MS;
   /** This agent last checked for pending decisions and updates at this time. */
-  #lookedMs = LONG_AGO;
-  #tendedMs = LONG_AGO;
+  #checkedMs = LONG_AGO;
+  #linksCheckedMs = LONG_AGO;
   /** This is true if the swarm was in idle mode at this agent's last turn. */
-  #isResting = false;
+  #isIdle = false;
   /** Member records were last gossiped at this time. While they are spreading, differing digests are normal. */
-  #newsMs = LONG_AGO;
+  #memberUpdateMs = LONG_AGO;
   /** This agent last pulled the state of a peer because of a differing digest at this time. */
   #comparedMs = LONG_AGO;
   /** This maps each other busy lineage to the digest that it had when this agent last pulled its state. */
   readonly #apart = new Map<LineageId, number>();
-  #askedApartMs = LONG_AGO;
+  #pulledApartMs = LONG_AGO;
 
   constructor(out: Outbox, membership: Membership, time: TimeSync, deps: Deps) {
     this.#out = out;
@@ -73,7 +73,7 @@ export class Gossip {
     return {
       lineage: lineage.id,
       bornMs: lineage.bornMs,
-      rank: this.#deps.rank(),
+      rank: this.#deps.activity(),
       view: view.number,
       digest: this.#digest(),
       runs: this.#deps.runsDigest(),
@@ -106,7 +106,7 @@ export class Gossip {
    */
   catchUp(from: MemberId, { peerStatus }: Frame, localMs: number): number {
     const peer = this.#peers.get(from);
-    if (peer === undefined || peerStatus === undefined || !this.#isMine(peerStatus)) return 0;
+    if (peer === undefined || peerStatus === undefined || !this.#isSameLineage(peerStatus)) return 0;
     const clocks = () => this.#membership.neighbours.flatMap((id) => this.#peers.get(id)?.clock ?? []);
     const missedMs = this.#time.catchUp(peer.clock, clocks, peerStatus.sentAtMs, localMs);
     if (missedMs > 0) this.#out.push({ kind: "clock", offsetMs: this.#time.offsetMs });
@@ -122,28 +122,29 @@ export class Gossip {
     if (frame.goodbye === true) peer.isLeaving = true;
     if (frame.query !== undefined || frame.queryResponse !== undefined || frame.reports !== undefined)
       peer.usedMs = localMs;
-    if (frame.pull === true && localMs >= peer.toldMs + PULL_EVERY_MS / 2) {
-      peer.toldMs = localMs;
-      this.#deps.tellAll(peer.id);
+    if (frame.pull === true && localMs >= peer.stateSentMs + PULL_EVERY_MS / 2) {
+      peer.stateSentMs = localMs;
+      this.#deps.sendState(peer.id);
     }
     if (frame.peerStatus === undefined) return false;
     const { peerStatus, echo } = frame;
     const isFirst = peer.peerStatus === null;
-    if (peer.peerStatus?.lineage !== peerStatus.lineage || peer.peerStatus.view !== peerStatus.view) peer.inVain = 0;
+    if (peer.peerStatus?.lineage !== peerStatus.lineage || peer.peerStatus.view !== peerStatus.view)
+      peer.failedPulls = 0;
     peer.peerStatus = peerStatus;
-    if (!this.#isMine(peerStatus)) {
+    if (!this.#isSameLineage(peerStatus)) {
       this.#membership.agreement.disturb(this.#time.swarmMs(localMs));
       return false;
     }
     if (isFirst && this.#isSpare(peer)) peer.leftOutIn = peerStatus.view;
-    else if (isFirst) this.#tellUndecided(peer, localMs);
+    else if (isFirst) this.#sendUndecided(peer, localMs);
     peer.clock.sentAtMs = peerStatus.sentAtMs;
     peer.clock.receivedMs = localMs;
     // Time is learned only from members that already have a share. A joining agent's clock may be hours off, and agents
     // that join together would otherwise take each other's time for the swarm's.
-    const seat = this.#membership.agreement.view.memberOf(peer.id);
-    if (echo === undefined || seat === undefined) return true;
-    const isSettled = seat.fromWindow <= windowOf(this.#time.swarmMs(localMs));
+    const member = this.#membership.agreement.view.memberOf(peer.id);
+    if (echo === undefined || member === undefined) return true;
+    const isSettled = member.fromWindow <= windowOf(this.#time.swarmMs(localMs));
     this.#time.echoed(peer.clock, echo, peerStatus.sentAtMs, localMs, isSettled);
     return true;
   }
@@ -152,14 +153,14 @@ export class Gossip {
    * Returns whether this agent has just requested the state of a lineage that it should follow, and so may switch to it
    * at any moment.
    */
-  isChangingOver(localMs: number): boolean {
-    const rank = this.#deps.rank();
-    const isAsked = ({ peerStatus, inVain, pulledMs }: Peer) =>
-      inVain === 1 &&
+  isSwitchingLineage(localMs: number): boolean {
+    const activity = this.#deps.activity();
+    const isPulled = ({ peerStatus, failedPulls, pulledMs }: Peer) =>
+      failedPulls === 1 &&
       localMs < pulledMs + PULL_EVERY_MS &&
       peerStatus !== null &&
-      this.#membership.yieldsTo(peerStatus, rank);
-    return [...this.#peers.values()].some(isAsked);
+      this.#membership.yieldsTo(peerStatus, activity);
+    return [...this.#peers.values()].some(isPulled);
   }
 
   /**
@@ -169,27 +170,28 @@ export class Gossip {
   compare(peer: Peer, localMs: number): void {
     const { peerStatus } = peer;
     if (peerStatus === null) return;
-    if (!this.#isMine(peerStatus)) {
-      const rank = this.#deps.rank();
-      if (this.#membership.yieldsTo(peerStatus, rank)) {
-        if (this.#pull(peer, localMs, Math.min(PULL_APART_EVERY_MS, PULL_EVERY_MS * 2 ** peer.inVain))) peer.inVain++;
-      } else if (rank === 2 && peerStatus.rank === 2) this.#askApart(peer, peerStatus, localMs);
-      if (rank === 2) this.#missDeserter(peer.id, this.#time.swarmMs(localMs));
+    if (!this.#isSameLineage(peerStatus)) {
+      const activity = this.#deps.activity();
+      if (this.#membership.yieldsTo(peerStatus, activity)) {
+        if (this.#pull(peer, localMs, Math.min(PULL_APART_EVERY_MS, PULL_EVERY_MS * 2 ** peer.failedPulls)))
+          peer.failedPulls++;
+      } else if (activity === 2 && peerStatus.rank === 2) this.#pullApart(peer, peerStatus, localMs);
+      if (activity === 2) this.#suspectSwitchedMember(peer.id, this.#time.swarmMs(localMs));
       return;
     }
     // The first echo is sent at once, because a newcomer must know swarm time before it may join.
     const echo = peer.clock.echoes === 0 ? this.#time.echo(peer.clock, localMs) : null;
     if (echo !== null) this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), echo });
-    const mine = this.#membership.agreement.view.number;
+    const ownView = this.#membership.agreement.view.number;
     const runs = this.#deps.runsDigest();
-    if (peerStatus.view > mine) return void this.#pull(peer, localMs);
+    if (peerStatus.view > ownView) return void this.#pull(peer, localMs);
     const isSame =
-      peerStatus.view < mine || (peerStatus.digest === this.#digest() && (peerStatus.runs ?? runs) === runs);
+      peerStatus.view < ownView || (peerStatus.digest === this.#digest() && (peerStatus.runs ?? runs) === runs);
     if (isSame) peer.differsMs = Number.POSITIVE_INFINITY;
     else if (peer.differsMs === Number.POSITIVE_INFINITY) peer.differsMs = localMs;
     else if (
-      localMs >= Math.max(peer.differsMs, this.#newsMs, this.#comparedMs) + PULL_EVERY_MS &&
-      !this.#isBeforeItsTurn(peer)
+      localMs >= Math.max(peer.differsMs, this.#memberUpdateMs, this.#comparedMs) + PULL_EVERY_MS &&
+      !this.#isOtherPeerNext(peer)
     ) {
       this.#comparedMs = localMs;
       this.#pull(peer, localMs);
@@ -201,7 +203,7 @@ export class Gossip {
    * released its share (see `Membership.follow`). Otherwise its share of a run would be missing for the silence timeout
    * plus a whole lease. This requires a majority, without which no member could take over.
    */
-  #missDeserter(id: MemberId, nowMs: number): void {
+  #suspectSwitchedMember(id: MemberId, nowMs: number): void {
     const { agreement } = this.#membership;
     if (agreement.view.positionOf(id) >= 0 && agreement.hasLease(nowMs)) this.#membership.refused(id, nowMs);
   }
@@ -210,7 +212,7 @@ export class Gossip {
    * Returns whether another live peer with a differing digest has waited longer to be pulled from. Frames tend to
    * arrive in a fixed order, so the first peer would otherwise be chosen every time, even if it has nothing new.
    */
-  #isBeforeItsTurn({ pulledMs }: Peer): boolean {
+  #isOtherPeerNext({ pulledMs }: Peer): boolean {
     const isNext = (one: Peer) =>
       one.differsMs < Number.POSITIVE_INFINITY && one.pulledMs < pulledMs && one.heardMs >= this.#comparedMs;
     return [...this.#peers.values()].some(isNext);
@@ -219,12 +221,12 @@ export class Gossip {
   /**
    * Pulls the state of another busy lineage. Neither lineage follows the other, but each should know the other's runs.
    */
-  #askApart(peer: Peer, { lineage, digest }: PeerStatus, localMs: number): void {
-    if (localMs < this.#askedApartMs + PULL_APART_EVERY_MS || this.#apart.get(lineage) === digest) return;
+  #pullApart(peer: Peer, { lineage, digest }: PeerStatus, localMs: number): void {
+    if (localMs < this.#pulledApartMs + PULL_APART_EVERY_MS || this.#apart.get(lineage) === digest) return;
     if (!this.#apart.has(lineage)) this.#out.emit({ type: "apart", lineage, atMs: this.#time.swarmMs(localMs) });
     if (this.#apart.size >= APART_KEPT) this.#apart.clear();
     this.#apart.set(lineage, digest);
-    this.#askedApartMs = localMs;
+    this.#pulledApartMs = localMs;
     this.#pull(peer, localMs);
   }
 
@@ -234,7 +236,7 @@ export class Gossip {
    */
   isDue(localMs: number): boolean {
     return (
-      this.#isResting || this.#peers.size === 0 || localMs >= this.#flushAtMs || localMs >= this.#flushedMs + WINDOW_MS
+      this.#isIdle || this.#peers.size === 0 || localMs >= this.#flushAtMs || localMs >= this.#flushedMs + WINDOW_MS
     );
   }
 
@@ -245,36 +247,36 @@ export class Gossip {
     const nowMs = this.#time.swarmMs(localMs);
     const isUrgent = this.#isUrgent(nowMs);
     if (isUrgent) agreement.disturb(nowMs);
-    const wasResting = this.#isResting;
-    this.#isResting = agreement.idleMode.isResting(nowMs);
-    if (this.#isResting) this.#flushAtBeat(nowMs, localMs);
-    else this.#flushInTurn(wasResting, isUrgent, localMs);
-    if (localMs >= this.#tendedMs + WINDOW_MS) this.#tend(localMs);
+    const wasIdle = this.#isIdle;
+    this.#isIdle = agreement.idleMode.isResting(nowMs);
+    if (this.#isIdle) this.#flushWhenIdle(nowMs, localMs);
+    else this.#flushWhenActive(wasIdle, isUrgent, localMs);
+    if (localMs >= this.#linksCheckedMs + WINDOW_MS) this.#closeUnusedLinks(localMs);
   }
 
   /**
    * Flushes on the schedule of active mode. Updates that occur together share a frame, routine heartbeats are batched
    * for longer, and pending decisions wait for the next batch.
    */
-  #flushInTurn(wasResting: boolean, isUrgent: boolean, localMs: number): void {
-    const hasNews = wasResting || this.#hasNews();
+  #flushWhenActive(wasIdle: boolean, isUrgent: boolean, localMs: number): void {
+    const hasUpdates = wasIdle || this.#hasUpdates();
     if (this.isDue(localMs)) {
-      if (hasNews || localMs >= this.#flushedMs + WINDOW_MS) return this.#flush(localMs);
-      this.#lookedMs = localMs;
+      if (hasUpdates || localMs >= this.#flushedMs + WINDOW_MS) return this.#flush(localMs);
+      this.#checkedMs = localMs;
       this.#flushAtMs = Number.POSITIVE_INFINITY;
     }
     const soonMs = localMs + FLUSH_SOON_MS;
-    const everyMs = isUrgent ? this.#gatherMs : QUIET_FLUSH_MS;
-    if (hasNews) this.#flushAtMs = Math.min(this.#flushAtMs, Math.max(this.#flushedMs + everyMs, soonMs));
+    const everyMs = isUrgent ? this.#batchMs : QUIET_FLUSH_MS;
+    if (hasUpdates) this.#flushAtMs = Math.min(this.#flushAtMs, Math.max(this.#flushedMs + everyMs, soonMs));
     if (!this.#membership.agreement.isUndecided()) return;
     this.#flushAtMs = Math.min(
       this.#flushAtMs,
-      Math.max(Math.max(this.#flushedMs, this.#lookedMs) + this.#gatherMs, soonMs),
+      Math.max(Math.max(this.#flushedMs, this.#checkedMs) + this.#batchMs, soonMs),
     );
   }
 
   /** Sends pending updates at once, regardless of the flush schedule. */
-  tellNews(localMs: number): void {
+  flushNow(localMs: number): void {
     this.#flush(localMs);
   }
 
@@ -283,7 +285,7 @@ export class Gossip {
    * heartbeat.
    */
   nextMs(): number {
-    if (this.#isResting || this.#peers.size === 0) return Number.POSITIVE_INFINITY;
+    if (this.#isIdle || this.#peers.size === 0) return Number.POSITIVE_INFINITY;
     return Math.min(this.#flushAtMs, this.#flushedMs + WINDOW_MS);
   }
 
@@ -291,27 +293,27 @@ export class Gossip {
    * Flushes at the idle heartbeat. All agents do so at the same instant, so the frames of all neighbours wake a process
    * only once.
    */
-  #flushAtBeat(nowMs: number, localMs: number): void {
+  #flushWhenIdle(nowMs: number, localMs: number): void {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    const beatMs = this.#membership.agreement.idleMode.lastBeatMs(nowMs);
-    if (this.#time.swarmMs(this.#flushedMs) < beatMs) this.#flush(localMs);
+    const heartbeatMs = this.#membership.agreement.idleMode.lastBeatMs(nowMs);
+    if (this.#time.swarmMs(this.#flushedMs) < heartbeatMs) this.#flush(localMs);
   }
 
   #digest(): number {
     return (this.#membership.members.digest ^ this.#deps.lineageRunsDigest()) >>> 0;
   }
 
-  #isMine(peerStatus: PeerStatus): boolean {
+  #isSameLineage(peerStatus: PeerStatus): boolean {
     return peerStatus.lineage === this.#membership.agreement.lineage.id;
   }
 
-  #hasNews(): boolean {
-    return this.#membership.agreement.hasNews() || this.#membership.hasNews();
+  #hasUpdates(): boolean {
+    return this.#membership.agreement.hasNews() || this.#membership.hasUpdates();
   }
 
   /** Returns whether there is anything to send besides routine heartbeats, which no peer is waiting for. */
   #isUrgent(nowMs: number): boolean {
-    return this.#membership.hasNews() || this.#membership.agreement.isUnquiet(nowMs);
+    return this.#membership.hasUpdates() || this.#membership.agreement.isUnquiet(nowMs);
   }
 
   /**
@@ -321,19 +323,19 @@ export class Gossip {
   #flush(localMs: number): void {
     this.#flushedMs = localMs;
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    this.#gatherMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS + FLUSH_LATE_FACTOR * this.#lateMs);
+    this.#batchMs = Math.min(QUIET_FLUSH_MS, FLUSH_MS + FLUSH_LATE_FACTOR * this.#lateMs);
     this.#lateMs = 0;
-    const members = this.#membership.takeNews();
-    if (members.length > 0) this.#newsMs = localMs;
+    const members = this.#membership.takeUpdates();
+    if (members.length > 0) this.#memberUpdateMs = localMs;
     const peerStatus = this.peerStatus(localMs);
-    const news = this.#membership.agreement.takeNews();
-    const frame: Frame = members.length === 0 ? { peerStatus, ...news } : { peerStatus, ...news, members };
+    const updates = this.#membership.agreement.takeNews();
+    const frame: Frame = members.length === 0 ? { peerStatus, ...updates } : { peerStatus, ...updates, members };
     for (const peer of this.#peers.values()) {
       const echo = this.#time.echo(peer.clock, localMs);
       const isSpare = this.#isSpare(peer);
       // This peer has just become a substitute neighbour over an existing link, so it has missed earlier updates.
       if (!isSpare && peer.leftOutIn === peerStatus.view && this.#membership.neighbours.includes(peer.id))
-        this.#tellUndecided(peer, localMs);
+        this.#sendUndecided(peer, localMs);
       peer.leftOutIn = isSpare ? peerStatus.view : 0;
       if (echo !== null) this.#out.send(peer.id, isSpare ? { peerStatus, echo } : { ...frame, echo });
       else if (!isSpare) this.#out.send(peer.id, frame);
@@ -344,7 +346,7 @@ export class Gossip {
    * Sends a new neighbour the undecided ballots and suspicions that it may have missed, because each update is gossiped
    * only once.
    */
-  #tellUndecided(peer: Peer, localMs: number): void {
+  #sendUndecided(peer: Peer, localMs: number): void {
     const undecided = this.#membership.agreement.undecided(this.#time.swarmMs(localMs));
     if (Object.keys(undecided).length > 0)
       this.#out.send(peer.id, { peerStatus: this.peerStatus(localMs), ...undecided });
@@ -356,12 +358,12 @@ export class Gossip {
    */
   #isSpare({ id, peerStatus }: Peer): boolean {
     const { agreement, neighbours } = this.#membership;
-    if (neighbours.includes(id) || peerStatus === null || !this.#isMine(peerStatus)) return false;
+    if (neighbours.includes(id) || peerStatus === null || !this.#isSameLineage(peerStatus)) return false;
     return peerStatus.view === agreement.view.number && agreement.view.positionOf(id) >= 0 && agreement.isMember();
   }
 
-  #tend(localMs: number): void {
-    this.#tendedMs = localMs;
+  #closeUnusedLinks(localMs: number): void {
+    this.#linksCheckedMs = localMs;
     for (const peer of this.#peers.values()) {
       if (!this.#isSpare(peer)) {
         peer.usedMs = localMs;

@@ -15,9 +15,9 @@ export interface Peer {
   heardMs: number;
   pulledMs: number;
   /** This counts pulls from the peer that did not lead this agent to follow its lineage, which may lack a majority. */
-  inVain: number;
+  failedPulls: number;
   /** The full state was last sent to the peer at this time. */
-  toldMs: number;
+  stateSentMs: number;
   /** The peer's digest has differed from this agent's since this time. The value is Infinity while they match. */
   differsMs: number;
   /** The link was last needed at this time. */
@@ -39,8 +39,8 @@ export function newPeer(id: MemberId, clock: Neighbour, localMs: number): Peer {
     peerStatus: null,
     heardMs: localMs,
     pulledMs: LONG_AGO,
-    inVain: 0,
-    toldMs: LONG_AGO,
+    failedPulls: 0,
+    stateSentMs: LONG_AGO,
     differsMs: Number.POSITIVE_INFINITY,
     usedMs: localMs,
     leftOutIn: 0,

@@ -54,7 +54,7 @@ export interface Neighbour {
    * The peer's swarm time is at least this far ahead of local time. The value is -Infinity until a frame suggests a
    * clock pause.
    */
-  leastOffsetMs: number;
+  minOffsetMs: number;
   /** `minOffsetMs` was recorded at this local time. */
   notedMs: number;
 }
@@ -65,9 +65,9 @@ export class TimeSync {
   readonly #stamps = new Stamps();
   #offsetMs = 0;
   /** This is the width of the narrowest interval that has contained the offset, which bounds the offset's error. */
-  #knownToMs = Number.POSITIVE_INFINITY;
+  #uncertaintyMs = Number.POSITIVE_INFINITY;
   /** A pause of the local clock was last detected at this local time. */
-  #stoodStillMs = Number.NEGATIVE_INFINITY;
+  #pausedAtMs = Number.NEGATIVE_INFINITY;
   /** Until this local time, further frames may reveal that the clock pause was longer. */
   #caughtUpMs = Number.NEGATIVE_INFINITY;
 
@@ -98,7 +98,7 @@ export class TimeSync {
       echoedMs: never,
       echoes: 0,
       samples: [],
-      leastOffsetMs: never,
+      minOffsetMs: never,
       notedMs: never,
     };
     this.#neighbours.add(neighbour);
@@ -114,29 +114,34 @@ export class TimeSync {
    * before it was sent, so the clock was paused if frames from most of the regular neighbours appear to. Swarm time
    * then steps forward to theirs. Returns the size of the step, or 0.
    */
-  catchUp(neighbour: Neighbour, often: () => readonly Neighbour[], sentAtMs: number, localMs: number): number {
+  catchUp(
+    neighbour: Neighbour,
+    regularNeighbours: () => readonly Neighbour[],
+    sentAtMs: number,
+    localMs: number,
+  ): number {
     // Frames that queued up during a pause reveal its length gradually.
-    const isKnown = localMs < this.#stoodStillMs + ECHO_EVERY_MS;
+    const isKnown = localMs < this.#pausedAtMs + ECHO_EVERY_MS;
     const aheadMs = sentAtMs - this.swarmMs(localMs);
     if (aheadMs <= (isKnown ? CAUGHT_UP_MS : BEHIND_MS)) return 0;
     // A difference within the uncertainty of the offset is not a clock pause.
-    if (!isKnown && sentAtMs - localMs <= (this.#truth(localMs)?.high ?? this.#offsetMs + SURE_MS) + BEHIND_MS)
+    if (!isKnown && sentAtMs - localMs <= (this.#agreedInterval(localMs)?.high ?? this.#offsetMs + SURE_MS) + BEHIND_MS)
       return 0;
     if (isKnown && aheadMs > BEHIND_MS) this.#caughtUpMs = localMs + CATCH_UP_MS;
-    neighbour.leastOffsetMs = sentAtMs - localMs;
+    neighbour.minOffsetMs = sentAtMs - localMs;
     neighbour.notedMs = localMs;
     // Offsets recorded during an earlier pause are ignored, because the clocks have drifted since.
     const noted = (one: Neighbour) =>
-      localMs < one.notedMs + ECHO_EVERY_MS ? one.leastOffsetMs : Number.NEGATIVE_INFINITY;
-    const offsets = often()
+      localMs < one.notedMs + ECHO_EVERY_MS ? one.minOffsetMs : Number.NEGATIVE_INFINITY;
+    const offsets = regularNeighbours()
       .map(noted)
       .sort((a, b) => b - a);
     const missedMs = (offsets[offsets.length >> 1] ?? Number.NEGATIVE_INFINITY) - this.#offsetMs;
     if (missedMs <= (isKnown ? CAUGHT_UP_MS : BEHIND_MS)) return 0;
     this.#offsetMs += missedMs;
-    this.#knownToMs = Number.POSITIVE_INFINITY;
+    this.#uncertaintyMs = Number.POSITIVE_INFINITY;
     if (missedMs > BEHIND_MS) {
-      this.#stoodStillMs = localMs;
+      this.#pausedAtMs = localMs;
       this.#caughtUpMs = localMs + CATCH_UP_MS;
     }
     // Samples from before the pause still give the round trip, but no longer the offset.
@@ -183,17 +188,19 @@ export class TimeSync {
    * interval is narrow and no wider than the best one so far. Returns whether the offset changed.
    */
   follow(mayStep: boolean, localMs: number): boolean {
-    const truth = this.#truth(localMs);
-    if (truth === null) return false;
-    const widthMs = truth.high - truth.low;
+    const interval = this.#agreedInterval(localMs);
+    if (interval === null) return false;
+    const widthMs = interval.high - interval.low;
     // Most clocks in the swarm were paused, so the earlier error bound no longer holds.
-    if (this.#distanceMs(truth) > SURE_MS) this.#knownToMs = Number.POSITIVE_INFINITY;
-    const isBetter = mayStep && widthMs <= Math.min(SURE_MS, this.#knownToMs);
-    const target = isBetter ? (truth.low + truth.high) / 2 : Math.max(truth.low, Math.min(truth.high, this.#offsetMs));
+    if (this.#distanceMs(interval) > SURE_MS) this.#uncertaintyMs = Number.POSITIVE_INFINITY;
+    const isBetter = mayStep && widthMs <= Math.min(SURE_MS, this.#uncertaintyMs);
+    const target = isBetter
+      ? (interval.low + interval.high) / 2
+      : Math.max(interval.low, Math.min(interval.high, this.#offsetMs));
     const wantedMs = target - this.#offsetMs;
     const moveMs = mayStep ? wantedMs : Math.max(-SLEW_MS, Math.min(SLEW_MS, wantedMs));
     this.#offsetMs += moveMs;
-    if (this.#distanceMs(truth) === 0) this.#knownToMs = Math.min(this.#knownToMs, widthMs);
+    if (this.#distanceMs(interval) === 0) this.#uncertaintyMs = Math.min(this.#uncertaintyMs, widthMs);
     return moveMs !== 0;
   }
 
@@ -202,26 +209,26 @@ export class TimeSync {
    * were paused.
    */
   isFarOff(localMs: number): boolean {
-    const truth = this.#truth(localMs);
-    return truth !== null && this.#distanceMs(truth) > SURE_MS;
+    const interval = this.#agreedInterval(localMs);
+    return interval !== null && this.#distanceMs(interval) > SURE_MS;
   }
 
   /** Returns whether swarm time is known accurately enough to join and generate load. */
-  isSure(localMs: number): boolean {
-    const truth = this.#truth(localMs);
-    return truth !== null && truth.high - truth.low <= SURE_MS;
+  isSynchronised(localMs: number): boolean {
+    const interval = this.#agreedInterval(localMs);
+    return interval !== null && interval.high - interval.low <= SURE_MS;
   }
 
   /** Returns the median round trip to the neighbours, or 0 if none has echoed a timestamp yet. */
   roundTripMs(): number {
-    const least: number[] = [];
+    const roundTripsMs: number[] = [];
     for (const { samples } of this.#neighbours) {
       if (samples.length === 0) continue;
-      let leastMs = Number.POSITIVE_INFINITY;
-      for (const { errorMs } of samples) leastMs = Math.min(leastMs, errorMs);
-      least.push(2 * leastMs);
+      let minErrorMs = Number.POSITIVE_INFINITY;
+      for (const { errorMs } of samples) minErrorMs = Math.min(minErrorMs, errorMs);
+      roundTripsMs.push(2 * minErrorMs);
     }
-    return least.sort((a, b) => a - b)[least.length >> 1] ?? 0;
+    return roundTripsMs.sort((a, b) => a - b)[roundTripsMs.length >> 1] ?? 0;
   }
 
   /**
@@ -229,7 +236,7 @@ export class TimeSync {
    * goes to the interval nearest to the current offset, because nothing else favours one of two neighbours that
    * disagree.
    */
-  #truth(localMs: number): Interval | null {
+  #agreedInterval(localMs: number): Interval | null {
     const edges: { atMs: number; step: 1 | -1 }[] = [];
     for (const { samples } of this.#neighbours) {
       let best: Sample | null = null;
@@ -243,13 +250,13 @@ export class TimeSync {
     edges.sort((a, b) => a.atMs - b.atMs || b.step - a.step);
     let best: Interval | null = null;
     let depth = 0;
-    let most = 0;
+    let maxDepth = 0;
     edges.forEach(({ atMs, step }, i) => {
       depth += step;
-      if (step < 0 || depth < most) return;
+      if (step < 0 || depth < maxDepth) return;
       const found = { low: atMs, high: edges[i + 1]!.atMs };
-      if (depth === most && best !== null && this.#distanceMs(found) >= this.#distanceMs(best)) return;
-      most = depth;
+      if (depth === maxDepth && best !== null && this.#distanceMs(found) >= this.#distanceMs(best)) return;
+      maxDepth = depth;
       best = found;
     });
     return best;
@@ -262,10 +269,10 @@ export class TimeSync {
   /** Adopts the swarm time of another lineage and discards the samples, which were measured in the old one. */
   adopt(sentAtMs: number, localMs: number): void {
     this.#offsetMs = sentAtMs - localMs;
-    this.#knownToMs = Number.POSITIVE_INFINITY;
-    const leastOffsetMs = Number.NEGATIVE_INFINITY;
+    this.#uncertaintyMs = Number.POSITIVE_INFINITY;
+    const minOffsetMs = Number.NEGATIVE_INFINITY;
     for (const neighbour of this.#neighbours)
-      Object.assign(neighbour, { sentAtMs: 0, echoes: 0, samples: [], leastOffsetMs });
+      Object.assign(neighbour, { sentAtMs: 0, echoes: 0, samples: [], minOffsetMs });
   }
 }
 

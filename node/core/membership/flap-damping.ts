@@ -3,7 +3,7 @@
 
 import { DAMPING } from "../limits.ts";
 
-export class Damping {
+export class FlapDamping {
   readonly #lossesMs: number[] = [];
 
   /** Records that this agent was lost again. Returns how long it must wait before requesting to rejoin. */
@@ -13,6 +13,6 @@ export class Damping {
       this.#lossesMs.shift();
     this.#lossesMs.push(nowMs);
     const surplus = this.#lossesMs.length - DAMPING.free;
-    return surplus <= 0 ? 0 : Math.min(DAMPING.mostMs, DAMPING.firstMs * 2 ** (surplus - 1));
+    return surplus <= 0 ? 0 : Math.min(DAMPING.maxMs, DAMPING.firstMs * 2 ** (surplus - 1));
   }
 }

@@ -5,7 +5,7 @@
 
 import type { Agreement } from "../agreement/agreement.ts";
 import type { Lineage } from "../frame.ts";
-import { LEFT_KEPT } from "../limits.ts";
+import { FORMER_LINEAGES_KEPT } from "../limits.ts";
 import type { LineageId, MemberId } from "../records.ts";
 import { hash32 } from "../view/rings.ts";
 
@@ -32,12 +32,12 @@ export class FormerLineages {
    * Remembers a lineage that this agent is leaving, unless the agent was its only member ever or never requested to
    * join. After a join request it may have been admitted without knowing.
    */
-  leave(agreement: Agreement, hasKnocked: boolean): void {
+  leave(agreement: Agreement, hasRequestedJoin: boolean): void {
     const { lineage, view } = agreement;
-    if (agreement.isMember() ? view.number === 1 : !hasKnocked) return;
+    if (agreement.isMember() ? view.number === 1 : !hasRequestedJoin) return;
     this.#kept.delete(lineage.id);
     this.#kept.set(lineage.id, agreement);
-    if (this.#kept.size > LEFT_KEPT) this.#kept.delete(this.#kept.keys().next().value!);
+    if (this.#kept.size > FORMER_LINEAGES_KEPT) this.#kept.delete(this.#kept.keys().next().value!);
   }
 
   /** Returns this agent's former state in a lineage, or undefined if the lineage is not remembered. */

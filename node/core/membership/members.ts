@@ -21,13 +21,13 @@ export function merged(a: MemberRecord, b: MemberRecord): MemberRecord {
   if (a.incarnation === b.incarnation) {
     const fromMs = Math.min(a.fromMs, b.fromMs);
     const untilMs = Math.min(a.untilMs, b.untilMs);
-    return revised(a, rank(b) > rank(a) ? b.state : a.state, fromMs, untilMs);
+    return revised(a, statePrecedence(b) > statePrecedence(a) ? b.state : a.state, fromMs, untilMs);
   }
   const [older, newer] = a.incarnation < b.incarnation ? [a, b] : [b, a];
   // A record issued while the agent's share continues keeps the share's start time. After a removal, the times start
   // afresh.
-  const goesOn = newer.fromMs === NEVER && older.untilMs === NEVER;
-  return goesOn ? revised(newer, newer.state, older.fromMs, newer.untilMs) : newer;
+  const continues = newer.fromMs === NEVER && older.untilMs === NEVER;
+  return continues ? revised(newer, newer.state, older.fromMs, newer.untilMs) : newer;
 }
 
 /**
@@ -53,7 +53,7 @@ export function revised(
 const revisions = new WeakMap<MemberRecord, MemberRecord>();
 
 /** Orders the states within one incarnation: "lost" overrides "left", which overrides "alive". */
-function rank(record: MemberRecord): number {
+function statePrecedence(record: MemberRecord): number {
   return record.state === "alive" ? 0 : record.state === "left" ? 1 : 2;
 }
 
@@ -92,7 +92,7 @@ export class Members {
   /** The digest covers all known records and does not depend on the order in which they arrived. */
   #digest = 0;
   /** Among the records evicted for lack of space, this is the one whose member departed last. */
-  #forgotten: MemberRecord | null = null;
+  #lastEvicted: MemberRecord | null = null;
   readonly #dropped: Dropped;
   readonly #self: MemberId | null;
 
@@ -119,7 +119,7 @@ export class Members {
   merge(record: MemberRecord): MemberRecord | null {
     const known = this.#records.get(record.id);
     if (known === undefined) return this.#hasRoomFor(record) ? this.#put(record) : null;
-    if (saysNothingNew(known, record)) return null;
+    if (isRedundant(known, record)) return null;
     const now = merged(known, record);
     return isSame(known, now) ? null : this.#put(now, known);
   }
@@ -141,7 +141,7 @@ export class Members {
    * Returns whether an agent that `view` removes at `atMs` already knows of its removal and has requested to rejoin. If
    * so, its old share times are cleared, and a later view sets the start of its next share.
    */
-  beginsAnew(record: MemberRecord, view: number, atMs: number): boolean {
+  resetIfRejoining(record: MemberRecord, view: number, atMs: number): boolean {
     if (record.state !== "alive" || record.view < view) return false;
     if (record.fromMs <= atMs) this.replace(revised(record, "alive", NEVER, NEVER));
     return true;
@@ -157,7 +157,7 @@ export class Members {
       if (last < 0 || record.id === this.#self) continue;
       const next = views[last + 1];
       if (next === undefined) this.replace(asAgreed(record, views[last]!.memberOf(record.id)));
-      else if (record.untilMs === NEVER && !this.beginsAnew(record, next.number, startOf(next.fromWindow))) {
+      else if (record.untilMs === NEVER && !this.resetIfRejoining(record, next.number, startOf(next.fromWindow))) {
         this.replace(
           revised(record, record.state === "left" ? "left" : "lost", record.fromMs, startOf(next.fromWindow)),
         );
@@ -204,13 +204,13 @@ export class Members {
    * refused, because peers may still gossip its record.
    */
   #hasRoomFor(record: MemberRecord): boolean {
-    if (this.#forgotten !== null && !wentBefore(this.#forgotten, record)) return false;
+    if (this.#lastEvicted !== null && !departedBefore(this.#lastEvicted, record)) return false;
     if (this.#records.size < MEMBERS_KEPT) return true;
     this.#dropped.members++;
     let first = record;
-    for (const one of this.#records.values()) if (wentBefore(one, first) && one.id !== this.#self) first = one;
+    for (const one of this.#records.values()) if (departedBefore(one, first) && one.id !== this.#self) first = one;
     if (goneMs(first) === NEVER) return false;
-    this.#forgotten = first;
+    this.#lastEvicted = first;
     this.forget(first.id);
     return first !== record;
   }
@@ -224,7 +224,7 @@ function goneMs({ state, fromMs, untilMs }: MemberRecord): number {
   return state === "left" && fromMs === NEVER ? Number.NEGATIVE_INFINITY : untilMs;
 }
 
-function wentBefore(one: MemberRecord, other: MemberRecord): boolean {
+function departedBefore(one: MemberRecord, other: MemberRecord): boolean {
   const [ms, otherMs] = [goneMs(one), goneMs(other)];
   return ms !== otherMs ? ms < otherMs : ms !== NEVER && one.id < other.id;
 }
@@ -233,10 +233,10 @@ function wentBefore(one: MemberRecord, other: MemberRecord): boolean {
  * Corrects a received record against the view. The times and the "lost" state in a record are trusted only for departed
  * agents, because the view determines them for current members.
  */
-export function asAgreed(told: MemberRecord, seat: ViewMember | undefined): MemberRecord {
-  if (seat === undefined) return told.state === "alive" ? revised(told, "alive", NEVER, NEVER) : told;
-  const state = told.state === "lost" ? "alive" : told.state;
-  return revised(told, state, startOf(seat.fromWindow), NEVER);
+export function asAgreed(received: MemberRecord, member: ViewMember | undefined): MemberRecord {
+  if (member === undefined) return received.state === "alive" ? revised(received, "alive", NEVER, NEVER) : received;
+  const state = received.state === "lost" ? "alive" : received.state;
+  return revised(received, state, startOf(member.fromWindow), NEVER);
 }
 
 /**
@@ -244,8 +244,8 @@ export function asAgreed(told: MemberRecord, seat: ViewMember | undefined): Memb
  * unrelated. Such a record would look like a permanent request to rejoin, so it is ignored. If this agent is merely
  * behind, it will receive the record again.
  */
-export function wasLostElsewhere(told: MemberRecord, view: number): boolean {
-  return told.state === "lost" && told.view > view;
+export function wasLostElsewhere(received: MemberRecord, view: number): boolean {
+  return received.state === "lost" && received.view > view;
 }
 
 /**
@@ -253,7 +253,7 @@ export function wasLostElsewhere(told: MemberRecord, view: number): boolean {
  * `revised`, all agents that learn of the member from the same view share one object.
  */
 export function unknown(member: ViewMember): MemberRecord {
-  const known = nobodies.get(member);
+  const known = placeholders.get(member);
   if (known !== undefined) return known;
   const nothing = { name: "", zone: "", addresses: [], api: "" };
   const made = {
@@ -266,21 +266,25 @@ export function unknown(member: ViewMember): MemberRecord {
     fromMs: NEVER,
     untilMs: NEVER,
   } as const;
-  nobodies.set(member, made);
+  placeholders.set(member, made);
   return made;
 }
 
-const nobodies = new WeakMap<ViewMember, MemberRecord>();
+const placeholders = new WeakMap<ViewMember, MemberRecord>();
 
 /**
  * Detects a redundant record without allocating. This is the common case, because gossip delivers every record over
  * every link.
  */
-function saysNothingNew(known: MemberRecord, record: MemberRecord): boolean {
+function isRedundant(known: MemberRecord, record: MemberRecord): boolean {
   if (record === known) return true;
   if (record.incarnation > known.incarnation) return false;
   if (record.incarnation < known.incarnation) return known.fromMs !== NEVER || record.fromMs === NEVER;
-  return rank(record) <= rank(known) && record.fromMs >= known.fromMs && record.untilMs >= known.untilMs;
+  return (
+    statePrecedence(record) <= statePrecedence(known) &&
+    record.fromMs >= known.fromMs &&
+    record.untilMs >= known.untilMs
+  );
 }
 
 function isSame(a: MemberRecord, b: MemberRecord): boolean {

@@ -9,7 +9,7 @@ import type { Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord } from "../records.ts";
 import { Chain } from "../view/chain.ts";
 import { type Adopted, AgreedView } from "../view/view.ts";
-import { Damping } from "./flap-damping.ts";
+import { FlapDamping } from "./flap-damping.ts";
 import { comesFirst, FormerLineages, newLineage } from "./lineage.ts";
 import { asAgreed, type Ids, Members, PLAIN_TABLES, revised, unknown, wasLostElsewhere } from "./members.ts";
 import { Neighbours } from "./neighbours.ts";
@@ -18,7 +18,7 @@ import { PendingChanges, weightOf } from "./pending-changes.ts";
 const NEVER = Number.POSITIVE_INFINITY;
 
 /** These frame fields are accepted only from members of the view. */
-const WORDS_OF_MEMBERS = ["commits", "chain", "heartbeats", "adoptions", "ballots", "suspicions"] as const;
+const MEMBER_ONLY_FIELDS = ["commits", "chain", "heartbeats", "adoptions", "ballots", "suspicions"] as const;
 
 export class Membership {
   readonly members: Members;
@@ -30,12 +30,12 @@ export class Membership {
   readonly #self: MemberId;
   readonly #out: Outbox;
   #agreement: Agreement;
-  readonly #left = new FormerLineages();
+  readonly #formerLineages = new FormerLineages();
   #foundings = 0;
   /** This agent last saw a majority, or started waiting for one, at this time. */
   #majorityMs: number;
   /** These are the ids of the changed records that have not been gossiped to the neighbours yet. */
-  readonly #news: Ids;
+  readonly #updates: Ids;
   /** These members have departed since the last call of `takeGone`. */
   readonly #gone: MemberId[] = [];
   readonly #neighbours: Neighbours;
@@ -43,17 +43,17 @@ export class Membership {
    * This holds the share start times of members that a view has readmitted but whose new record has not arrived yet.
    */
   readonly #admitted = new Map<MemberId, { readonly incarnation: number; readonly fromMs: number }>();
-  readonly #damping = new Damping();
+  readonly #damping = new FlapDamping();
   /** This agent requests to rejoin at this time. The value is Infinity unless flap damping is delaying a rejoin. */
-  #comeBackMs = NEVER;
-  readonly #wishes: PendingChanges;
+  #rejoinRequestMs = NEVER;
+  readonly #pendingChanges: PendingChanges;
 
   constructor(self: MemberRecord, out: Outbox, nowMs: number, tables = PLAIN_TABLES) {
     this.#self = self.id;
     this.#out = out;
     this.members = new Members(out.dropped, tables.records(), self.id);
-    this.#wishes = new PendingChanges(this.members, tables.ids());
-    this.#news = tables.ids();
+    this.#pendingChanges = new PendingChanges(this.members, tables.ids());
+    this.#updates = tables.ids();
     this.#majorityMs = nowMs;
     this.#neighbours = new Neighbours(self.id, this.members, out);
     this.members.merge(self);
@@ -83,19 +83,19 @@ export class Membership {
   take(records: readonly MemberRecord[], nowMs: number, from: MemberId | null = null): void {
     const isMember = from === null || this.#isMember(from);
     const wasMember = !isMember && this.#agreement.chain.remembers(from);
-    for (const told of records) {
+    for (const received of records) {
       // Gossip delivers every record over every link, so duplicates are common.
-      if (this.members.get(told.id) === told) continue;
-      const seat = this.#agreement.view.memberOf(told.id);
+      if (this.members.get(received.id) === received) continue;
+      const member = this.#agreement.view.memberOf(received.id);
       if (
-        seat === undefined &&
+        member === undefined &&
         !isMember &&
-        told.id !== from &&
-        !(wasMember && this.#agreement.chain.remembers(told.id))
+        received.id !== from &&
+        !(wasMember && this.#agreement.chain.remembers(received.id))
       )
         continue;
-      if (seat !== undefined && wasLostElsewhere(told, this.#agreement.view.number)) continue;
-      const record = asAgreed(told, seat);
+      if (member !== undefined && wasLostElsewhere(received, this.#agreement.view.number)) continue;
+      const record = asAgreed(received, member);
       if (record.id === this.#self) {
         // This agent derives its own state and times from the views. Only a higher incarnation matters, because it
         // would override the agent's own updates.
@@ -109,23 +109,23 @@ export class Membership {
         isAwaited ? revised(record, record.state, admitted.fromMs, record.untilMs) : record,
       );
       if (known === null) continue;
-      this.#news.add(record.id);
-      this.#wishes.review(known);
-      this.#neighbours.said(record.id);
+      this.#updates.add(record.id);
+      this.#pendingChanges.review(known);
+      this.#neighbours.recordChanged(record.id);
       if (known.view > 0) this.#agreement.told(known.id, known.view, nowMs);
       this.#agreement.wishesChanged();
     }
   }
 
-  hasNews(): boolean {
-    return this.#news.size > 0;
+  hasUpdates(): boolean {
+    return this.#updates.size > 0;
   }
 
   /** Returns and clears the records that are waiting to be gossiped, except those that were evicted in the meantime. */
-  takeNews(): MemberRecord[] {
-    const news = [...this.#news.values()].flatMap((id) => this.members.get(id) ?? []);
-    this.#news.clear();
-    return news;
+  takeUpdates(): MemberRecord[] {
+    const updates = [...this.#updates.values()].flatMap((id) => this.members.get(id) ?? []);
+    this.#updates.clear();
+    return updates;
   }
 
   /** Returns the members that have departed since the last call. */
@@ -137,7 +137,7 @@ export class Membership {
 
   /** Announces that this agent is leaving. It keeps generating its share until a view without it takes effect. */
   leave(): void {
-    this.#comeBackMs = NEVER;
+    this.#rejoinRequestMs = NEVER;
     this.#renew({ state: "left" });
   }
 
@@ -154,12 +154,12 @@ export class Membership {
   }
 
   /**
-   * Returns whether this agent should follow a peer's lineage instead of its own. `rank` is this agent's activity, as
+   * Returns whether this agent should follow a peer's lineage instead of its own. `activity` is this agent's `rank`, as
    * in `PeerStatus`. A waiting run belongs to no lineage and counts for neither side.
    */
-  yieldsTo(peer: PeerStatus, rank: PeerStatus["rank"]): boolean {
+  yieldsTo(peer: PeerStatus, activity: PeerStatus["rank"]): boolean {
     const { lineage } = this.#agreement;
-    if (rank === 2 || peer.lineage === lineage.id || this.own().state === "left") return false;
+    if (activity === 2 || peer.lineage === lineage.id || this.own().state === "left") return false;
     return peer.rank === 2 || comesFirst({ id: peer.lineage, bornMs: peer.bornMs }, lineage);
   }
 
@@ -171,20 +171,23 @@ export class Membership {
   follow(lineage: Lineage, state: Frame, from: MemberId, nowMs: number): boolean {
     const chain = state.chain === undefined ? null : Chain.of(state.chain);
     if (chain === null) return false;
-    const isHome = chain.current.positionOf(this.#self) >= 0;
+    const isListed = chain.current.positionOf(this.#self) >= 0;
     // A lineage without a majority admits no agent, and agents would pull each other back into it forever. The
     // exception is a busy lineage that may need this agent for its majority.
-    if (!showsMajority(chain, state.heartbeats ?? []) && !(isHome && state.peerStatus?.rank === 2)) return false;
-    if (isHome) return this.#comeHome(lineage, state.members ?? [], from, nowMs);
+    if (!showsMajority(chain, state.heartbeats ?? []) && !(isListed && state.peerStatus?.rank === 2)) return false;
+    if (isListed) return this.#rejoin(lineage, state.members ?? [], from, nowMs);
     // The sender is behind, and following it could make this agent vote twice in one view. A newer view is safe, and it
     // supersedes the remembered state.
-    if (chain.current.number < (this.#left.find(lineage)?.view.number ?? 0)) return false;
-    this.#changeOver(new Agreement(this.#self, lineage, chain, this.#wishes, nowMs, this.#out.dropped), nowMs);
+    if (chain.current.number < (this.#formerLineages.find(lineage)?.view.number ?? 0)) return false;
+    this.#switchLineage(
+      new Agreement(this.#self, lineage, chain, this.#pendingChanges, nowMs, this.#out.dropped),
+      nowMs,
+    );
     this.take(state.members ?? [], nowMs);
     this.#agreement.take(state, nowMs);
     // The members of that lineage already know this state, so it is not gossiped back.
     this.#agreement.takeNews();
-    this.#news.clear();
+    this.#updates.clear();
     this.#renew({ view: chain.current.number, fromMs: NEVER, untilMs: NEVER });
     this.#neighbours.choose(this.#agreement.view);
     return true;
@@ -195,35 +198,35 @@ export class Membership {
    * and partitioned, and it resumes in short-lease mode. An agent that does not remember its votes, as after a restart,
    * must not rejoin. `from` is trusted only if it was a member.
    */
-  #comeHome(lineage: Lineage, records: readonly MemberRecord[], from: MemberId, nowMs: number): boolean {
-    const left = this.#left.find(lineage);
-    if (left?.chain.remembers(from) !== true) return false;
-    this.#changeOver(left, nowMs);
-    left.cut(from, nowMs);
-    left.turn(left.nextMs(), nowMs);
+  #rejoin(lineage: Lineage, records: readonly MemberRecord[], from: MemberId, nowMs: number): boolean {
+    const former = this.#formerLineages.find(lineage);
+    if (former?.chain.remembers(from) !== true) return false;
+    this.#switchLineage(former, nowMs);
+    former.cut(from, nowMs);
+    former.turn(former.nextMs(), nowMs);
     this.take(records, nowMs);
     this.#renew({
-      view: left.view.number,
-      fromMs: startOf(left.view.memberOf(this.#self)?.fromWindow ?? NEVER),
+      view: former.view.number,
+      fromMs: startOf(former.view.memberOf(this.#self)?.fromWindow ?? NEVER),
       untilMs: NEVER,
     });
-    this.#neighbours.choose(left.view);
+    this.#neighbours.choose(former.view);
     return true;
   }
 
-  #changeOver(agreement: Agreement, nowMs: number): void {
+  #switchLineage(agreement: Agreement, nowMs: number): void {
     this.#forgetLineage();
-    this.#left.forget(agreement.lineage);
+    this.#formerLineages.forget(agreement.lineage);
     this.#agreement = agreement;
     this.#majorityMs = nowMs;
     this.hasRequestedJoin = false;
-    this.#wishes.follow(agreement.chain);
+    this.#pendingChanges.follow(agreement.chain);
   }
 
   /** Requests to join, or announces a rejoin. Call this once the lineage's swarm time is known accurately enough. */
-  knock(): void {
+  requestJoin(): void {
     this.hasRequestedJoin = true;
-    this.#news.add(this.#self);
+    this.#updates.add(this.#self);
   }
 
   /** Returns the records to send to peers. This agent's own record is included only after it has requested to join. */
@@ -240,7 +243,7 @@ export class Membership {
   /** Records that there is no link to a peer and that a dial to it was refused. */
   refused(peer: MemberId, nowMs: number): void {
     this.#agreement.refused(peer, nowMs);
-    if (this.#isMember(peer)) this.#neighbours.miss(peer);
+    if (this.#isMember(peer)) this.#neighbours.markUnreachable(peer);
   }
 
   /**
@@ -251,9 +254,9 @@ export class Membership {
   hear(frame: Frame, from: MemberId, nowMs: number): boolean {
     if (frame.members !== undefined) this.take(frame.members, nowMs, from);
     if (frame.chain !== undefined) this.#catchUp(frame.chain, from, nowMs);
-    const isBelieved = this.#isMember(from);
-    if (isBelieved) this.#agreement.take(frame, nowMs);
-    return isBelieved || WORDS_OF_MEMBERS.every((part) => frame[part] === undefined);
+    const isTrusted = this.#isMember(from);
+    if (isTrusted) this.#agreement.take(frame, nowMs);
+    return isTrusted || MEMBER_ONLY_FIELDS.every((part) => frame[part] === undefined);
   }
 
   /**
@@ -263,21 +266,28 @@ export class Membership {
    */
   #catchUp(data: ChainData, from: MemberId, nowMs: number): void {
     const { agreement } = this;
-    const isBelieved = this.#isMember(from);
-    if (isBelieved) agreement.take({ commits: data.commits }, nowMs);
-    if (isBelieved && data.base.number <= agreement.view.number) return;
+    const isTrusted = this.#isMember(from);
+    if (isTrusted) agreement.take({ commits: data.commits }, nowMs);
+    if (isTrusted && data.base.number <= agreement.view.number) return;
     const chain = agreement.seesMajority(nowMs) ? null : Chain.of(data);
     if (
       chain === null ||
       chain.current.number <= agreement.view.number ||
-      !(isBelieved || this.#isRescue(chain, from, nowMs))
+      !(isTrusted || this.#acceptsStateFrom(chain, from, nowMs))
     )
       return;
-    if (!isBelieved) agreement.take({ commits: data.commits }, nowMs);
+    if (!isTrusted) agreement.take({ commits: data.commits }, nowMs);
     if (agreement.view.number >= chain.current.number) return;
-    this.#agreement = new Agreement(this.#self, agreement.lineage, chain, this.#wishes, nowMs, this.#out.dropped);
+    this.#agreement = new Agreement(
+      this.#self,
+      agreement.lineage,
+      chain,
+      this.#pendingChanges,
+      nowMs,
+      this.#out.dropped,
+    );
     this.members.catchUp(chain.all());
-    this.#wishes.follow(chain);
+    this.#pendingChanges.follow(chain);
     this.#neighbours.choose(this.#agreement.view);
     if (this.#agreement.isMember() || this.own().state === "left") return;
     this.#renew({ view: chain.current.number, fromMs: NEVER, untilMs: NEVER });
@@ -287,7 +297,7 @@ export class Membership {
    * Returns whether to accept a newer view from a non-member that belongs to that view. This requires that all known
    * members appear to be gone and that this agent has no vote in that view that it could forget.
    */
-  #isRescue({ current }: Chain, from: MemberId, nowMs: number): boolean {
+  #acceptsStateFrom({ current }: Chain, from: MemberId, nowMs: number): boolean {
     if (this.#agreement.isMember() && nowMs < this.#majorityMs + DISSOLVE_MS) return false;
     if ([...this.#out.links].some((id) => this.#isMember(id))) return false;
     // A non-member has cast no votes, even if members that are now gone admitted it without its knowledge.
@@ -305,16 +315,16 @@ export class Membership {
   turn(dueMs: number, nowMs: number, isIdle: boolean, roundTripMs = 0, decides = true): boolean {
     const changed = this.#agreement.turn(dueMs, nowMs, roundTripMs, decides);
     for (const adopted of this.#agreement.takeAdopted()) this.#apply(adopted, nowMs);
-    if (decides) for (const id of this.#agreement.unheard(nowMs)) this.#neighbours.miss(id);
+    if (decides) for (const id of this.#agreement.unheard(nowMs)) this.#neighbours.markUnreachable(id);
     this.#neighbours.turn(this.#agreement.view);
-    if (nowMs >= this.#comeBackMs) this.#comeBack();
+    if (nowMs >= this.#rejoinRequestMs) this.#requestRejoin();
     if ((this.#agreement.isMember() && this.#agreement.view.size === 1) || this.#agreement.seesMajority(nowMs))
       this.#majorityMs = nowMs;
     // An agent that was never admitted is not bound to an active run. A non-member that hears a majority may be
     // admitted soon.
     const isBound = !isIdle && this.#agreement.chain.remembers(this.#self);
-    const mayComeIn = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
-    if (isBound || mayComeIn || nowMs < this.#majorityMs + DISSOLVE_MS || this.own().state === "left") return changed;
+    const mayJoin = !this.#agreement.isMember() && this.#agreement.hearsMajority(nowMs);
+    if (isBound || mayJoin || nowMs < this.#majorityMs + DISSOLVE_MS || this.own().state === "left") return changed;
     this.#majorityMs = nowMs;
     this.#forgetLineage();
     this.hasRequestedJoin = true;
@@ -335,8 +345,8 @@ export class Membership {
     };
     const lineage = newLineage(this.#self, ++this.#foundings, nowMs);
     const chain = new Chain(AgreedView.of({ number: 1, fromWindow: window, members: [member] }));
-    this.#wishes.follow(chain);
-    return new Agreement(this.#self, lineage, chain, this.#wishes, nowMs, this.#out.dropped);
+    this.#pendingChanges.follow(chain);
+    return new Agreement(this.#self, lineage, chain, this.#pendingChanges, nowMs, this.#out.dropped);
   }
 
   /**
@@ -344,9 +354,9 @@ export class Membership {
    * history.
    */
   #forgetLineage(): void {
-    this.#left.leave(this.#agreement, this.hasRequestedJoin);
+    this.#formerLineages.leave(this.#agreement, this.hasRequestedJoin);
     this.members.leaveLineage(this.#self);
-    this.#news.clear();
+    this.#updates.clear();
   }
 
   #apply({ view, before }: Adopted, nowMs: number): void {
@@ -367,14 +377,14 @@ export class Membership {
       const record = this.members.get(id);
       // The member may already know of its removal and have requested to rejoin, because several views often arrive at
       // once.
-      if (record === undefined || this.members.beginsAnew(record, view.number, atMs)) continue;
+      if (record === undefined || this.members.resetIfRejoining(record, view.number, atMs)) continue;
       const type = record.state === "left" ? "left" : "lost";
       this.members.merge(revised(record, type, record.fromMs, atMs));
       if (id === this.#self) this.#removed(view, type, nowMs);
       else this.#gone.push(id);
       this.#out.emit({ type, member: id, name: record.name, atMs: nowMs });
     }
-    this.#wishes.reviewAll();
+    this.#pendingChanges.reviewAll();
     this.#agreement.wishesChanged();
     this.#neighbours.choose(this.#agreement.view);
   }
@@ -387,21 +397,21 @@ export class Membership {
     if (how === "left") return this.#renew({ view: view.number });
     const pauseMs = this.#damping.pauseMs(nowMs);
     if (pauseMs === 0) return this.#renew({ state: "alive", view: view.number, fromMs: NEVER, untilMs: NEVER });
-    this.#comeBackMs = nowMs + pauseMs;
+    this.#rejoinRequestMs = nowMs + pauseMs;
     this.#renew({ state: "left", view: view.number });
   }
 
-  #comeBack(): void {
-    this.#comeBackMs = NEVER;
+  #requestRejoin(): void {
+    this.#rejoinRequestMs = NEVER;
     this.#renew({ state: "alive", fromMs: NEVER, untilMs: NEVER });
   }
 
   #renew(change: Partial<MemberRecord>, incarnation = this.own().incarnation + 1): void {
     const record = { ...this.own(), ...change, incarnation };
     this.members.replace(record);
-    if (this.hasRequestedJoin) this.#news.add(this.#self);
+    if (this.hasRequestedJoin) this.#updates.add(this.#self);
     if (this.#agreement === undefined) return;
-    this.#wishes.review(record);
+    this.#pendingChanges.review(record);
     this.#agreement.wishesChanged();
   }
 }

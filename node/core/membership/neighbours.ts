@@ -13,7 +13,7 @@ export class Neighbours {
   readonly #out: Outbox;
   #ids: readonly MemberId[] = [];
   /** These members of the view have been unreachable since they were last heard. */
-  readonly #missed = new Set<MemberId>();
+  readonly #unreachable = new Set<MemberId>();
   #isStale = false;
 
   constructor(self: MemberId, members: Members, out: Outbox) {
@@ -27,12 +27,12 @@ export class Neighbours {
   }
 
   /** Notes that a member's record has changed. If it is a neighbour, the shell may need its new addresses. */
-  said(id: MemberId): void {
+  recordChanged(id: MemberId): void {
     if (this.#ids.includes(id)) this.#isStale = true;
   }
 
   heard(id: MemberId): void {
-    if (this.#missed.size > 0 && this.#missed.delete(id)) this.#isStale = true;
+    if (this.#unreachable.size > 0 && this.#unreachable.delete(id)) this.#isStale = true;
   }
 
   /**
@@ -41,9 +41,9 @@ export class Neighbours {
    * could not vote on that view, and a bare majority needs every vote. The substitute loses the same neighbour from the
    * other side, so both ends want the link.
    */
-  miss(id: MemberId): void {
-    if (this.#missed.has(id)) return;
-    this.#missed.add(id);
+  markUnreachable(id: MemberId): void {
+    if (this.#unreachable.has(id)) return;
+    this.#unreachable.add(id);
     this.#isStale = true;
   }
 
@@ -57,7 +57,7 @@ export class Neighbours {
    * member.
    */
   choose(view: AgreedView): void {
-    for (const id of this.#missed) if (view.positionOf(id) < 0) this.#missed.delete(id);
+    for (const id of this.#unreachable) if (view.positionOf(id) < 0) this.#unreachable.delete(id);
     const wanted = this.#inRings(view);
     const isSame = wanted.length === this.#ids.length && wanted.every((id) => this.#ids.includes(id));
     if (isSame && !this.#isStale) return;
@@ -73,10 +73,11 @@ export class Neighbours {
       neighbours(this.#self, [...ids.filter((id) => id !== this.#self), this.#self]);
     // Unreachable neighbours are still dialled, because a firewall may be blocking all of them.
     const agreed = position < 0 ? among(view.ids) : view.neighboursOf(position).map((one) => view.members[one]!.id);
-    const isMissed = (id: MemberId) => this.#missed.has(id);
-    if (agreed.some(isMissed)) return [...new Set([...agreed, ...among(view.ids.filter((id) => !isMissed(id)))])];
+    const isUnreachable = (id: MemberId) => this.#unreachable.has(id);
+    if (agreed.some(isUnreachable))
+      return [...new Set([...agreed, ...among(view.ids.filter((id) => !isUnreachable(id)))])];
     // Unreachable non-neighbours are not dialled, so their recovery would go unnoticed. They are forgotten instead.
-    this.#missed.clear();
+    this.#unreachable.clear();
     return agreed;
   }
 }

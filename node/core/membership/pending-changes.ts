@@ -10,14 +10,14 @@ import { type Ids, type Members, PLAIN_TABLES } from "./members.ts";
 
 export class PendingChanges implements ViewRequests {
   readonly #members: Members;
-  readonly #open: Ids;
+  readonly #pending: Ids;
   #chain: Chain | null = null;
   /** The joiners are cached until a record or the view changes, because ballots read them repeatedly. */
   #joiners: readonly ViewMember[] | null = null;
 
-  constructor(members: Members, open = PLAIN_TABLES.ids()) {
+  constructor(members: Members, pending = PLAIN_TABLES.ids()) {
     this.#members = members;
-    this.#open = open;
+    this.#pending = pending;
   }
 
   /** Sets the chain of views against which records are compared from now on. */
@@ -30,30 +30,30 @@ export class PendingChanges implements ViewRequests {
   review(record: MemberRecord): void {
     if (this.#chain === null) return;
     this.#joiners = null;
-    const seat = this.#chain.current.memberOf(record.id);
-    const wantsIn = seat === undefined && record.state === "alive" && record.untilMs === Number.POSITIVE_INFINITY;
-    const wantsOther = seat !== undefined && (record.state === "left" || weightOf(record) !== seat.weight);
-    if (wantsIn || wantsOther) this.#open.add(record.id);
-    else this.#open.delete(record.id);
+    const member = this.#chain.current.memberOf(record.id);
+    const wantsIn = member === undefined && record.state === "alive" && record.untilMs === Number.POSITIVE_INFINITY;
+    const wantsChange = member !== undefined && (record.state === "left" || weightOf(record) !== member.weight);
+    if (wantsIn || wantsChange) this.#pending.add(record.id);
+    else this.#pending.delete(record.id);
   }
 
   /** Checks all records again after the view has changed. */
   reviewAll(): void {
-    this.#open.clear();
+    this.#pending.clear();
     this.#joiners = null;
     for (const record of this.#members.all()) this.review(record);
   }
 
   areNone(): boolean {
-    return this.#open.size === 0;
+    return this.#pending.size === 0;
   }
 
   joiners(view: AgreedView): readonly ViewMember[] {
     if (this.#joiners !== null) return this.#joiners;
     const found: ViewMember[] = [];
-    for (const id of this.#open.values()) {
+    for (const id of this.#pending.values()) {
       const record = this.#members.get(id);
-      if (record === undefined || view.positionOf(id) >= 0 || !this.#mayComeIn(record)) continue;
+      if (record === undefined || view.positionOf(id) >= 0 || !this.#mayJoin(record)) continue;
       found.push(joinerOf(record));
     }
     this.#joiners = found.sort((a, b) => (a.id < b.id ? -1 : 1));
@@ -62,7 +62,7 @@ export class PendingChanges implements ViewRequests {
 
   wantsIn({ id, incarnation }: ViewMember): boolean {
     const record = this.#members.get(id);
-    return record !== undefined && record.incarnation === incarnation && this.#open.has(id) && this.#mayComeIn(record);
+    return record !== undefined && record.incarnation === incarnation && this.#pending.has(id) && this.#mayJoin(record);
   }
 
   isLeaving(id: MemberId): boolean {
@@ -75,7 +75,7 @@ export class PendingChanges implements ViewRequests {
   }
 
   /** Returns whether a join request is current. A removed member must have seen its removal before it can rejoin. */
-  #mayComeIn({ id, view }: MemberRecord): boolean {
+  #mayJoin({ id, view }: MemberRecord): boolean {
     const last = this.#chain?.newestWith(id);
     return last === undefined || view > last.number;
   }

@@ -3,7 +3,7 @@
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
-import { CLOCKS_APART_MS, NOT_AFTER_GRACE_MS, SURE_MS } from "../limits.ts";
+import { MAX_WALL_CLOCK_ERROR_MS, NOT_AFTER_GRACE_MS, SURE_MS } from "../limits.ts";
 import type { LineageId, MemberId, RunControl, RunRecord, RunSpec } from "../records.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 
@@ -94,7 +94,7 @@ export function notAfterOf(plan: Plan, startAtMs: number): number {
  * Returns whether a run's times are further in the future than any agent would set them. Such a run would never end.
  */
 export function isFarAhead({ spec, control }: RunRecord, nowMs: number): boolean {
-  const latestMs = nowMs + CLOCKS_APART_MS;
+  const latestMs = nowMs + MAX_WALL_CLOCK_ERROR_MS;
   if ((control.scaling?.orderedAtMs ?? 0) > latestMs) return true;
   const startsBy = latestMs + spec.plan.start.delayMs;
   return (

@@ -7,7 +7,7 @@ import type { Runs } from "./runs.ts";
 
 export class RunStates {
   readonly #runs: Runs;
-  readonly #told = new Map<RunId, RunState>();
+  readonly #emitted = new Map<RunId, RunState>();
 
   constructor(runs: Runs) {
     this.#runs = runs;
@@ -21,12 +21,12 @@ export class RunStates {
     const events: SwarmEvent[] = [];
     for (const run of this.#runs.all()) {
       const { id } = run.spec;
-      const told = this.#told.get(id);
+      const emitted = this.#emitted.get(id);
       if (!this.#isWatched(run)) continue;
       const state = runStateAt(run, nowMs);
-      if (state === told) continue;
-      this.#told.set(id, state);
-      if (told !== undefined || !isOver(state)) events.push({ type: "run", run: id, state, atMs: nowMs });
+      if (state === emitted) continue;
+      this.#emitted.set(id, state);
+      if (emitted !== undefined || !hasEnded(state)) events.push({ type: "run", run: id, state, atMs: nowMs });
     }
     return events;
   }
@@ -45,16 +45,16 @@ export class RunStates {
    * before.
    */
   #isWatched(run: RunRecord): boolean {
-    const told = this.#told.get(run.spec.id);
-    return told === undefined ? this.#runs.isOurs(run) : !isOver(told);
+    const emitted = this.#emitted.get(run.spec.id);
+    return emitted === undefined ? this.#runs.isOurs(run) : !hasEnded(emitted);
   }
 
   forget(run: RunId): void {
-    this.#told.delete(run);
+    this.#emitted.delete(run);
   }
 }
 
-function isOver(state: RunState): boolean {
+function hasEnded(state: RunState): boolean {
   return state !== "scheduled" && state !== "running";
 }
 

@@ -7,7 +7,7 @@ import {
   ENDED_RUNS,
   FORGET_AFTER_MS,
   FORGOTTEN_KEPT,
-  PLAN_CHARACTERS,
+  MAX_PLAN_CHARACTERS,
   ROOM_FOR_OTHERS,
   RUNS_KEPT,
 } from "../limits.ts";
@@ -87,15 +87,15 @@ export class Runs {
    * which keeps this agent out of the other lineage: its engine has finished that run and would not generate a share of
    * it.
    */
-  rank(nowMs: number): PeerStatus["rank"] {
+  activity(nowMs: number): PeerStatus["rank"] {
     for (const run of this.#runs.values())
-      if (this.#isConcern(run) && isActive(run, nowMs) && run.control.startAtMs !== null) return 2;
+      if (this.#isOursOrCeded(run) && isActive(run, nowMs) && run.control.startAtMs !== null) return 2;
     return 0;
   }
 
   /** Returns whether any run may have load now or later, or iterations that are still finishing. */
-  isOn(nowMs: number): boolean {
-    for (const run of this.#runs.values()) if (this.#isConcern(run) && isEnding(run, nowMs)) return true;
+  hasWork(nowMs: number): boolean {
+    for (const run of this.#runs.values()) if (this.#isOursOrCeded(run) && isEnding(run, nowMs)) return true;
     return false;
   }
 
@@ -138,7 +138,7 @@ export class Runs {
     return (this.#digests = [digest >>> 0, ours]);
   }
 
-  #isConcern(run: RunRecord): boolean {
+  #isOursOrCeded(run: RunRecord): boolean {
     return this.isOurs(run) || this.#ceded.has(run.spec.id);
   }
 
@@ -151,7 +151,7 @@ export class Runs {
   hasRoomFor(document: string, nowMs: number, times = 1): boolean {
     // Runs of other lineages count too, because they take the same memory.
     const active = this.all().filter((run) => isActive(run, nowMs));
-    return active.length < times * ACTIVE_RUNS && characters(active) + document.length <= times * PLAN_CHARACTERS;
+    return active.length < times * ACTIVE_RUNS && characters(active) + document.length <= times * MAX_PLAN_CHARACTERS;
   }
 
   /** Returns whether a run with this id existed but its record has been discarded. */
@@ -168,8 +168,8 @@ export class Runs {
    * Adopts the ids of runs that a peer has forgotten and this agent never knew. It stops at the limit, so that a peer
    * cannot evict existing entries.
    */
-  takeForgotten(told: readonly ForgottenRun[], nowMs: number): void {
-    for (const { id, endedMs } of told) {
+  takeForgotten(received: readonly ForgottenRun[], nowMs: number): void {
+    for (const { id, endedMs } of received) {
       if (this.#forgotten.size >= FORGOTTEN_KEPT) return;
       if (!this.#runs.has(id) && !this.#forgotten.has(id)) this.#forgotten.set(id, Math.min(endedMs, nowMs));
     }
@@ -182,43 +182,44 @@ export class Runs {
    * The key of a forgotten run cannot name another run. An agent that has not met the swarm yet cannot know that, so a
    * run that it publishes under such a key is withdrawn.
    */
-  merge(news: RunRecord, nowMs: number): RunRecord | null {
-    const known = this.#runs.get(news.spec.id);
+  merge(received: RunRecord, nowMs: number): RunRecord | null {
+    const known = this.#runs.get(received.spec.id);
     if (known === undefined) {
-      const endedMs = this.#forgotten.get(news.spec.id);
-      if (endedMs === undefined) return this.#take(news, nowMs);
-      if (news.spec.publishedAtMs < endedMs + FORGET_AFTER_MS) return null;
+      const endedMs = this.#forgotten.get(received.spec.id);
+      if (endedMs === undefined) return this.#take(received, nowMs);
+      if (received.spec.publishedAtMs < endedMs + FORGET_AFTER_MS) return null;
       // A run that has already started, here or in another swarm, is not withdrawn.
-      const hasBegun = !this.isOurs(news) || (news.control.startAtMs !== null && nowMs >= news.control.startAtMs);
-      return this.#take(hasBegun ? news : withdrawn(news), nowMs);
+      const hasBegun =
+        !this.isOurs(received) || (received.control.startAtMs !== null && nowMs >= received.control.startAtMs);
+      return this.#take(hasBegun ? received : withdrawn(received), nowMs);
     }
-    if (isFarAhead(news, nowMs)) return this.#refuse();
-    const merged = this.#merged(known, news, nowMs);
+    if (isFarAhead(received, nowMs)) return this.#refuse();
+    const merged = this.#merged(known, received, nowMs);
     if (merged.spec === known.spec && sameControl(merged.control, known.control)) return null;
     this.#digests = null;
-    this.#runs.set(news.spec.id, merged);
+    this.#runs.set(received.spec.id, merged);
     return merged;
   }
 
-  #take(news: RunRecord, nowMs: number): RunRecord | null {
+  #take(received: RunRecord, nowMs: number): RunRecord | null {
     // No agent would publish this many runs or a run with such times, so a peer is flooding the swarm.
-    const hasRoom = isActive(news, nowMs)
-      ? this.hasRoomFor(news.spec.document, nowMs, ROOM_FOR_OTHERS)
-      : this.#isWorthKeeping(news, nowMs);
-    if (!hasRoom || isFarAhead(news, nowMs)) return this.#refuse();
+    const hasRoom = isActive(received, nowMs)
+      ? this.hasRoomFor(received.spec.document, nowMs, ROOM_FOR_OTHERS)
+      : this.#isWorthKeeping(received, nowMs);
+    if (!hasRoom || isFarAhead(received, nowMs)) return this.#refuse();
     this.#digests = null;
-    this.#runs.set(news.spec.id, news);
+    this.#runs.set(received.spec.id, received);
     this.forgetOldest(nowMs);
     // A run that is forgotten at once must not be forwarded, or it would look new each time it came back and circulate
     // forever.
-    return this.#runs.has(news.spec.id) ? news : null;
+    return this.#runs.has(received.spec.id) ? received : null;
   }
 
-  #merged(known: RunRecord, news: RunRecord, nowMs: number): RunRecord {
+  #merged(known: RunRecord, received: RunRecord, nowMs: number): RunRecord {
     const { startAtMs, lineage } = known.control;
     const isStarted = startAtMs !== null && this.isOurs(known);
-    if (news.spec.planHash !== known.spec.planHash) {
-      const merged = mergeRivals(known, news);
+    if (received.spec.planHash !== known.spec.planHash) {
+      const merged = mergeRivals(known, received);
       // A different plan under the same key cannot replace a run that has already started.
       if (!isStarted || nowMs < startAtMs) return merged;
       return {
@@ -226,13 +227,13 @@ export class Runs {
         control: withScaling({ ...merged.control, startAtMs, lineage }, known.control.scaling),
       };
     }
-    const control = mergeControl(known.control, news.control);
+    const control = mergeControl(known.control, received.control);
     // Two swarms that had not met both started this run. It continues in only one of them.
     if (isStarted && control.lineage !== lineage) {
       this.#ceded.add(known.spec.id);
-      return { spec: news.spec, control };
+      return { spec: received.spec, control };
     }
-    return { spec: mergeSpec(known.spec, news.spec), control };
+    return { spec: mergeSpec(known.spec, received.spec), control };
   }
 
   /**
@@ -247,8 +248,8 @@ export class Runs {
       return used ?? keyedId(name, keyHash);
     }
     const stem = stemOf(name, planHash);
-    const on = this.active(nowMs).find((run) => run.spec.id.startsWith(stem));
-    if (on !== undefined) return on.spec.id;
+    const active = this.active(nowMs).find((run) => run.spec.id.startsWith(stem));
+    if (active !== undefined) return active.spec.id;
     for (let n = Math.floor(nowMs / ID_WINDOW_MS); ; n++) {
       const id = `${stem}${n.toString(36)}`;
       if (!this.#runs.has(id) && !this.#forgotten.has(id)) return id;
@@ -261,18 +262,18 @@ export class Runs {
    * one if only one has a start time, and otherwise the one with the later id. An ended run has no duplicate, because
    * republishing its plan is intentional.
    */
-  surplusTwin(run: RunRecord, nowMs: number): RunRecord | null {
+  duplicateToEnd(run: RunRecord, nowMs: number): RunRecord | null {
     const { id, plan, planHash, publishedAtMs } = run.spec;
     const stem = stemOf(plan.name, planHash);
     if (!id.startsWith(stem) || !isActive(run, nowMs)) return null;
-    const twin = this.active(nowMs).find(
+    const duplicate = this.active(nowMs).find(
       ({ spec }) =>
         spec.id !== id && spec.id.startsWith(stem) && Math.abs(spec.publishedAtMs - publishedAtMs) < ID_WINDOW_MS,
     );
-    if (twin === undefined) return null;
+    if (duplicate === undefined) return null;
     const waits = ({ control }: RunRecord) => control.startAtMs === null;
-    if (waits(run) !== waits(twin)) return waits(run) ? run : twin;
-    return twin.spec.id < id ? run : twin;
+    if (waits(run) !== waits(duplicate)) return waits(run) ? run : duplicate;
+    return duplicate.spec.id < id ? run : duplicate;
   }
 
   #refuse(): null {
@@ -281,10 +282,11 @@ export class Runs {
   }
 
   /** Returns whether an ended run fits within the limits on the number and size of ended runs. */
-  #isWorthKeeping(news: RunRecord, nowMs: number): boolean {
+  #isWorthKeeping(received: RunRecord, nowMs: number): boolean {
     const ended = this.#ended(nowMs);
     return (
-      ended.length < ENDED_RUNS && characters(ended) + news.spec.document.length <= ROOM_FOR_OTHERS * PLAN_CHARACTERS
+      ended.length < ENDED_RUNS &&
+      characters(ended) + received.spec.document.length <= ROOM_FOR_OTHERS * MAX_PLAN_CHARACTERS
     );
   }
 
@@ -301,7 +303,7 @@ export class Runs {
     const ended = this.#ended(nowMs).sort((a, b) => endAtMs(a) - endAtMs(b) || (a.spec.id < b.spec.id ? -1 : 1));
     let [count, plans] = [ended.length, characters(ended)];
     for (const run of ended) {
-      const isRoom = count <= RUNS_KEPT && plans <= PLAN_CHARACTERS;
+      const isRoom = count <= RUNS_KEPT && plans <= MAX_PLAN_CHARACTERS;
       if (isRoom || endAtMs(run) + FORGET_AFTER_MS > nowMs) return;
       count--;
       plans -= run.spec.document.length;

@@ -45,10 +45,10 @@ function abortMonitor(of = plan(10, 60, { thresholds: [FEWER()] }), startAtMs: n
 describe("an abort monitor", () => {
   it("checks a run every two seconds from its start to its end", () => {
     const { abortMonitor: one } = abortMonitor();
-    const looks: number[] = [];
-    for (let ms = 0; ms <= 70_000; ms += 100) if (one.due(NOW + ms).length > 0) looks.push(ms);
+    const checks: number[] = [];
+    for (let ms = 0; ms <= 70_000; ms += 100) if (one.due(NOW + ms).length > 0) checks.push(ms);
     assert.deepEqual(
-      looks,
+      checks,
       Array.from({ length: 29 }, (_, i) => (i + 1) * JUDGE_EVERY_MS),
     );
   });
@@ -135,13 +135,13 @@ describe("the monitors of a run", () => {
     runs.merge(runOf(of, NOW, id), NOW);
     const one = new AbortMonitor("a", runs, membership);
     assert.deepEqual(one.due(NOW + JUDGE_EVERY_MS), []);
-    const judges = firstInHashOrder(id, view.ids, JUDGES).map((judge) => view.positionOf(judge));
-    const suspicions = judges.flatMap((target) =>
+    const monitors = firstInHashOrder(id, view.ids, JUDGES).map((monitor) => view.positionOf(monitor));
+    const suspicions = monitors.flatMap((target) =>
       view.neighboursOf(target).map((observer) => ({ view: 2, target, observer, version: 1, kind: "silent" as const })),
     );
-    agreement.take({ suspicions: suspicions.filter(({ observer }) => !judges.includes(observer)) }, NOW);
+    agreement.take({ suspicions: suspicions.filter(({ observer }) => !monitors.includes(observer)) }, NOW);
     assert.deepEqual(
-      judges.map((position) => agreement.isExcluded(view.ids[position]!)),
+      monitors.map((position) => agreement.isExcluded(view.ids[position]!)),
       [true, true, true],
     );
     assert.equal(one.due(NOW + 2 * JUDGE_EVERY_MS).length, 1);
@@ -183,7 +183,7 @@ describe("a swarm", () => {
       const { swarm, run } = withRun("abcdefghi");
       const gone = firstInHashOrder(run, [..."abcdefghi"], JUDGES).slice(0, count);
       const left = [..."abcdefghi"].filter((id) => !gone.includes(id));
-      swarm.cut(gone.join(""));
+      swarm.partition(gone.join(""));
       for (const id of gone) lose(swarm, id);
       for (const id of left) swarm.input(id, { kind: "report", snapshot: counted(id, 2, run) });
       swarm.pass(withinMs + 100);
@@ -198,10 +198,10 @@ describe("a swarm", () => {
 
   it("continues a run when only a partitioned monitor sees a threshold fail", () => {
     const { swarm, run } = withRun("abcde", threshold("avg<50", "iteration_duration", { abortOnFail: true }));
-    const [judge] = firstInHashOrder(run, [..."abcde"], JUDGES);
-    swarm.cut(judge!);
+    const [monitor] = firstInHashOrder(run, [..."abcde"], JUDGES);
+    swarm.partition(monitor!);
     for (const id of "abcde") {
-      const scenarios = [scenarioTotals({ iterationDuration: sketch(id === judge ? 100 : 1) })];
+      const scenarios = [scenarioTotals({ iterationDuration: sketch(id === monitor ? 100 : 1) })];
       swarm.input(id, { kind: "report", snapshot: snapshot(id, 1, { run, totals: totals({ scenarios }) }) });
     }
     swarm.pass(JUDGE_EVERY_MS + GATHER_TIMEOUT_MS + 100);
@@ -218,13 +218,13 @@ describe("a swarm", () => {
     const { swarm } = withRun("abcdef");
     // A forwarded query has a shorter timeout, so the full timeout identifies the monitor that started it.
     const gathers = (frame: Frame) => (frame.query?.scope?.timeoutMs ?? 0) >= QUERY_TIMEOUT_MS;
-    const judges = () => [...swarm.agents.values()].filter((agent) => agent.sent().some(gathers));
+    const monitors = () => [...swarm.agents.values()].filter((agent) => agent.sent().some(gathers));
     swarm.pass(JUDGE_EVERY_MS + 100);
-    const first = judges().map(({ id }) => id);
+    const first = monitors().map(({ id }) => id);
     assert.equal(first.length, JUDGES);
     for (const id of first.slice(0, 2)) swarm.crash(id);
     for (const agent of swarm.agents.values()) agent.effects.length = 0;
     swarm.pass(10_000);
-    assert.equal(judges().filter(({ isUp }) => isUp).length, JUDGES);
+    assert.equal(monitors().filter(({ isUp }) => isUp).length, JUDGES);
   });
 });

@@ -21,7 +21,7 @@ const of = (a: SwarmMachine, run: RunRecord, lineage: string | null = a.view().l
   ...run,
   control: { ...run.control, lineage },
 });
-const told = (effects: readonly Effect[]) =>
+const forwarded = (effects: readonly Effect[]) =>
   effects.flatMap((one) =>
     one.kind === "send" && one.frame.runs !== undefined
       ? [`${one.to}:${one.frame.runs.map((run) => run.spec.id)}`]
@@ -34,11 +34,17 @@ describe("a run received from a peer", () => {
   const rows: readonly [string, RunRecord, "mine" | "other" | null, boolean, boolean][] = [
     ["is assigned and forwarded if it is running in this lineage", runOf(LONG, NOW), "mine", true, true],
     ["is assigned and forwarded if it is scheduled in this lineage", runOf(LONG, NOW + 5000), "mine", true, true],
-    ["is only stored and forwarded if it has ended in this lineage", runOf(plan(10, 1), NOW - 5000), "mine", false, true],
+    [
+      "is only stored and forwarded if it has ended in this lineage",
+      runOf(plan(10, 1), NOW - 5000),
+      "mine",
+      false,
+      true,
+    ],
     ["is only stored and forwarded if it is waiting for agents", runOf(MANY, null), null, false, true],
     ["is only stored and forwarded if it is running in another lineage", runOf(LONG, NOW), "other", false, true],
   ];
-  for (const [name, run, lineage, isAssigned, isTold] of rows) {
+  for (const [name, run, lineage, isAssigned, isForwarded] of rows) {
     it(name, () => {
       const a = linked();
       const effects = hear(a, of(a, run, lineage === "mine" ? a.view().lineage : lineage));
@@ -46,8 +52,8 @@ describe("a run received from a peer", () => {
         assignments(effects).map((one) => one.run),
         isAssigned ? ["r"] : [],
       );
-      assert.deepEqual(told(effects), isTold ? ["c:r"] : [], "the run is not sent back to its sender");
-      assert.equal(a.runs.get("r") !== undefined, isTold);
+      assert.deepEqual(forwarded(effects), isForwarded ? ["c:r"] : [], "the run is not sent back to its sender");
+      assert.equal(a.runs.get("r") !== undefined, isForwarded);
     });
   }
 
@@ -55,7 +61,7 @@ describe("a run received from a peer", () => {
     const a = linked();
     hear(a, of(a, runOf(LONG, NOW)));
     const effects = hear(a, of(a, runOf(LONG, NOW)));
-    assert.deepEqual([told(effects), assignments(effects)], [[], []]);
+    assert.deepEqual([forwarded(effects), assignments(effects)], [[], []]);
   });
 
   it("ends its assignment at the stop time, even if the stop arrives late", () => {

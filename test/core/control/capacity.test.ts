@@ -78,7 +78,7 @@ describe("a weight decrease", () => {
     ["a late rate exactly at the limit", (engine) => engine.seconds(10, CAPACITY.badRate)],
     [
       "too few arrivals",
-      (engine) => Array.from({ length: 30 }, () => engine.second(1, { arrivals: CAPACITY.leastArrivals / 5 - 1 })),
+      (engine) => Array.from({ length: 30 }, () => engine.second(1, { arrivals: CAPACITY.minArrivals / 5 - 1 })),
     ],
   ];
   for (const [name, act] of nothing) {
@@ -92,7 +92,7 @@ describe("a weight decrease", () => {
   it("happens at a low rate once enough arrivals have accumulated", () => {
     const engine = new Engine();
     const weights = Array.from({ length: 2 * CAPACITY.badReports }, () =>
-      engine.second(0.5, { arrivals: CAPACITY.leastArrivals / 2 }),
+      engine.second(0.5, { arrivals: CAPACITY.minArrivals / 2 }),
     );
     assert.deepEqual(
       weights.map((weight) => weight !== null),
@@ -110,7 +110,7 @@ describe("a weight decrease", () => {
   const sizes: readonly [string, number, number][] = [
     ["by the minimum step if few arrivals were late", 0.03, 1 - CAPACITY.step],
     ["to below the achieved rate if many arrivals were late", 0.5, 0.5 * CAPACITY.margin],
-    ["no further than the minimum weight", 1, CAPACITY.least],
+    ["no further than the minimum weight", 1, CAPACITY.minFraction],
   ];
   for (const [name, lateRate, kept] of sizes) {
     it(`lowers the weight ${name}`, () => near(new Engine().seconds(CAPACITY.badReports, lateRate)[0], FULL * kept));

@@ -24,9 +24,9 @@ const hasLeft = (swarm: Swarm, id: string) => swarm.of(id).effects.some((effect)
 const done = (id: string, run: string) => ({ kind: "report", snapshot: snapshot(id, 2, { run, done: true }) }) as const;
 
 /** Returns how long it takes until the agent may exit, or Infinity if that exceeds the limit. */
-function goes(swarm: Swarm, id: string, atMost: number): number {
+function timeToExitMs(swarm: Swarm, id: string, maxMs: number): number {
   const fromMs = swarm.nowMs;
-  for (let ms = 0; ms <= atMost; ms += 50) {
+  for (let ms = 0; ms <= maxMs; ms += 50) {
     if (hasLeft(swarm, id)) return swarm.nowMs - fromMs;
     swarm.pass(50);
   }
@@ -61,20 +61,20 @@ describe("a leaving agent", () => {
     assert.equal(swarm.of("d").assignment!.endAtMs, untilMs);
   });
 
-  for (const [name, isCut] of [
+  for (const [name, isPartitioned] of [
     ["lets iterations in flight continue for a while after its share ends", false],
     ["gets no lease for draining if it is partitioned and the other members do not know of the leave", true],
   ] as const) {
     it(name, () => {
       const { swarm } = busy("abcd");
-      if (isCut) swarm.cut("d");
+      if (isPartitioned) swarm.partition("d");
       swarm.input("d", { kind: "leave" });
       const { assignment: before } = swarm.of("d");
       while (swarm.of("d").assignment!.endAtMs === before!.endAtMs || swarm.nowMs < swarm.of("d").assignment!.endAtMs)
         swarm.pass(100);
       const { assignment, leaseMs } = swarm.of("d");
       assert.equal(assignment!.graceMs, DRAIN_GRACE_MS);
-      assert.equal(leaseMs >= assignment!.endAtMs + DRAIN_GRACE_MS, !isCut);
+      assert.equal(leaseMs >= assignment!.endAtMs + DRAIN_GRACE_MS, !isPartitioned);
     });
   }
 
@@ -85,15 +85,15 @@ describe("a leaving agent", () => {
     assert.equal(hasLeft(swarm, "d"), false);
     const effects = swarm.input("d", done("d", run));
     assert.ok(effects.some((effect) => effect.kind === "left"));
-    const handed = effects.flatMap((one) => (one.kind === "send" ? (one.frame.reports ?? []) : []));
-    assert.ok(handed.some(({ snapshot: { member, done } }) => member === "d" && done));
+    const replicated = effects.flatMap((one) => (one.kind === "send" ? (one.frame.reports ?? []) : []));
+    assert.ok(replicated.some(({ snapshot: { member, done } }) => member === "d" && done));
     assert.ok(effects.some((one) => one.kind === "send" && one.frame.goodbye === true));
   });
 
   it("waits for its iterations no longer than the drain timeout", () => {
     const { swarm } = busy("abcd");
     swarm.input("d", { kind: "leave" });
-    const tookMs = goes(swarm, "d", 20_000);
+    const tookMs = timeToExitMs(swarm, "d", 20_000);
     assert.ok(tookMs > DRAIN_MS && tookMs < DRAIN_MS + 4000, String(tookMs));
   });
 
@@ -109,7 +109,7 @@ describe("a leaving agent", () => {
   it("exits as soon as the other members agree if no run is active", () => {
     const swarm = Swarm.of("abcd");
     swarm.input("d", { kind: "leave" });
-    const tookMs = goes(swarm, "d", 5000);
+    const tookMs = timeToExitMs(swarm, "d", 5000);
     assert.ok(tookMs < 1500, String(tookMs));
     // This lets the leaving agent's last frames arrive.
     swarm.pass(50);
@@ -118,17 +118,17 @@ describe("a leaving agent", () => {
 
   it("exits after a timeout if the other members do not agree", () => {
     const swarm = Swarm.of("abcd");
-    swarm.cut("d");
+    swarm.partition("d");
     swarm.pass(1000);
     swarm.input("d", { kind: "leave" });
-    const tookMs = goes(swarm, "d", 20_000);
+    const tookMs = timeToExitMs(swarm, "d", 20_000);
     assert.ok(tookMs >= LEAVE_TIMEOUT_MS && tookMs <= LEAVE_TIMEOUT_MS + 100, String(tookMs));
   });
 
   it("exits at once if it is alone", () => {
     const swarm = Swarm.of("a");
     swarm.input("a", { kind: "leave" });
-    assert.equal(goes(swarm, "a", 1000), 0);
+    assert.equal(timeToExitMs(swarm, "a", 1000), 0);
   });
 
   it("ignores a second leave request and emits left only once", () => {
@@ -145,7 +145,7 @@ describe("a leaving agent", () => {
   it("exits before the timeout when all members leave at once", () => {
     const swarm = Swarm.of("abcd");
     for (const id of "abcd") swarm.input(id, { kind: "leave" });
-    for (const id of "abcd") assert.ok(goes(swarm, id, LEAVE_TIMEOUT_MS) < LEAVE_TIMEOUT_MS, id);
+    for (const id of "abcd") assert.ok(timeToExitMs(swarm, id, LEAVE_TIMEOUT_MS) < LEAVE_TIMEOUT_MS, id);
   });
 
   it("does not join another swarm", () => {

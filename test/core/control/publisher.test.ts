@@ -20,14 +20,14 @@ import { change, commitOf, set } from "../agreement/support.ts";
 import { assignments, machine, member, NOW, plan, publish, runOf } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
-function answer(effects: readonly Effect[]): Reply {
+function replyOf(effects: readonly Effect[]): Reply {
   const found = effects.find((effect) => effect.kind === "answer");
   assert.ok(found !== undefined);
   return found.reply;
 }
 
 function published(effects: readonly Effect[]): { run: RunRecord; created: boolean } {
-  const found = answer(effects);
+  const found = replyOf(effects);
   assert.equal(found.kind, "published");
   return found as Extract<Reply, { kind: "published" }>;
 }
@@ -93,9 +93,9 @@ describe("publishing", () => {
     const again = publish(a, plan(10, 10), NOW + 1000);
     assert.deepEqual([first.created, published(again).created], [true, false]);
     assert.equal(published(again).run.spec.id, first.run.spec.id);
-    const telling = ["broadcast", "send", "assign"];
+    const announcements = ["broadcast", "send", "assign"];
     assert.deepEqual(
-      again.filter(({ kind }) => telling.includes(kind)),
+      again.filter(({ kind }) => announcements.includes(kind)),
       [],
     );
   });
@@ -125,16 +125,16 @@ describe("a run that waits for agents", () => {
     membership.turn(NOW, NOW, true);
     const runs = new Runs();
     runs.merge(runOf(plan(10, 60, start(3)), null), NOW);
-    const publishing = new Publisher("a", 2000, runs, membership);
-    assert.deepEqual(publishing.decide(NOW), []);
+    const publisher = new Publisher("a", 2000, runs, membership);
+    assert.deepEqual(publisher.decide(NOW), []);
     const { view } = agreement;
     const present = set(view, "b");
     agreement.take({ heartbeats: [{ view: 2, window: windowOf(NOW), excluded: set(view, ""), present }] }, NOW);
     assert.deepEqual(
-      publishing.decide(NOW).map(({ control }) => [control.startAtMs, control.lineage]),
+      publisher.decide(NOW).map(({ control }) => [control.startAtMs, control.lineage]),
       [[NOW + 2000, agreement.lineage.id]],
     );
-    assert.deepEqual(publishing.decide(NOW), [], "once");
+    assert.deepEqual(publisher.decide(NOW), [], "once");
   });
 
   it("is not started by an agent that is about to switch to another swarm", () => {
@@ -194,17 +194,17 @@ describe("the limit on active runs", () => {
   it("refuses new runs until one ends, but still returns an existing run", () => {
     const a = machine("a");
     const named = (i: number) => plan(10, 10, { name: `p${i}` });
-    for (let i = 0; i < ACTIVE_RUNS; i++) assert.equal(answer(publish(a, named(i))).kind, "published");
-    assert.deepEqual(answer(publish(a, named(ACTIVE_RUNS))), { kind: "tooManyRuns" });
+    for (let i = 0; i < ACTIVE_RUNS; i++) assert.equal(replyOf(publish(a, named(i))).kind, "published");
+    assert.deepEqual(replyOf(publish(a, named(ACTIVE_RUNS))), { kind: "tooManyRuns" });
     assert.equal(published(publish(a, named(0))).created, false);
-    assert.equal(answer(publish(a, named(ACTIVE_RUNS), NOW + 60_000)).kind, "published");
+    assert.equal(replyOf(publish(a, named(ACTIVE_RUNS), NOW + 60_000)).kind, "published");
   });
 });
 
 describe("a key whose run was forgotten", () => {
   const publishAs = (swarm: Swarm, id: string, name: string, keyHash: string | null) => {
     const more = { document: "{}", planHash: name, keyHash };
-    return answer(swarm.input(id, { kind: "publish", token: 1, plan: plan(10, 10, { name }), ...more }));
+    return replyOf(swarm.input(id, { kind: "publish", token: 1, plan: plan(10, 10, { name }), ...more }));
   };
 
   /** Returns two agents that ran `ci` under a key and then so many other runs that they have forgotten it. */
@@ -265,7 +265,7 @@ describe("stopping", () => {
     const a = machine("a");
     const { run } = published(publish(a, plan(10, 10)));
     const effects = a.handle({ kind: "stop", token: 2, run: run.spec.id }, NOW + 3000);
-    assert.deepEqual(answer(effects), { kind: "stopped", runs: [run.spec.id] });
+    assert.deepEqual(replyOf(effects), { kind: "stopped", runs: [run.spec.id] });
     assert.equal(assignments(effects)[0]!.endAtMs, NOW + 3000);
   });
 
@@ -284,7 +284,7 @@ describe("stopping", () => {
       const a = machine("a");
       publish(a, plan(10, 10));
       const effects = a.handle({ kind: "stop", token: 2, run }, atMs);
-      assert.deepEqual(answer(effects), expected);
+      assert.deepEqual(replyOf(effects), expected);
       assert.equal(
         effects.some((effect) => effect.kind === "broadcast"),
         false,

@@ -20,18 +20,18 @@ import {
 } from "../../../node/core/limits.ts";
 import { change, commitOf, letters } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
-import { frames, One, pulls } from "./single-agent.ts";
+import { frames, GossipFixture, pulls } from "./single-agent.ts";
 
 describe("a new link", () => {
   it("starts with the peer status and nothing else", () => {
-    const a = new One();
+    const a = new GossipFixture();
     a.gossip.linkUp("b", NOW);
     assert.deepEqual(a.sent(), [{ peerStatus: a.peerStatus() }]);
   });
 
   it("carries the lineage, its age, the activity, view, digest and time", () => {
-    const a = new One("b");
-    a.rank = 2;
+    const a = new GossipFixture("b");
+    a.activity = 2;
     a.time.adopt(NOW + 5000, NOW);
     const { id, bornMs } = a.membership.agreement.lineage;
     const digest = a.membership.members.digest;
@@ -53,7 +53,7 @@ describe("a new link", () => {
 
 describe("a frame", () => {
   it("applies to an agent only if it comes from the same lineage", () => {
-    const a = new One().link("b");
+    const a = new GossipFixture().link("b");
     const heard = [{ peerStatus: a.peerStatus() }, { peerStatus: a.peerStatus({ lineage: "other" }) }, {}];
     assert.deepEqual(
       heard.map((frame) => a.hear("b", frame)),
@@ -62,17 +62,17 @@ describe("a frame", () => {
   });
 
   it("that requests the full state gets it, from any lineage, at a limited rate", () => {
-    const a = new One().link("b");
+    const a = new GossipFixture().link("b");
     a.hear("b", { pull: true, peerStatus: a.peerStatus({ lineage: "other" }) });
     a.hear("b", { pull: true });
-    assert.deepEqual(a.told, ["b"]);
+    assert.deepEqual(a.stateSentTo, ["b"]);
     a.nowMs += PULL_EVERY_MS;
     a.hear("b", { pull: true });
-    assert.deepEqual(a.told, ["b", "b"]);
+    assert.deepEqual(a.stateSentTo, ["b", "b"]);
   });
 
   it("has its timestamp echoed at once the first time and periodically afterwards", () => {
-    const a = new One().link("b");
+    const a = new GossipFixture().link("b");
     a.turn();
     a.hear("b", { peerStatus: a.peerStatus({ sentAtMs: NOW - 7 }) });
     assert.deepEqual(
@@ -95,15 +95,15 @@ describe("a frame", () => {
       ["c", false, 8],
       ["x", false, 0],
     ] as const;
-    for (const [peer, isSure, roundTripMs] of rows) {
-      const a = new One("b").link(peer);
+    for (const [peer, isSynchronised, roundTripMs] of rows) {
+      const a = new GossipFixture("b").link(peer);
       const { agreement } = a.membership;
       const fromWindow = windowOf(a.nowMs) + 1;
       agreement.take({ commits: [commitOf(agreement.view, change(agreement.view, "", "c", { fromWindow }))] }, a.nowMs);
       const { sentAtMs } = a.peerStatus();
       a.nowMs += 10;
       a.hear(peer, { peerStatus: a.peerStatus(), echo: { sentAtMs, heldMs: 2 } });
-      assert.deepEqual([a.time.isSure(a.nowMs), a.time.roundTripMs()], [isSure, roundTripMs]);
+      assert.deepEqual([a.time.isSynchronised(a.nowMs), a.time.roundTripMs()], [isSynchronised, roundTripMs]);
     }
   });
 });
@@ -118,15 +118,15 @@ describe("the full state", () => {
   ];
   for (const [name, part, expected] of rows) {
     it(name, () => {
-      const a = new One("b").link("b");
+      const a = new GossipFixture("b").link("b");
       a.hear("b", { peerStatus: a.peerStatus(part) });
       assert.equal(pulls(a.sent("b")), expected);
     });
   }
 
   it("is pulled from another busy swarm at first contact and again when its digest changes", () => {
-    const a = new One("b").link("b");
-    a.rank = 2;
+    const a = new GossipFixture("b").link("b");
+    a.activity = 2;
     const heard = (digest: number, lineage = "other") => {
       a.hear("b", { peerStatus: a.peerStatus({ lineage, bornMs: 0, rank: 2, digest }) });
       const effects = a.out.take();
@@ -162,45 +162,45 @@ describe("the full state", () => {
       ],
       "the digest of each swarm is remembered",
     );
-    a.rank = 0;
+    a.activity = 0;
     a.nowMs += PULL_APART_EVERY_MS;
     assert.deepEqual(heard(4), [1, 0], "followed");
   });
 
   it("is pulled from a peer whose digest keeps differing", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     const other = { digest: a.peerStatus().digest ^ 1 };
-    const asked: number[] = [];
+    const pulledAtMs: number[] = [];
     for (let ms = 0; ms <= 3 * PULL_EVERY_MS; ms += 100) {
       a.hear("b", { peerStatus: a.peerStatus(other) });
-      if (pulls(a.sent("b")) > 0) asked.push(ms);
+      if (pulls(a.sent("b")) > 0) pulledAtMs.push(ms);
       a.nowMs += 100;
     }
     assert.deepEqual(
-      asked,
+      pulledAtMs,
       [1, 2, 3].map((times) => times * PULL_EVERY_MS),
     );
   });
 
   it("is pulled from one differing peer at a time, and not while member updates are spreading", () => {
-    const a = new One("bcd").link("b", "c", "d");
-    const asked: number[] = [];
+    const a = new GossipFixture("bcd").link("b", "c", "d");
+    const pulledAtMs: number[] = [];
     for (let ms = 0; ms <= 4 * PULL_EVERY_MS; ms += 100) {
       // Member records keep changing during the first second.
       if (ms <= PULL_EVERY_MS) a.membership.take([member("x", { incarnation: ms + 1 })], a.nowMs);
       a.turn(ms === 0 ? 0 : 100);
       for (const from of "bcd") a.hear(from, { peerStatus: a.peerStatus({ digest: a.peerStatus().digest ^ 1 }) });
-      asked.push(...Array<number>(pulls(a.sent())).fill(ms));
+      pulledAtMs.push(...Array<number>(pulls(a.sent())).fill(ms));
     }
-    assert.ok(asked[0]! >= 2 * PULL_EVERY_MS, String(asked));
+    assert.ok(pulledAtMs[0]! >= 2 * PULL_EVERY_MS, String(pulledAtMs));
     assert.ok(
-      asked.length >= 2 && asked.every((ms, i) => i === 0 || ms >= asked[i - 1]! + PULL_EVERY_MS),
-      String(asked),
+      pulledAtMs.length >= 2 && pulledAtMs.every((ms, i) => i === 0 || ms >= pulledAtMs[i - 1]! + PULL_EVERY_MS),
+      String(pulledAtMs),
     );
   });
 
   it("is not pulled from a peer whose digest differs only briefly", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     for (let ms = 0; ms <= 3 * PULL_EVERY_MS; ms += 100) {
       const { digest } = a.peerStatus();
       a.hear("b", { peerStatus: a.peerStatus({ digest: ms % 900 === 0 ? digest : digest ^ 1 }) });
@@ -210,7 +210,7 @@ describe("the full state", () => {
   });
 
   it("is pulled at a rate that is limited separately for each peer", () => {
-    const a = new One("bc").link("b", "c");
+    const a = new GossipFixture("bc").link("b", "c");
     for (const from of ["b", "b", "c"]) a.hear(from, { peerStatus: a.peerStatus({ view: 3 }) });
     assert.deepEqual([pulls(frames(a.out.take()))], [2]);
     a.nowMs += PULL_EVERY_MS;
@@ -221,13 +221,13 @@ describe("the full state", () => {
 
 describe("an update", () => {
   /** Advances the agent until it sends a frame, and returns how long that took. */
-  function waits(a: One, atMost = 2 * WINDOW_MS): number {
-    for (let ms = 0; ms <= atMost; ms++) if (frames(a.turn(ms === 0 ? 0 : 1)).length > 0) return ms;
+  function waits(a: GossipFixture, maxMs = 2 * WINDOW_MS): number {
+    for (let ms = 0; ms <= maxMs; ms++) if (frames(a.turn(ms === 0 ? 0 : 1)).length > 0) return ms;
     return Number.POSITIVE_INFINITY;
   }
 
   it("goes to all peers in the same frame object, so that it is encoded once", () => {
-    const a = new One("bc").link("b", "c");
+    const a = new GossipFixture("bc").link("b", "c");
     a.turn(WINDOW_MS);
     a.membership.take([member("d")], a.nowMs);
     a.turn(FLUSH_MS);
@@ -235,11 +235,11 @@ describe("an update", () => {
     const [one, other] = ["b", "c"].map((peer) => frames(effects, peer)[0]);
     assert.equal(one, other);
     assert.deepEqual(one!.members, [member("d", { fromMs: Infinity })]);
-    assert.deepEqual(a.membership.takeNews(), []);
+    assert.deepEqual(a.membership.takeUpdates(), []);
   });
 
   it("waits only briefly after a quiet period", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     a.turn(WINDOW_MS);
     a.turn(WINDOW_MS - FLUSH_MS);
     a.membership.take([member("d")], a.nowMs);
@@ -247,14 +247,14 @@ describe("an update", () => {
   });
 
   it("is batched for a while after the previous frame", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     a.turn(WINDOW_MS);
     a.membership.take([member("d")], a.nowMs);
     assert.equal(waits(a), FLUSH_MS);
   });
 
   it("is batched for longer if it holds only routine heartbeats", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     a.turn(WINDOW_MS);
     const { agreement } = a.membership;
     agreement.turn(a.nowMs, a.nowMs);
@@ -268,7 +268,7 @@ describe("an update", () => {
     [5000, QUIET_FLUSH_MS],
   ] as const) {
     it(`is batched for ${expected} ms after a turn that was ${lateMs} ms late, then as usual again`, () => {
-      const a = new One("b").link("b");
+      const a = new GossipFixture("b").link("b");
       a.gossip.turn(a.nowMs, lateMs);
       a.out.take();
       a.membership.take([member("d")], a.nowMs);
@@ -279,7 +279,7 @@ describe("an update", () => {
   }
 
   it("that is urgent does not wait for routine ones", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     a.turn(WINDOW_MS);
     a.membership.agreement.turn(a.nowMs, a.nowMs);
     a.turn();
@@ -288,11 +288,11 @@ describe("an update", () => {
   });
 
   it("that may follow from received messages is checked for soon, then at the batching interval", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     a.turn(WINDOW_MS);
     a.turn(2 * FLUSH_MS);
     const { agreement } = a.membership;
-    const looks = (): number => {
+    const nextCheckMs = (): number => {
       agreement.wishesChanged();
       for (let ms = 0; ; ms++) {
         assert.deepEqual(a.turn(ms === 0 ? 0 : 1), [], "there is nothing to send");
@@ -305,24 +305,24 @@ describe("an update", () => {
     };
     agreement.turn(a.nowMs, a.nowMs);
     agreement.takeNews();
-    assert.deepEqual([looks(), looks()], [FLUSH_SOON_MS, FLUSH_MS]);
+    assert.deepEqual([nextCheckMs(), nextCheckMs()], [FLUSH_SOON_MS, FLUSH_MS]);
   });
 
   it("is not needed for a frame to be sent in every window", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     a.turn();
     assert.equal(a.gossip.nextMs(), NOW + WINDOW_MS);
     assert.equal(waits(a), WINDOW_MS);
   });
 
   it("is not scheduled by an agent without links", () => {
-    const a = new One("b");
+    const a = new GossipFixture("b");
     a.turn();
     assert.equal(a.gossip.nextMs(), Infinity);
   });
 
   it("is sent on time after a switch to a swarm time that is an hour earlier", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     a.turn();
     a.time.adopt(NOW - 3_600_000, NOW);
     a.membership.take([member("d")], a.nowMs);
@@ -333,15 +333,15 @@ describe("an update", () => {
 describe("a link", () => {
   const ids = letters(26).slice(1);
   /** Returns an agent linked to `x`, which is a member but not its neighbour. */
-  function spare(): { a: One; x: string } {
-    const a = new One(ids);
+  function spare(): { a: GossipFixture; x: string } {
+    const a = new GossipFixture(ids);
     const x = [...ids].find((id) => !a.membership.neighbours.includes(id))!;
     return { a: a.link(x), x };
   }
   /** Returns when the link is closed if the peer sends the given frame every 100 ms, or Infinity if it stays open. */
-  function closes(a: One, peer: string, says: () => Frame, forMs = 30_000): number {
+  function closes(a: GossipFixture, peer: string, frameOf: () => Frame, forMs = 30_000): number {
     for (let ms = 0; ms < forMs; ms += 100) {
-      a.hear(peer, says());
+      a.hear(peer, frameOf());
       if (a.turn(100).some((effect) => effect.kind === "unlink" && effect.peer === peer)) return ms + 100;
     }
     return Number.POSITIVE_INFINITY;
@@ -373,23 +373,23 @@ describe("a link", () => {
     );
   });
 
-  const stays: readonly [string, (a: One) => Frame][] = [
+  const stays: readonly [string, (a: GossipFixture) => Frame][] = [
     ["that carries queries for results", (a) => ({ peerStatus: a.peerStatus(), query: { id: 1, run: "r", have: [] } })],
     ["to a peer with another view", (a) => ({ peerStatus: a.peerStatus({ view: 1 }) })],
     ["to a peer in another lineage", (a) => ({ peerStatus: a.peerStatus({ lineage: "other" }) })],
   ];
-  for (const [name, says] of stays) {
+  for (const [name, frameOf] of stays) {
     it(`${name} stays open`, () => {
       const { a, x } = spare();
       assert.equal(
-        closes(a, x, () => says(a)),
+        closes(a, x, () => frameOf(a)),
         Infinity,
       );
     });
   }
 
   it("to a neighbour stays open while frames arrive, even after a goodbye, and is closed when they stop", () => {
-    const a = new One("b").link("b");
+    const a = new GossipFixture("b").link("b");
     assert.equal(
       closes(a, "b", () => ({ peerStatus: a.peerStatus(), goodbye: true })),
       Infinity,
@@ -401,7 +401,7 @@ describe("a link", () => {
   });
 
   it("that failed is distinguished from one that was closed deliberately", () => {
-    const a = new One("bc").link("b", "c");
+    const a = new GossipFixture("bc").link("b", "c");
     a.hear("c", { goodbye: true });
     assert.deepEqual([a.gossip.linkDown("b"), a.gossip.linkDown("c"), a.gossip.linkDown("x")], [false, true, false]);
     assert.equal(a.gossip.peer("b"), undefined);

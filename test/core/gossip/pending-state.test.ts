@@ -8,11 +8,11 @@ import { windowOf } from "../../../node/core/limits.ts";
 import { neighbours } from "../../../node/core/view/rings.ts";
 import { change, letters, set } from "../agreement/support.ts";
 import { NOW } from "../support.ts";
-import { One } from "./single-agent.ts";
+import { GossipFixture } from "./single-agent.ts";
 
 /** Returns an agent that knows of a ballot that the other members have not received. */
-function undecided(others: string): One {
-  const a = new One(others);
+function undecided(others: string): GossipFixture {
+  const a = new GossipFixture(others);
   const { agreement } = a.membership;
   const [first] = others;
   const ballot = {
@@ -26,7 +26,7 @@ function undecided(others: string): One {
   return a;
 }
 
-function ballotsTo(a: One, peer: string): Ballot[] {
+function ballotsTo(a: GossipFixture, peer: string): Ballot[] {
   return a.sent(peer).flatMap((frame) => frame.ballots ?? []);
 }
 
@@ -50,9 +50,9 @@ describe("an undecided ballot", () => {
     a.link(near, far);
     for (const peer of [near, far]) a.hear(peer, { peerStatus: a.peerStatus() });
     const effects = a.out.take();
-    const told = (peer: string) =>
+    const wasSent = (peer: string) =>
       effects.some((one) => one.kind === "send" && one.to === peer && one.frame.ballots !== undefined);
-    assert.deepEqual([told(near), told(far)], [true, false]);
+    assert.deepEqual([wasSent(near), wasSent(far)], [true, false]);
   });
 
   for (const [name, flushes] of [
@@ -67,16 +67,16 @@ describe("an undecided ballot", () => {
         "a",
         [...ids].filter((id) => !gone.includes(id)),
       )[0]!;
-      const ballotsTold = () => {
+      const ballotsSent = () => {
         a.membership.agreement.takeNews();
-        a.gossip.tellNews(NOW);
+        a.gossip.flushNow(NOW);
         return ballotsTo(a, standIn).length;
       };
       a.link(standIn).hear(standIn, { peerStatus: a.peerStatus() });
-      for (let i = 0; i < flushes; i++) assert.equal(ballotsTold(), 0);
+      for (let i = 0; i < flushes; i++) assert.equal(ballotsSent(), 0);
       for (const id of gone) a.membership.refused(id, NOW);
       a.membership.turn(NOW, NOW, true);
-      assert.deepEqual([ballotsTold(), ballotsTold()], [1, 0]);
+      assert.deepEqual([ballotsSent(), ballotsSent()], [1, 0]);
     });
   }
 });

@@ -11,15 +11,15 @@ import { change, commitOf } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
 
 /** This fixture is the gossip of agent `a`. The ids passed to the constructor are the other members of its view. */
-export class One {
+export class GossipFixture {
   readonly out = new Outbox();
   readonly membership = new Membership(member("a", { incarnation: 0, fromMs: Infinity }), this.out, NOW);
   readonly time = new TimeSync();
   readonly gossip: Gossip;
-  rank: PeerStatus["rank"] = 0;
+  activity: PeerStatus["rank"] = 0;
   runsDigest = 0;
   nowMs = NOW;
-  readonly told: string[] = [];
+  readonly stateSentTo: string[] = [];
 
   constructor(others = "") {
     const { agreement } = this.membership;
@@ -34,13 +34,13 @@ export class One {
       );
     }
     this.gossip = new Gossip(this.out, this.membership, this.time, {
-      rank: () => this.rank,
+      activity: () => this.activity,
       runsDigest: () => this.runsDigest,
       lineageRunsDigest: () => this.runsDigest,
-      tellAll: (peer) => this.told.push(peer),
+      sendState: (peer) => this.stateSentTo.push(peer),
     });
     this.membership.turn(NOW, NOW, true);
-    this.membership.takeNews();
+    this.membership.takeUpdates();
     agreement.takeNews();
     this.out.take();
   }
@@ -61,9 +61,9 @@ export class One {
   /** Delivers a frame and returns whether it belongs to this agent's lineage. */
   hear(from: string, frame: Frame): boolean {
     const peer = this.gossip.peer(from)!;
-    const isMine = this.gossip.received(peer, frame, this.nowMs);
+    const isSameLineage = this.gossip.received(peer, frame, this.nowMs);
     if (frame.peerStatus !== undefined) this.gossip.compare(peer, this.nowMs);
-    return isMine;
+    return isSameLineage;
   }
 
   sent(to?: string): Frame[] {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { PULL_EVERY_MS, QUIET_FLUSH_MS, REST_WINDOWS, WINDOW_MS } from "../../../node/core/limits.ts";
-import { One, pulls } from "./single-agent.ts";
+import { GossipFixture, pulls } from "./single-agent.ts";
 
 describe("neighbours with differing digests", () => {
   for (const [when, everyMs] of [
@@ -11,7 +11,7 @@ describe("neighbours with differing digests", () => {
     ["in idle mode", REST_WINDOWS * WINDOW_MS],
   ] as const) {
     it(`are pulled from in turn ${when}, even if their frames always arrive in the same order`, () => {
-      const a = new One("bcde").link("b", "c", "d", "e");
+      const a = new GossipFixture("bcde").link("b", "c", "d", "e");
       const asked: string[] = [];
       for (let ms = 0; ms <= 10 * Math.max(everyMs, PULL_EVERY_MS); ms += everyMs) {
         for (const from of "bcd") {
@@ -28,7 +28,7 @@ describe("neighbours with differing digests", () => {
   }
 
   it("are still pulled from when one of them falls silent", () => {
-    const a = new One("bc").link("b", "c");
+    const a = new GossipFixture("bc").link("b", "c");
     const other = () => ({ peerStatus: a.peerStatus({ digest: a.peerStatus().digest ^ 1 }) });
     a.hear("c", other());
     let asked = 0;

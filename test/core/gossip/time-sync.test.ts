@@ -101,14 +101,14 @@ describe("an exchange of timestamps", () => {
     ["was never sent", NOW - 11, 0],
     ["was held for a negative time", NOW - 10, -5],
     ["was held for longer than the round trip", NOW - 10, 11],
-    ["lies", NaN, 0],
+    ["is not a number", NaN, 0],
   ];
   for (const [name, sentAtMs, heldMs] of forged) {
     it(`is ignored if the timestamp ${name}`, () => {
       const time = new TimeSync();
       time.stamp(NOW - 10);
       time.echoed(time.linkUp(NOW), { sentAtMs, heldMs }, NOW + 100, NOW);
-      assert.deepEqual([time.follow(true, NOW), time.offsetMs, time.isSure(NOW)], [false, 0, false]);
+      assert.deepEqual([time.follow(true, NOW), time.offsetMs, time.isSynchronised(NOW)], [false, 0, false]);
     });
 
     it(`does not override a valid sample if the timestamp ${name}`, () => {
@@ -283,12 +283,12 @@ describe("swarm time", () => {
     ],
   ];
   for (const [name, neighbours, expected] of rows) {
-    it(name, () => assert.equal(timeWith(...neighbours).isSure(NOW), expected));
+    it(name, () => assert.equal(timeWith(...neighbours).isSynchronised(NOW), expected));
   }
 
   it("is no longer known when the samples are too old", () => {
     const time = timeWith([100, SURE_MS - 1]);
-    assert.deepEqual([time.isSure(NOW), time.isSure(NOW + 2 / DRIFT)], [true, false]);
+    assert.deepEqual([time.isSynchronised(NOW), time.isSynchronised(NOW + 2 / DRIFT)], [true, false]);
   });
 });
 
@@ -296,7 +296,10 @@ describe("switching to the time of another lineage", () => {
   it("takes effect at once and discards earlier samples", () => {
     const time = timeWith([100, 10]);
     time.adopt(NOW - 3_600_000, NOW);
-    assert.deepEqual([time.swarmMs(NOW), time.isSure(NOW), time.follow(true, NOW)], [NOW - 3_600_000, false, false]);
+    assert.deepEqual(
+      [time.swarmMs(NOW), time.isSynchronised(NOW), time.follow(true, NOW)],
+      [NOW - 3_600_000, false, false],
+    );
   });
 
   it("does not echo timestamps from the old lineage", () => {
@@ -344,8 +347,8 @@ describe("a clock that was paused", () => {
   it("catches up gradually from queued frames, and later steps only for a clear difference again", () => {
     const time = new TimeSync();
     const neighbours = linked(time, 1);
-    const told = [SURE_MS + 100, SURE_MS + 100 + CAUGHT_UP_MS, 3000].map((ms) => hears(time, neighbours, [ms])[0]);
-    assert.deepEqual(told, [SURE_MS + 100, 0, 3000 - SURE_MS - 100]);
+    const results = [SURE_MS + 100, SURE_MS + 100 + CAUGHT_UP_MS, 3000].map((ms) => hears(time, neighbours, [ms])[0]);
+    assert.deepEqual(results, [SURE_MS + 100, 0, 3000 - SURE_MS - 100]);
     const laterMs = NOW + ECHO_EVERY_MS;
     assert.deepEqual(hears(time, neighbours, [3000 + BEHIND_MS], laterMs - 1), [BEHIND_MS]);
     assert.deepEqual(hears(time, neighbours, [3000 + 2 * BEHIND_MS], laterMs), [0]);
@@ -366,7 +369,7 @@ describe("a clock that was paused", () => {
     const time = timeWith([0, 10]);
     hears(time, linked(time, 1), [3000]);
     assert.deepEqual(
-      [time.isSure(NOW), time.follow(false, NOW), time.offsetMs, time.roundTripMs()],
+      [time.isSynchronised(NOW), time.follow(false, NOW), time.offsetMs, time.roundTripMs()],
       [false, false, 3000, 10],
     );
   });
@@ -376,7 +379,11 @@ describe("a clock that was paused", () => {
     const neighbours = linked(time, 3);
     hears(time, neighbours, [3000, 3000, 3000]);
     const laterMs = NOW + 3_600_000;
-    assert.deepEqual(hears(time, neighbours, [3000 + SURE_MS + 2 * BEHIND_MS], laterMs), [0], "one neighbour of three is not enough");
+    assert.deepEqual(
+      hears(time, neighbours, [3000 + SURE_MS + 2 * BEHIND_MS], laterMs),
+      [0],
+      "one neighbour of three is not enough",
+    );
   });
 
   it("ignores offsets recorded in another lineage", () => {
@@ -408,9 +415,9 @@ describe("an echo", () => {
     const time = new TimeSync();
     const neighbour = time.linkUp(NOW);
     Object.assign(neighbour, { sentAtMs: 7, receivedMs: NOW });
-    const told: number[] = [];
-    for (let ms = 0; ms <= 15_000; ms += 10) if (time.echo(neighbour, NOW + ms) !== null) told.push(ms);
+    const results: number[] = [];
+    for (let ms = 0; ms <= 15_000; ms += 10) if (time.echo(neighbour, NOW + ms) !== null) results.push(ms);
     const first = Array.from({ length: FIRST_ECHOES }, (_, i) => i * FIRST_ECHO_EVERY_MS);
-    assert.deepEqual(told, [...first, first.at(-1)! + ECHO_EVERY_MS, first.at(-1)! + 2 * ECHO_EVERY_MS]);
+    assert.deepEqual(results, [...first, first.at(-1)! + ECHO_EVERY_MS, first.at(-1)! + 2 * ECHO_EVERY_MS]);
   });
 });

@@ -3,19 +3,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Chain as ChainData, Lineage } from "../../../node/core/frame.ts";
-import { LEFT_KEPT } from "../../../node/core/limits.ts";
+import { FORMER_LINEAGES_KEPT } from "../../../node/core/limits.ts";
 import { change, chainOf, viewMember, viewOf } from "../agreement/support.ts";
 import { NOW } from "../support.ts";
-import { insider, type One, others, told, W } from "./single-agent.ts";
+import { insider, type MembershipFixture, otherSwarm, stateFrame, W } from "./single-agent.ts";
 
-const follow = (c: One, lineage: Lineage, data: ChainData, by: string) =>
-  c.membership.follow(lineage, told(data), by, c.nowMs);
+const follow = (c: MembershipFixture, lineage: Lineage, data: ChainData, by: string) =>
+  c.membership.follow(lineage, stateFrame(data), by, c.nowMs);
 
 /** Makes `c` follow a new lineage of the given members and be admitted to it. */
-function join(c: One, ids: string): Lineage {
+function join(c: MembershipFixture, ids: string): Lineage {
   const lineage = { id: ids, bornMs: NOW };
   assert.equal(follow(c, lineage, chainOf(viewOf(ids)).data(), ids[0]!), true);
-  c.membership.knock();
+  c.membership.requestJoin();
   c.commit((view) =>
     change(view, "", "", { fromWindow: W, added: [viewMember("c", { incarnation: c.membership.own().incarnation })] }),
   );
@@ -27,7 +27,7 @@ describe("an agent that was a member of several lineages", () => {
     const c = insider();
     const { lineage } = c.membership.agreement;
     for (const ids of ["xy", "vw"]) join(c, ids);
-    assert.equal(follow(c, lineage, others("ab").data, "b"), false);
+    assert.equal(follow(c, lineage, otherSwarm("ab").data, "b"), false);
   });
 
   it("also remembers the lineage that it left in order to rejoin another", () => {
@@ -46,7 +46,7 @@ describe("an agent that was a member of several lineages", () => {
     const first = c.membership.agreement;
     const second = join(c, "xy");
     const { agreement } = c.membership;
-    for (let i = 0; i < LEFT_KEPT; i++) join(c, `${i}z`);
+    for (let i = 0; i < FORMER_LINEAGES_KEPT; i++) join(c, `${i}z`);
     assert.equal(follow(c, first.lineage, first.chain.data(), "a"), false);
     assert.equal(follow(c, second, agreement.chain.data(), "x"), true);
   });

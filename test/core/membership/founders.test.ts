@@ -13,7 +13,7 @@ const NEWCOMERS = "defg";
  * Returns a swarm whose founders carry a run and have agreed on a view with the newcomers. The first newcomer has just
  * learned of that view.
  */
-function letIn(): Swarm {
+function admitted(): Swarm {
   const swarm = Swarm.of(FOUNDERS);
   swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 120), document: "{}", planHash: "hash", keyHash: null });
   swarm.pass(3000);
@@ -35,19 +35,19 @@ function letIn(): Swarm {
 describe("newcomers that lose all founders right after admission", () => {
   const rows: readonly [string, (swarm: Swarm) => void][] = [
     ["are killed", (swarm) => [...FOUNDERS].forEach((id) => swarm.crash(id))],
-    ["are only partitioned", (swarm) => swarm.cut(FOUNDERS)],
+    ["are only partitioned", (swarm) => swarm.partition(FOUNDERS)],
   ];
   for (const [name, lose] of rows) {
     it(`take over if the founders ${name}, and the total never exceeds the rate`, () => {
-      const swarm = letIn();
+      const swarm = admitted();
       lose(swarm);
-      let most = 0;
-      swarm.pass(startOf(LOCKED_WINDOWS + LEASE_WINDOWS + 1), () => (most = Math.max(most, swarm.offered())));
+      let max = 0;
+      swarm.pass(startOf(LOCKED_WINDOWS + LEASE_WINDOWS + 1), () => (max = Math.max(max, swarm.offered())));
       assert.deepEqual(
         [...NEWCOMERS].map((id) => swarm.of(id).offered(swarm.nowMs)),
         [0.25, 0.25, 0.25, 0.25],
       );
-      assert.equal(most, 1);
+      assert.equal(max, 1);
     });
   }
 });

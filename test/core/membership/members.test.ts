@@ -23,14 +23,14 @@ function life(id: string, random: Random): MemberRecord[] {
   const records: MemberRecord[] = [];
   let incarnation = 0;
   for (const [fromMs, untilMs] of TIMES.slice(0, random.integer(1, TIMES.length))) {
-    const asks = member(id, { incarnation: ++incarnation, weight: incarnation, fromMs: Infinity });
-    records.push(asks);
+    const joinRequest = member(id, { incarnation: ++incarnation, weight: incarnation, fromMs: Infinity });
+    records.push(joinRequest);
     if (random.next() < 0.15)
-      return [...records, { ...asks, incarnation: ++incarnation, weight: incarnation, state: "left" }];
-    let newest: MemberRecord = { ...asks, fromMs };
+      return [...records, { ...joinRequest, incarnation: ++incarnation, weight: incarnation, state: "left" }];
+    let newest: MemberRecord = { ...joinRequest, fromMs };
     records.push(newest);
     if (random.next() < 0.3) {
-      const again = { ...asks, incarnation: ++incarnation, weight: incarnation };
+      const again = { ...joinRequest, incarnation: ++incarnation, weight: incarnation };
       newest = { ...again, fromMs };
       records.push(again, newest);
     }
@@ -51,7 +51,7 @@ function shuffled<T>(items: readonly T[], random: Random): T[] {
 }
 
 const byId = (members: Members): MemberRecord[] => members.all().sort((a, b) => (a.id < b.id ? -1 : 1));
-const words = ({ id, incarnation, state, weight }: MemberRecord) => `${id} ${incarnation} ${state} ${weight}`;
+const ownFields = ({ id, incarnation, state, weight }: MemberRecord) => `${id} ${incarnation} ${state} ${weight}`;
 
 describe("a revised record", () => {
   it("is the same object for the same revision, and the original if nothing changes", () => {
@@ -85,18 +85,28 @@ describe("merging two records of one agent", () => {
 
   const alive = member("a", { fromMs: NOW });
   const lost = member("a", { state: "lost", fromMs: NOW, untilMs: NOW + 500 });
-  const asks = member("a", { incarnation: 2, fromMs: Infinity });
+  const joinRequest = member("a", { incarnation: 2, fromMs: Infinity });
   const rows: readonly [string, MemberRecord, MemberRecord, Partial<MemberRecord>][] = [
     ["keeps the lost state within one incarnation", alive, lost, lost],
-    ["resets the times of a lost agent that requests to rejoin", lost, asks, asks],
-    ["keeps the start time of a member that updates its record", alive, asks, { ...asks, fromMs: NOW }],
-    ["keeps the start time of a member that leaves", alive, { ...asks, state: "left" }, { ...asks, state: "left", fromMs: NOW }],
-    ["keeps a start time that a view has set", asks, { ...asks, fromMs: NOW }, { ...asks, fromMs: NOW }],
+    ["resets the times of a lost agent that requests to rejoin", lost, joinRequest, joinRequest],
+    ["keeps the start time of a member that updates its record", alive, joinRequest, { ...joinRequest, fromMs: NOW }],
+    [
+      "keeps the start time of a member that leaves",
+      alive,
+      { ...joinRequest, state: "left" },
+      { ...joinRequest, state: "left", fromMs: NOW },
+    ],
+    [
+      "keeps a start time that a view has set",
+      joinRequest,
+      { ...joinRequest, fromMs: NOW },
+      { ...joinRequest, fromMs: NOW },
+    ],
     ["keeps an end time that a view has set", alive, { ...alive, untilMs: NOW + 5 }, { ...alive, untilMs: NOW + 5 }],
     [
       "takes the agent's own fields from the higher incarnation",
       alive,
-      { ...asks, weight: 7 },
+      { ...joinRequest, weight: 7 },
       { weight: 7, incarnation: 2 },
     ],
   ];
@@ -111,18 +121,18 @@ describe("merging two records of one agent", () => {
 describe("the member table", () => {
   it("has the same states and digest in whatever order the records arrive", () => {
     forSeeds(300, (random) => {
-      const news = shuffled(
+      const updates = shuffled(
         ["a", "b", "c"].flatMap((id) => life(id, random)),
         random,
       );
-      const expected = membersOf(...news);
-      const other = membersOf(...shuffled(news, random));
-      assert.deepEqual(byId(other).map(words), byId(expected).map(words));
+      const expected = membersOf(...updates);
+      const other = membersOf(...shuffled(updates, random));
+      assert.deepEqual(byId(other).map(ownFields), byId(expected).map(ownFields));
       assert.equal(other.digest, expected.digest);
-      const half = random.integer(0, news.length);
-      const [left, right] = [membersOf(...news.slice(0, half)), membersOf(...news.slice(half))];
+      const half = random.integer(0, updates.length);
+      const [left, right] = [membersOf(...updates.slice(0, half)), membersOf(...updates.slice(half))];
       for (const record of right.all()) left.merge(record);
-      assert.deepEqual(byId(left).map(words), byId(expected).map(words));
+      assert.deepEqual(byId(left).map(ownFields), byId(expected).map(ownFields));
     });
   });
 
@@ -198,7 +208,11 @@ describe("members over time", () => {
     assert.equal(ids(members.during(NOW - 500, NOW + 1000)), "bc");
     assert.equal(ids(members.during(NOW - 501, NOW + 1001)), "abcd");
     const never = member("x", { fromMs: NOW + 10, untilMs: NOW + 5, state: "lost" });
-    assert.equal(ids(membersOf(never).during(0, Infinity)), "", "a member removed before its share started is not listed");
+    assert.equal(
+      ids(membersOf(never).during(0, Infinity)),
+      "",
+      "a member removed before its share started is not listed",
+    );
   });
 });
 

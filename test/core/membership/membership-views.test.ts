@@ -7,13 +7,13 @@ import { CHAIN_KEPT, DAMPING, DISSOLVE_MS, startOf, windowOf } from "../../../no
 import { Chain } from "../../../node/core/view/chain.ts";
 import { change, chainOf, commitOf, viewMember, viewOf } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
-import { insider, NEVER, One, others, outsider, told, W } from "./single-agent.ts";
+import { insider, NEVER, MembershipFixture, otherSwarm, outsider, stateFrame, W } from "./single-agent.ts";
 
 describe("applying a view", () => {
   const until = startOf(W + 8);
 
   it("sets the start time of a newcomer and emits an event", () => {
-    const a = new One("a");
+    const a = new MembershipFixture("a");
     a.membership.take([member("b", { fromMs: NEVER, name: "bob" })], a.nowMs);
     a.adopt("", "b", W + 4);
     assert.equal(a.record("b")!.fromMs, startOf(W + 4));
@@ -25,7 +25,7 @@ describe("applying a view", () => {
     ["left", "left"],
   ] as const) {
     it(`marks a removed member as ${state === "left" ? "left if it asked to leave" : "lost if it did not ask to leave"}, sets its end time and emits an event`, () => {
-      const a = new One("a").adopt("", "b", W + 4);
+      const a = new MembershipFixture("a").adopt("", "b", W + 4);
       a.membership.take([member("b", { fromMs: NEVER, incarnation: 2, state })], a.nowMs);
       a.events();
       a.adopt("b", "", W + 8);
@@ -40,7 +40,7 @@ describe("applying a view", () => {
   }
 
   it("keeps a rejoin request that arrived before the member's removal", () => {
-    const a = new One("a").adopt("", "bc", W + 4);
+    const a = new MembershipFixture("a").adopt("", "bc", W + 4);
     a.membership.take([member("b", { incarnation: 2, view: 3, fromMs: NEVER })], a.nowMs);
     a.adopt("b", "", W + 8);
     assert.equal(a.record("b")!.state, "alive");
@@ -49,14 +49,14 @@ describe("applying a view", () => {
   });
 
   it("gives the new start time to a member that was removed before its share began and had already requested to rejoin", () => {
-    const a = new One("a").adopt("", "b", W + 4);
+    const a = new MembershipFixture("a").adopt("", "b", W + 4);
     a.membership.take([member("b", { incarnation: 2, view: 3, fromMs: NEVER })], a.nowMs);
     a.adopt("b", "", W + 4).adopt("", "b", W + 8);
     assert.equal(a.record("b")!.fromMs, startOf(W + 8));
   });
 
   it("does not mistake a record from another lineage with higher view numbers for a rejoin request", () => {
-    const a = new One("a").adopt("", "bc", W);
+    const a = new MembershipFixture("a").adopt("", "bc", W);
     a.membership.take([member("c", { incarnation: 7, view: 20, state: "lost", untilMs: NOW })], a.nowMs, "b");
     a.adopt("c", "", W);
     a.nowMs = startOf(W + 4);
@@ -64,7 +64,7 @@ describe("applying a view", () => {
   });
 
   it("accepts a member's record that arrives after the view", () => {
-    const a = new One("a").adopt("", "b", W + 4);
+    const a = new MembershipFixture("a").adopt("", "b", W + 4);
     assert.notEqual(a.record("b"), undefined, "the member already has a placeholder record");
     const own = member("b", { name: "bob", addresses: ["there"], api: "http://b", fromMs: NEVER });
     a.out.take();
@@ -80,7 +80,7 @@ describe("applying a view", () => {
   });
 
   it("keeps the start time of a member that was readmitted before its new record arrived", () => {
-    const a = new One("a").adopt("", "b", W + 4);
+    const a = new MembershipFixture("a").adopt("", "b", W + 4);
     a.membership.take([member("b", { fromMs: NEVER })], a.nowMs);
     a.adopt("b", "", W + 8);
     a.commit((view) =>
@@ -92,7 +92,7 @@ describe("applying a view", () => {
   });
 
   it("updates the neighbours", () => {
-    const a = new One("a").adopt("", "b");
+    const a = new MembershipFixture("a").adopt("", "b");
     assert.deepEqual(a.membership.neighbours, ["b"]);
     a.adopt("b", "");
     assert.deepEqual(a.membership.neighbours, []);
@@ -114,7 +114,7 @@ describe("an agent that is removed", () => {
       ["lost"],
     );
     assert.deepEqual(
-      c.membership.takeNews().map((record) => [record.id, record.view]),
+      c.membership.takeUpdates().map((record) => [record.id, record.view]),
       [["c", 3]],
     );
   });
@@ -154,7 +154,7 @@ describe("an agent that is removed", () => {
       c.adopt("c", "", W);
     }
     c.membership.leave();
-    assert.equal(c.turn(DAMPING.mostMs).membership.own().state, "left");
+    assert.equal(c.turn(DAMPING.maxMs).membership.own().state, "left");
   });
 
   it("at its own request acknowledges the removal and does not request to rejoin", () => {
@@ -267,11 +267,11 @@ describe("an agent that sees no majority for long", () => {
     const c = insider();
     const { agreement } = c.membership;
     const { lineage } = agreement;
-    const seat = agreement.view.memberOf("c")!;
+    const viewEntry = agreement.view.memberOf("c")!;
     c.turn(DISSOLVE_MS);
     assert.equal(c.view(), "1:c");
     const { incarnation } = c.membership.own();
-    const state = { ...told(agreement.chain.data()), members: [member("a"), member("b")] };
+    const state = { ...stateFrame(agreement.chain.data()), members: [member("a"), member("b")] };
     const met = (from = "a") => c.membership.follow(lineage, state, from, c.nowMs);
     assert.equal(met("stranger"), false, "state from a non-member is not trusted");
     assert.equal(met(), true);
@@ -279,19 +279,19 @@ describe("an agent that sees no majority for long", () => {
     const own = c.membership.own();
     assert.deepEqual(
       [own.incarnation, own.state, own.view, own.fromMs],
-      [incarnation + 1, "alive", 2, startOf(seat.fromWindow)],
+      [incarnation + 1, "alive", 2, startOf(viewEntry.fromWindow)],
     );
     assert.deepEqual(
       c.membership
-        .takeNews()
+        .takeUpdates()
         .map(({ id }) => id)
         .sort(),
       ["a", "b"],
       "its own record is not gossiped before it knows swarm time",
     );
-    c.membership.knock();
+    c.membership.requestJoin();
     assert.deepEqual(
-      c.membership.takeNews().map(({ id }) => id),
+      c.membership.takeUpdates().map(({ id }) => id),
       ["c"],
     );
     assert.equal(met(), false, "the agent is already in that lineage");
@@ -303,7 +303,8 @@ describe("an agent that sees no majority for long", () => {
     const theirs = Chain.of(chain.data())!;
     const agree = (removed: string, added: string) =>
       theirs.adopt(commitOf(theirs.current, change(theirs.current, removed, added)));
-    const follow = (of: Lineage, by: Chain, from: string) => c.membership.follow(of, told(by.data()), from, c.nowMs);
+    const follow = (of: Lineage, by: Chain, from: string) =>
+      c.membership.follow(of, stateFrame(by.data()), from, c.nowMs);
     c.turn(DISSOLVE_MS);
     agree("c", "");
     assert.equal(follow(lineage, theirs, "a"), true);
@@ -320,20 +321,20 @@ describe("an agent that sees no majority for long", () => {
     const c = insider();
     const { lineage } = c.membership.agreement;
     c.turn(DISSOLVE_MS);
-    assert.equal(c.membership.follow(lineage, told(others("ab").data), "b", c.nowMs), false);
+    assert.equal(c.membership.follow(lineage, stateFrame(otherSwarm("ab").data), "b", c.nowMs), false);
   });
 
   it("never founds two lineages with the same id", () => {
     const x = outsider();
     const [first] = [x.turn(DISSOLVE_MS).membership.agreement.lineage.id];
-    const { lineage, data } = others("abc");
-    x.membership.follow(lineage, told(data), "a", x.nowMs);
+    const { lineage, data } = otherSwarm("abc");
+    x.membership.follow(lineage, stateFrame(data), "a", x.nowMs);
     assert.notEqual(x.turn(DISSOLVE_MS).membership.agreement.lineage.id, first);
   });
 
   for (const [name, prepare, isIdle] of [
     ["while a run is active", () => {}, false],
-    ["while it is leaving", (c: One) => c.membership.leave(), true],
+    ["while it is leaving", (c: MembershipFixture) => c.membership.leave(), true],
   ] as const) {
     it(`stays in its lineage ${name}`, () => {
       const c = insider();

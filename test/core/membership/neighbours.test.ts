@@ -14,7 +14,7 @@ const IDS = letters(26);
 const VIEW = viewOf(IDS);
 const AGREED = neighbours("a", [...IDS]);
 
-class One {
+class NeighboursFixture {
   readonly out = new Outbox();
   readonly members = new Members();
   readonly neighbours: Neighbours;
@@ -30,9 +30,9 @@ class One {
    */
   held(view = VIEW): string[] | null {
     this.neighbours.turn(view);
-    const told = this.out.take().filter((effect: Effect) => effect.kind === "neighbours");
+    const requests = this.out.take().filter((effect: Effect) => effect.kind === "neighbours");
     return (
-      told
+      requests
         .at(-1)
         ?.members.map(({ id }) => id)
         .sort() ?? null
@@ -42,16 +42,16 @@ class One {
 
 describe("links", () => {
   it("go to the ring neighbours in the view and are requested only once", () => {
-    const a = new One();
+    const a = new NeighboursFixture();
     assert.deepEqual(a.held(), [...AGREED].sort());
     a.neighbours.choose(VIEW);
     assert.equal(a.held(), null);
   });
 
   it("also go to the members that will replace unreachable neighbours", () => {
-    const a = new One();
+    const a = new NeighboursFixture();
     const gone = AGREED.slice(0, 3);
-    for (const id of gone) a.neighbours.miss(id);
+    for (const id of gone) a.neighbours.markUnreachable(id);
     const later = neighbours(
       "a",
       [...IDS].filter((id) => !gone.includes(id)),
@@ -61,16 +61,16 @@ describe("links", () => {
   });
 
   it("reach the last live member when all others are unreachable", () => {
-    const a = new One();
+    const a = new NeighboursFixture();
     const last = [...IDS].find((id) => id !== "a" && !AGREED.includes(id))!;
-    for (const id of IDS) if (id !== "a" && id !== last) a.neighbours.miss(id);
+    for (const id of IDS) if (id !== "a" && id !== last) a.neighbours.markUnreachable(id);
     assert.ok(a.held()!.includes(last));
   });
 
   it("go only to the ring neighbours once the unreachable ones are heard again", () => {
-    const a = new One();
+    const a = new NeighboursFixture();
     a.held();
-    a.neighbours.miss(AGREED[0]!);
+    a.neighbours.markUnreachable(AGREED[0]!);
     a.held();
     a.neighbours.heard(AGREED[0]!);
     assert.deepEqual(a.held(), [...AGREED].sort());
@@ -79,30 +79,30 @@ describe("links", () => {
   });
 
   it("go to a substitute even if it was unreachable earlier", () => {
-    const a = new One();
+    const a = new NeighboursFixture();
     const gone = AGREED.slice(0, 3);
     const standIn = neighbours(
       "a",
       [...IDS].filter((id) => !gone.includes(id)),
     ).find((id) => !AGREED.includes(id))!;
-    a.neighbours.miss(standIn);
+    a.neighbours.markUnreachable(standIn);
     a.held();
-    for (const id of gone) a.neighbours.miss(id);
+    for (const id of gone) a.neighbours.markUnreachable(id);
     assert.ok(a.held()!.includes(standIn));
   });
 
   it("are requested again when a neighbour's record changes, but not for other members", () => {
-    const a = new One();
+    const a = new NeighboursFixture();
     a.held();
-    a.neighbours.said([...IDS].find((id) => id !== "a" && !AGREED.includes(id))!);
+    a.neighbours.recordChanged([...IDS].find((id) => id !== "a" && !AGREED.includes(id))!);
     assert.equal(a.held(), null);
-    a.neighbours.said(AGREED[0]!);
+    a.neighbours.recordChanged(AGREED[0]!);
     assert.deepEqual(a.held(), [...AGREED].sort());
   });
 
   it("treat a member as reachable again once a view has removed it", () => {
-    const a = new One();
-    a.neighbours.miss(AGREED[0]!);
+    const a = new NeighboursFixture();
+    a.neighbours.markUnreachable(AGREED[0]!);
     a.held();
     const rest = IDS.replace(AGREED[0]!, "");
     a.neighbours.choose(viewOf(rest));
@@ -111,16 +111,16 @@ describe("links", () => {
   });
 
   it("of a non-member go to the neighbours that it would have as a member", () => {
-    const a = new One();
+    const a = new NeighboursFixture();
     a.neighbours.choose(viewOf(IDS.replace("a", "")));
     assert.deepEqual(a.neighbours.ids.toSorted(), [...AGREED].sort());
   });
 
   it("of a non-member are retried even if all members refuse, as they do behind a firewall", () => {
     const view = viewOf(IDS.replace("a", ""));
-    const a = new One();
+    const a = new NeighboursFixture();
     a.neighbours.choose(view);
-    for (const id of view.ids) a.neighbours.miss(id);
+    for (const id of view.ids) a.neighbours.markUnreachable(id);
     assert.deepEqual(a.held(view), [...AGREED].sort());
   });
 });

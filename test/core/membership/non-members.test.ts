@@ -9,7 +9,7 @@ import { Chain } from "../../../node/core/view/chain.ts";
 import type { AgreedView } from "../../../node/core/view/view.ts";
 import { change, commitOf, set } from "../agreement/support.ts";
 import { member, NOW } from "../support.ts";
-import { insider, type One, outsider, W } from "./single-agent.ts";
+import { insider, type MembershipFixture, outsider, W } from "./single-agent.ts";
 
 const suspicion = { view: 2, target: 1, version: 9, kind: "silent" } as const;
 
@@ -17,7 +17,7 @@ const suspicion = { view: 2, target: 1, version: 9, kind: "silent" } as const;
  * For each frame field, this builds a frame that changes c's state if a member sends it. Agent c is in view 2 with
  * members a, b and c.
  */
-const WORDS: Readonly<Record<string, (view: AgreedView, c: One) => Frame>> = {
+const FRAMES: Readonly<Record<string, (view: AgreedView, c: MembershipFixture) => Frame>> = {
   commits: (view) => ({ commits: [commitOf(view, change(view, "b"))] }),
   chain: (view, c) => {
     const chain = Chain.of(c.membership.agreement.chain.data())!;
@@ -60,23 +60,23 @@ function later(from: Chain, left: string, came: string): Chain {
 }
 
 /** Returns a copy of the agent's agreement state and of everything that its load depends on. */
-function mind(c: One): unknown {
+function stateOf(c: MembershipFixture): unknown {
   const { agreement } = c.membership;
   return structuredClone([c.view(), agreement.state(), agreement.leaseUntilMs(c.nowMs), agreement.segments()]);
 }
 
 describe("a member's agreement state", () => {
-  for (const [name, make] of Object.entries(WORDS)) {
+  for (const [name, make] of Object.entries(FRAMES)) {
     it(`is changed by ${name} from a member, but not from a non-member`, () => {
-      for (const [from, isBelieved] of [
+      for (const [from, isTrusted] of [
         ["a", true],
         ["x", false],
       ] as const) {
         const c = insider();
-        const before = mind(c);
-        assert.equal(c.membership.hear(make(c.membership.agreement.view, c), from, NOW), isBelieved, from);
-        const after = mind(c.turn());
-        if (isBelieved) assert.notDeepEqual(after, before);
+        const before = stateOf(c);
+        assert.equal(c.membership.hear(make(c.membership.agreement.view, c), from, NOW), isTrusted, from);
+        const after = stateOf(c.turn());
+        if (isTrusted) assert.notDeepEqual(after, before);
         else assert.deepEqual(after, before);
       }
     });
@@ -92,8 +92,8 @@ describe("a member's agreement state", () => {
   it("does not skip to a newer view while a majority holds the current one", () => {
     const c = insider();
     const { agreement } = c.membership;
-    const [everybody, nobody] = [set(agreement.view, "abc"), set(agreement.view, "")];
-    c.membership.hear({ heartbeats: [{ view: 2, window: W, present: everybody, excluded: nobody }] }, "a", NOW);
+    const [all, none] = [set(agreement.view, "abc"), set(agreement.view, "")];
+    c.membership.hear({ heartbeats: [{ view: 2, window: W, present: all, excluded: none }] }, "a", NOW);
     const chain = later(agreement.chain, "", "").data();
     c.turn();
     assert.ok(agreement.hasLease(NOW));
@@ -113,17 +113,17 @@ describe("an agent with no trusted member left", () => {
     ["does not trust a non-member that is not in the view that it sends", { came: "y" }, false],
     ["does not trust a non-member whose view lists the agent as a member", { left: "ab" }, false],
   ];
-  for (const [name, { ms = DISSOLVE_MS, link = "y", left = "abc", came = "x" }, isBelieved] of rows) {
+  for (const [name, { ms = DISSOLVE_MS, link = "y", left = "abc", came = "x" }, isTrusted] of rows) {
     it(name, () => {
       const c = insider().turn(ms, false);
       c.out.links.add("x").add(link);
       const { agreement } = c.membership;
-      const { chain } = WORDS["chain"]!(agreement.view, c);
-      for (const told of [later(agreement.chain, left, came).data(), chain!]) {
-        c.membership.hear({ chain: told }, "x", c.nowMs);
+      const { chain } = FRAMES["chain"]!(agreement.view, c);
+      for (const received of [later(agreement.chain, left, came).data(), chain!]) {
+        c.membership.hear({ chain: received }, "x", c.nowMs);
       }
-      assert.equal(c.membership.agreement !== agreement, isBelieved);
-      assert.equal(c.view(), isBelieved ? `${2 + CHAIN_KEPT + 1}:x` : "2:abc");
+      assert.equal(c.membership.agreement !== agreement, isTrusted);
+      assert.equal(c.view(), isTrusted ? `${2 + CHAIN_KEPT + 1}:x` : "2:abc");
     });
   }
 
@@ -151,15 +151,15 @@ describe("an agent with no trusted member left", () => {
 describe("a non-member", () => {
   it("is trusted only for its own record, not for those of joining or departed agents", () => {
     const c = insider();
-    const told = [member("x"), member("y"), member("z", { state: "lost", untilMs: NOW })];
-    c.membership.hear({ members: told }, "x", NOW);
+    const received = [member("x"), member("y"), member("z", { state: "lost", untilMs: NOW })];
+    c.membership.hear({ members: received }, "x", NOW);
     assert.deepEqual(
-      told.map(({ id }) => c.record(id) !== undefined),
+      received.map(({ id }) => c.record(id) !== undefined),
       [true, false, false],
     );
-    c.membership.hear({ members: told }, "a", NOW);
+    c.membership.hear({ members: received }, "a", NOW);
     assert.deepEqual(
-      told.map(({ id }) => c.record(id) !== undefined),
+      received.map(({ id }) => c.record(id) !== undefined),
       [true, true, true],
     );
   });

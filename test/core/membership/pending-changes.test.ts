@@ -11,46 +11,55 @@ import { member, membersOf, NOW } from "../support.ts";
 /** In this chain, a and b are members, and view 2 removed c. */
 const CHAIN = chainOf(viewOf("abc"), ["c", "", 0]);
 
-function wishesOf(...records: MemberRecord[]): PendingChanges {
-  const wishes = new PendingChanges(membersOf(member("a"), member("b"), ...records));
-  wishes.follow(CHAIN);
-  return wishes;
+function changesOf(...records: MemberRecord[]): PendingChanges {
+  const changes = new PendingChanges(membersOf(member("a"), member("b"), ...records));
+  changes.follow(CHAIN);
+  return changes;
 }
 
-const joiners = (wishes: PendingChanges) =>
-  wishes
+const joiners = (changes: PendingChanges) =>
+  changes
     .joiners(CHAIN.current)
     .map(({ id }) => id)
     .join("");
 
 describe("pending changes", () => {
-  it("are empty while all records match the view", () => assert.equal(wishesOf().areNone(), true));
+  it("are empty while all records match the view", () => assert.equal(changesOf().areNone(), true));
 
-  const asks = (id: string, more: Partial<MemberRecord> = {}) => member(id, { fromMs: Infinity, ...more });
+  const joinRequest = (id: string, more: Partial<MemberRecord> = {}) => member(id, { fromMs: Infinity, ...more });
   const rows: readonly [string, MemberRecord, boolean, string][] = [
-    ["an agent requests to join", asks("x"), false, "x"],
-    ["an agent that requested to join has left", asks("x", { state: "left" }), true, ""],
-    ["a non-member is lost", asks("x", { state: "lost", untilMs: NOW }), true, ""],
+    ["an agent requests to join", joinRequest("x"), false, "x"],
+    ["an agent that requested to join has left", joinRequest("x", { state: "left" }), true, ""],
+    ["a non-member is lost", joinRequest("x", { state: "lost", untilMs: NOW }), true, ""],
     ["a member leaves", member("b", { incarnation: 2, state: "left" }), false, ""],
     ["a member's weight increases", member("b", { incarnation: 2, weight: 2 }), false, ""],
     ["a member's weight increases by less than one unit", member("b", { incarnation: 2, weight: 1.001 }), true, ""],
-    ["a removed member has seen its removal and requests to rejoin", asks("c", { incarnation: 2, view: 2 }), false, "c"],
-    ["a removed member's request predates its removal", asks("c", { incarnation: 2, view: 1 }), false, ""],
+    [
+      "a removed member has seen its removal and requests to rejoin",
+      joinRequest("c", { incarnation: 2, view: 2 }),
+      false,
+      "c",
+    ],
+    ["a removed member's request predates its removal", joinRequest("c", { incarnation: 2, view: 1 }), false, ""],
   ];
   for (const [name, record, areNone, expected] of rows) {
     it(`${areNone ? "are empty" : expected === "" ? "exist but admit no agent" : `admit ${expected}`} when ${name}`, () => {
-      const wishes = wishesOf(record);
-      assert.deepEqual([wishes.areNone(), joiners(wishes)], [areNone, expected]);
+      const changes = changesOf(record);
+      assert.deepEqual([changes.areNone(), joiners(changes)], [areNone, expected]);
       const { id, incarnation } = record;
-      assert.equal(wishes.wantsIn(viewMember(id, { incarnation })), expected !== "");
-      assert.equal(wishes.wantsIn(viewMember(id, { incarnation: incarnation + 1 })), false, "another incarnation is not admitted");
-      assert.equal(wishes.isLeaving(id), record.state === "left");
+      assert.equal(changes.wantsIn(viewMember(id, { incarnation })), expected !== "");
+      assert.equal(
+        changes.wantsIn(viewMember(id, { incarnation: incarnation + 1 })),
+        false,
+        "another incarnation is not admitted",
+      );
+      assert.equal(changes.isLeaving(id), record.state === "left");
     });
   }
 
   it("list joiners in id order, with incarnation and weight", () => {
-    const wishes = wishesOf(asks("z"), asks("x", { incarnation: 3, weight: 0.5 }));
-    assert.deepEqual(wishes.joiners(CHAIN.current), [
+    const changes = changesOf(joinRequest("z"), joinRequest("x", { incarnation: 3, weight: 0.5 }));
+    assert.deepEqual(changes.joiners(CHAIN.current), [
       viewMember("x", { incarnation: 3, weight: WEIGHT_UNITS / 2 }),
       viewMember("z"),
     ]);
@@ -58,30 +67,30 @@ describe("pending changes", () => {
 
   it("follow updates of the records", () => {
     const members = membersOf(member("a"), member("b"));
-    const wishes = new PendingChanges(members);
-    wishes.follow(CHAIN);
-    const hear = (record: MemberRecord) => wishes.review(members.merge(record)!);
-    hear(asks("x"));
-    assert.equal(joiners(wishes), "x");
-    hear(asks("y"));
-    assert.equal(joiners(wishes), "xy");
-    hear(asks("x", { incarnation: 2, state: "left" }));
-    assert.equal(joiners(wishes), "y");
-    hear(asks("y", { incarnation: 2, state: "left" }));
-    assert.deepEqual([joiners(wishes), wishes.areNone()], ["", true]);
+    const changes = new PendingChanges(members);
+    changes.follow(CHAIN);
+    const hear = (record: MemberRecord) => changes.review(members.merge(record)!);
+    hear(joinRequest("x"));
+    assert.equal(joiners(changes), "x");
+    hear(joinRequest("y"));
+    assert.equal(joiners(changes), "xy");
+    hear(joinRequest("x", { incarnation: 2, state: "left" }));
+    assert.equal(joiners(changes), "y");
+    hear(joinRequest("y", { incarnation: 2, state: "left" }));
+    assert.deepEqual([joiners(changes), changes.areNone()], ["", true]);
   });
 
   it("end when a view fulfils them", () => {
     const chain = chainOf(viewOf("ab"));
-    const wishes = new PendingChanges(membersOf(member("a"), member("b"), asks("x")));
-    wishes.follow(chain);
+    const changes = new PendingChanges(membersOf(member("a"), member("b"), joinRequest("x")));
+    changes.follow(chain);
     chain.adopt(commitOf(chain.current, change(chain.current, "", "x")));
-    wishes.reviewAll();
-    assert.deepEqual([wishes.areNone(), wishes.joiners(chain.current)], [true, []]);
+    changes.reviewAll();
+    assert.deepEqual([changes.areNone(), changes.joiners(chain.current)], [true, []]);
   });
 
   it("keep the weight of a member whose record is unknown", () => {
-    assert.equal(wishesOf().weightOf(viewMember("stranger", { weight: 7 })), 7);
+    assert.equal(changesOf().weightOf(viewMember("stranger", { weight: 7 })), 7);
   });
 });
 

@@ -10,7 +10,7 @@ import { Swarm } from "../swarm.ts";
 /** Returns a swarm of three in which `c` was partitioned, a run was then published at `a`, and `b` crashed. */
 function stranded(): Swarm {
   const swarm = Swarm.of("abc");
-  swarm.cut("c");
+  swarm.partition("c");
   swarm.input("a", { kind: "publish", token: 1, plan: plan(10, 120), document: "{}", planHash: "hash", keyHash: null });
   swarm.pass(100);
   swarm.crash("b");
@@ -28,19 +28,19 @@ describe("an agent that founded a new lineage and left its old swarm without a m
   it("rejoins when the partition heals, and the run continues at exactly its full rate", () => {
     const swarm = stranded();
     swarm.heal();
-    let most = 0;
-    swarm.pass(15_000, () => (most = Math.max(most, swarm.offered())));
+    let max = 0;
+    swarm.pass(15_000, () => (max = Math.max(max, swarm.offered())));
     assert.equal(swarm.views().length, 1);
     assert.match(swarm.of("c").view(), /:ac$/);
     assert.equal(swarm.offered(), 1);
-    assert.equal(most, 1);
+    assert.equal(max, 1);
     assert.ok(swarm.of("c").offered(swarm.nowMs) > 0.4);
   });
 
   it("rejoins a former peer that has a run, even after following another lineage in between", () => {
     const swarm = Swarm.of("ab");
     swarm.start("x", { clockMs: -60_000 });
-    swarm.cut("b");
+    swarm.partition("b");
     swarm.input("b", {
       kind: "publish",
       token: 1,
@@ -108,7 +108,7 @@ describe("newcomers", () => {
         swarm.link("a", id);
       }
       while (swarm.of("a").view() === "1:a") swarm.pass(1, () => {}, 1);
-      swarm.cut("a");
+      swarm.partition("a");
       swarm.pass(12_000);
       swarm.heal();
       for (const id of "bc") swarm.link("a", id);
@@ -173,10 +173,10 @@ describe("a member that switches from its idle swarm to a busy one", () => {
     assert.equal(lineage("e"), lineage("x"));
     publish("a", "ours");
     const offered = () => [..."abcd"].reduce((sum, id) => sum + swarm.of(id).offered(swarm.nowMs), 0);
-    let most = 0;
-    swarm.pass(3000, () => (most = Math.max(most, offered())));
+    let max = 0;
+    swarm.pass(3000, () => (max = Math.max(max, offered())));
     assert.ok(offered() > 0.999, `${offered()}`);
-    assert.ok(most < 1.001, `${most}`);
+    assert.ok(max < 1.001, `${max}`);
   });
 });
 
@@ -185,10 +185,10 @@ describe("an idle agent that is delayed by flap damping", () => {
     const swarm = Swarm.of("abcd");
     const { lineage } = swarm.of("c").machine.view();
     for (let loss = 0; loss < DAMPING.free + 3; loss++) {
-      swarm.cut("c");
+      swarm.partition("c");
       while (swarm.of("a").view().includes("c")) swarm.pass(50);
       swarm.heal();
-      swarm.pass(DAMPING.mostMs + 2000, () => assert.equal(swarm.of("c").machine.view().lineage, lineage));
+      swarm.pass(DAMPING.maxMs + 2000, () => assert.equal(swarm.of("c").machine.view().lineage, lineage));
       assert.deepEqual(
         swarm.views().map((view) => view.split(":")[1]),
         ["abcd"],

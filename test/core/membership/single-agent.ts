@@ -17,7 +17,7 @@ export const NEVER = Number.POSITIVE_INFINITY;
 export const W = windowOf(NOW);
 
 /** This fixture holds one agent's membership, and the test advances its time manually. */
-export class One {
+export class MembershipFixture {
   readonly out = new Outbox();
   readonly membership: Membership;
   nowMs = NOW;
@@ -25,7 +25,7 @@ export class One {
   constructor(id: string) {
     this.membership = new Membership(member(id, { incarnation: 0, fromMs: NEVER }), this.out, NOW);
     this.turn();
-    this.membership.takeNews();
+    this.membership.takeUpdates();
     this.out.take();
   }
 
@@ -73,7 +73,7 @@ export class One {
  * Returns the state that a member sends about its swarm. It shows the members `ids` as present, by default in a window
  * too old to give a lease.
  */
-export function told(data: ChainData, ids?: string, window = W - LEASE_WINDOWS - 1): Frame {
+export function stateFrame(data: ChainData, ids?: string, window = W - LEASE_WINDOWS - 1): Frame {
   const { current } = Chain.of(data)!;
   const present = set(current, ids ?? current.ids.join(""));
   return {
@@ -83,34 +83,34 @@ export function told(data: ChainData, ids?: string, window = W - LEASE_WINDOWS -
 }
 
 /** Returns another swarm whose view 1 has the given members. */
-export function others(ids: string): { lineage: { id: string; bornMs: number }; data: ChainData } {
+export function otherSwarm(ids: string): { lineage: { id: string; bornMs: number }; data: ChainData } {
   return { lineage: { id: "theirs", bornMs: NOW - 1000 }, data: chainOf(viewOf(ids, { fromWindow: W - 10 })).data() };
 }
 
 /** Returns agent `x`, which follows the lineage of a, b and c as a non-member. */
-export function outsider(): One {
-  const x = new One("x");
-  const { lineage, data } = others("abc");
+export function outsider(): MembershipFixture {
+  const x = new MembershipFixture("x");
+  const { lineage, data } = otherSwarm("abc");
   assert.equal(
-    x.membership.follow(lineage, { ...told(data), members: [..."abc"].map((id) => member(id)) }, "a", NOW),
+    x.membership.follow(lineage, { ...stateFrame(data), members: [..."abc"].map((id) => member(id)) }, "a", NOW),
     true,
   );
   return x;
 }
 
 /** Returns agent `c` as a member of a view with a and b. */
-export function insider(): One {
-  const c = new One("c");
-  const { lineage, data } = others("ab");
+export function insider(): MembershipFixture {
+  const c = new MembershipFixture("c");
+  const { lineage, data } = otherSwarm("ab");
   assert.equal(
-    c.membership.follow(lineage, { ...told(data), members: [..."ab"].map((id) => member(id)) }, "a", NOW),
+    c.membership.follow(lineage, { ...stateFrame(data), members: [..."ab"].map((id) => member(id)) }, "a", NOW),
     true,
   );
-  c.membership.knock();
+  c.membership.requestJoin();
   c.commit((view) =>
     change(view, "", "", { fromWindow: W, added: [viewMember("c", { incarnation: c.membership.own().incarnation })] }),
   );
   c.out.take();
-  c.membership.takeNews();
+  c.membership.takeUpdates();
   return c;
 }

@@ -54,16 +54,16 @@ describe("the full state sent for a pull", () => {
     } as const;
     a.handle({ kind: "frame", from: "b", frame: { runs: runsOf(0.6, 0.6, 0.6) } }, NOW);
     const effects = a.handle({ kind: "frame", from: "b", frame: { peerStatus, pull: true } }, NOW);
-    const told = effects.flatMap((one) => (one.kind === "send" && one.frame.runs !== undefined ? [one.frame] : []));
+    const sent = effects.flatMap((one) => (one.kind === "send" && one.frame.runs !== undefined ? [one.frame] : []));
     assert.deepEqual(
-      told.map((frame) => [frame.hello ?? false, ids([frame.runs!])]),
+      sent.map((frame) => [frame.hello ?? false, ids([frame.runs!])]),
       [
         [false, ["0"]],
         [false, ["1"]],
         [true, ["2"]],
       ],
     );
-    const { chain, members, peerStatus: own } = told.at(-1)!;
+    const { chain, members, peerStatus: own } = sent.at(-1)!;
     assert.deepEqual([chain?.base.number, members?.map(({ id }) => id), own?.view], [1, ["a"], 1]);
   });
 });

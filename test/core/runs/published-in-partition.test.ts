@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { In } from "../../../node/core/events.ts";
-import { PLAN_CHARACTERS } from "../../../node/core/limits.ts";
+import { MAX_PLAN_CHARACTERS } from "../../../node/core/limits.ts";
 import type { RunRecord } from "../../../node/core/records.ts";
 import { plan } from "../support.ts";
 import { Swarm } from "../swarm.ts";
@@ -12,9 +12,9 @@ const LONG = plan(10, 300);
 
 function publish(swarm: Swarm, id: string, keyHash: string | null = null, of = LONG, document = "{}"): RunRecord {
   const input: In = { kind: "publish", token: 1, plan: of, document, planHash: JSON.stringify(of), keyHash };
-  const answer = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []))[0];
-  assert.ok(answer?.kind === "published");
-  return answer.run;
+  const reply = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []))[0];
+  assert.ok(reply?.kind === "published");
+  return reply.run;
 }
 
 /** Returns a run's control register and asserts that it is the same on every agent. */
@@ -28,10 +28,10 @@ function known(swarm: Swarm, run: RunRecord) {
  * Returns a swarm of five in which e is partitioned just before a run id boundary, so that publishing a plan again soon
  * gives another id.
  */
-function cutOff(): Swarm {
+function partitioned(): Swarm {
   const swarm = Swarm.of("abcde");
   swarm.pass(1500 + 2000 - (swarm.nowMs % 2000));
-  swarm.cut("e");
+  swarm.partition("e");
   return swarm;
 }
 
@@ -56,7 +56,7 @@ function twoSwarms(aheadMs: number): Swarm {
 
 describe("a plan published at a partitioned agent and then at another agent", () => {
   it("starts two runs, one of which is stopped with its results kept once both are known", () => {
-    const swarm = cutOff();
+    const swarm = partitioned();
     const runs = [publish(swarm, "e")];
     swarm.pass(1000);
     runs.push(publish(swarm, "a"));
@@ -71,7 +71,7 @@ describe("a plan published at a partitioned agent and then at another agent", ()
   it("has one of its two runs stopped even if the first member dies before it knows both", () => {
     const swarm = Swarm.of("abcde");
     swarm.pass(1500 + 2000 - (swarm.nowMs % 2000));
-    swarm.cut("e");
+    swarm.partition("e");
     const runs = [publish(swarm, "e")];
     swarm.pass(1000);
     runs.push(publish(swarm, "b"));
@@ -90,7 +90,7 @@ describe("a plan published at a partitioned agent and then at another agent", ()
   });
 
   it("ends up with one start time under a key, even if both start times have passed", () => {
-    const swarm = cutOff();
+    const swarm = partitioned();
     const run = publish(swarm, "e", "feedfacefeed");
     swarm.pass(3000);
     assert.equal(publish(swarm, "a", "feedfacefeed").spec.id, run.spec.id);
@@ -114,7 +114,7 @@ describe("two plans published at once under one key", () => {
   });
 
   it("stay separate if they started in a partition, without causing repeated state pulls", () => {
-    const swarm = cutOff();
+    const swarm = partitioned();
     publish(swarm, "e", "feedfacefeed", plan(10, 300));
     swarm.pass(1000);
     publish(swarm, "a", "feedfacefeed", plan(20, 300));
@@ -134,7 +134,7 @@ describe("two runs published at once when the limit allows only one more", () =>
   it("are both accepted by all agents", () => {
     const swarm = Swarm.of("abcd");
     const large = (id: string, name: string, part: number) =>
-      publish(swarm, id, null, plan(10, 300, { name }), "x".repeat(part * PLAN_CHARACTERS));
+      publish(swarm, id, null, plan(10, 300, { name }), "x".repeat(part * MAX_PLAN_CHARACTERS));
     large("a", "before", 0.5);
     swarm.pass(1000);
     const both = [large("a", "one", 0.4), large("c", "two", 0.4)];
@@ -145,7 +145,7 @@ describe("two runs published at once when the limit allows only one more", () =>
   it("do not cause repeated state pulls by an agent that joins after they end", () => {
     const swarm = Swarm.of("abcd");
     const large = (id: string, name: string, part: number) =>
-      publish(swarm, id, null, plan(10, 10, { name }), "x".repeat(part * PLAN_CHARACTERS));
+      publish(swarm, id, null, plan(10, 10, { name }), "x".repeat(part * MAX_PLAN_CHARACTERS));
     large("a", "before", 0.5);
     swarm.pass(1000);
     for (const [id, name] of [
@@ -172,7 +172,7 @@ describe("stopping", () => {
       const swarm = Swarm.of("abcde");
       const run = publish(swarm, "a");
       swarm.pass(5000);
-      swarm.cut("e");
+      swarm.partition("e");
       swarm.pass(300);
       const { nowMs } = swarm;
       swarm.input(first, { kind: "stop", token: 2, run: run.spec.id });
@@ -235,7 +235,7 @@ describe("a run published at an agent that has not been admitted yet", () => {
       swarm.start("b");
       swarm.link("a", "b");
       while (swarm.of("b").view() !== "1:a") swarm.pass(1, () => {}, 1);
-      swarm.cut("b");
+      swarm.partition("b");
       publish(swarm, "b");
       leave(swarm);
       swarm.pass(5000);

@@ -41,19 +41,24 @@ describe("runs and lineages", () => {
       return { spec: { ...run.spec, planHash }, control: { ...run.control, lineage } };
     };
     const rows: readonly [string, RunRecord, number, string][] = [
-      ["is ceded if the other lineage started first, and the agent stays busy until it ends", claim("theirs", NOW - 2000), 2, "theirs"],
+      [
+        "is ceded if the other lineage started first, and the agent stays busy until it ends",
+        claim("theirs", NOW - 2000),
+        2,
+        "theirs",
+      ],
       ["stays here if this lineage started first", claim("theirs", NOW - 500), 2, "mine"],
       ["goes to the lineage with the lower id if both started at the same instant", claim("aaa", NOW - 1000), 2, "aaa"],
       ["is not ceded to a different plan under the same key", claim("theirs", NOW - 2000, "other"), 2, "mine"],
     ];
-    for (const [name, theirs, rank, lineage] of rows) {
+    for (const [name, theirs, activity, lineage] of rows) {
       it(name, () => {
         const runs = inLineage("mine");
         runs.merge(claim("mine", NOW - 1000), NOW);
         runs.merge(theirs, NOW);
-        assert.deepEqual([runs.get("r")!.control.lineage, runs.rank(NOW)], [lineage, rank]);
+        assert.deepEqual([runs.get("r")!.control.lineage, runs.activity(NOW)], [lineage, activity]);
         assert.equal(runs.active(NOW).length, lineage === "mine" ? 1 : 0);
-        assert.equal(runs.rank(NOW + 10_000), 0, "over");
+        assert.equal(runs.activity(NOW + 10_000), 0, "over");
       });
     }
 

@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
   ACTIVE_RUNS,
-  CLOCKS_APART_MS,
+  MAX_WALL_CLOCK_ERROR_MS,
   ENDED_RUNS,
   FORGET_AFTER_MS,
   FORGOTTEN_KEPT,
   NOT_AFTER_GRACE_MS,
-  PLAN_CHARACTERS,
+  MAX_PLAN_CHARACTERS,
   ROOM_FOR_OTHERS,
   RUNS_KEPT,
 } from "../../../node/core/limits.ts";
@@ -92,9 +92,13 @@ describe("the run store", () => {
     const over = { ...first, control: { ...first.control, stopAtMs: NOW + 500, stopReason: "stopped" as const } };
     const again = runOf(RATE, NOW + 3000, idAt(NOW + 2000, "h"));
     for (const run of [over, again]) runs.merge(run, NOW + 1000);
-    assert.equal(runs.surplusTwin(over, NOW + 1000), null);
-    assert.equal(runs.surplusTwin(again, NOW + 1000), null);
-    assert.equal(runs.surplusTwin(first, NOW + 1000)?.spec.id, again.spec.id, "the run would be a duplicate without the stop");
+    assert.equal(runs.duplicateToEnd(over, NOW + 1000), null);
+    assert.equal(runs.duplicateToEnd(again, NOW + 1000), null);
+    assert.equal(
+      runs.duplicateToEnd(first, NOW + 1000)?.spec.id,
+      again.spec.id,
+      "the run would be a duplicate without the stop",
+    );
   });
 
   it("does not forget a run that has just ended", () => {
@@ -121,7 +125,7 @@ describe("the run store", () => {
 
 describe("runs from a peer", () => {
   const RATE = plan(10, 10, { start: { minAgents: 1, delayMs: 5000 } });
-  const LATEST = NOW + CLOCKS_APART_MS;
+  const LATEST = NOW + MAX_WALL_CLOCK_ERROR_MS;
   const good = runOf(RATE, NOW + 5000);
   const from = (spec: Partial<RunRecord["spec"]>, control: Partial<RunControl> = {}): RunRecord => {
     return { spec: { ...good.spec, ...spec }, control: { ...good.control, sequence: 1, ...control } };
@@ -151,33 +155,33 @@ describe("runs from a peer", () => {
   it("are refused beyond the limits on the number and size of active runs, in any lineage", () => {
     for (const [text, room] of [
       ["{}", ACTIVE_RUNS],
-      ["x".repeat(PLAN_CHARACTERS / 4), 4],
+      ["x".repeat(MAX_PLAN_CHARACTERS / 4), 4],
     ] as const) {
       const runs = new Runs();
-      const most = ROOM_FOR_OTHERS * room;
-      for (let i = 0; i < most + 3; i++) {
+      const max = ROOM_FOR_OTHERS * room;
+      for (let i = 0; i < max + 3; i++) {
         const run = runOf(RATE, null, `r${i}`);
         assert.equal(runs.hasRoomFor(text, NOW), i < room);
         runs.merge({ ...run, spec: { ...run.spec, document: text } }, NOW);
         const elsewhere = { ...run.control, sequence: 1, startAtMs: NOW, lineage: "elsewhere" };
         runs.merge({ spec: { ...run.spec, document: text }, control: elsewhere }, NOW);
       }
-      assert.deepEqual([runs.all().length, runs.active(NOW).length], [most, 0]);
+      assert.deepEqual([runs.all().length, runs.active(NOW).length], [max, 0]);
       assert.equal(runs.refused, 6, "three runs were each refused twice");
     }
   });
 
   it("that have just ended are refused beyond the limits on number and size", () => {
-    for (const [text, most] of [
+    for (const [text, max] of [
       ["{}", ENDED_RUNS],
-      ["x".repeat(PLAN_CHARACTERS / 4), 4 * ROOM_FOR_OTHERS],
+      ["x".repeat(MAX_PLAN_CHARACTERS / 4), 4 * ROOM_FOR_OTHERS],
     ] as const) {
       const runs = new Runs();
-      for (let i = 0; i < most + 3; i++) {
+      for (let i = 0; i < max + 3; i++) {
         const run = runOf(RATE, NOW - 20_000, `r${i}`);
         runs.merge({ ...run, spec: { ...run.spec, document: text } }, NOW);
       }
-      assert.equal(runs.all().length, most);
+      assert.equal(runs.all().length, max);
     }
   });
 
@@ -188,7 +192,7 @@ describe("runs from a peer", () => {
       assert.deepEqual(forgotten, []);
       const nowMs = NOW + 2 * i * FORGET_AFTER_MS;
       const run = runOf(RATE, nowMs, `r${i}`);
-      runs.merge({ ...run, spec: { ...run.spec, document: "x".repeat(0.6 * PLAN_CHARACTERS) } }, nowMs);
+      runs.merge({ ...run, spec: { ...run.spec, document: "x".repeat(0.6 * MAX_PLAN_CHARACTERS) } }, nowMs);
     }
     assert.deepEqual(forgotten, ["r0"]);
   });
@@ -219,16 +223,16 @@ describe("a run that was forgotten", () => {
       control: { ...run.control, sequence: 1, stopAtMs: NOW + 1, stopReason: "stopped" as const },
     };
     const late = [run, stopped, published(endMs + FORGET_AFTER_MS - 1)];
-    for (const news of late) assert.equal(runs.merge(news, endMs + FORGET_AFTER_MS), null);
+    for (const record of late) assert.equal(runs.merge(record, endMs + FORGET_AFTER_MS), null);
     assert.equal(runs.get("r"), undefined);
   });
 
   it("is sent to peers, which remember its id if they never knew the run and have space", () => {
     const nowMs = endMs + FORGET_AFTER_MS;
-    const [told, newcomer, knowing] = [forgetful().forgotten(), new Runs(), new Runs()];
-    assert.deepEqual(told, [{ id: "r", endedMs: endMs }]);
+    const [sent, newcomer, knowing] = [forgetful().forgotten(), new Runs(), new Runs()];
+    assert.deepEqual(sent, [{ id: "r", endedMs: endMs }]);
     knowing.merge(run, nowMs);
-    for (const runs of [newcomer, knowing]) runs.takeForgotten(told, nowMs);
+    for (const runs of [newcomer, knowing]) runs.takeForgotten(sent, nowMs);
     assert.deepEqual([newcomer.isForgotten("r"), knowing.isForgotten("r")], [true, false]);
     assert.equal(newcomer.merge(run, nowMs), null);
     newcomer.takeForgotten(
@@ -260,8 +264,8 @@ describe("a run that was forgotten", () => {
 
 describe("a newcomer to a swarm with many or large ended runs", () => {
   const rows: readonly [string, string, number, number][] = [
-    ["many", "{}", RUNS_KEPT + 5, 0],
-    ["large ones", "x".repeat(0.4 * PLAN_CHARACTERS), 3, 12_000],
+    ["many runs", "{}", RUNS_KEPT + 5, 0],
+    ["large runs", "x".repeat(0.4 * MAX_PLAN_CHARACTERS), 3, 12_000],
   ];
   for (const [name, document, count, everyMs] of rows) {
     it(`converges with the members and causes no further state pulls (${name})`, () => {
@@ -278,10 +282,10 @@ describe("a newcomer to a swarm with many or large ended runs", () => {
       assert.equal(new Set(digests).size, 1);
       for (const agent of swarm.agents.values()) agent.effects.length = 0;
       swarm.pass(5000);
-      const told = [...swarm.agents.values()]
+      const sent = [...swarm.agents.values()]
         .flatMap((agent) => agent.sent())
         .filter(({ hello, pull }) => hello || pull);
-      assert.deepEqual(told, []);
+      assert.deepEqual(sent, []);
     });
   }
 });

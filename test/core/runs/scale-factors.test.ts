@@ -12,17 +12,17 @@ import { NOW, plan, runOf } from "../support.ts";
 import { Swarm } from "../swarm.ts";
 
 describe("a rate change", () => {
-  const answerOf = (swarm: Swarm, id: string, input: Parameters<Swarm["input"]>[1]): Reply => {
-    const [answer] = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []));
-    return answer!;
+  const replyOf = (swarm: Swarm, id: string, input: Parameters<Swarm["input"]>[1]): Reply => {
+    const [reply] = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []));
+    return reply!;
   };
   const scale = (swarm: Swarm, id: string, run: string, factor: number) =>
-    answerOf(swarm, id, { kind: "scale", token: 1, run, factor });
+    replyOf(swarm, id, { kind: "scale", token: 1, run, factor });
   const factorsAt = (swarm: Swarm, id: string, run: string) =>
     swarm.of(id).machine.runs.get(run)!.control.scaling?.factors;
   const publishAt = (swarm: Swarm, id: string, minAgents: number, planHash = "hash"): string => {
     const of = plan(10, 60, { start: { minAgents, delayMs: 0 } });
-    const answer = answerOf(swarm, id, {
+    const reply = replyOf(swarm, id, {
       kind: "publish",
       token: 1,
       plan: of,
@@ -30,8 +30,8 @@ describe("a rate change", () => {
       planHash,
       keyHash: null,
     });
-    assert.ok(answer.kind === "published");
-    return answer.run.spec.id;
+    assert.ok(reply.kind === "published");
+    return reply.run.spec.id;
   };
   const running = (ids = "abc"): [Swarm, string] => {
     const swarm = Swarm.of(ids);
@@ -42,11 +42,11 @@ describe("a rate change", () => {
 
   it("reaches all members and their engines before it takes effect", () => {
     const [swarm, run] = running();
-    const told = scale(swarm, "b", run, 2);
-    assert.ok(told.kind === "scaled" && told.fromMs! > swarm.nowMs + 500);
+    const reply = scale(swarm, "b", run, 2);
+    assert.ok(reply.kind === "scaled" && reply.fromMs! > swarm.nowMs + 500);
     swarm.pass(500);
-    const [factor] = told.run.control.scaling!.factors;
-    assert.deepEqual(factor, { fromMs: Math.ceil(told.fromMs! - told.run.control.startAtMs!), factor: 2 });
+    const [factor] = reply.run.control.scaling!.factors;
+    assert.deepEqual(factor, { fromMs: Math.ceil(reply.fromMs! - reply.run.control.startAtMs!), factor: 2 });
     for (const id of "abc") assert.deepEqual(swarm.of(id).assignment!.factors, [factor]);
   });
 
@@ -100,7 +100,7 @@ describe("a rate change", () => {
   it("is refused if it would reach the members too late or not at all", () => {
     const [swarm, run] = running("abcde");
     assert.equal(scale(swarm, "a", "nope", 2).kind, "unknownRun");
-    swarm.cut("e");
+    swarm.partition("e");
     swarm.pass(8000);
     for (const factor of [1, 2]) assert.deepEqual(scale(swarm, "e", run, factor), { kind: "cutOff" });
     swarm.pass(48_500);
