@@ -1,6 +1,6 @@
-// The closed list of errors a user can meet, each with the exit code that the command line gives it.
+// Defines every error that a user can see, together with the exit code that the command line returns for it.
 
-/** Exit codes of the command line, k6's where k6 has one. */
+/** The exit codes of the command line. They match k6's wherever k6 has an equivalent. */
 export const EXIT = {
   pass: 0,
   internal: 1,
@@ -13,7 +13,7 @@ export const EXIT = {
   interrupted: 130,
 } as const;
 
-/** Every code, with the exit code of a command that fails with it. */
+/** Maps each error code to the exit code of a command that fails with that error. */
 const CODES = {
   PLAN_INVALID: EXIT.invalid,
   PLAN_TOO_LARGE: EXIT.invalid,
@@ -34,7 +34,7 @@ const CODES = {
 
 export type ErrorCode = keyof typeof CODES;
 
-/** An error meant to be read by a user: what happened, and in `hint` what to do next. */
+/** An error for the user to read. The message says what happened, and `hint` says what to do next. */
 export class LoadswarmError extends Error {
   readonly code: ErrorCode;
   readonly hint: string;

@@ -1,18 +1,18 @@
-// Why a file cannot be read or written, in words: what the system says names codes.
+// Translates file system error codes into readable reasons why a file cannot be read or written.
 
 const REASONS: Readonly<Record<string, string>> = {
   EISDIR: "it is a folder",
-  ENOTDIR: "a part of its path is no folder",
+  ENOTDIR: "a part of its path is not a folder",
   EROFS: "its disk is read-only",
   ENOSPC: "its disk is full",
-  EDQUOT: "this user's part of its disk is used up",
+  EDQUOT: "this user's disk quota is used up",
   EMFILE: "too many files are open",
 };
 
-/** Of an error that reading or writing a file has thrown. */
-export function fileReason(error: unknown, wish: "read" | "write"): string {
+/** Returns a readable reason for an error that was thrown while reading or writing a file. */
+export function fileReason(error: unknown, operation: "read" | "write"): string {
   const code = (error as NodeJS.ErrnoException | null)?.code ?? "";
-  if (code === "ENOENT") return wish === "read" ? "there is no such file" : "there is no such folder";
-  if (code === "EACCES" || code === "EPERM") return `this user may not ${wish} it`;
+  if (code === "ENOENT") return operation === "read" ? "there is no such file" : "there is no such folder";
+  if (code === "EACCES" || code === "EPERM") return `this user may not ${operation} it`;
   return REASONS[code] ?? (error instanceof Error ? error.message : String(error));
 }

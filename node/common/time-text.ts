@@ -1,6 +1,6 @@
-// Instants as text.
+// Formats timestamps as text.
 
-/** RFC 3339 in UTC with milliseconds; null stays null. */
+/** Formats a timestamp as RFC 3339 in UTC, with milliseconds. Returns null for null. */
 export function timeText(ms: number): string;
 export function timeText(ms: number | null): string | null;
 export function timeText(ms: number | null): string | null {

@@ -1,63 +1,78 @@
-// What a plan means where it is silent, and how much it may ask for.
+// Defines the default values of plan options and the size limits of a plan.
 
 export const DEFAULTS = {
-  /** Fewer agents than this and the run waits; more makes `publish` wait by default. */
+  /** A run waits until the swarm has this many agents. A higher default would make `publish` wait on small swarms. */
   minAgents: 1,
-  /** A cut-off part of the swarm offers nothing. `hold` goes on: more than the rate may come, but a stall stops nothing. */
+  /**
+   * By default, agents in a minority partition stop sending load. With `hold` they continue, so the planned rate may be
+   * exceeded, but a stall does not interrupt the load.
+   */
   onMinority: "stop",
-  /** Added to the lead time that the swarm needs anyway. */
+  /** The start delay is added to the lead time that the swarm always needs before a run. */
   delayMs: 0,
-  /** k6's. Longer lets slow iterations end by themselves and the run end later; shorter interrupts more of them. */
+  /**
+   * The default matches k6. A longer graceful stop lets slow iterations finish but ends the run later, and a shorter
+   * one interrupts more iterations.
+   */
   gracefulStopMs: 30_000,
-  /** k6's: how long a virtual user that is ramped away may go on. */
+  /** A VU that is removed by a ramp-down has this long to finish its iteration, as in k6. */
   gracefulRampDownMs: 30_000,
-  /** k6's: virtual users that a ramp begins with. */
+  /** A `ramping-vus` scenario starts with this many VUs, as in k6. */
   startVUs: 1,
-  /** k6's unit of a rate written as a bare number. */
+  /** A rate written as a bare number counts iterations per this time unit, as in k6. */
   timeUnitMs: 1_000,
-  /** k6's bound of the two iteration executors. */
+  /** A `shared-iterations` or `per-vu-iterations` scenario ends after this time at the latest, as in k6. */
   maxDurationMs: 600_000,
-  /** As `gracefulStopMs`, so that a hanging request ends as a timeout, not as an interruption. k6 waits 60 s. */
+  /**
+   * The request timeout equals `gracefulStopMs`, so that a hanging request is reported as a timeout and not as an
+   * interruption. k6 waits 60 s.
+   */
   timeoutMs: 30_000,
-  /** k6's: a threshold may abort from the first second on. */
+  /** By default a threshold may abort the run from the very start, as in k6. */
   delayAbortEvalMs: 0,
 } as const;
 
-/** Every agent parses every plan, so each bound caps what one document can cost all of them. */
+/** Every agent parses every plan, so these limits cap what a single document can cost the whole swarm. */
 export const LIMITS = {
-  /** UTF-8. Everything else is bounded by it too: it travels in one frame. */
+  /** The maximum size of a plan in UTF-8. A plan travels in a single frame, and this limit bounds all its parts too. */
   textBytes: 1_048_576,
-  /** Nesting of maps and lists; recursion over the document is bounded by it. */
+  /** The maximum nesting depth of maps and lists, which bounds recursion over the document. */
   depth: 32,
-  /** Values in the document after aliases are expanded. */
+  /** The maximum number of values in the document after YAML aliases are expanded. */
   values: 1_000_000,
-  /** Characters of one key. */
+  /** The maximum number of characters in one key. */
   keyLength: 1_024,
-  /** Faults reported one by one; the rest is counted. */
+  /** The maximum number of errors that are listed individually. Further errors are only counted. */
   faults: 100,
   targets: 100,
   scenarios: 100,
   steps: 100,
-  /** Requests over all flows of the plan: each takes 27 kB in every load thread, and as much of every report. */
+  /**
+   * The maximum number of request steps in all flows together. Each one takes 37 kB in every load thread and also
+   * enlarges every report.
+   */
   requests: 500,
   stages: 1_000,
-  /** Over all tables of the plan. */
+  /** The maximum number of rows in all data tables together. */
   rows: 100_000,
   fields: 100,
   thresholds: 100,
-  /** .proto files that a plan names. */
+  /** The maximum number of .proto files that a plan may name. */
   protos: 100,
-  /** Fields of one type that a plan's calls need: 500 take 30 ms to build, 2,000 ten times as long. */
+  /**
+   * The maximum number of fields in one protobuf type. A type with 500 fields takes 30 ms to build, and one with 2,000
+   * takes ten times as long.
+   */
   protoFields: 500,
-  /** The same over all of them: every agent builds them a few times. */
+  /** The maximum number of fields in all protobuf types together. Every agent builds the types several times. */
   protoFieldsInAll: 5_000,
   nameLength: 200,
   regexLength: 500,
   minAgents: 100_000,
-  /** Virtual users of the whole swarm. */
+  /** The maximum number of VUs of one scenario across the whole swarm. */
   vus: 10_000_000,
   iterations: 1_000_000_000_000,
   ratePerSecond: 1_000_000_000,
-  /** 7 days: the run, and any duration within it. */
+  /** A run, and any duration in its plan, may last at most 7 days. */
   durationMs: 604_800_000,
 } as const;

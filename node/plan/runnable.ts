@@ -1,19 +1,23 @@
-// What of a valid plan cannot be run as it stands.
+// Finds the parts of a valid plan that still refer to files and therefore cannot be run yet.
 
 import type { Fault, Plan } from "./types.ts";
 
-/** Why a valid plan cannot be published here; empty if it can. A plan carries no positions, so all stand at 1:1. */
+/**
+ * Returns the reasons why an agent cannot run a valid plan, or an empty list if it can. A parsed plan has no source
+ * positions, so all errors are reported at 1:1.
+ */
 export function notRunnable(plan: Plan): Fault[] {
-  const faults: Fault[] = [];
+  const diagnostics: Fault[] = [];
   for (const [name, table] of Object.entries(plan.data)) {
     if (table.rows.length > 0) continue;
     const message =
       "still refers to a CSV file: publish it with `loadswarm publish`, which puts the rows into the plan";
-    faults.push({ path: `data.${name}`, line: 1, column: 1, message });
+    diagnostics.push({ path: `data.${name}`, line: 1, column: 1, message });
   }
   if (plan.protos !== undefined && Object.keys(plan.protos.nested).length === 0) {
-    const message = "still refers to .proto files: publish it with `loadswarm publish`, which puts them into the plan";
-    faults.push({ path: "protos", line: 1, column: 1, message });
+    const message =
+      "still refers to .proto files: publish it with `loadswarm publish`, which puts their types into the plan";
+    diagnostics.push({ path: "protos", line: 1, column: 1, message });
   }
-  return faults;
+  return diagnostics;
 }

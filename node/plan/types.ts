@@ -1,26 +1,31 @@
-// What a plan is once it has been parsed: plain data, no behaviour, every unit named.
+// Defines the types of a parsed plan. They are plain data, and every field name includes its unit.
 
-/** A validated plan. Immutable; every agent parses it anew from the canonical document. */
+/** A validated, immutable plan. Every agent parses its own copy from the canonical document. */
 export interface Plan {
   readonly name: string;
-  /** What the plan may touch: `http://host:port`, or the same with tcp, tls, udp, mqtt, mqtts. */
+  /** The origins that the plan may contact, as `scheme://host:port` with http, https, tcp, tls, udp, mqtt or mqtts. */
   readonly targets: readonly string[];
   readonly start: { readonly minAgents: number; readonly delayMs: number };
-  /** What a part of the swarm does that sees no majority: go quiet, or go on and perhaps offer more than the rate. */
+  /** Decides whether agents that see no majority stop their load, or continue and possibly exceed the planned rate. */
   readonly onMinority: OnMinority;
-  /** `high`: a thread more on every agent, which wakes the others in time; absent: a timer of a millisecond. */
+  /**
+   * With `high`, each agent runs a pacer thread that wakes its load threads on time. Otherwise they use a 1 ms timer.
+   */
   readonly precision?: "high";
   readonly scenarios: readonly Scenario[];
   readonly data: Readonly<Record<string, DataTable>>;
-  /** Of its gRPC calls. */
+  /** The protobuf types that the plan's gRPC calls need. */
   readonly protos?: Descriptor;
   readonly thresholds: readonly Threshold[];
 }
 
-/** What .proto files tell of the methods that are called, as protobufjs writes it in JSON; nothing where the files are still to be read. */
+/**
+ * The protobuf definitions of the called methods, in the JSON format of protobufjs. `nested` is empty until the .proto
+ * files have been read.
+ */
 export interface Descriptor {
   readonly nested: Readonly<Record<string, unknown>>;
-  /** Other methods of those files, for whoever has misspelt one. */
+  /** The other methods in the .proto files, which are suggested when a method name is misspelt. */
   readonly others?: readonly string[];
 }
 
@@ -29,43 +34,46 @@ export type OnMinority = "stop" | "hold";
 export interface Scenario {
   readonly name: string;
   readonly executor: Executor;
-  /** Offset from the start of the run. */
+  /** The scenario starts this long after the start of the run. */
   readonly startTimeMs: number;
-  /** How long iterations in flight may go on after the scenario has ended. */
+  /** Iterations in flight may continue for this long after the scenario has ended. */
   readonly gracefulStopMs: number;
   readonly flow: readonly Step[];
   readonly http?: HttpSettings;
 }
 
-/** How a scenario speaks HTTP. Absent: version 1.1, our own client, one request at a time on connections that are kept. */
+/**
+ * The HTTP settings of a scenario. The defaults are HTTP/1.1, the built-in client, and one request at a time on
+ * persistent connections.
+ */
 export interface HttpSettings {
-  /** "auto": what the target prefers of both where there is TLS, and 1.1 elsewhere. */
+  /** With "auto", a TLS target chooses between 1.1 and 2, and other targets get 1.1. */
   readonly version?: 1.1 | 2 | "auto";
-  /** HTTP/2: requests on a connection at a time. */
+  /** The maximum number of concurrent requests on one HTTP/2 connection. */
   readonly streams?: number;
   readonly client?: "own" | "undici";
-  /** Requests on a connection before their answers have come. */
+  /** The maximum number of requests that may await a response on one HTTP/1.1 connection. */
   readonly pipelining?: number;
   readonly close?: "keep" | "close" | "rst";
-  /** Most that one request follows, and only to targets of the plan. */
+  /** The maximum number of redirects that one request follows. Redirects may only lead to targets of the plan. */
   readonly redirects?: number;
-  /** Each iteration keeps those it is given. */
+  /** If true, each iteration stores the cookies that it receives and sends them back. */
   readonly cookies?: boolean;
 }
 
 export type Executor = ArrivalRateExecutor | ConstantVusExecutor | RampingVusExecutor | IterationsExecutor;
 
-/** Open model: iterations start on schedule, whatever the target answers. */
+/** An open-model executor, which starts iterations on schedule regardless of how fast the target responds. */
 export interface ArrivalRateExecutor {
   readonly kind: "constant-arrival-rate" | "ramping-arrival-rate";
   readonly curve: RateCurveSpec;
-  /** Upper bound of iterations in flight over the whole swarm; null = no bound but each agent's own. */
+  /** The maximum number of iterations in flight across the swarm. If null, only each agent's own limit applies. */
   readonly maxVUs: number | null;
-  /** Virtual users of the whole swarm that take turns, each with a connection of its own; as many as maxVUs. */
+  /** The number of VUs across the swarm that take turns, each on its own connection. It equals `maxVUs` if set. */
   readonly connections?: number;
 }
 
-/** Piecewise linear rate, in iterations per second of the whole swarm. */
+/** A piecewise linear rate, in iterations per second across the whole swarm. */
 export interface RateCurveSpec {
   readonly startPerSecond: number;
   readonly stages: readonly { readonly durationMs: number; readonly targetPerSecond: number }[];
@@ -93,23 +101,23 @@ export interface IterationsExecutor {
 
 export type Step = RequestStep | ThinkStep;
 
-/** A request; calls and messages of other protocols count as such, too. */
+/** A step that sends something: an HTTP request, a gRPC call or a message. `kind` is "http" for all of them. */
 export interface RequestStep {
   readonly kind: "http";
-  /** Unique within the plan; what summaries and metrics call this request. */
+  /** The name of the step in summaries and metrics. It is unique within the plan. */
   readonly name: string;
   readonly method: string;
-  /** Template, absolute or relative to the first target. Values are percent-encoded where they stand. */
+  /** The URL template, either absolute or relative to the first target. Variable values are percent-encoded. */
   readonly url: string;
-  /** Name -> template. A request whose header value holds a control character is not sent. */
+  /** Maps header names to templates. A request is not sent if a header value contains a control character. */
   readonly headers: Readonly<Record<string, string>>;
-  /** Template of the request body; null = none. */
+  /** The template of the request body, or null if there is no body. */
   readonly body: string | null;
-  /** How values are escaped in the body; absent = text. */
+  /** Decides how variable values are escaped in the body. The default is "text". */
   readonly bodyFormat?: BodyFormat;
-  /** Of a gRPC call: its method, `package.Service/Method`. The body is the message in ProtoJSON, and so is that of the answer. */
+  /** For a gRPC call, the method as `package.Service/Method`. The request and response bodies are then ProtoJSON. */
   readonly grpc?: string;
-  /** Of a message over another protocol than HTTP: how it is sent. The URL is that of its target. */
+  /** For a TCP, TLS, UDP or MQTT message, the settings for sending it. `url` is then the origin of its target. */
   readonly message?: MessageSettings;
   readonly timeoutMs: number;
   readonly checks: readonly Check[];
@@ -117,24 +125,27 @@ export interface RequestStep {
 }
 
 export interface MessageSettings {
-  /** It is over when the answer has come: over TCP a line, over UDP a datagram. Else when it is sent. */
+  /**
+   * If true, the step ends when the reply arrives: a line over TCP, a datagram over UDP, or an MQTT acknowledgement.
+   * Otherwise the step ends when the message is sent.
+   */
   readonly isAnswered: boolean;
   readonly mqtt?: MqttSettings;
 }
 
-/** What MQTT wants to know; texts are templates. */
+/** The settings of an MQTT publish step. All strings are templates. */
 export interface MqttSettings {
   readonly topic: string;
-  /** How often it arrives: at most once, at least once, exactly once. From 1 on the broker's word is waited for. */
+  /** QoS 0 delivers at most once, 1 at least once and 2 exactly once. 1 and 2 wait for the broker's acknowledgement. */
   readonly qos: 0 | 1 | 2;
   readonly retain: boolean;
-  /** Absent: one that is made up. */
+  /** If the client id is absent, one is generated. */
   readonly clientId?: string;
   readonly username?: string;
   readonly password?: string;
 }
 
-/** `json`: as inside a JSON string; `form`: percent-encoded; `text`: not at all. */
+/** Variable values are JSON-escaped for `json`, percent-encoded for `form`, and inserted unchanged for `text`. */
 export type BodyFormat = "json" | "form" | "text";
 
 export interface ThinkStep {
@@ -143,9 +154,9 @@ export interface ThinkStep {
   readonly maxMs: number;
 }
 
-/** What a response must be. A failed `status` check also makes the request count as failed (k6's expected statuses). */
+/** A check on a response. A failed `status` check also fails the request, like k6's expected statuses. */
 export type Check = { readonly name: string } &
-  /** `grpc`: codes of gRPC, of which several count as the same status. */
+  /** `grpc` lists the accepted gRPC codes, which is needed because several codes map to the same HTTP status. */
   (
     | { readonly kind: "status"; readonly anyOf: readonly number[]; readonly grpc?: readonly number[] }
     | { readonly kind: "json"; readonly path: string; readonly equals: string | number | boolean | null }
@@ -162,7 +173,7 @@ export interface Capture {
     | { readonly kind: "regex"; readonly pattern: string };
 }
 
-/** Rows are handed out by arrival number: row = number mod rows. Field names become template variables. */
+/** A data table. Iteration k uses row k mod the number of rows, and the field names become template variables. */
 export interface DataTable {
   readonly fields: readonly string[];
   readonly rows: readonly (readonly string[])[];
@@ -172,11 +183,11 @@ export type Aggregator = "avg" | "min" | "med" | "max" | "count" | "rate" | "val
 export type Comparison = "<" | "<=" | ">" | ">=" | "==" | "!=";
 
 export interface Threshold {
-  /** k6's metric name, e.g. `http_req_duration`. */
+  /** The name of the metric, such as `http_req_duration`. */
   readonly metric: string;
-  /** Restricts the metric, k6's `metric{scenario:x}`; keys: scenario, name (the step). */
+  /** The tags restrict the metric, as in k6's `metric{scenario:x}`. The keys are `scenario` and `name` (a step). */
   readonly tags: Readonly<Record<string, string>>;
-  /** As written, e.g. `p(95)<200`. */
+  /** The expression as the user wrote it, such as `p(95)<200`. */
   readonly expression: string;
   readonly aggregator: Aggregator;
   readonly comparison: Comparison;
@@ -185,7 +196,7 @@ export interface Threshold {
   readonly delayAbortEvalMs: number;
 }
 
-/** One thing wrong in a plan; `line` and `column` start at 1. */
+/** One error in a plan. `line` and `column` start at 1. */
 export interface Fault {
   readonly path: string;
   readonly line: number;

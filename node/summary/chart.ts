@@ -1,27 +1,27 @@
-// Lines over the time of a run, as SVG without a script: it shows wherever pages may not run any, as on many CI servers.
+// Draws a line chart over the time of a run. The chart is SVG without scripts, because many CI servers block scripts.
 
 import { formatDuration } from "../plan/syntax/units.ts";
 import { html, type Markup } from "./markup.ts";
 
 export interface Line {
   readonly name: string;
-  /** Its look, by class. */
-  readonly look: string;
-  /** Of each interval; null where there was nothing to measure. */
+  /** The CSS class that styles the line. */
+  readonly className: string;
+  /** The line has one value per interval, which is null if nothing was measured. */
   readonly values: readonly (number | null)[];
 }
 
 export interface Chart {
   readonly title: string;
-  /** Where intervals begin, in seconds from the start of the run, rising. */
+  /** The start of each interval in seconds since the start of the run, in ascending order. */
   readonly atS: readonly number[];
   readonly lines: readonly Line[];
-  /** A value with its unit. */
-  readonly shown: (value: number) => string;
-  /** What the generator said of itself where it was not well, which is also a class; null for the other intervals. */
+  /** Formats a value with its unit. */
+  readonly format: (value: number) => string;
+  /** The generator's verdict for each interval, or null if it was `ok`. The verdict is also used as a CSS class. */
   readonly marks: readonly (string | null)[];
-  /** There are no halves of them. */
-  readonly isWhole?: true;
+  /** If true, the values are integers and the axis gets no fractional ticks. */
+  readonly isInteger?: true;
 }
 
 const WIDTH = 960;
@@ -31,70 +31,61 @@ const RIGHT = 26;
 const TOP = 10;
 const BOTTOM = 24;
 
-const MAX_VALUES = 4;
-const MAX_TIMES = 10;
+const MAX_VALUE_TICKS = 4;
+const MAX_TIME_TICKS = 10;
 const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 28_800, 86_400, 604_800];
 
-/** Whoever points at an interval is told its values. */
-export function lineChart({ title, atS, lines, shown, marks, isWhole }: Chart): Markup {
+/** Draws the chart. Hovering over an interval shows its values in a tooltip. */
+// oxfmt-ignore
+export function lineChart({ title, atS, lines, format, marks, isInteger }: Chart): Markup {
   const widthS = intervalS(atS);
   const endS = atS.at(-1)! + widthS;
-  const most = Math.max(...lines.flatMap(({ values }) => values.map((value) => value ?? 0)));
-  const step = Math.max(valueStep(most), isWhole ? 1 : 0);
-  const top = step * Math.max(1, Math.ceil(most / step));
+  const max = Math.max(...lines.flatMap(({ values }) => values.map((value) => value ?? 0)));
+  const step = Math.max(valueStep(max), isInteger ? 1 : 0);
+  const top = step * Math.max(1, Math.ceil(max / step));
   const x = (seconds: number): number => rounded(LEFT + (seconds / endS) * (WIDTH - LEFT - RIGHT));
   const y = (value: number): number => rounded(TOP + (1 - value / top) * (HEIGHT - TOP - BOTTOM));
-  const timeStep = TIME_STEPS_S.find((each) => endS / each <= MAX_TIMES) ?? endS;
+  const timeStep = TIME_STEPS_S.find((each) => endS / each <= MAX_TIME_TICKS) ?? endS;
   const values = multiples(step, top).map((value) => {
-    const text = html`<text class="value" x="${LEFT - 8}" y="${y(value) + 4}">${shown(value)}</text>`;
-    return html`<path class="grid" d="M${LEFT} ${y(value)}H${WIDTH - RIGHT}" />${text}`;
+    const text = html`<text class="value" x="${LEFT - 8}" y="${y(value) + 4}">${format(value)}</text>`;
+    return html`<path class="grid" d="M${LEFT} ${y(value)}H${WIDTH - RIGHT}"/>${text}`;
   });
   const times = multiples(timeStep, endS).map(
     (time) => html`<text class="time" x="${x(time)}" y="${HEIGHT - 6}">${formatDuration(time * 1000)}</text>`,
   );
   const paths = lines.map(
-    ({ look, values }) => html`<path class="${look}" d="${pathOf(values, atS, widthS, x, y)}" />`,
+    ({ className, values }) => html`<path class="${className}" d="${pathOf(values, atS, widthS, x, y)}"/>`,
   );
   const intervals = atS.map((from, i) => {
-    const told = lines.map(({ name, values }) => `${name} ${values[i] === null ? "-" : shown(values[i]!)}`).join(", ");
-    const box = html`<rect
-      x="${x(from)}"
-      width="${rounded(x(from + widthS) - x(from))}"
-      y="${TOP}"
-      height="${y(0) - TOP}"
-    />`;
+    const texts = lines
+      .map(({ name, values }) => `${name} ${values[i] === null ? "-" : format(values[i]!)}`)
+      .join(", ");
+    const width = rounded(x(from + widthS) - x(from));
+    const box = html`<rect x="${x(from)}" width="${width}" y="${TOP}" height="${y(0) - TOP}"/>`;
     const mark = marks[i] ?? null;
     const note = mark === null ? "" : `, generator ${mark}`;
-    return html`<g class="interval ${mark ?? ""}"
-      ><title>${formatDuration(from * 1000)}: ${told}${note}</title>${box}</g
-    >`;
+    const tooltip = html`<title>${formatDuration(from * 1000)}: ${texts}${note}</title>`;
+    return html`<g class="interval ${mark ?? ""}">${tooltip}${box}</g>`;
   });
+  const swatch = (shape: Markup): Markup => html`<svg viewBox="0 0 20 8">${shape}</svg>`;
   const legend = [
     ...lines.map(
-      ({ name, look }) =>
-        html`<span
-          ><svg viewBox="0 0 20 8"><path class="${look}" d="M1 4H19" /></svg> ${name}</span
-        >`,
+      ({ name, className }) => html`<span>${swatch(html`<path class="${className}" d="M1 4H19"/>`)} ${name}</span>`,
     ),
-    ...[...new Set(marks)].flatMap((mark) =>
-      mark === null
-        ? []
-        : [
-            html`<span class="${mark}"
-              ><svg viewBox="0 0 20 8"><rect width="20" height="8" /></svg> generator ${mark}</span
-            >`,
-          ],
-    ),
+    ...[...new Set(marks)]
+      .filter((mark) => mark !== null)
+      .map((mark) => html`<span class="${mark}">${swatch(html`<rect width="20" height="8"/>`)} generator ${mark}</span>`),
   ];
-  return html`<figure>
-    <figcaption><b>${title}</b> ${legend}</figcaption>
-    <svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title} over time">
-      ${values} ${times} ${paths} ${intervals}
-    </svg>
-  </figure>`;
+  return html`<figure><figcaption><b>${title}</b> ${legend}</figcaption>
+<svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title} over time">
+${values}
+${times}
+${paths}
+${intervals}
+</svg></figure>`;
 }
 
-/** Where intervals are missing, or had nothing to measure, the line is broken. */
+/** Returns the SVG path of a line, with gaps where intervals are missing or have no value. */
 function pathOf(
   values: Line["values"],
   atS: Chart["atS"],
@@ -106,29 +97,31 @@ function pathOf(
     if (value === null) return "";
     const follows = i > 0 && values[i - 1] !== null && atS[i]! - atS[i - 1]! < 1.5 * widthS;
     const at = `${x(atS[i]! + widthS / 2)} ${y(value)}`;
-    // A line of no length is a dot, where nothing else follows.
+    // The zero-length segment `h0` draws a dot if no further point follows.
     return follows ? `L${at}` : `M${at}h0`;
   });
   return points.join("");
 }
 
-/** How long an interval is; what is missing among them does not count. */
+/**
+ * Returns the length of an interval. It uses the smallest distance between starts, because intervals may be missing.
+ */
 export function intervalS(atS: readonly number[]): number {
   return atS.reduce(
-    (least, at, i) => (i === 0 ? least : Math.min(least, at - atS[i - 1]!)),
+    (min, at, i) => (i === 0 ? min : Math.min(min, at - atS[i - 1]!)),
     atS.length > 1 ? Number.POSITIVE_INFINITY : 1,
   );
 }
 
-/** 1, 2 or 5 times a power of ten. */
-function valueStep(most: number): number {
-  if (most <= 0) return 1;
-  const power = 10 ** Math.floor(Math.log10(most / MAX_VALUES));
-  return power * [1, 2, 5, 10].find((factor) => most / (factor * power) <= MAX_VALUES)!;
+/** Returns the distance between ticks on the value axis, which is 1, 2 or 5 times a power of ten. */
+function valueStep(max: number): number {
+  if (max <= 0) return 1;
+  const power = 10 ** Math.floor(Math.log10(max / MAX_VALUE_TICKS));
+  return power * [1, 2, 5, 10].find((factor) => max / (factor * power) <= MAX_VALUE_TICKS)!;
 }
 
-function multiples(step: number, most: number): number[] {
-  return Array.from({ length: Math.floor(most / step + 1e-9) + 1 }, (_, i) => i * step);
+function multiples(step: number, max: number): number[] {
+  return Array.from({ length: Math.floor(max / step + 1e-9) + 1 }, (_, i) => i * step);
 }
 
 function rounded(at: number): number {

@@ -1,33 +1,39 @@
-// What is different between two runs of a plan, and whether that is more than what varies within them anyway.
+// Compares two runs of a plan and decides whether each difference exceeds the noise within the runs.
 
 import type { SeriesPoint, Summary } from "../core/summary-type.ts";
 
 export interface Change {
-  /** As thresholds name both: `http_req_duration{name:search}`, `p(95)`. */
+  /** The metric and the statistic are named as in thresholds, such as `http_req_duration{name:search}` and `p(95)`. */
   readonly metric: string;
   readonly statistic: string;
   readonly before: number;
   readonly after: number;
-  /** after / before - 1; null if there was nothing before. */
+  /** The relative change, after / before - 1. It is null if `before` is 0. */
   readonly change: number | null;
-  /** What chance may do to it; null if that cannot be told. */
+  /** The largest relative change that noise could explain, or null if the noise cannot be estimated. */
   readonly noise: number | null;
   readonly isWorse: boolean;
-  /** Null if it cannot be told. */
+  /** True if the change is within the noise, or null if the noise cannot be estimated. */
   readonly isChance: boolean | null;
 }
 
-/** Percentiles are right to 0.54 % each, whatever the noise: the width of a sketch's buckets. */
+/**
+ * The noise is never less than this, because the sketch's buckets give each of the two percentiles an error of up to
+ * 0.54 %.
+ */
 const MIN_NOISE = 0.011;
 
 /**
- * A run is cut into parts whose means hardly depend on one another, as neighbouring seconds do (batch means: Law, Simulation
- * Modeling and Analysis, 9.5.3).
+ * A run is split into this many batches. Unlike neighbouring seconds, the means of batches are nearly independent
+ * (batch means: Law, Simulation Modeling and Analysis, 9.5.3).
  */
-const PARTS = 10;
-/** Intervals of a run that has parts of two at least. With fewer, chance cannot be told. */
-export const MIN_INTERVALS = 2 * PARTS;
-/** Student's t for as many parts, two-sided: one of a hundred changes that are none is taken for one. */
+const BATCHES = 10;
+/** Noise can be estimated only if a run has enough intervals for at least two per batch. */
+export const MIN_INTERVALS = 2 * BATCHES;
+/**
+ * The two-sided 99 % quantile of Student's t for ten batches. One in a hundred unchanged figures is reported as
+ * changed.
+ */
 const T_99 = 3.25;
 
 const QUANTILES = [
@@ -36,7 +42,7 @@ const QUANTILES = [
   ["p(99)", "p99"],
 ] as const;
 
-/** Durations are compared where both runs had answers. */
+/** Returns the changes between two runs. Durations are compared only if both runs received responses. */
 export function compare(before: Summary, after: Summary): Change[] {
   const durationOf = (summary: Summary, name: (typeof QUANTILES)[number][0]): number =>
     summary.metrics["http_req_duration"]?.[name] ?? 0;
@@ -52,7 +58,10 @@ export function compare(before: Summary, after: Summary): Change[] {
   );
 }
 
-/** Of single requests no series is kept; they only show where a change comes from. */
+/**
+ * Compares the p(95) of each step. Steps have no time series and so no noise estimate. These rows only show where a
+ * change comes from.
+ */
 function steps(before: Summary, after: Summary): Change[] {
   const names = Object.keys(before.steps).filter((name) => Object.hasOwn(after.steps, name));
   if (names.length < 2) return [];
@@ -71,7 +80,7 @@ function changeOf(
   noise: number | null,
 ): Change {
   const change = before === 0 ? null : after / before - 1;
-  // By the logarithm, so that twice as much is as far away as half.
+  // Changes are compared on a logarithmic scale, so that doubling and halving are equally large.
   const isChance = change === null || noise === null ? null : Math.abs(Math.log1p(change)) <= Math.log1p(noise);
   return {
     metric,
@@ -86,8 +95,9 @@ function changeOf(
 }
 
 /**
- * Seconds are compared with the same ones of the other run: a ramp is no noise. `ratio`: of the whole runs. As far as the seconds
- * do not show it, it comes from a few of them, and may be chance.
+ * Estimates the noise of a figure. Each interval is paired with the same interval of the other run, so that a ramp does
+ * not count as noise. `ratio` is the change over the whole runs. Any part of it that the typical interval does not show
+ * comes from a few outliers and is added to the noise.
  */
 function noiseOf(before: Summary, after: Summary, of: "started" | "p50" | "p95" | "p99", ratio: number): number | null {
   const later = new Map(after.series.map((point) => [point.t, point[of]]));
@@ -96,12 +106,12 @@ function noiseOf(before: Summary, after: Summary, of: "started" | "p50" | "p95" 
     return point[of] > 0 && other > 0 ? [Math.log(other / point[of])] : [];
   });
   if (ratios.length < MIN_INTERVALS) return null;
-  const means = parts(ratios).map(mean);
-  const half = T_99 * Math.sqrt(varianceOf(means) / PARTS);
+  const means = batches(ratios).map(mean);
+  const half = T_99 * Math.sqrt(varianceOf(means) / BATCHES);
   return Math.max(MIN_NOISE, Math.expm1(half + Math.abs(Math.log(ratio) - mean(means))));
 }
 
-/** Two shares of many, and how far they may be from each other if there is no reason for it. */
+/** Compares the failure rates of two runs with a two-proportion test, widened for failures that come in bursts. */
 function failures(before: Summary, after: Summary): Change {
   const [a, b] = [before.requests, after.requests];
   const [from, to, both] = [
@@ -115,18 +125,21 @@ function failures(before: Summary, after: Summary): Change {
   return { ...row, isChance: Math.abs(to - from) <= likely };
 }
 
-/** How many times as much as single failures theirs vary from part to part: they come together. 1 if they do not. */
+/**
+ * Returns how many times more the failure counts vary between batches than independent failures would. The result is 1
+ * unless failures come in bursts.
+ */
 function burstsOf({ series, requests }: Summary): number {
   if (series.length < MIN_INTERVALS || requests.failed === 0) return 1;
-  const rates = parts(series.map(({ failed }: SeriesPoint) => failed)).map(mean);
-  // In requests, as those are what is counted.
-  const counts = rates.map((rate) => (rate / (mean(rates) || 1)) * (requests.failed / PARTS));
+  const rates = batches(series.map(({ failed }: SeriesPoint) => failed)).map(mean);
+  // The rates are converted to numbers of requests, because the variance-to-mean ratio is defined for counts.
+  const counts = rates.map((rate) => (rate / (mean(rates) || 1)) * (requests.failed / BATCHES));
   return Math.max(1, varianceOf(counts) / mean(counts) || 1);
 }
 
-function parts(values: readonly number[]): (readonly number[])[] {
-  const edge = (i: number): number => Math.floor((i * values.length) / PARTS);
-  return Array.from({ length: PARTS }, (_, i) => values.slice(edge(i), edge(i + 1)));
+function batches(values: readonly number[]): (readonly number[])[] {
+  const edge = (i: number): number => Math.floor((i * values.length) / BATCHES);
+  return Array.from({ length: BATCHES }, (_, i) => values.slice(edge(i), edge(i + 1)));
 }
 
 function mean(values: readonly number[]): number {

@@ -1,45 +1,48 @@
-// The exit code a summary stands for: k6's, and one for a rate the generator itself did not reach.
+// Derives the exit code from a summary. The codes are k6's, plus one for a rate that the generator did not reach.
 
 import { EXIT } from "../common/errors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
 import { percent } from "./format.ts";
 
-/** Share of the scheduled iterations the generator may fail to start by its own fault before the rate counts as not met. */
-const TOLERATED = 0.01;
-/** The same where the generator calls itself the bottleneck: what it judges itself by (node/metrics/self-diagnosis.ts). */
-const TOLERATED_OF_BOTTLENECK = 0.001;
-/** Drops that are the plan's bounds, not the generator's fault. */
-const NOT_OWN_FAULT = new Set(["max_vus", "max_duration"]);
+/** The generator may drop or lose this fraction of the scheduled iterations before the rate counts as not met. */
+const MAX_MISSED_FRACTION = 0.01;
+/**
+ * The generator may drop only this fraction if its verdict is `bottleneck`. The verdict uses the same limit
+ * (node/metrics/self-diagnosis.ts).
+ */
+const MAX_BOTTLENECK_DROPPED_FRACTION = 0.001;
+/** These drop reasons come from limits in the plan, so they do not count against the generator. */
+const PLAN_LIMIT_REASONS = new Set(["max_vus", "max_duration"]);
 
-/** Iterations that were due and not started because the generator could not: too late, or its agent went before it came to them. */
-function droppedByOwnFault(summary: Summary): number {
+/** Counts the iterations that the generator failed to start, for example because it was late or an agent left. */
+function droppedByGenerator(summary: Summary): number {
   return Object.entries(summary.iterations.dropped).reduce(
-    (sum, [reason, count]) => (NOT_OWN_FAULT.has(reason) ? sum : sum + count),
+    (sum, [reason, count]) => (PLAN_LIMIT_REASONS.has(reason) ? sum : sum + count),
     0,
   );
 }
 
-/** Why the rate counts as not met; null if it was, or if the run was ended early. */
+/** Returns why the rate counts as not met. Returns null if the rate was met or the run did not finish normally. */
 export function rateFault(summary: Summary): string | null {
   if (summary.state !== "finished") return null;
-  if (summary.startedAt === null) return "the run never started: too few agents came";
-  const dropped = droppedByOwnFault(summary);
+  if (summary.startedAt === null) return "the run never started: too few agents joined";
+  const dropped = droppedByGenerator(summary);
   const { scheduled, lost } = summary.iterations;
   const isBottleneck =
-    summary.generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, TOLERATED_OF_BOTTLENECK);
-  if (!isBottleneck && !isTooMuch(dropped + lost, scheduled, TOLERATED)) return null;
-  const fault = `${dropped + lost} of ${scheduled} iterations (${percent((dropped + lost) / scheduled)}) were dropped or lost by the generator`;
+    summary.generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, MAX_BOTTLENECK_DROPPED_FRACTION);
+  if (!isBottleneck && !isTooMuch(dropped + lost, scheduled, MAX_MISSED_FRACTION)) return null;
+  const reason = `${dropped + lost} of ${scheduled} iterations (${percent((dropped + lost) / scheduled)}) were dropped or lost by the generator`;
   return lost > dropped
-    ? `${fault}; lost is the share of agents that died or heard no majority of the swarm: see the agents' logs`
-    : fault;
+    ? `${reason}; lost iterations belonged to agents that crashed or could not reach a majority of the swarm: see the agents' logs`
+    : reason;
 }
 
 export function isOver({ state }: Summary): boolean {
   return state !== "scheduled" && state !== "running";
 }
 
-/** Exit code of `run`, `publish` and `watch` for a run that has ended. */
+/** Returns the exit code of `run`, `publish` and `watch` for a run that has ended. */
 export function exitCode(summary: Summary): number {
   if (summary.state === "aborted") return EXIT.abortedByThreshold;
   if (summary.state === "stopped") return EXIT.stoppedByPerson;

@@ -1,6 +1,6 @@
-// Numbers as people read them, in k6's notation.
+// Formats numbers for people to read, in k6's notation.
 
-/** Milliseconds as `117.42ms`, `1.5s`, `2m3s` or `345.12µs`. */
+/** Formats milliseconds as `117.42ms`, `1.5s`, `2m3s` or `345.12µs`. */
 export function duration(ms: number): string {
   if (ms === 0) return "0s";
   if (ms < 0.001) return `${trim(ms * 1e6)}ns`;
@@ -12,7 +12,7 @@ export function duration(ms: number): string {
   return `${hours > 0 ? `${hours}h` : ""}${Math.floor(seconds / 60) % 60}m${seconds % 60}s`;
 }
 
-/** Bytes in decimal units, as k6: `1.2 kB`. */
+/** Formats bytes in decimal units, such as `1.2 kB`, as k6 does. */
 export function bytes(sizeBytes: number): string {
   let value = sizeBytes;
   for (const unit of ["B", "kB", "MB", "GB"]) {
@@ -22,12 +22,12 @@ export function bytes(sizeBytes: number): string {
   return `${trim(value)} TB`;
 }
 
-/** A share of 0 to 1 as `12.34%`. Cut, not rounded: 99.999 % is not all. */
+/** Formats a fraction as `12.34%`. The value is rounded down, so that 99.999 % is not shown as 100 %. */
 export function percent(share: number): string {
   return `${(Math.floor(share * 10_000 + 1e-9) / 100).toFixed(2)}%`;
 }
 
-/** The same of failures, of which a few are not none: two digits at least. */
+/** Formats a failure rate as a percentage. Small rates keep two significant digits, so they are not shown as zero. */
 export function failureShare(failed: number, total: number): string {
   return `${trim((100 * failed) / total)}%`;
 }
@@ -36,12 +36,15 @@ export function perSecond(count: number, seconds: number): string {
   return `${seconds === 0 ? 0 : trim(count / seconds)}/s`;
 }
 
-/** At most two decimals, none that are zero. Below a tenth two digits: one an hour is not none. */
+/**
+ * Formats a number with at most two decimals and no trailing zeros. A value below 0.1 keeps two significant digits, so
+ * that a rate such as one per hour is not shown as zero.
+ */
 export function trim(value: number): string {
   return String(Math.abs(value) < 0.1 ? Number(value.toPrecision(2)) : Math.round(value * 100) / 100);
 }
 
-/** Text from elsewhere without control characters, which a terminal might obey. */
+/** Replaces the control characters in untrusted text, because a terminal might interpret them. */
 export function printable(text: string): string {
   return text.replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g, "\ufffd");
 }

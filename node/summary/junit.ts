@@ -1,5 +1,5 @@
-// The summary as JUnit XML: every threshold and every check a test case, for CI systems to show. Something has failed there where
-// the exit code says so, and only there.
+// Renders a summary as JUnit XML for CI systems, with one test case per threshold and check. The report contains a
+// failure exactly when the run's exit code is not 0.
 
 import type { Summary } from "../core/summary-type.ts";
 import { rateFault } from "./exit-code.ts";
@@ -8,9 +8,9 @@ import { thresholdValue } from "./text.ts";
 
 interface Case {
   readonly name: string;
-  /** null = none. */
+  /** The failure message, or null if the test case did not fail. */
   readonly failure: string | null;
-  /** Neither passed nor failed, with why. */
+  /** The reason why the test case is reported as skipped, if it is. */
   readonly skipped?: string | null;
 }
 
@@ -19,16 +19,16 @@ export function junit(summary: Summary): string {
     name: `${metric}: ${expression}`,
     failure: ok ? null : `actual value ${thresholdValue(metric, expression, value)}`,
   }));
-  const isWhole = summary.state !== "aborted" && summary.state !== "stopped";
+  const ranToEnd = summary.state !== "aborted" && summary.state !== "stopped";
   thresholds.push(
-    { name: "the run was not ended early", failure: isWhole ? null : `it was ${summary.state}` },
+    { name: "the run was not ended early", failure: ranToEnd ? null : `it was ${summary.state}` },
     { name: "the generator met the rate", failure: rateFault(summary) },
   );
-  const areJudged = summary.thresholds.some(({ metric, ok }) => !ok && metric.startsWith("checks"));
+  const checksThresholdFailed = summary.thresholds.some(({ metric, ok }) => !ok && metric.startsWith("checks"));
   const checks = Object.entries(summary.checks).map(([name, { passes, fails }]): Case => {
     const failed = fails === 0 ? null : `${fails} of ${passes + fails} failed`;
     if (passes + fails === 0) return { name, failure: null, skipped: "never ran" };
-    return areJudged
+    return checksThresholdFailed
       ? { name, failure: failed }
       : { name, failure: null, skipped: failed && `${failed}, which no threshold forbids` };
   });

@@ -1,4 +1,4 @@
-// HTML in which every value is text, so that no name in a plan can become markup.
+// Builds HTML in which every interpolated value is escaped, so that a name in a plan cannot inject markup.
 
 export class Markup {
   readonly text: string;
@@ -10,7 +10,7 @@ export class Markup {
 
 type Value = string | number | Markup | readonly Markup[];
 
-/** For templates: what stands in them is markup, what is put into them is not, unless it was made by this as well. */
+/** A template tag that treats its literal parts as markup and escapes every value that is not already `Markup`. */
 export function html(parts: TemplateStringsArray, ...values: readonly Value[]): Markup {
   return new Markup(parts.reduce((text, part, i) => `${text}${markupOf(values[i - 1]!)}${part}`));
 }
@@ -23,7 +23,7 @@ function markupOf(value: Value): string {
 
 const ENTITIES: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;" };
 
-/** For HTML and XML. XML 1.0 has no way to write most control characters, so they are replaced. */
+/** Escapes text for HTML and XML. Control characters are replaced, because XML 1.0 cannot represent most of them. */
 export function escaped(text: string): string {
   return text.replace(/[&<>"]/g, (each) => ENTITIES[each]!).replace(/[\u0000-\u001f\ufffe\uffff]/g, "\ufffd");
 }

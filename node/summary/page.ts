@@ -1,4 +1,5 @@
-// The summary as a page that needs nothing else: no script, no network. It may be kept, sent, and shown by any CI server.
+// Renders a summary as a self-contained HTML page. The page needs no scripts and no network, so any CI server can
+// archive and show it.
 
 import { EXIT } from "../common/errors.ts";
 import type { SeriesPoint, Summary, Trend } from "../core/summary-type.ts";
@@ -9,10 +10,12 @@ import { html, type Markup } from "./markup.ts";
 import { bad, good, pageOf, table } from "./page-parts.ts";
 import { adviceFor, thresholdValue } from "./text.ts";
 
-/** `refreshS`: the browser asks for it again every so many seconds while the run lasts; null never. */
+/**
+ * Returns the page of a run. Until the run ends, the browser reloads it every `refreshS` seconds unless that is null.
+ */
 export function summaryPage(summary: Summary, refreshS: number | null = null): string {
-  const { text, look } = outcome(summary);
-  const title = html`${summary.plan} <span class="outcome ${look}">${text}</span>`;
+  const { text, className } = outcome(summary);
+  const title = html`${summary.plan} <span class="outcome ${className}">${text}</span>`;
   const sections = [
     head(summary, title),
     thresholds(summary),
@@ -25,25 +28,25 @@ export function summaryPage(summary: Summary, refreshS: number | null = null): s
   return pageOf(`${summary.plan}: ${text}`, isOver(summary) ? null : refreshS, sections.flat());
 }
 
-function outcome(summary: Summary): { text: string; look: string } {
-  if (!isOver(summary)) return { text: summary.state, look: "" };
+function outcome(summary: Summary): { text: string; className: string } {
+  if (!isOver(summary)) return { text: summary.state, className: "" };
   switch (exitCode(summary)) {
     case EXIT.pass:
-      return summary.verdict === "none" ? { text: "finished", look: "" } : { text: "passed", look: "good" };
+      return summary.verdict === "none" ? { text: "finished", className: "" } : { text: "passed", className: "good" };
     case EXIT.thresholdsFailed:
-      return { text: "failed", look: "bad" };
+      return { text: "failed", className: "bad" };
     case EXIT.abortedByThreshold:
-      return { text: "aborted by a threshold", look: "bad" };
+      return { text: "aborted by a threshold", className: "bad" };
     case EXIT.stoppedByPerson:
-      return { text: "stopped", look: "bad" };
+      return { text: "stopped", className: "bad" };
     default:
-      return { text: "rate not met", look: "bad" };
+      return { text: "rate not met", className: "bad" };
   }
 }
 
 function head(summary: Summary, title: Markup): Markup {
   const { agents, requests, generator, startedAt, durationSeconds } = summary;
-  const fault = rateFault(summary);
+  const reason = rateFault(summary);
   const facts: (readonly [string, string | Markup])[] = [
     ["started", startedAt?.replace(/T(.*)\..*/, " $1 UTC") ?? (isOver(summary) ? "never" : "not yet")],
     ["duration", duration(durationSeconds * 1000)],
@@ -53,18 +56,10 @@ function head(summary: Summary, title: Markup): Markup {
     ["agents", agentsText(agents)],
     ["generator", generator.verdict],
   ];
-  return html`<h1>${title}</h1>
-    <p class="run">run ${summary.run}</p>
-    <dl>
-      ${facts.map(
-        ([name, value]) =>
-          html`<div>
-            <dt>${name}</dt>
-            <dd>${value}</dd>
-          </div>`,
-      )}
-    </dl>
-    ${fault === null ? "" : html`<p class="bad">Rate not met: ${fault}.</p>`}`;
+  const warning = reason === null ? "" : html`<p class="bad">Rate not met: ${reason}.</p>`;
+  // oxfmt-ignore
+  return html`<h1>${title}</h1><p class="run">run ${summary.run}</p>
+<dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>${warning}`;
 }
 
 function agentsText({ planned, reported, lost, coverage }: Summary["agents"]): Markup {
@@ -84,11 +79,11 @@ function thresholds({ thresholds }: Summary): Markup[] {
   return table("Thresholds", ["metric", "must be", "is"], rows);
 }
 
-/** Reports are up to a second old while a run lasts. */
+/** While a run is in progress, the agents' reports are up to one second old. */
 const REPORT_AGE_S = 1;
 
-/** Without an end that is not yet whole, and would look like a fall. */
-function wholePart(summary: Summary): SeriesPoint[] {
+/** Returns the series without its incomplete last intervals, which would className like a drop in the rate. */
+function completeIntervals(summary: Summary): SeriesPoint[] {
   const { series, durationSeconds } = summary;
   const untilS = durationSeconds - (isOver(summary) ? 0 : REPORT_AGE_S) - intervalS(series.map(({ t }) => t));
   const whole = series.filter(({ t }) => t - untilS < 0.001);
@@ -96,21 +91,21 @@ function wholePart(summary: Summary): SeriesPoint[] {
 }
 
 function charts(summary: Summary): Markup[] {
-  const series = wholePart(summary);
+  const series = completeIntervals(summary);
   if (series.length === 0) return [];
-  const line = (name: string, look: "target" | "started" | "failed" | "agents") => ({
+  const line = (name: string, className: "target" | "started" | "failed" | "agents") => ({
     name,
-    look,
-    values: series.map((point) => point[look]),
+    className: className,
+    values: series.map((point) => point[className]),
   });
-  // Without an answer there is no duration; it is told as 0.
-  const quantile = (look: "p50" | "p95" | "p99") => ({
-    name: look,
-    look,
-    values: series.map((point) => (point.p99 === 0 ? null : point[look])),
+  // An interval without responses has no duration, which the series reports as 0.
+  const quantile = (className: "p50" | "p95" | "p99") => ({
+    name: className,
+    className: className,
+    values: series.map((point) => (point.p99 === 0 ? null : point[className])),
   });
   const rates = [line("target", "target"), line("started", "started"), line("failed requests", "failed")];
-  // Virtual users have no rate to reach.
+  // Scenarios that are driven by VUs have no target rate, so the target line may be left out.
   const hasTarget = series.some(({ target }) => target > 0);
   const atS = series.map(({ t }) => t);
   const marks = series.map(({ generator = "ok" }) => (generator === "ok" ? null : generator));
@@ -118,7 +113,7 @@ function charts(summary: Summary): Markup[] {
     lineChart({
       title: "Iterations per second",
       lines: hasTarget ? rates : rates.slice(1),
-      shown: (value) => `${trim(value)}/s`,
+      format: (value) => `${trim(value)}/s`,
       atS,
       marks,
     }),
@@ -127,13 +122,15 @@ function charts(summary: Summary): Markup[] {
     lineChart({
       title: "Request duration",
       lines: [quantile("p50"), quantile("p95"), quantile("p99")],
-      shown: duration,
+      format: duration,
       atS,
       marks,
     }),
   );
   if (series.some(({ agents }) => agents !== series[0]!.agents)) {
-    all.push(lineChart({ title: "Agents", lines: [line("agents", "agents")], shown: trim, atS, marks, isWhole: true }));
+    all.push(
+      lineChart({ title: "Agents", lines: [line("agents", "agents")], format: trim, atS, marks, isInteger: true }),
+    );
   }
   return all;
 }
@@ -143,10 +140,10 @@ const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)", "p(99
 function requests({ steps, durationSeconds }: Summary): Markup[] {
   const rows = Object.entries(steps).map(([name, { requests, failed, duration: trend, latency }]) => {
     const share = failed === 0 ? "-" : bad(failureShare(failed, requests));
-    const told = [trend.med, trend["p(95)"], trend["p(99)"], trend.max, latency["p(99)"]].map((ms) =>
+    const texts = [trend.med, trend["p(95)"], trend["p(99)"], trend.max, latency["p(99)"]].map((ms) =>
       trend.count === 0 ? "-" : duration(ms),
     );
-    return [name, String(requests), perSecond(requests, durationSeconds), share, ...told];
+    return [name, String(requests), perSecond(requests, durationSeconds), share, ...texts];
   });
   return table("Requests", ["name", "count", "rate", "failed", "med", "p(95)", "p(99)", "max", "latency p(99)"], rows);
 }
@@ -175,7 +172,7 @@ function times({ metrics, scenarios }: Summary): Markup[] {
   return table("Times", ["metric", ...STATISTICS], rows);
 }
 
-/** Everything else that was counted. */
+/** Returns the table of the remaining counts: iterations, status codes, errors and bytes. */
 function ledger({ iterations, status, errors, requests }: Summary): Markup[] {
   const { scheduled, started, completed, dropped, lost } = iterations;
   const reasons = Object.entries(dropped).filter(([, count]) => count > 0);
@@ -185,7 +182,7 @@ function ledger({ iterations, status, errors, requests }: Summary): Markup[] {
     ["iterations completed", completed],
     ...reasons.map(([reason, count]) => [`iterations dropped: ${reason}`, count] as const),
     ["iterations lost", lost],
-    ...Object.entries(status).map(([code, count]) => [`answers with status ${code}`, count] as const),
+    ...Object.entries(status).map(([code, count]) => [`responses with status ${code}`, count] as const),
     ...errors.map(({ kind, count }) => [`errors: ${kind}${adviceFor(kind)}`, count] as const),
     ...(requests.unanswered === 0 ? [] : [["requests unanswered", requests.unanswered] as const]),
     ["received", bytes(requests.bytesReceived)],

@@ -1,4 +1,4 @@
-// Reads back a summary that was written as JSON, by this version or an older one.
+// Reads and validates a summary that was written as JSON.
 
 import * as v from "valibot";
 import { LoadswarmError } from "../common/errors.ts";
@@ -75,7 +75,10 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   ),
 });
 
-/** `file`: where the text comes from. @throws LoadswarmError SUMMARY_INVALID with the first thing that is wrong */
+/**
+ * Parses a summary. `file` names the source of the text in error messages.
+ * @throws LoadswarmError SUMMARY_INVALID, naming the first invalid field
+ */
 export function readSummary(text: string, file: string): Summary {
   let value: unknown;
   try {
@@ -84,17 +87,17 @@ export function readSummary(text: string, file: string): Summary {
     throw invalid(file, "it is not JSON", error);
   }
   const read = v.safeParse(SUMMARY, value, { abortEarly: true });
-  // Not its output: that lacks what is called `constructor`.
+  // The input is returned instead of valibot's output, which drops any key named `constructor`.
   if (read.success) return value as Summary;
   const [issue] = read.issues;
-  throw invalid(file, `${v.getDotPath(issue) ?? "all of it"} is missing or wrong`);
+  throw invalid(file, `${v.getDotPath(issue) ?? "the top-level object"} is missing or invalid`);
 }
 
 function invalid(file: string, why: string, cause?: unknown): LoadswarmError {
   return new LoadswarmError(
     "SUMMARY_INVALID",
-    `${file} is no summary of a run: ${why}`,
-    "Give a file that --json FILE wrote.",
+    `${file} is not a run summary: ${why}`,
+    "Use a file that was written by --json FILE.",
     cause,
   );
 }

@@ -1,9 +1,10 @@
-// The end-of-run summary in k6's layout: thresholds, checks, HTTP, execution, network; then the ledger and the errors.
+// Renders the end-of-run summary in k6's layout (thresholds, checks, HTTP, execution, network), followed by the ledger
+// and the errors.
 
 import type { Summary, Trend } from "../core/summary-type.ts";
 import { bytes, duration, failureShare, percent, perSecond, printable, trim } from "./format.ts";
 
-/** Width to which names are padded with dots. */
+/** Metric names are padded with dots to this width. */
 const NAME_WIDTH = 30;
 const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)"] as const;
 
@@ -14,7 +15,7 @@ interface Paint {
   faint(text: string): string;
 }
 
-/** The whole text, ending with a line feed. `colour` adds ANSI colours. */
+/** Returns the text of the summary, ending with a line feed. `colour` enables ANSI colours. */
 export function summaryText(summary: Summary, colour: boolean): string {
   const ansi = (code: number) => (text: string) => (colour ? `\u001b[${code}m${text}\u001b[0m` : text);
   const paint: Paint = { good: ansi(32), bad: ansi(31), strong: ansi(1), faint: ansi(2) };
@@ -30,11 +31,11 @@ export function summaryText(summary: Summary, colour: boolean): string {
     errors(summary, paint),
   ];
   const text = sections.filter((lines) => lines.length > 0).map((lines) => `${lines.join("\n")}\n`);
-  return `\n${harmless(text.join("\n"))}\n`;
+  return `\n${sanitised(text.join("\n"))}\n`;
 }
 
-/** Names may come from anywhere, and none is to command the terminal; colours may stay. */
-function harmless(text: string): string {
+/** Replaces all control characters except colour codes, so that an untrusted name cannot control the terminal. */
+function sanitised(text: string): string {
   return text
     .split(/(\u001b\[\d+m)/)
     .map((part, i) => (i % 2 === 1 ? part : printable(part)))
@@ -67,7 +68,7 @@ function aggregatorOf(expression: string): string {
   return /^\s*([a-z]+\s*(?:\([^)]*\))?)/.exec(expression)?.[1] ?? "value";
 }
 
-/** The actual value of a threshold in the unit its metric and aggregator have; `no data` if there was none. */
+/** Formats a threshold's measured value in the unit of its metric and aggregation. A null value becomes `no data`. */
 export function thresholdValue(metric: string, expression: string, value: number | null): string {
   if (value === null) return "no data";
   const name = metric.replace(/\{.*/, "");
@@ -151,7 +152,7 @@ function network(summary: Summary, paint: Paint): string[] {
   ];
 }
 
-/** scheduled = started + dropped + lost, by name, so that nothing that was due goes unmentioned. */
+/** Prints scheduled = started + dropped + lost with the drop reasons, so that every due iteration is accounted for. */
 function ledger(summary: Summary, paint: Paint): string[] {
   const { scheduled, started, dropped, lost } = summary.iterations;
   const reasons = Object.entries(dropped).filter(([, count]) => count > 0);
@@ -162,13 +163,13 @@ function ledger(summary: Summary, paint: Paint): string[] {
   ];
 }
 
-/** What to do about an error that says nothing of the load. */
+/** Explanations for the error kinds that point to a problem in the plan rather than to overload. */
 const ADVICE: Readonly<Record<string, string>> = {
-  capture: "not sent, because an answer before had no value for one of its captures",
-  version: "the target offers only HTTP/1.1; with `http: { version: auto }` it may choose, with 1.1 it is not asked",
+  capture: "not sent, because it needs a variable that could not be captured from an earlier response",
+  version: "the target offers only HTTP/1.1; set `http: { version: auto }` to let it choose, or use version 1.1",
 };
 
-/** In brackets behind its kind; empty where there is none. */
+/** Returns the explanation of an error kind in parentheses, or an empty string if there is none. */
 export function adviceFor(kind: string): string {
   return Object.hasOwn(ADVICE, kind) ? ` (${ADVICE[kind]})` : "";
 }
@@ -182,7 +183,7 @@ function errors(summary: Summary, paint: Paint): string[] {
   return [`  ${paint.bad("errors")}  ${all.join("   ")}`, ...advice];
 }
 
-/** Statistics under one another, each column as wide as its widest value. */
+/** Formats one line per trend, with the statistics aligned in columns. */
 function trendLines(trends: readonly (readonly [string, Trend])[]): string[] {
   const measured = trends.filter(([, trend]) => trend.count > 0);
   const widths = STATISTICS.map((name) => Math.max(0, ...measured.map(([, trend]) => duration(trend[name]).length)));

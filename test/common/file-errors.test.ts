@@ -1,4 +1,4 @@
-// Why files cannot be read or written, as a user is told.
+// Tests the reasons that a user is given when a file cannot be read or written.
 
 import assert from "node:assert/strict";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -29,15 +29,20 @@ function onFullDisk(): void {
   }
 }
 
-describe("why a file", () => {
+describe("fileReason explains why a file", () => {
   const rows: readonly [string, "read" | "write", () => unknown, string][] = [
-    ["that is not there", "read", () => readFileSync(join(FOLDER, "none")), "there is no such file"],
-    ["in no folder", "write", () => writeFileSync(join(FOLDER, "none/file"), ""), "there is no such folder"],
+    ["that does not exist", "read", () => readFileSync(join(FOLDER, "none")), "there is no such file"],
+    ["in a missing folder", "write", () => writeFileSync(join(FOLDER, "none/file"), ""), "there is no such folder"],
     ["that is a folder", "read", () => readFileSync(FOLDER), "it is a folder"],
-    ["below a file", "write", () => writeFileSync(join(FOLDER, "file/file"), ""), "a part of its path is no folder"],
+    [
+      "whose parent is a file",
+      "write",
+      () => writeFileSync(join(FOLDER, "file/file"), ""),
+      "a part of its path is not a folder",
+    ],
     ["on a full disk", "write", onFullDisk, "its disk is full"],
     [
-      "of somebody else",
+      "of another user",
       "write",
       () => {
         throw Object.assign(new Error("no"), { code: "EACCES" });
@@ -45,7 +50,7 @@ describe("why a file", () => {
       "this user may not write it",
     ],
     [
-      "for a reason nobody thought of",
+      "with an unexpected error",
       "read",
       () => {
         throw new Error("larger than 1 MiB");
@@ -53,7 +58,7 @@ describe("why a file", () => {
       "larger than 1 MiB",
     ],
   ];
-  for (const [which, wish, act, reason] of rows)
-    it(`${which} cannot be ${wish === "read" ? "read" : "written"}`, () =>
-      assert.equal(fileReason(thrown(act), wish), reason));
+  for (const [which, operation, act, reason] of rows)
+    it(`${which} cannot be ${operation === "read" ? "read" : "written"}`, () =>
+      assert.equal(fileReason(thrown(act), operation), reason));
 });

@@ -1,4 +1,4 @@
-// The examples are valid, for the parser and for the published JSON Schema, which is current.
+// Tests that the example plans are valid for both the parser and the published JSON Schema.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, readdirSync } from "node:fs";
@@ -19,12 +19,12 @@ const matchesSchema = new Ajv2020({ strict: false, validateFormats: false }).com
   JSON.parse(planJsonSchema()) as object,
 );
 
-test("there are examples", () => assert.ok(FILES.length >= 4));
+test("the examples folder contains plans", () => assert.ok(FILES.length >= 4));
 
 for (const file of FILES) {
   const text = readFileSync(new URL(file, EXAMPLES), "utf8");
 
-  test(`${file} is valid, runs in this version, and its data is there`, () => {
+  test(`${file} is valid and the files it refers to exist`, () => {
     const result = parsePlan(text);
     assert.ok(result.ok, result.ok ? "" : formatFaults(file, result.faults));
     const references = csvReferences(result.document);
@@ -38,7 +38,7 @@ for (const file of FILES) {
     );
   });
 
-  test(`${file} matches the JSON Schema, as written and as a document`, () => {
+  test(`${file} matches the JSON Schema, both as written and in canonical form`, () => {
     const result = parsePlan(text);
     assert.ok(result.ok);
     for (const value of [parse(text), JSON.parse(result.document)] as unknown[]) {
@@ -55,9 +55,9 @@ for (const [change, damage] of [
     "an unknown executor",
     (plan: Record<string, unknown>) => ({ ...plan, scenarios: { a: { executor: "x", flow: [{ get: "/" }] } } }),
   ],
-  ["a wrong duration", (plan: Record<string, unknown>) => ({ ...plan, start: { delay: "1x" } })],
+  ["an invalid duration", (plan: Record<string, unknown>) => ({ ...plan, start: { delay: "1x" } })],
 ] as const) {
-  test(`the JSON Schema refuses a plan with ${change}`, () => {
+  test(`the JSON Schema rejects a plan with ${change}`, () => {
     const plan = parse(readFileSync(new URL("baseline.yaml", EXAMPLES), "utf8")) as Record<string, unknown>;
     assert.equal(matchesSchema(plan), true);
     assert.equal(matchesSchema(damage(plan)), false);

@@ -1,11 +1,11 @@
-// The parser as a whole: what a valid plan becomes.
+// Tests what the parser produces for valid plans.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
 import { formatFaults } from "../../node/plan/syntax/diagnostics.ts";
 import type { RequestStep, Plan } from "../../node/plan/types.ts";
-import { HEAD, faultsOf, flow, plan } from "./plan-text.ts";
+import { HEAD, errorsOf, flow, plan } from "./plan-text.ts";
 
 function parsed(text: string, options?: ParseOptions): Plan {
   const result = parsePlan(text, options);
@@ -17,7 +17,7 @@ function stepsOf(text: string): RequestStep[] {
   return parsed(text).scenarios.flatMap((scenario) => scenario.flow.filter((step) => step.kind === "http"));
 }
 
-test("a whole plan becomes plain data with every default filled in", () => {
+test("a complete plan becomes plain data with every default filled in", () => {
   const text = `${HEAD}scenarios:
   browse:
     executor: ramping-arrival-rate
@@ -150,7 +150,7 @@ for (const [executor, options, expected] of [
   ["shared-iterations", { vus: 2, iterations: 10 }, { vus: 2, iterations: 10, maxDurationMs: 600_000 }],
   ["per-vu-iterations", { vus: 2, iterations: 1, maxDuration: "3s" }, { vus: 2, iterations: 1, maxDurationMs: 3000 }],
 ] as const) {
-  test(`${executor} takes k6's options`, () => {
+  test(`${executor} accepts k6's options`, () => {
     const text = JSON.stringify({
       name: "x",
       target: "http://x",
@@ -160,7 +160,7 @@ for (const [executor, options, expected] of [
   });
 }
 
-test("requests without a name are called by method and URL, made unique around the names that were given", () => {
+test("unnamed requests are named by method and URL, with a suffix that avoids duplicates and explicit names", () => {
   const steps = stepsOf(flow({ get: "/a" }, { get: "/a" }, { get: "/b", name: "GET /a #2" }, { post: "/a" }));
   assert.deepEqual(
     steps.map((step) => step.name),
@@ -168,7 +168,7 @@ test("requests without a name are called by method and URL, made unique around t
   );
 });
 
-test("a name is found as quickly for the last of many equal requests as for the first", (t) => {
+test("generating names for many identical requests takes linear time", (t) => {
   const has = t.mock.method(Set.prototype, "has");
   const shared = {
     executor: "constant-arrival-rate",
@@ -189,7 +189,7 @@ test("a name is found as quickly for the last of many equal requests as for the 
   assert.ok(four < 5 * one, `${one} for 100, ${four} for 400`);
 });
 
-test("a threshold may name a request that no other is called like where it looks", () => {
+test("a threshold may name a step whose name is unambiguous within the threshold's scope", () => {
   const scenario = (...steps: object[]): object => ({ executor: "constant-vus", vus: 1, duration: "1s", flow: steps });
   const scenarios = {
     a: scenario({ get: "/" }, { get: "/b", name: "GET /c" }),
@@ -197,16 +197,16 @@ test("a threshold may name a request that no other is called like where it looks
   };
   const names = ["scenario:a,name:GET /", "name:GET / #2", "name:GET /c", "name:GET /c #2"];
   const thresholds = Object.fromEntries(names.map((name) => [`http_reqs{${name}}`, ["count>1"]]));
-  assert.deepEqual(faultsOf(plan({}, { scenarios, thresholds })), []);
+  assert.deepEqual(errorsOf(plan({}, { scenarios, thresholds })), []);
 });
 
-test("a form is sent urlencoded, its variables left to be filled in", () => {
+test("a form is URL-encoded and keeps its variables for later expansion", () => {
   const [step] = stepsOf(flow({ post: "/", form: { "a b": "c&d {{ vu }}", "n[{{ run }}]": 1 } }));
   assert.equal(step!.body, "a%20b=c%26d%20{{ vu }}&n%5B{{ run }}%5D=1");
   assert.deepEqual(step!.headers, { "content-type": "application/x-www-form-urlencoded" });
 });
 
-test("what is sent as text is sent as it is written, whatever YAML takes it for", () => {
+test("headers, form fields and table cells keep their spelling even if YAML reads them as numbers or booleans", () => {
   const text = `${HEAD}scenarios:
   a:
     executor: constant-vus
@@ -236,20 +236,32 @@ const FORM = "application/x-www-form-urlencoded";
 
 for (const [what, body, format] of [
   ["json", { json: "{{ vu }}" }, "json"],
-  ["json of a content type that is written", { json: 1, headers: { "content-type": "text/plain" } }, "json"],
+  ["json and an explicit content type", { json: 1, headers: { "content-type": "text/plain" } }, "json"],
   ["a form", { form: { a: 1 } }, "form"],
-  ["a form of a content type that is written", { form: { a: 1 }, headers: { "content-type": "text/plain" } }, "form"],
-  ["a body", { body: "x" }, undefined],
-  ["a body with JSON", { body: "x", headers: { "content-type": "application/json" } }, "json"],
-  ["any spelling", { body: "x", headers: { "Content-Type": "Application/JSON ; charset=utf-8" } }, "json"],
-  ["an old name", { body: "x", headers: { "content-type": "text/json" } }, "json"],
-  ["a JSON suffix", { body: "x", headers: { "content-type": "application/problem+json" } }, "json"],
-  ["lines of JSON", { body: "x", headers: { "content-type": "application/x-ndjson" } }, "json"],
-  ["a form as text", { body: "a=1", headers: { "content-type": FORM } }, "form"],
-  ["something like JSON", { body: "x", headers: { "content-type": "application/json5" } }, undefined],
-  ["JSON as a parameter", { body: "x", headers: { "content-type": "text/plain; a=application/json" } }, undefined],
+  ["a form and an explicit content type", { form: { a: 1 }, headers: { "content-type": "text/plain" } }, "form"],
+  ["a body without a content type", { body: "x" }, undefined],
+  ["a JSON content type", { body: "x", headers: { "content-type": "application/json" } }, "json"],
+  [
+    "a JSON content type in mixed case with a charset",
+    { body: "x", headers: { "Content-Type": "Application/JSON ; charset=utf-8" } },
+    "json",
+  ],
+  ["the content type text/json", { body: "x", headers: { "content-type": "text/json" } }, "json"],
+  ["a +json content type", { body: "x", headers: { "content-type": "application/problem+json" } }, "json"],
+  ["newline-delimited JSON", { body: "x", headers: { "content-type": "application/x-ndjson" } }, "json"],
+  ["a form content type", { body: "a=1", headers: { "content-type": FORM } }, "form"],
+  [
+    "a content type that only resembles JSON",
+    { body: "x", headers: { "content-type": "application/json5" } },
+    undefined,
+  ],
+  [
+    "JSON only in a parameter of the content type",
+    { body: "x", headers: { "content-type": "text/plain; a=application/json" } },
+    undefined,
+  ],
   ["XML", { body: "x", headers: { "content-type": "application/xml" } }, undefined],
-  ["a variable", { body: "x", headers: { "content-type": "{{ run }}" } }, undefined],
+  ["a variable as its content type", { body: "x", headers: { "content-type": "{{ run }}" } }, undefined],
   ["no body", { headers: { "content-type": "application/json" } }, undefined],
 ] as const) {
   test(`values are escaped for ${format ?? "text"} in the body of a request with ${what}`, () => {
@@ -258,15 +270,15 @@ for (const [what, body, format] of [
   });
 }
 
-test("a content type that is written stands", () => {
+test("an explicit content type is not overridden", () => {
   const [step] = stepsOf(flow({ post: "/", json: null, headers: { "Content-Type": "application/ld+json" } }));
   assert.deepEqual([step!.headers, step!.body], [{ "Content-Type": "application/ld+json" }, "null"]);
 });
 
-test("the default target serves a plan without one, and becomes part of the document", () => {
+test("the default target applies only to a plan without a target, and becomes part of the document", () => {
   const text = plan({}).replace('"target": "http://127.0.0.1:8080",', "");
-  assert.deepEqual(faultsOf(text), [
-    "target: is missing; it is: the origin that the plan may touch, such as http://127.0.0.1:8080",
+  assert.deepEqual(errorsOf(text), [
+    "target: is missing. The origin that the plan sends load to, such as http://127.0.0.1:8080.",
   ]);
   const result = parsePlan(text, { defaultTarget: "http://127.0.0.1:9/" });
   assert.ok(result.ok);
@@ -275,7 +287,7 @@ test("the default target serves a plan without one, and becomes part of the docu
   assert.deepEqual(parsed(plan({}), { defaultTarget: "http://127.0.0.1:9/" }).targets, ["http://127.0.0.1:8080"]);
 });
 
-test("aliases stand for what they name, and are counted in full", () => {
+test("YAML aliases are expanded and count in full towards the limit on values", () => {
   const a = "&a { executor: constant-arrival-rate, rate: 1, duration: 1s, flow: [{ get: / }] }";
   const steps = `${HEAD}scenarios:\n  a: ${a}\n  b: *a\n`;
   assert.deepEqual(
@@ -287,10 +299,10 @@ test("aliases stand for what they name, and are counted in full", () => {
   );
   const lines = ["a0: &a0 [1,1,1,1,1,1,1,1,1,1]"];
   for (let i = 1; i < 9; i++) lines.push(`a${i}: &a${i} [${new Array(10).fill(`*a${i - 1}`).join(",")}]`);
-  assert.match(faultsOf(lines.join("\n")).join(), /more than 1000000 values/);
+  assert.match(errorsOf(lines.join("\n")).join(), /more than 1000000 values/);
 });
 
-test("precision is normal unless it is high", () => {
+test("the parsed plan has a precision only if it is high", () => {
   assert.deepEqual(
     [{}, { precision: "normal" }, { precision: "high" }].map((more) => parsed(plan({}, more)).precision),
     [undefined, undefined, "high"],

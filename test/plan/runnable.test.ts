@@ -1,4 +1,4 @@
-// What this version runs.
+// Tests which valid plans an agent can run.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ for (const [executor, options] of [
   ["shared-iterations", { vus: 1, iterations: 1 }],
   ["per-vu-iterations", { vus: 1, iterations: 1 }],
 ] as const) {
-  test(`${executor} is valid and runs`, () => {
+  test(`a plan with ${executor} is valid and runnable`, () => {
     const scenarios = { a: { executor, ...options, flow: [{ get: "/" }] } };
     const result = parsePlan(JSON.stringify({ name: "x", target: "http://x", scenarios }));
     assert.ok(result.ok);
@@ -21,11 +21,11 @@ for (const [executor, options] of [
   });
 }
 
-test("a table whose rows were not read does not run, and says what to do", () => {
+test("a plan with an unread CSV file is not runnable, and the error says what to do", () => {
   const scenarios = { a: { executor: "shared-iterations", vus: 1, iterations: 1, flow: [{ get: "/" }] } };
   const result = parsePlan(JSON.stringify({ name: "x", target: "http://x", data: { t: { csv: "t.csv" } }, scenarios }));
   assert.ok(result.ok);
-  const [fault] = notRunnable(result.plan);
-  assert.equal(fault?.path, "data.t");
-  assert.match(fault.message, /loadswarm publish/);
+  const [error] = notRunnable(result.plan);
+  assert.equal(error?.path, "data.t");
+  assert.match(error.message, /loadswarm publish/);
 });

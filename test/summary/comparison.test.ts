@@ -1,4 +1,4 @@
-// Two runs are different where they are, and rarely where they are not.
+// Tests that a comparison detects real differences between runs and rarely reports false ones.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,43 +6,43 @@ import type { Summary } from "../../node/core/summary-type.ts";
 import { type Change, compare } from "../../node/summary/comparison.ts";
 import { fullSummary } from "./summaries.ts";
 
-/** Lehmer's generator: the same runs at every test. */
+/** The state of a Lehmer random number generator, which makes the synthetic runs reproducible. */
 let state = 1;
-function chance(): number {
+function random(): number {
   state = (state * 48_271) % 2_147_483_647;
   return state / 2_147_483_647;
 }
 
-const normal = (): number => Math.sqrt(-2 * Math.log(chance())) * Math.cos(2 * Math.PI * chance());
+const normal = (): number => Math.sqrt(-2 * Math.log(random())) * Math.cos(2 * Math.PI * random());
 
-interface Made {
+interface RunSpec {
   readonly seconds: number;
-  /** Median of the durations. */
+  /** The median request duration, in milliseconds. */
   readonly ms: number;
-  /** Requests and failures, in all. */
+  /** `total` and `failed` count the requests of the whole run. */
   readonly total?: number;
   readonly failed?: number;
-  /** Part of the seconds in which everything takes ten times as long, or fails. */
+  /** The fraction of seconds in which requests take ten times as long (`pauses`) or all fail (`bursts`). */
   readonly pauses?: number;
   readonly bursts?: number;
 }
 
-/** Of log-normal durations, 100 a second, where each second resembles the one before it. */
-function madeRun({ seconds, ms, total = seconds * 100, failed = 0, pauses = 0, bursts = 0 }: Made): Summary {
+/** Builds a run with 100 log-normal durations per second, in which each second is correlated with the previous one. */
+function syntheticRun({ seconds, ms, total = seconds * 100, failed = 0, pauses = 0, bursts = 0 }: RunSpec): Summary {
   const quantile = (sorted: readonly number[], p: number): number => sorted[Math.floor(p * sorted.length)]!;
   let drift = 0;
   const all: number[] = [];
   const series = Array.from({ length: seconds }, (_, t) => {
     drift = 0.5 * drift + 0.04 * normal();
-    // The first half is a ramp, on which everything is slower by the second.
-    const level = ms * Math.exp(drift) * (1 + Math.min(t / seconds, 0.5)) * (chance() < pauses ? 10 : 1);
+    // The first half of the run is a ramp, during which requests get slower every second.
+    const level = ms * Math.exp(drift) * (1 + Math.min(t / seconds, 0.5)) * (random() < pauses ? 10 : 1);
     const durations = Array.from({ length: 100 }, () => level * Math.exp(0.4 * normal())).sort((a, b) => a - b);
     all.push(...durations);
     return {
       t,
       target: 100,
       started: 100,
-      failed: chance() < bursts ? 100 : 0,
+      failed: random() < bursts ? 100 : 0,
       p50: quantile(durations, 0.5),
       p95: quantile(durations, 0.95),
       p99: quantile(durations, 0.99),
@@ -72,42 +72,45 @@ function madeRun({ seconds, ms, total = seconds * 100, failed = 0, pauses = 0, b
 const find = (changes: readonly Change[], metric: string, statistic: string): Change =>
   changes.find((each) => each.metric === metric && each.statistic === statistic)!;
 
-/** Of a hundred pairs of runs, those that are told apart by each figure: 2 by chance, and 8 in all but a few of ten thousand tests. */
-function toldApart(before: Made, after: Made): Record<string, number> {
-  const told: Record<string, number> = {};
+/**
+ * Counts, for each figure, how many of 100 pairs of runs are reported as different. Noise alone gives about 2, and more
+ * than 8 in only a few of ten thousand tests.
+ */
+function countDifferences(before: RunSpec, after: RunSpec): Record<string, number> {
+  const counts: Record<string, number> = {};
   for (let i = 0; i < 100; i++) {
-    for (const { statistic, metric, isChance } of compare(madeRun(before), madeRun(after))) {
+    for (const { statistic, metric, isChance } of compare(syntheticRun(before), syntheticRun(after))) {
       const name = `${metric} ${statistic}`;
-      told[name] = (told[name] ?? 0) + (isChance === false ? 1 : 0);
+      counts[name] = (counts[name] ?? 0) + (isChance === false ? 1 : 0);
     }
   }
-  return told;
+  return counts;
 }
 
-const ALIKE: readonly (readonly [string, Made])[] = [
+const EQUIVALENT_RUNS: readonly (readonly [string, RunSpec])[] = [
   ["calm", { seconds: 60, ms: 20 }],
-  ["as short as they may be", { seconds: 20, ms: 20 }],
-  ["with a pause now and then", { seconds: 120, ms: 20, pauses: 1 / 60 }],
-  ["with failures that come together", { seconds: 200, ms: 20, bursts: 1 / 50 }],
+  ["of the minimum length", { seconds: 20, ms: 20 }],
+  ["with occasional pauses", { seconds: 120, ms: 20, pauses: 1 / 60 }],
+  ["with bursts of failures", { seconds: 200, ms: 20, bursts: 1 / 50 }],
 ];
 
-for (const [name, made] of ALIKE) {
-  test(`runs that are alike are hardly ever told apart: ${name}`, () => {
-    const told = toldApart(made, made);
-    assert.ok(Math.max(...Object.values(told)) <= 8, JSON.stringify(told));
+for (const [name, spec] of EQUIVALENT_RUNS) {
+  test(`equivalent runs are rarely reported as different: ${name}`, () => {
+    const counts = countDifferences(spec, spec);
+    assert.ok(Math.max(...Object.values(counts)) <= 8, JSON.stringify(counts));
   });
 }
 
-test("a tenth slower is seen, and so are failures that are many more", () => {
-  const slower = toldApart({ seconds: 60, ms: 20 }, { seconds: 60, ms: 22 });
+test("a slowdown of 10 % and a large rise in failures are both detected", () => {
+  const slower = countDifferences({ seconds: 60, ms: 20 }, { seconds: 60, ms: 22 });
   assert.ok(slower["http_req_duration med"]! >= 85, JSON.stringify(slower));
-  const failing = toldApart({ seconds: 200, ms: 20, bursts: 1 / 50 }, { seconds: 200, ms: 20, bursts: 1 / 5 });
+  const failing = countDifferences({ seconds: 200, ms: 20, bursts: 1 / 50 }, { seconds: 200, ms: 20, bursts: 1 / 5 });
   assert.ok(failing["http_req_failed rate"]! >= 85, JSON.stringify(failing));
 });
 
-test("a run that is too short does not say what is chance", () => {
+test("runs that are too short have no noise estimate", () => {
   const { change, noise, isChance } = find(
-    compare(madeRun({ seconds: 19, ms: 20 }), madeRun({ seconds: 19, ms: 40 })),
+    compare(syntheticRun({ seconds: 19, ms: 20 }), syntheticRun({ seconds: 19, ms: 40 })),
     "http_req_duration",
     "med",
   );
@@ -115,23 +118,23 @@ test("a run that is too short does not say what is chance", () => {
   assert.deepEqual([noise, isChance], [null, null]);
 });
 
-const FAILURES: readonly (readonly [string, Partial<Made>, Partial<Made>, boolean, boolean])[] = [
-  ["none, as before", {}, {}, false, true],
-  ["one of a thousand", {}, { failed: 1 }, true, true],
-  ["twenty of a thousand after none", {}, { failed: 20 }, true, false],
-  ["fewer than before", { failed: 50 }, { failed: 10 }, false, false],
-  ["a few more than before", { failed: 50 }, { failed: 55 }, true, true],
+const FAILURES: readonly (readonly [string, Partial<RunSpec>, Partial<RunSpec>, boolean, boolean])[] = [
+  ["none in either run is within noise", {}, {}, false, true],
+  ["a rise from 0 to 1 in 1,000 is within noise", {}, { failed: 1 }, true, true],
+  ["a rise from 0 to 20 in 1,000 is worse", {}, { failed: 20 }, true, false],
+  ["a fall from 50 to 10 in 1,000 is better", { failed: 50 }, { failed: 10 }, false, false],
+  ["a rise from 50 to 55 in 1,000 is within noise", { failed: 50 }, { failed: 55 }, true, true],
 ];
 
 for (const [name, before, after, isWorse, isChance] of FAILURES) {
   test(`failures: ${name}`, () => {
-    const [a, b] = [before, after].map((made) => madeRun({ seconds: 10, ms: 1, ...made })) as [Summary, Summary];
+    const [a, b] = [before, after].map((spec) => syntheticRun({ seconds: 10, ms: 1, ...spec })) as [Summary, Summary];
     const change = find(compare(a, b), "http_req_failed", "rate");
     assert.deepEqual([change.isWorse, change.isChance], [isWorse, isChance]);
   });
 }
 
-test("durations are not compared where one run had no answer", () => {
+test("durations are not compared if one run had no responses", () => {
   const silent = fullSummary({
     metrics: { http_req_duration: { ...fullSummary().metrics["http_req_duration"]!, med: 0, "p(95)": 0, "p(99)": 0 } },
     steps: {},
@@ -144,13 +147,13 @@ test("durations are not compared where one run had no answer", () => {
   }
 });
 
-test("a request may be called like anything", () => {
+test("a step named toString is not mistaken for a step of the other run", () => {
   const step = fullSummary().steps["search"]!;
   const before = fullSummary({ steps: { toString: step, a: step, b: step } });
   assert.equal(compare(before, fullSummary({ steps: { a: step, b: step } })).length, 7);
 });
 
-test("requests by name are compared where both runs have several of them", () => {
+test("steps are compared only if the runs have several in common", () => {
   const named = (changes: readonly Change[]) =>
     changes.filter(({ metric }) => metric.includes("{")).map(({ metric }) => metric);
   const full = fullSummary();

@@ -1,4 +1,4 @@
-// Which exit code a summary stands for.
+// Tests which exit code a summary produces.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,51 +17,63 @@ const dropped = (reasons: Record<string, number>): Summary["iterations"] => ({
 const GOOD: Partial<Summary> = { thresholds: [], iterations: dropped({ late: 0 }), generator: { verdict: "ok" } };
 
 const CASES: [name: string, change: Partial<Summary>, code: number][] = [
-  ["all well", {}, 0],
-  ["threshold failed", { thresholds: BROKEN }, 99],
-  ["aborted beats the threshold that aborted it", { state: "aborted", thresholds: BROKEN }, 108],
-  ["stopped by a person beats thresholds", { state: "stopped", thresholds: BROKEN }, 105],
-  ["1 % dropped late is tolerated", { iterations: dropped({ late: 10 }) }, 0],
-  ["more than 1 % dropped late is not", { iterations: dropped({ late: 11 }) }, 111],
-  ["no connection is the generator's fault too", { iterations: dropped({ late: 5, no_connection: 6 }) }, 111],
-  ["a reason not known here is the generator's fault", { iterations: dropped({ new_reason: 11 }) }, 111],
-  ["max_vus is the plan's bound", { iterations: dropped({ max_vus: 500 }) }, 0],
-  ["what is left of a run that a person stopped", { state: "stopped", iterations: dropped({ stopped: 500 }) }, 105],
+  ["nothing went wrong", {}, 0],
+  ["a threshold failed", { thresholds: BROKEN }, 99],
+  ["an abort takes precedence over the threshold that caused it", { state: "aborted", thresholds: BROKEN }, 108],
+  ["a manual stop takes precedence over thresholds", { state: "stopped", thresholds: BROKEN }, 105],
+  ["dropping 1 % as late is tolerated", { iterations: dropped({ late: 10 }) }, 0],
+  ["dropping more than 1 % as late is not tolerated", { iterations: dropped({ late: 11 }) }, 111],
+  ["no_connection drops also count against the generator", { iterations: dropped({ late: 5, no_connection: 6 }) }, 111],
+  ["an unknown drop reason counts against the generator", { iterations: dropped({ new_reason: 11 }) }, 111],
+  ["max_vus drops do not count against the generator", { iterations: dropped({ max_vus: 500 }) }, 0],
   [
-    "what an agent left undone when it went, though nobody stopped the run",
-    { iterations: dropped({ stopped: 300 }) },
-    111,
+    "a manually stopped run dropped its remaining iterations",
+    { state: "stopped", iterations: dropped({ stopped: 500 }) },
+    105,
   ],
+  ["an agent left iterations undone, although the run was not stopped", { iterations: dropped({ stopped: 300 }) }, 111],
   [
-    "a bottleneck that dropped more than one in a thousand",
+    "a bottleneck generator dropped more than 0.1 %",
     { generator: { verdict: "bottleneck" }, iterations: dropped({ late: 5 }) },
     111,
   ],
   [
-    "a bottleneck that dropped a handful",
+    "a bottleneck generator dropped only four iterations",
     { generator: { verdict: "bottleneck" }, iterations: dropped({ late: 4 }) },
     0,
   ],
-  ["one of ten came late", { iterations: { ...dropped({ late: 1 }), scheduled: 10 } }, 0],
-  ["more than a fifth of ten came late", { iterations: { ...dropped({ late: 3 }), scheduled: 10 } }, 111],
-  ["one of ten was lost with its agent", { iterations: { ...dropped({}), scheduled: 10, lost: 1 } }, 0],
-  ["the only one came late", { iterations: { ...dropped({ late: 1 }), scheduled: 1 } }, 111],
+  ["one of ten iterations was late", { iterations: { ...dropped({ late: 1 }), scheduled: 10 } }, 0],
+  ["more than a fifth of ten iterations were late", { iterations: { ...dropped({ late: 3 }), scheduled: 10 } }, 111],
+  ["one of ten iterations was lost with its agent", { iterations: { ...dropped({}), scheduled: 10, lost: 1 } }, 0],
+  ["the only iteration was late", { iterations: { ...dropped({ late: 1 }), scheduled: 1 } }, 111],
   [
-    "a bottleneck that dropped a single one of very many",
+    "a bottleneck generator dropped one of 10,000 iterations",
     { generator: { verdict: "bottleneck" }, iterations: { ...dropped({ late: 1 }), scheduled: 10_000 } },
     0,
   ],
-  ["a bottleneck that dropped nothing", { generator: { verdict: "bottleneck" } }, 0],
-  ["strained is not a bottleneck", { generator: { verdict: "strained" }, iterations: dropped({ late: 1 }) }, 0],
-  ["a failed threshold beats a rate not met", { thresholds: BROKEN, iterations: dropped({ late: 500 }) }, 99],
-  ["1 % lost with a crashed agent is tolerated", { iterations: { ...dropped({ late: 0 }), lost: 10 } }, 0],
-  ["more than 1 % dropped and lost is not", { iterations: { ...dropped({ late: 6 }), lost: 6 } }, 111],
+  ["a bottleneck generator dropped nothing", { generator: { verdict: "bottleneck" } }, 0],
   [
-    "a run that never started, for want of agents",
+    "a strained generator is not treated as a bottleneck",
+    { generator: { verdict: "strained" }, iterations: dropped({ late: 1 }) },
+    0,
+  ],
+  [
+    "a failed threshold takes precedence over an unmet rate",
+    { thresholds: BROKEN, iterations: dropped({ late: 500 }) },
+    99,
+  ],
+  ["losing 1 % with a crashed agent is tolerated", { iterations: { ...dropped({ late: 0 }), lost: 10 } }, 0],
+  [
+    "dropping and losing more than 1 % together is not tolerated",
+    { iterations: { ...dropped({ late: 6 }), lost: 6 } },
+    111,
+  ],
+  [
+    "the run never started because too few agents joined",
     { startedAt: null, iterations: { ...dropped({}), scheduled: 0 } },
     111,
   ],
-  ["nothing scheduled", { iterations: { ...dropped({}), scheduled: 0 } }, 0],
+  ["nothing was scheduled", { iterations: { ...dropped({}), scheduled: 0 } }, 0],
 ];
 
 for (const [name, change, code] of CASES) {

@@ -1,4 +1,4 @@
-// The page of a summary: what it says, and that nothing in a plan can make it do anything else.
+// Tests the content of the HTML report, and that names from a plan cannot inject markup into it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -48,7 +48,7 @@ const OUTCOMES: readonly (readonly [string, Partial<Summary>])[] = [
 ];
 
 for (const [outcome, change] of OUTCOMES) {
-  test(`a run that is ${outcome} is called so, in the title too`, () => {
+  test(`the outcome "${outcome}" appears in the heading and the title`, () => {
     const page = summaryPage(fullSummary(change));
     assert.match(page, new RegExp(`<title>movies-baseline: ${outcome}</title>`));
     assert.match(page, new RegExp(`<span class="outcome \\w*">${outcome}</span>`));
@@ -56,20 +56,20 @@ for (const [outcome, change] of OUTCOMES) {
 }
 
 const SERIES: readonly (readonly [string, readonly SeriesPoint[]])[] = [
-  ["no second", []],
-  ["one second", [point({ started: 1, p50: 1, p95: 1, p99: 1 })]],
-  ["seconds in which nothing happened", [point({}), point({ t: 1 }), point({ t: 2 })]],
-  ["seconds that nobody told of", [point({ p99: 5 }), point({ t: 1, p99: 5 }), point({ t: 7, p99: 5, agents: 2 })]],
+  ["an empty series", []],
+  ["a series of one second", [point({ started: 1, p50: 1, p95: 1, p99: 1 })]],
+  ["a series of idle seconds", [point({}), point({ t: 1 }), point({ t: 2 })]],
+  ["a series with missing seconds", [point({ p99: 5 }), point({ t: 1, p99: 5 }), point({ t: 7, p99: 5, agents: 2 })]],
 ];
 
 for (const [name, series] of SERIES) {
-  test(`with ${name} there is no figure that is none`, () => {
+  test(`with ${name}, the page shows no NaN, undefined, Infinity or null`, () => {
     for (const change of [{}, EMPTY])
       assert.doesNotMatch(summaryPage(fullSummary({ ...change, series: [...series] })), /NaN|undefined|Infinity|null/);
   });
 }
 
-test("no name becomes markup, and the page needs nothing and runs nothing", () => {
+test("names are escaped, and the page loads no resources and runs no scripts", () => {
   const evil = `"><script src="//x">'&amp;`;
   const full = fullSummary();
   const page = summaryPage({
@@ -87,7 +87,7 @@ test("no name becomes markup, and the page needs nothing and runs nothing", () =
   assert.match(page, /content="default-src 'none'; style-src 'unsafe-inline'"/);
 });
 
-test("a browser looks again only while the run lasts, and only if it should", () => {
+test("the page reloads only until the run ends, and only if a refresh interval is given", () => {
   const refreshes = (state: Summary["state"], refreshS: number | null) =>
     summaryPage(fullSummary({ state }), refreshS).includes(`http-equiv="refresh"`);
   assert.deepEqual(
@@ -96,7 +96,7 @@ test("a browser looks again only while the run lasts, and only if it should", ()
   );
 });
 
-test("a last second that is not whole is no fall of the rate", () => {
+test("an incomplete last second is not drawn as a drop in the rate", () => {
   const series = [0, 1, 2, 3].map((t) => point({ t, started: t === 3 ? 1 : 100, p99: 1 }));
   const times = (change: Partial<Summary>) =>
     [...summaryPage(fullSummary({ series, ...change })).matchAll(/<title>(\d)s: started/g)].map(([, t]) => Number(t));
@@ -106,7 +106,7 @@ test("a last second that is not whole is no fall of the rate", () => {
   assert.deepEqual(times({ durationSeconds: 0.5, state: "running" }), [0, 1, 2, 3]);
 });
 
-test("whoever did not report is missed, and what never ran has not passed", () => {
+test("the page flags agents that did not report and checks that never ran", () => {
   const page = summaryPage(
     fullSummary({
       agents: { planned: 3, reported: 1, lost: 0, coverage: 0.333 },

@@ -1,11 +1,12 @@
-// Summaries are read back as they were written; what is none is refused, with the place.
+// Tests that a JSON summary is read back unchanged, and that other input is rejected with the name of the invalid
+// field.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readSummary } from "../../node/summary/read.ts";
 import { fullSummary } from "./summaries.ts";
 
-test("what was written is read back", () => {
+test("a summary written as JSON is read back unchanged", () => {
   const summary = fullSummary();
   summary.series[0]!.generator = "strained";
   summary.generator.unmet = 1;
@@ -15,23 +16,23 @@ test("what was written is read back", () => {
 
 const { steps, ...without } = fullSummary();
 const WRONG: readonly (readonly [string, string, RegExp])[] = [
-  ["no JSON", "{", /^a\.json is no summary of a run: it is not JSON$/],
-  ["nothing", "null", /all of it is missing or wrong$/],
-  ["another document", "{}", /schema is missing or wrong$/],
+  ["invalid JSON", "{", /^a\.json is not a run summary: it is not JSON$/],
+  ["null", "null", /the top-level object is missing or invalid$/],
+  ["an unrelated document", "{}", /schema is missing or invalid$/],
   [
-    "a later version",
+    "a later schema version",
     JSON.stringify({ ...fullSummary(), schema: "loadswarm.summary/2" }),
-    /schema is missing or wrong$/,
+    /schema is missing or invalid$/,
   ],
-  ["a part missing", JSON.stringify(without), /steps is missing or wrong$/],
+  ["a summary with a missing section", JSON.stringify(without), /steps is missing or invalid$/],
   [
-    "text for a number",
+    "a string in place of a number",
     JSON.stringify({ ...without, steps: { a: { ...steps["search"], failed: "<b>" } } }),
-    /steps\.a\.failed is missing or wrong$/,
+    /steps\.a\.failed is missing or invalid$/,
   ],
 ];
 
 for (const [name, text, message] of WRONG) {
-  test(`${name} is refused`, () =>
+  test(`${name} is rejected`, () =>
     assert.throws(() => readSummary(text, "a.json"), { code: "SUMMARY_INVALID", message }));
 }

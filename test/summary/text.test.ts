@@ -1,4 +1,4 @@
-// The printed summary is exactly what the fixtures say.
+// Tests the text and JUnit forms of a summary against the fixtures.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -12,23 +12,23 @@ import { fullSummary } from "./summaries.ts";
 
 const fixture = (name: string): string => readFileSync(new URL(`fixtures/${name}`, import.meta.url), "utf8");
 
-test("a full summary prints as the golden file", () => {
+test("a full summary matches the golden file", () => {
   assert.equal(summaryText(fullSummary(), false), fixture("summary.txt"));
 });
 
-test("colours add nothing but colours", () => {
+test("coloured output differs from plain output only by colour codes", () => {
   const coloured = summaryText(fullSummary(), true);
   assert.match(coloured, /\u001b\[31m✗\u001b\[0m 'p\(99\)<90'/);
   assert.equal(coloured.replace(/\u001b\[\d+m/g, ""), fixture("summary.txt"));
 });
 
-test("colours are for terminals, and not with NO_COLOR", () => {
+test("colours are used only on a terminal and without NO_COLOR", () => {
   assert.equal(wantsColour({ isTTY: true }, {}), true);
   assert.equal(wantsColour({ isTTY: true }, { NO_COLOR: "1" }), false);
   assert.equal(wantsColour({}, {}), false);
 });
 
-test("a run in which nothing happened prints without the sections it has nothing for", () => {
+test("the summary of an empty run omits the empty sections", () => {
   const text = summaryText(
     fullSummary({
       durationSeconds: 0,
@@ -51,7 +51,7 @@ test("thresholds and checks become JUnit test cases", () => {
   assert.equal(junit(fullSummary()), fixture("summary.junit.xml"));
 });
 
-test("a check that never ran has not passed: it is skipped in JUnit, and has no tick in the text", () => {
+test("a check that never ran is skipped in JUnit and has no tick in the text", () => {
   const summary = fullSummary({ checks: { ran: { passes: 1, fails: 0 }, idle: { passes: 0, fails: 0 } } });
   const xml = junit(summary);
   assert.match(xml, /name="idle"><skipped message="never ran"\/><\/testcase>/);
@@ -61,7 +61,7 @@ test("a check that never ran has not passed: it is skipped in JUnit, and has no 
   assert.match(text, /✓ ran\n {4}- idle {2}never ran\n/);
 });
 
-test("in JUnit something has failed only where the exit code says so", () => {
+test("JUnit reports a failure exactly when the exit code is not 0", () => {
   const checks = { half: { passes: 1, fails: 1 } };
   const iterations = (lost: number) => ({
     scheduled: 100,
@@ -74,9 +74,9 @@ test("in JUnit something has failed only where the exit code says so", () => {
   for (const state of ["aborted", "stopped"] as const)
     assert.match(junit(fullSummary({ state, thresholds: [] })), / failures="1"/);
   for (const [name, thresholds, lost, failures] of [
-    ["a failed check that no threshold forbids", [], 0, 0],
-    ["one that a threshold tolerates", [held], 0, 0],
-    ["one that a threshold does not", [{ ...held, expression: "rate>0.6", ok: false }], 0, 2],
+    ["a failed check without a threshold", [], 0, 0],
+    ["a failed check within its threshold", [held], 0, 0],
+    ["a failed check beyond its threshold", [{ ...held, expression: "rate>0.6", ok: false }], 0, 2],
     ["a rate that was not met", [], 10, 1],
   ] as const) {
     const summary = fullSummary({ checks, thresholds: [...thresholds], iterations: iterations(lost) });
@@ -92,7 +92,7 @@ test("names cannot break out of the XML", () => {
   assert.match(xml, /name="x\ufffd&lt;y&gt;"/);
 });
 
-test("numbers as people read them", () => {
+test("durations, sizes and percentages are formatted in k6's notation", () => {
   const durations: [number, string][] = [
     [0, "0s"],
     [0.0005, "500ns"],
@@ -108,7 +108,7 @@ test("numbers as people read them", () => {
   assert.equal(printable("a\u001b[2Jb\u009bc\n"), "a\ufffd[2Jb\ufffdc\n");
 });
 
-test("an error that the plan can avoid says how", () => {
+test("an error that a change to the plan can avoid comes with advice", () => {
   const text = summaryText(
     fullSummary({
       errors: [
@@ -121,7 +121,7 @@ test("an error that the plan can avoid says how", () => {
   assert.match(text, /errors {2}reset: 5 {3}version: 3\n +version: the target offers only HTTP\/1\.1; .*version: auto/);
 });
 
-test("no name commands the terminal", () => {
+test("control characters in names do not reach the terminal", () => {
   const text = summaryText(
     fullSummary({ plan: "a\u001b[2J\u009b", checks: { "b\u0007": { passes: 1, fails: 0 } } }),
     true,

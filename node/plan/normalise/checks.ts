@@ -1,4 +1,4 @@
-// From `expect` and `capture` of a step to its checks and captures.
+// Converts the `expect` and `capture` keys of a step into its checks and captures.
 
 import { formatDuration } from "../syntax/units.ts";
 import type { Capture, Check } from "../types.ts";
@@ -6,7 +6,7 @@ import { ms } from "./executor.ts";
 
 type Scalar = string | number | boolean;
 
-/** `expect` as written, after the schema has accepted it. */
+/** The `expect` key as the user wrote it, after schema validation. */
 export interface ExpectOptions {
   readonly status?: number | readonly number[];
   readonly json?: Readonly<Record<string, Scalar | null>>;
@@ -15,12 +15,12 @@ export interface ExpectOptions {
   readonly maxDuration?: unknown;
 }
 
-/** `capture` as written, after the schema has accepted it: each has exactly one of the three. */
+/** The `capture` key as the user wrote it, after schema validation. Each entry has exactly one source. */
 export type CaptureOptions = Readonly<
   Record<string, { readonly json?: string; readonly header?: string; readonly regex?: string }>
 >;
 
-/** The checks of the step, named after it; always in the same order, however they were written. */
+/** Returns the checks of a step, named after the step. Their order does not depend on the order in the plan. */
 export function checksOf(step: string, expect: ExpectOptions): Check[] {
   const checks: Check[] = [];
   if (expect.status !== undefined) {

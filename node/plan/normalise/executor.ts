@@ -1,4 +1,4 @@
-// From a scenario's options, valid one by one, to its executor; what is wrong with them together is a problem.
+// Builds a scenario's executor from its options, and reports options that are valid alone but conflict with each other.
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
@@ -11,7 +11,7 @@ interface StageOptions {
   readonly target: unknown;
 }
 
-/** A scenario as written, after the schema has accepted it: which options there are depends on `executor`. */
+/** A scenario as the user wrote it, after schema validation. Which options are present depends on `executor`. */
 export interface ScenarioOptions {
   readonly executor: Executor["kind"];
   readonly startTime?: unknown;
@@ -32,12 +32,12 @@ export interface ScenarioOptions {
   readonly maxDuration?: unknown;
 }
 
-/** Milliseconds of a duration that the schema has accepted. */
+/** Converts an already validated duration to milliseconds. Returns `fallback` if the duration is absent. */
 export function ms(input: unknown, fallback: number): number {
   return input === undefined ? fallback : valid(readDuration(input));
 }
 
-/** The executor, or null with the reasons in `problems`. */
+/** Returns the executor, or null after adding the reasons to `problems`. */
 export function normaliseExecutor(options: ScenarioOptions, path: Path, problems: Problem[]): Executor | null {
   const before = problems.length;
   const executor = executorOf(options, (at, message) => problems.push({ path: [...path, ...at], message }));
@@ -62,7 +62,7 @@ function executorOf(options: ScenarioOptions, report: Report): Executor {
       if (kind === "shared-iterations" && options.iterations! < options.vus!) {
         report(
           ["iterations"],
-          `must be at least vus (${options.vus}), is ${options.iterations}: some users would have nothing to do`,
+          `must be at least vus (${options.vus}), but is ${options.iterations}: some VUs would have nothing to do`,
         );
       }
       return {
@@ -76,7 +76,7 @@ function executorOf(options: ScenarioOptions, report: Report): Executor {
 
 function checkVUs({ preAllocatedVUs, maxVUs }: ScenarioOptions, report: Report): void {
   if (preAllocatedVUs === undefined || maxVUs === undefined || preAllocatedVUs <= maxVUs) return;
-  report(["preAllocatedVUs"], `must be at most maxVUs (${maxVUs}), is ${preAllocatedVUs}`);
+  report(["preAllocatedVUs"], `must be at most maxVUs (${maxVUs}), but is ${preAllocatedVUs}`);
 }
 
 function vusOf(
@@ -84,7 +84,8 @@ function vusOf(
   report: Report,
 ): { maxVUs: number | null; connections?: number } {
   if (connections === undefined) return { maxVUs: maxVUs ?? null };
-  if (maxVUs !== undefined) report(["maxVUs"], "is what connections says already; leave one of them out");
+  if (maxVUs !== undefined)
+    report(["maxVUs"], "cannot be combined with connections, which already sets the number of VUs; remove one of them");
   return { maxVUs: connections, connections };
 }
 
@@ -109,7 +110,7 @@ function curve(
   }));
   checkStages(stages, report);
   if (startPerSecond === 0 && stages.every((stage) => stage.targetPerSecond === 0)) {
-    report(["stages"], "must rise above a rate of 0 somewhere: nothing would ever start");
+    report(["stages"], "must have a rate above 0 in at least one stage, or nothing would ever start");
   }
   return { startPerSecond, stages };
 }
@@ -117,7 +118,7 @@ function curve(
 function ratePerSecond(input: unknown, timeUnit: unknown): Read<number> {
   const perMs = valid(readRate(input)).perMs;
   if (perMs !== null && timeUnit !== undefined) {
-    return bad(`names its own unit of time, is ${shown(input)}: leave timeUnit out, or write a bare number`);
+    return bad(`already has a time unit (${shown(input)}): leave timeUnit out, or write a bare number`);
   }
   const read = readPerSecond(input, ms(timeUnit, DEFAULTS.timeUnitMs));
   return read.ok ? good(read.value) : read;
@@ -125,9 +126,12 @@ function ratePerSecond(input: unknown, timeUnit: unknown): Read<number> {
 
 function checkStages(stages: readonly { readonly durationMs: number }[], report: Report): void {
   const total = stages.reduce((sum, stage) => sum + stage.durationMs, 0);
-  if (total === 0) report(["stages"], "must last longer than 0 in all");
+  if (total === 0) report(["stages"], "must last longer than 0 in total");
   if (total > LIMITS.durationMs)
-    report(["stages"], `must last at most ${formatDuration(LIMITS.durationMs)} in all, last ${formatDuration(total)}`);
+    report(
+      ["stages"],
+      `must last at most ${formatDuration(LIMITS.durationMs)} in total, but last ${formatDuration(total)}`,
+    );
 }
 
 function rampingVus(options: ScenarioOptions, report: Report): Executor {

@@ -1,4 +1,5 @@
-// From the flow of a scenario to its steps: names made unique, URLs, and every variable known where it is used.
+// Converts a scenario's flow into steps. It gives each step a unique name, validates URLs, and checks that every
+// variable is defined before it is used.
 
 import { DEFAULTS } from "../defaults.ts";
 import { methodCalled } from "../schema/grpc.ts";
@@ -25,27 +26,30 @@ interface StepOptions extends RequestOptions {
   readonly timeout?: unknown;
 }
 
-/** What steps are judged against, over the whole plan. */
+/** The plan-wide state against which steps are validated. */
 export interface FlowContext {
   readonly targets: readonly string[] | null;
-  /** Columns of the data tables; null where they are not all known, and any variable may be one. */
+  /** The column names of all data tables. Null if some are not known yet, in which case any variable is accepted. */
   readonly fields: readonly string[] | null;
-  /** Names of all steps so far, the explicit ones of the whole plan from the start. */
+  /** The step names that are taken. The set starts with all explicit names in the plan. */
   readonly stepNames: Set<string>;
-  /** Names of steps that were given none, and each without the number that tells it from others. */
-  readonly madeUpNames: Map<string, string>;
-  /** By such a name without its number: the number to go on with. Many scenarios may share a flow by aliases, before anybody counts. */
+  /** Maps each generated step name to the same name without its ` #2` suffix. */
+  readonly generatedNames: Map<string, string>;
+  /**
+   * The next suffix number to try for each generated name. This keeps naming linear when YAML aliases repeat a flow in
+   * many scenarios, which happens before the number of requests is checked.
+   */
   readonly nextNumbers: Map<string, number>;
-  /** Null where they are not known. */
+  /** Returns the plan's protobuf definitions, or null if they are not loaded or are invalid. */
   readonly protos: () => Protos | null;
-  /** Of the scenario whose flow it is. */
+  /** The MQTT login of the scenario that the flow belongs to. */
   readonly mqtt: MqttLogin;
   readonly problems: Problem[];
-  /** False if the schema has found something wrong at or below the path. */
-  sound(path: Path): boolean;
+  /** Returns false if schema validation found an error at or below the path. */
+  isValid(path: Path): boolean;
 }
 
-/** The steps of a flow; those that the schema refused are left out, but what they capture counts as known. */
+/** Returns the steps of a flow. Invalid steps are left out, but the variables they capture still count as defined. */
 export function normaliseFlow(flow: readonly unknown[], path: Path, context: FlowContext): Step[] {
   const steps: Step[] = [];
   const captured = new Set<string>();
@@ -57,7 +61,7 @@ export function normaliseFlow(flow: readonly unknown[], path: Path, context: Flo
   for (const [i, written] of flow.entries()) {
     if (!isMap(written)) continue;
     const at = [...path, i];
-    if (context.sound(at)) {
+    if (context.isValid(at)) {
       const step = written as StepOptions & Record<string, unknown>;
       checkVariables(templates(step, at), captured, context);
       steps.push(normaliseStep(step, at, context));
@@ -68,20 +72,20 @@ export function normaliseFlow(flow: readonly unknown[], path: Path, context: Flo
       captured.add(variable);
     }
   }
-  if (context.sound(path) && !steps.some((step) => step.kind === "http")) {
-    context.problems.push({ path, message: "must have at least one request: pauses alone offer no load" });
+  if (context.isValid(path) && !steps.some((step) => step.kind === "http")) {
+    context.problems.push({ path, message: "must have at least one request: pauses alone generate no load" });
   }
   return steps;
 }
 
 function normaliseStep(step: StepOptions & Record<string, unknown>, path: Path, context: FlowContext): Step {
   if (step.grpc !== undefined) {
-    const name = step.name ?? madeUpName(methodCalled(step.grpc), context);
+    const name = step.name ?? generateName(methodCalled(step.grpc), context);
     return call(step as unknown as CallOptions, name, path, context);
   }
   if (messageKey(step) !== null) {
     const options = step as unknown as MessageOptions;
-    return message(options, step.name ?? madeUpName(messageName(options, context), context), path, context);
+    return message(options, step.name ?? generateName(messageName(options, context), context), path, context);
   }
   return methodOf(step) === null ? think(step.think, path, context.problems) : request(step, path, context);
 }
@@ -89,7 +93,7 @@ function normaliseStep(step: StepOptions & Record<string, unknown>, path: Path, 
 function request(step: StepOptions & Record<string, unknown>, path: Path, context: FlowContext): RequestStep {
   const method = methodOf(step)!;
   const text = step[method] as string;
-  const name = step.name ?? madeUpName(`${method.toUpperCase()} ${shortened(text)}`, context);
+  const name = step.name ?? generateName(`${method.toUpperCase()} ${shortened(text)}`, context);
   const headers = headersOf(step, path, context.problems);
   const bodyFormat = bodyFormatOf(step, headers);
   return {
@@ -106,19 +110,21 @@ function request(step: StepOptions & Record<string, unknown>, path: Path, contex
   };
 }
 
-/** A name is a label of metrics: long query strings do not belong into it. */
+/**
+ * Truncates a URL for use in a step name. Step names become metric labels, which should not hold long query strings.
+ */
 function shortened(url: string): string {
   return url.length > 150 ? `${url.slice(0, 147)}...` : url;
 }
 
-/** The name itself or, if it is taken, with ` #2`, ` #3` … behind it; taken from then on. */
-function madeUpName(wanted: string, { stepNames, madeUpNames, nextNumbers }: FlowContext): string {
+/** Reserves and returns a unique step name, appending ` #2`, ` #3` and so on if the wanted name is taken. */
+function generateName(wanted: string, { stepNames, generatedNames, nextNumbers }: FlowContext): string {
   let name = wanted;
   let number = nextNumbers.get(wanted) ?? 2;
   for (; stepNames.has(name); number++) name = `${wanted} #${number}`;
   nextNumbers.set(wanted, number);
   stepNames.add(name);
-  madeUpNames.set(name, wanted);
+  generatedNames.set(name, wanted);
   return name;
 }
 
@@ -134,7 +140,7 @@ function think(written: unknown, path: Path, problems: Problem[]): ThinkStep {
   return { kind: "think", minMs, maxMs };
 }
 
-/** Every text of the step in which `{{ }}` is filled in, with its path. */
+/** Yields every template string of the step together with its path. */
 function* templates(step: StepOptions & Record<string, unknown>, path: Path): Generator<[Path, string]> {
   const method = methodOf(step);
   const text = method ?? messageKey(step);
@@ -161,7 +167,7 @@ function checkVariables(texts: Iterable<[Path, string]>, captured: Set<string>, 
       const list = [...known].slice(0, 20).join(", ");
       context.problems.push({
         path: at,
-        message: `uses {{ ${name} }}, which no earlier step captures and no data table has${hint}; known are ${list}`,
+        message: `uses {{ ${name} }}, which no earlier step captures and no data table defines${hint}; the known variables are ${list}`,
       });
     }
   }

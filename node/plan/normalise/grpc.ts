@@ -1,4 +1,4 @@
-// From a gRPC call as written to the request that it is: a POST whose answer ends with a code.
+// Converts a gRPC step into a request step: an HTTP/2 POST whose response ends with a gRPC status code.
 
 import { DEFAULTS } from "../defaults.ts";
 import { type GrpcCode, numberOfCode, statusOfCode } from "../schema/grpc-codes.ts";
@@ -23,11 +23,11 @@ export interface CallOptions {
 interface CallContext {
   readonly targets: readonly string[] | null;
   readonly problems: Problem[];
-  /** Null where they are not read yet, or are faulty themselves: nothing can be compared with them. */
+  /** Returns null if the .proto files are not loaded yet or are invalid, in which case calls cannot be validated. */
   readonly protos: () => Protos | null;
 }
 
-/** The most digits of a `grpc-timeout`. */
+/** The value of a `grpc-timeout` header may have at most eight digits. */
 const MAX_TIMEOUT = 99_999_999;
 
 export function call(step: CallOptions, name: string, path: Path, context: CallContext): RequestStep {
@@ -36,8 +36,9 @@ export function call(step: CallOptions, name: string, path: Path, context: CallC
   const timeoutMs = ms(step.timeout, DEFAULTS.timeoutMs);
   const message = step.message ?? {};
   const type = typeOf(method, path, context);
-  const fault = type?.faultOf(message) ?? null;
-  if (fault !== null) problems.push({ path: [...path, "message"], message: `is no message for ${method}: ${fault}` });
+  const error = type?.errorOf(message) ?? null;
+  if (error !== null)
+    problems.push({ path: [...path, "message"], message: `is not a valid message for ${method}: ${error}` });
   return {
     kind: "http",
     name,
@@ -58,7 +59,7 @@ export function call(step: CallOptions, name: string, path: Path, context: CallC
   };
 }
 
-/** Null if nothing is known of it. */
+/** Returns the request type of a gRPC method, or null if the type is unknown. */
 function typeOf(method: string, path: Path, { protos, problems }: CallContext): MessageType | null {
   const rpc = protos()?.find(method);
   if (rpc === undefined) return null;

@@ -1,4 +1,4 @@
-// From a message as written to the request as which it counts.
+// Converts a `send` or `publish` step into a request step, so that messages are counted like requests.
 
 import { DEFAULTS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
@@ -8,7 +8,7 @@ import type { MqttSettings, RequestStep } from "../types.ts";
 import { type CaptureOptions, type ExpectOptions, capturesOf, checksOf } from "./checks.ts";
 import { ms } from "./executor.ts";
 
-/** How a scenario presents itself to brokers. */
+/** The credentials with which a scenario connects to MQTT brokers. */
 export type MqttLogin = Pick<MqttSettings, "clientId" | "username" | "password">;
 
 interface Common {
@@ -29,12 +29,12 @@ interface MessageContext {
   readonly mqtt: MqttLogin;
 }
 
-/** Null for a step that is no message. */
+/** Returns the key that makes a step a message step, or null for any other kind of step. */
 export function messageKey(step: Readonly<Record<string, unknown>>): "send" | "publish" | null {
   return Object.hasOwn(step, "send") ? "send" : Object.hasOwn(step, "publish") ? "publish" : null;
 }
 
-/** What it is called if it was given no name. */
+/** Returns the default name of a message step. */
 export function messageName(step: MessageOptions, { targets }: MessageContext): string {
   return "publish" in step ? `PUBLISH ${step.publish}` : `SEND ${targetOf(step, targets ?? []) ?? ""}`.trim();
 }
@@ -43,7 +43,7 @@ export function message(step: MessageOptions, name: string, path: Path, context:
   const { targets, problems, mqtt } = context;
   const target = targetOf(step, targets ?? []);
   if (target === null && targets !== null)
-    problems.push({ path: step.to === undefined ? path : [...path, "to"], message: misses(step, targets) });
+    problems.push({ path: step.to === undefined ? path : [...path, "to"], message: noTargetError(step, targets) });
   const common = {
     kind: "http" as const,
     name,
@@ -62,13 +62,13 @@ export function message(step: MessageOptions, name: string, path: Path, context:
       message: { isAnswered: qos > 0, mqtt: { topic, qos, retain, ...mqtt } },
     };
   }
-  const isAnswered = step.expect !== undefined || step.capture !== undefined;
+  const awaitsReply = step.expect !== undefined || step.capture !== undefined;
   return {
     ...common,
     method: "SEND",
     body: step.send,
     captures: capturesOf(step.capture ?? {}),
-    message: { isAnswered },
+    message: { isAnswered: awaitsReply },
   };
 }
 
@@ -76,7 +76,7 @@ function schemesOf(step: MessageOptions): readonly string[] {
   return MESSAGE_SCHEMES["publish" in step ? "publish" : "send"];
 }
 
-/** Null if the plan has no such target. */
+/** Returns the target that a message step is sent to, or null if the plan has no matching target. */
 function targetOf(step: MessageOptions, targets: readonly string[]): string | null {
   const fitting = targets.filter((target) => schemesOf(step).some((scheme) => target.startsWith(scheme)));
   if (step.to === undefined) return fitting[0] ?? null;
@@ -84,10 +84,10 @@ function targetOf(step: MessageOptions, targets: readonly string[]): string | nu
   return fitting.find((target) => target === wanted) ?? null;
 }
 
-function misses(step: MessageOptions, targets: readonly string[]): string {
+function noTargetError(step: MessageOptions, targets: readonly string[]): string {
   const schemes = schemesOf(step)
     .map((scheme) => `${scheme}//`)
     .join(" or ");
-  if (step.to === undefined) return `has nowhere to go: the plan has no target that begins with ${schemes}`;
-  return `must be a target of the plan that begins with ${schemes}; there are ${targets.join(", ")}`;
+  if (step.to === undefined) return `has no matching target: the plan needs a target that begins with ${schemes}`;
+  return `must be a target of the plan that begins with ${schemes}; the targets are ${targets.join(", ")}`;
 }

@@ -1,5 +1,5 @@
-// From the values of a plan to the plan. What the schema has refused is passed over, what several keys mean together
-// is judged here, so that one parse finds every fault of both kinds.
+// Converts the plain values of a document into a `Plan` and validates the rules that span several keys. Parts that
+// failed schema validation are skipped, so that a single parse reports both kinds of error.
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import { executorDurationMs } from "../schedule/duration.ts";
@@ -20,30 +20,30 @@ import type { MqttLogin } from "./message.ts";
 type Values = Readonly<Record<string, unknown>>;
 
 /**
- * The plan, and what is wrong with it apart from what the schema has found; it is complete only if neither has found
- * anything. `sound(path)` is false if the schema has found something at or below the path.
+ * Returns the plan and any problems beyond those that the schema found. The plan is complete only if there are no
+ * problems of either kind. `isValid(path)` returns false if the schema found an error at or below the path.
  */
-export function normalise(document: Values, sound: (path: Path) => boolean): { plan: Plan; problems: Problem[] } {
+export function normalise(document: Values, isValid: (path: Path) => boolean): { plan: Plan; problems: Problem[] } {
   const problems: Problem[] = [];
-  const data = readTables(document["data"], problems, sound);
-  const targets = readTargets(document["target"], problems, sound);
-  const protos = readProtos(document["protos"], problems, sound);
+  const data = readTables(document["data"], problems, isValid);
+  const targets = readTargets(document["target"], problems, isValid);
+  const protos = readProtos(document["protos"], problems, isValid);
   const scenarioMap = isMap(document["scenarios"]) ? document["scenarios"] : {};
   const context: FlowContext = {
     targets,
-    fields: knownFields(data, sound),
+    fields: knownFields(data, isValid),
     stepNames: explicitNames(scenarioMap, problems),
-    madeUpNames: new Map(),
+    generatedNames: new Map(),
     nextNumbers: new Map(),
     protos,
     mqtt: {},
     problems,
-    sound,
+    isValid,
   };
   const flows = new Map(Object.entries(scenarioMap).map(([name, options]) => [name, flowOf(name, options, context)]));
   const scenarios = [...flows].flatMap(([name, flow]) => scenarioOf(name, scenarioMap[name], flow, context));
-  const known = { flows, complete: sound(["scenarios"]), madeUpNames: context.madeUpNames };
-  const start = sound(["start"]) && isMap(document["start"]) ? document["start"] : {};
+  const known = { flows, complete: isValid(["scenarios"]), generatedNames: context.generatedNames };
+  const start = isValid(["start"]) && isMap(document["start"]) ? document["start"] : {};
   const plan: Plan = {
     name: typeof document["name"] === "string" ? document["name"] : "",
     targets: targets ?? [],
@@ -58,26 +58,26 @@ export function normalise(document: Values, sound: (path: Path) => boolean): { p
     ...(document["protos"] === undefined
       ? {}
       : { protos: isMap(document["protos"]) ? (document["protos"] as unknown as Descriptor) : { nested: {} } }),
-    thresholds: readThresholds(document["thresholds"], known, problems, sound),
+    thresholds: readThresholds(document["thresholds"], known, problems, isValid),
   };
   checkRequests(scenarios, problems);
   return { plan, problems };
 }
 
-/** Each request costs every load thread three histograms. */
+/** Limits the number of request steps, because each one needs its own histograms in every load thread. */
 function checkRequests(scenarios: readonly Scenario[], problems: Problem[]): void {
   const requests = scenarios.flatMap((scenario) => scenario.flow).filter((step) => step.kind === "http").length;
   if (requests <= LIMITS.requests) return;
-  const message = `have at most ${LIMITS.requests} requests in all, have ${requests}; split the plan`;
+  const message = `must have at most ${LIMITS.requests} requests in total, but have ${requests}; split the plan`;
   problems.push({ path: ["scenarios"], message, atKey: true });
 }
 
-function readTargets(target: unknown, problems: Problem[], sound: (path: Path) => boolean): string[] | null {
-  if (!sound(["target"])) return null;
+function readTargets(target: unknown, problems: Problem[], isValid: (path: Path) => boolean): string[] | null {
+  if (!isValid(["target"])) return null;
   if (target === undefined) {
     problems.push({
       path: ["target"],
-      message: "is missing; it is: the origin that the plan may touch, such as http://127.0.0.1:8080",
+      message: "is missing. The origin that the plan sends load to, such as http://127.0.0.1:8080.",
     });
     return null;
   }
@@ -85,35 +85,38 @@ function readTargets(target: unknown, problems: Problem[], sound: (path: Path) =
   return [...new Set(origins)];
 }
 
-function readTables(data: unknown, problems: Problem[], sound: (path: Path) => boolean): Record<string, DataTable> {
+function readTables(data: unknown, problems: Problem[], isValid: (path: Path) => boolean): Record<string, DataTable> {
   const tables: Record<string, DataTable> = {};
   for (const [name, table] of Object.entries(isMap(data) ? data : {})) {
     const path = ["data", name];
-    tables[name] = sound(path) ? readTable(table as TableDocument, path, problems) : UNREAD;
+    tables[name] = isValid(path) ? readTable(table as TableDocument, path, problems) : UNREAD;
   }
   checkTables(tables, problems);
   return tables;
 }
 
-/** Read when the first call asks for them: a plan without calls needs no protobufjs. Null where they are unknown or faulty. */
-function readProtos(written: unknown, problems: Problem[], sound: (path: Path) => boolean): () => Protos | null {
+/**
+ * Returns a lazy loader for the protobuf definitions, so that a plan without gRPC calls never loads protobufjs. The
+ * loader returns null if the definitions are not loaded yet or are invalid.
+ */
+function readProtos(written: unknown, problems: Problem[], isValid: (path: Path) => boolean): () => Protos | null {
   let protos: Protos | null | undefined;
   return () => {
     if (protos !== undefined) return protos;
-    const isKnown = written === undefined || (isMap(written) && sound(["protos"]));
+    const isKnown = written === undefined || (isMap(written) && isValid(["protos"]));
     const read = isKnown ? Protos.read((written ?? { nested: {} }) as unknown as Descriptor) : null;
     if (read?.ok === false) problems.push({ path: ["protos"], message: read.message });
     return (protos = read?.ok === true ? read.value : null);
   };
 }
 
-function knownFields(data: Readonly<Record<string, DataTable>>, sound: (path: Path) => boolean): string[] | null {
+function knownFields(data: Readonly<Record<string, DataTable>>, isValid: (path: Path) => boolean): string[] | null {
   const tables = Object.values(data);
-  if (!sound(["data"]) || tables.some((table) => table.fields.length === 0)) return null;
+  if (!isValid(["data"]) || tables.some((table) => table.fields.length === 0)) return null;
   return tables.flatMap((table) => table.fields);
 }
 
-/** Names given to steps. Names that are made up avoid them, wherever in the plan they stand. */
+/** Collects the explicit step names of the whole plan, so that generated names can avoid them. */
 function explicitNames(scenarios: Values, problems: Problem[]): Set<string> {
   const names = new Set<string>();
   for (const [scenario, options] of Object.entries(scenarios)) {
@@ -123,7 +126,7 @@ function explicitNames(scenarios: Values, problems: Problem[]): Set<string> {
       if (typeof name !== "string") continue;
       if (names.has(name)) {
         const message =
-          "is the name of another step already; names are unique in the plan, so that results can be told apart";
+          "is already the name of another step; names must be unique in the plan, because results are listed by name";
         problems.push({ path: ["scenarios", scenario, "flow", i, "name"], message });
       }
       names.add(name);
@@ -137,20 +140,22 @@ function flowOf(name: string, written: unknown, context: FlowContext): Step[] {
   if (!Array.isArray(flow)) return [];
   const path = ["scenarios", name];
   const mqtt =
-    isMap(written) && isMap(written["mqtt"]) && context.sound([...path, "mqtt"]) ? (written["mqtt"] as MqttLogin) : {};
+    isMap(written) && isMap(written["mqtt"]) && context.isValid([...path, "mqtt"])
+      ? (written["mqtt"] as MqttLogin)
+      : {};
   return normaliseFlow(flow, [...path, "flow"], { ...context, mqtt });
 }
 
 function scenarioOf(name: string, written: unknown, flow: readonly Step[], context: FlowContext): Scenario[] {
   if (!isMap(written)) return [];
   const path = ["scenarios", name];
-  // Faults in the flow do not hide those of the other options.
-  if (!Object.keys(written).every((key) => key === "flow" || context.sound([...path, key]))) return [];
-  if (missesOption(path, written, context)) return [];
+  // Errors in the flow must not hide errors in the scenario's other options.
+  if (!Object.keys(written).every((key) => key === "flow" || context.isValid([...path, key]))) return [];
+  if (lacksRequiredOption(path, written, context)) return [];
   const options = written as unknown as ScenarioOptions;
   const executor = normaliseExecutor(options, path, context.problems);
   if (executor === null) return [];
-  const isKnown = context.sound([...path, "flow"]);
+  const isKnown = context.isValid([...path, "flow"]);
   if (
     isKnown &&
     "connections" in executor &&
@@ -158,7 +163,7 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   ) {
     context.problems.push({
       path: [...path, "connections"],
-      message: "is for messages, of which the flow has none; requests have maxVUs and http",
+      message: "is only for flows with send or publish steps; for requests, use maxVUs and http",
     });
   }
   if (
@@ -168,7 +173,7 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   ) {
     context.problems.push({
       path: [...path, "mqtt"],
-      message: "is for a flow that publishes, which this one does not",
+      message: "is only for flows with a publish step",
     });
   }
   const startTimeMs = ms(options.startTime, 0);
@@ -183,35 +188,35 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   ];
 }
 
-/** True if the schema reports a key that is not there. */
-function missesOption(path: Path, written: Values, context: FlowContext): boolean {
+/** Returns true if the schema reported that a required executor option is missing. */
+function lacksRequiredOption(path: Path, written: Values, context: FlowContext): boolean {
   const options = ["rate", "duration", "stages", "vus", "iterations", "executor"];
-  return options.some((key) => !Object.hasOwn(written, key) && !context.sound([...path, key]));
+  return options.some((key) => !Object.hasOwn(written, key) && !context.isValid([...path, key]));
 }
 
-interface Known {
-  /** By the name of the scenario. */
+interface KnownSteps {
+  /** The steps of each scenario, keyed by scenario name. */
   readonly flows: ReadonlyMap<string, readonly Step[]>;
-  /** Every step is known, so that a name which is not among them is wrong. */
+  /** True if all steps are valid, so that a threshold which names any other step is an error. */
   readonly complete: boolean;
-  readonly madeUpNames: FlowContext["madeUpNames"];
+  readonly generatedNames: FlowContext["generatedNames"];
 }
 
 function readThresholds(
   written: unknown,
-  known: Known,
+  known: KnownSteps,
   problems: Problem[],
-  sound: (path: Path) => boolean,
+  isValid: (path: Path) => boolean,
 ): Threshold[] {
   const thresholds: Threshold[] = [];
   for (const [text, list] of Object.entries(isMap(written) ? written : {})) {
     const path = ["thresholds", text];
     const selector = readSelector(text);
-    const message = selector.ok ? tagFault(selector.value, known) : selector.message;
+    const message = selector.ok ? tagError(selector.value, known) : selector.message;
     if (message !== null) problems.push({ path, message, atKey: true });
     if (!selector.ok || !Array.isArray(list)) continue;
     for (const [i, item] of list.entries()) {
-      if (!sound([...path, i])) continue;
+      if (!isValid([...path, i])) continue;
       const threshold = thresholdOf(item, selector.value, [...path, i], problems);
       if (threshold !== null) thresholds.push(threshold);
     }
@@ -219,7 +224,7 @@ function readThresholds(
   return thresholds;
 }
 
-function tagFault({ metric, tags }: Selector, known: Known): string | null {
+function tagError({ metric, tags }: Selector, known: KnownSteps): string | null {
   const { scenario, name } = tags;
   const names = [...known.flows.keys()];
   if (scenario !== undefined && !names.includes(scenario)) {
@@ -227,17 +232,17 @@ function tagFault({ metric, tags }: Selector, known: Known): string | null {
   }
   if (!known.complete) return null;
   const flows = scenario === undefined ? [...known.flows.values()].flat() : (known.flows.get(scenario) ?? []);
-  const some = OF_PROTOCOL[metric];
-  const requests = flows.flatMap((step) => (step.kind === "http" && some?.has(step) !== false ? [step] : []));
-  const where = scenario === undefined ? "the plan" : `the scenario ${scenario}`;
-  if (some !== undefined && requests.length === 0) return `is of ${some.what}, of which ${where} has none`;
+  const protocol = OF_PROTOCOL[metric];
+  const requests = flows.flatMap((step) => (step.kind === "http" && protocol?.has(step) !== false ? [step] : []));
+  const where = scenario === undefined ? "the plan" : `scenario ${scenario}`;
+  if (protocol !== undefined && requests.length === 0) return `measures ${protocol.what}, but ${where} has none`;
   if (name === undefined) return null;
   const steps = requests.map((step) => step.name);
-  const same = steps.filter((step) => known.madeUpNames.get(step) === name);
+  const same = steps.filter((step) => known.generatedNames.get(step) === name);
   if (same.length > 1 && same.includes(name))
-    return `would judge only the first of ${same.length} requests ${name} in ${where}; give each a name of its own`;
+    return `would apply only to the first of ${same.length} requests named ${name} in ${where}; give each a name of its own`;
   if (steps.includes(name)) return null;
-  const among = some === undefined ? "" : ` among its ${some.what}`;
+  const among = protocol === undefined ? "" : ` among its ${protocol.what}`;
   return `names the step ${name}, which ${where} does not have${among}${didYouMean(name, steps)}`;
 }
 

@@ -1,4 +1,4 @@
-// From a request step as written to what is sent: URL, headers and body.
+// Builds the URL, headers and body of an HTTP request step.
 
 import { METHODS } from "../schema/request.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
@@ -7,7 +7,7 @@ import { mapLiterals, parseTemplate } from "../syntax/template.ts";
 import { readStepUrl } from "../syntax/url.ts";
 import type { BodyFormat } from "../types.ts";
 
-/** Media types whose text is JSON (WHATWG MIME Sniffing, and lines of JSON). */
+/** Matches the JSON media types of the WHATWG MIME Sniffing standard, and newline-delimited JSON. */
 const JSON_TYPE = /^(?:(?:application|text)\/json|application\/x-ndjson|[^/]+\/[^/]+\+json)$/;
 const FORM_TYPE = "application/x-www-form-urlencoded";
 
@@ -20,12 +20,12 @@ export interface RequestOptions {
   readonly form?: Readonly<Record<string, Scalar>>;
 }
 
-/** The method's key, `get`, of a step that the schema has accepted; null for a pause. */
+/** Returns the HTTP method key (such as `get`) of a validated step, or null if the step has none. */
 export function methodOf(step: Readonly<Record<string, unknown>>): (typeof METHODS)[number] | null {
   return METHODS.find((method) => Object.hasOwn(step, method)) ?? null;
 }
 
-/** The URL template, encoded; `targets` is null where they are faulty themselves and nothing can be compared. */
+/** Returns the percent-encoded URL template. If `targets` is null (they are invalid), the origin is not checked. */
 export function urlOf(text: string, targets: readonly string[] | null, path: Path, problems: Problem[]): string {
   const url = readStepUrl(valid(parseTemplate(text)), targets);
   if (url.ok) return url.value;
@@ -33,7 +33,10 @@ export function urlOf(text: string, targets: readonly string[] | null, path: Pat
   return text;
 }
 
-/** Headers as written below `key`, and the content type that the body implies where none is. */
+/**
+ * Returns the step's headers, adding the content type that the body implies if none is set. `key` is the plan key under
+ * which errors are reported.
+ */
 export function headersOf(
   step: RequestOptions,
   path: Path,
@@ -47,7 +50,7 @@ export function headersOf(
     if (seen.has(lower))
       problems.push({
         path: [...path, key, name],
-        message: `stands twice: header names ignore case`,
+        message: `appears twice: header names ignore case`,
         atKey: true,
       });
     seen.add(lower);
@@ -60,8 +63,8 @@ export function headersOf(
 }
 
 /**
- * How values must be escaped in the body: by the step's own word for it, else by the content type among `headers`. A
- * content type that is itself a variable is not known here, and the body counts as text.
+ * Returns how variable values must be escaped in the body. The `json` and `form` keys decide this directly, and for
+ * `body` the content type decides. If the content type is itself a variable, the body is treated as plain text.
  */
 export function bodyFormatOf(step: RequestOptions, headers: Readonly<Record<string, string>>): BodyFormat {
   if (step.json !== undefined) return "json";
@@ -72,7 +75,7 @@ export function bodyFormatOf(step: RequestOptions, headers: Readonly<Record<stri
   return JSON_TYPE.test(mediaType) ? "json" : mediaType === FORM_TYPE ? "form" : "text";
 }
 
-/** Template of the body; null = none. */
+/** Returns the template of the request body, or null if the request has no body. */
 export function bodyOf(step: RequestOptions): string | null {
   if (step.json !== undefined) return JSON.stringify(step.json);
   if (step.form === undefined) return step.body ?? null;

@@ -1,29 +1,29 @@
-// The rate curve of a plan in closed form: how many arrivals are due by t, and when arrival k is due.
+// Computes a plan's rate curve in closed form: how many arrivals are due by time t, and when arrival k is due.
 
 import type { ArrivalRateExecutor, RateCurveSpec } from "../types.ts";
 
-/** A number of arrivals that is so little above a whole one is that one. */
+/** An arrival count that exceeds a whole number by less than this is treated as a floating-point rounding error. */
 const ROUNDING = 1e-6;
 
 interface Leg {
-  /** Start of the leg since the start of the curve. */
+  /** The start of this leg, in seconds since the start of the curve. */
   readonly fromS: number;
   readonly lengthS: number;
-  /** Arrivals (fractional) before the leg. */
+  /** The number of arrivals that are due before this leg, which may be fractional. */
   readonly before: number;
   readonly within: number;
   readonly startPerSecond: number;
-  /** Change of rate per second. */
+  /** The amount by which the rate changes each second. */
   readonly slope: number;
 }
 
 /**
- * Piecewise linear rate with exact integral and inverse. Only + - * / and sqrt are used, which IEEE 754 rounds
- * correctly, so every agent computes the very same times.
+ * A piecewise linear rate with an exact integral and inverse. The class uses only + - * / and sqrt, which IEEE 754
+ * rounds correctly, so every agent computes identical times.
  */
 export class RateCurve {
   readonly durationMs: number;
-  /** Number of arrivals: 0 <= k < total. */
+  /** The total number of arrivals, which are numbered 0 <= k < total. */
   readonly total: number;
   readonly #legs: readonly Leg[];
 
@@ -45,11 +45,11 @@ export class RateCurve {
     }
     this.#legs = legs;
     this.durationMs = fromS * 1000;
-    // An arrival is due when the integral reaches its number, the first at once. The sign of a zero is rounding, too.
+    // Arrival k is due when the integral reaches k, so arrival 0 is due immediately. `Math.max` turns -0 into 0.
     this.total = Math.max(0, Math.ceil(before - ROUNDING));
   }
 
-  /** Rate at `elapsedMs`, per second; 0 outside the curve. */
+  /** Returns the rate per second at `elapsedMs`, or 0 outside the curve. */
   rateAt(elapsedMs: number): number {
     const s = elapsedMs / 1000;
     for (const leg of this.#legs) {
@@ -58,7 +58,7 @@ export class RateCurve {
     return 0;
   }
 
-  /** Integral of the rate from 0 to `elapsedMs`. */
+  /** Returns the integral of the rate from 0 to `elapsedMs`. */
   #integral(elapsedMs: number): number {
     const s = elapsedMs / 1000;
     if (s <= 0) return 0;
@@ -73,7 +73,7 @@ export class RateCurve {
     return sum;
   }
 
-  /** When arrival `k` is due, milliseconds since the start; Infinity if k >= total. */
+  /** Returns when arrival `k` is due, in milliseconds since the start, or Infinity if k >= total. */
   timeOfMs(k: number): number {
     if (k >= this.total) return Number.POSITIVE_INFINITY;
     const leg = this.#legs[this.#legOf(k)]!;
@@ -84,7 +84,10 @@ export class RateCurve {
     return (leg.fromS + Math.min(seconds, leg.lengthS)) * 1000;
   }
 
-  /** Smallest arrival due at or after `elapsedMs`; `total` if none is. Consistent with `timeOfMs` to the last bit. */
+  /**
+   * Returns the first arrival that is due at or after `elapsedMs`, or `total` if there is none. The result agrees
+   * exactly with `timeOfMs`.
+   */
   firstAtOrAfter(elapsedMs: number): number {
     let k = Math.min(this.total, Math.max(0, Math.ceil(this.#integral(elapsedMs))));
     while (k > 0 && this.timeOfMs(k - 1) >= elapsedMs) k--;
@@ -93,8 +96,9 @@ export class RateCurve {
   }
 
   /**
-   * Leg in which arrival k falls: the last one with before <= k that has arrivals of its own. What would be due just as a pause begins is due
-   * after it, as it would not be at all if the pause were the end.
+   * Returns the index of the leg that contains arrival k: the last leg with before <= k that has any arrivals. An
+   * arrival that falls exactly on the start of a pause is due after the pause, because it would not exist at all if the
+   * curve ended there.
    */
   #legOf(k: number): number {
     let low = 0;
@@ -111,7 +115,9 @@ export class RateCurve {
 
 const curves = new WeakMap<ArrivalRateExecutor, RateCurve>();
 
-/** That of an executor, remembered: summaries ask for it with every point of a series. */
+/**
+ * Returns the rate curve of an executor. Curves are cached, because a summary needs one for each point of its series.
+ */
 export function curveOf(executor: ArrivalRateExecutor): RateCurve {
   const known = curves.get(executor);
   if (known !== undefined) return known;

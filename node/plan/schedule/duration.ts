@@ -1,9 +1,9 @@
-// How long a plan lasts, from its executors alone.
+// Computes how long a plan lasts from its executors.
 
 import type { Executor, Plan } from "../types.ts";
 import { isDealt } from "./iteration-shares.ts";
 
-/** Time in which an executor starts iterations. */
+/** Returns the length of the period in which an executor starts iterations. */
 export function executorDurationMs(executor: Executor): number {
   switch (executor.kind) {
     case "constant-arrival-rate":
@@ -19,7 +19,10 @@ export function executorDurationMs(executor: Executor): number {
   }
 }
 
-/** From the start of the run until nothing starts any more. Remembered: it is asked for with every frame. */
+/**
+ * Returns the time from the start of the run until no more iterations start. The result is cached, because it is needed
+ * for every frame.
+ */
 export function durationMs(plan: Plan): number {
   const known = durations.get(plan);
   if (known !== undefined) return known;
@@ -31,13 +34,16 @@ export function durationMs(plan: Plan): number {
 
 const durations = new WeakMap<Plan, number>();
 
-/** The same if executors with a number of iterations have nothing to do; they may be over at any time. */
+/**
+ * Returns the shortest time that a run can last. Executors with a fixed number of iterations are ignored, because they
+ * may finish at any time.
+ */
 export function leastDurationMs(plan: Plan): number {
   const timed = plan.scenarios.filter(({ executor }) => !isDealt(executor));
   return Math.max(0, ...timed.map((scenario) => scenario.startTimeMs + executorDurationMs(scenario.executor)));
 }
 
-/** From the start of the run until the last iteration in flight has ended or been interrupted. */
+/** Returns the time from the start of the run until the last iteration has finished or been interrupted. */
 export function endMs(plan: Plan): number {
   return Math.max(
     ...plan.scenarios.map(

@@ -1,37 +1,41 @@
-// Whose iterations the executors with a fixed number of them are: dealt to virtual users, so that nobody has to count.
+// Assigns the iterations of `shared-iterations` and `per-vu-iterations` to VUs in advance, so that the swarm needs no
+// shared counter.
 //
-// Virtual user v of V belongs to the owner of its position on the circle at the instant at which the scenario starts, for
-// good. Iteration k of `shared-iterations` is dealt to user k mod V; the users of one owner share what they were dealt.
-// What an owner has not started when it goes is started by nobody else: no other could know how far it had come.
+// VU v of V belongs permanently to the owner of its position on the circle at the moment the scenario starts. Iteration
+// k of `shared-iterations` is assigned to VU k mod V, and the VUs of one owner share their assigned iterations. If an
+// owner leaves, no other agent starts its remaining iterations, because no other agent knows exactly how far it got.
 
 import type { Executor, IterationsExecutor } from "../types.ts";
 import { ownedBelow, type Stripe, StripeWalk } from "./stripe.ts";
 
-/** Whether an executor starts a fixed number of iterations, and is over when they have ended. */
+/** Returns true if the executor runs a fixed number of iterations and ends when they have finished. */
 export function isDealt(executor: Executor): executor is IterationsExecutor {
   return executor.kind === "shared-iterations" || executor.kind === "per-vu-iterations";
 }
 
-/** Iterations of the whole swarm. */
+/** Returns the total number of iterations across the whole swarm. */
 export function iterationsDue({ kind, vus, iterations }: IterationsExecutor): number {
   return kind === "shared-iterations" ? iterations : vus * iterations;
 }
 
-/** Iterations of whoever owns a stripe at the start: over a cut of the circle they add up to `iterationsDue`. O(users owned). */
+/**
+ * Returns the number of iterations assigned to the owner of a stripe. The counts of stripes that tile the circle add up
+ * to `iterationsDue`. The cost is linear in the number of owned VUs.
+ */
 export function iterationsDealt({ kind, vus, iterations }: IterationsExecutor, stripe: Stripe): number {
   const users = ownedBelow(stripe, vus);
   if (kind === "per-vu-iterations") return users * iterations;
   return users * Math.floor(iterations / vus) + ownedBelow(stripe, iterations % vus);
 }
 
-/** Numbers of the shared iterations that the owner of a stripe was dealt, in the order in which its users take them. */
+/** Produces the numbers of the shared iterations assigned to a stripe, in the order in which its VUs take them. */
 export class Pool {
   readonly #vus: number;
   readonly #walk: StripeWalk;
   #round: number;
   #vu: number;
 
-  /** `taken` of them have been taken before. The stripe owns at least one of the users. */
+  /** Skips the first `taken` iterations, which were started earlier. The stripe must own at least one VU. */
   constructor(stripe: Stripe, vus: number, taken: number) {
     this.#vus = vus;
     const users = ownedBelow(stripe, vus);

@@ -1,16 +1,16 @@
-// When load might be offered: what the load threads and the simulator judge the past by.
+// Describes when an agent was allowed to send load. The load threads and the simulator check past instants against it.
 
-/** Until when load may be offered, and the last time during which it might not. All on one clock. */
+/** The time until which an agent may send load, and the latest gap in which it could not. All times use one clock. */
 export interface Lease {
   readonly untilMs: number;
-  /** How often a lapsed lease was renewed; 0: never, then there is no gap. */
+  /** The number of times the lease was renewed after it had lapsed. If it is 0, there has been no gap. */
   readonly generation: number;
-  /** The latest gap: after the one and before the other instant, nothing was due here. */
+  /** The latest gap lies between `lapsedAtMs` and `renewedAtMs`. No arrivals in that gap belong to this agent. */
   readonly lapsedAtMs: number;
   readonly renewedAtMs: number;
 }
 
-/** The lease of runs that hold their share whatever happens. */
+/** A lease that never expires, used for runs with `onMinority: hold`. */
 export const UNBOUNDED: Lease = {
   untilMs: Number.POSITIVE_INFINITY,
   generation: 0,
@@ -18,7 +18,9 @@ export const UNBOUNDED: Lease = {
   renewedAtMs: Number.NEGATIVE_INFINITY,
 };
 
-/** Whether load might be offered at an instant that has passed, as far as is known: of the gaps the latest is. */
+/**
+ * Returns true if the lease allowed load at a past instant. Only the latest gap is known, so earlier gaps are ignored.
+ */
 export function covers({ untilMs, lapsedAtMs, renewedAtMs }: Lease, atMs: number): boolean {
   return atMs <= untilMs && (atMs <= lapsedAtMs || atMs >= renewedAtMs);
 }

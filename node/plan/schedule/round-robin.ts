@@ -1,8 +1,8 @@
-// Whose arrivals are whose where users take turns, so that each has the same rate: arrival k is that of user k mod users.
+// Assigns arrivals to VUs in round-robin order, so that every VU has the same rate. Arrival k belongs to VU k mod V.
 
 import { type Stripe, StripeWalk, type Walk } from "./stripe.ts";
 
-/** Numbers of the users that a stripe owns, ascending. O(owned). */
+/** Returns the numbers of the VUs that a stripe owns, in ascending order. The cost is linear in their count. */
 export function usersOf(stripe: Stripe, users: number): number[] {
   const own: number[] = [];
   const walk = new StripeWalk(stripe);
@@ -10,7 +10,7 @@ export function usersOf(stripe: Stripe, users: number): number[] {
   return own;
 }
 
-/** Walks the arrivals of a stripe's users, in order. */
+/** Iterates in order over the arrivals of the VUs that a stripe owns. */
 export class TurnWalk implements Walk {
   readonly #users: number;
   readonly #own: readonly number[];

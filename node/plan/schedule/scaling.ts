@@ -1,15 +1,18 @@
-// A load that is changed while it is on: the plan's own, times a factor from some instant on.
+// Scales the load of a running plan by factors, each of which applies from a given instant.
 
 import { LIMITS } from "../defaults.ts";
 import type { ArrivalRateExecutor, Executor, Plan, RateCurveSpec, Scenario } from "../types.ts";
 
-/** From `fromMs` after the start of the run on, `factor` times what the plan says; until then, what was before. */
+/** A scaling step: from `fromMs` after the start of the run, the load is `factor` times the planned load. */
 export interface Factor {
   readonly fromMs: number;
   readonly factor: number;
 }
 
-/** Changes of one run: a hello has those of a hundred runs, and may have 50,000 messages (`node/wire/bounds.ts`). */
+/**
+ * The maximum number of scaling steps in one run. A hello carries the steps of up to 100 runs and may contain at most
+ * 50,000 protobuf messages (`node/wire/bounds.ts`).
+ */
 export const MAX_FACTORS = 200;
 export const MAX_FACTOR = 1000;
 
@@ -17,17 +20,20 @@ export function factorAt(factors: readonly Factor[], elapsedMs: number): number 
   return factors.findLast(({ fromMs }) => fromMs <= elapsedMs)?.factor ?? 1;
 }
 
-/** Factors of a run, ascending in time, as its scenario counts the time. */
+/** Shifts a run's factors, which are sorted by time, so that their times count from the start of the scenario. */
 export function factorsOf({ startTimeMs }: Scenario, factors: readonly Factor[] = []): readonly Factor[] {
   return startTimeMs === 0 ? factors : factors.map(({ fromMs, factor }) => ({ fromMs: fromMs - startTimeMs, factor }));
 }
 
-/** An arrival rate under factors of its scenario. It lasts as long, and what was due before a factor is due when it was. */
+/**
+ * Applies a scenario's factors to an arrival-rate executor. The duration stays the same, and so do the times of all
+ * arrivals before a factor takes effect.
+ */
 export function scaled(executor: ArrivalRateExecutor, factors: readonly Factor[]): ArrivalRateExecutor {
-  return factors.length === 0 ? executor : { ...executor, curve: times(executor.curve, factors) };
+  return factors.length === 0 ? executor : { ...executor, curve: multiplyCurve(executor.curve, factors) };
 }
 
-/** The plan with the rates that the swarm offers. */
+/** Returns a copy of the plan with the factors applied to all arrival rates. */
 export function withRates(plan: Plan, factors: readonly Factor[] = []): Plan {
   if (factors.length === 0) return plan;
   const scenarios = plan.scenarios.map((scenario) => {
@@ -37,36 +43,36 @@ export function withRates(plan: Plan, factors: readonly Factor[] = []): Plan {
   return { ...plan, scenarios };
 }
 
-/** Why a plan cannot be scaled like that; null if it can. `factor`: from 0 to LARGEST_FACTOR. */
+/** Returns why the plan cannot be scaled by `factor` (0 to `MAX_FACTOR`), or null if it can. */
 export function whyNotScaled({ scenarios }: Plan, factor: number): string | null {
   const demands = scenarios.flatMap(({ executor }) => demandOf(executor) ?? []);
-  if (demands.length === 0) return "its iterations are counted, so that there is no rate to change";
+  if (demands.length === 0) return "it runs a fixed number of iterations, so there is no rate to change";
   return factor * Math.max(...demands) > 1 ? "that is more than any plan may ask for" : null;
 }
 
-/** The most it asks for, as a part of what any plan may; null if its iterations are counted. */
+/** Returns the executor's peak rate or VU count as a fraction of the limit, or null for fixed iterations. */
 function demandOf(executor: Executor): number | null {
   switch (executor.kind) {
     case "constant-arrival-rate":
     case "ramping-arrival-rate":
       return (
         executor.curve.stages.reduce(
-          (most, stage) => Math.max(most, stage.targetPerSecond),
+          (max, stage) => Math.max(max, stage.targetPerSecond),
           executor.curve.startPerSecond,
         ) / LIMITS.ratePerSecond
       );
     case "constant-vus":
       return executor.vus / LIMITS.vus;
     case "ramping-vus":
-      return executor.stages.reduce((most, stage) => Math.max(most, stage.target), executor.startVUs) / LIMITS.vus;
+      return executor.stages.reduce((max, stage) => Math.max(max, stage.target), executor.startVUs) / LIMITS.vus;
     case "shared-iterations":
     case "per-vu-iterations":
       return null;
   }
 }
 
-/** Each change cuts a stage in two, with one that takes no time between them: the jump. */
-function times({ startPerSecond, stages }: RateCurveSpec, factors: readonly Factor[]): RateCurveSpec {
+/** Multiplies a curve by factors. Each factor splits a stage in two and inserts a zero-length stage for the jump. */
+function multiplyCurve({ startPerSecond, stages }: RateCurveSpec, factors: readonly Factor[]): RateCurveSpec {
   const changes = factors.filter(({ fromMs }) => fromMs > 0);
   const first = factorAt(factors, 0);
   const cut: { durationMs: number; targetPerSecond: number }[] = [];

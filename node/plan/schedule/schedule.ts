@@ -1,4 +1,5 @@
-// One owner's arrivals in time: the plan's rate curve crossed with the stripes the owner holds over time.
+// Computes when one owner's arrivals are due, by combining the plan's rate curve with the stripes that the owner holds
+// over time.
 
 import type { Plan } from "../types.ts";
 import type { RateCurve } from "./curve.ts";
@@ -11,46 +12,46 @@ export interface Segment {
   readonly stripe: Stripe;
 }
 
-/** What one agent's load engine has to do for a run, now and at every change already known. */
+/** The work that one agent's load engine has to do for a run, including all future changes that are already known. */
 export interface Assignment {
   readonly run: string;
   readonly plan: Plan;
-  /** Swarm time of the run's second 0. */
+  /** The swarm time at which the run starts. */
   readonly startAtMs: number;
-  /** Nothing starts at or after this instant: end of the plan, a stop, or the run's `notAfter`. */
+  /** No iteration starts at or after this instant. It is the end of the plan, a stop, or the run's `notAfter`. */
   readonly endAtMs: number;
-  /** Iterations in flight by then have so long to end at most; absent: what the plan grants them. */
+  /** The time that iterations in flight at `endAtMs` have to finish. If absent, the plan's `gracefulStop` applies. */
   readonly graceMs?: number | undefined;
-  /** Ascending; the first one holds from the beginning of time. */
+  /** The segments are sorted by time. The first one also applies to all earlier instants. */
   readonly segments: readonly Segment[];
-  /** Changes of the run's rate; absent: none. */
+  /** The scaling steps of the run. The field is absent if the run was never scaled. */
   readonly factors?: readonly Factor[];
-  /** The plan's share is offered also while the agent's lease has lapsed; absent: it is not. */
+  /** If true, the agent keeps sending its share of the load even while its lease has lapsed. */
   readonly ignoresLease?: boolean;
 }
 
-/** The stripe in force at `nowMs`; the first one holds from the beginning of time. */
+/** Returns the stripe that applies at `nowMs`. The first segment also applies to all earlier instants. */
 export function stripeAt(segments: readonly Segment[], nowMs: number): Stripe {
   let stripe = segments[0]?.stripe ?? { low: 0, width: 0 };
   for (const segment of segments) if (segment.fromMs <= nowMs) stripe = segment.stripe;
   return stripe;
 }
 
-/** News of shares say nothing of those long past; what was known of them stays true. */
-export function remembered(known: readonly Segment[], news: readonly Segment[]): Segment[] {
-  const firstMs = news[0]?.fromMs ?? Number.POSITIVE_INFINITY;
-  return [...known.filter(({ fromMs }) => fromMs < firstMs), ...news];
+/** Merges an update into the known segments. An update omits old segments, so those before its first one are kept. */
+export function remembered(known: readonly Segment[], update: readonly Segment[]): Segment[] {
+  const firstMs = update[0]?.fromMs ?? Number.POSITIVE_INFINITY;
+  return [...known.filter(({ fromMs }) => fromMs < firstMs), ...update];
 }
 
-/** An arrival that is mine: its number in the whole swarm's sequence and the swarm time at which it is due. */
+/** An arrival of this owner: its number in the swarm-wide sequence and the swarm time at which it is due. */
 export interface Arrival {
   readonly k: number;
   readonly atMs: number;
 }
 
 /**
- * Hands out an owner's arrivals in order. Ownership is decided by the segment in force at the arrival's own time, so
- * two owners whose segments agree never both, and never neither, own an arrival, wherever the boundary falls.
+ * Produces an owner's arrivals in order. An arrival belongs to the owner of the segment that applies at the arrival's
+ * own time. Owners whose segments agree therefore never duplicate or miss an arrival, wherever a boundary falls.
  */
 export class OwnArrivals {
   #curve: RateCurve;
@@ -59,14 +60,14 @@ export class OwnArrivals {
   #segment = -1;
   #walk: Walk | null = null;
   readonly #walkOf: (stripe: Stripe) => Walk;
-  /** First arrival of the next segment: where the walk of this one ends. */
+  /** The first arrival of the next segment, at which the walk over the current segment ends. */
   #endK = 0;
   #k = Number.POSITIVE_INFINITY;
-  /** All arrivals below this one were handed out or passed over for good. */
+  /** All arrivals with a lower number than this have been consumed or permanently skipped. */
   #passedK = 0;
   #next: Arrival | null = null;
 
-  /** Arrivals due before swarm time `nowMs` are passed over: whoever owned them then has dealt with them. */
+  /** Arrivals due before swarm time `nowMs` are skipped, because their previous owner has handled them. */
   constructor(
     curve: RateCurve,
     startAtMs: number,
@@ -81,16 +82,16 @@ export class OwnArrivals {
     this.retarget(segments, nowMs);
   }
 
-  /** The next own arrival, or null when none is left under the segments known. Does not consume it. */
+  /** Returns the owner's next arrival without consuming it, or null if the known segments hold no more. */
   peek(): Arrival | null {
     const k = this.#k;
     if (k === Number.POSITIVE_INFINITY) return null;
-    // Asked for several times before it is taken.
+    // The arrival is cached, because callers peek several times before they consume it.
     if (this.#next === null || this.#next.k !== k) this.#next = { k, atMs: this.#atMs(k) };
     return this.#next;
   }
 
-  /** Consumes the arrival last peeked at. */
+  /** Consumes the arrival that `peek` returns. */
   advance(): void {
     if (this.#k === Number.POSITIVE_INFINITY) return;
     this.#passedK = this.#k + 1;
@@ -99,8 +100,8 @@ export class OwnArrivals {
   }
 
   /**
-   * New segments, for arrivals due at or after swarm time `nowMs`. Take everything due before that first: it is passed
-   * over, so that news which comes late never makes two owners of one arrival.
+   * Switches to new segments for the arrivals due at or after swarm time `nowMs`. The caller must first consume all
+   * earlier arrivals. They are skipped here, so that a late update never gives an arrival two owners.
    */
   retarget(segments: readonly Segment[], nowMs: number, curve = this.#curve): void {
     const counted = this.#firstAtOrAfter(nowMs);
@@ -108,12 +109,13 @@ export class OwnArrivals {
     this.#curve = curve;
     this.#next = null;
     const first = this.#firstAtOrAfter(nowMs);
-    // A curve that was heard of late counts otherwise by now: one arrival is left out, so that no series of such news can make more.
+    // A curve that arrives late numbers the current arrivals differently. One arrival is then skipped, so that repeated
+    // late updates cannot add arrivals.
     this.#passedK = first === counted ? Math.max(this.#passedK, first) : first + 1;
     this.#enter(0);
   }
 
-  /** Arrivals due before swarm time `swarmMs` that have not been consumed are not this owner's business any more. */
+  /** Permanently skips all unconsumed arrivals that are due before swarm time `swarmMs`. */
   passOver(swarmMs: number): void {
     const firstK = this.#firstAtOrAfter(swarmMs);
     if (firstK <= this.#passedK) return;
@@ -128,9 +130,9 @@ export class OwnArrivals {
   }
 
   /**
-   * Smallest arrival whose `atMs` is at or after swarm time `swarmMs`. The sum of a wall-clock time and a time of the
-   * curve is rounded (to 0.2 us), so the curve's own answer can be off by what falls into that: it would pass over an
-   * arrival that `peek` says is still to come.
+   * Returns the first arrival whose `atMs` is at or after swarm time `swarmMs`. Adding a curve offset to a wall-clock
+   * time rounds to about 0.2 us. Without the correction here, the curve's result could skip an arrival that `peek`
+   * still reports as upcoming.
    */
   #firstAtOrAfter(swarmMs: number): number {
     let k = this.#curve.firstAtOrAfter(swarmMs - this.#startAtMs);
@@ -139,7 +141,7 @@ export class OwnArrivals {
     return k;
   }
 
-  /** Enters the first segment at or after `index` that holds an arrival not yet passed. */
+  /** Moves to the first segment at or after `index` that holds an arrival not yet consumed or skipped. */
   #enter(index: number): void {
     const total = this.#curve.total;
     for (let i = index; i < this.#segments.length; i++) {

@@ -1,32 +1,35 @@
-// Which arrivals are mine: golden-ratio stripes.
+// Divides the arrivals among the members by golden-ratio stripes.
 //
-// Arrival k sits at x(k) = k * PHI mod 2^32, a low-discrepancy sequence. Members own consecutive intervals of
-// [0, 2^32), so every arrival has exactly one owner, whatever the weights. An owner's arrivals are evenly spread and
-// at most three gaps apart occur (three-gap theorem; Sós 1957), so the next one costs O(1).
+// Arrival k sits at x(k) = k * PHI mod 2^32, a low-discrepancy sequence. Members own consecutive intervals of [0,
+// 2^32), so every arrival has exactly one owner, whatever the weights. An owner's arrivals are evenly spread, and the
+// gaps between them have at most three lengths (three-gap theorem; Sós 1957), so finding the next one costs O(1).
 
-/** 2^32 / golden ratio, made odd: the multiplier of Fibonacci hashing (Knuth, TAOCP 3, 6.4). */
+/** The multiplier of Fibonacci hashing: 2^32 divided by the golden ratio, made odd (Knuth, TAOCP 3, 6.4). */
 const PHI = 2654435769;
-/** Size of the circle the stripes lie on. */
+/** The size of the circle on which the stripes lie. */
 export const CIRCLE = 2 ** 32;
 
-/** Half-open interval [low, low + width) of the circle; width 0 owns nothing, CIRCLE owns all. Never wraps. */
+/**
+ * A half-open interval [low, low + width) of the circle, which never wraps around. A stripe of width 0 owns no
+ * arrivals, and a stripe of width `CIRCLE` owns all of them.
+ */
 export interface Stripe {
   readonly low: number;
   readonly width: number;
 }
 
-/** x(k): where arrival k sits on the circle. Exact for 0 <= k < 2^53. */
+/** Returns x(k), the position of arrival k on the circle. The result is exact for 0 <= k < 2^53. */
 export function position(k: number): number {
   return Math.imul(k, PHI) >>> 0;
 }
 
-/** True if `stripe` owns arrival `k`. */
+/** Returns true if `stripe` owns arrival `k`. */
 export function owns(stripe: Stripe, k: number): boolean {
   const x = position(k);
   return x >= stripe.low && x < stripe.low + stripe.width;
 }
 
-/** How many of the arrivals 0 <= k < total a stripe owns. O(owned). */
+/** Returns how many of the arrivals 0 <= k < total a stripe owns. The cost is linear in the result. */
 export function ownedBelow(stripe: Stripe, total: number): number {
   const walk = new StripeWalk(stripe);
   let owned = 0;
@@ -34,7 +37,10 @@ export function ownedBelow(stripe: Stripe, total: number): number {
   return owned;
 }
 
-/** Cuts [0, 2^32) into consecutive stripes as wide as the weights; their widths add up to exactly 2^32. */
+/**
+ * Divides `within` (by default the whole circle) into consecutive stripes in proportion to the weights. The widths add
+ * up exactly to the width of `within`, unless all weights are 0.
+ */
 export function cut(weights: readonly number[], within: Stripe = { low: 0, width: CIRCLE }): Stripe[] {
   let total = 0;
   for (const weight of weights) total += weight;
@@ -51,23 +57,23 @@ export function cut(weights: readonly number[], within: Stripe = { low: 0, width
   return stripes;
 }
 
-/** Arrivals of one owner, in order. */
+/** Iterates in order over the arrivals of one owner. */
 export interface Walk {
-  /** First owned arrival >= `from`; Infinity if there is none. */
+  /** Moves to the first owned arrival >= `from` and returns it, or Infinity if there is none. */
   seek(from: number): number;
-  /** The owned arrival after the last one returned. */
+  /** Returns the owned arrival that follows the last one returned. */
   next(): number;
 }
 
-/** Walks the arrivals a stripe owns. */
+/** Iterates in order over the arrivals that a stripe owns. */
 export class StripeWalk implements Walk {
   readonly #stripe: Stripe;
-  /** Smallest step that moves up by less than the width, and by how much. */
+  /** The smallest increase of k (`step`) that moves the position up by less than the stripe's width (`shift`). */
   #up = { step: 1, shift: PHI };
-  /** Smallest step that moves down by less than the width, and by how much. */
+  /** The smallest increase of k (`step`) that moves the position down by less than the stripe's width (`shift`). */
   #down = { step: 1, shift: CIRCLE - PHI };
   #k = Number.POSITIVE_INFINITY;
-  /** Position within the stripe. */
+  /** The position of the current arrival, measured from the low end of the stripe. */
   #offset = 0;
 
   constructor(stripe: Stripe) {
@@ -101,7 +107,10 @@ export class StripeWalk implements Walk {
     return this.#k;
   }
 
-  /** Euclid on the two shifts: each round replaces the larger one by the difference (steps are Fibonacci numbers). */
+  /**
+   * Runs Euclid's algorithm on the two shifts, replacing the larger one by the difference in each round. The resulting
+   * steps are Fibonacci numbers.
+   */
   #findSteps(width: number): void {
     const up = this.#up;
     const down = this.#down;
@@ -113,7 +122,7 @@ export class StripeWalk implements Walk {
         down.shift -= up.shift;
         down.step += up.step;
       } else {
-        // Width 1: the position comes back only after the whole period.
+        // In a stripe of width 1, the position recurs only after the whole period of 2^32 arrivals.
         up.step += down.step;
         up.shift = 0;
         return;
@@ -122,14 +131,19 @@ export class StripeWalk implements Walk {
   }
 }
 
-/** Smallest n >= 0 with (n * PHI mod 2^32) in [from, from + width). BigInt: the products reach 2^64. */
+/**
+ * Returns the smallest n >= 0 with (n * PHI mod 2^32) in [from, from + width). The computation uses BigInt, because the
+ * products reach 2^64.
+ */
 function firstHit(from: number, width: number): number {
   const low = BigInt(from);
   const hit = firstInRange(BigInt(PHI), BigInt(CIRCLE), low, low + BigInt(width) - 1n);
   return Number(hit);
 }
 
-/** Smallest n >= 0 with low <= (a * n mod m) <= high, for 0 <= low <= high < m; -1 if there is none. */
+/**
+ * Returns the smallest n >= 0 with low <= (a * n mod m) <= high, or -1 if none exists. Requires 0 <= low <= high < m.
+ */
 function firstInRange(a: bigint, m: bigint, low: bigint, high: bigint): bigint {
   if (low === 0n) return 0n;
   if (a === 0n) return -1n;

@@ -1,35 +1,37 @@
-// What a plan carries of its .proto files: the types that its calls need, as protobufjs writes them in JSON. Every agent that hears
-// of a plan builds them, so they are bounded, and checked before protobufjs sees them: it writes code from them.
+// Validates the protobuf types that are embedded in a plan, in the JSON format of protobufjs. Every agent that receives
+// the plan builds these types, so their size is limited. They are checked before protobufjs sees them, because
+// protobufjs generates code from them.
 
 import { LIMITS } from "../defaults.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
 
-/** No name of a field, but one of every object. */
+/** Matches a protobuf identifier. `__proto__` is excluded, because every JavaScript object has that property. */
 const NAME = /^(?!__proto__$)[A-Za-z_]\w{0,199}$/;
 const TYPE = /^\.?[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*$/;
 const MAX_NUMBER = 536_870_911;
 const MAX_INT32 = 2_147_483_647;
 
 type Values = Readonly<Record<string, unknown>>;
-type Judge = (value: unknown) => boolean;
+type Predicate = (value: unknown) => boolean;
 
-const isFlag: Judge = (value) => typeof value === "boolean";
-const isType: Judge = (value) => typeof value === "string" && value.length <= LIMITS.keyLength && TYPE.test(value);
-const isName: Judge = (value) => typeof value === "string" && NAME.test(value);
-const isText: Judge = (value) => typeof value === "string" && value.length <= LIMITS.keyLength;
+const isFlag: Predicate = (value) => typeof value === "boolean";
+const isType: Predicate = (value) => typeof value === "string" && value.length <= LIMITS.keyLength && TYPE.test(value);
+const isName: Predicate = (value) => typeof value === "string" && NAME.test(value);
+const isText: Predicate = (value) => typeof value === "string" && value.length <= LIMITS.keyLength;
 const isWithin =
-  (least: number, most: number): Judge =>
+  (min: number, max: number): Predicate =>
   (value) =>
-    Number.isInteger(value) && (value as number) >= least && (value as number) <= most;
+    Number.isInteger(value) && (value as number) >= min && (value as number) <= max;
 const isEach =
-  (judge: Judge): Judge =>
+  (predicate: Predicate): Predicate =>
   (value) =>
-    isMap(value) && Object.entries(value).every(([name, each]) => isName(name) && judge(each));
+    isMap(value) && Object.entries(value).every(([name, each]) => isName(name) && predicate(each));
 const isLike =
-  (judges: Readonly<Record<string, Judge>>): Judge =>
+  (predicates: Readonly<Record<string, Predicate>>): Predicate =>
   (value) =>
-    isMap(value) && Object.entries(value).every(([key, each]) => Object.hasOwn(judges, key) && judges[key]!(each));
+    isMap(value) &&
+    Object.entries(value).every(([key, each]) => Object.hasOwn(predicates, key) && predicates[key]!(each));
 
 const isFeatures = isEach(isName);
 const OPTIONS = isLike({
@@ -46,7 +48,7 @@ const FIELD = isLike({
   options: OPTIONS,
 });
 const METHOD = isLike({ requestType: isType, responseType: isType, requestStream: isFlag, responseStream: isFlag });
-const PARTS: Readonly<Record<string, Judge>> = {
+const PARTS: Readonly<Record<string, Predicate>> = {
   fields: isEach((value) => FIELD(value) && isMap(value) && "id" in value && "type" in value),
   oneofs: isEach(isLike({ oneof: (value) => Array.isArray(value) && value.every(isName) })),
   values: isEach(isWithin(-MAX_INT32 - 1, MAX_INT32)),
@@ -54,32 +56,35 @@ const PARTS: Readonly<Record<string, Judge>> = {
   edition: (value) => value === "2023",
 };
 
-/** Counts the fields and values of all types; those of one type may be few, as the time to build it grows with their square. */
+/**
+ * Validates a descriptor and limits its number of fields and enum values. A single type has a lower limit, because the
+ * time to build a type grows with the square of its size.
+ */
 export function readDescriptor(input: unknown): Read<unknown> {
   let entries = 0;
-  const faultIn = (types: unknown, within: string): string | null => {
-    if (!isMap(types)) return `must hold types${within}, has ${shown(types)}`;
+  const errorIn = (types: unknown, within: string): string | null => {
+    if (!isMap(types)) return `must hold types${within === "" ? "" : ` in ${within}`}, but has ${shown(types)}`;
     for (const [name, type] of Object.entries(types)) {
       const at = within === "" ? name : `${within}.${name}`;
-      if (!isName(name) || !isMap(type)) return `has ${shown(at)}, which is no type`;
+      if (!isName(name) || !isMap(type)) return `has ${shown(at)}, which is not a valid type`;
       const { nested, ...parts } = type;
       const size = sizeOf(parts["fields"]) + sizeOf(parts["values"]) + sizeOf(parts["methods"]);
       entries += size;
       if (size > LIMITS.protoFields) return `has ${at} with ${size} fields, more than ${LIMITS.protoFields}`;
-      const strange = Object.entries(parts).find(([key, part]) => !Object.hasOwn(PARTS, key) || !PARTS[key]!(part));
-      if (strange !== undefined) return `has ${at}, whose ${strange[0]} are none`;
-      const fault = nested === undefined ? null : faultIn(nested, at);
-      if (fault !== null) return fault;
+      const invalid = Object.entries(parts).find(([key, part]) => !Object.hasOwn(PARTS, key) || !PARTS[key]!(part));
+      if (invalid !== undefined) return `has the type ${at} with an invalid "${invalid[0]}" entry`;
+      const error = nested === undefined ? null : errorIn(nested, at);
+      if (error !== null) return error;
     }
     return null;
   };
   const { nested, others = [] } = input as Values;
   if (!Array.isArray(others) || others.length > LIMITS.protos || !others.every(isText))
-    return bad("must have a short list of others");
-  const fault = faultIn(nested, "");
-  if (fault !== null) return bad(fault);
+    return bad('must have a short list of method names in "others"');
+  const error = errorIn(nested, "");
+  if (error !== null) return bad(error);
   if (entries > LIMITS.protoFieldsInAll)
-    return bad(`has ${entries} fields in all that its calls need, more than ${LIMITS.protoFieldsInAll}`);
+    return bad(`has ${entries} fields in total in the types that its calls need, more than ${LIMITS.protoFieldsInAll}`);
   return good(input);
 }
 

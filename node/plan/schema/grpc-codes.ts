@@ -1,6 +1,6 @@
-// The codes with which gRPC calls end, and the HTTP status as which each counts (google/rpc/code.proto).
+// Lists the gRPC status codes and the HTTP status that each one is counted as (google/rpc/code.proto).
 
-/** By number. */
+/** The index of an entry is its numeric gRPC code. */
 export const GRPC_CODES = [
   ["OK", 200],
   ["CANCELLED", 499],
@@ -29,7 +29,7 @@ export function numberOfCode(code: GrpcCode): number {
   return GRPC_CODES.findIndex(([name]) => name === code);
 }
 
-/** The HTTP status of a code; one that gRPC does not define counts as UNKNOWN. */
+/** Returns the HTTP status for a gRPC code. A code that gRPC does not define counts as UNKNOWN. */
 export function statusOfCode(code: number): number {
   return GRPC_CODES[code]?.[1] ?? UNKNOWN_STATUS;
 }

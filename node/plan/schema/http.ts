@@ -1,75 +1,97 @@
-// Schema of how a scenario speaks HTTP.
+// Defines the schema of a scenario's HTTP settings.
 
 import { bad, good, shown } from "../syntax/read-result.ts";
 import { type Schema, leaf, optional, readInteger, readMatch, struct } from "../syntax/schema-kit.ts";
 
-/** Deeper pipelines measure the queue of the target, not the target. */
+/** A deeper pipeline would measure the target's queue instead of the target. */
 const MAX_PIPELINING = 100;
-/** Every frame looks for its stream among those that are open. Targets allow 100 to 250, unless told otherwise. */
+/**
+ * Each frame searches the open streams for its own, so their number is limited. Servers allow 100 to 250 by default.
+ */
 const MAX_STREAMS = 1_000;
-/** As browsers follow at most. */
+/** Browsers follow at most this many redirects. */
 const MAX_REDIRECTS = 20;
 
-function word(words: readonly string[], description: string): Schema {
+function oneOf(words: readonly string[], description: string): Schema {
   return leaf(readMatch(new RegExp(`^(${words.join("|")})$`), words.join(" or ")), { enum: words }, description);
 }
 
-function integer(least: number, most: number, description: string): Schema {
-  return leaf(readInteger(least, most), { type: "integer", minimum: least, maximum: most }, description);
+function integer(min: number, max: number, description: string): Schema {
+  return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);
 }
 
 const VERSIONS = [1.1, 2, "auto"];
 
-/** What does not go together. */
-function contradictions(input: Readonly<Record<string, unknown>>): string[] {
+/** Returns an error message for each combination of settings that conflict. */
+function conflicts(input: Readonly<Record<string, unknown>>): string[] {
   const has = (key: string): boolean => Object.hasOwn(input, key);
   const { client, version, close } = input;
-  const faults = ["version", "streams", "pipelining", "close"]
+  const errors = ["version", "streams", "pipelining", "close"]
     .filter((key) => client === "undici" && has(key))
-    .map((key) => `has ${key}, which the client undici does not do here; leave one of them out`);
-  if (faults.length > 0) return faults;
+    .map((key) => `has ${key}, which is not supported with client: undici; remove one of them`);
+  if (errors.length > 0) return errors;
   if (has("streams") && version !== 2 && version !== "auto") {
-    faults.push("has streams, which HTTP/1.1 does not have; add version: 2 or version: auto");
+    errors.push("has streams, which HTTP/1.1 does not have; add version: 2 or version: auto");
   }
   if (has("streams") && has("close") && close !== "keep") {
-    faults.push("has streams and closes the connection after each answer; leave one of them out");
+    errors.push("has streams but closes the connection after each response; remove streams or close");
   }
-  if (has("pipelining") && version === 2) faults.push("has pipelining, which HTTP/2 does not have; say streams");
-  return faults;
+  if (has("pipelining") && version === 2)
+    errors.push("has pipelining, which HTTP/2 does not have; use streams instead");
+  return errors;
 }
 
 const ENTRIES = {
   version: optional(
     leaf(
       (input) =>
-        VERSIONS.includes(input as never) ? good(input) : bad(`must be 1.1 or 2 or auto, is ${shown(input)}`),
+        VERSIONS.includes(input as never) ? good(input) : bad(`must be 1.1, 2 or auto, but is ${shown(input)}`),
       { enum: VERSIONS },
-      "1.1 (default); 2, by ALPN where there is TLS and without asking elsewhere; auto, what the target prefers where there is TLS",
+      "The HTTP version. `2` uses ALPN with TLS and prior knowledge without. `auto` lets a TLS target choose and " +
+        "uses 1.1 without TLS. Default: `1.1`.",
     ),
   ),
   streams: optional(
-    integer(1, MAX_STREAMS, "HTTP/2: requests at a time on a connection, as far as the target allows; default 1"),
+    integer(
+      1,
+      MAX_STREAMS,
+      "The number of concurrent requests on one HTTP/2 connection, as far as the target allows. Default: `1`.",
+    ),
   ),
-  client: optional(word(["own", "undici"], "own (default), or undici, which costs twice as much")),
+  client: optional(
+    oneOf(
+      ["own", "undici"],
+      "The HTTP client: the built-in one, or undici, which needs about twice the CPU time. Default: `own`.",
+    ),
+  ),
   pipelining: optional(
-    integer(1, MAX_PIPELINING, "requests on a connection before their answers have come; default 1"),
+    integer(
+      1,
+      MAX_PIPELINING,
+      "The number of HTTP/1.1 requests that may await a response on one connection. Default: `1`.",
+    ),
   ),
   close: optional(
-    word(
+    oneOf(
       ["keep", "close", "rst"],
-      "keep (default) uses a connection again; close ends it after each answer; rst resets it, so that no port waits",
+      "What happens to a connection after a response. `keep` reuses it, `close` closes it, and `rst` resets it so " +
+        "that no port stays in TIME_WAIT. Default: `keep`.",
     ),
   ),
   redirects: optional(
-    integer(0, MAX_REDIRECTS, "most redirects followed by a request, to targets of the plan only; default 0"),
+    integer(
+      0,
+      MAX_REDIRECTS,
+      "The maximum number of redirects that a request follows, and only to targets of the plan. Default: `0`.",
+    ),
   ),
   cookies: optional(
     leaf(
-      (input) => (typeof input === "boolean" ? good(input) : bad(`must be true or false, is ${shown(input)}`)),
+      (input) => (typeof input === "boolean" ? good(input) : bad(`must be true or false, but is ${shown(input)}`)),
       { type: "boolean" },
-      "true: each iteration keeps the cookies it is given; default false",
+      "If true, each iteration stores the cookies that it receives and sends them back. Default: `false`.",
     ),
   ),
 };
 
-export const HTTP = struct("how the scenario speaks HTTP", ENTRIES, contradictions);
+export const HTTP = struct("The HTTP settings of the scenario.", ENTRIES, conflicts);

@@ -1,4 +1,4 @@
-// Schema of messages over other protocols than HTTP: to a socket, or to a topic of MQTT.
+// Defines the schema of message steps: `send` for TCP, TLS and UDP, and `publish` for MQTT.
 
 import { LIMITS } from "../defaults.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
@@ -13,67 +13,72 @@ const MAX_TEXT = 1_000;
 const TO = leaf(
   readOrigin,
   { type: "string", format: "uri" },
-  "which target of the plan; default: the first that fits",
+  "The target to send to, which must be listed in `target`. Default: the first target with a matching scheme.",
 );
 
-export const SEND = struct(
-  "a message to a socket: over TCP or TLS on a connection that is kept, over UDP as a datagram",
-  {
-    send: template(
-      "the message, a template; nothing is added to it, and so a line has to end with \\n. Over when the system has taken it: over UDP nobody " +
-        "knows whether it arrives, or whether anybody listens",
-      LIMITS.textBytes,
+export const SEND = struct("A message sent over a persistent TCP or TLS connection, or as a UDP datagram.", {
+  send: template(
+    "The message, as a template. Nothing is appended, so a line must end with `\\n`. Without `expect` or " +
+      "`capture`, the step ends when the " +
+      "operating system accepts the data, which does not prove that it arrived.",
+    LIMITS.textBytes,
+  ),
+  to: optional(TO),
+  name: optional(nameOfStep("`SEND` and the target")),
+  expect: optional(
+    struct(
+      "Checks on the reply, which is one line or one datagram. The step then waits for the reply. Set this " +
+        "whenever the target " +
+        "replies, or the reply is mistaken for that of the next message.",
+      {
+        json: CHECKS.json,
+        body: CHECKS.body,
+        maxDuration: CHECKS.maxDuration,
+      },
     ),
-    to: optional(TO),
-    name: optional(nameOfStep("SEND and the target")),
-    expect: optional(
-      struct(
-        "what the answer must be, for which it waits then: a line, over UDP a datagram; each entry is a check. Have one wherever the target " +
-          "answers, else its answer is taken for that of the next message",
-        {
-          json: CHECKS.json,
-          body: CHECKS.body,
-          maxDuration: CHECKS.maxDuration,
-        },
-      ),
-    ),
-    capture: optional(captures(["json", "regex"])),
-    timeout: optional(TIMEOUT),
-  },
-);
+  ),
+  capture: optional(captures(["json", "regex"])),
+  timeout: optional(TIMEOUT),
+});
 
 function readTopic(input: unknown): Read<unknown> {
   const text = readText(MAX_TEXT)(input);
   const read = text.ok ? parseTemplate(text.value) : text;
   if (!read.ok) return read;
   const literal = read.value.filter((part) => typeof part === "string").join("");
-  if (/[+#\0]/.test(literal))
-    return bad(`must be one topic: + and # stand for many, and only subscribers may say so, is ${shown(input)}`);
+  if (/[+#\0]/.test(literal)) return bad(`must be one topic, without the wildcards + and #, but is ${shown(input)}`);
   return good(input);
 }
 
 function readQos(input: unknown): Read<unknown> {
-  return input === 0 || input === 1 || input === 2 ? good(input) : bad(`must be 0, 1 or 2, is ${shown(input)}`);
+  return input === 0 || input === 1 || input === 2 ? good(input) : bad(`must be 0, 1 or 2, but is ${shown(input)}`);
 }
 
 function readFlag(input: unknown): Read<unknown> {
-  return typeof input === "boolean" ? good(input) : bad(`must be true or false, is ${shown(input)}`);
+  return typeof input === "boolean" ? good(input) : bad(`must be true or false, but is ${shown(input)}`);
 }
 
-export const PUBLISH = struct("a message to a topic of an MQTT broker (3.1.1), on a connection that is kept", {
-  publish: leaf(readTopic, { type: "string", minLength: 1 }, "the topic, a template"),
-  message: optional(template("the message, a template; default: an empty one", LIMITS.textBytes)),
+export const PUBLISH = struct("A message published to an MQTT 3.1.1 broker over a persistent connection.", {
+  publish: leaf(readTopic, { type: "string", minLength: 1 }, "The topic, as a template. Wildcards are not allowed."),
+  message: optional(template("The payload, as a template. Default: an empty payload.", LIMITS.textBytes)),
   qos: optional(
     leaf(
       readQos,
       { enum: [0, 1, 2] },
-      "0 (default): it is over when sent; 1, 2: when the broker says that it has it, at least or exactly once",
+      "The quality of service. With 0 the step ends when the message is sent. With 1 (at least once) or 2 " +
+        "(exactly once) it waits for the broker's acknowledgement. Default: `0`.",
     ),
   ),
-  retain: optional(leaf(readFlag, { type: "boolean" }, "the broker keeps it for later subscribers; default false")),
+  retain: optional(
+    leaf(
+      readFlag,
+      { type: "boolean" },
+      "If true, the broker keeps the message for later subscribers. Default: `false`.",
+    ),
+  ),
   to: optional(TO),
-  name: optional(nameOfStep("PUBLISH and the topic")),
-  expect: optional(struct("how it must go; each entry is a check", { maxDuration: CHECKS.maxDuration })),
+  name: optional(nameOfStep("`PUBLISH` and the topic")),
+  expect: optional(struct("Checks on the step. Only `maxDuration` is available.", { maxDuration: CHECKS.maxDuration })),
   timeout: optional(TIMEOUT),
 });
 
@@ -82,22 +87,28 @@ function readClientId(input: unknown): Read<unknown> {
   const read = text.ok ? parseTemplate(text.value) : text;
   if (!read.ok || read.value.some((part) => typeof part !== "string")) return read;
   return bad(
-    `must have a variable in it, such as {{ vu }}: brokers part with a client when another one of its name comes, is ${shown(input)}`,
+    `must contain a variable such as {{ vu }}, because a broker disconnects a client when another one uses the same id, but is ${shown(input)}`,
   );
 }
 
 export const MQTT = struct(
-  "how the scenario's virtual users present themselves to MQTT brokers, each on a connection of its own",
+  "The MQTT login of the scenario's VUs. Each VU has its own connection.",
   {
     clientId: optional(
       leaf(
         readClientId,
         { type: "string" },
-        "name of the client, a template such as device-{{ vu }}; default: one that is made up",
+        "The client id, as a template that must contain a variable, such as `device-{{ vu }}`. Default: a " +
+          "generated id.",
       ),
     ),
-    username: optional(template("user name, a template", MAX_TEXT)),
-    password: optional(template("password, a template; keep it out of the file with envsubst", MAX_TEXT)),
+    username: optional(template("The user name, as a template.", MAX_TEXT)),
+    password: optional(
+      template(
+        "The password, as a template. It requires `username`. Use envsubst to keep it out of the file.",
+        MAX_TEXT,
+      ),
+    ),
   },
-  (input) => (present(input, ["username", "password"]).join() === "password" ? ["has a password for no username"] : []),
+  (input) => (present(input, ["username", "password"]).join() === "password" ? ["has a password but no username"] : []),
 );

@@ -1,4 +1,5 @@
-// Messages of Protocol Buffers as JSON (ProtoJSON, protobuf.dev/programming-guides/json): written in plans, looked at in answers.
+// Converts protobuf messages to and from ProtoJSON (protobuf.dev/programming-guides/json). Plans write request messages
+// in this format, and checks and captures see responses in it.
 
 import { createRequire } from "node:module";
 import type { Field, Type } from "protobufjs";
@@ -8,27 +9,34 @@ const require = createRequire(import.meta.url);
 const protobuf = (): typeof import("protobufjs") => require("protobufjs");
 const protojson = (): typeof import("protobufjs/ext/protojson.js") => require("protobufjs/ext/protojson.js");
 
-/** Values in an answer that whoever looks at it waits for: a short message may have many that do not travel. */
+/**
+ * The maximum number of values in a decoded response, which bounds the decoding time. A short message can expand to
+ * many values, because fields with default values are not transmitted.
+ */
 const MAX_VALUES = 100_000;
-/** So many digits every float has, and so many tell it from its neighbours. */
-const FLOAT_DIGITS = { least: 6, most: 9 } as const;
-/** Around a variable that stands for true or false. */
+/** A 32-bit float always has 6 significant digits, and 9 digits always distinguish it from its neighbours. */
+const FLOAT_DIGITS = { min: 6, max: 9 } as const;
+/** Matches the marked quotes around a variable in a boolean field, which are removed from the template. */
 const UNQUOTED = /"\u0000|\u0000"/g;
 
 type Values = Readonly<Record<string, unknown>>;
 
-/** What one side of a gRPC method sends. */
+/** The request type or the response type of a gRPC method. */
 export interface MessageType {
-  /** Writes encoder and decoder now, not when the first call is due. */
+  /** Generates the encoder and decoder in advance, so that the first call is not delayed. */
   prepare(): void;
-  /** @throws Error for JSON that is no such message */
+  /** @throws Error if the JSON is not a valid message of this type */
   encode(json: string): Uint8Array;
-  /** With all fields but those whose absence can be told; null if there are too many. @throws Error for octets that are no such message */
-  decode(octets: Uint8Array): string | null;
-  /** The JSON template of a message whose text may hold `{{ variables }}`. */
+  /**
+   * Returns the message as JSON, including default values except in fields that track presence. Returns null if the
+   * message has too many values.
+   * @throws Error if the bytes are not a valid message of this type
+   */
+  decode(bytes: Uint8Array): string | null;
+  /** Returns the JSON template of a message whose strings may contain `{{ variables }}`. */
   templateOf(message: unknown): string;
-  /** What is wrong with such a message; null if nothing is. */
-  faultOf(message: unknown): string | null;
+  /** Returns why a message from a plan does not fit this type, or null if it fits. */
+  errorOf(message: unknown): string | null;
 }
 
 export function messageType(type: Type): MessageType {
@@ -36,21 +44,21 @@ export function messageType(type: Type): MessageType {
   return {
     prepare: () => prepare(type),
     encode: (json) => type.encode(fromJson(type, JSON.parse(json))).finish(),
-    decode(octets) {
+    decode(bytes) {
       const values = { left: MAX_VALUES };
-      const whole = withDefaults(type, toJson(type, type.decode(octets)), values);
+      const whole = withDefaults(type, toJson(type, type.decode(bytes)), values);
       return values.left < 0 ? null : JSON.stringify(whole);
     },
     templateOf: (message) =>
-      JSON.stringify(changed(type, message, unquoted))
+      JSON.stringify(mapStrings(type, message, unquoted))
         .replaceAll("\\u0000", "\u0000")
         .replace(UNQUOTED, ""),
-    faultOf(message) {
+    errorOf(message) {
       try {
-        fromJson(type, changed(type, message, sampleOf));
+        fromJson(type, mapStrings(type, message, sampleOf));
         return null;
       } catch (error) {
-        // protobufjs names types with a dot before them.
+        // protobufjs puts a dot in front of type names, which is removed here.
         return (error instanceof Error ? error.message : String(error)).replace(/^\./, "");
       }
     },
@@ -68,22 +76,22 @@ function isMessage(type: Field["resolvedType"]): type is Type {
   return type instanceof protobuf().Type;
 }
 
-/** A message as written with its texts changed, each by its field. */
-function changed(type: Type, message: unknown, change: (field: Field, text: string) => unknown): unknown {
+/** Returns a copy of a message in which `change` has been applied to every string, given the string's field. */
+function mapStrings(type: Type, message: unknown, change: (field: Field, text: string) => unknown): unknown {
   if (!isMap(message)) return message;
   return mapValues(message, (written, name) => {
     const field = type.fieldsArray.find((each) => [each.name, each.protoName, each.jsonName].includes(name));
     if (field === undefined) return written;
     const changeOne = (value: unknown): unknown => {
       if (typeof value === "string") return change(field, value);
-      return isMessage(field.resolvedType) ? changed(field.resolvedType, value, change) : value;
+      return isMessage(field.resolvedType) ? mapStrings(field.resolvedType, value, change) : value;
     };
     if (Array.isArray(written)) return written.map(changeOne);
     return field.map && isMap(written) ? mapValues(written, changeOne) : changeOne(written);
   });
 }
 
-/** Something that fits in the place of a variable, so that the rest can be judged. */
+/** Replaces a variable with a value that is valid for the field, so that the rest of the message can be validated. */
 function sampleOf({ type, resolvedType }: Field, text: string): unknown {
   if (!text.includes("{{")) return text;
   if (resolvedType !== null) return isMessage(resolvedType) ? null : Object.keys(resolvedType.values)[0];
@@ -92,7 +100,7 @@ function sampleOf({ type, resolvedType }: Field, text: string): unknown {
   return type === "bytes" ? "" : 0;
 }
 
-/** ProtoJSON takes text for numbers, but not for true and false. */
+/** Marks a variable in a boolean field for unquoting. ProtoJSON accepts strings for numbers, but not for booleans. */
 function unquoted({ type }: Field, text: string): unknown {
   return type === "bool" && isVariable(text) ? `\u0000${text}\u0000` : text;
 }
@@ -101,7 +109,7 @@ function isVariable(text: string): boolean {
   return /^\{\{[^{}]*\}\}$/.test(text);
 }
 
-/** Fields with their default value do not travel, but whoever checks one expects it to be there. */
+/** Adds the fields that have their default value. They are not transmitted, but a check expects to find them. */
 function withDefaults(type: Type, json: unknown, values: { left: number }): unknown {
   if (!isMap(json) || type.fullName.startsWith(".google.protobuf.")) return json;
   values.left -= type.fieldsArray.length;
@@ -134,9 +142,9 @@ function defaultOf({ type, typeDefault, resolvedType }: Field): unknown {
   return type.endsWith("64") ? String(typeDefault) : typeDefault;
 }
 
-/** 0.1 travels as the float that is nearest to it, and is 0.1 to whoever reads it. */
+/** Returns the shortest decimal that rounds to the same 32-bit float, so that a transmitted 0.1 is read as 0.1. */
 function shortest(float: number): number {
-  for (let digits: number = FLOAT_DIGITS.least; digits < FLOAT_DIGITS.most; digits++) {
+  for (let digits: number = FLOAT_DIGITS.min; digits < FLOAT_DIGITS.max; digits++) {
     const shorter = Number(float.toPrecision(digits));
     if (Math.fround(shorter) === float) return shorter;
   }

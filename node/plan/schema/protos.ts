@@ -1,4 +1,4 @@
-// The gRPC methods that a plan calls, with what they take and answer.
+// Looks up the gRPC methods that a plan calls, with their request and response types.
 
 import { createRequire } from "node:module";
 import type { Method, NamespaceBase, Root } from "protobufjs";
@@ -8,11 +8,11 @@ import type { Descriptor } from "../types.ts";
 import { methodCalled } from "./grpc.ts";
 import { type MessageType, messageType } from "./proto-json.ts";
 
-/** Loaded for plans that have calls. */
+/** protobufjs is loaded lazily, so that only plans with gRPC calls pay for it. */
 const require = createRequire(import.meta.url);
 const protobuf = (): typeof import("protobufjs") => require("protobufjs");
 
-/** How many are named to whoever has named another one. */
+/** The error message for an unknown method lists at most this many known methods. */
 const SUGGESTIONS = 20;
 
 export interface Rpc {
@@ -20,13 +20,13 @@ export interface Rpc {
   readonly answer: MessageType;
 }
 
-/** The files that a canonical document of `parsePlan` names and does not hold. */
+/** Returns the paths of the .proto files that a canonical document names but does not embed yet. */
 export function protoPaths(document: string): string[] {
   const { protos } = JSON.parse(document) as { protos?: unknown };
   return typeof protos === "string" ? [protos] : Array.isArray(protos) ? (protos as string[]) : [];
 }
 
-/** Methods of the calls in such a document. */
+/** Returns the distinct gRPC methods that a canonical document calls. */
 export function methodsCalled(document: string): string[] {
   const { scenarios } = JSON.parse(document) as { scenarios: Record<string, { flow: { grpc?: string }[] }> };
   const called = Object.values(scenarios).flatMap(({ flow }) =>
@@ -35,7 +35,7 @@ export function methodsCalled(document: string): string[] {
   return [...new Set(called)];
 }
 
-/** The document with what is in the files in the place of their names. To be parsed again. */
+/** Returns the document with its .proto paths replaced by the descriptor. The caller must parse the result again. */
 export function withProtos(document: string, protos: Descriptor): string {
   return JSON.stringify({ ...(JSON.parse(document) as object), protos });
 }
@@ -43,9 +43,9 @@ export function withProtos(document: string, protos: Descriptor): string {
 export class Protos {
   readonly #root: Root;
   readonly #methods: readonly string[];
-  /** Methods that the files have and the plan does not carry. */
+  /** The methods that the .proto files define but the plan does not embed. They are used only for suggestions. */
   readonly #others: readonly string[];
-  /** Many steps may call the same. */
+  /** Lookups are cached, because many steps may call the same method. */
   readonly #found = new Map<string, Read<Rpc>>();
 
   private constructor(root: Root, others: readonly string[]) {
@@ -54,22 +54,22 @@ export class Protos {
     this.#others = others;
   }
 
-  /** Of a descriptor that `readDescriptor` has accepted. */
+  /** Builds the types of a descriptor that `readDescriptor` has accepted. */
   static read({ nested, others = [] }: Descriptor): Read<Protos> {
     try {
       const root = protobuf().Root.fromJSON({ nested: nested as Record<string, never> });
       root.resolveAll();
       return good(new Protos(root, others));
     } catch (error) {
-      return bad(`has types that do not fit together: ${error instanceof Error ? error.message : String(error)}`);
+      return bad(`has types that cannot be resolved: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
 
-  /** `name`: `package.Service/Method`. */
+  /** Looks up a method by its name in the form `package.Service/Method`. */
   find(name: string): Read<Rpc> {
     const known = this.#found.get(name);
     if (known !== undefined) return known;
-    const found = this.#methods.includes(name) ? this.#read(name) : this.#misses(name);
+    const found = this.#methods.includes(name) ? this.#read(name) : this.#unknownMethod(name);
     this.#found.set(name, found);
     return found;
   }
@@ -77,7 +77,7 @@ export class Protos {
   #read(name: string): Read<Rpc> {
     const method = methodIn(this.#root, name);
     if (method.requestStream === true || method.responseStream === true) {
-      return bad(`is the method ${name}, which streams: only those with one message each way can be called`);
+      return bad(`names the streaming method ${name}; only unary methods can be called`);
     }
     return good({
       request: messageType(method.resolvedRequestType!),
@@ -85,20 +85,21 @@ export class Protos {
     });
   }
 
-  #misses(name: string): Read<never> {
+  #unknownMethod(name: string): Read<never> {
     const all = [...this.#methods, ...this.#others].slice(0, SUGGESTIONS);
-    const help = all.length === 0 ? "name the file that tells of it under protos" : `known are ${all.join(", ")}`;
-    return bad(`is the method ${name}, which no .proto file of the plan has${didYouMean(name, all)}; ${help}`);
+    const help =
+      all.length === 0 ? "list the file that defines it under protos" : `the known methods are ${all.join(", ")}`;
+    return bad(`names the method ${name}, which no .proto file of the plan defines${didYouMean(name, all)}; ${help}`);
   }
 }
 
-/** One of `methodsOf(root)`, with its types. */
+/** Returns a method with its types resolved. `name` must be one of `methodsOf(root)`. */
 export function methodIn(root: Root, name: string): Method {
   const [service, method] = name.split("/") as [string, string];
   return root.lookupService(service).methods[method]!.resolve() as Method;
 }
 
-/** All methods below a namespace, as `package.Service/Method`. */
+/** Returns the names of all methods in a namespace and its children, in the form `package.Service/Method`. */
 export function methodsOf(space: NamespaceBase): string[] {
   const { Namespace, Service } = protobuf();
   const own =

@@ -1,4 +1,4 @@
-// Schema of an HTTP request; and what it has in common with calls of other protocols.
+// Defines the schema of an HTTP request step, and the parts that steps of other protocols reuse.
 
 import { LIMITS } from "../defaults.ts";
 import { IS_VALUE, REFUSED_HEADERS } from "../syntax/headers.ts";
@@ -21,21 +21,23 @@ import { CAPTURE, EXPECT, TOKEN, positiveDuration, scalarJson } from "./expect.t
 
 export const METHODS = ["get", "post", "put", "patch", "delete", "head", "options"] as const;
 const BODIES = ["json", "body", "form"];
-/** They frame the message: the generator writes them, and a plan that did could desynchronise the connection. */
+/**
+ * These headers frame the message. The generator sets them, because a wrong value could desynchronise the connection.
+ */
 const FRAMING_HEADERS = ["content-length", "connection", "te", "trailer"];
 
-function readTemplate(most: number): (input: unknown) => Read<unknown> {
+function readTemplate(max: number): (input: unknown) => Read<unknown> {
   return (input) => {
-    const text = readText(most)(input);
+    const text = readText(max)(input);
     return text.ok ? parseTemplate(text.value) : text;
   };
 }
 
-export function template(description: string, most: number): Schema {
-  return leaf(readTemplate(most), { type: "string", minLength: 1, maxLength: most }, description);
+export function template(description: string, max: number): Schema {
+  return leaf(readTemplate(max), { type: "string", minLength: 1, maxLength: max }, description);
 }
 
-/** A scalar whose text form is a template. */
+/** Reads a string, number or boolean and parses its text as a single-line template. */
 function readScalarTemplate(input: unknown): Read<TemplatePart[]> {
   const scalar = readScalar(input);
   if (!scalar.ok) return scalar;
@@ -43,14 +45,16 @@ function readScalarTemplate(input: unknown): Read<TemplatePart[]> {
   return /[\r\n\0]/.test(text) ? bad("must be on one line") : parseTemplate(text);
 }
 
-/** What variables bring in is known, and judged, only when the request is made. */
+/** Validates the literal text of a header value. The values of variables are checked when the request is sent. */
 function readHeaderValue(input: unknown): Read<unknown> {
   const read = readScalarTemplate(input);
   if (!read.ok) return read;
   const literal = read.value.filter((part) => typeof part === "string").join("");
-  const stranger = [...literal].find((character) => !IS_VALUE.test(character));
-  if (stranger === undefined) return read;
-  return bad(`has ${shown(stranger)}, which no header can carry; encode it as the target expects`);
+  const forbidden = [...literal].find((character) => !IS_VALUE.test(character));
+  if (forbidden === undefined) return read;
+  return bad(
+    `has the character ${shown(forbidden)}, which is not allowed in a header; encode it as the target expects`,
+  );
 }
 
 export function readTemplatesWithin(input: unknown): Read<unknown> {
@@ -63,16 +67,14 @@ export function readHeaderName(input: unknown): Read<unknown> {
   if (!name.ok) return name;
   const key = name.value.toLowerCase();
   if (!FRAMING_HEADERS.includes(key) && !REFUSED_HEADERS.has(key)) return name;
-  return bad(`is up to the generator itself; leave ${name.value} out`);
+  return bad(`is set by the generator itself; leave ${name.value} out`);
 }
 
 const METHOD_ENTRIES = Object.fromEntries(
   METHODS.map((method) => {
     const url = template(
-      `URL of a ${method.toUpperCase()} request: /path on the first target, or absolute on any target. Values of ` +
-        "{{ variables }} are percent-encoded: in the path all but letters, digits, - . _ ~ and /, after ? as " +
-        "encodeURIComponent does. At its very beginning or in its origin a variable is inserted as it is, so that it " +
-        "can hold an absolute URL; a URL that leads to no target of the plan is not requested",
+      `The URL to request with ${method.toUpperCase()}, as a template: a path on the first target, or an absolute URL on ` +
+        "any target. Variable values are percent-encoded, except at the very start of the URL and in its origin.",
       8_192,
     );
     return [method, optional(url)];
@@ -84,53 +86,50 @@ export function nameOfStep(otherwise: string): Schema {
   return leaf(
     readText(LIMITS.nameLength),
     json,
-    `what summaries call the request, unique in the plan; default: ${otherwise}`,
+    `The name of the step in results, metrics and thresholds. It must be unique in the plan. Default: ${otherwise}.`,
   );
 }
 
-export const TIMEOUT = positiveDuration("longest time from the start of the request to the last byte; default 30s");
+export const TIMEOUT = positiveDuration(
+  "The time after which the step fails with a timeout, counted from its start to the last byte. Default: `30s`.",
+);
 
 const HEADER_VALUE = leaf(
   readHeaderValue,
   scalarJson,
-  "value of the header, a template; where a variable brings in a line break, NUL or another character that a " +
-    "header cannot carry, the request is not sent and counts as failed, with an error of kind other",
+  "The header value, as a template. If a variable inserts a line break, NUL or another character that is not " +
+    "allowed in a header, the request is not sent and fails with an error of kind `other`.",
 );
 
 export function headers(description: string, readName = readHeaderName): Schema {
-  return dictionary(description, readName, HEADER_VALUE, { most: 100 });
+  return dictionary(description, readName, HEADER_VALUE, { max: 100 });
 }
 
 const REQUEST_ENTRIES = {
   ...METHOD_ENTRIES,
-  name: optional(nameOfStep("METHOD url")),
-  headers: optional(headers("request headers")),
+  name: optional(nameOfStep("the method and the URL")),
+  headers: optional(headers("The request headers. The values are templates.")),
   json: optional(
     leaf(
       readTemplatesWithin,
       {},
-      "any value: sent as JSON, with content-type application/json; its texts are templates, in which values of " +
-        "{{ variables }} are escaped as inside a JSON string",
+      "A request body of any shape, sent as `application/json`. Its strings are templates, in which variable values " +
+        "are JSON-escaped.",
     ),
   ),
   body: optional(
     template(
-      "text of the request body, a template. With a JSON content-type values of {{ variables }} are escaped as " +
-        "inside a JSON string (numbers, true and false stay as they are, and need no quotes around them), with " +
-        "application/x-www-form-urlencoded they are percent-encoded, else they are inserted as they are",
+      "The request body as a text template. Variable values are JSON-escaped if the content type is JSON, " +
+        "percent-encoded if it is `application/x-www-form-urlencoded`, and inserted unchanged otherwise.",
       LIMITS.textBytes,
     ),
   ),
   form: optional(
     dictionary(
-      "fields, sent as application/x-www-form-urlencoded; their names are templates too",
+      "Form fields, sent as `application/x-www-form-urlencoded`. Names and values are templates.",
       readTemplate(LIMITS.nameLength),
-      leaf(
-        readScalarTemplate,
-        scalarJson,
-        "value of the field, a template; values of {{ variables }} are percent-encoded",
-      ),
-      { least: 1, most: 100 },
+      leaf(readScalarTemplate, scalarJson, "The field value, as a template. Variable values are percent-encoded."),
+      { min: 1, max: 100 },
     ),
   ),
   expect: optional(EXPECT),
@@ -138,16 +137,20 @@ const REQUEST_ENTRIES = {
   timeout: optional(TIMEOUT),
 };
 
-export const REQUEST = struct(`a request: exactly one of ${METHODS.join(", ")}`, REQUEST_ENTRIES, (input) => {
-  const faults = exactlyOne(METHODS)(input);
-  // A misspelt method is reported as an unknown key already.
-  const known = Object.keys(REQUEST_ENTRIES);
-  const misspelt = Object.keys(input).some(
-    (key) => !known.includes(key) && METHODS.includes(nearest(key, known) as "get"),
-  );
-  const bodies = present(input, BODIES);
-  return [
-    ...(misspelt && present(input, METHODS).length === 0 ? [] : faults),
-    ...(bodies.length > 1 ? [`must have at most one of json, body, form; has ${bodies.join(" and ")}`] : []),
-  ];
-});
+export const REQUEST = struct(
+  `An HTTP request. It has exactly one of ${METHODS.join(", ")}.`,
+  REQUEST_ENTRIES,
+  (input) => {
+    const errors = exactlyOne(METHODS)(input);
+    // A misspelt method is already reported as an unknown key, so the missing method is not reported as well.
+    const known = Object.keys(REQUEST_ENTRIES);
+    const misspelt = Object.keys(input).some(
+      (key) => !known.includes(key) && METHODS.includes(nearest(key, known) as "get"),
+    );
+    const bodies = present(input, BODIES);
+    return [
+      ...(misspelt && present(input, METHODS).length === 0 ? [] : errors),
+      ...(bodies.length > 1 ? [`must have at most one of json, body, form, but has ${bodies.join(" and ")}`] : []),
+    ];
+  },
+);

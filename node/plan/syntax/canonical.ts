@@ -1,12 +1,16 @@
-// The canonical document of a plan: one text for all ways of writing the same thing. Its hash names the plan.
+// Builds the canonical form of a plan, which is the same for all equivalent ways of writing it. The hash of the
+// canonical document identifies the plan.
 
 import { isMap } from "./schema-kit.ts";
 
-/** Below these keys the order is the user's: it orders results, or bytes that are sent; or says which value of an enum is the default. */
+/**
+ * Maps under these keys keep the user's order. That order determines the order of results, the bytes that are sent, or
+ * the default value of a protobuf enum.
+ */
 const ORDERED = ["scenarios", "thresholds", "protos"];
 const ORDERED_IN_STEP = ["json", "form", "headers", "capture"];
 
-/** A copy of a plan's values in which every map whose order means nothing is sorted by key. */
+/** Returns a copy of a plan's values in which every map whose order does not matter is sorted by key. */
 export function canonical(plan: Record<string, unknown>): Record<string, unknown> {
   return sorted(plan, (key, value) => {
     if (key === "scenarios" && isMap(value)) return mapValues(value, scenario);

@@ -1,11 +1,11 @@
-// Faults: where in a plan something is wrong, in words; collected, ordered, and printed as compilers do.
+// Gives the errors in a plan their positions, sorts them, and formats them like compiler diagnostics.
 
 import { LIMITS } from "../defaults.ts";
 import type { Fault } from "../types.ts";
 
 export type Path = readonly (string | number)[];
 
-/** A fault before its position is known. `atKey`: the key is wrong, not its value. */
+/** An error whose line and column are not known yet. `atKey` is true if the key is wrong rather than its value. */
 export interface Problem {
   readonly path: Path;
   readonly message: string;
@@ -17,7 +17,7 @@ export interface Position {
   readonly column: number;
 }
 
-/** `scenarios.browse.stages[1].target`; keys that are not plain words stand as `["key"]`. */
+/** Formats a path as `scenarios.browse.stages[1].target`. Keys that are not plain words are written as `["key"]`. */
 export function pathText(path: Path): string {
   let text = "";
   for (const key of path) {
@@ -28,23 +28,23 @@ export function pathText(path: Path): string {
   return text;
 }
 
-/** In the order of the text. Problems above the limit are only counted, in a last fault of their own. */
-export function toFaults(problems: readonly Problem[], locate: (problem: Problem) => Position): Fault[] {
-  const faults = problems.slice(0, LIMITS.faults).map((problem) => {
+/** Returns the diagnostics in source order. Problems beyond the limit are only counted, in one final diagnostic. */
+export function toDiagnostics(problems: readonly Problem[], locate: (problem: Problem) => Position): Fault[] {
+  const diagnostics = problems.slice(0, LIMITS.faults).map((problem) => {
     const { line, column } = locate(problem);
     return { path: pathText(problem.path), line, column, message: problem.message };
   });
-  faults.sort((a, b) => a.line - b.line || a.column - b.column);
-  const rest = problems.length - faults.length;
-  const last = faults.at(-1);
+  diagnostics.sort((a, b) => a.line - b.line || a.column - b.column);
+  const rest = problems.length - diagnostics.length;
+  const last = diagnostics.at(-1);
   if (rest > 0 && last !== undefined)
-    faults.push({ ...last, path: "", message: `and ${rest} more faults, not listed` });
-  return faults;
+    diagnostics.push({ ...last, path: "", message: `and ${rest} more errors, not listed` });
+  return diagnostics;
 }
 
-/** One line a fault: `file:line:column path: message`. */
-export function formatFaults(file: string, faults: readonly Fault[]): string {
-  return faults
+/** Formats each diagnostic as one line: `file:line:column path: message`. */
+export function formatFaults(file: string, diagnostics: readonly Fault[]): string {
+  return diagnostics
     .map(({ path, line, column, message }) => `${file}:${line}:${column} ${path === "" ? "" : `${path}: `}${message}`)
     .join("\n");
 }

@@ -1,6 +1,6 @@
-// What the headers of a request cannot hold: no client sends it, and so no plan may ask for it.
+// Defines the request headers and characters that the HTTP clients never send and that a plan therefore may not use.
 
-/** They say how a connection is used, which is the client's to decide; in lower case. */
+/** These headers control the connection, which only the HTTP client may do. The names are in lower case. */
 export const REFUSED_HEADERS: ReadonlySet<string> = new Set([
   "transfer-encoding",
   "upgrade",
@@ -10,5 +10,5 @@ export const REFUSED_HEADERS: ReadonlySet<string> = new Set([
   "http2-settings",
 ]);
 
-/** One octet a character, and no control character but the tab (RFC 9110, 5.5). */
+/** A header value has only single-byte characters, and no control characters except tab (RFC 9110, 5.5). */
 export const IS_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;

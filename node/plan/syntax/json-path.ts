@@ -1,11 +1,11 @@
-// The subset of JSONPath (RFC 9535) that names one value: `$`, `.name`, `["name"]`, `[0]`.
+// Parses the subset of JSONPath (RFC 9535) that selects a single value: `$`, `.name`, `["name"]` and `[0]`.
 
 const SEGMENT = /\.([A-Za-z_][A-Za-z0-9_-]*)|\[(0|[1-9]\d{0,8})\]|\["((?:[^"\\]|\\.)*)"\]|\['([^'\\]*)'\]/y;
 const MAX_PATH = 500;
 
 export const JSON_PATH_HELP = 'a path such as $.id, $[0].id or $["first name"]';
 
-/** The member names and indices that lead to the value; null if the path is not of the subset. */
+/** Returns the member names and indices that lead to the value, or null if the path is not in the supported subset. */
 export function parseJsonPath(path: string): (string | number)[] | null {
   if (!path.startsWith("$") || path.length > MAX_PATH) return null;
   const segments: (string | number)[] = [];

@@ -1,6 +1,7 @@
-// The outcome of reading one value of a plan: faults are returned, not thrown, so that all of them can be gathered.
+// Defines the result of reading one value of a plan. Errors are returned instead of thrown, so that the parser can
+// collect all of them.
 
-/** `message` completes the sentence that begins with the value's path: "must be …, is …". */
+/** An error's `message` completes a sentence whose subject is the value's path, as in "must be …, but is …". */
 export type Read<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly message: string };
 
 export function good<T>(value: T): Read<T> {
@@ -11,13 +12,13 @@ export function bad(message: string): Read<never> {
   return { ok: false, message };
 }
 
-/** The value of something that has been validated before; a failure here is a programming error. */
+/** Unwraps the result for a value that was validated earlier. A failure here is a programming error. */
 export function valid<T>(read: Read<T>): T {
   if (!read.ok) throw new TypeError(`read before it was validated: ${read.message}`);
   return read.value;
 }
 
-/** A value as it is quoted in a fault: short, on one line. */
+/** Formats a value for an error message, shortened and on one line. */
 export function shown(value: unknown): string {
   if (value === undefined) return "missing";
   if (value === null) return "empty";

@@ -1,4 +1,5 @@
-// Building blocks of the plan's schema: valibot made to report every fault, in the words of a plan.
+// Provides the building blocks of the plan schema. They wrap valibot so that it reports every error, in the terms of a
+// plan.
 
 import * as v from "valibot";
 import { type Read, bad, good, shown } from "./read-result.ts";
@@ -6,7 +7,7 @@ import { type Read, bad, good, shown } from "./read-result.ts";
 export type Schema = v.GenericSchema<unknown, unknown>;
 type Entries = Readonly<Record<string, Schema>>;
 
-/** One value that `read` judges. `json` says the same, as far as JSON Schema can. */
+/** Defines a single value that `read` validates. `json` expresses the same rule, as far as JSON Schema can. */
 export function leaf(read: (input: unknown) => Read<unknown>, json: object, description: string): Schema {
   const check = v.rawCheck<unknown>(({ dataset, addIssue }) => {
     const outcome = read(dataset.value);
@@ -15,18 +16,21 @@ export function leaf(read: (input: unknown) => Read<unknown>, json: object, desc
   return v.pipe(v.unknown(), check, v.metadata({ ...json }), v.description(description));
 }
 
-/** A map with exactly these keys; `check` sees the map even where parts of it are wrong, and returns what is wrong. */
+/**
+ * Defines a map that allows only the given keys. `check` returns additional error messages, and runs even if some
+ * entries are invalid.
+ */
 export function struct(
   description: string,
   entries: Entries,
   check?: (input: Record<string, unknown>) => string[],
 ): Schema {
-  // Without a prototype, so that a key such as `toString` is unknown too.
+  // The object has no prototype, so that a key such as `toString` is also reported as unknown.
   const own = Object.assign(Object.create(null) as Entries, entries);
   const message = (issue: { expected: string | null; input: unknown }): string => {
-    if (issue.expected === "Object") return `must be a map, is ${shown(issue.input)}`;
+    if (issue.expected === "Object") return `must be a map, but is ${shown(issue.input)}`;
     const key = JSON.parse(issue.expected ?? '""') as string;
-    return `is missing; it is: ${describe(entries[key])}`;
+    return `is missing. ${describe(entries[key])}`;
   };
   const map = v.objectWithRest(own, v.never(Object.keys(entries).join(" ")), message);
   return v.pipe(map as Schema, mapCheck(check), v.description(description));
@@ -39,12 +43,12 @@ function mapCheck(check: ((input: Record<string, unknown>) => string[]) | undefi
   });
 }
 
-/** A map from names that `readKey` accepts to values of one kind. */
+/** Defines a map whose keys are validated by `readKey` and whose values all have the same schema. */
 export function dictionary(
   description: string,
   readKey: (input: unknown) => Read<unknown>,
   value: Schema,
-  limits: { readonly least?: number; readonly most: number },
+  limits: { readonly min?: number; readonly max: number },
 ): Schema {
   const key = v.pipe(
     v.string(),
@@ -53,34 +57,37 @@ export function dictionary(
       if (!outcome.ok) addIssue({ message: outcome.message });
     }),
   );
-  const map = v.record(key, value, (issue) => `must be a map, is ${shown(issue.input)}`);
+  const map = v.record(key, value, (issue) => `must be a map, but is ${shown(issue.input)}`);
   const size = mapCheck((input) => {
     const count = Object.keys(input).length;
-    if (count < (limits.least ?? 0)) return [`must have at least ${limits.least} entry, has none`];
-    return count > limits.most ? [`must have at most ${limits.most} entries, has ${count}`] : [];
+    if (count < (limits.min ?? 0)) return [`must have at least ${limits.min} entry, but has none`];
+    return count > limits.max ? [`must have at most ${limits.max} entries, but has ${count}`] : [];
   });
-  const json = { ...(limits.least ? { minProperties: limits.least } : {}), maxProperties: limits.most };
+  const json = { ...(limits.min ? { minProperties: limits.min } : {}), maxProperties: limits.max };
   return v.pipe(map as Schema, size, v.metadata(json), v.description(description));
 }
 
-export function list(description: string, item: Schema, least: number, most: number): Schema {
-  const items = v.array(item, (issue) => `must be a list, is ${shown(issue.input)}`);
+export function list(description: string, item: Schema, min: number, max: number): Schema {
+  const items = v.array(item, (issue) => `must be a list, but is ${shown(issue.input)}`);
   return v.pipe(
     items,
-    v.minLength(least, `must have at least ${least} item${least === 1 ? "" : "s"}`),
-    v.maxLength(most, (issue) => `must have at most ${most} items, has ${issue.received}`),
+    v.minLength(min, `must have at least ${min} item${min === 1 ? "" : "s"}`),
+    v.maxLength(max, (issue) => `must have at most ${max} items, but has ${issue.received}`),
     v.description(description),
   ) as Schema;
 }
 
-/** One of several shapes; `pick` decides by a look at the input, so that faults speak of the shape that was meant. */
+/**
+ * Defines a value with several possible shapes. `pick` selects the shape from the input, so that errors refer to the
+ * shape that the user meant.
+ */
 export function choice(description: string, options: readonly Schema[], pick: (input: unknown) => Schema): Schema {
-  // JSON Schema is made from the getter's answer to undefined, which no document contains.
+  // The JSON Schema generator calls the getter with undefined, which never occurs in a document.
   const schema = v.lazy((input) => (input === undefined ? v.union([...options]) : pick(input)));
   return v.pipe(schema, v.description(description)) as Schema;
 }
 
-/** A key that may be left out. Written empty (null) it is a fault: nobody means that. */
+/** Defines a key that may be left out. An empty value (null) is still an error, because it is never intended. */
 export function optional(schema: Schema): Schema {
   return v.optional(schema) as Schema;
 }
@@ -89,48 +96,50 @@ export function isMap(input: unknown): input is Record<string, unknown> {
   return typeof input === "object" && input !== null && !Array.isArray(input);
 }
 
-/** Those of `keys` that the map has. */
+/** Returns those of `keys` that the map contains. */
 export function present(input: Record<string, unknown>, keys: readonly string[]): string[] {
   return keys.filter((key) => Object.hasOwn(input, key));
 }
 
-/** What is wrong unless the map has exactly one of `keys`. */
+/** Returns a check that reports an error unless the map has exactly one of `keys`. */
 export function exactlyOne(keys: readonly string[]): (input: Record<string, unknown>) => string[] {
   return (input) => {
     const given = present(input, keys);
     if (given.length === 1) return [];
-    return [`must have exactly one of ${keys.join(", ")}; has ${given.length === 0 ? "none" : given.join(" and ")}`];
+    return [
+      `must have exactly one of ${keys.join(", ")}, but has ${given.length === 0 ? "none" : given.join(" and ")}`,
+    ];
   };
 }
 
 function describe(schema: Schema | undefined): string {
-  return (schema && v.getDescription(schema as Parameters<typeof v.getDescription>[0])) ?? "required";
+  return (schema && v.getDescription(schema as Parameters<typeof v.getDescription>[0])) ?? "It is required.";
 }
 
-/** Text of 1 to `most` characters. */
-export function readText(most: number, least = 1): (input: unknown) => Read<string> {
+/** Returns a reader that accepts a string of `min` to `max` characters. */
+export function readText(max: number, min = 1): (input: unknown) => Read<string> {
   return (input) => {
-    if (typeof input !== "string") return bad(`must be text, is ${shown(input)}`);
-    if (input.length < least) return bad("must not be empty");
-    return input.length > most ? bad(`must have at most ${most} characters, has ${input.length}`) : good(input);
+    if (typeof input !== "string") return bad(`must be text, but is ${shown(input)}`);
+    if (input.length < min) return bad("must not be empty");
+    return input.length > max ? bad(`must have at most ${max} characters, but has ${input.length}`) : good(input);
   };
 }
 
-/** Text that matches `pattern` as a whole; `help` says what that is. */
+/** Returns a reader that accepts a string which matches `pattern`. `help` describes the format in the error message. */
 export function readMatch(pattern: RegExp, help: string): (input: unknown) => Read<string> {
   return (input) =>
-    typeof input === "string" && pattern.test(input) ? good(input) : bad(`must be ${help}, is ${shown(input)}`);
+    typeof input === "string" && pattern.test(input) ? good(input) : bad(`must be ${help}, but is ${shown(input)}`);
 }
 
-export function readInteger(least: number, most: number): (input: unknown) => Read<number> {
+export function readInteger(min: number, max: number): (input: unknown) => Read<number> {
   return (input) =>
-    typeof input === "number" && Number.isInteger(input) && input >= least && input <= most
+    typeof input === "number" && Number.isInteger(input) && input >= min && input <= max
       ? good(input)
-      : bad(`must be a whole number from ${least} to ${most}, is ${shown(input)}`);
+      : bad(`must be a whole number from ${min} to ${max}, but is ${shown(input)}`);
 }
 
-/** Text, a number, or true/false: what stands for itself when it is written out. */
+/** Accepts a string, a number or a boolean, which are the values that have an obvious text form. */
 export function readScalar(input: unknown): Read<string | number | boolean> {
   if (typeof input === "string" || typeof input === "number" || typeof input === "boolean") return good(input);
-  return bad(`must be text, a number or true/false, is ${shown(input)}`);
+  return bad(`must be text, a number or true/false, but is ${shown(input)}`);
 }

@@ -1,17 +1,19 @@
-// From the text of a plan to plain values, and back from a path to the line and column it stands at.
+// Reads the text of a plan into plain values, and maps the path of a value back to its line and column.
 
 import { createRequire } from "node:module";
 import type { Alias, Document, LineCounter, Node, Pair, YAMLMap, YAMLSeq } from "yaml";
 import { LIMITS } from "../defaults.ts";
 import type { Path, Position, Problem } from "./diagnostics.ts";
 
-/** Keys that mean something to JavaScript objects themselves. */
+/** These keys are rejected, because they have a special meaning on JavaScript objects. */
 const FORBIDDEN_KEYS = ["__proto__", "constructor", "prototype"];
 
 const QUOTED = /"[^"]*"|'[^']*'/g;
 const IN_QUOTES = "put text with {{ }} in quotes";
 
-/** Problems that were found with their position, because the values they are about do not exist. */
+/**
+ * A problem that carries its own position, because it was found while reading the text and has no value to point to.
+ */
 export interface Located extends Problem {
   readonly position: Position;
 }
@@ -23,40 +25,41 @@ export interface Source {
 }
 
 /**
- * Reads JSON that `JSON.stringify` wrote, which canonical documents are, without YAML: 100 times faster. Null if it is
- * anything else (a duplicate key, for one, would change it) or holds anything that needs a fault.
+ * Reads exact `JSON.stringify` output, such as a canonical document, about 100 times faster than the YAML parser.
+ * Returns null for any other text (for example with a duplicate key) and for content that must be reported as an error.
  */
 export function readCanonical(text: string): unknown {
   if (!text.startsWith("{")) return null;
   try {
     const value: unknown = JSON.parse(text);
-    return JSON.stringify(value) === text && isTame(value, 0, { left: LIMITS.values }) ? value : null;
+    return JSON.stringify(value) === text && isWithinLimits(value, 0, { left: LIMITS.values }) ? value : null;
   } catch {
     return null;
   }
 }
 
-function isTame(value: unknown, depth: number, budget: { left: number }): boolean {
+function isWithinLimits(value: unknown, depth: number, budget: { left: number }): boolean {
   if (--budget.left < 0 || depth > LIMITS.depth) return false;
   if (typeof value === "number") return isSafe(value);
   if (typeof value !== "object" || value === null) return true;
-  if (Array.isArray(value)) return value.every((item) => isTame(item, depth + 1, budget));
+  if (Array.isArray(value)) return value.every((item) => isWithinLimits(item, depth + 1, budget));
   return Object.entries(value).every(
-    ([key, item]) => !FORBIDDEN_KEYS.includes(key) && key.length <= LIMITS.keyLength && isTame(item, depth + 1, budget),
+    ([key, item]) =>
+      !FORBIDDEN_KEYS.includes(key) && key.length <= LIMITS.keyLength && isWithinLimits(item, depth + 1, budget),
   );
 }
 
-/** Not so large that digits have been lost. */
+/** Returns false for a number that is infinite, or so large that it may have lost digits. */
 function isSafe(value: number): boolean {
   return Number.isFinite(value) && (!Number.isInteger(value) || Number.isSafeInteger(value));
 }
 
-/** Reads YAML 1.2, of which JSON is a part. Throws only what the YAML library throws on input it cannot bear. */
+/** Reads YAML 1.2, which includes JSON. Throws only if the YAML library itself throws on the input. */
 export function readYaml(text: string): Source {
-  // Loaded on first use: it takes half of the start-up time of a command that never sees YAML.
+  // The YAML library is loaded on first use, because it would take half the start-up time of other commands.
   const yaml = createRequire(import.meta.url)("yaml") as typeof import("yaml");
   const lines = new yaml.LineCounter();
-  // uniqueKeys compares every key with every other one; the reader below does it in linear time.
+  // The `uniqueKeys` option takes quadratic time. `YamlReader` finds duplicate keys in linear time instead.
   const document = yaml.parseDocument(text, {
     lineCounter: lines,
     prettyErrors: false,
@@ -71,7 +74,7 @@ class YamlReader {
   readonly #document: Document.Parsed;
   readonly #lines: LineCounter;
   readonly #problems: Located[] = [];
-  /** What each alias stands for. Alias.resolve would search the whole document every time. */
+  /** Maps each alias to its anchored node. `Alias.resolve` would search the whole document on every call. */
   readonly #aliases = new Map<Alias, Node>();
   #valuesLeft: number = LIMITS.values;
 
@@ -88,7 +91,10 @@ class YamlReader {
     return { value, problems: this.#problems, locate: (problem) => this.#locate(problem) };
   }
 
-  /** Braces outside of quotes are maps to YAML: where it stumbles over a template, all further errors follow from that. */
+  /**
+   * Records the YAML syntax errors. YAML reads an unquoted `{{ }}` as a map, so if the first error is on a line with an
+   * unquoted template, the others follow from it and are left out.
+   */
   #addErrors(text: string): void {
     const errors = [...this.#document.errors, ...this.#document.warnings];
     const first = errors[0];
@@ -119,7 +125,7 @@ class YamlReader {
       return null;
     }
     if (depth > LIMITS.depth) {
-      this.#add(path, start(node), `is nested more than ${LIMITS.depth} deep`);
+      this.#add(path, start(node), `is nested more than ${LIMITS.depth} levels deep`);
       return null;
     }
     if (this.#yaml.isAlias(node)) return this.#alias(node, path, depth);
@@ -141,7 +147,7 @@ class YamlReader {
       const name = this.#key(key, path, start(node));
       if (name === null) continue;
       if (Object.hasOwn(map, name))
-        this.#add([...path, name], start(key), "stands twice in this map; the first one would be lost");
+        this.#add([...path, name], start(key), "appears twice in this map; remove one of them");
       map[name] = this.#plain(value, [...path, name], depth + 1);
     }
     return map;
@@ -151,7 +157,7 @@ class YamlReader {
     const value = this.#yaml.isScalar(key) ? key.value : null;
     const at = key === null ? mapStart : start(key);
     if (this.#yaml.isMap(key)) {
-      this.#add(path, mapStart, `has a map for a key; ${IN_QUOTES}`);
+      this.#add(path, mapStart, `has a map as a key; ${IN_QUOTES}`);
       return null;
     }
     if (typeof value !== "string" && typeof value !== "number" && typeof value !== "boolean") {
@@ -163,7 +169,7 @@ class YamlReader {
       this.#add(
         [...path, name],
         at,
-        "is no merge in YAML 1.2; write the keys out, or put it in quotes if it is a name",
+        "is a merge key, which YAML 1.2 does not support; write the keys out, or put it in quotes if it is a name",
       );
     else if (FORBIDDEN_KEYS.includes(name)) this.#add(path, at, `must not have the key ${name}`);
     else if (name.length > LIMITS.keyLength)
@@ -175,7 +181,7 @@ class YamlReader {
   #list(node: YAMLSeq, path: Path, depth: number): unknown[] {
     const list: unknown[] = [];
     for (const item of node.items as Node[]) {
-      if (this.#yaml.isPair(item)) this.#add([...path, list.length], start(node), "must be a value, is a pair");
+      if (this.#yaml.isPair(item)) this.#add([...path, list.length], start(node), "must be a value, but is a pair");
       else list.push(this.#plain(item, [...path, list.length], depth + 1));
     }
     return list;
@@ -184,13 +190,18 @@ class YamlReader {
   #scalar(node: Node | null, path: Path): unknown {
     const { value, source } = this.#yaml.isScalar(node) ? node : { value: null };
     if (value === null || typeof value === "string") return value;
-    // 1.0 and 01234 are sent as they are written. What has one spelling only stays what it is, as in JSON.
+    // Where a value is sent as text, spellings such as 1.0 and 01234 are preserved. A value that is already in its
+    // standard spelling keeps its type, as it would in JSON.
     if (source !== undefined && source !== String(value) && isSentAsText(path)) return source;
     if (typeof value === "boolean") return value;
     if (typeof value === "number") {
-      // -0 has no JSON text.
+      // JSON.stringify writes -0 as 0, so -0 is normalised here.
       if (isSafe(value)) return value === 0 ? 0 : value;
-      this.#add(path, start(node), "must be a number that a double holds exactly; write it as text, in quotes");
+      this.#add(
+        path,
+        start(node),
+        "must be a number that a 64-bit float holds exactly; put it in quotes to use it as text",
+      );
     } else {
       this.#add(path, start(node), "must be text, a number, true, false, a list or a map");
     }
@@ -206,7 +217,10 @@ class YamlReader {
     return { line: Math.max(1, line), column: Math.max(1, col) };
   }
 
-  /** Where the value at the path begins; where it does not exist, the key of the nearest map around it that does. */
+  /**
+   * Returns the position of the value at the problem's path. If that value does not exist, returns the position of the
+   * nearest enclosing key.
+   */
   #locate(problem: Problem): Position {
     let node: Node | null = this.#document.contents;
     let key: Node | null = null;
@@ -239,7 +253,7 @@ class YamlReader {
   }
 }
 
-/** Headers and metadata, those that are expected included, fields of forms, and cells of tables. */
+/** Returns true for values that are used as text: sent or expected headers, metadata, form fields and table cells. */
 function isSentAsText(path: Path): boolean {
   const [top, , part, , ...rest] = path;
   if (top === "data") return part === "rows";

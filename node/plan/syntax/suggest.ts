@@ -1,12 +1,12 @@
-// "Did you mean …?": the known word nearest to an unknown one.
+// Finds the known word that is closest to a misspelt one, for "did you mean" hints.
 
-/** ` (did you mean x?)`, or nothing where no word is near enough to be worth saying. */
+/** Returns ` (did you mean x?)`, or an empty string if no known word is close enough. */
 export function didYouMean(word: string, known: Iterable<string>): string {
   const near = nearest(word, known);
   return near === null ? "" : ` (did you mean ${near}?)`;
 }
 
-/** The known word with the fewest edits, at most a third of its letters; null if there is none. */
+/** Returns the known word with the smallest edit distance, or null if more than a third of the letters would change. */
 export function nearest(word: string, known: Iterable<string>): string | null {
   if (word.length > 64) return null;
   let best: string | null = null;
@@ -22,7 +22,9 @@ export function nearest(word: string, known: Iterable<string>): string | null {
   return best;
 }
 
-/** Optimal string alignment: insertions, deletions, substitutions and swaps of neighbours count 1 each. */
+/**
+ * Returns the optimal string alignment distance. Each insertion, deletion, substitution or adjacent swap counts as 1.
+ */
 function distance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, i) => i);

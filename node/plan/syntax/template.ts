@@ -1,25 +1,26 @@
-// Templates: text in which `{{ name }}` stands for a variable, whose value is escaped by where it stands.
+// Parses templates, which are strings in which `{{ name }}` stands for a variable.
 
 import { type Read, bad, good } from "./read-result.ts";
 
-/** Variables that every template knows, and what they stand for. */
+/** The variables that are available in every template, with their descriptions for docs/plans.md. */
 export const BUILTINS = {
   iterationInTest:
-    "number of the iteration in the whole swarm, from 0; with constant-vus and ramping-vus unique, but with gaps",
-  vu: "number of the virtual user that runs the iteration, from 0",
-  run: "id of the run",
-  uuid: "a new random UUID at every use",
-  randomInt: "a new random whole number from 0 to 2147483647 at every use",
+    "The number of the iteration across the whole swarm, from 0. With `constant-vus` and `ramping-vus` the " +
+    "numbers are unique but have gaps.",
+  vu: "The number of the VU that runs the iteration, from 0.",
+  run: "The id of the run.",
+  uuid: "A random UUID, new at every use.",
+  randomInt: "A random integer from 0 to 2147483647, new at every use.",
 } as const;
 
 export type Builtin = keyof typeof BUILTINS;
 
-/** Literal text, or the name of a variable. */
+/** A part of a template is either literal text or a reference to a variable. */
 export type TemplatePart = string | { readonly variable: string };
 
 const REFERENCE = /^\s*([A-Za-z_][A-Za-z0-9_]*)\s*$/;
 
-/** Cuts a template into its parts; a lone `}}` is text. Adjacent parts are never both text, and none is empty. */
+/** Splits a template into parts. A lone `}}` is literal text. No part is empty, and text parts are never adjacent. */
 export function parseTemplate(text: string): Read<TemplatePart[]> {
   const parts: TemplatePart[] = [];
   let at = 0;
@@ -32,7 +33,7 @@ export function parseTemplate(text: string): Read<TemplatePart[]> {
     const inside = text.slice(open + 2, close);
     const variable = REFERENCE.exec(inside)?.[1];
     if (variable === undefined) {
-      return bad(`has {{${inside.slice(0, 40)}}}, but only one variable name may stand in it, such as {{ id }}`);
+      return bad(`has {{${inside.slice(0, 40)}}}, but the braces may only contain one variable name, such as {{ id }}`);
     }
     parts.push({ variable });
     at = close + 2;
@@ -41,7 +42,7 @@ export function parseTemplate(text: string): Read<TemplatePart[]> {
   return good(parts);
 }
 
-/** The template with its literal text changed and its variables left alone. */
+/** Returns the template with `change` applied to its literal text and its variables left as they are. */
 export function mapLiterals(parts: readonly TemplatePart[], change: (text: string) => string): string {
   return parts.map((part) => (typeof part === "string" ? change(part) : `{{ ${part.variable} }}`)).join("");
 }

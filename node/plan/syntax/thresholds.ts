@@ -1,13 +1,15 @@
-// Thresholds: k6's metrics, what each can be judged by, and the grammar of `metric{tag:value}` and `p(95)<200`.
+// Parses thresholds in k6's syntax (`metric{tag:value}` and `p(95)<200`), and lists the metrics and their aggregations.
 
 import type { Aggregator, Comparison, RequestStep } from "../types.ts";
 import { type Read, bad, good, shown } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
 
-/** k6's types of metrics: a distribution, a sum, or a share of events. */
+/** The metric types of k6: a trend is a distribution, a counter is a sum, and a rate is a fraction of events. */
 export type MetricType = "trend" | "counter" | "rate";
 
-/** Every metric that a threshold may name. Trends are in milliseconds, `data_*` in bytes, rates from 0 to 1. */
+/**
+ * The metrics that a threshold may name. Trends are in milliseconds, `data_*` is in bytes, and rates range from 0 to 1.
+ */
 export const METRICS = {
   http_reqs: "counter",
   http_req_duration: "trend",
@@ -32,8 +34,8 @@ export const METRICS = {
 
 export type MetricName = keyof typeof METRICS;
 
-/** Counted per scenario, so that they cannot be split by step. */
-const BY_SCENARIO_ONLY: readonly string[] = [
+/** These metrics are recorded per scenario, so a threshold cannot restrict them to one step. */
+export const BY_SCENARIO_ONLY: readonly string[] = [
   "iterations",
   "iteration_duration",
   "dropped_iterations",
@@ -45,23 +47,23 @@ const BY_SCENARIO_ONLY: readonly string[] = [
   "http_req_receiving",
 ];
 
-/** Metrics of k6, or of protocols still to come. */
+/** Matches the metrics that k6 has but loadswarm does not measure. */
 const NOT_MEASURED = /^(group_duration|vus(_max)?|(ws|grpc)_\w+)$/;
 
-interface OfProtocol {
-  /** What it is of, and the metric that is the same of all requests. */
+interface ProtocolMetric {
+  /** `what` names the steps in error messages, and `as` is the equivalent metric for all requests. */
   readonly what: string;
   readonly as: MetricName;
   has(step: RequestStep): boolean;
 }
 
-/** Calls and messages are requests like the others; these metrics are of them alone. */
-export const OF_PROTOCOL: Readonly<Record<string, OfProtocol | undefined>> = {
+/** gRPC calls and messages count as ordinary requests. These metrics select only the steps of one such protocol. */
+export const OF_PROTOCOL: Readonly<Record<string, ProtocolMetric | undefined>> = {
   grpc_req_duration: { what: "gRPC calls", as: "http_req_duration", has: ({ grpc }) => grpc !== undefined },
   messages: { what: "messages", as: "http_reqs", has: ({ message }) => message !== undefined },
 };
 
-const AGGREGATORS: Readonly<Record<MetricType, readonly string[]>> = {
+export const AGGREGATORS: Readonly<Record<MetricType, readonly string[]>> = {
   trend: ["avg", "min", "med", "max", "p(N)"],
   counter: ["count", "rate"],
   rate: ["rate"],
@@ -72,7 +74,10 @@ export interface Selector {
   readonly tags: Readonly<Record<string, string>>;
 }
 
-/** `http_req_duration` or `http_req_duration{scenario:browse}`; tags: `scenario` and `name` (the step). */
+/**
+ * Parses a selector such as `http_req_duration{scenario:browse}`. The optional tags are `scenario` and `name`, which
+ * names a step.
+ */
 export function readSelector(text: string): Read<Selector> {
   const match = /^\s*([A-Za-z_]\w*)\s*(?:\{(.*)\})?\s*$/s.exec(text);
   if (match === null) return bad("must be a metric, such as http_req_duration or http_req_duration{scenario:browse}");
@@ -80,7 +85,7 @@ export function readSelector(text: string): Read<Selector> {
   if (!Object.hasOwn(METRICS, metric)) {
     if (NOT_MEASURED.test(metric)) return bad(`${metric} is not measured by this version`);
     const names = Object.keys(METRICS);
-    return bad(`must be one of ${names.join(", ")}; is ${metric}${didYouMean(metric, names)}`);
+    return bad(`must be one of ${names.join(", ")}, but is ${metric}${didYouMean(metric, names)}`);
   }
   const tags = match[2] === undefined ? good({}) : readTags(match[2]);
   if (!tags.ok) return tags;
@@ -90,15 +95,15 @@ export function readSelector(text: string): Read<Selector> {
   return good({ metric: metric as MetricName, tags: tags.value });
 }
 
-/** `scenario:browse, name:search`. A comma within a name is part of it unless a tag follows. */
+/** Parses tags such as `scenario:browse, name:search`. A comma is part of a value unless another tag follows it. */
 function readTags(text: string): Read<Record<string, string>> {
   const tags: Record<string, string> = {};
   for (const part of text.split(/,(?=\s*(?:scenario|name)\s*:)/)) {
     const colon = part.indexOf(":");
     const key = part.slice(0, colon).trim();
     const value = part.slice(colon + 1).trim();
-    if (colon < 0 || value === "") return bad(`must have tags such as {scenario:browse}, has {${text}}`);
-    if (key !== "scenario" && key !== "name") return bad(`knows the tags scenario and name only, not ${shown(key)}`);
+    if (colon < 0 || value === "") return bad(`must have tags such as {scenario:browse}, but has {${text}}`);
+    if (key !== "scenario" && key !== "name") return bad(`may only have the tags scenario and name, not ${shown(key)}`);
     if (Object.hasOwn(tags, key)) return bad(`names the tag ${key} twice`);
     tags[key] = value;
   }
@@ -116,22 +121,22 @@ const COMPARISON = /(<=|>=|===|==|!=|<|>)/;
 const BOUND = /([+-]?\d{1,18}(?:\.\d{1,18})?(?:[eE][+-]?\d{1,2})?)/;
 const EXPRESSION = new RegExp(String.raw`^\s*${AGGREGATOR.source}\s*${COMPARISON.source}\s*${BOUND.source}\s*$`);
 
-/** A threshold's expression, as far as it suits the metric. */
+/** Parses a threshold expression and checks that its aggregation and bound suit the metric. */
 export function readExpression(text: string, metric: MetricName): Read<Expression> {
   const type: MetricType = METRICS[metric];
   const example = type === "trend" ? "p(95)<200" : type === "counter" ? "count>100" : "rate<0.01";
   const match = EXPRESSION.exec(text);
-  if (match === null) return bad(`must be an expression such as ${example}, is ${shown(text)}`);
+  if (match === null) return bad(`must be an expression such as ${example}, but is ${shown(text)}`);
   const [, word, percentile, comparison, number] = match;
   if (percentile !== undefined && Number(percentile) > 100)
-    return bad(`must have a percentile from 0 to 100, is ${shown(text)}`);
+    return bad(`must have a percentile from 0 to 100, but is ${shown(text)}`);
   const known = AGGREGATORS[type];
   if (!known.includes(word ?? "p(N)")) {
-    return bad(`${metric} is a ${type}, judged by ${known.join(", ")}; not by ${word ?? `p(${percentile})`}`);
+    return bad(`${metric} is a ${type}, which supports ${known.join(", ")}, but not ${word ?? `p(${percentile})`}`);
   }
   const bound = Number(number);
   if (type === "rate" && (bound < 0 || bound > 1)) {
-    return bad(`must compare with a share from 0 to 1 (5 % is 0.05), is ${shown(text)}`);
+    return bad(`must compare with a fraction from 0 to 1 (5 % is 0.05), but is ${shown(text)}`);
   }
   return good({
     aggregator: percentile === undefined ? (word as Exclude<Aggregator, object>) : { percentile: Number(percentile) },

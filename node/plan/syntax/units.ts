@@ -1,4 +1,4 @@
-// Durations and rates as people write them, read into milliseconds and events per second, and written back.
+// Parses durations into milliseconds and rates into events per second, and formats durations as text.
 
 import { LIMITS } from "../defaults.ts";
 import { type Read, bad, good, shown } from "./read-result.ts";
@@ -13,20 +13,20 @@ export const DURATION_PATTERN = DURATION.source;
 export const RATE_PATTERN = RATE.source;
 
 /**
- * A duration in milliseconds, from text in k6's (Go's) notation, `1m30s`, or a number of milliseconds.
- * Refuses what is negative, not finite, or above `maxMs`.
+ * Reads a duration in the notation of k6 and Go (`1m30s`), or a number of milliseconds, and returns milliseconds.
+ * Rejects values that are negative, not finite or above `maxMs`.
  */
 export function readDuration(input: unknown, maxMs: number = LIMITS.durationMs): Read<number> {
   const ms = durationMsOf(input);
-  if (ms === null) return bad(`must be a duration such as 30s, 1m30s or 500ms, is ${shown(input)}`);
-  if (ms > maxMs) return bad(`must be at most ${formatDuration(maxMs)}, is ${shown(input)}`);
+  if (ms === null) return bad(`must be a duration such as 30s, 1m30s or 500ms, but is ${shown(input)}`);
+  if (ms > maxMs) return bad(`must be at most ${formatDuration(maxMs)}, but is ${shown(input)}`);
   return good(ms);
 }
 
-/** As `readDuration`, and not zero. */
+/** Reads a duration like `readDuration`, but also rejects zero. */
 export function readPositiveDuration(input: unknown, maxMs: number = LIMITS.durationMs): Read<number> {
   const read = readDuration(input, maxMs);
-  return read.ok && read.value === 0 ? bad(`must be longer than 0, is ${shown(input)}`) : read;
+  return read.ok && read.value === 0 ? bad(`must be longer than 0, but is ${shown(input)}`) : read;
 }
 
 function durationMsOf(input: unknown): number | null {
@@ -37,22 +37,22 @@ function durationMsOf(input: unknown): number | null {
   return wholeMicroseconds(ms);
 }
 
-/** 1.1s is 1100 ms, not 1100.0000000000002. */
+/** Rounds to whole microseconds, so that 1.1s becomes 1100 ms and not 1100.0000000000002. */
 function wholeMicroseconds(ms: number): number {
   return Math.round(ms * 1000) / 1000;
 }
 
-/** An amount and, where the text names one, the time it is per. */
+/** A rate as it was written: an amount and, if the text has a unit, the period that the amount refers to. */
 export interface Rate {
   readonly amount: number;
-  /** null: the plan's `timeUnit` decides. */
+  /** The period is null if the rate has no unit, in which case the scenario's `timeUnit` applies. */
   readonly perMs: number | null;
 }
 
-/** A rate: a number, or text such as `600/s`, `5k/s`, `300/m`. Refuses what is negative, not finite or absurd. */
+/** Reads a rate such as `600`, `5k/s` or `300/m`. Rejects values that are negative, not finite or above the limit. */
 export function readRate(input: unknown): Read<Rate> {
   const rate = rateOf(input);
-  if (rate === null) return bad(`must be a rate such as 600, 600/s, 5k/s or 300/m, is ${shown(input)}`);
+  if (rate === null) return bad(`must be a rate such as 600, 600/s, 5k/s or 300/m, but is ${shown(input)}`);
   return rate.perMs === null ? good(rate) : boundedRate(rate, rate.perMs, input);
 }
 
@@ -67,10 +67,10 @@ function rateOf(input: unknown): Rate | null {
 
 function boundedRate(rate: Rate, perMs: number, input: unknown): Read<Rate> {
   if ((rate.amount * 1000) / perMs <= LIMITS.ratePerSecond) return good(rate);
-  return bad(`must be at most ${LIMITS.ratePerSecond.toLocaleString("en")}/s, is ${shown(input)}`);
+  return bad(`must be at most ${LIMITS.ratePerSecond.toLocaleString("en")}/s, but is ${shown(input)}`);
 }
 
-/** Events per second of a rate whose bare numbers are per `timeUnitMs`. */
+/** Reads a rate and returns events per second. A rate without a unit counts per `timeUnitMs`. */
 export function readPerSecond(input: unknown, timeUnitMs: number): Read<number> {
   const read = readRate(input);
   if (!read.ok) return read;
@@ -79,7 +79,7 @@ export function readPerSecond(input: unknown, timeUnitMs: number): Read<number> 
   return bounded.ok ? good((read.value.amount * 1000) / perMs) : bounded;
 }
 
-/** The shortest text that `readDuration` reads as the same number of milliseconds: `1m30s`. */
+/** Formats milliseconds as compact text, such as `1m30s`, that `readDuration` reads back as the same number. */
 export function formatDuration(ms: number): string {
   if (ms < 1000) return ms === 0 ? "0s" : `${ms}ms`;
   let rest = wholeMicroseconds(ms);

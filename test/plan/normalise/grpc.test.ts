@@ -1,4 +1,4 @@
-// gRPC calls in a plan: judged by the .proto files that it carries, as far as variables let them.
+// Tests that gRPC steps are validated against the plan's .proto files, as far as variables allow.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -8,12 +8,12 @@ import { Protos } from "../../../node/plan/schema/protos.ts";
 import { valid } from "../../../node/plan/syntax/read-result.ts";
 import type { RequestStep } from "../../../node/plan/types.ts";
 import { descriptorIn } from "../../support/protos.ts";
-import { faultsOf, plan } from "../plan-text.ts";
+import { errorsOf, plan } from "../plan-text.ts";
 
 const SHOP = `syntax = "proto3"; package shop; import "google/protobuf/timestamp.proto"; import "kinds.proto";
-service Shop { rpc Find (Wish) returns (Thing); rpc Watch (Wish) returns (stream Thing); }
-message Wish { string text = 1; int64 most_cents = 2; Kind kind = 3; repeated int32 sizes = 4; bool is_new = 5;
-  map<string, Wish> others = 6; google.protobuf.Timestamp since = 7; bytes picture = 8; }
+service Shop { rpc Find (Query) returns (Thing); rpc Watch (Query) returns (stream Thing); }
+message Query { string text = 1; int64 most_cents = 2; Kind kind = 3; repeated int32 sizes = 4; bool is_new = 5;
+  map<string, Query> others = 6; google.protobuf.Timestamp since = 7; bytes picture = 8; }
 message Thing { string id = 1; }`;
 const FIND = "shop.Shop/Find";
 const FILES = {
@@ -27,7 +27,7 @@ const planOf = (step: object, more: object = { protos }) =>
   plan({ flow: [{ grpc: FIND, ...step }] }, more as Record<string, unknown>);
 
 describe("a gRPC call", () => {
-  it("is a POST of its message whose answer has a code", () => {
+  it("becomes a POST of its message, with a check on the gRPC status code", () => {
     const parsed = parsePlan(
       planOf({
         message: { text: "{{ vu }}" },
@@ -52,10 +52,10 @@ describe("a gRPC call", () => {
     assert.deepEqual(checks, [
       { name: `${FIND}: status is NOT_FOUND or ABORTED`, kind: "status", anyOf: [404, 409], grpc: [5, 10] },
     ]);
-    assert.deepEqual(parsePlan(parsed.document), parsed, "and the same on every agent");
+    assert.deepEqual(parsePlan(parsed.document), parsed, "the canonical document parses to the same plan");
   });
 
-  it("may go to another target than the first", () => {
+  it("may go to a target other than the first", () => {
     const target = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
     const parsed = parsePlan(planOf({ grpc: `http://127.0.0.1:2/${FIND}` }, { protos, target }));
     assert.ok(parsed.ok);
@@ -63,7 +63,7 @@ describe("a gRPC call", () => {
     assert.deepEqual([url, name], [`http://127.0.0.1:2/${FIND}`, FIND]);
   });
 
-  it("takes a variable wherever text can stand for the value", () => {
+  it("accepts a variable in a field of any type", () => {
     const text = "{{ randomInt }}";
     const message = {
       text,
@@ -79,106 +79,122 @@ describe("a gRPC call", () => {
     assert.ok(parsed.ok, JSON.stringify(parsed));
     assert.ok(
       (parsed.plan.scenarios[0]!.flow[0] as RequestStep).body!.includes(`"isNew":${text},`),
-      "true and false have no quotes",
+      "a variable in a boolean field is not quoted",
     );
   });
 
-  const sad: readonly (readonly [name: string, step: object, fault: RegExp, more?: object])[] = [
+  const invalid: readonly (readonly [name: string, step: object, error: RegExp, more?: object])[] = [
     [
-      "no method of the files",
+      "the .proto files do not define the method",
       { grpc: "shop.Shop/Fnid" },
-      /^\S+\.grpc: .*did you mean shop\.Shop\/Find\?.*known are shop\.Shop\/Find, shop\.Shop\/Watch/,
+      /^\S+\.grpc: .*did you mean shop\.Shop\/Find\?.*the known methods are shop\.Shop\/Find, shop\.Shop\/Watch/,
     ],
-    ["a method that streams", { grpc: "shop.Shop/Watch" }, /\.grpc: .*streams/],
-    ["not a method's name", { grpc: "Find" }, /\.grpc: must be package\.Service\/Method/],
+    ["the method is a streaming one", { grpc: "shop.Shop/Watch" }, /\.grpc: .*streaming/],
+    ["the method name is malformed", { grpc: "Find" }, /\.grpc: must be package\.Service\/Method/],
     [
-      "on a target that the plan does not have",
+      "the origin is not a target of the plan",
       { grpc: `http://127.0.0.1:9/${FIND}` },
-      /\.grpc: must lie on a target of the plan/,
+      /\.grpc: must be on a target of the plan/,
     ],
-    ["without .proto files", {}, /\.grpc: .*name the file that tells of it under protos/, {}],
+    ["the plan has no .proto files", {}, /\.grpc: .*list the file that defines it under protos/, {}],
     [
-      "a field that there is not",
+      "the message has an unknown field",
       { message: { txt: "a" } },
-      /\.message: is no message for shop\.Shop\/Find: .*unknown field: "txt"/,
+      /\.message: is not a valid message for shop\.Shop\/Find: .*unknown field: "txt"/,
     ],
     [
-      "such a field beside variables",
+      "the message has an unknown field next to variables",
       { message: { text: "{{ vu }}", others: { x: { txt: "{{ vu }}" } } } },
       /\.message: .*unknown field: "txt"/,
     ],
-    ["a value of another type", { message: { sizes: ["many"] } }, /\.message: .*invalid integer: "many"/],
-    ["text for true or false", { message: { isNew: "a {{ vu }}" } }, /\.message: .*expected boolean/],
-    ["a variable that nothing defines", { message: { text: "{{ nobody }}" } }, /\.message: uses {{ nobody }}/],
-    ["a code that there is not", { expect: { status: 200 } }, /\.expect\.status: must be a code of gRPC/],
+    ["a value has the wrong type", { message: { sizes: ["many"] } }, /\.message: .*invalid integer: "many"/],
+    ["a boolean field holds text", { message: { isNew: "a {{ vu }}" } }, /\.message: .*expected boolean/],
+    ["a variable is undefined", { message: { text: "{{ unknown }}" } }, /\.message: uses {{ unknown }}/],
     [
-      "metadata that is not the user's",
-      { metadata: { "grpc-timeout": "1S" } },
-      /\.metadata\.grpc-timeout: is up to the generator/,
+      "the expected status is not a gRPC code",
+      { expect: { status: 200 } },
+      /\.expect\.status: must be a gRPC status code/,
     ],
-    ["a body", { body: "x" }, /\.body: is not known here/],
+    [
+      "the metadata has a reserved name",
+      { metadata: { "grpc-timeout": "1S" } },
+      /\.metadata\.grpc-timeout: is set by the generator/,
+    ],
+    ["the step has a body", { body: "x" }, /\.body: is not a known key/],
   ];
-  for (const [name, step, fault, more] of sad) {
-    it(`is refused: ${name}`, () => {
-      const faults = faultsOf(planOf(step, more));
-      assert.equal(faults.length, 1, faults.join("\n"));
-      assert.match(faults[0]!, fault);
-      assert.equal(faults[0]!.startsWith(AT), true, faults[0]!);
+  for (const [name, step, error, more] of invalid) {
+    it(`is rejected if ${name}`, () => {
+      const errors = errorsOf(planOf(step, more));
+      assert.equal(errors.length, 1, errors.join("\n"));
+      assert.match(errors[0]!, error);
+      assert.equal(errors[0]!.startsWith(AT), true, errors[0]!);
     });
   }
 });
 
-describe("what a plan carries of .proto files", () => {
+describe("the protobuf descriptor in a plan", () => {
   const fields = (count: number) =>
     Object.fromEntries(Array.from({ length: count }, (_, i) => [`f${i}`, { type: "int32", id: i + 1 }]));
   const types = (count: number, each: number) =>
     Object.fromEntries(Array.from({ length: count }, (_, i) => [`T${i}`, { fields: fields(each) }]));
-  const sad: readonly (readonly [name: string, nested: unknown, fault: RegExp])[] = [
-    ["not types", 5, /must hold types/],
-    ["a name that is code", { "A(){}": { fields: {} } }, /which is no type/],
-    ["the same of a field", { A: { fields: { "a;b": { type: "int32", id: 1 } } } }, /has A, whose fields are none/],
-    ["a type that is code", { A: { fields: { a: { type: "int32;", id: 1 } } } }, /has A, whose fields are none/],
+  const invalid: readonly (readonly [name: string, nested: unknown, error: RegExp])[] = [
+    ["it is not a map of types", 5, /must hold types/],
+    ["a type name contains code", { "A(){}": { fields: {} } }, /which is not a valid type/],
     [
-      "a field without a number",
+      "a field name contains code",
+      { A: { fields: { "a;b": { type: "int32", id: 1 } } } },
+      /has the type A with an invalid "fields" entry/,
+    ],
+    [
+      "a field type contains code",
+      { A: { fields: { a: { type: "int32;", id: 1 } } } },
+      /has the type A with an invalid "fields" entry/,
+    ],
+    [
+      "a field has no number",
       { A: { nested: { B: { fields: { a: { type: "int32" } } } } } },
-      /has A\.B, whose fields are none/,
+      /has the type A\.B with an invalid "fields" entry/,
     ],
-    ["something unknown", { A: { fields: {}, comment: "x" } }, /has A, whose comment are none/],
     [
-      "a type that there is not",
-      { S: { methods: { M: { requestType: "X", responseType: "X" } } } },
-      /do not fit together: no such type: X/,
+      "a type has an unknown key",
+      { A: { fields: {}, comment: "x" } },
+      /has the type A with an invalid "comment" entry/,
     ],
-    ["too large a type", types(1, 501), /has T0 with 501 fields, more than 500/],
-    ["too many types", types(11, 500), /has 5500 fields in all/],
+    [
+      "a method refers to an undefined type",
+      { S: { methods: { M: { requestType: "X", responseType: "X" } } } },
+      /cannot be resolved: no such type: X/,
+    ],
+    ["a type has too many fields", types(1, 501), /has T0 with 501 fields, more than 500/],
+    ["the types have too many fields in total", types(11, 500), /has 5500 fields in total/],
   ];
-  for (const [name, nested, fault] of sad) {
-    it(`is refused: ${name}`, () => {
-      const faults = faultsOf(planOf({ grpc: "S/M" }, { protos: { nested } }));
+  for (const [name, nested, error] of invalid) {
+    it(`is rejected if ${name}`, () => {
+      const errors = errorsOf(planOf({ grpc: "S/M" }, { protos: { nested } }));
       assert.match(
-        faults.find((each) => each.startsWith("protos: "))!,
-        fault,
+        errors.find((each) => each.startsWith("protos: "))!,
+        error,
       );
     });
   }
 
-  it("keeps the order of an enum's values, of which the first is the default", () => {
+  it("keeps the order of an enum's values, because the first is the default", () => {
     const text =
       'syntax = "proto3"; enum State { UNKNOWN = 0; ACTIVE = 1; } message M { State state = 1; } service S { rpc Echo (M) returns (M); }';
     const parsed = parsePlan(planOf({ grpc: "S/Echo" }, { protos: descriptorIn({ text }, "S/Echo") }));
     assert.ok(parsed.ok);
-    const { request, answer } = valid(valid(Protos.read(parsed.plan.protos!)).find("S/Echo"));
+    const { request, answer: response } = valid(valid(Protos.read(parsed.plan.protos!)).find("S/Echo"));
     assert.deepEqual(
-      [[...request.encode('{"state":"ACTIVE"}')], answer.decode(new Uint8Array())],
+      [[...request.encode('{"state":"ACTIVE"}')], response.decode(new Uint8Array())],
       [[8, 1], '{"state":"UNKNOWN"}'],
     );
   });
 
-  it("is the same however often it is read, and holds what is called only", () => {
+  it("contains only the types that the calls need and does not depend on unrelated files", () => {
     const found = descriptorIn(FILES, FIND);
     assert.deepEqual(Object.keys((found.nested["shop"] as { nested: object }).nested), [
       "Shop",
-      "Wish",
+      "Query",
       "Thing",
       "Kind",
     ]);
@@ -187,7 +203,7 @@ describe("what a plan carries of .proto files", () => {
   });
 });
 
-it("files that are only named are still to be read", () => {
+it("a plan that only names its .proto files is valid but cannot run yet", () => {
   for (const named of ["shop.proto", ["shop.proto"]]) {
     const parsed = parsePlan(planOf({}, { protos: named }));
     assert.ok(parsed.ok);

@@ -1,4 +1,4 @@
-// The rate curve: integral, inverse, and their agreement to the last bit.
+// Tests the integral of the rate curve, its inverse, and that the two agree exactly.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,7 +22,7 @@ function specOf(random: Random): RateCurveSpec {
   return { startPerSecond: rate(), stages };
 }
 
-/** Midpoint sums, exact for straight lines. */
+/** Returns the area under a curve by the trapezoid rule, which is exact for straight lines. */
 function areaOf({ startPerSecond, stages }: RateCurveSpec): number {
   let rate = startPerSecond;
   let area = 0;
@@ -40,7 +40,7 @@ const TABLE: readonly (readonly [
   times: readonly (readonly [number, number])[],
 ])[] = [
   [
-    "constant",
+    "a constant rate",
     spec(600, [30_000, 600]),
     18_000,
     [
@@ -50,7 +50,7 @@ const TABLE: readonly (readonly [
     ],
   ],
   [
-    "a rate below one a second",
+    "a rate below one per second",
     spec(0.5, [10_000, 0.5]),
     5,
     [
@@ -59,7 +59,7 @@ const TABLE: readonly (readonly [
     ],
   ],
   [
-    "up from 0",
+    "a ramp up from 0",
     spec(0, [10_000, 20]),
     100,
     [
@@ -69,7 +69,7 @@ const TABLE: readonly (readonly [
     ],
   ],
   [
-    "down to 0",
+    "a ramp down to 0",
     spec(20, [10_000, 0]),
     100,
     [
@@ -78,9 +78,9 @@ const TABLE: readonly (readonly [
       [99, 9000],
     ],
   ],
-  ["up and down again", spec(0, [1000, 10], [1000, 0]), 10, [[5, 1000]]],
+  ["a ramp up and down", spec(0, [1000, 10], [1000, 0]), 10, [[5, 1000]]],
   [
-    "a plateau of 0 in between",
+    "a pause in the middle",
     spec(10, [1000, 10], [0, 0], [5000, 0], [0, 10], [1000, 10]),
     20,
     [
@@ -90,7 +90,7 @@ const TABLE: readonly (readonly [
     ],
   ],
   [
-    "a plateau of 0 first",
+    "a pause at the start",
     spec(0, [2000, 0], [0, 5], [1000, 5]),
     5,
     [
@@ -107,11 +107,11 @@ const TABLE: readonly (readonly [
       [11, 1010],
     ],
   ],
-  ["nothing at all", spec(0, [1000, 0]), 0, []],
+  ["a rate of 0 throughout", spec(0, [1000, 0]), 0, []],
 ];
 
 for (const [name, curveSpec, total, times] of TABLE) {
-  test(`${name}: ${total} arrivals, each when it is due`, () => {
+  test(`${name}: there are ${total} arrivals, each at the expected time`, () => {
     const curve = new RateCurve(curveSpec);
     assert.equal(curve.total, total);
     for (const [k, atMs] of times)
@@ -129,7 +129,7 @@ test("the number of arrivals is the area under the curve, rounded up", () => {
   });
 });
 
-test("times ascend, within the curve", () => {
+test("arrival times ascend and stay within the curve", () => {
   forSeeds(500, (random) => {
     const curve = new RateCurve(specOf(random));
     let last = 0;
@@ -142,7 +142,7 @@ test("times ascend, within the curve", () => {
   });
 });
 
-test("an arrival is due when the area has reached its number", () => {
+test("arrival k is due when the area under the curve reaches k", () => {
   forSeeds(500, (random) => {
     const curveSpec = specOf(random);
     const curve = new RateCurve(curveSpec);
@@ -155,7 +155,7 @@ test("an arrival is due when the area has reached its number", () => {
   });
 });
 
-/** The curve cut off at `endMs`. */
+/** Returns the curve truncated at `endMs`. */
 function upTo({ startPerSecond, stages }: RateCurveSpec, endMs: number): RateCurveSpec {
   const kept: { durationMs: number; targetPerSecond: number }[] = [];
   let fromMs = 0;
@@ -176,7 +176,7 @@ function upTo({ startPerSecond, stages }: RateCurveSpec, endMs: number): RateCur
   return { startPerSecond, stages: kept };
 }
 
-test("the first arrival at or after a time is the one that looking at all of them finds", () => {
+test("firstAtOrAfter agrees with a linear search over all arrivals", () => {
   forSeeds(300, (random) => {
     const curve = new RateCurve(specOf(random));
     const probes = [-5, 0, curve.durationMs, curve.durationMs + 1];
@@ -192,7 +192,7 @@ test("the first arrival at or after a time is the one that looking at all of the
   });
 });
 
-test("the rate is the plan's within the curve, 0 outside it", () => {
+test("the rate follows the plan within the curve and is 0 outside it", () => {
   const curve = new RateCurve(spec(0, [10_000, 20], [5000, 20]));
   for (const [atMs, rate] of [
     [-1, 0],

@@ -1,4 +1,4 @@
-// Iterations dealt to virtual users: over any cut of the circle each of them exactly once.
+// Tests that each fixed iteration is assigned exactly once, however the circle is divided into stripes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,14 +35,14 @@ for (const [vus, iterations] of [
   [64, 64],
   [500, 9_999],
 ] as const) {
-  test(`${iterations} iterations shared by ${vus} users: each is dealt to one owner, whatever the weights`, () => {
+  test(`each of ${iterations} iterations shared by ${vus} VUs is assigned to one owner, whatever the weights`, () => {
     for (const weights of WEIGHTS) {
       const taken: number[] = [];
       for (const stripe of cut(weights)) {
-        const mine = iterationsDealt(shared(vus, iterations), stripe);
-        if (mine === 0) continue;
+        const assigned = iterationsDealt(shared(vus, iterations), stripe);
+        if (assigned === 0) continue;
         const pool = new Pool(stripe, vus, 0);
-        for (let i = 0; i < mine; i++) taken.push(pool.take());
+        for (let i = 0; i < assigned; i++) taken.push(pool.take());
       }
       assert.deepEqual(
         taken.sort((a, b) => a - b),
@@ -51,27 +51,27 @@ for (const [vus, iterations] of [
     }
   });
 
-  test(`${vus} users with ${iterations} iterations each: owners have as many as their users together`, () => {
+  test(`with ${vus} VUs of ${iterations} iterations each, the owners' counts add up to the total`, () => {
     for (const weights of WEIGHTS) {
-      const dealt = cut(weights).reduce((sum, stripe) => sum + iterationsDealt(perVu(vus, iterations), stripe), 0);
-      assert.equal(dealt, iterationsDue(perVu(vus, iterations)));
+      const assigned = cut(weights).reduce((sum, stripe) => sum + iterationsDealt(perVu(vus, iterations), stripe), 0);
+      assert.equal(assigned, iterationsDue(perVu(vus, iterations)));
     }
   });
 }
 
-test("a pool that is taken up in the middle goes on where it was", () => {
+test("a pool that is resumed partway continues with the next iteration", () => {
   const [, stripe] = cut([2, 3, 1]);
   const whole = new Pool(stripe!, 20, 0);
   const numbers = Array.from({ length: 60 }, () => whole.take());
   for (const taken of [0, 1, 7, 8, 9, 31, 59]) assert.equal(new Pool(stripe!, 20, taken).take(), numbers[taken]);
 });
 
-test("nothing is dealt to whoever owns nothing", () => {
+test("an empty stripe is assigned no iterations, and the full circle all of them", () => {
   assert.equal(iterationsDealt(shared(10, 100), { low: 0, width: 0 }), 0);
   assert.equal(iterationsDealt(shared(10, 100), { low: 0, width: CIRCLE }), 100);
 });
 
-test("only the two executors with a number of iterations are dealt", () => {
+test("only shared-iterations and per-vu-iterations have fixed iterations", () => {
   assert.ok(isDealt(shared(1, 1)) && isDealt(perVu(1, 1)));
   assert.ok(!isDealt({ kind: "constant-vus", vus: 1, durationMs: 1 }));
 });

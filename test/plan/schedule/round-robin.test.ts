@@ -1,4 +1,4 @@
-// Users that take turns: each has its own arrivals, as many as the others.
+// Tests that round-robin VUs each get their own arrivals, and all get equally many.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { TurnWalk, usersOf } from "../../../node/plan/schedule/round-robin.ts";
 import { cut, owns } from "../../../node/plan/schedule/stripe.ts";
 import { forSeeds } from "../../support/random.ts";
 
-test("each arrival is its user's owner's, whatever the shares: nobody else's, and never nobody's", () => {
+test("each arrival belongs to the owner of its VU and to no other, whatever the shares", () => {
   forSeeds(200, (random) => {
     const users = random.integer(1, 300);
     const stripes = cut([random.next(), random.integer(0, 1), random.next(), 0.001]);
@@ -30,7 +30,7 @@ test("each arrival is its user's owner's, whatever the shares: nobody else's, an
   });
 });
 
-test("a stripe without users has no arrivals", () => {
+test("a stripe without VUs has no arrivals", () => {
   const walk = new TurnWalk({ low: 1, width: 1 }, 5);
   assert.deepEqual(
     [walk.seek(0), walk.next(), walk.seek(7)],

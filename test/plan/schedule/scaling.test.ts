@@ -1,4 +1,4 @@
-// A load that is changed while it is on: what the plan says, times a factor from an instant on.
+// Tests scaling the load of a running plan by factors that apply from given instants.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -20,11 +20,11 @@ const underFactors = (one: Scenario, factors: readonly Factor[]) =>
 const curveOf = (one: Scenario, factors: readonly Factor[]) => new RateCurve(underFactors(one, factors).curve);
 const from = (fromMs: number, factor: number): Factor => ({ fromMs, factor });
 
-/** [what, the plan's rate, factors, arrivals in all, [instant, rate then] …] */
+/** Each row holds a name, the planned rate, the factors, the total arrivals, and [instant, expected rate] pairs. */
 const ROWS = [
-  ["no factor", arrivals(10, [10_000, 10]), [], 100, [[5000, 10]]],
+  ["is unchanged without a factor", arrivals(10, [10_000, 10]), [], 100, [[5000, 10]]],
   [
-    "twice from the middle on",
+    "doubles from the middle of the run",
     arrivals(10, [10_000, 10]),
     [from(5000, 2)],
     150,
@@ -34,9 +34,9 @@ const ROWS = [
       [9999, 20],
     ],
   ],
-  ["from before the beginning", arrivals(10, [10_000, 10]), [from(0, 0.5)], 50, [[0, 5]]],
+  ["is scaled from the start by a factor at 0 ms", arrivals(10, [10_000, 10]), [from(0, 0.5)], 50, [[0, 5]]],
   [
-    "a pause",
+    "pauses while the factor is 0",
     arrivals(10, [10_000, 10]),
     [from(2000, 0), from(8000, 1)],
     40,
@@ -48,7 +48,7 @@ const ROWS = [
     ],
   ],
   [
-    "in the middle of a ramp",
+    "is scaled in the middle of a ramp",
     arrivals(0, [10_000, 100]),
     [from(5000, 2)],
     875,
@@ -59,7 +59,7 @@ const ROWS = [
     ],
   ],
   [
-    "where two stages meet",
+    "is scaled at the boundary between two stages",
     arrivals(10, [5000, 10], [0, 20], [5000, 20]),
     [from(5000, 3)],
     350,
@@ -68,11 +68,17 @@ const ROWS = [
       [5000, 60],
     ],
   ],
-  ["after the end", arrivals(10, [10_000, 10]), [from(10_000, 5)], 100, [[9999, 10]]],
-  ["two at once: the later one counts", arrivals(10, [10_000, 10]), [from(5000, 9), from(5000, 2)], 150, [[5000, 20]]],
+  ["ignores a factor after the end", arrivals(10, [10_000, 10]), [from(10_000, 5)], 100, [[9999, 10]]],
+  [
+    "follows the later of two factors for the same instant",
+    arrivals(10, [10_000, 10]),
+    [from(5000, 9), from(5000, 2)],
+    150,
+    [[5000, 20]],
+  ],
 ] as const;
 
-describe("a rate under factors", () => {
+describe("a scaled rate", () => {
   for (const [what, executor, factors, total, rates] of ROWS) {
     it(what, () => {
       const curve = curveOf(of(executor), factors);
@@ -82,7 +88,7 @@ describe("a rate under factors", () => {
     });
   }
 
-  it("has an arrival that would be due as a pause begins after it: before the pause had an end there was none", () => {
+  it("moves an arrival that falls on the start of a pause to the end of the pause", () => {
     const executor = arrivals(400, [30_000, 400]);
     const factors = [from(5001, 0.5), from(8157, 2), from(13_575, 0)];
     const [paused, resumed] = [curveOf(of(executor), factors), curveOf(of(executor), [...factors, from(19_000, 1)])];
@@ -90,11 +96,11 @@ describe("a rate under factors", () => {
     assert.deepEqual([resumed.timeOfMs(6965), resumed.timeOfMs(6966)], [13_573.75, 19_000]);
   });
 
-  it("counts from the start of the run, whenever the scenario begins", () => {
+  it("counts factor times from the start of the run, even if the scenario starts later", () => {
     assert.equal(curveOf(of(arrivals(10, [10_000, 10]), 3000), [from(5000, 2)]).total, 180);
   });
 
-  it("has the very arrivals of the plan until the first factor: nobody sends one twice because of it", () => {
+  it("keeps the planned arrivals until the first factor, so that none is sent twice", () => {
     forSeeds(300, (random: Random) => {
       const stages = Array.from(
         { length: random.integer(1, 4) },
@@ -113,18 +119,18 @@ describe("a rate under factors", () => {
   });
 });
 
-describe("a plan cannot be scaled", () => {
+describe("scaling a plan", () => {
   const counted = { kind: "per-vu-iterations", vus: 1, iterations: 1, maxDurationMs: 1000 } as const;
   const rows: readonly (readonly [string, Executor, number, RegExp | null])[] = [
-    ["beyond what a plan may ask for", arrivals(1, [1000, 2_000_000]), 1000, /more than any plan/],
+    ["is rejected beyond the maximum rate", arrivals(1, [1000, 2_000_000]), 1000, /more than any plan/],
     [
-      "beyond the virtual users there may be",
+      "is rejected beyond the maximum number of VUs",
       { kind: "constant-vus", vus: 100_000, durationMs: 1 },
       101,
       /more than any plan/,
     ],
-    ["if its iterations are counted", counted, 2, /no rate to change/],
-    ["but within these bounds it can", arrivals(1, [1000, 1]), 1000, null],
+    ["is rejected if it has only fixed iterations", counted, 2, /no rate to change/],
+    ["is allowed within the limits", arrivals(1, [1000, 1]), 1000, null],
   ];
   for (const [what, executor, factor, message] of rows) {
     it(what, () => {

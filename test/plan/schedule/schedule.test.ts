@@ -1,4 +1,4 @@
-// Arrivals of owners over time: whatever the shares and however often they change, each arrival goes to exactly one.
+// Tests that each arrival goes to exactly one owner, whatever the shares and however often they change.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,7 +22,7 @@ function curveOf(random: Random): RateCurve {
   return new RateCurve(spec);
 }
 
-/** When the shares change: on, just before and just after arrivals, and anywhere. */
+/** Returns random instants for share changes: at arrivals, close to them, before the start and anywhere else. */
 function changesOf(random: Random, curve: RateCurve): number[] {
   const times = Array.from({ length: random.integer(0, 5) }, () => {
     const anyMs = START_MS + random.next() * curve.durationMs;
@@ -39,7 +39,7 @@ function shares(random: Random, owners: number): number[] {
   return weights;
 }
 
-/** Segments of all owners: the same instants, each with shares of its own. */
+/** Returns the segments of every owner. All owners change at the same instants, and each change draws new shares. */
 function segmentsOf(random: Random, owners: number, changes: readonly number[]): Segment[][] {
   const all: Segment[][] = Array.from({ length: owners }, () => []);
   for (const fromMs of [Number.NEGATIVE_INFINITY, ...changes]) {
@@ -52,7 +52,7 @@ function drain(arrivals: OwnArrivals, count: Uint8Array, untilMs = Number.POSITI
   let lastMs = 0;
   for (let next = arrivals.peek(); next !== null && next.atMs < untilMs; next = arrivals.peek()) {
     count[next.k]!++;
-    assert.ok(next.atMs >= lastMs, "in order of time");
+    assert.ok(next.atMs >= lastMs, "arrivals are in time order");
     lastMs = next.atMs;
     arrivals.advance();
   }
@@ -63,7 +63,7 @@ function assertAllOnce(count: Uint8Array): void {
   assert.equal(wrong, -1, `arrival ${wrong} of ${count.length} has ${count[wrong]} owners`);
 }
 
-test("shares that change at several instants: the owners' arrivals are all arrivals, each once", () => {
+test("every arrival has exactly one owner when the shares change several times", () => {
   forSeeds(300, (random) => {
     const curve = curveOf(random);
     const count = new Uint8Array(curve.total);
@@ -75,7 +75,7 @@ test("shares that change at several instants: the owners' arrivals are all arriv
   });
 });
 
-test("news of a change, while the run goes on: the owners' arrivals are still all arrivals, each once", () => {
+test("every arrival has exactly one owner when the owners learn of changes during the run", () => {
   forSeeds(300, (random) => {
     const curve = curveOf(random);
     const count = new Uint8Array(curve.total);
@@ -85,7 +85,7 @@ test("news of a change, while the run goes on: the owners' arrivals are still al
     for (const own of segments) {
       const arrivals = new OwnArrivals(curve, START_MS, own.slice(0, 1), START_MS - 1000);
       for (const [i, changeMs] of changes.entries()) {
-        // Each learns of it at a time of its own, before it takes effect.
+        // Each owner learns of the change at a different time, but before the change takes effect.
         const nowMs = Math.max(changes[i - 1] ?? 0, changeMs - random.next() * 300);
         drain(arrivals, count, nowMs);
         arrivals.retarget(own.slice(0, i + 2), nowMs);
@@ -96,7 +96,7 @@ test("news of a change, while the run goes on: the owners' arrivals are still al
   });
 });
 
-test("an owner that starts late passes over what was due before, and nothing else", () => {
+test("an owner that starts late skips exactly the arrivals that were due earlier", () => {
   forSeeds(200, (random) => {
     const curve = curveOf(random);
     const nowMs = START_MS + random.next() * curve.durationMs;
@@ -107,7 +107,7 @@ test("an owner that starts late passes over what was due before, and nothing els
   });
 });
 
-test("what an owner passes over is due before that instant, and nothing else of it is lost, whatever the shares", () => {
+test("skipping to an instant skips exactly the arrivals due before it, whatever the shares", () => {
   forSeeds(200, (random) => {
     const curve = curveOf(random);
     const count = new Uint8Array(curve.total);
@@ -121,12 +121,12 @@ test("what an owner passes over is due before that instant, and nothing else of 
       arrivals.passOver(toMs);
       drain(arrivals, count);
     }
-    const passedOver = (k: number) => START_MS + curve.timeOfMs(k) >= fromMs && START_MS + curve.timeOfMs(k) < toMs;
-    assert.ok(count.every((owners, k) => owners === (passedOver(k) ? 0 : 1)));
+    const isSkipped = (k: number) => START_MS + curve.timeOfMs(k) >= fromMs && START_MS + curve.timeOfMs(k) < toMs;
+    assert.ok(count.every((owners, k) => owners === (isSkipped(k) ? 0 : 1)));
   });
 });
 
-test("the same segments again change nothing, however often they come", () => {
+test("receiving the same segments repeatedly changes nothing", () => {
   const curve = new RateCurve({ startPerSecond: 1000, stages: [{ durationMs: 1000, targetPerSecond: 1000 }] });
   const segments = [{ fromMs: 0, stripe: { low: 0, width: CIRCLE } }];
   const arrivals = new OwnArrivals(curve, START_MS, segments, START_MS);
@@ -138,7 +138,7 @@ test("the same segments again change nothing, however often they come", () => {
   assertAllOnce(count);
 });
 
-test("without segments, or with empty stripes only, there is nothing to do", () => {
+test("an owner with no segments or only empty stripes has no arrivals", () => {
   const curve = new RateCurve({ startPerSecond: 10, stages: [{ durationMs: 1000, targetPerSecond: 10 }] });
   for (const segments of [[], [{ fromMs: 0, stripe: { low: 0, width: 0 } }]]) {
     const arrivals = new OwnArrivals(curve, START_MS, segments, START_MS);
@@ -148,7 +148,7 @@ test("without segments, or with empty stripes only, there is nothing to do", () 
   }
 });
 
-test("a rate that was heard of late is right from then on, whether it is lower or higher", () => {
+test("a rate change that arrives late is followed from then on, whether it is lower or higher", () => {
   const constant = (perSecond: number) => [{ durationMs: 100_000, targetPerSecond: perSecond }];
   const curveAt = (perSecond: number) =>
     new RateCurve({
@@ -172,7 +172,7 @@ test("a rate that was heard of late is right from then on, whether it is lower o
   }
 });
 
-test("news of the past that never end make no arrivals more: a peer could raise a rate that way", () => {
+test("repeated changes to the past add no arrivals, so a peer cannot raise the rate that way", () => {
   const all = [{ fromMs: 0, stripe: cut([1])[0]! }];
   const pausedAt = (atMs: number) =>
     new RateCurve({

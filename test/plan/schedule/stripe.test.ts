@@ -1,4 +1,4 @@
-// Stripes: exactly one owner of every arrival, and walks that agree with looking at every arrival in turn.
+// Tests that stripes give every arrival exactly one owner, and that walks agree with a linear search.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,7 +29,7 @@ test("the position of an arrival is k times the odd constant, modulo 2^32, also 
   }
 });
 
-test("the stripes of any weights tile the circle, in order, in proportion", () => {
+test("the stripes tile the circle in order and in proportion to any weights", () => {
   forSeeds(300, (random) => {
     const weights = weightsOf(random);
     const total = weights.reduce((sum, weight) => sum + weight, 0);
@@ -56,7 +56,7 @@ test("every arrival has exactly one owner, whatever the weights", () => {
   });
 });
 
-test("3,000 equal agents: each arrival is walked to by exactly one of them", () => {
+test("with 3,000 equal agents, each arrival is visited by exactly one walk", () => {
   const owners = new Uint8Array(20_000);
   for (const stripe of cut(new Array<number>(3000).fill(1))) {
     const walk = new StripeWalk(stripe);
@@ -65,12 +65,12 @@ test("3,000 equal agents: each arrival is walked to by exactly one of them", () 
   assert.ok(owners.every((count) => count === 1));
 });
 
-test("one agent owns every arrival in turn", () => {
+test("a single agent owns every arrival", () => {
   const walk = new StripeWalk(cut([5])[0]!);
   assert.deepEqual([walk.seek(17), walk.next(), walk.next()], [17, 18, 19]);
 });
 
-test("a walk visits what looking at every arrival finds, from any start, across 2^32", () => {
+test("a walk agrees with a linear search from any start, including across 2^32", () => {
   forSeeds(300, (random, seed) => {
     const stripe = stripeOf(random);
     const from = random.pick([0, random.integer(1, 1e6), 2 ** 32 - random.integer(0, 5000), 2 ** 48 + 3]);
@@ -83,7 +83,7 @@ test("a walk visits what looking at every arrival finds, from any start, across 
   });
 });
 
-test("the narrowest stripes: one or two positions of the circle come back after the whole period", () => {
+test("in the narrowest stripes, each position recurs after the whole period", () => {
   const one = new StripeWalk({ low: position(1234), width: 1 });
   assert.equal(one.seek(0), 1234);
   assert.equal(one.next(), 1234 + CIRCLE);
@@ -99,11 +99,11 @@ test("the narrowest stripes: one or two positions of the circle come back after 
       found.every((k, i) => i === 0 || k > found[i - 1]!),
       "ascending",
     );
-    assert.equal(found.at(-1)! - found[0]!, CIRCLE, "all positions once in a period");
+    assert.equal(found.at(-1)! - found[0]!, CIRCLE, "each position occurs once per period");
   });
 });
 
-test("a share of 1 in 1,000 is met within one arrival in 1,000 of a million", () => {
+test("a stripe with 1 part in 1,001 owns its share of a million arrivals to within three", () => {
   const [small, large] = cut([1, 1000]);
   const total = 1_000_000;
   const owned = ownedBelow(small!, total);
@@ -111,7 +111,7 @@ test("a share of 1 in 1,000 is met within one arrival in 1,000 of a million", ()
   assert.ok(Math.abs(owned - total / 1001) <= 3, `owns ${owned}`);
 });
 
-test("an owner's gaps take at most three values", () => {
+test("the gaps between an owner's arrivals have at most three lengths", () => {
   forSeeds(50, (random) => {
     const walk = new StripeWalk(stripeOf(random));
     const gaps = new Set<number>();

@@ -1,4 +1,4 @@
-// Data tables: references to CSV files are kept open, then replaced by rows.
+// Tests data tables, whose CSV references stay unresolved until they are replaced by rows.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ import { csvReferences, withTables } from "../../../node/plan/schema/data.ts";
 const TEXT = `{name: x, target: "http://x", data: {t: {csv: a.csv}, u: {fields: [n], rows: [[1]]}},
   scenarios: {a: {executor: constant-vus, vus: 1, duration: 1s, flow: [{get: "/{{ title }}/{{ n }}"}]}}}`;
 
-test("a plan with a CSV file is valid, whatever fields the file may have, but cannot run yet", () => {
+test("a plan that refers to a CSV file may use any variable, but cannot run yet", () => {
   const result = parsePlan(TEXT);
   assert.ok(result.ok);
   assert.deepEqual(csvReferences(result.document), [{ table: "t", csv: "a.csv" }]);
@@ -21,7 +21,7 @@ test("a plan with a CSV file is valid, whatever fields the file may have, but ca
   );
 });
 
-test("with the rows in the file's place it can run, and unknown fields are faults", () => {
+test("after the rows replace the CSV reference, the plan can run and unknown variables are errors", () => {
   const result = parsePlan(TEXT);
   assert.ok(result.ok);
   const inlined = parsePlan(withTables(result.document, { t: { fields: ["title"], rows: [["Ä"], ["b"]] } }));
@@ -34,7 +34,7 @@ test("with the rows in the file's place it can run, and unknown fields are fault
   assert.match(other.faults[0]!.message, /did you mean titel\?/);
 });
 
-test("rows are bounded over all tables", () => {
+test("the row limit applies to all tables together", () => {
   const table = (field: string, rows: number): object => ({ fields: [field], rows: new Array(rows).fill([1]) });
   const parse = (rows: number): ReturnType<typeof parsePlan> =>
     parsePlan(
@@ -50,6 +50,6 @@ test("rows are bounded over all tables", () => {
   assert.ok(!over.ok);
   assert.deepEqual(
     over.faults.map(({ path, message }) => [path, message]),
-    [["data", "must have at most 100000 rows in all, has 100001"]],
+    [["data", "must have at most 100000 rows in total, but has 100001"]],
   );
 });

@@ -1,4 +1,4 @@
-// The canonical document: one text for every way to write a plan, and the parser survives whatever it is given.
+// Tests that equivalent plans have the same canonical document, and that the parser never throws on any input.
 
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
@@ -18,7 +18,7 @@ function documentOf(text: string): string {
   return result.document;
 }
 
-test("a document parses to the same plan and to itself, without YAML", () => {
+test("a canonical document parses to the same plan and document, without the YAML parser", () => {
   for (const text of TEXTS) {
     const result = parsePlan(text);
     assert.ok(result.ok);
@@ -27,7 +27,7 @@ test("a document parses to the same plan and to itself, without YAML", () => {
   }
 });
 
-test("however a plan is written, its document is one: spacing, comments, order of options, YAML or JSON", () => {
+test("the document does not depend on spacing, comments, option order or the choice of YAML or JSON", () => {
   const yaml = `# comment
 name: x
 target: http://x
@@ -58,15 +58,15 @@ scenarios:
     2,
   );
   assert.equal(documentOf(yaml), documentOf(json));
-  assert.equal(documentOf(yaml), documentOf(JSON.stringify(JSON.parse(json))), "read without YAML");
+  assert.equal(documentOf(yaml), documentOf(JSON.stringify(JSON.parse(json))), "compact JSON gives the same document");
   assert.match(
     documentOf(yaml),
     /"b":.*"1m30s".*"a":.*\{"z":1,"a":2\}/,
-    "durations as written; scenarios and bodies in the order written",
+    "durations, the order of scenarios and the order of body keys stay as written",
   );
 });
 
-test("the schema that a plan names for an editor is no part of its document", () => {
+test("the $schema key is not part of the document", () => {
   const [text] = TEXTS;
   const named = `$schema: ../docs/plan.schema.json\n${text}`;
   assert.equal(documentOf(named), documentOf(text!));
@@ -74,7 +74,7 @@ test("the schema that a plan names for an editor is no part of its document", ()
   assert.equal(documentOf(json), documentOf(text!));
 });
 
-test("what is sent in another order is another plan", () => {
+test("a different order of body keys gives a different document", () => {
   const body = (json: string): string =>
     `{name: x, target: "http://x",
       scenarios: {a: {executor: constant-vus, vus: 1, duration: 1s, flow: [{post: /, json: ${json}}]}}}`;
@@ -84,14 +84,14 @@ test("what is sent in another order is another plan", () => {
 for (const [name, text] of [
   ["spaces", '{ "a": 1 }'],
   ["a duplicate key", '{"a":1,"a":2}'],
-  ["a key of JavaScript's", '{"__proto__":{}}'],
+  ["the key __proto__", '{"__proto__":{}}'],
   ["a number that lost digits", '{"a":9007199254740993}'],
-  ["too deep a nesting", `{"a":${"[".repeat(40)}${"]".repeat(40)}}`],
+  ["too many levels of nesting", `{"a":${"[".repeat(40)}${"]".repeat(40)}}`],
   ["YAML", "a: 1"],
   ["a list", "[1]"],
   ["nothing", ""],
 ] as const) {
-  test(`JSON with ${name} is not taken for a canonical document`, () => assert.equal(readCanonical(text), null));
+  test(`text with ${name} is not accepted as a canonical document`, () => assert.equal(readCanonical(text), null));
 }
 
 function mutated(random: Random, text: string): string {
@@ -133,42 +133,42 @@ function mutated(random: Random, text: string): string {
   return result;
 }
 
-function assertJudged(text: string): void {
+function assertParsesOrFails(text: string): void {
   const result = parsePlan(text);
   if (result.ok) {
     assert.deepEqual(parsePlan(result.document), result, "idempotent");
     return;
   }
-  assert.ok(result.faults.length > 0, "a refusal has a reason");
+  assert.ok(result.faults.length > 0, "a rejected plan has at least one error");
   for (const { line, column, message } of result.faults) {
     assert.ok(Number.isInteger(line) && line >= 1 && Number.isInteger(column) && column >= 1 && message !== "");
-    assert.ok(!message.includes("cannot be read as YAML"), `an error nobody foresaw: ${message}`);
+    assert.ok(!message.includes("cannot be read as YAML"), `unexpected error: ${message}`);
   }
 }
 
-test("plans with random damage are refused with reasons or mean something; nothing is thrown", () => {
+test("a randomly mutated plan is either valid or rejected with errors, and the parser never throws", () => {
   let accepted = 0;
   forSeeds(1500, (random) => {
     const text = random.pick(TEXTS);
     const source = random.next() < 0.3 ? documentOf(text) : text;
     const damaged = mutated(random, source);
     if (parsePlan(damaged).ok) accepted++;
-    assertJudged(damaged);
+    assertParsesOrFails(damaged);
   });
   assert.ok(
     accepted > 50 && accepted < 1400,
-    `${accepted} of 1500 accepted: the damage is neither nothing nor everything`,
+    `${accepted} of 1500 were accepted, but the mutations should break some plans and not all`,
   );
 });
 
-test("random bytes are refused; nothing is thrown", () => {
+test("random bytes are rejected, and the parser never throws", () => {
   forSeeds(300, (random) => {
     const bytes = Uint8Array.from({ length: random.integer(0, 300) }, () => random.integer(0, random.pick([127, 255])));
-    assertJudged(new TextDecoder("latin1").decode(bytes));
+    assertParsesOrFails(new TextDecoder("latin1").decode(bytes));
   });
 });
 
-test("values of the wrong kind anywhere are refused with reasons; nothing is thrown", () => {
+test("a value of the wrong type anywhere in a plan never makes the parser throw", () => {
   const strange: unknown[] = [null, true, -1, 1e300, "", "x", [], {}, [[]], { a: {} }, { toString: 1 }, "{{ x }}", 0];
   forSeeds(1000, (random) => {
     const document = JSON.parse(documentOf(random.pick(TEXTS))) as Record<string, unknown>;
@@ -182,6 +182,6 @@ test("values of the wrong kind anywhere are refused with reasons; nothing is thr
       at[key] = random.pick(strange);
       break;
     }
-    assertJudged(JSON.stringify(document));
+    assertParsesOrFails(JSON.stringify(document));
   });
 });

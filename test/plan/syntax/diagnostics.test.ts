@@ -1,4 +1,4 @@
-// Faults: all at once, each where it stands in the text.
+// Tests that all errors in a plan are reported together, each with its position in the text.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ function lines(text: string): string[] {
   return result.ok ? [] : formatFaults("p.yaml", result.faults).split("\n");
 }
 
-test("every fault is reported at once, at its key or value, in the order of the text", () => {
+test("all errors are reported together, at their key or value and in source order", () => {
   const text = `name: x
 targt: http://127.0.0.1:8080
 scenarios:
@@ -43,17 +43,17 @@ thresholds:
   ]);
 });
 
-test("JSON has positions too, also on one line", () => {
+test("errors in single-line JSON have positions too", () => {
   assert.deepEqual(lines('{"name":"x","target":"http://x","scenarios":{"a":3}}'), [
-    "p.yaml:1:50 scenarios.a: must be a map, is 3",
+    "p.yaml:1:50 scenarios.a: must be a map, but is 3",
   ]);
 });
 
-test("a YAML error stands where the parser stumbled", () => {
+test("a YAML syntax error is reported where parsing failed", () => {
   assert.match(lines('name: x\ntarget: "http').join(), /^p\.yaml:2:\d+ is not valid YAML: /);
 });
 
-test("quotes are not asked for where a template has them", () => {
+test("a syntax error does not suggest quotes for a template that already has them", () => {
   const found = lines('{\n"name": "x"\n"target": "{{ vu }}"\n}');
   assert.match(found.join(), /^p\.yaml:3:1 is not valid YAML: /);
   assert.doesNotMatch(found.join(), /quotes/);
@@ -65,7 +65,7 @@ for (const [step, place] of [
   ["{ post: /, json: { id: {{ vu }} } }", "5:32 scenarios.a.flow[0].json.id"],
   ["{ get: /, headers: { authorization: Bearer {{ uuid }}, x: 1 } }", "5:52"],
 ] as const) {
-  test(`a template without its quotes is one fault, which asks for them: ${step}`, () => {
+  test(`an unquoted template gives one error, which suggests quotes: ${step}`, () => {
     const found = lines(`name: x\nscenarios:\n  a:\n    flow:\n      - ${step}\n      - get: /a/{{ vu }}\n`);
     assert.equal(found.length, 1, found.join("\n"));
     assert.ok(found[0]!.startsWith(`p.yaml:${place}`), found.join());
@@ -73,7 +73,7 @@ for (const [step, place] of [
   });
 }
 
-test("a merge is one fault wherever it stands; in quotes it is a name", () => {
+test("a YAML merge key gives one error wherever it appears, but is an ordinary name in quotes", () => {
   const text = `name: x
 target: http://x
 scenarios:
@@ -86,20 +86,20 @@ scenarios:
   assert.deepEqual(lines(text), []);
   assert.match(
     lines(`${text}  b:\n    <<: *a\n    vus: 2\n`).join("\n"),
-    /^p\.yaml:10:5 scenarios\.b\["<<"\]: is no merge .*$/,
+    /^p\.yaml:10:5 scenarios\.b\["<<"\]: is a merge key, .*$/,
   );
   assert.match(
     lines(text.replace('"<<"', "<<")).join("\n"),
-    /^p\.yaml:8:31 scenarios\.a\.flow\[0\]\.json\["<<"\]: is no merge .*$/,
+    /^p\.yaml:8:31 scenarios\.a\.flow\[0\]\.json\["<<"\]: is a merge key, .*$/,
   );
 });
 
-test("faults beyond 100 are counted, not listed", () => {
+test("errors beyond the first 100 are counted but not listed", () => {
   const keys = Array.from({ length: 150 }, (_, i) => `key${i}: 1`).join("\n");
   const listed = lines(keys);
   assert.equal(listed.length, 101);
-  // 150 unknown keys; name, target and scenarios are missing.
-  assert.match(listed.at(-1)!, /and 53 more faults, not listed$/);
+  // There are 153 errors: 150 unknown keys, and the missing name, target and scenarios.
+  assert.match(listed.at(-1)!, /and 53 more errors, not listed$/);
 });
 
 for (const [path, text] of [
@@ -108,5 +108,5 @@ for (const [path, text] of [
   [["a", 0, "b-c", "d"], "a[0].b-c.d"],
   [["a", "x y", "$.z"], 'a["x y"]["$.z"]'],
 ] as const) {
-  test(`the path ${JSON.stringify(path)} is written ${text}`, () => assert.equal(pathText(path), text));
+  test(`the path ${JSON.stringify(path)} is formatted as ${text}`, () => assert.equal(pathText(path), text));
 }

@@ -1,4 +1,4 @@
-// The JSONPath subset: what it accepts, and what it must not.
+// Tests which paths the JSONPath subset accepts and rejects.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ for (const [path, segments] of [
   ['$["a\\"b"]["\\u00e9"]', ['a"b', "é"]],
   ["$.__proto__", ["__proto__"]],
 ] as const) {
-  test(`${path} leads through ${JSON.stringify(segments)}`, () => assert.deepEqual(parseJsonPath(path), segments));
+  test(`${path} is parsed as ${JSON.stringify(segments)}`, () => assert.deepEqual(parseJsonPath(path), segments));
 }
 
 for (const path of [
@@ -38,5 +38,5 @@ for (const path of [
   "$[0]x",
   `$${".a".repeat(400)}`,
 ]) {
-  test(`${path.slice(0, 20)} is not of the subset`, () => assert.equal(parseJsonPath(path), null));
+  test(`${path.slice(0, 20)} is not in the supported subset`, () => assert.equal(parseJsonPath(path), null));
 }

@@ -1,4 +1,4 @@
-// "Did you mean …?"
+// Tests the "did you mean" suggestions for misspelt words.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,7 +23,7 @@ for (const [word, expected] of [
   test(`the word nearest to ${word.slice(0, 20)} is ${expected}`, () => assert.equal(nearest(word, KNOWN), expected));
 }
 
-test("nothing is suggested where nothing is near", () => {
+test("a suggestion is made only if a known word is close", () => {
   assert.equal(didYouMean("banana", KNOWN), "");
   assert.equal(didYouMean("rat", KNOWN), " (did you mean rate?)");
 });

@@ -1,4 +1,4 @@
-// Templates: cut into text and variables, or refused.
+// Tests that templates are split into text and variables, and that malformed ones are rejected.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -31,7 +31,7 @@ for (const text of [
   "{{ a | json }}",
   "{{ é }}",
 ]) {
-  test(`${text} is refused`, () => assert.equal(parseTemplate(text).ok, false));
+  test(`${text} is rejected`, () => assert.equal(parseTemplate(text).ok, false));
 }
 
 test("changing the literal text leaves variables alone", () => {
@@ -40,10 +40,10 @@ test("changing the literal text leaves variables alone", () => {
   assert.equal(mapLiterals(parts.value, encodeURIComponent), "a%20b{{ x }}c%20d");
 });
 
-test("the README names every variable that is built in", () => {
-  const readme = readFileSync(new URL("../../../README.md", import.meta.url), "utf8");
+test("the plan reference names every built-in variable", () => {
+  const reference = readFileSync(new URL("../../../docs/plans.md", import.meta.url), "utf8");
   assert.deepEqual(
-    Object.keys(BUILTINS).filter((name) => !readme.includes(`\`${name}\``)),
+    Object.keys(BUILTINS).filter((name) => !reference.includes(`\`${name}\``)),
     [],
   );
 });

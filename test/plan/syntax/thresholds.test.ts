@@ -1,4 +1,4 @@
-// Thresholds: k6's grammar, and which metric is judged by what.
+// Tests the syntax of thresholds and which aggregations each metric supports.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,7 +14,7 @@ for (const [text, metric, expected] of [
   ["rate<0.01", "http_req_failed", { aggregator: "rate", comparison: "<", bound: 0.01 }],
   ["rate==1", "checks", { aggregator: "rate", comparison: "==", bound: 1 }],
 ] as const) {
-  test(`${metric}: ${text} is understood`, () =>
+  test(`${metric}: ${text} is parsed`, () =>
     assert.deepEqual(readExpression(text, metric), { ok: true, value: expected }));
 }
 
@@ -27,15 +27,15 @@ for (const [text, metric, reason] of [
   ["p(95)=<1", "http_req_duration", /such as/],
   ["p(95)<NaN", "http_req_duration", /such as/],
   ["p(95)<1 && max<2", "http_req_duration", /such as/],
-  ["count<1", "http_req_duration", /is a trend, judged by/],
+  ["count<1", "http_req_duration", /is a trend, which supports/],
   ["rate<1", "pacing_error", /is a trend/],
-  ["p(95)<1", "http_reqs", /is a counter, judged by count, rate/],
+  ["p(95)<1", "http_reqs", /is a counter, which supports count, rate/],
   ["value>1", "iterations", /is a counter/],
-  ["count<1", "checks", /is a rate, judged by rate/],
+  ["count<1", "checks", /is a rate, which supports rate/],
   ["rate<5", "http_req_failed", /5 % is 0.05/],
-  ["rate>-1", "checks", /share from 0 to 1/],
+  ["rate>-1", "checks", /fraction from 0 to 1/],
 ] as const) {
-  test(`${metric}: ${JSON.stringify(text)} is refused`, () => {
+  test(`${metric}: ${JSON.stringify(text)} is rejected`, () => {
     const read = readExpression(text, metric);
     assert.ok(!read.ok);
     assert.match(read.message, reason);
@@ -52,7 +52,7 @@ for (const [text, expected] of [
   ["iterations{scenario:x}", { metric: "iterations", tags: { scenario: "x" } }],
   ["http_reqs{name:GET /a/{{ id }}}", { metric: "http_reqs", tags: { name: "GET /a/{{ id }}" } }],
 ] as const) {
-  test(`${text} selects`, () => assert.deepEqual(readSelector(text), { ok: true, value: expected }));
+  test(`the selector ${text} is parsed`, () => assert.deepEqual(readSelector(text), { ok: true, value: expected }));
 }
 
 for (const [text, reason] of [
@@ -64,12 +64,12 @@ for (const [text, reason] of [
   ["", /must be a metric/],
   ["http_reqs{", /must be a metric/],
   ["http_reqs{}", /must have tags/],
-  ["http_reqs{status:200}", /scenario and name only/],
+  ["http_reqs{status:200}", /only have the tags scenario and name/],
   ["http_reqs{scenario:}", /must have tags/],
   ["http_reqs{name:a,name:b}", /twice/],
   ["dropped_iterations{name:a}", /by scenario, not by step/],
 ] as const) {
-  test(`${JSON.stringify(text)} is refused`, () => {
+  test(`the selector ${JSON.stringify(text)} is rejected`, () => {
     const read = readSelector(text);
     assert.ok(!read.ok);
     assert.match(read.message, reason);

@@ -1,4 +1,4 @@
-// Durations and rates: read, bounded, written back.
+// Tests the parsing, limits and formatting of durations and rates.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -57,10 +57,10 @@ for (const input of [
   "9".repeat(15) + "d",
   "1s".repeat(100),
 ]) {
-  test(`${JSON.stringify(input)?.slice(0, 30)} is no duration a plan may have, and the fault shows it`, () => {
+  test(`${JSON.stringify(input)?.slice(0, 30)} is rejected as a duration, and the error shows the value`, () => {
     const read = readDuration(input);
     assert.ok(!read.ok);
-    assert.match(read.message, /^must be .*, is /);
+    assert.match(read.message, /^must be .*, but is /);
   });
 }
 
@@ -70,7 +70,7 @@ test("zero is a duration, but not a positive one", () => {
   assert.equal(readPositiveDuration("1ms").ok, true);
 });
 
-test("a duration that is written is read as the same number", () => {
+test("a formatted duration is read back as the same number", () => {
   for (const [ms, text] of [
     [0, "0s"],
     [1, "1ms"],
@@ -127,10 +127,10 @@ for (const input of [
   {},
   "1001M/s",
 ]) {
-  test(`${JSON.stringify(input)} is no rate`, () => assert.equal(readRate(input).ok, false));
+  test(`${JSON.stringify(input)} is rejected as a rate`, () => assert.equal(readRate(input).ok, false));
 }
 
-test("a bare number is bounded by what it means in its time unit", () => {
+test("the rate limit applies to a bare number after conversion by its time unit", () => {
   assert.equal(readPerSecond(2e9, 1000).ok, false);
   assert.equal(readPerSecond(2e9, 10_000).ok, true);
   assert.equal(readPerSecond(1000, 1e-6).ok, false);

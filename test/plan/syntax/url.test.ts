@@ -1,4 +1,4 @@
-// Which origins may be targets, and which step URLs lie on them.
+// Tests which origins may be targets, and which step URLs count as being on a target.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +30,7 @@ for (const [input, reason] of [
   [null, /is empty/],
   ["file:///etc/passwd", /must begin with http/],
 ] as const) {
-  test(`${input} is refused as a target`, () => {
+  test(`${input} is rejected as a target`, () => {
     const read = readOrigin(input);
     assert.ok(!read.ok);
     assert.match(read.message, reason);
@@ -58,7 +58,7 @@ for (const [text, url] of [
   ["http://127.0.0.1:8080{{ path }}", "http://127.0.0.1:8080{{ path }}"],
   ["/a%20b", "/a%20b"],
 ] as const) {
-  test(`a step may ask for ${text}`, () => assert.equal(stepUrl(text), url));
+  test(`a step may request ${text}`, () => assert.equal(stepUrl(text), url));
 }
 
 for (const text of [
@@ -82,5 +82,5 @@ for (const text of [
   "/{{ id }}#b",
   "http://127.0.0.1:8080.evil.example/",
 ]) {
-  test(`a step may not ask for ${text}`, () => assert.equal(stepUrl(text), null));
+  test(`a step may not request ${text}`, () => assert.equal(stepUrl(text), null));
 }

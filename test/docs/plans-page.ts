@@ -1,0 +1,201 @@
+// Generates the tables of docs/plans.md from the plan schema, the built-in variables, the metrics and the limits.
+
+import { LIMITS } from "../../node/plan/defaults.ts";
+import { METHODS } from "../../node/plan/schema/request.ts";
+import { BUILTINS } from "../../node/plan/syntax/template.ts";
+import { AGGREGATORS, BY_SCENARIO_ONLY, type MetricName, METRICS } from "../../node/plan/syntax/thresholds.ts";
+import { DURATION_PATTERN, formatDuration, RATE_PATTERN } from "../../node/plan/syntax/units.ts";
+import { fillSections } from "./pages.ts";
+import { render as renderSchema } from "./plan-schema-page.ts";
+
+export const FILE = "docs/plans.md";
+
+/** The subset of JSON Schema that the plan schema uses. */
+interface JsonSchema {
+  readonly $ref?: string;
+  readonly $defs?: Record<string, JsonSchema>;
+  readonly description?: string;
+  readonly type?: string | string[];
+  readonly const?: unknown;
+  readonly enum?: unknown[];
+  readonly pattern?: string;
+  readonly minimum?: number;
+  readonly maximum?: number;
+  readonly anyOf?: JsonSchema[];
+  readonly items?: JsonSchema;
+  readonly properties?: Record<string, JsonSchema>;
+  readonly additionalProperties?: JsonSchema;
+  readonly required?: string[];
+}
+
+const ROOT: JsonSchema = JSON.parse(renderSchema());
+
+const METRIC_DESCRIPTIONS: Record<MetricName, string> = {
+  http_reqs: "Requests that have ended, including failed ones, gRPC calls and messages.",
+  http_req_duration: "Time from the actual start of a request to its last byte. Unlike in k6, it includes connecting.",
+  http_req_latency: "Time from the scheduled start of a request to its last byte.",
+  http_req_blocked: "Time before a connection could be opened.",
+  http_req_connecting: "Time to open the connection.",
+  http_req_tls_handshaking: "Time for the TLS handshake.",
+  http_req_sending: "Time to write the request.",
+  http_req_waiting: "Time from the end of the request to the first byte of the response.",
+  http_req_receiving: "Time from the first byte of the response to the last.",
+  http_req_failed: "Fraction of requests that failed.",
+  grpc_req_duration: "`http_req_duration` of gRPC calls only.",
+  messages: "`http_reqs` of `send` and `publish` steps only.",
+  iterations: "Completed iterations.",
+  iteration_duration: "Time that an iteration took, including pauses.",
+  dropped_iterations: "Iterations that were due but not started, for any reason.",
+  pacing_error: "Time from the scheduled start of an iteration to its actual start.",
+  checks: "Fraction of checks that passed.",
+  data_sent: "Bytes sent.",
+  data_received: "Bytes received.",
+};
+
+const LIMIT_DESCRIPTIONS: Partial<Record<keyof typeof LIMITS, string>> = {
+  textBytes: "Bytes in a plan, including its CSV rows, protobuf types and expanded aliases",
+  depth: "Levels of nesting",
+  values: "Values, after YAML aliases are expanded",
+  keyLength: "Characters in a key",
+  targets: "Targets",
+  scenarios: "Scenarios",
+  steps: "Steps in one flow",
+  requests: "Requests, calls and messages in all flows together",
+  stages: "Stages in one scenario",
+  rows: "Rows in all data tables together",
+  fields: "Columns in one data table",
+  thresholds: "Keys under `thresholds`, and expressions under each key",
+  protos: ".proto files",
+  protoFields: "Fields in one protobuf type",
+  protoFieldsInAll: "Fields in all protobuf types that the calls need",
+  nameLength: "Characters in a step name",
+  regexLength: "Characters in a regular expression",
+  minAgents: "`start.minAgents`",
+  vus: "VUs of one scenario",
+  iterations: "`iterations` of one scenario",
+  ratePerSecond: "Iterations per second of one scenario",
+  durationMs: "Length of a run, and of any duration",
+};
+
+const code = (value: unknown) => `\`${String(value)}\``;
+const number = (value: number) => value.toLocaleString("en");
+
+function table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
+  return [columns, columns.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+}
+
+/** Returns the alternative shapes of a value, or the schema itself if it has only one. */
+function shapesOf(schema: JsonSchema): JsonSchema[] {
+  if (schema.$ref !== undefined) return shapesOf(ROOT.$defs![schema.$ref.split("/").at(-1)!]!);
+  return schema.anyOf?.flatMap(shapesOf) ?? [schema];
+}
+
+function shapeWithKey(schema: JsonSchema, key: string): JsonSchema {
+  return shapesOf(schema).find(({ properties }) => properties?.[key] !== undefined)!;
+}
+
+function typeOf(schema: JsonSchema): string {
+  const shapes = shapesOf(schema);
+  // Durations and rates may also be bare numbers, which the section on units explains.
+  const isUnit = (pattern: string) => shapes.some((shape) => shape.pattern === pattern);
+  if (isUnit(RATE_PATTERN)) return "rate";
+  if (isUnit(DURATION_PATTERN)) return shapes.some(({ type }) => type === "object") ? "duration or map" : "duration";
+  return [...new Set(shapes.map(shapeTypeOf))].join(" or ");
+}
+
+function shapeTypeOf({ type, const: constant, enum: choices, minimum, maximum }: JsonSchema): string {
+  if (constant !== undefined) return code(constant);
+  if (choices !== undefined) return choices.length > 5 ? "string" : choices.map(code).join(", ");
+  // Large upper bounds are listed under "Limits" instead.
+  if (type === "integer") return maximum! > 1000 ? `integer ≥ ${minimum}` : `integer ${minimum}–${maximum}`;
+  return type === "object" ? "map" : type === "array" ? "list" : String(type ?? "any");
+}
+
+/** Returns one row per key. A description's final "Default: …" sentence becomes the default column. */
+function keyRows(map: JsonSchema, keys = Object.keys(map.properties!), prefix = ""): string[][] {
+  return keys.map((key) => {
+    const schema = map.properties![key]!;
+    const [, description, fallback] = /^(.*?)(?: Default: (.*)\.)?$/.exec(schema.description!)!;
+    return [
+      code(prefix + key),
+      typeOf(schema),
+      map.required?.includes(key) ? "required" : (fallback ?? ""),
+      description!,
+    ];
+  });
+}
+
+const keyTable = (rows: readonly string[][]) => table(["Key", "Type", "Default", "Description"], rows);
+const keysExcept = (map: JsonSchema, except: readonly string[]) =>
+  Object.keys(map.properties!).filter((key) => !except.includes(key));
+
+function scenarioSections(executors: readonly JsonSchema[]): Record<string, string> {
+  const first = executors[0]!;
+  const common = Object.keys(first.properties!).filter((key) => executors.every((each) => key in each.properties!));
+  const sections = executors.map((executor) => {
+    const stage = executor.properties!["stages"]?.items;
+    const rows = keyRows(executor, keysExcept(executor, common));
+    if (stage !== undefined) {
+      rows.splice(rows.findIndex(([key]) => key === code("stages")) + 1, 0, ...keyRows(stage, undefined, "stages[]."));
+    }
+    return `### ${executor.properties!["executor"]!.const}\n\n${executor.description}\n\n${keyTable(rows)}`;
+  });
+  return {
+    scenario: keyTable(keyRows(first, common.toSpliced(common.indexOf("executor"), 1))),
+    executors: sections.join("\n\n"),
+    http: keyTable(keyRows(first.properties!["http"]!)),
+    mqtt: keyTable(keyRows(first.properties!["mqtt"]!)),
+  };
+}
+
+function stepSections(step: JsonSchema): Record<string, string> {
+  const request = shapeWithKey(step, "get");
+  const { expect, capture } = request.properties!;
+  const otherMethods = METHODS.filter((method) => method !== "get");
+  return {
+    request: keyTable(keyRows(request, keysExcept(request, otherMethods))),
+    ...Object.fromEntries(
+      ["think", "grpc", "send", "publish"].map((key) => [key, keyTable(keyRows(shapeWithKey(step, key)))]),
+    ),
+    expect: keyTable(keyRows(expect!)),
+    capture: keyTable(keyRows(capture!.additionalProperties!)),
+  };
+}
+
+export function render(): string {
+  const { start, scenarios, data, thresholds } = ROOT.properties!;
+  const executors = shapesOf(scenarios!.additionalProperties!);
+  return fillSections(FILE, {
+    plan: keyTable([...keyRows(ROOT), ...keyRows(start!, undefined, "start.")]),
+    ...scenarioSections(executors),
+    ...stepSections(executors[0]!.properties!["flow"]!.items!),
+    variables: table(
+      ["Variable", "Value"],
+      Object.entries(BUILTINS).map(([name, description]) => [code(name), description]),
+    ),
+    data: shapesOf(data!.additionalProperties!)
+      .map((shape) => `${shape.description}\n\n${keyTable(keyRows(shape))}`)
+      .join("\n\n"),
+    threshold: keyTable(keyRows(shapeWithKey(thresholds!.additionalProperties!.items!, "threshold"))),
+    metrics: table(
+      ["Metric", "Type", "Tags", "Description"],
+      Object.entries(METRICS).map(([name, type]) => [
+        code(name),
+        type,
+        BY_SCENARIO_ONLY.includes(name) ? "`scenario`" : "`scenario`, `name`",
+        METRIC_DESCRIPTIONS[name as MetricName],
+      ]),
+    ),
+    aggregations: table(
+      ["Type", "Aggregations"],
+      Object.entries(AGGREGATORS).map(([type, names]) => [type, names.map(code).join(", ")]),
+    ),
+    limits: table(
+      ["Limit", "Maximum"],
+      Object.entries(LIMIT_DESCRIPTIONS).map(([key, description]) => {
+        const limit = LIMITS[key as keyof typeof LIMITS];
+        return [description, key === "durationMs" ? formatDuration(limit) : number(limit)];
+      }),
+    ),
+  });
+}
