@@ -1,17 +1,17 @@
 #!/usr/bin/env node
-// The program: hands the command line to the CLI. Nothing heavy is imported before the command is known.
+// This is the program's entry point. It imports nothing large until the command is known.
 
 import { enableCompileCache } from "node:module";
 
-/** Grace for what should have been closed by the end of a command; a forgotten handle must not hang a pipeline. */
+/** The process exits this long after the command ends, so that a handle left open cannot hang a pipeline. */
 const LINGER_MS = 2000;
 
-/** EXIT.internal and EXIT.interrupted, which must not be imported before the compile cache is on. */
+/** These copy EXIT.internal and EXIT.interrupted, which must not be imported before the compile cache is enabled. */
 const INTERNAL = 1;
 const INTERRUPTED = 130;
 
 enableCompileCache();
-// A reader that goes away (`loadswarm run … | head -1`) is no error: the command goes on and ends with its own code.
+// A closed pipe (`loadswarm run … | head -1`) is not an error. The command continues and returns its own exit code.
 process.stderr.on("error", () => {});
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (error.code === "EPIPE") return;
@@ -21,6 +21,6 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
 const [{ cli }, { processIo }] = await Promise.all([import("./cli/cli.ts"), import("./cli/io.ts")]);
 const code = await cli(process.argv.slice(2), processIo());
 process.exitCode = code;
-// Who presses Ctrl-C twice does not want to wait for anything.
+// A user who has interrupted the command does not want to wait for open handles.
 if (code === INTERRUPTED) process.exit();
 setTimeout(() => process.exit(), LINGER_MS).unref();

@@ -1,4 +1,4 @@
-// The command `loadswarm` outside of the repository's root: where its paths begin, and what it runs on.
+// Tests the `loadswarm` command outside the repository's root: how it resolves paths and which Node it runs on.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -10,12 +10,12 @@ import { temporaryFolder } from "./support/cli.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
-test("paths given to `npm run loadswarm` begin where the caller stands, not at the package", () => {
+test("paths given to `npm run loadswarm` are relative to the caller's folder, not to the package", () => {
   const args = ["--prefix", ROOT, "run", "-s", "loadswarm", "--", "validate", "baseline.yaml"];
   assert.match(execFileSync("npm", args, { cwd: join(ROOT, "examples"), encoding: "utf8" }), /^baseline\.yaml: ok/);
 });
 
-test("a link to the command, as `npm install -g .` makes it, does not need a Node that can run it in the PATH", () => {
+test("a symlink to the command, as `npm install -g .` creates, works without a suitable Node in PATH", () => {
   const folder = temporaryFolder();
   writeFileSync(join(folder, "node"), "#!/bin/sh\nexit 1\n", { mode: 0o755 });
   symlinkSync(join(ROOT, "node/loadswarm.sh"), join(folder, "loadswarm"));

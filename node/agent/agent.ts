@@ -1,4 +1,4 @@
-// One agent, wired: core, network and load engine. The one place that knows all of them.
+// Assembles one agent from the core, the network and the load engine. No other file depends on all three.
 
 import { randomBytes } from "node:crypto";
 import { LoadswarmError } from "../common/errors.ts";
@@ -23,17 +23,20 @@ import { createLog, type Logger } from "./log.ts";
 import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
 import { operatorsOf } from "./operators.ts";
-import { checkFactor, checkWish } from "./permission.ts";
-import { LeaseAlarm } from "./quorum-warning.ts";
+import { checkFactor, checkPublishRequest } from "./permission.ts";
+import { QuorumWarning } from "./quorum-warning.ts";
 import { readPlan } from "./read-plan.ts";
-import { cutOff, KEY_REUSED, KEY_SPENT, notScaled, TOO_MANY_RUNS, unexpected, unknownRun } from "./refusals.ts";
+import { noMajority, KEY_REUSED, KEY_SPENT, notScaled, TOO_MANY_RUNS, unexpected, unknownRun } from "./refusals.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell } from "./runtime/shell.ts";
 import { ownVersion } from "./version.ts";
 
-/** From publishing to the first arrival in a swarm: the plan reaches 200 agents in well under half a second. */
+/** A swarm starts a run this long after its publication. A plan reaches 200 agents in well under half a second. */
 const START_LEAD_MS = 2000;
-/** The same for a swarm of one, whose threads are up already: a few turns of the event loop, unless they rehearse first. */
+/**
+ * A solo agent starts a run this long after its publication, unless its load threads warm up first. The threads are
+ * already running, so a few turns of the event loop are enough.
+ */
 const SOLO_START_LEAD_MS = 20;
 
 export type Published =
@@ -55,7 +58,7 @@ export interface RunView {
   readonly plan: string;
   readonly state: RunState;
   readonly startsAt: string | null;
-  /** Times what its plan says. */
+  /** The run's current rate is its planned rate multiplied by this factor. */
   readonly factor: number;
 }
 
@@ -73,7 +76,7 @@ export class Agent {
   readonly #metrics: AgentMetrics;
   #pushes: readonly Push[] = [];
   readonly #listeners = new Set<(event: SwarmEvent) => void>();
-  /** Whoever waits for the end of a run here. */
+  /** Each promise resolves when this agent's part of the run with that id has ended. */
   readonly #waiting = new Map<string, PromiseWithResolvers<void>>();
 
   private constructor(
@@ -91,7 +94,7 @@ export class Agent {
     this.#network = network;
     this.#clock = new SwarmClock();
     this.#guard = new TargetGuard(config.guard);
-    const alarm = new LeaseAlarm(log, this.#clock);
+    const quorumWarning = new QuorumWarning(log, this.#clock);
     this.#engine = new LoadEngine({
       member,
       workers: config.workers,
@@ -100,10 +103,10 @@ export class Agent {
       onSnapshot: (snapshot) => {
         this.#unmet.take(snapshot);
         this.#shell.input({ kind: "report", snapshot });
-        alarm.look(snapshot.run, this.#shell.machine);
+        quorumWarning.check(snapshot.run, this.#shell.machine);
       },
       onFinished: (measured) => this.#finished(measured),
-      onFault: (error) => log.error({ err: error }, "load worker failed; replaced"),
+      onFault: (error) => log.error({ err: error }, "a load thread failed and was replaced"),
     });
     this.#shell = new Shell({
       self: {
@@ -121,7 +124,7 @@ export class Agent {
       assign: (assignment) => this.#engine.assign(assignment),
       lease: (untilMs) => {
         this.#engine.setLease(untilMs);
-        alarm.leased(untilMs);
+        quorumWarning.setLease(untilMs);
       },
       clockOffset: (offsetMs) => {
         this.#clock.setOffset(offsetMs);
@@ -132,13 +135,16 @@ export class Agent {
     this.#metrics = this.#createMetrics(config);
   }
 
-  /** Listens and joins. `apiUrl` is what other members are told. Throws ADDRESS_IN_USE and configuration errors. */
+  /**
+   * Starts an agent, which listens for peers and joins the swarm. `apiUrl` is advertised to the other members. Throws
+   * ADDRESS_IN_USE and configuration errors.
+   */
   static async start(config: CheckedConfig, apiUrl: string): Promise<Agent> {
     const log = createLog(config.logLevel, config.name, config.node);
     const operators = operatorsOf(config, log);
     if (config.listen === null) {
       const solo = new Agent(config, apiUrl, SOLO, `solo-${randomBytes(8).toString("hex")}`, log, operators);
-      // Its only run is about to be published and starts at once: the threads must be up by then.
+      // A solo agent's only run is published next and starts immediately, so the load threads must be ready.
       await solo.#engine.prepare();
       await solo.#startPushes(config);
       solo.#shell.start();
@@ -155,17 +161,17 @@ export class Agent {
     return agent;
   }
 
-  /** Multiaddrs on which other agents reach this one. */
+  /** Returns the multiaddrs on which other agents can reach this agent. */
   get addresses(): readonly string[] {
     return this.#network.addresses;
   }
 
-  /** Everything it exports, as of now. */
+  /** Returns the current values of all metrics that this agent exports. */
   readings(): Reading[] {
     return this.#metrics.read();
   }
 
-  /** What permits call the swarm. */
+  /** Returns the name that identifies this swarm in permits. */
   get swarm(): string {
     return this.#operators.swarm;
   }
@@ -175,8 +181,8 @@ export class Agent {
   }
 
   /**
-   * Publishes a plan (YAML or JSON) to the swarm, or says everything that is wrong with it. `key`: the same key is the same
-   * run. Throws KEY_MISSING where operators are asked and none permits it.
+   * Publishes a plan (YAML or JSON) to the swarm, or returns all of its errors. Publishing again with the same
+   * idempotency `key` returns the same run. Throws KEY_MISSING if this agent requires a permit and has no valid one.
    */
   async publish(text: string, key: string | null, permit: string | null = null): Promise<Published> {
     const parsed = await readPlan(text);
@@ -185,17 +191,18 @@ export class Agent {
     if (faults.length > 0) return { ok: false, faults };
     const hash = planHash(parsed.document);
     const nowMs = this.#clock.nowMs();
-    const hashOfKey = checkWish(
+    const hashOfKey = checkPublishRequest(
       { plan: parsed.plan, planHash: hash, key, permit },
       this.#operators,
       nowMs,
       this.#startLeadMs,
     );
-    // Each permit is for a run of its own; without a key, a plan is one run until that has ended.
+    // Every permit names a separate run. Without an idempotency key, though, publishing a plan that is still active
+    // must return the existing run.
     const isSame = ({ spec }: RunRecord) => key === null && permit !== null && spec.planHash === hash;
-    const on = this.#shell.machine.runs.active(nowMs).find(isSame);
-    if (on !== undefined) return { ok: true, run: on, created: false };
-    const answer = await this.#shell.ask({
+    const active = this.#shell.machine.runs.active(nowMs).find(isSame);
+    if (active !== undefined) return { ok: true, run: active, created: false };
+    const reply = await this.#shell.request({
       kind: "publish",
       plan: parsed.plan,
       document: parsed.document,
@@ -204,53 +211,55 @@ export class Agent {
       leadMs: this.#engine.leadMs(parsed.plan),
       ...(permit === null ? {} : { permit }),
     });
-    if (answer.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
-    if (answer.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
-    if (answer.kind !== "published") throw unexpected(answer);
-    if (answer.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
-    return { ok: true, run: answer.run, created: answer.created };
+    if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
+    if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
+    if (reply.kind !== "published") throw unexpected(reply);
+    if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
+    return { ok: true, run: reply.run, created: reply.created };
   }
 
-  /** Gathers from the whole swarm. Throws RUN_UNKNOWN. */
+  /** Gathers the results of a run from the whole swarm and returns its summary. Throws RUN_UNKNOWN. */
   async summary(run: string): Promise<Summary> {
-    const answer = await this.#shell.ask({ kind: "summarise", run });
-    if (answer.kind === "unknownRun") throw this.#unknownRun(run);
-    if (answer.kind !== "summary") throw unexpected(answer);
-    return answer.summary;
-  }
-
-  /** Stops a run, or all; returns those that were on. Throws RUN_UNKNOWN. */
-  async stop(run: string): Promise<readonly string[]> {
-    const answer = await this.#shell.ask({ kind: "stop", run });
-    if (answer.kind === "unknownRun") throw this.#unknownRun(run);
-    if (answer.kind !== "stopped") throw unexpected(answer);
-    return answer.runs;
+    const reply = await this.#shell.request({ kind: "summarise", run });
+    if (reply.kind === "unknownRun") throw this.#unknownRun(run);
+    if (reply.kind !== "summary") throw unexpected(reply);
+    return reply.summary;
   }
 
   /**
-   * The swarm is to do `factor` times what the plan says. Resolves to the instant from which it does, null if the run waits for agents.
-   * Throws RUN_UNKNOWN, RUN_FIXED, USAGE, KEY_MISSING, UNREACHABLE.
+   * Stops one run, or every run if `run` is "all". Returns the ids of the runs that were active. Throws RUN_UNKNOWN.
+   */
+  async stop(run: string): Promise<readonly string[]> {
+    const reply = await this.#shell.request({ kind: "stop", run });
+    if (reply.kind === "unknownRun") throw this.#unknownRun(run);
+    if (reply.kind !== "stopped") throw unexpected(reply);
+    return reply.runs;
+  }
+
+  /**
+   * Sets the rate of a run to `factor` times its planned rate. Resolves to the time at which the change takes effect,
+   * or null if the run is still waiting for agents. Throws RUN_UNKNOWN, RUN_FIXED, USAGE, KEY_MISSING or UNREACHABLE.
    */
   async scale(run: string, factor: number): Promise<{ readonly fromMs: number | null }> {
     const record = this.#shell.machine.runs.get(run);
     if (record === undefined) throw this.#unknownRun(run);
     checkFactor(record, factor, this.#operators);
-    const answer = await this.#shell.ask({ kind: "scale", run, factor });
-    if (answer.kind === "unknownRun") throw this.#unknownRun(run);
-    if (answer.kind === "cutOff") throw cutOff();
-    if (answer.kind === "notScaled") throw notScaled(run, answer.because);
-    if (answer.kind !== "scaled") throw unexpected(answer);
+    const reply = await this.#shell.request({ kind: "scale", run, factor });
+    if (reply.kind === "unknownRun") throw this.#unknownRun(run);
+    if (reply.kind === "cutOff") throw noMajority();
+    if (reply.kind === "notScaled") throw notScaled(run, reply.because);
+    if (reply.kind !== "scaled") throw unexpected(reply);
     this.log.info({ run, factor }, "the rate of a run was changed");
-    return answer;
+    return reply;
   }
 
-  /** Resolves when this agent's part of a run that has just been published is over. */
+  /** Resolves when this agent's part of a newly published run has ended. */
   untilOver(run: string): Promise<void> {
     if (!this.#waiting.has(run)) this.#waiting.set(run, Promise.withResolvers());
     return this.#waiting.get(run)!.promise;
   }
 
-  /** Those in the agreed view, with the share each carries now. */
+  /** Returns the members of the agreed view, each with its current share of the load. */
   members(): MemberView[] {
     const { machine } = this.#shell;
     return machine.memberShares().map(({ member: { id, name, zone, state, weight, api }, share }) => ({
@@ -264,7 +273,7 @@ export class Agent {
     }));
   }
 
-  /** Latest first. */
+  /** Returns the runs that this agent knows, newest first. */
   runs(): RunView[] {
     const now = this.#clock.nowMs();
     return this.#shell.machine.runs
@@ -279,13 +288,16 @@ export class Agent {
       .reverse();
   }
 
-  /** Events from now on; call what is returned to hear no more. */
+  /** Subscribes to future swarm events and returns a function that unsubscribes. */
   listen(listener: (event: SwarmEvent) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Graceful: the share moves on first, iterations in flight end, results are handed over. Alone: at once. */
+  /**
+   * Leaves the swarm gracefully: other agents take over the share, iterations in flight finish, and the results are
+   * replicated. An agent without peers closes immediately.
+   */
   async leave(): Promise<void> {
     if (this.#shell.machine.memberShares().length > 1) {
       this.#shell.input({ kind: "leave" });
@@ -294,7 +306,7 @@ export class Agent {
     await this.close();
   }
 
-  /** At once. */
+  /** Shuts this agent down immediately, without handing its share over. */
   async close(): Promise<void> {
     this.#shell.stop();
     await this.#engine.close();
@@ -339,17 +351,22 @@ export class Agent {
   #event(event: SwarmEvent): void {
     this.#metrics.event(event);
     if (event.type === "apart")
-      this.log.warn(event, "another swarm has runs on too: both go on apart, and become one when one has none");
+      this.log.warn(
+        event,
+        "found another swarm that also has active runs; the two stay separate and merge when one of them is idle",
+      );
     else this.log.info(event, event.type);
     for (const listener of this.#listeners) listener(event);
   }
 
-  /** Targets given as addresses can be refused at once; names are checked at every connection. */
+  /**
+   * Returns an error for each target address that the guard forbids. Host names are checked later, on every connection.
+   */
   #forbidden(plan: Plan): Fault[] {
     return plan.targets.flatMap((target) => {
       const refusal = this.#guard.refusalOfHost(new URL(target).hostname);
       if (refusal === null) return [];
-      const message = `${refusal.message}; start the agents with --allow-target to load other machines than this one`;
+      const message = `${refusal.message}; start the agents with --allow-target to send load to other machines`;
       return [{ path: "target", line: 1, column: 1, message }];
     });
   }

@@ -1,4 +1,4 @@
-// The agent's log: JSON lines on stderr, fields rather than sentences.
+// Creates the agent's logger, which writes structured JSON lines to stderr.
 
 import { createRequire } from "node:module";
 import type { DestinationStream, LogFn } from "pino";
@@ -9,30 +9,33 @@ export type { Logger };
 
 const LEVELS = ["trace", "debug", "info", "warn", "error", "silent"];
 
-/** Kept of a log that cannot be written now: its disk is full, or whoever reads it stands still. More is dropped. */
-const MAX_KEPT_BYTES = 256 * 1024;
-/** How often what is kept is tried again: where nothing new comes, or no more is kept. */
-const TRY_AGAIN_MS = 5000;
+/** The logger buffers this many bytes while stderr is blocked by a full disk or a stalled reader. It drops the rest. */
+const MAX_BUFFERED_BYTES = 256 * 1024;
+/**
+ * Buffered log lines are retried at this interval, which matters when no new line triggers a write or the buffer is
+ * full.
+ */
+const RETRY_MS = 5000;
 
 /**
- * Throws CONFIG_INVALID for a level there is not. stdout stays free for data. The load must neither stop nor wait for
- * its log: a reader that is gone or stands still, or a full disk, costs lines and nothing else.
+ * Creates a logger that writes to stderr, leaving stdout free for data. Logging must never stop or delay the load, so a
+ * closed or stalled reader or a full disk only loses log lines. Throws CONFIG_INVALID for an unknown level.
  */
 export function createLog(level: string, agent: string, node = ""): Logger {
   if (!LEVELS.includes(level)) {
     const hint = `choose one of ${LEVELS.join(", ")}`;
-    throw new LoadswarmError("CONFIG_INVALID", `no log level is called "${level}"`, hint);
+    throw new LoadswarmError("CONFIG_INVALID", `unknown log level "${level}"`, hint);
   }
   const base = node === "" ? { agent } : { agent, node };
-  let written: Logger | null = null;
-  // Loaded with the first line: 25 ms that a run without a warning does not need.
+  let logger: Logger | null = null;
+  // Loading pino takes 25 ms, so it waits for the first log line. A run without warnings never loads it.
   const open = (): Logger => {
     const { pino } = createRequire(import.meta.url)("pino") as typeof import("pino");
-    return (written = pino({ level, base }, destination(pino)));
+    return (logger = pino({ level, base }, destination(pino)));
   };
   const at = (name: keyof Logger): LogFn => {
     if (LEVELS.indexOf(name) < LEVELS.indexOf(level)) return () => {};
-    return (...line: Parameters<LogFn>) => (written ?? open())[name](...line);
+    return (...line: Parameters<LogFn>) => (logger ?? open())[name](...line);
   };
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
 }
@@ -41,14 +44,15 @@ function destination(pino: typeof import("pino").pino): DestinationStream {
   const stderr = pino.destination({
     dest: 2,
     sync: true,
-    // With 0 the library's periodic flush does nothing. A line is longer, and still written at once.
+    // With a minLength of 0, pino's periodic flush does nothing. Every line exceeds 1 byte and is still written
+    // immediately.
     minLength: 1,
-    maxLength: MAX_KEPT_BYTES,
-    periodicFlush: TRY_AGAIN_MS,
-    // The main thread would sleep until there is room.
+    maxLength: MAX_BUFFERED_BYTES,
+    periodicFlush: RETRY_MS,
+    // Retrying on EAGAIN would block the main thread until stderr has room.
     retryEAGAIN: () => false,
   });
-  // There is nowhere to tell it.
+  // A failure to write the log cannot be reported anywhere.
   stderr.on("error", () => {});
   return stderr;
 }

@@ -1,4 +1,4 @@
-// Whose plans an agent runs, by its configuration.
+// Builds the list of trusted operators from an agent's configuration.
 
 import { Operators, swarmName } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
@@ -6,10 +6,11 @@ import type { CheckedConfig } from "./config/config.ts";
 import type { Logger } from "./log.ts";
 import { keyAtStart, keyHash } from "./permission.ts";
 
-/** What they refuse of other agents' words is told in `log`. */
+/** Returns the agent's operator policy. Run records from peers that the policy rejects are logged as warnings. */
 export function operatorsOf({ operators, swarmKey, planAtStart }: CheckedConfig, log: Logger): Operators {
   const own =
     planAtStart === null ? null : { planHash: planHash(planAtStart), keyHash: keyHash(keyAtStart(planAtStart)) };
-  const tell = (run: string, why: string) => log.warn({ run }, `what others said of a run was refused: ${why}`);
-  return new Operators(operators, swarmName(swarmKey), own, tell);
+  const logRejection = (run: string, why: string) =>
+    log.warn({ run }, `rejected a run record from another agent: ${why}`);
+  return new Operators(operators, swarmName(swarmKey), own, logRejection);
 }

@@ -1,4 +1,4 @@
-// Whether this agent may publish a plan, and under which key; and whether it may change the rate of a run.
+// Checks whether this agent may publish a plan or change the rate of a run, and derives a run's idempotency key.
 
 import { createHash } from "node:crypto";
 import { LoadswarmError } from "../common/errors.ts";
@@ -9,16 +9,16 @@ import { MAX_FACTOR, whyNotScaled } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
 import { keyHashOf, type Operators } from "../wire/permit.ts";
 
-/** What somebody wants to be published. */
-export interface Wish {
+/** A client sends this request to publish a plan. */
+export interface PublishRequest {
   readonly plan: Plan;
   readonly planHash: string;
-  /** Idempotency key. */
+  /** Requests with the same idempotency key refer to the same run. */
   readonly key: string | null;
   readonly permit: string | null;
 }
 
-/** The run's key names it by its plan: publishing it again finds the same run, on or over. */
+/** Derives an idempotency key from the plan, so that publishing it again finds the same run, even after its end. */
 export function keyAtStart(document: string): string {
   return `at start: ${document}`;
 }
@@ -27,15 +27,23 @@ export function keyHash(key: string): string {
   return createHash("sha256").update(key).digest("hex");
 }
 
-/** The hash of the run's key, null if it has none. `leadMs`: from publishing to the start at least. Throws KEY_MISSING. */
-export function checkWish(wish: Wish, operators: Operators, nowMs: number, leadMs: number): string | null {
-  const { plan, planHash, key, permit } = wish;
+/**
+ * Checks that the request is permitted and returns the hash of the run's key, or null if it has no key. `leadMs` is the
+ * minimum time between publication and start. Throws KEY_MISSING.
+ */
+export function checkPublishRequest(
+  request: PublishRequest,
+  operators: Operators,
+  nowMs: number,
+  leadMs: number,
+): string | null {
+  const { plan, planHash, key, permit } = request;
   const hash = key !== null ? keyHash(key) : permit === null ? null : keyHashOf(permit);
   const run = {
     id: keyedId(plan.name, hash ?? ""),
     plan,
     planHash,
-    // As the core will say.
+    // The core computes the run's deadline in the same way.
     notAfterMs: notAfterOf(plan, nowMs + Math.max(leadMs, plan.start.delayMs)),
     ...(permit === null ? {} : { permit }),
   };
@@ -43,25 +51,28 @@ export function checkWish(wish: Wish, operators: Operators, nowMs: number, leadM
   if (refusal === null) return hash;
   throw new LoadswarmError(
     "KEY_MISSING",
-    `this agent runs what an operator has signed, and nothing else: ${refusal}`,
+    `this agent only runs plans that an operator has signed: ${refusal}`,
     "publish with an operator's key: loadswarm publish PLAN --operator-key FILE",
   );
 }
 
-/** Throws USAGE, RUN_FIXED, or KEY_MISSING: an operator has signed the plan's rate, and nobody else may have more. */
+/**
+ * Checks that a run may be scaled by `factor`. Throws USAGE, RUN_FIXED or KEY_MISSING. The last means that the factor
+ * would exceed the rate that an operator signed.
+ */
 export function checkFactor({ spec }: RunRecord, factor: number, operators: Operators): void {
   if (!(factor >= 0 && factor <= MAX_FACTOR))
-    throw new LoadswarmError("USAGE", `${factor} is no factor`, `choose one from 0 to ${MAX_FACTOR}`);
+    throw new LoadswarmError(
+      "USAGE",
+      `the factor ${factor} is out of range`,
+      `choose a factor from 0 to ${MAX_FACTOR}`,
+    );
   const why = whyNotScaled(spec.plan, factor);
   if (why !== null)
     throw new LoadswarmError("RUN_FIXED", `"${spec.id}" cannot be scaled by ${factor}: ${why}`, "publish another plan");
   const refusal = operators.refusalOfFactor(factor);
   if (refusal === null) return;
   const hint =
-    "publish a plan with the highest rate you may want, signed by an operator, and scale that down: this needs no key";
-  throw new LoadswarmError(
-    "KEY_MISSING",
-    `this agent runs what an operator has signed, and nothing else: ${refusal}`,
-    hint,
-  );
+    "publish a plan with the highest rate you may need, signed by an operator, and scale it down, which needs no key";
+  throw new LoadswarmError("KEY_MISSING", `this agent only runs plans that an operator has signed: ${refusal}`, hint);
 }

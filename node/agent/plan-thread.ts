@@ -1,9 +1,12 @@
-// A thread that reads one plan and ends.
+// This worker thread parses one plan and exits.
 
 import { parentPort, workerData } from "node:worker_threads";
 import { type ParsedPlan, parsePlan } from "../plan/parse.ts";
 
-/** The document alone: the main thread parses that in less time than it would take to receive the plan too. */
+/**
+ * The thread returns only the canonical document. The main thread parses that faster than it could receive the plan
+ * object.
+ */
 export type FromPlanThread = Extract<ParsedPlan, { ok: false }> | { readonly ok: true; readonly document: string };
 
 const port = parentPort!;

@@ -1,4 +1,4 @@
-// A plan that agents are given at their start: one of them publishes it, once for as long as the swarm lives.
+// Implements `agent --publish`: all agents start with the same plan, and one of them publishes it once per swarm.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../common/errors.ts";
@@ -7,50 +7,51 @@ import type { Agent } from "./agent.ts";
 import { keyAtStart } from "./permission.ts";
 import { KEY_SPENT } from "./refusals.ts";
 
-/** How often it is looked whether enough agents are there. Shorter starts the run sooner, by as much. */
-const LOOK_MS = 500;
+/** The agent checks at this interval whether enough agents have joined. The interval adds to the run's start delay. */
+const POLL_MS = 500;
 
 export interface PlanAtStart {
   readonly plan: Plan;
-  /** Canonical JSON of the same. */
+  /** This is the plan as canonical JSON. */
   readonly document: string;
 }
 
 /**
- * Throws CONFIG_INVALID if an agent that has not met the others yet would take itself for the whole swarm: after a
- * restart in the middle of a run it would offer the plan's full rate beside the others.
+ * Throws CONFIG_INVALID unless the plan requires at least two agents. Otherwise an agent that restarts during a run
+ * could take itself for the whole swarm and send the full rate in addition to the other agents.
  */
 export function checkPlanAtStart({ plan }: PlanAtStart): void {
   if (plan.start.minAgents >= 2) return;
   throw new LoadswarmError(
     "CONFIG_INVALID",
-    `the plan ${plan.name} says that ${plan.start.minAgents} agent is enough, so each that starts would run it alone`,
-    "write start: { minAgents: N } into it, with N more than half of the agents there will be",
+    `the plan ${plan.name} needs only ${plan.start.minAgents} agent, so every agent that starts would run it on its own`,
+    "add start: { minAgents: N } to the plan, where N is more than half of the agents you will start",
   );
 }
 
 /**
- * Waits until the swarm has as many agents as the plan wants and this one is the first of them, then publishes: 200 that
- * start together must not send the plan 200 times. Who becomes first later, or comes back, finds the run there.
- * Resolves to the run's id; null if that was forgotten, or if the plan was refused, which is logged.
+ * Publishes the plan once the swarm has `start.minAgents` members and this agent is the first of them, so that 200
+ * agents starting together do not send it 200 times. An agent that becomes first later, or restarts, finds the existing
+ * run. Resolves to the run's id, or to null if the swarm has forgotten that run or rejected the plan. A rejection is
+ * logged.
  */
 export async function publishAtStart(
   agent: Pick<Agent, "member" | "members" | "publish" | "log">,
   { plan, document }: PlanAtStart,
   signal: AbortSignal,
 ): Promise<string | null> {
-  const isUpToMe = () => {
+  const shouldPublish = () => {
     const members = agent.members();
     return members.length >= plan.start.minAgents && members[0]?.id === agent.member;
   };
-  while (!isUpToMe()) await sleep(LOOK_MS, null, { signal });
+  while (!shouldPublish()) await sleep(POLL_MS, null, { signal });
   const published = await agent.publish(document, keyAtStart(document));
   if (!published.ok) {
     if (published.faults.includes(KEY_SPENT)) return null;
-    agent.log.error({ faults: published.faults }, "the plan given at the start was refused");
+    agent.log.error({ faults: published.faults }, "the plan given with --publish was rejected");
     return null;
   }
   const run = published.run.spec.id;
-  if (published.created) agent.log.info({ run }, "published the plan given at the start");
+  if (published.created) agent.log.info({ run }, "published the plan given with --publish");
   return run;
 }

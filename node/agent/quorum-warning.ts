@@ -1,19 +1,22 @@
-// Says in the log that an agent offers nothing because it hears no majority: from outside that looks like too little CPU.
+// Logs a warning when an agent stops sending load because it cannot reach a majority. Without the warning, this would
+// look like a lack of CPU.
 
 import type { SwarmMachine } from "../core/machine.ts";
 import { runStateAt } from "../core/runs/run-record.ts";
 import type { Logger } from "./log.ts";
 import type { SwarmClock } from "./runtime/clock.ts";
 
-/** A lease may end a moment before it is renewed, as after a crash of others: that is not worth a warning. */
-const QUIET_MS = 1000;
-const LOST =
-  "this agent hears no majority of the swarm and offers no load until it does; a plan with `onMinority: hold` would go on";
+/**
+ * The warning waits this long, because a lease may expire just before its renewal, for example after a peer crashes.
+ */
+const GRACE_MS = 1000;
+const NO_MAJORITY =
+  "this agent cannot reach a majority of the swarm and sends no load until it can; a plan with `onMinority: hold` would continue";
 
-export class LeaseAlarm {
+export class QuorumWarning {
   readonly #log: Logger;
   readonly #clock: SwarmClock;
-  /** When the lease ends, or has ended; by the agent's own clock. */
+  /** The lease ends, or has ended, at this local time. */
   #untilMs = Number.POSITIVE_INFINITY;
   #isRaised = false;
 
@@ -22,18 +25,22 @@ export class LeaseAlarm {
     this.#clock = clock;
   }
 
-  /** As the load threads are told: -Infinity ends it now. */
-  leased(untilMs: number): void {
+  /**
+   * Records the lease's new end, the same value that the load threads receive. -Infinity ends the lease immediately.
+   */
+  setLease(untilMs: number): void {
     const nowMs = this.#clock.localMs();
     this.#untilMs = untilMs > nowMs ? untilMs : Math.min(this.#untilMs, nowMs);
     if (!this.#isRaised || untilMs <= nowMs) return;
     this.#isRaised = false;
-    this.#log.info("this agent may offer load again");
+    this.#log.info("this agent may send load again");
   }
 
-  /** The load threads have reported on a run. */
-  look(run: string, machine: SwarmMachine): void {
-    if (this.#isRaised || this.#clock.localMs() < this.#untilMs + QUIET_MS) return;
+  /**
+   * Logs the warning if the lease has expired during a run. The agent calls this on every report from its load threads.
+   */
+  check(run: string, machine: SwarmMachine): void {
+    if (this.#isRaised || this.#clock.localMs() < this.#untilMs + GRACE_MS) return;
     const record = machine.runs.get(run);
     if (
       record === undefined ||
@@ -41,9 +48,9 @@ export class LeaseAlarm {
       runStateAt(record, this.#clock.nowMs()) !== "running"
     )
       return;
-    // Who waits to be let in has no lease either.
+    // An agent that is still waiting to join has no lease either, which is no reason to warn.
     if (!machine.memberShares().some(({ member, share }) => member.id === machine.self && share > 0)) return;
     this.#isRaised = true;
-    this.#log.warn({ run }, LOST);
+    this.#log.warn({ run }, NO_MAJORITY);
   }
 }

@@ -1,24 +1,27 @@
-// Reads plans as they are posted, without holding up the main thread: others take an agent that stands still for lost.
+// Parses posted plans without blocking the main thread, because peers would consider a stalled agent lost.
 
 import { Worker } from "node:worker_threads";
 import { LoadswarmError } from "../common/errors.ts";
 import { type ParsedPlan, parseCanonical, parsePlan } from "../plan/parse.ts";
 import type { FromPlanThread } from "./plan-thread.ts";
 
-/** Longer YAML is read in a thread. So much takes less than the 100 ms in which a thread has started. */
-const SHORT_CHARS = 16_384;
+/** Longer YAML is parsed in a worker thread. Text up to this length parses faster than a thread starts (100 ms). */
+const MAX_INLINE_CHARS = 16_384;
 
-/** Ends with the thread that was asked for last. One at a time: each takes a core, and hundreds of megabytes. */
-let last: Promise<unknown> = Promise.resolve();
+/**
+ * This promise settles when the last queued thread has ended. Threads run one at a time, because each takes a core and
+ * hundreds of megabytes.
+ */
+let queue: Promise<unknown> = Promise.resolve();
 
-/** What `parsePlan` says of the text. Throws INTERNAL if the thread dies, as it does where memory is short. */
+/** Parses a plan as `parsePlan` does. Throws INTERNAL if the worker thread dies, for example when memory runs out. */
 export async function readPlan(text: string): Promise<ParsedPlan> {
   const canonical = parseCanonical(text);
   if (canonical?.ok === true) return canonical;
-  // What has a star may have aliases, and so be a large plan in a short text.
-  if (text.length <= SHORT_CHARS && !text.includes("*")) return parsePlan(text);
-  const turn = last.then(() => readInThread(text));
-  last = turn.catch(() => undefined);
+  // An asterisk may be a YAML alias, which can expand a short text into a large plan.
+  if (text.length <= MAX_INLINE_CHARS && !text.includes("*")) return parsePlan(text);
+  const turn = queue.then(() => readInThread(text));
+  queue = turn.catch(() => undefined);
   const read = await turn;
   return read.ok ? parsePlan(read.document) : read;
 }
@@ -27,18 +30,18 @@ function readInThread(text: string): Promise<FromPlanThread> {
   const { promise, resolve, reject } = Promise.withResolvers<FromPlanThread>();
   const thread = new Worker(new URL("./plan-thread.ts", import.meta.url), { workerData: text, name: "plan" });
   let read: FromPlanThread | null = null;
-  let fault: unknown = null;
+  let failure: unknown = null;
   thread.on("message", (message: FromPlanThread) => void (read = message));
-  thread.on("error", (error) => void (fault = error));
+  thread.on("error", (error) => void (failure = error));
   thread.on("exit", (code) => {
     if (read !== null) return resolve(read);
-    const message = `the thread that read the plan died: ${fault === null ? `exit code ${code}` : String(fault)}`;
+    const message = `the thread that read the plan died: ${failure === null ? `exit code ${code}` : String(failure)}`;
     reject(
       new LoadswarmError(
         "INTERNAL",
         message,
-        "use `loadswarm publish`, which reads the plan where it is called",
-        fault ?? undefined,
+        "use `loadswarm publish`, which parses the plan on your machine",
+        failure ?? undefined,
       ),
     );
   });

@@ -1,4 +1,4 @@
-// What a user is told when the swarm does not do what it was asked to.
+// Defines the errors that a user gets when the swarm rejects a request.
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { Reply } from "../core/events.ts";
@@ -6,28 +6,29 @@ import { ACTIVE_RUNS } from "../core/limits.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
 import type { Fault } from "../plan/types.ts";
 
-export const TOO_MANY_RUNS = ofAll(
-  `as many runs as a swarm takes (${ACTIVE_RUNS}), or as long plans, are on or waiting already; stop some first`,
+export const TOO_MANY_RUNS = planDiagnostic(
+  `too many active runs (limit ${ACTIVE_RUNS}), or their plans are too large in total; stop a run first`,
 );
-export const KEY_REUSED = ofAll("the idempotency key was used for another plan; use a new key");
-export const KEY_SPENT = ofAll("the idempotency key was used for a run that ended long ago; use a new key");
+export const KEY_REUSED = planDiagnostic("the idempotency key was used for another plan; use a new key");
+export const KEY_SPENT = planDiagnostic("the idempotency key was used for a run that ended long ago; use a new key");
 
-/** A fault of no line in particular. */
-function ofAll(message: string): Fault {
+/** Creates a diagnostic that applies to the whole plan and not to a particular line. */
+function planDiagnostic(message: string): Fault {
   return { path: "", line: 1, column: 1, message };
 }
 
-/** `known`: runs that this agent has heard of. */
+/** Creates the RUN_UNKNOWN error. `known` lists the ids of the runs that this agent has heard of. */
 export function unknownRun(run: string, known: readonly string[]): LoadswarmError {
   if (known.includes(run)) {
-    const hint = "ask one of its agents, or wait: the two become one swarm when either has no runs on";
+    const hint = "query an agent of that swarm, or wait: the two swarms merge when either has no active runs";
     return new LoadswarmError(
       "RUN_UNKNOWN",
-      `"${run}" is a run of another swarm, whose results are not known here yet`,
+      `"${run}" is a run of another swarm, and its results are not available here yet`,
       hint,
     );
   }
-  const hint = known.length === 0 ? "no run was published here yet" : `known runs: ${known.slice(0, 5).join(", ")}`;
+  const hint =
+    known.length === 0 ? "no run has been published to this swarm yet" : `known runs: ${known.slice(0, 5).join(", ")}`;
   return new LoadswarmError("RUN_UNKNOWN", `there is no run called "${run}"`, hint);
 }
 
@@ -36,26 +37,26 @@ export function notScaled(run: string, because: Extract<Reply, { kind: "notScale
     case "over":
       return new LoadswarmError(
         "RUN_FIXED",
-        `"${run}" is over, or will be before this could count`,
+        `"${run}" has ended, or will end before the change could take effect`,
         "publish its plan again",
       );
     case "tooOften":
       return new LoadswarmError(
         "RUN_FIXED",
-        `the rate of "${run}" was changed ${MAX_FACTORS} times already`,
+        `the rate of "${run}" has already been changed ${MAX_FACTORS} times, which is the limit`,
         "stop it and publish a plan with stages",
       );
   }
 }
 
-export function cutOff(): LoadswarmError {
-  return new LoadswarmError("UNREACHABLE", "this agent does not reach most of its swarm", "ask another one");
+export function noMajority(): LoadswarmError {
+  return new LoadswarmError("UNREACHABLE", "this agent cannot reach a majority of its swarm", "try another agent");
 }
 
-export function unexpected(answer: Reply): LoadswarmError {
+export function unexpected(reply: Reply): LoadswarmError {
   return new LoadswarmError(
     "INTERNAL",
-    `the swarm answered "${answer.kind}" to another question`,
-    "please report this",
+    `unexpected reply "${reply.kind}" from the swarm`,
+    "please report this as a bug",
   );
 }

@@ -1,4 +1,4 @@
-// The version of this program, as package.json has it.
+// Reads this program's version from package.json.
 
 import { readFileSync } from "node:fs";
 

@@ -1,31 +1,32 @@
-// Server-sent events: what happens in the swarm as this agent sees it.
+// Streams the swarm events that this agent sees to clients, as server-sent events.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { LoadswarmError } from "../common/errors.ts";
 
-/** Streams open at once; more is refused, so that forgotten browser tabs cannot exhaust the agent. */
+/** The number of open event streams is limited, so that forgotten browser tabs cannot exhaust the agent. */
 const MAX_STREAMS = 64;
 const KEEPALIVE_MS = 15_000;
 /**
- * What may wait for one reader. Smaller cuts off healthy ones when a view of thousands arrives, all of whose events are written
- * in one turn; larger lets those who do not read take more of the agent's memory.
+ * Each client may have this many bytes buffered. A lower limit would disconnect healthy clients when a view of
+ * thousands of members writes all its events at once. A higher one would let stalled clients use more memory.
  */
 const MAX_WAITING_BYTES = 1024 * 1024;
 
 export function eventRoutes(server: FastifyInstance, agent: () => Agent): void {
   let streams = 0;
-  const schema = { summary: "Joins, losses, re-splits and states of runs, as server-sent events" };
-  // HEAD would be answered by a stream without an end.
+  const schema = { summary: "Stream membership changes, share changes and run states as server-sent events" };
+  // HEAD is disabled, because its response would be a stream that never ends.
   server.get("/api/v1/events", { schema, exposeHeadRoute: false }, (_request, reply) => {
     const running = agent();
-    if (streams >= MAX_STREAMS) throw new LoadswarmError("UNREACHABLE", "too many event streams are open", "close one");
+    if (streams >= MAX_STREAMS)
+      throw new LoadswarmError("UNREACHABLE", "too many event streams are open", "close one of them and try again");
     streams++;
     reply.hijack();
     const stream = reply.raw;
     stream.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
     stream.write(": connected\n\n");
-    // A reader that does not read is cut off rather than buffered for.
+    // A client that stops reading is disconnected, so that its buffer cannot grow without bound.
     const write = (text: string) => {
       stream.write(text);
       if (stream.writableLength > MAX_WAITING_BYTES) stream.destroy();

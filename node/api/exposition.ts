@@ -1,4 +1,4 @@
-// Readings as OpenMetrics text, by prom-client. Histograms as classic ones: the text format knows no others.
+// Formats readings as OpenMetrics text with prom-client. The text format supports only classic histograms.
 
 import type { Metric, OpenMetricsContentType } from "prom-client";
 import type { Meter } from "../metrics/catalogue/meters.ts";
@@ -16,7 +16,7 @@ export async function exposition(readings: readonly Reading[]): Promise<{ type: 
   const registry = new Registry<OpenMetricsContentType>();
   registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE);
   const byMeter = new Map<Meter, Value[]>();
-  // 14 series for every histogram: by scenario, not by request.
+  // A classic histogram takes 14 series, so histograms are exposed per scenario and not per request.
   for (const reading of without(readings, ["request"], "histogram")) {
     const values = byMeter.get(reading.meter) ?? [];
     values.push(...valuesOf(reading));
@@ -38,9 +38,12 @@ function valuesOf({ meter, labels, value }: Reading): Value[] {
   }));
 }
 
-/** What a registry asks of a metric. prom-client's own counters and histograms cannot take over counts made elsewhere. */
+/**
+ * Wraps values in the interface that a prom-client registry expects. The library's own counters and histograms cannot
+ * take counts that were collected elsewhere.
+ */
 function asMetric({ name, help, type }: Meter, values: readonly Value[]): Metric {
-  // The registry takes `_total` off the names of counters here, and puts it back with every value.
+  // The registry strips `_total` from a counter's `name` in this object and appends it again to each value.
   const metric = {
     name,
     help,

@@ -1,25 +1,25 @@
-// Probes, and the agent's own metrics for a scraper.
+// Serves the health probes and the /metrics endpoint.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { exposition } from "./exposition.ts";
-import { rationed } from "./single-flight.ts";
+import { singleFlight } from "./single-flight.ts";
 
-/** What any machine may ask, and nothing that commands. `now`: a clock in milliseconds. */
+/** Registers the read-only routes, which are safe to expose to other machines. `now` returns milliseconds. */
 export function healthRoutes(server: FastifyInstance, agent: () => Agent, now = () => performance.now()): void {
-  // Alive while the event loop answers at all; ready as soon as commands are taken, alone or not.
-  server.get("/livez", { schema: { summary: "Whether the process answers" } }, async () => ({ ok: true }));
+  // The agent is live while its event loop responds. It is ready as soon as it accepts commands, even without peers.
+  server.get("/livez", { schema: { summary: "Liveness probe: the process responds" } }, async () => ({ ok: true }));
   for (const path of ["/readyz", "/healthz"]) {
-    server.get(path, { schema: { summary: "Whether the agent takes commands" } }, async () => ({
+    server.get(path, { schema: { summary: "Readiness probe: the agent accepts commands" } }, async () => ({
       ok: true,
       member: agent().member,
     }));
   }
-  // A tenth of a second at a thousand series, on the thread that keeps the agent's lease.
-  const metrics = rationed(async () => exposition(agent().readings()), now);
+  // Rendering 1,000 series takes 100 ms on the thread that also renews the agent's lease, so scrapes share the result.
+  const metrics = singleFlight(async () => exposition(agent().readings()), now);
   server.get(
     "/metrics",
-    { schema: { summary: "The agent's own metrics, for a Prometheus scraper" } },
+    { schema: { summary: "Get this agent's metrics, for a Prometheus scraper" } },
     async (_request, reply) => {
       const { type, text } = await metrics();
       reply.type(type);

@@ -1,31 +1,31 @@
-// `POST /tests {hits_per_sec, duration_sec, workers}`: the interface of a hits-per-second service, as a plan.
+// Turns the body of `POST /tests`, `{hits_per_sec, duration_sec, workers}`, into a constant-rate plan.
 
 import { LoadswarmError } from "../common/errors.ts";
 
 export interface HitsParameters {
   readonly hits_per_sec: number;
   readonly duration_sec: number;
-  /** At most so many hits in flight over the whole swarm, but at least one for each load thread. */
+  /** This limits the requests in flight across the whole swarm, but every load thread may have at least one. */
   readonly workers: number;
 }
 
 export const HITS_DEFAULTS: HitsParameters = { hits_per_sec: 10, duration_sec: 10, workers: 100 };
 
-/** The plan text for a request body. Throws USAGE for a body that is not right, and without a target. */
+/** Builds the plan text for a request body. Throws USAGE if the body is invalid or no target is configured. */
 export function hitsPlan(body: string, targetUrl: string | null): { plan: string; parameters: HitsParameters } {
   if (targetUrl === null) {
     const message = "no target is configured for /tests";
     throw new LoadswarmError(
       "USAGE",
       message,
-      "start the agent with --target-url http://host:port/path, or LOADSWARM_TARGET_URL",
+      "start the agent with --target-url http://host:port/path, or set LOADSWARM_TARGET_URL",
     );
   }
   const parameters = { ...HITS_DEFAULTS, ...readBody(body) };
   const url = new URL(targetUrl);
   const plan = {
     name: "hits",
-    // Not its origin, which would leave credentials out instead of having them refused.
+    // `url.origin` would silently drop credentials. Keeping them lets plan validation reject the URL.
     target: new URL("/", url).href,
     scenarios: {
       hits: {
@@ -33,7 +33,7 @@ export function hitsPlan(body: string, targetUrl: string | null): { plan: string
         rate: parameters.hits_per_sec,
         duration: `${parameters.duration_sec}s`,
         maxVUs: parameters.workers,
-        // The moment keeps two equal requests apart: each is a test of its own.
+        // The timestamp makes every plan unique, so that two identical requests start two separate runs.
         flow: [{ post: url.pathname + url.search, name: "hit", headers: { "x-test": new Date().toISOString() } }],
       },
     },

@@ -1,76 +1,97 @@
-// What the OpenAPI document says of bodies and answers. Said, not enforced: by such schemas fastify would refuse bodies, which are text
-// to it, and leave out of answers what they do not name.
+// Describes request and response bodies for the OpenAPI document. The schemas are not attached to the routes, because
+// fastify would then reject bodies (which it receives as text) and strip unlisted fields from responses.
 
 import type { FastifySchema, RouteOptions } from "fastify";
 import { HITS_DEFAULTS } from "./hits.ts";
 
 const TEXT = { type: "string" };
 const NUMBER = { type: "number" };
-const TIME = { type: ["string", "null"], description: "RFC 3339; null while the run waits for agents" };
+const TIME = { type: ["string", "null"], description: "An RFC 3339 time, or null while the run waits for agents" };
 
 const shape = (description: string, properties: object) => ({ type: "object", description, properties });
 const list = (items: object) => ({ type: "array", items });
 
-const FAULT = shape("Where in the plan, and what", { path: TEXT, line: NUMBER, column: NUMBER, message: TEXT });
-const REFUSED = shape("What is wrong, and what to do about it", {
+const DIAGNOSTIC = shape("An error in the plan, with its position", {
+  path: TEXT,
+  line: NUMBER,
+  column: NUMBER,
+  message: TEXT,
+});
+const ERROR = shape("An error, with a hint on how to fix it", {
   error: TEXT,
   code: TEXT,
   hint: TEXT,
-  faults: list(FAULT),
+  faults: list(DIAGNOSTIC),
 });
-const STOPPED = { 200: shape("Ids of the runs that this stopped", { stopped: list(TEXT) }) };
-const READY = { 200: shape("It does", { ok: { type: "boolean" }, member: TEXT }) };
+const STOPPED = { 200: shape("The ids of the runs that this request stopped", { stopped: list(TEXT) }) };
+const READY = { 200: shape("The agent is healthy", { ok: { type: "boolean" }, member: TEXT }) };
 const HITS = Object.fromEntries(
   Object.entries(HITS_DEFAULTS).map(([name, value]) => [name, { ...NUMBER, default: value }]),
 );
 const RUN = { run: TEXT, plan: TEXT, startsAt: TIME };
 const MEMBER = { id: TEXT, name: TEXT, zone: TEXT, state: TEXT, weight: NUMBER, share: NUMBER, api: TEXT };
-const SWARM = shape("The swarm", {
+const SWARM = shape("Information about the swarm", {
   self: TEXT,
-  view: shape("As agreed", { members: NUMBER }),
+  view: shape("The membership view that the agents have agreed on", { members: NUMBER }),
   members: list(shape("An agent", MEMBER)),
 });
 
-interface Said {
+interface RouteDocs {
   readonly consumes?: string[];
   readonly body?: object;
   readonly produces?: string[];
   readonly response: object;
 }
 
-const SAID: Readonly<Record<string, Said>> = {
+const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   "POST /api/v1/runs": {
     consumes: ["application/yaml", "application/json"],
-    body: { type: "object", description: "A plan; its grammar is docs/plan.schema.json" },
-    response: { 201: shape("The run", { ...RUN, members: NUMBER, acceptedBy: TEXT }) },
+    body: { type: "object", description: "A plan, as specified by docs/plan.schema.json" },
+    response: { 201: shape("The published run", { ...RUN, members: NUMBER, acceptedBy: TEXT }) },
   },
   "GET /api/v1/runs": {
-    response: { 200: shape("The runs", { runs: list(shape("A run", { ...RUN, state: TEXT, factor: NUMBER })) }) },
+    response: {
+      200: shape("The known runs, newest first", {
+        runs: list(shape("A run", { ...RUN, state: TEXT, factor: NUMBER })),
+      }),
+    },
   },
   "GET /api/v1/runs/:run": {
-    response: { 200: shape("What `loadswarm watch --json FILE` writes", { schema: { const: "loadswarm.summary/1" } }) },
+    response: {
+      200: shape("The summary, in the format that `loadswarm watch --json FILE` writes", {
+        schema: { const: "loadswarm.summary/1" },
+      }),
+    },
   },
   "GET /api/v1/runs/:run/report.html": {
     produces: ["text/html"],
-    response: { 200: { ...TEXT, description: "For people" } },
+    response: { 200: { ...TEXT, description: "A human-readable page" } },
   },
   "PATCH /api/v1/runs/:run": {
-    body: shape("1: what the plan says; 0: nothing for now", { factor: NUMBER }),
-    response: { 200: shape("From when on", { run: TEXT, factor: NUMBER, from: TIME }) },
+    body: shape("The multiple of the planned rate: 1 is the planned rate, 0 pauses the run", { factor: NUMBER }),
+    response: {
+      200: shape("The new factor and the time at which it takes effect", { run: TEXT, factor: NUMBER, from: TIME }),
+    },
   },
   "POST /api/v1/runs/:run/stop": { response: STOPPED },
   "POST /api/v1/stop": { response: STOPPED },
   "GET /api/v1/members": { response: { 200: SWARM } },
-  "GET /api/v1/swarm": { response: { 200: shape("The swarm", { swarm: TEXT, asksOperators: { type: "boolean" } }) } },
+  "GET /api/v1/swarm": {
+    response: { 200: shape("Information about the swarm", { swarm: TEXT, asksOperators: { type: "boolean" } }) },
+  },
   "GET /api/v1/events": {
     produces: ["text/event-stream"],
-    response: { 200: { ...TEXT, description: "Events, for as long as one listens" } },
+    response: { 200: { ...TEXT, description: "A stream of events that lasts until the client disconnects" } },
   },
   "GET /api/v1/openapi.json": { response: { 200: shape("OpenAPI 3.1", {}) } },
   "POST /tests": {
-    body: shape("Each may be left out", HITS),
+    body: shape("The test parameters, all of which are optional", HITS),
     response: {
-      202: shape("The test, which is a run", { test_id: TEXT, message: TEXT, parameters: shape("As taken", HITS) }),
+      202: shape("The accepted test; test_id is the id of its run", {
+        test_id: TEXT,
+        message: TEXT,
+        parameters: shape("The parameters in effect, including defaults", HITS),
+      }),
     },
   },
   "GET /livez": { response: READY },
@@ -80,11 +101,14 @@ const SAID: Readonly<Record<string, Said>> = {
     produces: ["application/openmetrics-text"],
     response: { 200: { ...TEXT, description: "OpenMetrics" } },
   },
-  "GET /": { produces: ["text/plain", "text/html"], response: { 200: { ...TEXT, description: "For people" } } },
+  "GET /": {
+    produces: ["text/plain", "text/html"],
+    response: { 200: { ...TEXT, description: "A human-readable page" } },
+  },
 };
 
-/** For @fastify/swagger: a route's schema with what is said of it. */
+/** Adds the documented bodies to a route's schema. This is the `transform` hook of @fastify/swagger. */
 export function documented({ schema, url, route }: { schema: FastifySchema; url: string; route: RouteOptions }) {
-  const { response, ...said } = SAID[`${String(route.method)} ${url}`] ?? { response: {} };
-  return { url, schema: { ...schema, ...said, response: { ...response, default: REFUSED } } };
+  const { response, ...docs } = ROUTE_DOCS[`${String(route.method)} ${url}`] ?? { response: {} };
+  return { url, schema: { ...schema, ...docs, response: { ...response, default: ERROR } } };
 }

@@ -1,4 +1,4 @@
-// Pages for browsers: who is in the swarm, what runs, and how it goes.
+// Serves the HTML pages: an overview of the swarm and its runs, and a report for each run.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
@@ -10,14 +10,14 @@ import { RUN_PARAMS } from "./runs.ts";
 
 const HTML = "text/html; charset=utf-8";
 
-/** A summary is gathered from the whole swarm at each look; more seldom shows a run late. */
+/** Pages reload at this interval. Each reload of a report queries the whole swarm, so a shorter one would cost more. */
 const REFRESH_S = 5;
 
-/** Rows of a table. A swarm of thousands would keep the agent's only thread from its lease. */
+/** Tables are cut off at this many rows. Rendering thousands would block the main thread and delay lease renewals. */
 const MAX_ROWS = 100;
 
 export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
-  const summary = "Who this is, its swarm and its runs: plain text, or a page for browsers";
+  const summary = "Show this agent, its swarm and its runs, as plain text or as HTML for browsers";
   server.get("/", { schema: { summary } }, async ({ headers }, reply) => {
     if (headers.accept?.includes("text/html")) return reply.type(HTML).send(frontPage(agent()));
     const names = agent()
@@ -30,7 +30,7 @@ export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
       );
   });
 
-  const report = "The summary of a run as a page for browsers, which looks again while the run lasts";
+  const report = "Show a run's summary as an HTML page that reloads while the run is active";
   server.get<{ Params: { run: string } }>(
     "/api/v1/runs/:run/report.html",
     { schema: { summary: report, params: RUN_PARAMS } },
@@ -60,7 +60,7 @@ function frontPage(agent: Agent): string {
     html`<h1>loadswarm</h1>
       <p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
     ...(runs.length === 0
-      ? [html`<p>Nothing runs yet. Publish a plan: <code>loadswarm publish PLAN --to URL</code></p>`]
+      ? [html`<p>There are no runs yet. Publish a plan: <code>loadswarm publish PLAN --to URL</code></p>`]
       : []),
     ...table("Runs", ["run", "plan", "state", "starts"], runRows),
     ...table("Agents", ["name", "zone", "state", "share of the rate"], memberRows),

@@ -1,4 +1,4 @@
-// Routes about runs and members: publish, list, summary, scale, stop.
+// Defines the API routes that publish, list, summarise, scale and stop runs, and that list the swarm's members.
 
 import type { FastifyInstance } from "fastify";
 import type { Agent, Published } from "../agent/agent.ts";
@@ -12,7 +12,11 @@ const PUBLISH_HEADERS = {
   type: "object",
   properties: {
     "idempotency-key": { type: "string", maxLength: 200 },
-    "loadswarm-permit": { type: "string", maxLength: 400, description: "by an operator, where they are asked" },
+    "loadswarm-permit": {
+      type: "string",
+      maxLength: 400,
+      description: "A permit signed by an operator; required by agents started with --operators",
+    },
   },
 } as const;
 
@@ -21,7 +25,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     "/api/v1/runs",
     {
       schema: {
-        summary: "Publish a plan (YAML or JSON); the swarm runs it",
+        summary: "Publish a plan (YAML or JSON) for the swarm to run",
         headers: PUBLISH_HEADERS,
       },
     },
@@ -30,29 +34,29 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
       if (text.trim() === "")
         throw new LoadswarmError("USAGE", "the request has no plan in its body", "send YAML or JSON");
       if (Buffer.byteLength(text) > MAX_PLAN_BYTES) {
-        throw new LoadswarmError("PLAN_TOO_LARGE", "a plan may have 1 MiB at most", "shorten its data");
+        throw new LoadswarmError("PLAN_TOO_LARGE", "the plan is larger than 1 MiB", "reduce its data");
       }
       const header = (name: string) => (typeof request.headers[name] === "string" && request.headers[name]) || null;
       const published = await agent().publish(text, header("idempotency-key"), header("loadswarm-permit"));
       if (!published.ok) {
-        // What `curl -d @plan.yaml` makes of a file. A plan that is meant to be one line begins with a brace.
+        // `curl -d @plan.yaml` strips line breaks. A plan that is deliberately on one line starts with a brace.
         const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
         const error = isJoined
           ? "the plan is one line: send files with curl --data-binary, not -d"
-          : "the plan has faults";
+          : "the plan has errors";
         return reply.code(422).send({ error, faults: published.faults });
       }
       return reply.code(201).send(publishedBody(agent(), published));
     },
   );
 
-  server.get("/api/v1/runs", { schema: { summary: "Runs this swarm knows, latest first" } }, async () => ({
+  server.get("/api/v1/runs", { schema: { summary: "List the swarm's runs, newest first" } }, async () => ({
     runs: agent().runs(),
   }));
 
   server.get<{ Params: { run: string } }>(
     "/api/v1/runs/:run",
-    { schema: { summary: "Summary of a run, live or final, gathered from the whole swarm", params: RUN_PARAMS } },
+    { schema: { summary: "Get a run's live or final summary, gathered from the whole swarm", params: RUN_PARAMS } },
     async (request) => agent().summary(request.params.run),
   );
 
@@ -60,14 +64,14 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
 
   server.get(
     "/api/v1/members",
-    { schema: { summary: "Who is in the swarm, and what share each carries" } },
+    { schema: { summary: "List the swarm's members and their shares of the load" } },
     async () => {
       const members = agent().members();
       return { self: agent().member, view: { members: members.length }, members };
     },
   );
 
-  const swarm = "What permits call this swarm, and whether this agent asks for them";
+  const swarm = "Get the swarm's name for permits, and whether this agent requires permits";
   server.get("/api/v1/swarm", { schema: { summary: swarm } }, async () => ({
     swarm: agent().swarm,
     asksOperators: agent().asksOperators,
@@ -75,18 +79,18 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
 
   server.post(
     "/tests",
-    { schema: { summary: "So many hits per second against the agent's --target-url" } },
+    { schema: { summary: "Start a constant-rate test against the agent's --target-url" } },
     async (request, reply) => {
       const { plan, parameters } = hitsPlan(String(request.body ?? ""), targetUrl);
       const published = await agent().publish(plan, null);
-      if (!published.ok) return reply.code(422).send({ error: "the parameters have faults", faults: published.faults });
+      if (!published.ok) return reply.code(422).send({ error: "the parameters have errors", faults: published.faults });
       const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
       return reply.code(202).send({ test_id: published.run.spec.id, message, parameters });
     },
   );
 }
 
-/** What may be done to a run that is on. */
+/** Registers the routes that stop or scale an active run. */
 function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
   server.post<{ Params: { run: string } }>(
     "/api/v1/runs/:run/stop",
@@ -96,7 +100,7 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
 
   server.patch<{ Params: { run: string } }>(
     "/api/v1/runs/:run",
-    { schema: { summary: "Change the rate of a run: so many times what its plan says", params: RUN_PARAMS } },
+    { schema: { summary: "Scale a run to a multiple of its planned rate", params: RUN_PARAMS } },
     async (request) => {
       const { run } = request.params;
       const factor = factorIn(String(request.body ?? ""));
@@ -105,23 +109,23 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
     },
   );
 
-  server.post("/api/v1/stop", { schema: { summary: "Stop every run" } }, async () => ({
+  server.post("/api/v1/stop", { schema: { summary: "Stop all runs" } }, async () => ({
     stopped: await agent().stop("all"),
   }));
 }
 
-/** Of a body such as `{"factor": 2}`. Throws USAGE. */
+/** Returns the factor from a body such as `{"factor": 2}`. Throws USAGE for any other body. */
 function factorIn(body: string): number {
   try {
     const { factor, ...others } = JSON.parse(body);
     if (typeof factor === "number" && Object.keys(others).length === 0) return factor;
   } catch {
-    // Said below.
+    // Invalid JSON gets the same error as any other invalid body, which is thrown below.
   }
   throw new LoadswarmError(
     "USAGE",
-    "the body says something else than by what to multiply the plan's rate",
-    'send {"factor": 2}; 1 is the plan\'s own rate, 0 pauses',
+    'the body must be a JSON object whose only field is the number "factor"',
+    'send {"factor": 2}; 1 is the planned rate, 0 pauses the run',
   );
 }
 

@@ -1,4 +1,4 @@
-// The HTTP API of an agent: DESIGN contract /api/v1, health, metrics. Every agent answers the same.
+// Serves an agent's HTTP API: /api/v1, health probes and metrics. Every agent serves the same API.
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -15,10 +15,10 @@ import { documented } from "./openapi.ts";
 import { pageRoutes } from "./pages.ts";
 import { runRoutes } from "./runs.ts";
 
-/** The agent, once it is up; requests that come earlier are told to come again. */
+/** Returns the agent, or null while it is starting. Requests that arrive during startup get a 503. */
 export type AgentSource = () => Agent | null;
 
-/** Room for a plan in JSON whose every character is escaped. */
+/** The body limit leaves room for a maximum-size JSON plan in which every character is escaped. */
 const BODY_LIMIT_BYTES = 2 * MAX_PLAN_BYTES;
 
 const STATUS_OF: Readonly<Record<string, number>> = {
@@ -30,43 +30,53 @@ const STATUS_OF: Readonly<Record<string, number>> = {
   KEY_MISSING: 403,
 };
 
-/** Listens; returns the server and its origin as bound. `targetUrl` is for POST /tests. Throws ADDRESS_IN_USE. */
+/**
+ * Starts the API server and returns it with its bound origin. `targetUrl` is for POST /tests. Throws ADDRESS_IN_USE.
+ */
 export async function serveApi(
   at: HostPort,
   agent: AgentSource,
   targetUrl: string | null,
 ): Promise<{ server: FastifyInstance; url: string }> {
   const server = newServer();
-  // Plans come as YAML or JSON under many content types; the plan parser reads the text itself.
+  // Clients send YAML and JSON under many content types, so every body is passed on as plain text.
   server.removeAllContentTypeParsers();
   server.addContentTypeParser("*", { parseAs: "string" }, (_request, body, done) => done(null, body));
   server.addHook("onRequest", async (request, reply) => {
-    if (isOwnPage(request.headers)) return;
-    await reply.code(403).send({ error: "a page of another site may not command this agent; use the command line" });
+    if (isLocalRequest(request.headers)) return;
+    await reply
+      .code(403)
+      .send({ error: "requests from web pages of other sites are not allowed; use the command line" });
   });
   await server.register(swagger, {
     openapi: {
       openapi: "3.1.0",
-      info: { title: "loadswarm agent", version: "1", description: "Any agent answers for the whole swarm." },
+      info: {
+        title: "loadswarm agent",
+        version: "1",
+        description: "Every agent serves this API and responds for the whole swarm.",
+      },
     },
     transform: documented,
   });
-  const up = () => upOf(agent);
+  const up = () => requireAgent(agent);
   await server.register(async (scope) => {
     runRoutes(scope, up, targetUrl);
     eventRoutes(scope, up);
     pageRoutes(scope, up);
     healthRoutes(scope, up);
-    scope.get("/api/v1/openapi.json", { schema: { summary: "This document" } }, async () => server.swagger());
+    scope.get("/api/v1/openapi.json", { schema: { summary: "Get this OpenAPI document" } }, async () =>
+      server.swagger(),
+    );
   });
   await listen(server, at, "the API", "--api");
   return { server, url: originOf(server) };
 }
 
-/** Probes and metrics alone: a port that other machines may be let to. Throws ADDRESS_IN_USE. */
+/** Serves only probes and metrics, on a port that is safe to open to other machines. Throws ADDRESS_IN_USE. */
 export async function serveHealth(at: HostPort, agent: AgentSource): Promise<{ server: FastifyInstance; url: string }> {
   const server = newServer();
-  await server.register(async (scope) => healthRoutes(scope, () => upOf(agent)));
+  await server.register(async (scope) => healthRoutes(scope, () => requireAgent(agent)));
   await listen(server, at, "probes", "--health");
   return { server, url: originOf(server) };
 }
@@ -74,20 +84,20 @@ export async function serveHealth(at: HostPort, agent: AgentSource): Promise<{ s
 function newServer(): FastifyInstance {
   const server = fastify({ bodyLimit: BODY_LIMIT_BYTES, forceCloseConnections: true });
   server.setErrorHandler((error: FastifyError | LoadswarmError, _request, reply) => {
-    const { status, body } = errorAnswer(error);
+    const { status, body } = errorResponse(error);
     void reply.code(status).send(body);
   });
   server.setNotFoundHandler((request, reply) => {
     void reply
       .code(404)
-      .send({ error: `there is nothing at ${request.method} ${request.url}; see /api/v1/openapi.json` });
+      .send({ error: `there is no route ${request.method} ${request.url}; see /api/v1/openapi.json` });
   });
   return server;
 }
 
-function upOf(agent: AgentSource): Agent {
+function requireAgent(agent: AgentSource): Agent {
   const running = agent();
-  if (running === null) throw new LoadswarmError("UNREACHABLE", "the agent is still starting", "ask again in a moment");
+  if (running === null) throw new LoadswarmError("UNREACHABLE", "the agent is still starting", "try again in a moment");
   return running;
 }
 
@@ -95,7 +105,7 @@ async function listen(server: FastifyInstance, at: HostPort, what: string, flag:
   try {
     await server.listen({ host: at.host, port: at.port });
   } catch (cause) {
-    const hint = `choose another one with ${flag} HOST:PORT, or port 0 for any that is free`;
+    const hint = `choose another address with ${flag} HOST:PORT; port 0 picks a free port`;
     throw new LoadswarmError(
       "ADDRESS_IN_USE",
       `cannot serve ${what} on ${at.host}:${at.port}: ${reasonOf(cause)}`,
@@ -106,12 +116,13 @@ async function listen(server: FastifyInstance, at: HostPort, what: string, flag:
 }
 
 /**
- * Loopback keeps other machines out, but not the pages that a browser on this machine shows: another site's page names
- * itself in Origin, and one whose name was pointed at loopback (DNS rebinding) in Host.
+ * Returns true unless the request comes from another site's web page. Listening on loopback does not keep out pages in
+ * a local browser. Such a page shows its site in Origin or, with DNS rebinding, in Host.
  */
-function isOwnPage({ host, origin }: IncomingHttpHeaders): boolean {
-  const names = (url: string) => URL.canParse(url) && isLoopback(new URL(url).hostname.replace(/^\[(.*)\]$/, "$1"));
-  return (host === undefined || names(`http://${host}`)) && (origin === undefined || names(origin));
+function isLocalRequest({ host, origin }: IncomingHttpHeaders): boolean {
+  const isLoopbackUrl = (url: string) =>
+    URL.canParse(url) && isLoopback(new URL(url).hostname.replace(/^\[(.*)\]$/, "$1"));
+  return (host === undefined || isLoopbackUrl(`http://${host}`)) && (origin === undefined || isLoopbackUrl(origin));
 }
 
 function originOf(server: FastifyInstance): string {
@@ -127,12 +138,12 @@ function reasonOf(cause: unknown): string {
   return cause instanceof Error ? cause.message : String(cause);
 }
 
-function errorAnswer(error: FastifyError | LoadswarmError): { status: number; body: object } {
+function errorResponse(error: FastifyError | LoadswarmError): { status: number; body: object } {
   if (error instanceof LoadswarmError) {
     const status = error.code === "UNREACHABLE" ? 503 : (STATUS_OF[error.code] ?? 500);
     return { status, body: { error: error.message, code: error.code, hint: error.hint } };
   }
   const status = error.statusCode ?? 500;
-  if (status === 413) return { status, body: { error: "a plan may have 1 MiB at most", code: "PLAN_TOO_LARGE" } };
+  if (status === 413) return { status, body: { error: "the plan is larger than 1 MiB", code: "PLAN_TOO_LARGE" } };
   return { status, body: { error: error.message } };
 }

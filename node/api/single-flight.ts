@@ -1,28 +1,31 @@
-// An answer that is dear to make, and that strangers may ask for: made once for all who ask at a time, and not made all the time.
+// Shares an expensive result among concurrent callers and caches it briefly, so that untrusted clients cannot keep the
+// agent busy computing it.
 
-/** How many times as long as it took to make, an answer is given again: making takes a tenth of the time at most. */
-const KEPT_TIMES = 9;
-/** A slow moment must not freeze what is told. */
-const MAX_KEPT_MS = 1000;
+/** A result is cached for this multiple of the time it took to compute, so computing takes at most 10 % of the time. */
+const CACHE_FACTOR = 9;
+/** The cache time is capped, so that one slow computation does not leave the result stale for long. */
+const MAX_CACHE_MS = 1000;
 
-/** `make` behind that bound. What fails is not kept. `now` in milliseconds. */
-export function rationed<T>(make: () => Promise<T>, now: () => number): () => Promise<T> {
+/**
+ * Wraps `make` so that callers share its result for a short time. Failures are not cached. `now` returns milliseconds.
+ */
+export function singleFlight<T>(make: () => Promise<T>, now: () => number): () => Promise<T> {
   let latest: Promise<T> | null = null;
-  let keptUntilMs = Number.POSITIVE_INFINITY;
+  let cachedUntilMs = Number.POSITIVE_INFINITY;
   return () => {
-    if (latest !== null && now() < keptUntilMs) return latest;
+    if (latest !== null && now() < cachedUntilMs) return latest;
     const startMs = now();
-    keptUntilMs = Number.POSITIVE_INFINITY;
-    const making = make();
-    latest = making;
-    making.then(
+    cachedUntilMs = Number.POSITIVE_INFINITY;
+    const pending = make();
+    latest = pending;
+    pending.then(
       () => {
-        keptUntilMs = now() + Math.min(MAX_KEPT_MS, KEPT_TIMES * (now() - startMs));
+        cachedUntilMs = now() + Math.min(MAX_CACHE_MS, CACHE_FACTOR * (now() - startMs));
       },
       () => {
         latest = null;
       },
     );
-    return making;
+    return pending;
   };
 }

@@ -1,4 +1,4 @@
-// An agent with its API: the API's address must be known before other agents are told of it.
+// Starts an agent together with its API. The API starts first, because its address is advertised to other agents.
 
 import { Agent, type Published } from "../agent/agent.ts";
 import { type AgentConfig, type CheckedConfig, checkConfig } from "../agent/config/config.ts";
@@ -7,26 +7,26 @@ export type { AgentConfig, Published };
 
 export interface ServedAgent {
   readonly agent: Agent;
-  /** Origin of the HTTP API as bound; null if it has none. */
+  /** This is the bound origin of the HTTP API, or null if the API is disabled. */
   readonly apiUrl: string | null;
-  /** Origin of the probes as bound; null if they have no port of their own. */
+  /** This is the bound origin of the health server, or null if the probes have no separate port. */
   readonly healthUrl: string | null;
-  /** Graceful: the share moves on before anything closes. */
+  /** Leaves the swarm gracefully. Other agents take over the share before any server closes. */
   leave(): Promise<void>;
 }
 
-/** What answers HTTP in front of an agent. */
-interface Doors {
+/** These are an agent's HTTP servers: the API and the optional health server. */
+interface HttpServers {
   readonly apiUrl: string | null;
   readonly healthUrl: string | null;
   close(): Promise<void>;
 }
 
-/** Throws what `checkConfig`, `serveApi`, `serveHealth` and `Agent.start` throw, with nothing left running. */
+/** Starts the HTTP servers and the agent. If any step fails, closes what was started and rethrows the error. */
 export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
   const checked = checkConfig(config);
   let running: Agent | null = null;
-  const { apiUrl, healthUrl, close } = await openDoors(checked, () => running);
+  const { apiUrl, healthUrl, close } = await startServers(checked, () => running);
   try {
     const agent = await Agent.start(checked, apiUrl ?? "");
     running = agent;
@@ -34,7 +34,7 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
       agent,
       apiUrl,
       healthUrl,
-      // They answer until the share has moved on: others may still ask for results.
+      // The servers stay open until the share has been taken over, because clients may still request results.
       leave: async () => {
         await agent.leave();
         await close();
@@ -46,7 +46,10 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
   }
 }
 
-async function openDoors({ api, health, targetUrl }: CheckedConfig, agent: () => Agent | null): Promise<Doors> {
+async function startServers(
+  { api, health, targetUrl }: CheckedConfig,
+  agent: () => Agent | null,
+): Promise<HttpServers> {
   if (api === null && health === null) return { apiUrl: null, healthUrl: null, close: async () => {} };
   const { serveApi, serveHealth } = await import("./server.ts");
   const first = api === null ? null : await serveApi(api, agent, targetUrl);

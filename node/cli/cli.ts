@@ -1,4 +1,4 @@
-// The command line: finds the command, reads its options, runs it, and turns errors into messages and exit codes.
+// Runs the command line: selects the command, reads its options, and turns errors into messages and exit codes.
 
 import { readFileSync } from "node:fs";
 import { EXIT, LoadswarmError } from "../common/errors.ts";
@@ -14,7 +14,7 @@ import { PlanError } from "./plan-error.ts";
 
 type Loader<N extends CommandName> = () => Promise<{ command(invocation: Invocation<N>): Promise<number> }>;
 
-// Loaded when called: `run URL` should not wait for what only an agent needs.
+// Commands are imported on demand, so that `run URL` does not wait for modules that only a swarm agent needs.
 const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   agent: async () => {
     const { boundHeap } = await import("./heap.ts");
@@ -39,10 +39,10 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
 };
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(
-  Object.values(TABLES).flatMap((table) => table.options.map((spec) => spec.name)),
+  Object.values(TABLES).flatMap((commandSpec) => commandSpec.options.map((spec) => spec.name)),
 );
 
-/** Runs one command line, without the program's name; resolves to the exit code and never rejects. */
+/** Runs one command line, given without the program name. Resolves to the exit code and never rejects. */
 export async function cli(argv: readonly string[], io: Io): Promise<number> {
   try {
     const [name, ...rest] = argv;
@@ -62,10 +62,10 @@ export async function cli(argv: readonly string[], io: Io): Promise<number> {
 }
 
 async function dispatch<N extends CommandName>(name: N, argv: readonly string[], io: Io): Promise<number> {
-  const table = TABLES[name];
-  const { values, positionals, help } = await resolveOptions(name, table, COMMON, OPTION_NAMES, argv, io.env);
+  const commandSpec = TABLES[name];
+  const { values, positionals, help } = await resolveOptions(name, commandSpec, COMMON, OPTION_NAMES, argv, io.env);
   if (help) {
-    io.stdout.write(commandHelp(name, table, COMMON));
+    io.stdout.write(commandHelp(name, commandSpec, COMMON));
     return EXIT.pass;
   }
   const { command } = await LOADERS[name]();
@@ -83,11 +83,11 @@ function version(): string {
   return version;
 }
 
-/** Prints an error as a user should see it and returns the exit code it stands for. */
+/** Prints an error with its hint and returns the corresponding exit code. */
 export function reportError(error: unknown, io: Pick<Io, "stderr" | "env">): number {
   const known = error instanceof LoadswarmError;
   const message = error instanceof Error ? error.message : String(error);
-  const hint = known ? error.hint : "This should not happen. LOADSWARM_DEBUG=1 shows where it did.";
+  const hint = known ? error.hint : "This is a bug in loadswarm. Set LOADSWARM_DEBUG=1 to see the stack trace.";
   if (error instanceof PlanError) io.stderr.write(`${formatFaults(error.file, error.faults)}\n`);
   io.stderr.write(`loadswarm: ${known ? "" : "internal error: "}${message}\n`);
   if (hint !== "") io.stderr.write(`  ${hint.replaceAll("\n", "\n  ")}\n`);

@@ -1,4 +1,4 @@
-// What a command is called with.
+// Defines what a command receives: its option values, its positional arguments and its I/O.
 
 import type { CommandName, TABLES } from "./args/command-specs.ts";
 import type { Values } from "./args/options.ts";

@@ -1,51 +1,55 @@
-// What a command may touch of the process it runs in; tests put their own in its place.
+// Defines the parts of the process that a command may use, so that tests can replace them.
 
 export interface Io {
-  /** `rows`: as many lines as a terminal shows. */
+  /** On a terminal, `rows` is the terminal's height in lines. */
   readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly rows?: number };
   readonly stderr: NodeJS.WritableStream & { readonly isTTY?: boolean };
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
-   * Calls the listener at every SIGINT, SIGTERM and SIGHUP but for echoes, which then no longer end the process; returns how
-   * to undo it.
+   * Calls the listener on SIGINT, SIGTERM and SIGHUP instead of ending the process. A signal that repeats immediately
+   * counts once. Returns a function that removes the listener.
    */
   onInterrupt(listener: () => void): () => void;
 }
 
-/** Ctrl-C, a polite kill, and a terminal that is closed. */
+/** These signals come from Ctrl-C, from `kill`, and from closing the terminal. */
 const INTERRUPTS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Under npm one Ctrl-C comes twice, some 10 ms apart: from the terminal and from npm. Nobody means two within this time. */
-const ECHO_MS = 300;
+/**
+ * Signals within this interval count as one. Under npm, a Ctrl-C arrives twice about 10 ms apart: from the terminal and
+ * from npm.
+ */
+const DUPLICATE_SIGNAL_MS = 300;
 
-/** The real process. */
+/** Returns the `Io` of the real process. */
 export function processIo(): Io {
   return {
     stdout: process.stdout,
     stderr: process.stderr,
     env: process.env,
     onInterrupt(listener) {
-      let heardMs = Number.NEGATIVE_INFINITY;
-      const hear = (): void => {
-        if (performance.now() - heardMs < ECHO_MS) return;
-        heardMs = performance.now();
+      let lastSignalMs = Number.NEGATIVE_INFINITY;
+      const onSignal = (): void => {
+        if (performance.now() - lastSignalMs < DUPLICATE_SIGNAL_MS) return;
+        lastSignalMs = performance.now();
         listener();
       };
-      for (const signal of INTERRUPTS) process.on(signal, hear);
+      for (const signal of INTERRUPTS) process.on(signal, onSignal);
       return () => {
         const undo = (): void => {
-          for (const signal of INTERRUPTS) process.off(signal, hear);
+          for (const signal of INTERRUPTS) process.off(signal, onSignal);
         };
-        // An echo that nobody listens to any more would kill a command that is about to end in order.
-        const echoesMs = heardMs + ECHO_MS - performance.now();
-        if (echoesMs > 0) setTimeout(undo, echoesMs).unref();
+        // The handlers stay until a duplicate signal can no longer arrive, because it would kill a command that is
+        // exiting cleanly.
+        const remainingMs = lastSignalMs + DUPLICATE_SIGNAL_MS - performance.now();
+        if (remainingMs > 0) setTimeout(undo, remainingMs).unref();
         else undo();
       };
     },
   };
 }
 
-/** Colours only for eyes: on a terminal, and unless the user has said otherwise (https://no-color.org). */
+/** Returns true if the stream is a terminal and the user has not set NO_COLOR (https://no-color.org). */
 export function wantsColour(stream: { readonly isTTY?: boolean }, env: Io["env"]): boolean {
   return stream.isTTY === true && !env["NO_COLOR"];
 }

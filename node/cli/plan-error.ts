@@ -1,4 +1,4 @@
-// A plan that is wrong, with everything that is wrong about it.
+// Defines the error for an invalid plan, which carries all of the plan's diagnostics.
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { Fault } from "../plan/types.ts";
@@ -8,7 +8,7 @@ export class PlanError extends LoadswarmError {
   readonly faults: readonly Fault[];
 
   constructor(file: string, faults: readonly Fault[], cause?: unknown) {
-    const count = faults.length === 1 ? "a fault" : `${faults.length} faults`;
+    const count = faults.length === 1 ? "1 error" : `${faults.length} errors`;
     super(
       "PLAN_INVALID",
       `${file} has ${count}`,

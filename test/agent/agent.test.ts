@@ -1,4 +1,4 @@
-// What an agent says where the swarm takes no run: why, and what to do.
+// Tests that an agent explains why the swarm rejected a run and what to do about it.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
@@ -13,22 +13,22 @@ const PLAN = JSON.stringify({
   scenarios: { hits: { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/" }] } },
 });
 
-describe("a plan that the swarm does not take", () => {
+describe("publishing a plan", () => {
   let agent: Agent;
   before(async () => void (agent = await Agent.start(checkConfig(configOf()), "")));
   after(() => agent.close());
 
   const rows = [
-    ["too many are on", "tooManyRuns", /stop some first$/],
-    ["its key was that of a run that is forgotten", "keySpent", /idempotency key was used .* use a new key$/],
+    ["too many runs are active", "tooManyRuns", /stop a run first$/],
+    ["its key belongs to a run that the swarm has forgotten", "keySpent", /idempotency key was used .* use a new key$/],
   ] as const;
   for (const [name, kind, message] of rows) {
-    it(`because ${name}`, async (t) => {
-      // It would take a hundred runs, or minutes.
+    it(`fails with advice if ${name}`, async (t) => {
+      // The reply is mocked, because provoking it would take a hundred runs or several minutes.
       t.mock.method(Publisher.prototype, "publish", () => ({ kind }));
-      const answer = await agent.publish(PLAN, "key");
-      assert.ok(!answer.ok);
-      assert.match(answer.faults[0]!.message, message);
+      const result = await agent.publish(PLAN, "key");
+      assert.ok(!result.ok);
+      assert.match(result.faults[0]!.message, message);
     });
   }
 });

@@ -1,4 +1,4 @@
-// The log of an agent whose reader stands still for a while, as a full disk does.
+// Tests an agent's log while stderr is temporarily blocked, as by a stalled reader or a full disk.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -9,12 +9,12 @@ import { createLog } from "../../node/agent/log.ts";
 import { temporaryFolder } from "../support/cli.ts";
 
 const STDERR = 2;
-/** More than the pipe holds and the log keeps. */
+/** This is more than the pipe and the logger's buffer hold together. */
 const TOO_MANY_BYTES = 1024 * 1024;
 const LINE_BYTES = 1000;
-const TRY_AGAIN_MS = 5000;
+const RETRY_MS = 5000;
 
-/** A pipe that takes what is written to stderr as long as it has room, and then refuses it. */
+/** Redirects stderr to a non-blocking pipe, which rejects writes once it is full. */
 function stderrPipe({ mock }: TestContext): { read(): string } {
   const file = join(temporaryFolder(), "pipe");
   execFileSync("mkfifo", [file]);
@@ -34,7 +34,7 @@ function stderrPipe({ mock }: TestContext): { read(): string } {
   return { read };
 }
 
-it("a log that could not be written is written again once there is room, and so is what comes then", (t) => {
+it("buffered log lines are written once stderr has room again, and logging then continues", (t) => {
   const pipe = stderrPipe(t);
   t.mock.timers.enable({ apis: ["setInterval"] });
   const log = createLog("info", "me");
@@ -44,7 +44,7 @@ it("a log that could not be written is written again once there is room, and so 
   for (let i = 0; i < TOO_MANY_BYTES / LINE_BYTES; i++) log.info({ i }, "x".repeat(LINE_BYTES));
   let text = pipe.read();
   for (let more = text; more !== ""; text += more) {
-    t.mock.timers.tick(TRY_AGAIN_MS);
+    t.mock.timers.tick(RETRY_MS);
     more = pipe.read();
   }
   const kept = text

@@ -1,4 +1,4 @@
-// A plan that every agent was given at its start: who publishes it, when, and that no agent takes itself for the swarm.
+// Tests `agent --publish`: which agent publishes the plan and when, and that no agent runs the plan on its own.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -16,7 +16,7 @@ function planOf(minAgents: number): PlanAtStart {
   return parsed;
 }
 
-/** An agent that sees one after the other of `views`, the last one for ever. */
+/** Creates a fake agent that sees each of `views` in turn and then stays on the last one. */
 function agentThatSees(views: readonly (readonly string[])[], faults: readonly Fault[] | null = null) {
   const left = [...views];
   const published: (string | null)[] = [];
@@ -33,19 +33,19 @@ function agentThatSees(views: readonly (readonly string[])[], faults: readonly F
   return { agent: agent as unknown as Agent, published, errors };
 }
 
-describe("a plan that is to be published at the start", () => {
-  it("is refused if one agent is enough for it: each would run it alone", () => {
+describe("a plan given with --publish", () => {
+  it("is rejected if it needs only one agent, because every agent would run it alone", () => {
     assert.throws(() => checkPlanAtStart(planOf(1)), { code: "CONFIG_INVALID", hint: /start: \{ minAgents: N \}/ });
     checkPlanAtStart(planOf(2));
   });
 
-  it("is published by the first member once there are enough", async () => {
+  it("is published by the first member once enough agents have joined", async () => {
     const { agent, published } = agentThatSees([["me"], ["me", "you"]]);
     assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), "p-1");
     assert.equal(published.length, 1);
   });
 
-  it("has the same key from every agent, and another key than another plan", async () => {
+  it("gets the same key on every agent, and a different key than other plans", async () => {
     const keys: (string | null)[] = [];
     for (const plan of [planOf(2), planOf(2), planOf(3)]) {
       const { agent, published } = agentThatSees([["me", "you", "she"]]);
@@ -57,7 +57,7 @@ describe("a plan that is to be published at the start", () => {
     assert.notEqual(keys[0], null);
   });
 
-  it("waits while too few are there or another one is first, until the agent leaves", async () => {
+  it("is not published while there are too few agents or another agent is first", async () => {
     for (const view of [["me"], ["her", "me"]]) {
       const { agent, published } = agentThatSees([view]);
       const leaving = new AbortController();
@@ -68,7 +68,7 @@ describe("a plan that is to be published at the start", () => {
     }
   });
 
-  it("is the next one's to publish when the first has gone", async () => {
+  it("is published by the next member if the first one leaves", async () => {
     const { agent, published } = agentThatSees([
       ["her", "me", "you"],
       ["me", "you"],
@@ -77,15 +77,15 @@ describe("a plan that is to be published at the start", () => {
     assert.equal(published.length, 1);
   });
 
-  it("does not end the agent when the swarm refuses it, and is no error when its run was over so long ago that it was forgotten", async () => {
+  it("logs a rejection without ending the agent, and logs nothing if its run ended long ago", async () => {
     const other: Fault = { ...KEY_SPENT, message: "too many runs" };
-    for (const [fault, told] of [
+    for (const [diagnostic, calls] of [
       [other, 1],
       [KEY_SPENT, 0],
     ] as const) {
-      const { agent, errors } = agentThatSees([["me", "you"]], [fault]);
+      const { agent, errors } = agentThatSees([["me", "you"]], [diagnostic]);
       assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), null);
-      assert.equal(errors.length, told);
+      assert.equal(errors.length, calls);
     }
   });
 });

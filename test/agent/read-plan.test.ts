@@ -1,4 +1,4 @@
-// Which plans are read in a thread of their own, and that nobody sees a difference.
+// Tests which plans are parsed in a worker thread, and that the result is the same either way.
 
 import assert from "node:assert/strict";
 import { after, before, beforeEach, describe, it } from "node:test";
@@ -18,42 +18,42 @@ function documentOf(text: string): string {
   return parsed.document;
 }
 
-describe("a plan that is posted", () => {
+describe("a posted plan", () => {
   let threads = 0;
-  let most = 0;
+  let maxThreads = 0;
   let started = 0;
   const count = (worker: Worker) => {
     started++;
-    most = Math.max(most, ++threads);
+    maxThreads = Math.max(maxThreads, ++threads);
     worker.on("exit", () => threads--);
   };
   before(() => process.on("worker", count));
   after(() => process.off("worker", count));
-  beforeEach(() => void (started = most = 0));
+  beforeEach(() => void (started = maxThreads = 0));
 
   const rows: readonly (readonly [string, string, number])[] = [
     ["short", SHORT, 0],
-    ["short with a fault", `${SHORT}x: 1\n`, 0],
+    ["short and invalid", `${SHORT}x: 1\n`, 0],
     ["long", LONG, 1],
-    ["long with a fault", `${LONG}x: 1\n`, 1],
+    ["long and invalid", `${LONG}x: 1\n`, 1],
     ["long and canonical", documentOf(LONG), 0],
-    ["long and canonical but for a fault", documentOf(LONG).replace('"name"', '"nam"'), 1],
+    ["long and canonical, but invalid", documentOf(LONG).replace('"name"', '"nam"'), 1],
     ["short with aliases", ALIAS, 1],
   ];
   for (const [name, text, expected] of rows) {
-    it(`is read by ${expected === 0 ? "the main thread" : "a thread of its own"} if it is ${name}`, async () => {
+    it(`is parsed by ${expected === 0 ? "the main thread" : "a worker thread"} if it is ${name}`, async () => {
       assert.deepEqual(await readPlan(text), parsePlan(text));
       assert.equal(started, expected);
     });
   }
 
-  it("waits for its turn where it needs a thread", async () => {
+  it("waits for earlier plans if it needs a thread", async () => {
     const read = await Promise.all([readPlan(LONG), readPlan(ALIAS), readPlan(LONG)]);
     assert.ok(read.every(({ ok }) => ok));
-    assert.deepEqual([started, most], [3, 1]);
+    assert.deepEqual([started, maxThreads], [3, 1]);
   });
 
-  it("is answered with an error if its thread dies, and the next one is read", async () => {
+  it("fails with an error if its thread dies, and the next plan is still parsed", async () => {
     process.once("worker", (worker: Worker) => void worker.terminate());
     const [dead, next] = await Promise.allSettled([readPlan(LONG), readPlan(LONG)]);
     assert.ok(dead.status === "rejected" && dead.reason.code === "INTERNAL");

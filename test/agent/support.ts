@@ -1,4 +1,4 @@
-// Configurations of agents for tests: solo on a free port unless told otherwise.
+// Builds agent configurations for tests. The default is a solo agent with its API on a free port.
 
 import type { AgentConfig } from "../../node/agent/config/config.ts";
 

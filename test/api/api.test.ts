@@ -1,4 +1,4 @@
-// The HTTP API of one agent as a program meets it: contracts, and everything that can be wrong with a request.
+// Tests the HTTP API of one agent from a client's side: the response formats and the handling of invalid requests.
 
 import assert from "node:assert/strict";
 import { request } from "node:http";
@@ -9,11 +9,11 @@ import { MAX_PLAN_BYTES } from "../../node/wire/plan-hash.ts";
 import { configOf } from "../agent/support.ts";
 import { startTarget, type Target } from "../load/support.ts";
 
-interface Answer {
+interface ApiResponse {
   readonly status: number;
   readonly type: string;
   readonly text: string;
-  // A body as JSON: its shape is what the tests are about.
+  // The parsed body is untyped, because its shape is what the tests check.
   readonly json: any;
 }
 
@@ -30,22 +30,27 @@ after(async () => {
   await target[Symbol.asyncDispose]();
 });
 
-async function ask(method: string, path: string, body?: string, headers: Record<string, string> = {}): Promise<Answer> {
+async function send(
+  method: string,
+  path: string,
+  body?: string,
+  headers: Record<string, string> = {},
+): Promise<ApiResponse> {
   const response = await fetch(`${served.apiUrl}${path}`, { method, headers, ...(body === undefined ? {} : { body }) });
   const text = await response.text();
   const type = response.headers.get("content-type") ?? "";
   return { status: response.status, type, text, json: type.includes("json") ? JSON.parse(text) : null };
 }
 
-/** A plan that waits for agents that never come: it loads nothing. */
+/** Returns a plan that waits for a second agent that never joins, so it generates no load. */
 function waiting(name: string, scenario: object = {}, more: object = {}): string {
   const hits = { executor: "constant-arrival-rate", rate: 1, duration: "10s", flow: [{ get: "/" }], ...scenario };
   return JSON.stringify({ name, target: target.url, start: { minAgents: 2 }, scenarios: { hits }, ...more }, null, 1);
 }
 
-const publish = (plan: string, headers: Record<string, string> = {}) => ask("POST", "/api/v1/runs", plan, headers);
+const publish = (plan: string, headers: Record<string, string> = {}) => send("POST", "/api/v1/runs", plan, headers);
 
-describe("a web page open on this machine", () => {
+describe("a request from a web page", () => {
   const status = (headers: Record<string, string>) =>
     new Promise<number>((resolve, reject) => {
       const call = request(`${served.apiUrl}/api/v1/stop`, { method: "POST", headers }, (response) => {
@@ -56,17 +61,17 @@ describe("a web page open on this machine", () => {
     });
 
   for (const [what, headers, code] of [
-    ["of another site", { origin: "https://evil.example" }, 403],
-    ["without a site", { origin: "null" }, 403],
-    ["of a name that was pointed at loopback", { host: "evil.example" }, 403],
-    ["of this machine", { origin: "http://localhost:3000", host: "localhost:1" }, 200],
+    ["on another site", { origin: "https://evil.example" }, 403],
+    ["with a null origin", { origin: "null" }, 403],
+    ["whose host name was rebound to loopback", { host: "evil.example" }, 403],
+    ["on this machine", { origin: "http://localhost:3000", host: "localhost:1" }, 200],
   ] as const) {
     it(`${what} gets ${code}`, async () => assert.equal(await status({ ...headers }), code));
   }
 });
 
 describe("publishing", () => {
-  it("a plan is taken: 201 with run, plan, start, members and who accepted it", async () => {
+  it("a valid plan gets 201 with the run, plan, start time, member count and accepting agent", async () => {
     const { status, json } = await publish(waiting("contract"));
     assert.equal(status, 201);
     assert.match(json.run, /^contract-[0-9a-f]{8}-[0-9a-z]+$/);
@@ -79,7 +84,7 @@ describe("publishing", () => {
     });
   });
 
-  it("YAML is taken as well as JSON, whatever the content type says", async () => {
+  it("YAML is accepted regardless of the content type", async () => {
     const yaml = `name: yaml\ntarget: ${target.url}\nstart: { minAgents: 2 }\nscenarios:\n  a:\n    executor: constant-arrival-rate\n    rate: 1\n    duration: 1s\n    flow: [{ get: / }]\n`;
     for (const type of ["application/yaml", "application/json", "text/plain", "application/x-www-form-urlencoded"]) {
       assert.equal((await publish(yaml, { "content-type": type })).status, 201, type);
@@ -93,7 +98,7 @@ describe("publishing", () => {
     ["shared-iterations", { vus: 1, iterations: 1 }],
     ["per-vu-iterations", { vus: 1, iterations: 1 }],
   ] as const) {
-    it(`${executor} is taken`, async () => {
+    it(`the executor ${executor} is accepted`, async () => {
       const { status, json } = await publish(
         waiting(executor, { executor, rate: undefined, duration: undefined, ...options }),
       );
@@ -101,13 +106,13 @@ describe("publishing", () => {
     });
   }
 
-  it("the same plan twice is the same run", async () => {
+  it("publishing the same plan twice returns the same run", async () => {
     const [first, second] = [await publish(waiting("twice")), await publish(waiting("twice"))];
     assert.equal(second.status, 201);
     assert.equal(second.json.run, first.json.run);
   });
 
-  it("an idempotency key names one run; another plan under it is refused, whatever its name", async () => {
+  it("an idempotency key identifies one run, and any other plan with that key is rejected", async () => {
     const key = { "idempotency-key": "deploy-42" };
     const first = await publish(waiting("keyed"), key);
     assert.equal((await publish(waiting("keyed"), key)).json.run, first.json.run);
@@ -119,7 +124,7 @@ describe("publishing", () => {
   });
 
   const scenario = (more: object) => () => waiting("bad", more);
-  const faulty: readonly [string, () => string, string, RegExp][] = [
+  const invalid: readonly [string, () => string, string, RegExp][] = [
     ["broken YAML", () => "name: [x\n", "", /./],
     ["an unknown key", scenario({ rats: 5 }), "scenarios.hits.rats", /rate/],
     ["a negative rate", scenario({ rate: -1 }), "scenarios.hits.rate", /./],
@@ -135,7 +140,7 @@ describe("publishing", () => {
       "scenarios.hits.executor",
       /constant-arrival-rate/,
     ],
-    ["a target that is no URL", () => waiting("bad", {}, { target: "nowhere" }), "target", /http/],
+    ["a target that is not a URL", () => waiting("bad", {}, { target: "nowhere" }), "target", /http/],
     [
       "a target that is not allowed",
       () => waiting("bad", {}, { target: "http://192.0.2.1:80" }),
@@ -143,32 +148,32 @@ describe("publishing", () => {
       /--allow-target/,
     ],
     [
-      "a table whose rows nobody has read",
+      "a CSV table that was not inlined",
       () => waiting("bad", {}, { data: { t: { csv: "t.csv" } } }),
       "data.t",
       /loadswarm publish/,
     ],
   ];
-  for (const [name, plan, path, message] of faulty) {
-    it(`${name}: 422 with path, line, column and message of each fault`, async () => {
+  for (const [name, plan, path, message] of invalid) {
+    it(`${name} gets 422 with the path, line, column and message of each error`, async () => {
       const { status, json } = await publish(plan());
       assert.equal(status, 422);
       assert.equal(typeof json.error, "string");
-      const [fault] = json.faults;
-      assert.deepEqual(Object.keys(fault).sort(), ["column", "line", "message", "path"]);
-      assert.equal(fault.path, path);
-      assert.match(fault.message, message);
-      assert.ok(fault.line >= 1 && fault.column >= 1);
+      const [diagnostic] = json.faults;
+      assert.deepEqual(Object.keys(diagnostic).sort(), ["column", "line", "message", "path"]);
+      assert.equal(diagnostic.path, path);
+      assert.match(diagnostic.message, message);
+      assert.ok(diagnostic.line >= 1 && diagnostic.column >= 1);
     });
   }
 
-  it("a plan that has lost its line breaks is told how curl keeps them", async () => {
+  it("a plan without line breaks gets a hint to use curl --data-binary", async () => {
     const yaml = "name: p\ntarget: http://127.0.0.1:9\nscenarios: {}\n";
     assert.match((await publish(yaml.replaceAll("\n", ""))).json.error, /--data-binary/);
-    for (const text of [yaml, "{ name: p }"]) assert.equal((await publish(text)).json.error, "the plan has faults");
+    for (const text of [yaml, "{ name: p }"]) assert.equal((await publish(text)).json.error, "the plan has errors");
   });
 
-  it("a fault says where it is", async () => {
+  it("an error reports its line in the plan", async () => {
     const text = waiting("bad", { rate: -1 });
     const line = text.split("\n").findIndex((each) => each.includes('"rate"')) + 1;
     assert.equal((await publish(text)).json.faults[0].line, line);
@@ -181,36 +186,36 @@ describe("publishing", () => {
     ["a body far over 1 MiB", () => "x".repeat(3 * MAX_PLAN_BYTES), 413, "PLAN_TOO_LARGE"],
   ];
   for (const [name, body, status, code] of refused) {
-    it(`${name}: ${status} ${code}`, async () => {
-      const answer = await publish(body());
-      assert.equal(answer.status, status);
-      assert.equal(answer.json.code, code);
+    it(`${name} gets ${status} ${code}`, async () => {
+      const result = await publish(body());
+      assert.equal(result.status, status);
+      assert.equal(result.json.code, code);
     });
   }
 
-  it("an endless idempotency key is refused", async () => {
+  it("an idempotency key that is too long is rejected", async () => {
     assert.equal((await publish(waiting("key"), { "idempotency-key": "x".repeat(201) })).status, 400);
   });
 });
 
 describe("runs", () => {
-  it("a run that was taken is listed, has a summary, and can be stopped", async () => {
+  it("a published run is listed, has a summary, and can be stopped", async () => {
     const { run } = (await publish(waiting("life"))).json;
-    const listed = (await ask("GET", "/api/v1/runs")).json.runs;
+    const listed = (await send("GET", "/api/v1/runs")).json.runs;
     assert.deepEqual(listed[0], { run, plan: "life", state: "scheduled", startsAt: null, factor: 1 });
-    const summary = (await ask("GET", `/api/v1/runs/${run}`)).json as Summary;
+    const summary = (await send("GET", `/api/v1/runs/${run}`)).json as Summary;
     assert.deepEqual([summary.schema, summary.run, summary.state], ["loadswarm.summary/1", run, "scheduled"]);
     const page = await fetch(`${served.apiUrl}/api/v1/runs/${run}/report.html`);
     assert.equal(page.headers.get("content-type"), "text/html; charset=utf-8");
     assert.match(await page.text(), /http-equiv="refresh"[^]*<h1>life <span class="outcome ">scheduled/);
-    assert.deepEqual((await ask("POST", `/api/v1/runs/${run}/stop`)).json, { stopped: [run] });
-    assert.deepEqual((await ask("POST", `/api/v1/runs/${run}/stop`)).json, { stopped: [] }, "it was stopped already");
-    assert.equal((await ask("GET", `/api/v1/runs/${run}`)).json.state, "stopped");
+    assert.deepEqual((await send("POST", `/api/v1/runs/${run}/stop`)).json, { stopped: [run] });
+    assert.deepEqual((await send("POST", `/api/v1/runs/${run}/stop`)).json, { stopped: [] }, "it was stopped already");
+    assert.equal((await send("GET", `/api/v1/runs/${run}`)).json.state, "stopped");
   });
 
-  it("the rate of a run can be changed, and what is no factor is refused with what to send", async () => {
+  it("a run can be scaled, and an invalid factor is rejected with a hint", async () => {
     const { run } = (await publish(waiting("scaled"))).json;
-    const scale = (body: string, of = run) => ask("PATCH", `/api/v1/runs/${of}`, body);
+    const scale = (body: string, of = run) => send("PATCH", `/api/v1/runs/${of}`, body);
     assert.deepEqual((await scale('{"factor": 2.5}')).json, { run, factor: 2.5, from: null });
     for (const body of ["", "2", "{}", '{"factor": 2, "factr": 3}', '{"factor": "2"}', "null"]) {
       const { status, json } = await scale(body);
@@ -220,31 +225,31 @@ describe("runs", () => {
     for (const factor of [-1, 1001])
       assert.match((await scale(JSON.stringify({ factor }))).json.hint, /from 0 to 1000/);
     assert.equal((await scale('{"factor": 1}', "nope")).status, 404);
-    await ask("POST", `/api/v1/runs/${run}/stop`);
-    assert.match((await scale('{"factor": 1}')).json.error, /is over/);
+    await send("POST", `/api/v1/runs/${run}/stop`);
+    assert.match((await scale('{"factor": 1}')).json.error, /has ended/);
   });
 
-  it("all can be stopped at once", async () => {
+  it("all runs can be stopped with one request", async () => {
     const runs = [(await publish(waiting("all-1"))).json.run, (await publish(waiting("all-2"))).json.run];
-    const { stopped } = (await ask("POST", "/api/v1/stop")).json;
+    const { stopped } = (await send("POST", "/api/v1/stop")).json;
     for (const run of runs) assert.ok(stopped.includes(run));
-    assert.deepEqual((await ask("POST", "/api/v1/stop")).json, { stopped: [] });
+    assert.deepEqual((await send("POST", "/api/v1/stop")).json, { stopped: [] });
   });
 
   for (const [method, path] of [
     ["GET", "/api/v1/runs/nope"],
     ["POST", "/api/v1/runs/nope/stop"],
   ] as const) {
-    it(`${method} ${path}: 404 that names the runs there are`, async () => {
+    it(`${method} ${path} gets 404 with a list of the known runs`, async () => {
       const { run } = (await publish(waiting("known"))).json;
-      const { status, json } = await ask(method, path);
+      const { status, json } = await send(method, path);
       assert.equal(status, 404);
       assert.deepEqual([json.code, json.error], ["RUN_UNKNOWN", 'there is no run called "nope"']);
       assert.ok(json.hint.includes(run), json.hint);
     });
   }
 
-  it("a run that runs reaches the target, and its states are told as events, in order", async () => {
+  it("a running run reaches the target, and its states are streamed as events in order", async () => {
     const abort = new AbortController();
     const response = await fetch(`${served.apiUrl}/api/v1/events`, { signal: abort.signal });
     assert.equal(response.headers.get("content-type"), "text/event-stream");
@@ -269,27 +274,27 @@ describe("runs", () => {
   });
 });
 
-describe("everything else", () => {
-  it("members: self, view, and each with its share", async () => {
-    const { json } = await ask("GET", "/api/v1/members");
+describe("other routes", () => {
+  it("/api/v1/members returns this agent's id, the view and each member's share", async () => {
+    const { json } = await send("GET", "/api/v1/members");
     const self = served.agent.member;
     const one = { id: self, name: "one", zone: "", state: "alive", weight: 1, share: 1, api: served.apiUrl };
     assert.deepEqual(json, { self, view: { members: 1 }, members: [one] });
   });
 
-  it("swarm: what permits call it, and whether they are asked for", async () => {
-    assert.deepEqual((await ask("GET", "/api/v1/swarm")).json, { swarm: "local", asksOperators: false });
+  it("/api/v1/swarm returns the swarm's name and whether permits are required", async () => {
+    assert.deepEqual((await send("GET", "/api/v1/swarm")).json, { swarm: "local", asksOperators: false });
   });
 
-  it("probes answer", async () => {
-    assert.deepEqual((await ask("GET", "/livez")).json, { ok: true });
+  it("the health probes respond", async () => {
+    assert.deepEqual((await send("GET", "/livez")).json, { ok: true });
     for (const path of ["/readyz", "/healthz"]) {
-      assert.deepEqual((await ask("GET", path)).json, { ok: true, member: served.agent.member });
+      assert.deepEqual((await send("GET", path)).json, { ok: true, member: served.agent.member });
     }
   });
 
-  it("the front is text for a terminal, and a page for a browser with a link to each run", async () => {
-    assert.match((await ask("GET", "/")).text, /swarm of 1: one/);
+  it("/ returns text by default, and HTML with a link to each run for a browser", async () => {
+    assert.match((await send("GET", "/")).text, /swarm of 1: one/);
     const { run } = (await publish(waiting("seen"))).json;
     const page = await (await fetch(`${served.apiUrl}/`, { headers: { accept: "text/html,*/*" } })).text();
     assert.match(
@@ -301,8 +306,8 @@ describe("everything else", () => {
     );
   });
 
-  it("metrics are OpenMetrics: of the agent, its swarm and its process", async () => {
-    const { type, text } = await ask("GET", "/metrics");
+  it("/metrics returns OpenMetrics for the agent, its swarm and its process", async () => {
+    const { type, text } = await send("GET", "/metrics");
     assert.match(type, /^application\/openmetrics-text; version=1\.0\.0/);
     assert.match(text, /^loadswarm_swarm_members\{state="alive"\} 1$/m);
     assert.match(text, /^loadswarm_swarm_share_ratio 1$/m);
@@ -318,54 +323,54 @@ describe("everything else", () => {
     ["DELETE", "/api/v1/runs"],
     ["POST", "/livez"],
   ] as const) {
-    it(`${method} ${path}: 404 that points to the document`, async () => {
-      const { status, json } = await ask(method, path);
+    it(`${method} ${path} gets 404 with a pointer to the OpenAPI document`, async () => {
+      const { status, json } = await send(method, path);
       assert.equal(status, 404);
-      assert.equal(json.error, `there is nothing at ${method} ${path}; see /api/v1/openapi.json`);
+      assert.equal(json.error, `there is no route ${method} ${path}; see /api/v1/openapi.json`);
     });
   }
 });
 
 describe("POST /tests", () => {
-  const tests = (body: string) => ask("POST", "/tests", body);
+  const tests = (body: string) => send("POST", "/tests", body);
 
-  it("takes parameters: 202 with the id of the test, which is a run like any other", async () => {
+  it("returns 202 with a test id that works as a run id", async () => {
     const { status, json } = await tests('{"hits_per_sec": 5, "duration_sec": 1, "workers": 2}');
     assert.equal(status, 202);
     assert.deepEqual(json.parameters, { hits_per_sec: 5, duration_sec: 1, workers: 2 });
     assert.equal(json.message, "5 hits per second for 1 s");
-    assert.equal((await ask("POST", `/api/v1/runs/${json.test_id}/stop`)).status, 200);
+    assert.equal((await send("POST", `/api/v1/runs/${json.test_id}/stop`)).status, 200);
   });
 
-  it("each is a test of its own", async () => {
+  it("starts a separate run for each request", async () => {
     const ids = [(await tests('{"hits_per_sec": 1}')).json.test_id];
     await new Promise((resolve) => setTimeout(resolve, 2));
     ids.push((await tests('{"hits_per_sec": 1}')).json.test_id);
     assert.notEqual(ids[0], ids[1]);
-    await ask("POST", "/api/v1/stop");
+    await send("POST", "/api/v1/stop");
   });
 
   const bad: readonly [string, string, number, RegExp][] = [
-    ["nothing", "", 400, /not JSON/],
-    ["no JSON", "hits=5", 400, /not JSON/],
+    ["an empty body", "", 400, /not JSON/],
+    ["a body that is not JSON", "hits=5", 400, /not JSON/],
     ["null", "null", 400, /unknown parameter/],
     ["a list", "[5]", 400, /unknown parameter "0"/],
     ["an unknown parameter", '{"hits": 5}', 400, /unknown parameter "hits"/],
-    ["an inherited name", '{"toString": 5}', 400, /unknown parameter "toString"/],
+    ["an inherited property name", '{"toString": 5}', 400, /unknown parameter "toString"/],
     ["zero hits", '{"hits_per_sec": 0}', 400, /hits_per_sec must be a number above 0/],
-    ["text for a number", '{"duration_sec": "10"}', 400, /duration_sec must be a number above 0/],
-    ["half a worker", '{"workers": 0.5}', 422, /parameters have faults/],
-    ["a rate beyond reason", '{"hits_per_sec": 1e300}', 422, /parameters have faults/],
+    ["a string instead of a number", '{"duration_sec": "10"}', 400, /duration_sec must be a number above 0/],
+    ["a fractional number of workers", '{"workers": 0.5}', 422, /parameters have errors/],
+    ["an excessive rate", '{"hits_per_sec": 1e300}', 422, /parameters have errors/],
   ];
   for (const [name, body, status, error] of bad) {
-    it(`${name}: ${status}`, async () => {
-      const answer = await tests(body);
-      assert.equal(answer.status, status);
-      assert.match(answer.json.error, error);
+    it(`returns ${status} for ${name}`, async () => {
+      const result = await tests(body);
+      assert.equal(result.status, status);
+      assert.match(result.json.error, error);
     });
   }
 
-  it("without a target: 400 that names the option to set", async () => {
+  it("returns 400 and names the missing option if the agent has no target", async () => {
     const other = await startAgent(configOf());
     try {
       const response = await fetch(`${other.apiUrl}/tests`, { method: "POST", body: "{}" });
@@ -376,12 +381,12 @@ describe("POST /tests", () => {
     }
   });
 
-  it("with credentials in the target: 422, as for a plan with such a target", async () => {
+  it("returns 422 if the target contains credentials, as a plan would", async () => {
     const other = await startAgent(configOf({ targetUrl: "http://user:pw@127.0.0.1:9/hit" }));
     try {
       const response = await fetch(`${other.apiUrl}/tests`, { method: "POST", body: "{}" });
       assert.equal(response.status, 422);
-      assert.match(await response.text(), /"target".*must not carry credentials/);
+      assert.match(await response.text(), /"target".*must not contain credentials/);
     } finally {
       await other.leave();
     }

@@ -1,4 +1,4 @@
-// Streams of events: whoever reads gets all of them, whoever does not is cut off.
+// Tests that a client that reads the event stream gets every event, and that a stalled client is disconnected.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -28,7 +28,7 @@ after(() => server.close());
 
 const MEMBERS = 3000;
 
-/** The largest swarm there is, in one turn. */
+/** Emits the join events of the largest supported swarm in one turn of the event loop. */
 function joinAll(): void {
   for (let i = 1; i <= MEMBERS; i++) {
     for (const listener of listeners)
@@ -41,7 +41,7 @@ async function connect(): Promise<IncomingMessage> {
   return response;
 }
 
-it("a view of thousands that arrives at once reaches whoever reads", async () => {
+it("a reading client gets all events when thousands of members join at once", async () => {
   const response = await connect();
   joinAll();
   let text = "";
@@ -52,10 +52,10 @@ it("a view of thousands that arrives at once reaches whoever reads", async () =>
   assert.equal(text.match(/^event: joined$/gm)?.length, MEMBERS);
 });
 
-it("whoever does not read is cut off", async () => {
+it("a client that does not read is disconnected", async () => {
   const response = await connect();
   response.on("error", () => undefined);
-  // 40 MB: more than the buffers of a socket take.
+  // The loop writes up to 40 MB, which is more than a socket's buffers hold.
   for (let i = 0; i < 100 && listeners.size > 0; i++) {
     joinAll();
     await new Promise(setImmediate);
@@ -63,6 +63,6 @@ it("whoever does not read is cut off", async () => {
   assert.equal(listeners.size, 0);
 });
 
-it("HEAD is not answered by a stream that never ends", { timeout: 10_000 }, async () => {
+it("HEAD gets 404 instead of an endless stream", { timeout: 10_000 }, async () => {
   assert.equal((await fetch(url, { method: "HEAD" })).status, 404);
 });

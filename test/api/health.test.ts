@@ -1,4 +1,4 @@
-// What a scraper reads is what the agent says of itself at that moment.
+// Tests that /metrics returns the agent's current readings.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -8,7 +8,7 @@ import { healthRoutes } from "../../node/api/health.ts";
 import { type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import type { Reading } from "../../node/metrics/catalogue/reading.ts";
 
-it("metrics are OpenMetrics, of the values of that moment, under the catalogue's names", async () => {
+it("/metrics returns the current values as OpenMetrics, under the catalogue's names", async () => {
   let unmet = 12.5;
   const sketch = { index: [639], count: [3], sum: 3, min: 1, max: 1 };
   const reading = (meter: Meter, value: Reading["value"], ...labels: string[]) => ({

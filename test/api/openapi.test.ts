@@ -1,4 +1,4 @@
-// The OpenAPI document: every route, and of each what it takes and answers, as it is.
+// Tests that the OpenAPI document lists every route and matches the real requests and responses.
 
 import assert from "node:assert/strict";
 import { after, before, it } from "node:test";
@@ -22,14 +22,14 @@ let paths: Record<string, Record<string, Operation>>;
 
 before(async () => {
   served = await startAgent(configOf({ targetUrl: "http://127.0.0.1:9/hit" }));
-  const document = (await ask("GET", "/api/v1/openapi.json")) as { openapi: string; paths: typeof paths };
+  const document = (await send("GET", "/api/v1/openapi.json")) as { openapi: string; paths: typeof paths };
   assert.match(document.openapi, /^3\.1/);
   paths = document.paths;
 });
 
 after(() => served.leave());
 
-async function ask(method: string, path: string, body?: string): Promise<object> {
+async function send(method: string, path: string, body?: string): Promise<object> {
   const response = await fetch(served.apiUrl + path, { method, ...(body === undefined ? {} : { body }) });
   assert.ok(response.ok, path);
   return (await response.json()) as object;
@@ -37,7 +37,7 @@ async function ask(method: string, path: string, body?: string): Promise<object>
 
 const namesIn = (content: Content) => Object.keys(content["application/json"]!.schema.properties);
 
-it("lists every route", () => {
+it("the document lists every route", () => {
   const routes = Object.entries(paths).flatMap(([path, item]) =>
     Object.keys(item).map((method) => `${method.toUpperCase()} ${path}`),
   );
@@ -62,10 +62,12 @@ it("lists every route", () => {
   ]);
 });
 
-it("says something of every answer", () => {
+it("the document describes every response", () => {
   const operations = Object.values(paths).flatMap((item) => Object.values(item));
-  const said = operations.flatMap(({ responses }) => Object.values(responses).map(({ description }) => description));
-  assert.ok(!said.includes("Default Response"));
+  const descriptions = operations.flatMap(({ responses }) =>
+    Object.values(responses).map(({ description }) => description),
+  );
+  assert.ok(!descriptions.includes("Default Response"));
 });
 
 for (const [method, path, status, body] of [
@@ -76,17 +78,17 @@ for (const [method, path, status, body] of [
   ["POST", "/tests", 202, "{}"],
   ["POST", "/api/v1/stop", 200],
 ] as const) {
-  it(`says what the answer to ${method} ${path} has`, async () => {
+  it(`the document lists the response fields of ${method} ${path}`, async () => {
     const operation = paths[path]![method.toLowerCase()]!;
-    assert.deepEqual(namesIn(operation.responses[status]!.content), Object.keys(await ask(method, path, body)));
+    assert.deepEqual(namesIn(operation.responses[status]!.content), Object.keys(await send(method, path, body)));
   });
 }
 
-it("says what bodies have", async () => {
+it("the document describes the request bodies", async () => {
   assert.deepEqual(Object.keys(paths["/api/v1/runs"]!["post"]!.requestBody.content), [
     "application/yaml",
     "application/json",
   ]);
-  const { parameters } = (await ask("POST", "/tests", "{}")) as { parameters: object };
+  const { parameters } = (await send("POST", "/tests", "{}")) as { parameters: object };
   assert.deepEqual(namesIn(paths["/tests"]!["post"]!.requestBody.content), Object.keys(parameters));
 });

@@ -1,12 +1,12 @@
-// What is dear to make is made once for all who ask at a time, and takes a tenth of the time at most.
+// Tests that concurrent callers share an expensive result, and that computing it takes at most 10 % of the time.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { rationed } from "../../node/api/single-flight.ts";
+import { singleFlight } from "../../node/api/single-flight.ts";
 
 function setUp() {
   const state = { nowMs: 0, made: 0, tookMs: 20, fails: false };
-  const ask = rationed(
+  const get = singleFlight(
     async () => {
       state.made++;
       await Promise.resolve();
@@ -16,45 +16,45 @@ function setUp() {
     },
     () => state.nowMs,
   );
-  return { state, ask };
+  return { state, get };
 }
 
-it("who asks at the same time gets the same answer", async () => {
-  const { ask } = setUp();
-  assert.deepEqual(await Promise.all([ask(), ask(), ask()]), [1, 1, 1]);
+it("concurrent callers get the same result", async () => {
+  const { get } = setUp();
+  assert.deepEqual(await Promise.all([get(), get(), get()]), [1, 1, 1]);
 });
 
-it("an answer is given again for nine times as long as it took to make", async () => {
-  const { state, ask } = setUp();
-  await ask();
+it("a result is cached for nine times as long as it took to compute", async () => {
+  const { state, get } = setUp();
+  await get();
   state.nowMs += 179;
-  assert.equal(await ask(), 1);
+  assert.equal(await get(), 1);
   state.nowMs += 1;
-  assert.equal(await ask(), 2);
+  assert.equal(await get(), 2);
 });
 
-it("one that took very long is given again for a second only", async () => {
-  const { state, ask } = setUp();
+it("a very slow result is cached for only one second", async () => {
+  const { state, get } = setUp();
   state.tookMs = 60_000;
-  await ask();
+  await get();
   state.nowMs += 1000;
-  assert.equal(await ask(), 2);
+  assert.equal(await get(), 2);
 });
 
-it("one that cost nothing is made anew each time", async () => {
-  const { state, ask } = setUp();
+it("a result that took no time is computed again on every call", async () => {
+  const { state, get } = setUp();
   state.tookMs = 0;
-  assert.deepEqual([await ask(), await ask()], [1, 2]);
+  assert.deepEqual([await get(), await get()], [1, 2]);
 });
 
-it("a failure is told to all who wait for it, and to nobody else", async () => {
-  const { state, ask } = setUp();
+it("a failure reaches all waiting callers and is not cached", async () => {
+  const { state, get } = setUp();
   state.fails = true;
-  const failed = await Promise.allSettled([ask(), ask()]);
+  const failed = await Promise.allSettled([get(), get()]);
   assert.deepEqual(
     failed.map(({ status }) => status),
     ["rejected", "rejected"],
   );
   state.fails = false;
-  assert.equal(await ask(), 2);
+  assert.equal(await get(), 2);
 });

@@ -1,4 +1,4 @@
-// Agents with their API on a mesh: they find each other and answer alike; ports in use are named.
+// Tests that agents started with an API find each other and respond alike, and that ports in use are reported.
 
 import assert from "node:assert/strict";
 import { createServer, type Server } from "node:net";
@@ -12,9 +12,9 @@ async function get(url: string | null): Promise<any> {
 
 async function untilTwo(agent: ServedAgent): Promise<any> {
   for (let tries = 0; tries < 1000; tries++) {
-    const answer = await get(`${agent.apiUrl}/api/v1/members`);
-    if (answer.members.length === 2 && answer.members.every((member: { share: number }) => member.share === 0.5))
-      return answer;
+    const result = await get(`${agent.apiUrl}/api/v1/members`);
+    if (result.members.length === 2 && result.members.every((member: { share: number }) => member.share === 0.5))
+      return result;
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   throw new Error("the agents did not find each other");
@@ -49,7 +49,7 @@ describe("two agents", () => {
     });
   });
 
-  it("a run published to one is known to the other, which can stop it", async () => {
+  it("share their runs, so that one can stop a run published to the other", async () => {
     const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/" }] };
     const plan = JSON.stringify({
       name: "p",
@@ -69,7 +69,7 @@ describe("two agents", () => {
     assert.deepEqual(await stop.json(), { stopped: [run] });
   });
 
-  it("who leaves is told of as an event, and its API answers no more", async () => {
+  it("report a departure as an event, and the departed agent's API closes", async () => {
     const left = new Promise<string>((resolve) => {
       agents[0]!.agent.listen((event) => {
         if (event.type === "left") resolve(event.name);
@@ -94,7 +94,7 @@ describe("a port in use", () => {
 
   after(() => new Promise((resolve) => taken.close(resolve)));
 
-  it("for the API: ADDRESS_IN_USE, and the flag that chooses another", async () => {
+  it("by the API gives ADDRESS_IN_USE with a hint about --api", async () => {
     await assert.rejects(startAgent(configOf({ api: at })), {
       code: "ADDRESS_IN_USE",
       message: `cannot serve the API on ${at}: the address is in use`,
@@ -102,7 +102,7 @@ describe("a port in use", () => {
     });
   });
 
-  it("for other agents: likewise, and the API that was up already is closed again", async () => {
+  it("by the peer listener gives ADDRESS_IN_USE, and the API is closed again", async () => {
     const free = createServer();
     await new Promise<void>((resolve) => free.listen(0, "127.0.0.1", resolve));
     const api = `127.0.0.1:${(free.address() as { port: number }).port}`;
@@ -116,8 +116,8 @@ describe("a port in use", () => {
   });
 });
 
-describe("probes on a port of their own", () => {
-  it("answer for the agent, and take no command", async () => {
+describe("a separate health port", () => {
+  it("serves probes and metrics, but no other route", async () => {
     const served = await startAgent(configOf({ health: "127.0.0.1:0" }));
     try {
       for (const path of ["/livez", "/readyz", "/healthz"])
@@ -141,7 +141,7 @@ describe("probes on a port of their own", () => {
     await assert.rejects(fetch(`${served.healthUrl}/livez`));
   });
 
-  it("whose port is in use end the start, and close the API again", async () => {
+  it("fails the startup if it is in use, and the API is closed again", async () => {
     const first = await startAgent(configOf({ health: "127.0.0.1:0" }));
     const health = new URL(first.healthUrl!).host;
     try {

@@ -1,4 +1,4 @@
-// What a user sees and which exit code a script gets, for what is right and for everything that can be wrong.
+// Tests the output and the exit codes of the command line, for valid and for invalid input.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -28,7 +28,7 @@ scenarios:
     duration: 3s
     flow: [ { get: "/" } ]
 `;
-/** Above the ephemeral ports: nobody comes to listen there by chance. */
+/** This port is above the ephemeral range, so no process listens on it by accident. */
 const DEAD = "http://127.0.0.1:65533";
 const plan = file("plan.yaml", PLAN);
 file("titles.csv", "title\nThe Matrix\nAlien\n");
@@ -37,7 +37,7 @@ const withCsv = (csv: string): string =>
   `${PLAN.replace('"/"', '"/?q={{ title }}"')}data: { titles: { csv: ${csv} } }\n`;
 const fine = () => fullSummary({ thresholds: [], generator: { verdict: "ok" } });
 
-test("help is printed for everything and for every command, with every option", async () => {
+test("the help lists every command, and each command's help lists all of its options", async () => {
   for (const argv of [[], ["--help"], ["-h"], ["help"]]) {
     const { code, out } = await runCli(argv);
     assert.equal(code, 0);
@@ -50,33 +50,33 @@ test("help is printed for everything and for every command, with every option", 
   }
 });
 
-test("--version is the package's", async () => {
+test("--version prints the package's version", async () => {
   const { version } = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
   assert.deepEqual(await runCli(["--version"]), { code: 0, out: `${version}\n`, err: "" });
 });
 
 const BAD: [name: string, argv: string[], code: number, err: RegExp][] = [
-  ["unknown command", ["statsu"], 104, /^loadswarm: unknown command statsu\n {2}Did you mean: loadswarm status\n$/],
+  ["an unknown command", ["statsu"], 104, /^loadswarm: unknown command statsu\n {2}Did you mean: loadswarm status\n$/],
   [
-    "a command named like a property of objects",
+    "a command named after an Object property",
     ["constructor"],
     104,
     /unknown command constructor\n {2}See: loadswarm --help/,
   ],
   [
-    "unknown flag",
+    "an unknown flag",
     ["publish", plan, "--dettach"],
     104,
-    /unknown option --dettach of publish\n {2}Did you mean --detach\?/,
+    /unknown option --dettach for publish\n {2}Did you mean --detach\?/,
   ],
-  ["missing argument", ["publish"], 104, /publish needs PLAN\n/],
+  ["a missing argument", ["publish"], 104, /publish needs PLAN\n/],
   [
-    "missing file",
+    "a missing file",
     ["validate", join(folder, "none.yaml")],
     104,
     /cannot read plan .*none\.yaml: there is no such file\n {2}\S/,
   ],
-  ["a folder", ["validate", folder], 104, /it is a folder/],
+  ["a folder instead of a plan", ["validate", folder], 104, /it is a folder/],
   [
     "broken YAML",
     ["validate", file("broken.yaml", "name: [a\n")],
@@ -85,86 +85,81 @@ const BAD: [name: string, argv: string[], code: number, err: RegExp][] = [
   ],
   ["an empty file", ["validate", file("empty.yaml", "")], 104, /empty\.yaml:1:1 must be a map/],
   [
-    "unknown key",
+    "an unknown key",
     ["validate", file("key.yaml", `${PLAN}treshold: {}\n`)],
     104,
-    /key\.yaml:9:1 treshold: is not known here/,
+    /key\.yaml:9:1 treshold: is not a known key/,
   ],
   [
-    "all faults at once",
+    "a plan with several errors",
     ["validate", file("two.yaml", PLAN.replace("rate: 10", "rate: much").replace("3s", "soon"))],
     104,
-    /two\.yaml:6:\d+ .*rate.*\n.*two\.yaml:7:\d+ .*duration.*\nloadswarm: .*two\.yaml has 2 faults/,
+    /two\.yaml:6:\d+ .*rate.*\n.*two\.yaml:7:\d+ .*duration.*\nloadswarm: .*two\.yaml has 2 errors/,
   ],
   [
-    "too large a plan",
+    "a plan that is too large",
     ["publish", file("large.yaml", `${PLAN}#${"x".repeat(2 ** 20)}`), "--to", DEAD],
     104,
     /is larger than 1048576 bytes/,
   ],
   [
-    "a CSV file that is not there",
+    "a missing CSV file",
     ["validate", file("c1.yaml", withCsv("none.csv"))],
     104,
     /cannot read CSV file .*none\.csv.*\n {2}.*data\.titles refers to it/,
   ],
   [
-    "a CSV file that is broken",
+    "an invalid CSV file",
     ["validate", file("c2.yaml", withCsv("broken.csv"))],
     104,
     /broken\.csv:2 has 1 values where the header names 2/,
   ],
   [
-    "publishing to nobody",
+    "publish without a reachable agent",
     ["publish", plan, "--to", DEAD],
     112,
-    /^loadswarm: no agent answers at http:\/\/127\.0\.0\.1:65533 \(connection refused\)\n {2}Is an agent running/,
+    /^loadswarm: cannot reach an agent at http:\/\/127\.0\.0\.1:65533 \(connection refused\)\n {2}Is an agent running/,
   ],
   [
-    "a key that no header can hold",
+    "a key with non-ASCII characters",
     ["publish", plan, "--key", "nacht–lauf", "--to", DEAD],
     104,
     /--key "nacht–lauf" cannot be sent/,
   ],
   [
-    "a key that would arrive shorter",
+    "a key with a trailing space",
     ["publish", plan, "--key", "nightly ", "--to", DEAD],
     104,
     /--key "nightly " cannot be sent/,
   ],
-  ["watching nobody", ["watch", "--to", DEAD], 112, /no agent answers at/],
-  ["status of nobody", ["status", "--to", DEAD], 112, /no agent answers at/],
-  ["stopping at nobody", ["stop", "--all", "--to", DEAD], 112, /no agent answers at/],
-  ["scaling by nothing in particular", ["scale", "r"], 104, /scale needs --factor F/],
-  ["scaling by more than anybody needs", ["scale", "r", "--factor", "1001"], 104, /at most 1000/],
-  ["stopping nothing in particular", ["stop"], 104, /stop needs either a run or --all/],
-  ["stopping one and all", ["stop", "r", "--all"], 104, /stop needs either a run or --all/],
+  ["watch without a reachable agent", ["watch", "--to", DEAD], 112, /cannot reach an agent at/],
+  ["status without a reachable agent", ["status", "--to", DEAD], 112, /cannot reach an agent at/],
+  ["stop without a reachable agent", ["stop", "--all", "--to", DEAD], 112, /cannot reach an agent at/],
+  ["scale without a factor", ["scale", "r"], 104, /scale needs --factor F/],
+  ["scale with a factor above the limit", ["scale", "r", "--factor", "1001"], 104, /at most 1000/],
+  ["stop without a run or --all", ["stop"], 104, /stop needs either a run or --all/],
+  ["stop with both a run and --all", ["stop", "r", "--all"], 104, /stop needs either a run or --all/],
   ["two outputs to stdout", ["publish", plan, "--json", "-", "--junit", "-"], 104, /only one output can go to stdout/],
+  ["--detach with a summary file", ["publish", plan, "--detach", "--json", "f"], 104, /--detach returns before/],
   [
-    "summary of a run one does not wait for",
-    ["publish", plan, "--detach", "--json", "f"],
-    104,
-    /--detach returns before/,
-  ],
-  [
-    "rate and virtual users",
+    "--rate together with --vus",
     ["run", "http://127.0.0.1:9/", "--rate", "1", "--vus", "1"],
     104,
-    /--vus and --rate exclude each other/,
+    /--vus and --rate cannot be used together/,
   ],
-  ["virtual users for a plan", ["run", plan, "--vus", "1"], 104, /--vus is for a URL only/],
+  ["--vus with a plan", ["run", plan, "--vus", "1"], 104, /--vus can only be used with a URL/],
   [
-    "a rate for a plan with two",
+    "--rate with a plan of two arrival-rate scenarios",
     ["run", file("pair.yaml", PLAN.replace(/( {2}s:[\s\S]*)/, "$1$1").replace("  s:", "  t:")), "--rate", "5"],
     104,
     /exactly one arrival-rate scenario; .*pair\.yaml has 2/,
   ],
-  ["a target address that is none", ["target", "--listen", "8080"], 104, /is not HOST:PORT/],
+  ["an invalid listen address for the target", ["target", "--listen", "8080"], 104, /is not HOST:PORT/],
   ["a plan without a target", ["validate", file("t.yaml", PLAN.replace(/target.*\n/, ""))], 104, /t\.yaml:1:1 target/],
 ];
 
 for (const [name, argv, code, err] of BAD) {
-  test(`${code}: ${name}`, async () => {
+  test(`the exit code is ${code} for ${name}`, async () => {
     const outcome = await runCli(argv);
     assert.match(outcome.err, err);
     assert.equal(outcome.code, code);
@@ -173,7 +168,7 @@ for (const [name, argv, code, err] of BAD) {
   });
 }
 
-test("a stack is shown only with LOADSWARM_DEBUG=1, with its causes", () => {
+test("a stack trace with its causes is shown only with LOADSWARM_DEBUG=1", () => {
   const error = new TypeError("outer", { cause: new Error("inner") });
   const quiet = new FakeIo();
   assert.equal(reportError(error, quiet), 1);
@@ -183,7 +178,7 @@ test("a stack is shown only with LOADSWARM_DEBUG=1, with its causes", () => {
   assert.match(loud.stderr.text, /TypeError: outer\n\s+at [\s\S]*Error: inner\n\s+at /);
 });
 
-test("validate says what a plan will do", async () => {
+test("validate describes the load of a plan", async () => {
   const { code, out } = await runCli(["validate", plan]);
   assert.equal(code, 0);
   assert.equal(
@@ -193,7 +188,7 @@ test("validate says what a plan will do", async () => {
   );
 });
 
-test("validate shows a slow rate as it is, not as none", async () => {
+test("validate does not round a very low rate to zero", async () => {
   const slow = file(
     "slow.yaml",
     PLAN.replace(/rate: [^,\n]+/, "rate: 1/h").replace(/duration: [^,\n]+/, "duration: 2h"),
@@ -201,7 +196,7 @@ test("validate shows a slow rate as it is, not as none", async () => {
   assert.match((await runCli(["validate", slow])).out, /: 0\.00028\/s for 2h, 2 iterations\n/);
 });
 
-test("validate --json prints faults as data", async () => {
+test("validate --json prints the errors as JSON", async () => {
   const good = JSON.parse((await runCli(["validate", plan, "--json"])).out);
   assert.deepEqual([good.ok, good.faults, good.iterations, good.durationMs], [true, [], 30, 3000]);
   const { code, out } = await runCli(["validate", file("bad.yaml", `${PLAN}x: 1\n`), "--json"]);
@@ -210,14 +205,14 @@ test("validate --json prints faults as data", async () => {
   assert.deepEqual([bad.ok, bad.faults[0].line, bad.faults[0].path], [false, 9, "x"]);
 });
 
-test("a plan without a target takes LOADSWARM_TARGET_URL, without its path", async () => {
+test("a plan without a target uses LOADSWARM_TARGET_URL without its path", async () => {
   const io = new FakeIo({ LOADSWARM_TARGET_URL: "http://127.0.0.1:9/hit" });
   const { code, out } = await runCli(["validate", file("t2.yaml", PLAN.replace(/target.*\n/, ""))], io);
   assert.equal(code, 0);
   assert.match(out, /against http:\/\/127\.0\.0\.1:9:/);
 });
 
-test("publish carries CSV files in the plan, with an idempotency key", async (t) => {
+test("publish inlines CSV files and sends the idempotency key", async (t) => {
   const agent = await new FakeAgent().start(t);
   agent.summaryOf = fine;
   const { code, out, err } = await runCli([
@@ -236,7 +231,7 @@ test("publish carries CSV files in the plan, with an idempotency key", async (t)
   assert.deepEqual(JSON.parse(posted!.body).data.titles, { fields: ["title"], rows: [["The Matrix"], ["Alien"]] });
 });
 
-test("publish --detach prints the run and leaves", async (t) => {
+test("publish --detach prints the run's id and exits", async (t) => {
   const agent = await new FakeAgent().start(t);
   assert.deepEqual(await runCli(["publish", plan, "--to", agent.url, "--detach", "--key", "k"]), {
     code: 0,
@@ -248,47 +243,41 @@ test("publish --detach prints the run and leaves", async (t) => {
   assert.equal(JSON.parse(out).acceptedBy, "a");
 });
 
-test("faults an agent finds are printed like our own", async (t) => {
+test("plan errors from an agent are printed like local ones", async (t) => {
   const agent = await new FakeAgent().start(t);
   const faults = [{ path: "target", line: 2, column: 9, message: "is not allowed\u001b[2J" }];
-  agent.answer = { status: 422, body: { error: "the plan has faults", faults } };
+  agent.override = { status: 422, body: { error: "the plan has errors", faults } };
   const { code, err } = await runCli(["publish", plan, "--to", agent.url]);
   assert.equal(code, 104);
-  assert.match(err, /plan\.yaml:2:9 target: is not allowed\ufffd\[2J\nloadswarm: .*plan\.yaml has a fault/);
+  assert.match(err, /plan\.yaml:2:9 target: is not allowed\ufffd\[2J\nloadswarm: .*plan\.yaml has 1 error/);
 });
 
 const ODD: [name: string, status: number, body: unknown, code: number, err: RegExp][] = [
-  ["a web page", 200, "<html>", 112, /what answers there is no agent \(HTTP 200\)/],
-  [
-    "an agent that is still starting",
-    503,
-    { error: "the agent is still starting" },
-    112,
-    /HTTP 503: the agent is still starting/,
-  ],
-  ["another kind of JSON", 200, { hello: 1 }, 112, /is no loadswarm\.summary\/1/],
-  ["a refusal", 403, { error: "commands must be signed" }, 104, /commands must be signed/],
+  ["a web page", 200, "<html>", 112, /HTTP 200 from a server that is not an agent/],
+  ["a 503 during startup", 503, { error: "the agent is still starting" }, 112, /HTTP 503: the agent is still starting/],
+  ["unrelated JSON", 200, { hello: 1 }, 112, /is not a loadswarm\.summary\/1/],
+  ["a 403 response", 403, { error: "commands must be signed" }, 104, /commands must be signed/],
 ];
 
 for (const [name, status, body, code, err] of ODD) {
-  test(`${code}: ${name} where an agent should be`, async (t) => {
+  test(`the exit code is ${code} if the agent's URL returns ${name}`, async (t) => {
     const agent = await new FakeAgent().start(t);
-    agent.answer = { status, body };
+    agent.override = { status, body };
     const outcome = await runCli(["watch", "r1", "--to", agent.url]);
     assert.equal(outcome.code, code);
     assert.match(outcome.err, err);
   });
 }
 
-test("an agent that does not answer is given up", async (t) => {
+test("a request times out if the agent does not respond", async (t) => {
   const agent = await new FakeAgent().start(t);
   agent.silent = true;
   const { code, err } = await runCli(["stop", "r1", "--to", agent.url]);
   assert.equal(code, 112);
-  assert.match(err, /no answer within 3 s/);
+  assert.match(err, /no response within 3 s/);
 });
 
-test("an unknown run is the agent's word, with its hint, and exit 104", async (t) => {
+test("an unknown run prints the agent's error and hint, and exits with 104", async (t) => {
   const agent = await new FakeAgent().start(t);
   for (const argv of [
     ["watch", "nope"],
@@ -300,18 +289,18 @@ test("an unknown run is the agent's word, with its hint, and exit 104", async (t
   }
 });
 
-test("scale says what the rate is, and from when on", async (t) => {
+test("scale prints the new rate and when it takes effect", async (t) => {
   const agent = await new FakeAgent().start(t);
   const scale = (...more: string[]) => runCli(["scale", "r1", "--factor", "2", "--to", agent.url, ...more]);
-  assert.equal((await scale()).out, "r1: 2 x the rate of its plan, from 2026-01-01T00:00:01.000Z on\n");
+  assert.equal((await scale()).out, "r1: 2 x the rate of its plan, starting at 2026-01-01T00:00:01.000Z\n");
   assert.deepEqual(JSON.parse((await scale("--json")).out), { run: "r1", from: "2026-01-01T00:00:01.000Z", factor: 2 });
-  agent.answer = { status: 200, body: { factor: 2, from: null } };
-  assert.equal((await scale()).out, "r1: 2 x the rate of its plan, once enough agents are there\n");
-  agent.answer = { status: 200, body: {} };
+  agent.override = { status: 200, body: { factor: 2, from: null } };
+  assert.equal((await scale()).out, "r1: 2 x the rate of its plan, once enough agents have joined\n");
+  agent.override = { status: 200, body: {} };
   assert.equal((await scale()).code, 112);
 });
 
-test("status shows members and runs; stop says what it stopped", async (t) => {
+test("status shows members and runs, and stop lists the runs it stopped", async (t) => {
   const agent = await new FakeAgent().start(t);
   const status = await runCli(["status", "--to", agent.url]);
   assert.equal(status.code, 0);
@@ -325,13 +314,13 @@ test("status shows members and runs; stop says what it stopped", async (t) => {
   ]);
   assert.equal((await runCli(["stop", "r1", "--to", agent.url])).out, "stopped r1\n");
   assert.equal((await runCli(["stop", "--all", "--to", agent.url])).out, "stopped r1, r2\n");
-  agent.answer = { status: 200, body: { stopped: [] } };
+  agent.override = { status: 200, body: { stopped: [] } };
   assert.equal((await runCli(["stop", "--all", "--to", agent.url])).out, "nothing was running\n");
-  agent.answer = { status: 200, body: { hello: "I am something else" } };
+  agent.override = { status: 200, body: { hello: "I am something else" } };
   assert.equal((await runCli(["stop", "r1", "--to", agent.url])).code, 112);
 });
 
-test("outputs: JSON is exactly the summary, and stdout carries nothing else", async (t) => {
+test("--json - writes exactly the summary to stdout, and --junit writes its file", async (t) => {
   const agent = await new FakeAgent().start(t);
   const { out, err, code } = await runCli(["watch", "--to", agent.url, "--json", "-"]);
   assert.deepEqual(JSON.parse(out), fullSummary());
@@ -345,7 +334,7 @@ test("outputs: JSON is exactly the summary, and stdout carries nothing else", as
   );
 });
 
-test("an output that cannot be written is an error: at the start, or after the summary has been printed", async (t) => {
+test("an unwritable output is an error, either at the start or after the summary has been printed", async (t) => {
   const agent = await new FakeAgent().start(t);
   const nowhere = await runCli(["watch", "r1", "--to", agent.url, "--json", join(folder, "no", "where")]);
   assert.deepEqual([nowhere.out, nowhere.code], ["", 1]);
@@ -356,7 +345,7 @@ test("an output that cannot be written is an error: at the start, or after the s
   assert.equal(full.code, 1);
 });
 
-test("target runs until a signal, and says when its address is taken", async () => {
+test("target runs until a signal, and reports an address that is in use", async () => {
   const io = new FakeIo();
   const running = runCli(["target", "--listen", "127.0.0.1:0"], io);
   while (!io.stdout.text.includes("\n")) await new Promise((resolve) => setImmediate(resolve));

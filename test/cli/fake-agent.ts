@@ -1,4 +1,4 @@
-// A small agent on node:http: answers the HTTP contract from what a test puts into it.
+// Implements a fake agent on node:http, which serves the HTTP API from values that a test sets.
 
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
@@ -17,17 +17,17 @@ export interface Received {
 
 export class FakeAgent {
   readonly received: Received[] = [];
-  /** What a run's summary is when asked for the n-th time, from 0. */
+  /** Returns the run's summary for the n-th summary request, counted from 0. */
   summaryOf: (asked: number) => Summary = () => fullSummary();
   peers: FakeAgent[] = [this];
-  /** Answers everything in the place of what would be. */
-  answer: { status: number; body: unknown } | null = null;
-  /** Not to answer at all, but to hold the connection. */
+  /** If this is set, every request gets this response. */
+  override: { status: number; body: unknown } | null = null;
+  /** If this is true, the agent keeps connections open but never responds. */
   silent = false;
-  /** What it takes to gather a summary. */
+  /** Summary responses are delayed by this long. */
   gatherMs = 0;
   stopped = false;
-  /** As bound; stays when the agent has died. */
+  /** This is the bound URL, which stays set after the agent has died. */
   url = "";
   #asked = 0;
   readonly #server: Server;
@@ -40,8 +40,8 @@ export class FakeAgent {
       this.received.push({ method, path: url, body, headers });
       if (this.silent) return;
       if (url === "/api/v1/runs/r1") await sleep(this.gatherMs);
-      const { status, body: answer } = this.answer ?? this.#route(method, url);
-      response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(answer));
+      const { status, body: result } = this.override ?? this.#route(method, url);
+      response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(result));
     });
   }
 

@@ -1,4 +1,4 @@
-// Stands in for the process: keeps what is printed, and presses Ctrl-C on demand.
+// Implements a fake `Io` for tests, which records output and simulates Ctrl-C.
 
 import { Writable } from "node:stream";
 import { cli } from "../../node/cli/cli.ts";
@@ -39,7 +39,7 @@ export interface Outcome {
   readonly err: string;
 }
 
-/** Runs a command line to its end. */
+/** Runs a command line and returns its exit code and output. */
 export async function runCli(argv: readonly string[], io: FakeIo = new FakeIo()): Promise<Outcome> {
   const code = await cli(argv, io);
   return { code, out: io.stdout.text, err: io.stderr.text };

@@ -1,4 +1,4 @@
-// The main thread of an agent does not let garbage lie; its load threads may.
+// Tests that an agent's main thread keeps a small heap while its load threads get a larger one.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -8,8 +8,9 @@ import { MALLOC } from "../../node/cli/heap.ts";
 
 const HEAP = new URL("../../node/cli/heap.ts", import.meta.url).href;
 /**
- * Makes garbage, and keeps some of it for a while. Returns the least MiB the young generation had in the second half:
- * what it falls back to after a collection. In between V8 lets it grow for as long as it marks, bounded or not.
+ * This script creates garbage and retains some of it for a while. It sets `young` to the minimum size in MiB of the
+ * young generation in its second half, which is the size after a collection. The maximum says nothing, because V8 lets
+ * even a bounded young generation grow while it is marking.
  */
 const CHURN = `
   const { getHeapSpaceStatistics } = process.getBuiltinModule("node:v8");
@@ -24,7 +25,7 @@ const CHURN = `
   }
 `;
 
-/** Of the main thread and of a worker, in a process of its own. */
+/** Measures the young generation of the main thread and of a worker, in a separate process. */
 function young(prepare: string): number[] {
   const program = `
     import { Worker } from "node:worker_threads";
@@ -37,13 +38,13 @@ function young(prepare: string): number[] {
 }
 
 describe("the heap of an agent", () => {
-  it("does not grow for garbage, but in the load threads", () => {
+  it("stays small on the main thread, but not in the load threads", () => {
     const [main, worker] = young(`const { boundHeap } = await import("${HEAP}"); boundHeap();`);
     assert.ok(main! <= 4, `${main} MiB`);
     assert.ok(worker! >= 16, `${worker} MiB`);
   });
 
-  it("is begun with what malloc is told, from the command line and in containers", () => {
+  it("gets the malloc settings from both the launcher script and the Dockerfile", () => {
     const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
     const command = read("node/loadswarm.sh");
     for (const [name, value] of Object.entries(MALLOC)) {
@@ -52,7 +53,7 @@ describe("the heap of an agent", () => {
     }
   });
 
-  it("would grow otherwise", () => {
+  it("grows without boundHeap", () => {
     const [main] = young("");
     assert.ok(main! > 8, `${main} MiB`);
   });

@@ -1,4 +1,4 @@
-// Signals, as a process gets them: from a terminal, from `kill`, and through npm.
+// Tests how the process handles signals from a terminal, from `kill` and through npm.
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -10,24 +10,24 @@ import { processIo } from "../../node/cli/io.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-test("a signal that comes twice at once is one, and its echo does no harm even when nobody listens any more", async () => {
-  let heard = 0;
-  const undo = processIo().onInterrupt(() => heard++);
+test("a duplicate signal counts once, and does no harm even after the listener is removed", async () => {
+  let signals = 0;
+  const undo = processIo().onInterrupt(() => signals++);
   process.emit("SIGHUP");
   process.emit("SIGHUP");
-  assert.equal(heard, 1);
+  assert.equal(signals, 1);
   await sleep(400);
   process.emit("SIGHUP");
-  assert.equal(heard, 2);
+  assert.equal(signals, 2);
   undo();
-  // Would end this process.
+  // Without a handler, this signal would end the test process.
   process.kill(process.pid, "SIGHUP");
   await sleep(10);
-  assert.equal(heard, 2);
+  assert.equal(signals, 2);
 });
 
 test(
-  "`npm run -s loadswarm` hands a SIGTERM on, and ends with the code of the command",
+  "`npm run -s loadswarm` forwards SIGTERM and exits with the command's exit code",
   { timeout: 60_000 },
   async (t) => {
     const args = ["run", "-s", "loadswarm", "--", "target", "--listen", "127.0.0.1:0"];
@@ -36,12 +36,12 @@ test(
       try {
         process.kill(-npm.pid!, "SIGKILL");
       } catch {
-        // Nobody of them is left, as it should be.
+        // The process group has already exited, as expected.
       }
     });
     await once(npm.stdout, "data");
     npm.kill("SIGTERM");
-    // Its output ends with the last process that may write to it.
+    // The close event fires only when every process that holds the output pipe has exited.
     assert.deepEqual(await once(npm, "close"), [0, null]);
   },
 );

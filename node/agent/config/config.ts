@@ -1,4 +1,4 @@
-// What an agent is told at its start, checked: what it may listen on and what it may aim at.
+// Validates an agent's configuration, in particular where the agent may listen and which targets it may send load to.
 
 import { existsSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -19,39 +19,39 @@ import {
 } from "./remote-write-config.ts";
 
 export interface AgentConfig {
-  /** Where other agents connect, `H:P`; null = solo: no mesh, libp2p is never loaded. */
+  /** Other agents connect to this `HOST:PORT`. With null the agent runs solo and never loads libp2p. */
   readonly listen: string | null;
-  /** Where the HTTP API answers, `H:P`; null = nowhere. */
+  /** The HTTP API listens on this `HOST:PORT`. Null disables the API. */
   readonly api: string | null;
-  /** Where probes and metrics, and no commands, answer other machines, `H:P`; null = on the API only. */
+  /** Health probes and metrics are served read-only on this `HOST:PORT`. With null, only the API serves them. */
   readonly health: string | null;
   readonly join: readonly string[];
   readonly joinDns: readonly string[];
-  /** Empty = host name and process id. */
+  /** If the name is empty, the agent is named after its host and process id. */
   readonly name: string;
   readonly zone: string;
-  /** The machine it runs on, for people to read. */
+  /** The name of the machine that the agent runs on is informational only. */
   readonly node: string;
-  /** null = by the number of cores. */
+  /** This is the number of load threads. Null means one per usable core. */
   readonly workers: number | null;
   readonly swarmKeyFile: string | null;
   readonly allowTargets: readonly string[];
-  /** Public keys of those whose plans it runs; absent or empty = everybody's. */
+  /** The agent runs only plans signed with one of these public keys. If there are none, it runs any plan. */
   readonly operators?: readonly string[];
-  /** Canonical document of a plan that it is to publish itself: no operator needs to have signed it. */
+  /** The agent publishes this canonical plan document itself at startup. The plan needs no operator's signature. */
   readonly planAtStart?: string | null;
-  /** What `POST /tests` loads, with its path; absent or null = nothing. */
+  /** `POST /tests` sends load to this URL, including its path. Without a URL, that route returns an error. */
   readonly targetUrl?: string | null;
   readonly logLevel: string;
-  /** Where metrics are pushed to; absent or null = nowhere. */
+  /** Metrics are pushed by Prometheus remote write only if this is set. */
   readonly remoteWrite?: RemoteWriteConfig | null;
-  /** Where they are exported to by OTLP; absent or null = nowhere. */
+  /** Metrics are exported by OTLP only if this is set. */
   readonly otlp?: OtlpConfig | null;
-  /** `auto`, `full` or `lean`: whether metrics name requests and checks. */
+  /** The detail level (`auto`, `full` or `lean`) decides whether metrics carry the names of requests and checks. */
   readonly metricsDetail?: string;
 }
 
-/** The same, checked and read. */
+/** This is an `AgentConfig` after validation, with its addresses parsed and its files read. */
 export interface CheckedConfig {
   readonly listen: HostPort | null;
   readonly api: HostPort | null;
@@ -76,14 +76,18 @@ export interface CheckedConfig {
 const MAX_WORKERS = 1024;
 const MAX_NAME_LENGTH = 100;
 
-/** Throws CONFIG_INVALID or KEY_MISSING, each saying what to do. */
+/** Validates an agent's configuration. Throws CONFIG_INVALID or KEY_MISSING, with a hint on how to fix the problem. */
 export function checkConfig(config: AgentConfig): CheckedConfig {
   const listen = config.listen === null ? null : parseHostPort(config.listen, "--listen");
   const api = config.api === null ? null : parseHostPort(config.api, "--api");
   const health = config.health === null ? null : parseHostPort(config.health, "--health");
   const workers = config.workers ?? usableCores();
   if (!Number.isInteger(workers) || workers < 1 || workers > MAX_WORKERS) {
-    throw new LoadswarmError("CONFIG_INVALID", `--workers ${workers} is impossible`, `choose 1 to ${MAX_WORKERS}`);
+    throw new LoadswarmError(
+      "CONFIG_INVALID",
+      `--workers ${workers} is not a valid number of load threads`,
+      `choose 1 to ${MAX_WORKERS}`,
+    );
   }
   checkLength(config.name, "--name");
   checkLength(config.zone, "--zone");
@@ -112,13 +116,13 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
   };
 }
 
-/** Others refuse longer texts, and with them everything this agent would say. */
+/** Rejects a name or zone that is too long. Peers would refuse it, and with it every message from this agent. */
 function checkLength(text: string, flag: string): void {
   if (text.length <= MAX_NAME_LENGTH) return;
   throw new LoadswarmError(
     "CONFIG_INVALID",
     `${flag} has ${text.length} characters`,
-    `shorten it to ${MAX_NAME_LENGTH}`,
+    `shorten it to ${MAX_NAME_LENGTH} characters or fewer`,
   );
 }
 
@@ -130,72 +134,75 @@ function checkListen(listen: HostPort, swarmKey: Uint8Array | null): void {
   if (swarmKey !== null || isLoopback(listen.host)) return;
   throw new LoadswarmError(
     "KEY_MISSING",
-    `without a swarm key an agent listens on loopback only, not on ${listen.host}: whoever reached it could join and aim it`,
-    "make a key once with `loadswarm keygen --out swarm.key`, give the file to every agent, and start with --swarm-key swarm.key",
+    `without a swarm key an agent listens on loopback only, not on ${listen.host}: anyone who can reach it could join the swarm and generate load`,
+    "create a key with `loadswarm keygen --out swarm.key`, copy the file to every agent, and start them with --swarm-key swarm.key",
   );
 }
 
-/** The API obeys whoever reaches it, so it answers this machine alone; ports are forwarded to it, not opened. */
+/** The API has no authentication, so it may listen only on loopback. Remote users reach it by port forwarding. */
 function checkApi(api: HostPort): void {
   if (isLoopback(api.host)) return;
   throw new LoadswarmError(
     "CONFIG_INVALID",
-    `the API takes commands from whoever reaches it and so answers on loopback only, not on ${api.host}`,
-    "keep --api on 127.0.0.1 and reach it by `kubectl port-forward` or `ssh -L`",
+    `the API has no authentication, so it listens on loopback only, not on ${api.host}`,
+    "keep --api on 127.0.0.1 and reach it with `kubectl port-forward` or `ssh -L`",
   );
 }
 
-/** A swarm that spans machines must say what it may aim at; on one machine, that machine is the only target. */
+/**
+ * Returns the target guard's policy. An agent that listens beyond loopback must list its allowed targets. Any other
+ * agent without such a list may send load only to loopback addresses.
+ */
 function guardOf(config: AgentConfig, listen: HostPort | null): GuardPolicy {
   for (const entry of config.allowTargets) checkAllowEntry(entry);
   if (config.allowTargets.length > 0) return { allow: config.allowTargets };
   if (listen === null || isLoopback(listen.host)) return { loopbackOnly: true };
   throw new LoadswarmError(
     "CONFIG_INVALID",
-    `an agent that listens on ${listen.host} needs to know which targets it may load`,
-    "list them: --allow-target 10.20.0.0/16,shop.example.com",
+    `an agent that listens on ${listen.host} needs to know which targets it may send load to`,
+    "list them, for example: --allow-target 10.20.0.0/16,shop.example.com",
   );
 }
 
-/** Whether it may be aimed at is for the plan that `POST /tests` makes of it. */
+/** Checks only the URL's syntax. Whether the target is allowed is checked when `POST /tests` publishes its plan. */
 function checkTargetUrl(url: string | null): string | null {
   if (url === null || /^https?:$/.test(URL.parse(url)?.protocol ?? "")) return url;
   throw new LoadswarmError(
     "CONFIG_INVALID",
-    `--target-url ${JSON.stringify(url)} is no http URL`,
-    "write it in full: --target-url http://host:port/path",
+    `--target-url ${JSON.stringify(url)} is not an HTTP URL`,
+    "give the full URL: --target-url http://host:port/path",
   );
 }
 
 function checkOperators(operators: readonly string[]): readonly string[] {
-  const faulty = operators.find((operator) => !isOperator(operator));
-  if (faulty === undefined) return operators;
+  const invalid = operators.find((operator) => !isOperator(operator));
+  if (invalid === undefined) return operators;
   throw new LoadswarmError(
     "CONFIG_INVALID",
-    `--operators ${JSON.stringify(faulty)} is no operator's public key`,
-    "give what `loadswarm keygen --operator --out operator.key` says: --operators ed25519:…",
+    `--operators ${JSON.stringify(invalid)} is not an operator's public key`,
+    "use the public key that `loadswarm keygen --operator --out operator.key` prints: --operators ed25519:…",
   );
 }
 
-/** An entry that can match nothing is a mistake: better said at the start than by a run that is blocked. */
+/** Rejects an allow-list entry that can never match, so that the mistake shows at startup and not as a blocked run. */
 function checkAllowEntry(entry: string): void {
-  const fault = faultyAllowEntry(entry);
-  if (fault === null) return;
+  const problem = faultyAllowEntry(entry);
+  if (problem === null) return;
   throw new LoadswarmError(
     "CONFIG_INVALID",
-    `--allow-target ${JSON.stringify(entry)} ${fault}`,
+    `--allow-target ${JSON.stringify(entry)} ${problem}`,
     "give addresses, CIDR blocks and host names: --allow-target 192.0.2.7,10.20.0.0/16,shop.example.com",
   );
 }
 
 function readSwarmKey(file: string): Uint8Array {
-  const make = "make one with `loadswarm keygen --out swarm.key`";
-  if (!existsSync(file)) throw new LoadswarmError("KEY_MISSING", `there is no swarm key at ${file}`, make);
+  const keygenHint = "create one with `loadswarm keygen --out swarm.key`";
+  if (!existsSync(file)) throw new LoadswarmError("KEY_MISSING", `there is no swarm key at ${file}`, keygenHint);
   let key: string;
   try {
     key = readFileSync(file, "utf8");
   } catch (cause) {
-    const hint = "give the file that `loadswarm keygen --out FILE` made, readable for this user";
+    const hint = "give the file that `loadswarm keygen --out FILE` created, and make sure that this user can read it";
     throw new LoadswarmError(
       "CONFIG_INVALID",
       `the swarm key ${file} cannot be read: ${fileReason(cause, "read")}`,
@@ -204,7 +211,7 @@ function readSwarmKey(file: string): Uint8Array {
     );
   }
   if (!/^\/key\/swarm\/psk\/1\.0\.0\/\r?\n\/base16\/\r?\n[0-9a-f]{64}\s*$/i.test(key)) {
-    throw new LoadswarmError("CONFIG_INVALID", `${file} is not a swarm key`, make);
+    throw new LoadswarmError("CONFIG_INVALID", `${file} is not a swarm key`, keygenHint);
   }
   return new TextEncoder().encode(key.trim());
 }

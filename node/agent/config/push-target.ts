@@ -1,39 +1,40 @@
-// Where an agent sends its metrics to, by whichever protocol, and how often: what is refused.
+// Validates the URL and the interval of a metrics push. Remote write and OTLP share these checks.
 
 import { LoadswarmError } from "../../common/errors.ts";
 
-/** Less is a mistyped unit rather than a wish: rates are made of several pushes. */
+/** A push interval below one second is most likely a mistyped unit, because rates are computed over several pushes. */
 export const MIN_INTERVAL_MS = 1000;
 
-/** What to write instead, in a message about a faulty URL. */
+/** These hints are shown in the error about an invalid push URL. */
 export interface UrlHints {
   readonly example: string;
-  /** Instead of a user and a password in it. */
+  /** This hint explains how to authenticate without putting a user and password in the URL. */
   readonly login: string;
 }
 
-/** Throws CONFIG_INVALID; `option` is what users call it. */
+/** Parses the URL of a metrics receiver. `option` is the flag to name in errors. Throws CONFIG_INVALID. */
 export function checkPushUrl(text: string, option: string, { example, login }: UrlHints): URL {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol)) {
-    throw invalid(`${option} ${JSON.stringify(withoutLogin(text))} is no http URL`, `like ${example}`);
+    throw invalid(`${option} ${JSON.stringify(withoutLogin(text))} is not an HTTP URL`, `for example: ${example}`);
   }
   if (url.username !== "" || url.password !== "") {
-    throw invalid(`${option} holds a user or a password, which would stand in process lists and logs`, login);
+    throw invalid(`${option} contains a user or password, which would appear in process lists and logs`, login);
   }
   return url;
 }
 
-/** Throws CONFIG_INVALID. */
+/** Throws CONFIG_INVALID if the push interval is shorter than one second. */
 export function checkPushInterval(intervalMs: number, option: string): void {
-  if (!(intervalMs >= MIN_INTERVAL_MS)) throw invalid(`${option} is below a second`, "choose 1s or more; 5s is usual");
+  if (!(intervalMs >= MIN_INTERVAL_MS))
+    throw invalid(`${option} is below a second`, "choose 1s or more; the default is 5s");
 }
 
 export function invalid(message: string, hint: string): LoadswarmError {
   return new LoadswarmError("CONFIG_INVALID", message, hint);
 }
 
-/** A faulty URL as it may be shown, in which what stands before an @ may be a password. */
+/** Makes an invalid URL safe to print by hiding everything before an @, which may be a password. */
 function withoutLogin(text: string): string {
   return text.replace(/^(\w+:)?(\/*)[^]*@/, "$1$2…@");
 }

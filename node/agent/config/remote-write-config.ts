@@ -1,4 +1,4 @@
-// Where and how an agent pushes its metrics, checked.
+// Validates the settings for pushing metrics by Prometheus remote write.
 
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -12,18 +12,18 @@ import { QUEUE } from "../../metrics/remote-write/send-queue.ts";
 import type { HistogramMode } from "../../metrics/remote-write/series-table.ts";
 import { checkPushInterval, checkPushUrl, invalid } from "./push-target.ts";
 
-/** As told; `null` and empty = not given. */
+/** These are the remote write settings as the user gave them. Null and empty values mean "not set". */
 export interface RemoteWriteConfig {
   readonly url: string | null;
   readonly intervalMs: number;
   readonly protocol: string;
   readonly histograms: string;
-  /** How long what the receiver does not take is kept. */
+  /** Samples that the receiver has not accepted are kept for this long. */
   readonly maxAgeMs: number;
   readonly user: string | null;
   readonly passwordFile: string | null;
   readonly tokenFile: string | null;
-  /** `NAME=VALUE` each. */
+  /** Each extra header is written as `NAME=VALUE`. */
   readonly headers: readonly string[];
   readonly caFile: string | null;
   readonly certFile: string | null;
@@ -39,7 +39,7 @@ export interface CheckedRemoteWrite {
   readonly maxAgeMs: number;
 }
 
-/** Twice the interval of everything that reads gauges as `last_over_time(x[15s])` must fit into 15 s. */
+/** Dashboards read gauges with `last_over_time(x[15s])`, so two push intervals must fit into 15 s. */
 export const REMOTE_WRITE_DEFAULTS = {
   intervalMs: 5000,
   protocol: "auto",
@@ -48,7 +48,7 @@ export const REMOTE_WRITE_DEFAULTS = {
   detail: "auto",
 } as const;
 
-/** null if nothing is to be pushed. Throws CONFIG_INVALID. */
+/** Returns the validated remote write settings, or null if remote write is disabled. Throws CONFIG_INVALID. */
 export function checkRemoteWrite(config: RemoteWriteConfig | null): CheckedRemoteWrite | null {
   if (config === null || config.url === null || config.url === "") return null;
   const url = checkPushUrl(config.url, "--remote-write-url", {
@@ -57,7 +57,8 @@ export function checkRemoteWrite(config: RemoteWriteConfig | null): CheckedRemot
   });
   checkPushInterval(config.intervalMs, "--remote-write-interval");
   const pair = (config.certFile === null) === (config.keyFile === null);
-  if (!pair) throw invalid("--remote-write-cert and --remote-write-key go together", "give both files, or neither");
+  if (!pair)
+    throw invalid("--remote-write-cert and --remote-write-key must be used together", "give both files, or neither");
   return {
     receiver: {
       url: url.href,
@@ -83,15 +84,15 @@ function headersOf(entries: readonly string[]): Record<string, string> {
     const [, name = "", value = ""] = /^([!#$%&'*+.^_`|~\w-]+)=(.*)$/.exec(entry) ?? [];
     if (name === "" || /[^\t\x20-\x7e]/.test(value)) {
       throw invalid(
-        // Its value may be a secret, and this is read in logs.
-        `--remote-write-header ${JSON.stringify(/^[^=:\s]*/.exec(entry)![0])} is no header`,
-        "write NAME=VALUE, like X-Scope-OrgID=team-a",
+        // The error omits the header's value, which may be a secret and would end up in logs.
+        `--remote-write-header ${JSON.stringify(/^[^=:\s]*/.exec(entry)![0])} is not a valid header`,
+        "write NAME=VALUE, for example X-Scope-OrgID=team-a",
       );
     }
     if (OWN_HEADERS.includes(name.toLowerCase())) {
       throw invalid(
-        `the header ${name} belongs to the protocol`,
-        "leave it out; --remote-write-token-file and -user authorize",
+        `the header ${name} belongs to the protocol and cannot be overridden`,
+        "leave it out; to authenticate, use --remote-write-token-file or --remote-write-user",
       );
     }
     headers[name] = value;
@@ -99,12 +100,15 @@ function headersOf(entries: readonly string[]): Record<string, string> {
   return headers;
 }
 
-/** Files are read before every push: tokens of service accounts change while a process runs. */
+/** The credential files are read again before every push, because service account tokens rotate at run time. */
 function authorizationOf({ user, passwordFile, tokenFile }: RemoteWriteConfig): ReceiverSettings["authorization"] {
   if (user !== null && tokenFile !== null)
-    throw invalid("both --remote-write-user and --remote-write-token-file are given", "give one");
+    throw invalid("--remote-write-user and --remote-write-token-file cannot both be used", "give only one of them");
   if ((user === null) !== (passwordFile === null)) {
-    throw invalid("--remote-write-user and --remote-write-password-file go together", "give both, or neither");
+    throw invalid(
+      "--remote-write-user and --remote-write-password-file must be used together",
+      "give both, or neither",
+    );
   }
   if (tokenFile !== null) {
     bearer(readSecret(tokenFile, "--remote-write-token-file"), tokenFile);
@@ -118,14 +122,20 @@ function authorizationOf({ user, passwordFile, tokenFile }: RemoteWriteConfig): 
   };
 }
 
-/** Checked here: undici refuses such a header once, and from then on never settles what is asked of the same pool. */
+/**
+ * Builds the bearer header. The token is validated here because after undici has rejected an invalid header, later
+ * requests on the same pool never settle.
+ */
 function bearer(text: string, file: string): string {
   const token = text.trim();
   if (/^[\x21-\x7e]+$/.test(token)) return `Bearer ${token}`;
-  throw invalid(`--remote-write-token-file ${file} holds no token`, "write one token into it, on one line");
+  throw invalid(
+    `--remote-write-token-file ${file} does not contain a valid token`,
+    "put a single token in the file, on one line",
+  );
 }
 
-/** Tried at the start: with a file that is none, every push would fail, or trust nobody. */
+/** Reads and validates the TLS files at startup. With an invalid file, every push would fail or trust no receiver. */
 function certificatesOf({
   caFile,
   certFile,
@@ -137,15 +147,25 @@ function certificatesOf({
   try {
     if (ca !== null) new X509Certificate(ca);
   } catch (cause) {
-    const hint = "give a file of PEM: -----BEGIN CERTIFICATE-----";
-    throw new LoadswarmError("CONFIG_INVALID", `--remote-write-ca ${caFile} holds no certificate`, hint, cause);
+    const hint = "give a PEM file, which starts with -----BEGIN CERTIFICATE-----";
+    throw new LoadswarmError(
+      "CONFIG_INVALID",
+      `--remote-write-ca ${caFile} does not contain a certificate`,
+      hint,
+      cause,
+    );
   }
   try {
-    // Loaded here: 10 ms that whoever has no certificate does not need.
+    // Loading node:tls takes 10 ms, so it is loaded only when there is a client certificate.
     if (cert !== null && key !== null) process.getBuiltinModule("node:tls").createSecureContext({ cert, key });
   } catch (cause) {
-    const what = `--remote-write-cert ${certFile} and --remote-write-key ${keyFile} are no certificate and its key`;
-    throw new LoadswarmError("CONFIG_INVALID", what, "give both as PEM, the key without a passphrase", cause);
+    const what = `--remote-write-cert ${certFile} and --remote-write-key ${keyFile} are not a certificate and its key`;
+    throw new LoadswarmError(
+      "CONFIG_INVALID",
+      what,
+      "give both in PEM format, and the key without a passphrase",
+      cause,
+    );
   }
   return { ca, cert, key };
 }
@@ -157,7 +177,7 @@ function readSecret(file: string, flag: string): string {
     throw new LoadswarmError(
       "CONFIG_INVALID",
       `${flag} ${file} cannot be read: ${fileReason(cause, "read")}`,
-      "check the path and who may read it",
+      "check the path and the file's permissions",
       cause,
     );
   }
@@ -166,6 +186,6 @@ function readSecret(file: string, flag: string): string {
 function oneOf<T extends string>(text: string, choices: readonly T[], flag: string): T {
   const found = choices.find((choice) => choice === text);
   if (found === undefined)
-    throw invalid(`${flag} ${JSON.stringify(text)} does not exist`, `choose one of ${choices.join(", ")}`);
+    throw invalid(`${flag} ${JSON.stringify(text)} is not a valid value`, `choose one of ${choices.join(", ")}`);
   return found;
 }

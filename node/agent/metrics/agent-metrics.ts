@@ -1,4 +1,4 @@
-// Everything an agent exports, read when somebody asks: a scraper, or the push every few seconds.
+// Collects all metrics that an agent exports. They are read on demand, by a scraper or by the periodic push.
 
 import type { Dropped } from "../../core/dropped.ts";
 import type { MemberShare, SwarmEvent } from "../../core/events.ts";
@@ -17,75 +17,80 @@ import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { stripeAt } from "../../plan/schedule/schedule.ts";
 import { runNames } from "./run-names.ts";
-import { ForAll, type Gathered } from "./swarm-metrics.ts";
+import { SwarmMetrics, type SwarmResults } from "./swarm-metrics.ts";
 
-/** Where the values come from. */
+/** The agent supplies the values of its metrics through these functions. */
 export interface MetricsSources {
   readonly version: string;
   readonly detail: Detail | "auto";
-  /** Swarm time. */
+  /** Returns the current swarm time in milliseconds. */
   now(): number;
-  /** Since the start of the agent, by no clock that can be set. */
+  /** Returns the time since the agent started, measured on a monotonic clock. */
   uptimeMs(): number;
   clockOffsetMs(): number;
-  /** The agreed view: its number and its members with their shares. */
+  /** Returns the number of the agreed view. */
   viewNumber(): number;
   memberShares(): readonly MemberShare[];
   readonly self: string;
-  /** Of the runs that are on. */
+  /** Returns the current measurements of the active runs. */
   measure(): readonly Measured[];
   network(): NetworkCounters;
-  /** To targets. */
+  /** Returns the counts of connections to targets and of requests in flight. */
   openCounts(): OpenCounts;
   unmetPerSecond(): number;
   dropped(): Readonly<Dropped>;
   framesUnheard(): number;
   runsRefused(): number;
-  /** What is known of a run since it was published; null if nothing is. */
+  /** Returns the record of a run, or null if this agent does not know the run. */
   record(run: string): RunRecord | null;
-  /** Gathered from the whole swarm. */
-  summary(run: string): Promise<Gathered>;
+  /** Gathers the thresholds and per-step results of a run from the whole swarm. */
+  summary(run: string): Promise<SwarmResults>;
 }
 
-/** Above it agents leave the names of requests and checks out: 500 times 250 series are what one Prometheus holds with ease. */
+/** In a larger swarm, metrics omit request and check names. One Prometheus easily holds 500 agents of 250 series. */
 export const LEAN_ABOVE_MEMBERS = 500;
 
-/** The last values of a run are exported for so long after its end: every window of a dashboard closes over them. */
+/**
+ * A run's final values are exported for this long after it ends, so that every dashboard query window includes them.
+ */
 const FINISHED_MS = 60_000;
 
 export class AgentMetrics {
   readonly #sources: MetricsSources;
-  /** Runs that are scheduled or on. */
-  readonly #on = new Set<string>();
-  readonly #process = new ProcessReadings(() => this.#on.size > 0);
+  /** This set holds the ids of the runs that are scheduled or running. */
+  readonly #activeRuns = new Set<string>();
+  readonly #process = new ProcessReadings(() => this.#activeRuns.size > 0);
   readonly #startMs: number;
   readonly #finished = new Map<string, { readonly measured: Measured; readonly atMs: number }>();
-  /** Decided when a run is first exported: series that change their names would begin anew. */
+  /** A run keeps the detail level of its first export, because changing labels would start new series. */
   readonly #details = new Map<string, Detail>();
-  /** By what happened. */
+  /** Swarm events are counted by type. */
   readonly #events = new Map<string, number>();
   readonly #delivery = Sketch.create();
-  readonly #forAll: ForAll;
-  /** What each push counts of itself. */
-  readonly ofExports: (() => readonly Reading[])[] = [];
+  readonly #swarmMetrics: SwarmMetrics;
+  /** Each exporter adds a function here that returns the exporter's own metrics. */
+  readonly exporterReadings: (() => readonly Reading[])[] = [];
 
   constructor(sources: MetricsSources) {
     this.#sources = sources;
     this.#startMs = sources.now();
-    this.#forAll = new ForAll(sources.self, (run) => sources.summary(run));
+    this.#swarmMetrics = new SwarmMetrics(sources.self, (run) => sources.summary(run));
   }
 
   event(event: SwarmEvent): void {
     const what = event.type === "run" ? `run_${event.state}` : event.type;
     this.#events.set(what, (this.#events.get(what) ?? 0) + 1);
     if (event.type !== "run") return;
-    if (event.state === "scheduled") this.#heard(event.run, event.atMs);
-    if (event.state === "scheduled" || event.state === "running") this.#on.add(event.run);
-    else this.#on.delete(event.run);
+    if (event.state === "scheduled") this.#recordDelivery(event.run, event.atMs);
+    if (event.state === "scheduled" || event.state === "running") this.#activeRuns.add(event.run);
+    else this.#activeRuns.delete(event.run);
   }
 
-  /** Of a run that was published elsewhere since this agent is up: one that starts later asks for what it has missed. */
-  #heard(run: string, atMs: number): void {
+  /**
+   * Records how long a run published by another agent took to arrive. Runs published before this agent started are
+   * skipped, because it fetched those when it joined.
+   */
+  #recordDelivery(run: string, atMs: number): void {
     const { record, uptimeMs, self } = this.#sources;
     const spec = record(run)?.spec;
     if (spec === undefined || spec.author === self) return;
@@ -93,10 +98,10 @@ export class AgentMetrics {
     if (tookMs <= uptimeMs()) this.#delivery.record(tookMs);
   }
 
-  /** These are the final numbers of a run. */
+  /** Stores the final measurements of a run, so that they can still be exported after its end. */
   finished(measured: Measured): void {
     const atMs = this.#sources.now();
-    // Not only when somebody reads: where nobody does, every run would stay in memory.
+    // Old runs are also pruned here, because they would pile up in memory if the metrics were never read.
     this.#forgetFinished(atMs);
     this.#finished.set(measured.assignment.run, { measured, atMs });
   }
@@ -121,23 +126,23 @@ export class AgentMetrics {
     const all = memberShares();
     const share = all.find(({ member }) => member.id === this.#sources.self)?.share ?? 0;
     return [
-      ...measured.flatMap((one) => this.#ofRun(one, all.length)),
+      ...measured.flatMap((one) => this.#runReadings(one, all.length)),
       ...running.flatMap(({ assignment }) => targetRates(assignment, share, nowMs)),
       ...running.flatMap(({ assignment, threads }) => threadReadings(assignment.run, threads, assignment.startAtMs)),
       ...running.flatMap(({ assignment: { run, startAtMs } }) => this.#versionOf(run, startAtMs)),
-      ...this.#forAll.read(
+      ...this.#swarmMetrics.read(
         measured,
         all.map(({ member }) => member.id),
         (run) => this.#details.get(run) ?? "full",
         nowMs,
       ),
-      ...this.#ofSwarm(all, share),
+      ...this.#swarmReadings(all, share),
       ...this.#process.read(),
-      ...this.ofExports.flatMap((read) => read()),
+      ...this.exporterReadings.flatMap((read) => read()),
     ];
   }
 
-  #ofRun({ assignment, totals, details }: Measured, members: number): Reading[] {
+  #runReadings({ assignment, totals, details }: Measured, members: number): Reading[] {
     const { run, plan, startAtMs } = assignment;
     const wanted =
       this.#sources.detail === "auto" ? (members > LEAN_ABOVE_MEMBERS ? "lean" : "full") : this.#sources.detail;
@@ -153,7 +158,7 @@ export class AgentMetrics {
       : [{ meter: RUN_METERS.planVersion, labels: [run], value: record.control.sequence, startMs }];
   }
 
-  #ofSwarm(memberShares: readonly MemberShare[], share: number): Reading[] {
+  #swarmReadings(memberShares: readonly MemberShare[], share: number): Reading[] {
     const { version, clockOffsetMs, viewNumber, network, unmetPerSecond, dropped, framesUnheard, runsRefused } =
       this.#sources;
     const counters = network();
@@ -199,7 +204,7 @@ export class AgentMetrics {
   }
 }
 
-/** What the plan asks of this agent now, by scenario; closed models have no rate. */
+/** Returns this agent's current target rate for each arrival-rate scenario. Closed-model scenarios have no rate. */
 function targetRates(
   { run, plan, startAtMs, endAtMs, factors, segments }: Measured["assignment"],
   share: number,
@@ -207,11 +212,11 @@ function targetRates(
 ): Reading[] {
   return withRates(plan, factors).scenarios.flatMap(({ name, executor, startTimeMs }) => {
     if (!("curve" in executor)) return [];
-    const isOn = nowMs >= startAtMs && nowMs < endAtMs;
+    const isRunning = nowMs >= startAtMs && nowMs < endAtMs;
     const { connections } = executor;
     const part =
       connections === undefined ? share : usersOf(stripeAt(segments, nowMs), connections).length / connections;
-    const value = isOn ? part * curveOf(executor).rateAt(nowMs - startAtMs - startTimeMs) : 0;
+    const value = isRunning ? part * curveOf(executor).rateAt(nowMs - startAtMs - startTimeMs) : 0;
     return [{ meter: RUN_METERS.targetRate, labels: [run, labelValue(name)], value, startMs: startAtMs }];
   });
 }

@@ -1,4 +1,4 @@
-// Starts the pushes of an agent's metrics, and tells people how they go.
+// Starts an agent's metrics exporters (remote write and OTLP) and logs their status changes.
 
 import type { OtlpNews } from "../../metrics/otlp/otlp.ts";
 import type { SenderNews } from "../../metrics/remote-write/sender.ts";
@@ -15,11 +15,13 @@ export interface PushIdentity {
 }
 
 export interface Push {
-  /** The last values, and no more. */
+  /** Sends the final values and stops the exporter. */
   leave(): Promise<void>;
 }
 
-/** What encodes and sends is loaded only here: an agent that pushes nothing does without. */
+/**
+ * Starts the configured exporters. Their modules are imported lazily, so an agent that pushes nothing never loads them.
+ */
 export async function startPushes(
   { remoteWrite, otlp }: { readonly remoteWrite: CheckedRemoteWrite | null; readonly otlp: CheckedOtlp | null },
   identity: PushIdentity,
@@ -52,10 +54,10 @@ async function startOtlp(
     },
     collect: () => metrics.read(),
     now,
-    onNews: (news) => tellOfOtlp(news, log),
-    onFault: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load goes on"),
+    onNews: (status) => logOtlpStatus(status, log),
+    onFault: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
   });
-  metrics.ofExports.push(() => push.readings());
+  metrics.exporterReadings.push(() => push.readings());
   return push;
 }
 
@@ -76,40 +78,43 @@ async function startRemoteWrite(
     common: ["loadswarm", identity.name, identity.node, identity.zone],
     collect: () => metrics.read(),
     now,
-    onNews: (news) => tell(news, log),
-    onFault: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load goes on"),
+    onNews: (status) => logRemoteWriteStatus(status, log),
+    onFault: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
   });
-  metrics.ofExports.push(() => push.readings());
+  metrics.exporterReadings.push(() => push.readings());
   return push;
 }
 
-function tell(news: SenderNews, log: Logger): void {
-  switch (news.kind) {
+function logRemoteWriteStatus(status: SenderNews, log: Logger): void {
+  switch (status.kind) {
     case "failing":
-      return log.warn(news, "remote write fails; samples are kept and tried again");
+      return log.warn(status, "remote write is failing; samples are buffered and will be retried");
     case "recovered":
-      return log.info(news, "remote write works again");
+      return log.info(status, "remote write has recovered");
     case "rejected":
-      return log.error(news, "the receiver refused samples; they are dropped");
+      return log.error(status, "the receiver rejected samples; they were dropped");
     case "expired":
-      return log.error(news, "samples waited too long for the receiver; they are dropped");
+      return log.error(status, "samples waited too long for the receiver and were dropped");
     case "histogramsMissing":
       return log.warn(
-        news,
-        "the receiver does not count the native histograms it was sent; if it has none, use --remote-write-histograms classic",
+        status,
+        "the receiver did not confirm the native histograms it was sent; if it does not store them, use --remote-write-histograms classic",
       );
     case "histogramsOff":
       return log.warn(
-        news,
-        "native histograms are switched off at the receiver: it gets classic ones from now on; start Prometheus with --enable-feature=native-histograms and then this agent again, or use --remote-write-histograms classic",
+        status,
+        "the receiver has native histograms disabled, so it gets classic histograms from now on; start Prometheus with --enable-feature=native-histograms and restart this agent, or use --remote-write-histograms classic",
       );
     case "protocol":
-      return log.info(news, "remote write version settled");
+      return log.info(status, "remote write version negotiated");
   }
 }
 
-function tellOfOtlp(news: OtlpNews, log: Logger): void {
-  if (news.kind === "failing")
-    log.warn(news, "the export by OTLP fails; counts are cumulative, the next one that is taken has them all");
-  else log.info(news, "the export by OTLP works again");
+function logOtlpStatus(status: OtlpNews, log: Logger): void {
+  if (status.kind === "failing")
+    log.warn(
+      status,
+      "the OTLP export is failing; counts are cumulative, so the next successful export includes them all",
+    );
+  else log.info(status, "the OTLP export has recovered");
 }

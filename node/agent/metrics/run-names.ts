@@ -1,4 +1,4 @@
-// What a plan calls the things that results count by index.
+// Lists the names of a plan's scenarios, steps and checks, which results refer to only by index.
 
 import type { RunNames } from "../../metrics/catalogue/run-readings.ts";
 import type { Plan } from "../../plan/types.ts";

@@ -1,5 +1,5 @@
-// What takes the whole swarm's numbers, as metrics: whether thresholds hold and, where agents leave names out, requests by name.
-// One agent tells it for all: the first in hash order.
+// Exports the metrics that need results from the whole swarm: whether thresholds hold and, at the lean detail level,
+// requests by name. For each run, only the first agent in hash order exports them.
 
 import type { Summary } from "../../core/summary-type.ts";
 import { firstInHashOrder } from "../../core/view/rings.ts";
@@ -8,10 +8,10 @@ import { RUN_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 
-/** However often metrics are read, the swarm is not asked more often; as often as they are pushed. */
-const LOOK_EVERY_MS = 4500;
+/** The swarm is queried at most this often, however often metrics are read. This allows one query per default push. */
+const REFRESH_MS = 4500;
 
-export type Gathered = Pick<Summary, "thresholds" | "steps">;
+export type SwarmResults = Pick<Summary, "thresholds" | "steps">;
 
 const QUANTILES = [
   ["0.5", "med"],
@@ -19,68 +19,74 @@ const QUANTILES = [
   ["0.99", "p(99)"],
 ] as const;
 
-interface Known {
+interface CachedResults {
   readonly atMs: number;
-  gathered: Gathered | null;
-  /** Highest counts so far, by request: a gathering that misses an agent for a moment does not make counters go back. */
+  gathered: SwarmResults | null;
+  /** The highest counts so far are kept per request, so that counters never decrease when a gather misses an agent. */
   readonly counts: Map<string, { ok: number; fail: number }>;
 }
 
-export class ForAll {
+export class SwarmMetrics {
   readonly #self: string;
-  readonly #summary: (run: string) => Promise<Gathered>;
-  readonly #known = new Map<string, Known>();
+  readonly #summary: (run: string) => Promise<SwarmResults>;
+  readonly #cache = new Map<string, CachedResults>();
 
-  constructor(self: string, summary: (run: string) => Promise<Gathered>) {
+  constructor(self: string, summary: (run: string) => Promise<SwarmResults>) {
     this.#self = self;
     this.#summary = summary;
   }
 
-  /** What is known of these runs; asks anew, for the next reading, about those that are this agent's to tell of. */
+  /**
+   * Returns the cached swarm-wide readings of the runs that this agent exports, and refreshes them for the next read.
+   */
   read(
     runs: readonly Measured[],
     members: readonly string[],
     detailOf: (run: string) => Detail,
     nowMs: number,
   ): Reading[] {
-    for (const run of this.#known.keys())
-      if (!runs.some(({ assignment }) => assignment.run === run)) this.#known.delete(run);
+    for (const run of this.#cache.keys())
+      if (!runs.some(({ assignment }) => assignment.run === run)) this.#cache.delete(run);
     return runs.flatMap(({ assignment: { run, plan, startAtMs } }) => {
       const isLean = detailOf(run) === "lean";
       const isWanted = isLean || plan.thresholds.length > 0;
       if (!isWanted || !firstInHashOrder(run, members, 1).includes(this.#self)) {
-        this.#known.delete(run);
+        this.#cache.delete(run);
         return [];
       }
-      const { gathered, counts } = this.#look(run, nowMs, nowMs >= startAtMs);
+      const { gathered, counts } = this.#refresh(run, nowMs, nowMs >= startAtMs);
       if (gathered === null) return [];
-      return [...verdicts(run, gathered, startAtMs), ...(isLean ? requests(run, gathered, counts, startAtMs) : [])];
+      return [
+        ...thresholdReadings(run, gathered, startAtMs),
+        ...(isLean ? requests(run, gathered, counts, startAtMs) : []),
+      ];
     });
   }
 
-  #look(run: string, nowMs: number, hasBegun: boolean): Known {
-    const known = this.#known.get(run) ?? { atMs: Number.NEGATIVE_INFINITY, gathered: null, counts: new Map() };
-    if (!hasBegun || nowMs - known.atMs < LOOK_EVERY_MS) return known;
-    const asked: Known = { ...known, atMs: nowMs };
-    this.#known.set(run, asked);
+  #refresh(run: string, nowMs: number, hasBegun: boolean): CachedResults {
+    const cached = this.#cache.get(run) ?? { atMs: Number.NEGATIVE_INFINITY, gathered: null, counts: new Map() };
+    if (!hasBegun || nowMs - cached.atMs < REFRESH_MS) return cached;
+    const refreshed: CachedResults = { ...cached, atMs: nowMs };
+    this.#cache.set(run, refreshed);
     this.#summary(run).then(
       (gathered) => {
-        asked.gathered = gathered;
+        refreshed.gathered = gathered;
       },
-      // Unknown for a moment, or leaving: what was known stands until the next look.
+      // The query fails if the run is briefly unknown or this agent is leaving. The cached result stays until the next
+      // refresh.
       () => {},
     );
-    return known;
+    return cached;
   }
 }
 
-function verdicts(run: string, { thresholds }: Gathered, startMs: number): Reading[] {
+function thresholdReadings(run: string, { thresholds }: SwarmResults, startMs: number): Reading[] {
   return thresholds.map(({ metric, expression, ok }) => {
     return { meter: M.thresholdOk, labels: [run, labelValue(`${metric}: ${expression}`)], value: ok ? 1 : 0, startMs };
   });
 }
 
-function requests(run: string, { steps }: Gathered, counts: Known["counts"], startMs: number): Reading[] {
+function requests(run: string, { steps }: SwarmResults, counts: CachedResults["counts"], startMs: number): Reading[] {
   return Object.entries(steps).flatMap(([name, step]) => {
     const before = counts.get(name) ?? { ok: 0, fail: 0 };
     const fail = Math.max(before.fail, step.failed);

@@ -1,12 +1,17 @@
-// Local time and swarm time of this agent (load/base/clock.ts says how they hang together).
+// Provides this agent's local time and swarm time. node/load/base/clock.ts explains how the two relate.
 
 import { monotonicMs } from "../../load/base/clock.ts";
 
-/** The wall clock is ahead by so much only where the machine slept or was set: monotonic time stands still meanwhile. */
+/**
+ * A wall clock that is this far ahead means that the machine slept or its clock was set. Monotonic time pauses during
+ * sleep.
+ */
 const SLEPT_MS = 10_000;
 
 export class SwarmClock {
-  /** Local minus monotonic time. Fixed at start: a wall clock that jumps later changes nothing. */
+  /**
+   * This is local time minus monotonic time. It is fixed at startup, so later jumps of the wall clock have no effect.
+   */
   readonly baseMs: number;
   #offsetMs = 0;
 
@@ -14,19 +19,19 @@ export class SwarmClock {
     this.baseMs = performance.timeOrigin + performance.now() - monotonicMs();
   }
 
-  /** The machine's time. */
+  /** Returns this machine's local time in milliseconds since the epoch. */
   localMs(): number {
     return monotonicMs() + this.baseMs;
   }
 
-  /** Swarm time: what other agents, people and logs are told. */
+  /** Returns swarm time, which is used in messages to other agents, in output and in logs. */
   nowMs(): number {
     return this.localMs() + this.#offsetMs;
   }
 
   /**
-   * For samples, whose receivers refuse what is old: swarm time, or the wall clock where the machine has slept since the
-   * start and no other agent has set swarm time right.
+   * Returns the timestamp for metric samples, which receivers reject if it is too old. This is swarm time, unless the
+   * machine has slept since startup and no peer has corrected swarm time yet. In that case it is the wall clock.
    */
   sampleMs(): number {
     const wallMs = Date.now();
@@ -34,7 +39,7 @@ export class SwarmClock {
     return hasSlept ? wallMs : this.nowMs();
   }
 
-  /** Swarm time is local time plus this from now on; 0 until then. */
+  /** Sets the offset from local time to swarm time. The offset starts at 0. */
   setOffset(offsetMs: number): void {
     this.#offsetMs = offsetMs;
   }

@@ -1,4 +1,4 @@
-// The shell around the swarm machine: feeds it what happens, with the time, and does what it says.
+// Runs the deterministic core in a real process: passes it each input with the current time and executes its effects.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import type { Reply, Effect, In, SelfDescription, SwarmEvent } from "../../core/events.ts";
@@ -15,44 +15,44 @@ export interface ShellOptions {
   readonly network: Network;
   readonly log: Logger;
   assign(assignment: Assignment): void;
-  /** No load after this local time. */
+  /** The engine must send no load after this local time. */
   lease(untilMs: number): void;
-  /** Swarm time is local time plus this from now on. */
+  /** Reports a new offset from local time to swarm time. */
   clockOffset(offsetMs: number): void;
   event(event: SwarmEvent): void;
 }
 
-/** setTimeout fires at once for longer delays. */
+/** setTimeout fires immediately if its delay is longer than this. */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** An input that is answered, without the token that finds its way back. */
-type Question =
+/** A command is an input that the core replies to. The shell adds the token that matches the reply to its caller. */
+type Command =
   | Omit<Extract<In, { kind: "publish" }>, "token">
   | Omit<Extract<In, { kind: "stop" }>, "token">
   | Omit<Extract<In, { kind: "scale" }>, "token">
   | Omit<Extract<In, { kind: "summarise" }>, "token">;
 
-/** Whoever waits for an answer. */
-interface Asked {
-  resolve(answer: Reply): void;
+/** These callbacks settle the promise of a command that is waiting for its reply. */
+interface PendingReply {
+  resolve(reply: Reply): void;
   reject(error: Error): void;
 }
 
 export class Shell implements NetworkEvents {
   readonly machine: SwarmMachine;
   readonly #options: ShellOptions;
-  readonly #asked = new Map<number, Asked>();
-  /** Still to be handled. */
+  readonly #pending = new Map<number, PendingReply>();
+  /** This queue holds the inputs that the core has not handled yet. */
   readonly #inputs: In[] = [];
   #busy = false;
   #stopped = false;
   #nextToken = 1;
-  /** Local time at which the machine wants to be woken, and at which the timer will look. */
+  /** The core wants to be woken at local time `#wakeAtMs`. The timer fires at `#timerAtMs`, which may be earlier. */
   #wakeAtMs = Number.POSITIVE_INFINITY;
-  #looksAtMs = Number.POSITIVE_INFINITY;
+  #timerAtMs = Number.POSITIVE_INFINITY;
   #timer: NodeJS.Timeout | null = null;
   #whenLeft: () => void = () => {};
-  /** Resolves when a leave is complete: shares moved on, results handed over. */
+  /** Resolves when a graceful leave is complete: the share has moved to other agents and the results are replicated. */
   readonly left: Promise<void>;
 
   constructor(options: ShellOptions) {
@@ -63,12 +63,15 @@ export class Shell implements NetworkEvents {
     });
   }
 
-  /** Lets the machine begin: what it asks for at the start is done from now on. */
+  /** Starts the core by giving it its first input. */
   start(): void {
     this.input({ kind: "wake" });
   }
 
-  /** In order: what an effect sets off at once (a link that breaks as it is written to) waits until all are run. */
+  /**
+   * Passes an input to the core. Inputs are handled in order, so one that an effect causes synchronously (such as a
+   * link breaking during a write) waits until the remaining effects have run.
+   */
   input(input: In): void {
     if (this.#stopped) return;
     this.#inputs.push(input);
@@ -83,22 +86,25 @@ export class Shell implements NetworkEvents {
     }
   }
 
-  /** An input that is answered, now or when others have answered. Rejects with UNREACHABLE if the shell is stopped before. */
-  ask(question: Question): Promise<Reply> {
+  /**
+   * Sends a command to the core and resolves to its reply, which may have to wait for other agents. Rejects with
+   * UNREACHABLE if the shell stops first.
+   */
+  request(command: Command): Promise<Reply> {
     if (this.#stopped) return Promise.reject(closing());
     const token = this.#nextToken++;
     return new Promise((resolve, reject) => {
-      this.#asked.set(token, { resolve, reject });
-      this.input({ ...question, token } as In);
+      this.#pending.set(token, { resolve, reject });
+      this.input({ ...command, token } as In);
     });
   }
 
-  /** What comes later is not handled any more. */
+  /** Stops the shell. Pending commands are rejected and later inputs are ignored. */
   stop(): void {
     this.#stopped = true;
     if (this.#timer !== null) clearTimeout(this.#timer);
-    for (const { reject } of this.#asked.values()) reject(closing());
-    this.#asked.clear();
+    for (const { reject } of this.#pending.values()) reject(closing());
+    this.#pending.clear();
   }
 
   isMember(peer: string): boolean {
@@ -155,9 +161,9 @@ export class Shell implements NetworkEvents {
       case "assign":
         return this.#options.assign(effect.assignment);
       case "answer": {
-        const asked = this.#asked.get(effect.token);
-        this.#asked.delete(effect.token);
-        return asked?.resolve(effect.reply);
+        const pending = this.#pending.get(effect.token);
+        this.#pending.delete(effect.token);
+        return pending?.resolve(effect.reply);
       }
       case "emit":
         return this.#options.event(effect.event);
@@ -166,24 +172,27 @@ export class Shell implements NetworkEvents {
     }
   }
 
-  /** Mostly later than before: then the timer stays, and when it looks it sets itself anew. */
+  /**
+   * Schedules the core's next wake-up. The new time is usually later than the old one, in which case the timer is left
+   * alone and re-arms itself when it fires.
+   */
   #wakeAt(atMs: number): void {
     this.#wakeAtMs = atMs;
-    if (atMs < this.#looksAtMs && !this.#stopped) this.#lookIn(atMs - this.#options.clock.localMs());
+    if (atMs < this.#timerAtMs && !this.#stopped) this.#armTimer(atMs - this.#options.clock.localMs());
   }
 
-  #lookIn(waitMs: number): void {
+  #armTimer(waitMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#looksAtMs = this.#wakeAtMs;
-    this.#timer = setTimeout(this.#look, Math.min(Math.max(0, Math.ceil(waitMs)), MAX_TIMER_MS));
+    this.#timerAtMs = this.#wakeAtMs;
+    this.#timer = setTimeout(this.#onTimer, Math.min(Math.max(0, Math.ceil(waitMs)), MAX_TIMER_MS));
   }
 
-  readonly #look = (): void => {
+  readonly #onTimer = (): void => {
     this.#timer = null;
-    this.#looksAtMs = Number.POSITIVE_INFINITY;
+    this.#timerAtMs = Number.POSITIVE_INFINITY;
     const waitMs = this.#wakeAtMs - this.#options.clock.localMs();
     if (waitMs > 0) {
-      if (waitMs < Number.POSITIVE_INFINITY) this.#lookIn(waitMs);
+      if (waitMs < Number.POSITIVE_INFINITY) this.#armTimer(waitMs);
       return;
     }
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
@@ -192,5 +201,5 @@ export class Shell implements NetworkEvents {
 }
 
 function closing(): LoadswarmError {
-  return new LoadswarmError("UNREACHABLE", "the agent is closing", "ask another one");
+  return new LoadswarmError("UNREACHABLE", "the agent is shutting down", "try another agent");
 }

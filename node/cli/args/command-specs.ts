@@ -1,79 +1,92 @@
-// Every command with its arguments and options. Parsing and help are both made from these tables.
+// Defines every command with its arguments and options. The parser, the help and docs/cli.md are generated from this
+// table.
 
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, TARGET_URL, TO } from "./common-options.ts";
-import type { CommandTable } from "./options.ts";
+import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
 
-/** Where an agent meets other agents. Loopback: an agent that is to be met from elsewhere needs a swarm key. */
+/** Agents listen for peers on loopback by default, because any other address requires a swarm key. */
 const LISTEN_DEFAULT = "127.0.0.1:7400";
 
 export const TABLES = {
   agent: {
-    summary: "run one agent of a swarm until it is told to leave",
+    summary: "run one agent of a swarm until it is stopped",
     positionals: [],
     options: [
       {
         name: "listen",
         type: "string",
         default: LISTEN_DEFAULT,
-        value: "H:P",
-        help: "where other agents connect (port 0 = any)",
+        value: "HOST:PORT",
+        help: "listen address for other agents; port 0 picks a free port",
       },
       {
         name: "api",
         type: "string",
         default: API_DEFAULT,
-        value: "H:P",
-        help: "where the HTTP API answers (port 0 = any)",
+        value: "HOST:PORT",
+        help: "listen address of the HTTP API, on loopback only; port 0 picks a free port",
       },
       {
         name: "health",
         type: "string",
         default: null,
-        value: "H:P",
-        help: "where probes and /metrics answer other machines, which may not command (default: on --api only)",
+        value: "HOST:PORT",
+        help: "extra read-only listen address for health probes and /metrics",
       },
-      { name: "join", type: "list", default: [], value: "H:P,…", help: "agents to join" },
+      { name: "join", type: "list", default: [], value: "HOST:PORT,…", help: "addresses of agents to join" },
       {
         name: "join-dns",
         type: "list",
         default: [],
-        value: "NAME:P,…",
-        help: "names whose addresses are agents to join",
+        value: "NAME:PORT,…",
+        help: "DNS names that resolve to agents to join",
       },
       {
         name: "name",
         type: "string",
         default: "",
         value: "NAME",
-        help: "what to call this agent (default: host and process id)",
+        help: "name of this agent (default: host name and process id)",
       },
-      { name: "zone", type: "string", default: "", value: "ZONE", help: "where this agent runs, for people to read" },
-      { name: "node", type: "string", default: "", value: "NODE", help: "the machine it runs on, for people to read" },
+      {
+        name: "zone",
+        type: "string",
+        default: "",
+        value: "ZONE",
+        help: "zone of this agent, shown in status and metrics",
+      },
+      {
+        name: "node",
+        type: "string",
+        default: "",
+        value: "NODE",
+        help: "name of this agent's machine, shown in logs and metrics",
+      },
       {
         name: "publish",
         type: "string",
         default: null,
         value: "PLAN",
-        help: "plan to publish, once in the swarm's life, as soon as there are its start.minAgents",
+        help: "publish this plan once per swarm, as soon as its start.minAgents agents have joined",
       },
-      TARGET_URL,
+      { ...TARGET_URL, help: "target for POST /tests, and for a --publish plan that does not set one" },
       ...ENGINE,
       {
         name: "operators",
         type: "list",
         default: [],
         value: "KEY,…",
-        help: "public keys of those whose plans it runs, made by keygen --operator (default: everybody's)",
+        help: "run only plans signed by these public keys, from keygen --operator (default: run any plan)",
       },
       ...PUSH,
       logLevel("info"),
-      { ...JSON_FLAG, help: "print {member, api, listen} as one line when ready (by flag only)" },
+      { ...JSON_FLAG, help: "print {member, api, listen} as one line of JSON when the agent is ready" },
     ],
   },
   run: {
-    summary: "run a plan, or a URL, in this process; no swarm needed",
+    summary: "run a plan, or send GET requests to a URL, on this machine",
     positionals: [{ name: "PLAN|URL", required: true }],
     options: [
       {
@@ -82,15 +95,15 @@ export const TABLES = {
         default: null,
         min: 0.001,
         value: "R",
-        help: "iterations per second (default for a URL: 50)",
+        help: "iterations per second; overrides the peak rate of a plan (default for a URL: 50)",
       },
       {
         name: "duration",
         type: "duration",
         default: null,
         min: 1,
-        value: "D",
-        help: "how long, like 90s or 5m (default for a URL: 10s)",
+        value: "TIME",
+        help: "length of the run, such as 90s or 5m; overrides a plan (default for a URL: 10s)",
       },
       {
         name: "vus",
@@ -98,7 +111,7 @@ export const TABLES = {
         default: null,
         min: 1,
         value: "N",
-        help: "with a URL: N virtual users instead of a rate",
+        help: "use N virtual users instead of a rate (only with a URL)",
       },
       {
         name: "agents",
@@ -107,7 +120,7 @@ export const TABLES = {
         min: 1,
         max: 32,
         value: "N",
-        help: "agents, each in its own process",
+        help: "number of agents to start, each in its own process",
       },
       TARGET_URL,
       ...ENGINE,
@@ -117,41 +130,46 @@ export const TABLES = {
     ],
   },
   publish: {
-    summary: "publish a plan to a swarm and watch it",
+    summary: "publish a plan to a swarm and follow the run",
     positionals: [{ name: "PLAN", required: true }],
     options: [
       TO,
-      { name: "detach", type: "boolean", default: false, help: "print the run's id and return at once" },
+      {
+        name: "detach",
+        type: "boolean",
+        default: false,
+        help: "print the run's id and exit without waiting for the run",
+      },
       {
         name: "key",
         type: "string",
         default: null,
-        value: "K",
-        help: "idempotency key: the same key publishes only once",
+        value: "KEY",
+        help: "idempotency key; publishing again with the same key returns the same run",
       },
       {
         name: "operator-key",
         type: "string",
         default: null,
         value: "FILE",
-        help: "sign the plan with this key, made by keygen --operator, for agents that ask for it",
+        help: "sign the plan with this key from keygen --operator, for agents that use --operators",
       },
       TARGET_URL,
       ...OUTPUTS,
     ],
   },
   watch: {
-    summary: "watch a run until it ends, from whichever agent is alive",
+    summary: "follow a run (default: the latest) until it ends",
     positionals: [{ name: "RUN", required: false }],
     options: [TO, ...OUTPUTS],
   },
   report: {
-    summary: "show the summary of a run again, of an agent's or from the file that --json wrote",
+    summary: "show the summary of a run (default: the latest), or of a file written by --json",
     positionals: [{ name: "RUN|FILE", required: false }],
     options: [TO, ...OUTPUTS],
   },
   compare: {
-    summary: "show what has changed from one run to another, and what of it may be chance",
+    summary: "compare two runs and mark the differences that exceed noise",
     positionals: [
       { name: "RUN|FILE", required: true },
       { name: "RUN|FILE", required: true },
@@ -163,7 +181,7 @@ export const TABLES = {
         default: null,
         min: 0,
         value: "P",
-        help: "exit with 99 if a figure is worse by more than P percent, and not by chance",
+        help: "exit with 99 if the second run is worse by more than P percent and by more than noise",
       },
       TO,
       JSON_FLAG,
@@ -171,12 +189,12 @@ export const TABLES = {
   },
   status: { summary: "show the members of a swarm and its runs", positionals: [], options: [TO, JSON_FLAG] },
   stop: {
-    summary: "stop a run, or all of them",
+    summary: "stop one run, or all runs",
     positionals: [{ name: "RUN", required: false }],
-    options: [TO, { name: "all", type: "boolean", default: false, help: "stop every run" }, JSON_FLAG],
+    options: [TO, { name: "all", type: "boolean", default: false, help: "stop all runs" }, JSON_FLAG],
   },
   scale: {
-    summary: "change the rate of a run while it is on",
+    summary: "change the rate of an active run",
     positionals: [{ name: "RUN", required: true }],
     options: [
       TO,
@@ -187,18 +205,18 @@ export const TABLES = {
         min: 0,
         max: MAX_FACTOR,
         value: "F",
-        help: "times what the plan says: 2 is twice as much, 0 a pause",
+        help: "multiple of the planned rate: 2 doubles it, 1 restores it, 0 pauses the run (required)",
       },
       JSON_FLAG,
     ],
   },
   validate: {
-    summary: "check a plan and say what it will do",
+    summary: "check a plan and describe the load it will generate",
     positionals: [{ name: "PLAN", required: true }],
     options: [TARGET_URL, JSON_FLAG],
   },
   convert: {
-    summary: "write a test script of Artillery as a plan",
+    summary: "convert an Artillery script to a plan and print it",
     positionals: [{ name: "FILE", required: true }],
     options: [
       {
@@ -206,31 +224,38 @@ export const TABLES = {
         type: "string",
         default: null,
         value: "NAME",
-        help: "which of config.environments counts",
+        help: "apply this entry of the script's config.environments",
       },
     ],
   },
   "plan-capacity": {
-    summary: "say how many agents a plan needs, and which limit breaks first",
+    summary: "estimate how many agents a plan needs and which limit it reaches first",
     positionals: [{ name: "PLAN", required: true }],
     options: [
-      { name: "node-cores", type: "integer", default: 16, min: 1, max: 1024, value: "N", help: "cores of a node" },
+      { name: "node-cores", type: "integer", default: 16, min: 1, max: 1024, value: "N", help: "CPU cores per node" },
       {
         name: "nodes",
         type: "integer",
         default: null,
         min: 1,
         value: "N",
-        help: "nodes there are (default: as many as it takes)",
+        help: "number of nodes available (default: as many as needed)",
       },
-      { name: "latency", type: "duration", default: 100, min: 0.001, value: "D", help: "how long an answer takes" },
+      {
+        name: "latency",
+        type: "duration",
+        default: 100,
+        min: 0.001,
+        value: "TIME",
+        help: "expected response time of the target",
+      },
       {
         name: "requests-per-core",
         type: "number",
         default: 10_000,
         min: 1,
         value: "R",
-        help: "what one load thread makes per second on your machines",
+        help: "requests per second that one load thread can send on your machines",
       },
       {
         name: "target-addresses",
@@ -238,7 +263,7 @@ export const TABLES = {
         default: 1,
         min: 1,
         value: "N",
-        help: "addresses that the target has",
+        help: "number of addresses that the target has",
       },
       {
         name: "exchange-bytes",
@@ -246,16 +271,23 @@ export const TABLES = {
         default: 1000,
         min: 1,
         value: "B",
-        help: "a request and its answer, with headers",
+        help: "bytes in one request plus its response, including headers",
       },
-      { name: "node-gbps", type: "number", default: 10, min: 0.001, value: "G", help: "network of a node" },
+      {
+        name: "node-gbps",
+        type: "number",
+        default: 10,
+        min: 0.001,
+        value: "G",
+        help: "network bandwidth per node, in Gbit/s",
+      },
       {
         name: "ports",
         type: "integer",
         default: 64_512,
         min: 1,
         value: "N",
-        help: "local ports of a pod (k8s/ sets 1024 to 65535)",
+        help: "local ports available per pod; k8s/ allows 1024 to 65535",
       },
       {
         name: "conntrack",
@@ -263,38 +295,38 @@ export const TABLES = {
         default: 262_144,
         min: 1,
         value: "N",
-        help: "connections that a node's kernel can track",
+        help: "size of a node's connection tracking table",
       },
       TARGET_URL,
       JSON_FLAG,
     ],
   },
   target: {
-    summary: "run the demo target (with REDIS_HOST: hits counted there)",
+    summary: "run the demo target server (counts hits in Redis if REDIS_HOST is set)",
     positionals: [],
     options: [
       {
         name: "listen",
         type: "string",
         default: "127.0.0.1:8080",
-        value: "H:P",
-        help: "where to answer (port 0 = any)",
+        value: "HOST:PORT",
+        help: "HTTP listen address; port 0 picks a free port",
       },
       {
         name: "latency",
         type: "duration",
         default: 0,
         max: 60_000,
-        value: "D",
-        help: "hold every answer back, like 20ms",
+        value: "TIME",
+        help: "delay every response by this long, such as 20ms",
       },
       {
         name: "jitter",
         type: "duration",
         default: 0,
         max: 60_000,
-        value: "D",
-        help: "vary the latency by as much, up and down",
+        value: "TIME",
+        help: "vary the delay randomly by up to this much in either direction",
       },
       {
         name: "error-rate",
@@ -303,7 +335,7 @@ export const TABLES = {
         min: 0,
         max: 1,
         value: "R",
-        help: "share of answers that are a 500",
+        help: "fraction of responses that have status 500, from 0 to 1",
       },
       {
         name: "grpc-port",
@@ -311,8 +343,8 @@ export const TABLES = {
         default: null,
         min: 0,
         max: 65_535,
-        value: "P",
-        help: "gRPC: GetPrediction of examples/target/prediction.proto (0 = any port)",
+        value: "PORT",
+        help: "also serve examples/target/prediction.proto over gRPC on this port; 0 picks a free port",
       },
       {
         name: "sink-port",
@@ -320,26 +352,32 @@ export const TABLES = {
         default: null,
         min: 0,
         max: 65_535,
-        value: "P",
-        help: "TCP and UDP sink (0 = any port)",
+        value: "PORT",
+        help: "also accept and count TCP and UDP data on this port; 0 picks a free port",
       },
     ],
   },
   keygen: {
-    summary: "make a swarm key, or an operator's key",
+    summary: "generate a swarm key or an operator key",
     positionals: [],
     options: [
       {
         name: "operator",
         type: "boolean",
         default: false,
-        help: "a key that signs plans, instead of one that lets agents meet",
+        help: "generate an operator key, which signs plans, instead of a swarm key",
       },
-      { name: "out", type: "string", default: null, value: "FILE", help: "where to (default: stdout)" },
+      {
+        name: "out",
+        type: "string",
+        default: null,
+        value: "FILE",
+        help: "write the key to this new file (default: stdout)",
+      },
     ],
   },
   sim: {
-    summary: "attack a simulated swarm and see which promises hold",
+    summary: "inject faults into a simulated swarm and check its guarantees",
     positionals: [],
     options: [
       {
@@ -347,9 +385,17 @@ export const TABLES = {
         type: "string",
         default: "calm",
         value: "NAME",
-        help: "what happens to it; --list shows them all",
+        help: "fault scenario to simulate; --list shows them all",
       },
-      { name: "agents", type: "integer", default: 20, min: 1, max: 10_000, value: "N", help: "agents of the swarm" },
+      {
+        name: "agents",
+        type: "integer",
+        default: 20,
+        min: 1,
+        max: 10_000,
+        value: "N",
+        help: "number of simulated agents",
+      },
       {
         name: "seed",
         type: "integer",
@@ -357,25 +403,25 @@ export const TABLES = {
         min: 0,
         max: 2 ** 32 - 1,
         value: "S",
-        help: "of all chance: the same seed gives the same run, event for event",
+        help: "random seed; the same seed reproduces the same simulation",
       },
       {
         name: "without",
         type: "list",
         default: [],
-        value: "K,…",
-        help: "leave out faults, by their number in the scenario",
+        value: "N,…",
+        help: "skip the faults with these numbers in the scenario",
       },
-      { name: "html", type: "string", default: null, value: "FILE", help: "write a page with a chart" },
+      { name: "html", type: "string", default: null, value: "FILE", help: "write an HTML page with a chart" },
       { name: "list", type: "boolean", default: false, help: "list the scenarios" },
       JSON_FLAG,
     ],
   },
   demo: {
-    summary: "three agents, one killed mid-run: see the rate hold (under a minute)",
+    summary: "show three local agents holding their rate while one is killed (takes under a minute)",
     positionals: [],
     options: [...OUTPUTS],
   },
-} as const satisfies Record<string, CommandTable>;
+} as const satisfies Record<string, CommandSpec>;
 
 export type CommandName = keyof typeof TABLES;

@@ -1,8 +1,8 @@
-// Options that several commands have.
+// Defines the options that several commands share.
 
 import type { OptionSpec } from "./options.ts";
 
-/** Where an agent answers its HTTP API unless told otherwise; a client that is not told where looks there. */
+/** By default, agents serve their HTTP API at this address and clients connect to it. */
 export const API_DEFAULT = "127.0.0.1:7480";
 
 export const TO = {
@@ -10,37 +10,37 @@ export const TO = {
   type: "urls",
   default: `http://${API_DEFAULT}`,
   value: "URL",
-  help: "any agent of the swarm; several, comma-separated, are tried in turn",
+  help: "API URL of any agent; several comma-separated URLs are tried in order",
 } as const satisfies OptionSpec;
 export const TARGET_URL = {
   name: "target-url",
   type: "string",
   default: null,
   value: "URL",
-  help: "target of a plan that names none",
+  help: "target for plans that do not set one",
 } as const satisfies OptionSpec;
 export const JSON_FLAG = {
   name: "json",
   type: "boolean",
   default: false,
-  help: "print JSON instead of text (by flag only)",
+  help: "print JSON instead of text",
   flagOnly: true,
 } as const satisfies OptionSpec;
 export const OUTPUTS = [
-  { name: "json", type: "string", default: null, value: "FILE", help: "write the summary as JSON (- = stdout)" },
+  { name: "json", type: "string", default: null, value: "FILE", help: "write the summary as JSON; - means stdout" },
   {
     name: "junit",
     type: "string",
     default: null,
     value: "FILE",
-    help: "write thresholds and checks as JUnit XML (- = stdout)",
+    help: "write thresholds and checks as JUnit XML; - means stdout",
   },
   {
     name: "html",
     type: "string",
     default: null,
     value: "FILE",
-    help: "write the summary as a page with charts (- = stdout)",
+    help: "write the summary as an HTML page with charts; - means stdout",
   },
 ] as const satisfies readonly OptionSpec[];
 export const ENGINE = [
@@ -49,22 +49,22 @@ export const ENGINE = [
     type: "integer",
     default: null,
     min: 1,
-    value: "K",
-    help: "load threads per agent (default: by the number of cores)",
+    value: "N",
+    help: "load threads per agent (default: one per core, or 1 with run --agents)",
   },
   {
     name: "swarm-key",
     type: "string",
     default: null,
     value: "FILE",
-    help: "swarm key, made by keygen; without it only loopback",
+    help: "swarm key file from keygen; required to listen beyond loopback",
   },
   {
     name: "allow-target",
     type: "list",
     default: [],
     value: "HOST,…",
-    help: "hosts that plans may touch; without it only loopback",
+    help: "hosts, addresses and CIDR blocks that may receive load (default: loopback only)",
   },
 ] as const satisfies readonly OptionSpec[];
 export const logLevel = <D extends string>(level: D) =>
@@ -76,14 +76,14 @@ export const logLevel = <D extends string>(level: D) =>
     help: "trace, debug, info, warn, error or silent",
   }) as const;
 
-/** Options that every command has. */
+/** Every command accepts these options. */
 export const COMMON = [
   {
     name: "config",
     type: "string",
     default: null,
     value: "FILE",
-    help: "YAML or JSON file of option names and values",
+    help: "read option values from this YAML or JSON file",
   },
   { name: "help", short: "h", type: "boolean", default: false, help: "print this help" },
 ] as const satisfies readonly OptionSpec[];

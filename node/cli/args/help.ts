@@ -1,45 +1,60 @@
-// Help texts, made from the command tables.
+// Generates the help texts from the command specs.
 
 import { formatDuration } from "../../plan/syntax/units.ts";
-import type { CommandTable, OptionSpec } from "./options.ts";
+import type { CommandSpec, OptionSpec } from "./options.ts";
 
-/** What `loadswarm --help` prints. */
-export function overallHelp(tables: Readonly<Record<string, CommandTable>>): string {
-  const width = Math.max(...Object.keys(tables).map((name) => name.length));
-  const lines = Object.entries(tables).map(([name, table]) => `  ${name.padEnd(width)}  ${table.summary}`);
+/** Returns the text that `loadswarm --help` prints. */
+export function overallHelp(commands: Readonly<Record<string, CommandSpec>>): string {
+  const width = Math.max(...Object.keys(commands).map((name) => name.length));
+  const lines = Object.entries(commands).map(
+    ([name, commandSpec]) => `  ${name.padEnd(width)}  ${commandSpec.summary}`,
+  );
   return [
-    "loadswarm: a load-testing swarm with no orchestrator",
+    "loadswarm: a distributed load tester with no central coordinator",
     "",
     "Usage: loadswarm COMMAND [ARGUMENTS] [OPTIONS]",
     "",
     ...lines,
     "",
-    "loadswarm COMMAND --help tells more. Every option may also come from LOADSWARM_<OPTION> in the environment or",
-    "from --config FILE; a flag beats the environment, the environment beats the file.",
+    "Run loadswarm COMMAND --help for the options of a command. Options can also be set with LOADSWARM_<OPTION>",
+    "environment variables or in --config FILE. Flags override the environment, which overrides the file.",
     "",
   ].join("\n");
 }
 
-/** What `loadswarm COMMAND --help` prints. */
-export function commandHelp(name: string, table: CommandTable, common: readonly OptionSpec[]): string {
-  const specs = [...table.options, ...common];
-  const flags = specs.map((spec) => {
-    const short = spec.short === undefined ? "" : `-${spec.short}, `;
-    return `${short}--${spec.name}${spec.value === undefined ? "" : ` ${spec.value}`}`;
-  });
+/** Returns the text that `loadswarm COMMAND --help` prints. */
+export function commandHelp(name: string, commandSpec: CommandSpec, common: readonly OptionSpec[]): string {
+  const specs = [...commandSpec.options, ...common];
+  const flags = specs.map(flagText);
   const width = Math.max(...flags.map((flag) => flag.length));
-  const words = table.positionals.map((each) => (each.required ? each.name : `[${each.name}]`));
   return [
-    `loadswarm ${name}: ${table.summary}`,
+    `loadswarm ${name}: ${commandSpec.summary}`,
     "",
-    `Usage: ${["loadswarm", name, ...words].join(" ")} [OPTIONS]`,
+    `Usage: ${usageText(name, commandSpec)}`,
     "",
-    ...specs.map((spec, i) => `  ${flags[i]!.padEnd(width)}  ${spec.help}${defaultNote(spec)}`),
+    ...specs.map((spec, i) => `  ${flags[i]!.padEnd(width)}  ${spec.help}${notesOf(spec)}`),
     "",
   ].join("\n");
 }
 
-function defaultNote({ type, default: value }: OptionSpec): string {
-  if (value === null || value === false || value === "" || Array.isArray(value)) return "";
-  return ` (default: ${type === "duration" ? formatDuration(Number(value)) : value})`;
+/** Returns a command's usage line, such as `loadswarm watch [RUN] [OPTIONS]`. */
+export function usageText(name: string, { positionals }: CommandSpec): string {
+  const words = positionals.map((each) => (each.required ? each.name : `[${each.name}]`));
+  return ["loadswarm", name, ...words, "[OPTIONS]"].join(" ");
+}
+
+/** Returns an option's flag with the placeholder for its value, such as `--to URL`. */
+export function flagText({ name, short, value }: OptionSpec): string {
+  return `${short === undefined ? "" : `-${short}, `}--${name}${value === undefined ? "" : ` ${value}`}`;
+}
+
+/** Returns an option's default as a user would type it, or null if the option is unset or off by default. */
+export function defaultText({ type, default: value }: OptionSpec): string | null {
+  if (value === null || value === false || value === "" || Array.isArray(value)) return null;
+  return type === "duration" ? formatDuration(Number(value)) : String(value);
+}
+
+function notesOf(spec: OptionSpec): string {
+  const value = defaultText(spec);
+  return `${value === null ? "" : ` (default: ${value})`}${spec.flagOnly ? " (flag only)" : ""}`;
 }

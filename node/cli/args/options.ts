@@ -1,4 +1,4 @@
-// From a command's table to its values: flags before environment before --config file before defaults.
+// Resolves a command's option values. The order of precedence is flags, environment, --config file, defaults.
 
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -7,7 +7,7 @@ import { fileReason } from "../../common/file-errors.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 
-/** What the option types become; durations are milliseconds. */
+/** Maps each option type to the type of its parsed value. Durations are in milliseconds. */
 interface Types {
   string: string;
   list: readonly string[];
@@ -21,19 +21,21 @@ interface Types {
 export interface OptionSpec {
   readonly name: string;
   readonly type: keyof Types;
-  /** null = none. Lists and URLs take the text as it would be typed, or an empty list. */
+  /**
+   * Null means that the option has no default. A list or URL default is the text a user would type, or an empty list.
+   */
   readonly default: string | number | boolean | readonly string[] | null;
   readonly help: string;
-  /** Name of the value in the help; booleans have none. */
+  /** The help shows this placeholder for the option's value. Boolean options have none. */
   readonly value?: string;
   readonly short?: string;
   readonly min?: number;
   readonly max?: number;
-  /** Neither environment nor config file is asked: there the name is another command's, for something else. */
+  /** The option ignores the environment and the config file, where its name belongs to another command's option. */
   readonly flagOnly?: true;
 }
 
-export interface CommandTable {
+export interface CommandSpec {
   readonly summary: string;
   readonly positionals: readonly { readonly name: string; readonly required: boolean }[];
   readonly options: readonly OptionSpec[];
@@ -41,33 +43,33 @@ export interface CommandTable {
 
 type ValueOf<O extends OptionSpec> = Types[O["type"]] | (O["default"] extends null ? null : never);
 
-/** Values by option name. */
-export type Values<T extends CommandTable> = { readonly [O in T["options"][number] as O["name"]]: ValueOf<O> };
+/** Maps each option name of a command to its parsed value. */
+export type Values<T extends CommandSpec> = { readonly [O in T["options"][number] as O["name"]]: ValueOf<O> };
 
 const MAX_CONFIG_BYTES = 1024 * 1024;
 const USAGE_HINT = (command: string): string => `See: loadswarm ${command} --help`;
 
 /**
- * Reads flags, `LOADSWARM_<FLAG>` and the config file. `known` holds every option name of every command: a config
- * file may serve several commands, but a name that none has is refused.
- * @throws LoadswarmError USAGE for flags, CONFIG_INVALID for environment and file.
+ * Reads a command's options from flags, `LOADSWARM_<FLAG>` variables and the config file. `known` holds the option
+ * names of all commands, because one config file may serve several commands. Any other name in the file is an error.
+ * @throws LoadswarmError USAGE for a bad flag, CONFIG_INVALID for a bad variable or file.
  */
-export async function resolveOptions<T extends CommandTable>(
+export async function resolveOptions<T extends CommandSpec>(
   command: string,
-  table: T,
+  commandSpec: T,
   common: readonly OptionSpec[],
   known: ReadonlySet<string>,
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<{ values: Values<T>; positionals: string[]; help: boolean }> {
-  const specs: readonly OptionSpec[] = [...table.options, ...common];
+  const specs: readonly OptionSpec[] = [...commandSpec.options, ...common];
   const { flags, positionals } = readFlags(command, specs, argv);
   if (flags.has("help")) return { values: {} as Values<T>, positionals, help: true };
-  checkPositionals(command, table, positionals);
+  checkPositionals(command, commandSpec, positionals);
   const configFile = flags.get("config") ?? env["LOADSWARM_CONFIG"];
   const config = configFile ? await readConfig(configFile, known) : new Map<string, string>();
   const values: Record<string, unknown> = {};
-  for (const spec of table.options) {
+  for (const spec of commandSpec.options) {
     const variable = variableOf(spec.name);
     const fromFlag = flags.get(spec.name);
     const fromEnv = (!spec.flagOnly && env[variable]) || undefined;
@@ -82,7 +84,7 @@ export async function resolveOptions<T extends CommandTable>(
   return { values: values as Values<T>, positionals, help: false };
 }
 
-/** The environment variable that stands for an option. */
+/** Returns the name of the environment variable for an option. */
 export function variableOf(name: string): string {
   return `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`;
 }
@@ -98,7 +100,7 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
       },
     ]),
   ) as Record<string, { type: "boolean" | "string"; short?: string }>;
-  // Not strict: the errors are made here, where the nearest name is known.
+  // Strict mode is off so that the errors below can suggest the closest option name.
   const { tokens, positionals } = parseArgs({ args: [...argv], options, strict: false, tokens: true });
   const flags = new Map<string, string>();
   for (const token of tokens) {
@@ -107,7 +109,7 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
     if (spec === undefined) {
       const near = nearest(token.name, byName.keys());
       const hint = near === null ? USAGE_HINT(command) : `Did you mean --${near}? ${USAGE_HINT(command)}`;
-      throw new LoadswarmError("USAGE", `unknown option ${token.rawName} of ${command}`, hint);
+      throw new LoadswarmError("USAGE", `unknown option ${token.rawName} for ${command}`, hint);
     }
     const missing = token.value === undefined || (!token.inlineValue && token.value.startsWith("--"));
     if (spec.type !== "boolean" && missing) {
@@ -121,14 +123,14 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
   return { flags, positionals };
 }
 
-function checkPositionals(command: string, table: CommandTable, given: readonly string[]): void {
-  const missing = table.positionals.slice(given.length).find((positional) => positional.required);
+function checkPositionals(command: string, commandSpec: CommandSpec, given: readonly string[]): void {
+  const missing = commandSpec.positionals.slice(given.length).find((positional) => positional.required);
   if (missing !== undefined) {
     throw new LoadswarmError("USAGE", `${command} needs ${missing.name}`, USAGE_HINT(command));
   }
-  const extra = given[table.positionals.length];
+  const extra = given[commandSpec.positionals.length];
   if (extra !== undefined) {
-    throw new LoadswarmError("USAGE", `unexpected argument ${extra} of ${command}`, USAGE_HINT(command));
+    throw new LoadswarmError("USAGE", `unexpected argument ${extra} for ${command}`, USAGE_HINT(command));
   }
 }
 
@@ -166,7 +168,7 @@ async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map
 
 const isList = (spec: OptionSpec): boolean => spec.type === "list" || spec.type === "urls";
 
-/** The value that `text` means; `source` says where it stood. */
+/** Parses the value of an option. `source` names the flag, variable or file to mention in errors. */
 function parse(spec: OptionSpec, text: string, source: string, code: "USAGE" | "CONFIG_INVALID"): unknown {
   const wrong = (expected: string): LoadswarmError =>
     new LoadswarmError(code, `${source}: ${JSON.stringify(text)} is not ${expected}`, `${spec.name}: ${spec.help}`);

@@ -1,9 +1,9 @@
-// Options of the push of metrics, for every command that runs agents.
+// Defines the metrics export options, which every command that runs agents accepts.
 
 import { OTLP_DEFAULTS, type OtlpConfig } from "../../agent/config/otlp-config.ts";
 import { MIN_INTERVAL_MS } from "../../agent/config/push-target.ts";
 import { REMOTE_WRITE_DEFAULTS as DEFAULTS, type RemoteWriteConfig } from "../../agent/config/remote-write-config.ts";
-import { type CommandTable, type OptionSpec, type Values, variableOf } from "./options.ts";
+import { type CommandSpec, type OptionSpec, type Values, variableOf } from "./options.ts";
 
 const file = <N extends string>(name: N, help: string) =>
   ({ name: `remote-write-${name}`, type: "string", default: null, value: "FILE", help }) as const;
@@ -14,7 +14,7 @@ export const PUSH = [
     type: "string",
     default: null,
     value: "URL",
-    help: "push metrics to this Prometheus remote write receiver, like http://prometheus:9090/api/v1/write",
+    help: "push metrics to this Prometheus remote write URL, such as http://prometheus:9090/api/v1/write",
   },
   {
     name: "remote-write-interval",
@@ -22,21 +22,21 @@ export const PUSH = [
     default: DEFAULTS.intervalMs,
     min: MIN_INTERVAL_MS,
     value: "TIME",
-    help: "time between two pushes",
+    help: "time between pushes",
   },
   {
     name: "remote-write-protocol",
     type: "string",
     default: DEFAULTS.protocol,
     value: "VERSION",
-    help: "1.0, 2.0, or auto: 2.0 if the receiver proves to speak it",
+    help: "1.0, 2.0, or auto, which uses 2.0 if the receiver supports it",
   },
   {
     name: "remote-write-histograms",
     type: "string",
     default: DEFAULTS.histograms,
     value: "KIND",
-    help: "native, or classic for receivers that drop native ones in silence",
+    help: "native, or classic for receivers that silently drop native histograms",
   },
   {
     name: "remote-write-max-age",
@@ -44,28 +44,34 @@ export const PUSH = [
     default: DEFAULTS.maxAgeMs,
     min: 1000,
     value: "TIME",
-    help: "how long samples are kept while the receiver is away",
+    help: "how long to buffer samples while the receiver is unavailable",
   },
-  { name: "remote-write-user", type: "string", default: null, value: "NAME", help: "user of basic authorization" },
-  file("password-file", "its password"),
-  file("token-file", "bearer token; read anew before every push"),
+  {
+    name: "remote-write-user",
+    type: "string",
+    default: null,
+    value: "NAME",
+    help: "user name for basic authentication",
+  },
+  file("password-file", "file with the password for basic authentication"),
+  file("token-file", "file with a bearer token, read again before every push"),
   {
     name: "remote-write-header",
     type: "list",
     default: [],
     value: "NAME=VALUE,…",
-    help: "further headers, like X-Scope-OrgID=team-a",
+    help: "extra request headers, such as X-Scope-OrgID=team-a",
   },
-  file("ca", "certificates (PEM) that the receiver's must come from"),
-  file("cert", "own certificate (PEM) to show the receiver"),
-  file("key", "its private key (PEM)"),
-  { name: "remote-write-insecure", type: "boolean", default: false, help: "do not check the receiver's certificate" },
+  file("ca", "CA certificates (PEM) for verifying the receiver"),
+  file("cert", "client certificate (PEM) to present to the receiver"),
+  file("key", "private key (PEM) of the client certificate"),
+  { name: "remote-write-insecure", type: "boolean", default: false, help: "do not verify the receiver's certificate" },
   {
     name: "otlp-url",
     type: "string",
     default: null,
     value: "URL",
-    help: "export metrics to this OpenTelemetry collector, like http://collector:4318; headers by OTEL_EXPORTER_OTLP_HEADERS",
+    help: "export metrics to this OTLP/HTTP collector, such as http://collector:4318; set headers with OTEL_EXPORTER_OTLP_HEADERS",
   },
   {
     name: "otlp-interval",
@@ -73,20 +79,20 @@ export const PUSH = [
     default: OTLP_DEFAULTS.intervalMs,
     min: MIN_INTERVAL_MS,
     value: "TIME",
-    help: "time between two exports",
+    help: "time between OTLP exports",
   },
   {
     name: "metrics-detail",
     type: "string",
     default: DEFAULTS.detail,
     value: "LEVEL",
-    help: "full, lean (no names of requests and checks), or auto: lean above 500 agents",
+    help: "full, lean (omits request and check names), or auto, which is lean above 500 agents",
   },
 ] as const satisfies readonly OptionSpec[];
 
-type PushValues = Values<CommandTable & { readonly options: typeof PUSH }>;
+type PushValues = Values<CommandSpec & { readonly options: typeof PUSH }>;
 
-/** What an agent is to be told. */
+/** Converts the metrics export options to the corresponding part of an agent's configuration. */
 export function pushConfig(values: PushValues): {
   remoteWrite: RemoteWriteConfig;
   otlp: OtlpConfig;
@@ -113,7 +119,10 @@ export function pushConfig(values: PushValues): {
   };
 }
 
-/** The same for the environment of agents in processes of their own: everybody may read arguments, and headers hold keys. */
+/**
+ * Converts the metrics export options to environment variables for child agents. Flags would be unsafe, because any
+ * user can read a process's arguments and headers may contain secrets.
+ */
 export function pushEnvironment(values: PushValues): Record<string, string> {
   const text = ({ name, type }: (typeof PUSH)[number]) =>
     `${String(values[name] ?? "")}${type === "duration" ? "ms" : ""}`;

@@ -1,4 +1,4 @@
-// Artillery's `ensure`: limits that a run has to keep, as thresholds.
+// Converts the conditions of Artillery's `ensure` to thresholds.
 
 import { isMap } from "../../plan/syntax/schema-kit.ts";
 import type { Notes } from "./notes.ts";
@@ -9,7 +9,10 @@ type Thresholds = Record<string, string[]>;
 const STATISTICS: Readonly<Record<string, string>> = { min: "min", max: "max", median: "med", mean: "avg" };
 const TERM = /^\s*([\w.]+)\s*(<=|>=|==|<|>)\s*([\d.]+)\s*$/;
 
-/** Metric and what is taken of it, `http_req_duration` and `p(95)`; null if there is no such metric. */
+/**
+ * Maps an Artillery metric to a metric and statistic, such as `http_req_duration` and `p(95)`. Returns null if there is
+ * no equivalent.
+ */
 function metricOf(name: string): readonly [metric: string, statistic: string] | null {
   const short = name.replace(/^(?:engine\.)?http\.|^aggregate\.latency\.|^latency\./, "");
   const statistic = /^(?:response_time\.)?(?:(p)(\d+)|(min|max|median|mean))$/.exec(short);
@@ -22,7 +25,7 @@ function metricOf(name: string): readonly [metric: string, statistic: string] | 
   return short === "requests" ? ["http_reqs", "count"] : null;
 }
 
-/** Artillery writes p999 for 99.9. */
+/** Inserts the decimal point into a percentile, because Artillery writes p999 for 99.9. */
 function percentile(digits: string): string {
   return digits.length > 2 ? `${digits.slice(0, 2)}.${digits.slice(2)}` : digits;
 }
@@ -31,14 +34,14 @@ export function thresholdsOf(ensure: unknown, notes: Notes): Thresholds {
   const found: Thresholds = {};
   const add = (name: string, comparison: string, bound: unknown, at: Notes): void => {
     const metric = metricOf(name);
-    if (metric === null) return at.add(`${name} is no metric of loadswarm`);
+    if (metric === null) return at.add(`the metric ${name} has no equivalent and was omitted`);
     (found[metric[0]] ??= []).push(`${metric[1]}${comparison}${String(bound)}`);
   };
   if (!isMap(ensure)) return found;
   const { thresholds, conditions, maxErrorRate, ...older } = ensure;
   if (maxErrorRate !== undefined) {
     found["http_req_failed"] = [`rate<=${Number(maxErrorRate) / 100}`];
-    notes.below("maxErrorRate").add("is a part of the requests here, not of the users");
+    notes.below("maxErrorRate").add("applies to the percentage of failed requests, not of failed users");
   }
   for (const [i, each] of listOf(thresholds).entries()) {
     for (const [name, bound] of Object.entries(isMap(each) ? each : {}))
@@ -48,8 +51,10 @@ export function thresholdsOf(ensure: unknown, notes: Notes): Thresholds {
     const at = notes.below("conditions").below(i);
     const expression = String(isMap(each) ? each["expression"] : each);
     const terms = expression.split(/\s+and\s+/i).map((term) => TERM.exec(term));
-    if (isMap(each) && each["strict"] === false) at.add("is not strict, and left out: each threshold of a plan counts");
-    else if (terms.includes(null)) at.add(`"${expression}" is no list of comparisons joined by "and", and left out`);
+    if (isMap(each) && each["strict"] === false)
+      at.add("is not strict and was omitted, because every threshold of a plan can fail the run");
+    else if (terms.includes(null))
+      at.add(`"${expression}" was omitted: only comparisons joined by "and" are supported`);
     else for (const term of terms) add(term![1]!, term![2]!, term![3], at);
   }
   for (const [name, bound] of Object.entries(older)) add(name, "<", bound, notes);

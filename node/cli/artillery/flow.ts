@@ -1,4 +1,4 @@
-// An Artillery flow as that of a plan, which has no loops.
+// Converts an Artillery flow to a plan's flow. Plans have no loops, so loops are unrolled.
 
 import { LIMITS } from "../../plan/defaults.ts";
 import { isMap } from "../../plan/syntax/schema-kit.ts";
@@ -9,7 +9,7 @@ import { durationOf, numberOf, type Values } from "./values.ts";
 
 export interface ConvertedFlow {
   readonly steps: readonly Values[];
-  /** How often a user goes through all of it. */
+  /** An Artillery user repeats the whole flow this many times. */
   readonly times: number;
 }
 
@@ -25,7 +25,7 @@ export function flowOf(flow: unknown, defaults: UserDefaults, notes: Notes): Con
   const times = isLoop ? (numberOf(only["count"]) ?? 1) : 1;
   if (!isLoop || times <= 1) return { steps: stepsOf(steps, defaults, notes), times: 1 };
   notes.add(
-    `each user did this ${times} times in a row; in the plan ${times} times as many do it once each, from the beginning on`,
+    `each user repeated this flow ${times} times; the plan instead starts ${times} times as many iterations, from the start of the run`,
   );
   return { steps: stepsOf(only["loop"] as unknown[], defaults, notes.below(steps.indexOf(only)).below("loop")), times };
 }
@@ -33,42 +33,42 @@ export function flowOf(flow: unknown, defaults: UserDefaults, notes: Notes): Con
 function stepsOf(steps: readonly unknown[], defaults: UserDefaults, notes: Notes): Values[] {
   return steps.flatMap((step, i): Values[] => {
     const at = notes.below(i);
-    if (!isMap(step)) return refused("is no step", at);
+    if (!isMap(step)) return omitted("is not a step and was omitted", at);
     const request = requestOf(step, defaults, at);
     if (request !== null) return [request];
     if ("log" in step) return [];
     if ("think" in step) return pauseOf(step, at);
     if (Array.isArray(step["loop"])) return loopOf(step, defaults, at);
     if (Array.isArray(step["parallel"])) {
-      at.add("its requests are made one after the other");
+      at.add("parallel requests are sent one after another");
       return stepsOf(step["parallel"], defaults, at.below("parallel"));
     }
     const what = Object.entries(step).map(([key, value]) => (typeof value === "string" ? `${key} ${value}` : key));
-    return refused(`${what.join(", ")} has no counterpart and is left out`, at);
+    return omitted(`${what.join(", ")} has no equivalent and was omitted`, at);
   });
 }
 
-function refused(message: string, notes: Notes): [] {
+function omitted(message: string, notes: Notes): [] {
   notes.add(message);
   return [];
 }
 
-/** `jitter`: so much more or less, in the same unit or as a part. */
+/** Converts a `think` step. Its `jitter` varies the pause in both directions and is a duration or a percentage. */
 function pauseOf({ think, jitter }: Values, notes: Notes): Values[] {
   const pause = durationOf(think);
-  if (pause === null) return refused("pauses for no time that a plan knows, and is left out", notes);
+  if (pause === null) return omitted("has a think time that is not a fixed duration and was omitted", notes);
   const part = /^([\d.]+)%$/.exec(String(jitter));
-  const apart = part === null ? (durationOf(jitter)?.seconds ?? 0) : (pause.seconds * Number(part[1])) / 100;
-  if (apart === 0) return [{ think: pause.text }];
+  const jitterSeconds = part === null ? (durationOf(jitter)?.seconds ?? 0) : (pause.seconds * Number(part[1])) / 100;
+  if (jitterSeconds === 0) return [{ think: pause.text }];
   const inMs = (seconds: number): string => `${Math.round(Math.max(0, seconds) * 1000)}ms`;
-  return [{ think: { min: inMs(pause.seconds - apart), max: inMs(pause.seconds + apart) } }];
+  return [{ think: { min: inMs(pause.seconds - jitterSeconds), max: inMs(pause.seconds + jitterSeconds) } }];
 }
 
-/** Written out, as many rounds as a flow has room for. */
+/** Unrolls a loop, up to the maximum number of steps in a flow. */
 function loopOf(step: Values, defaults: UserDefaults, notes: Notes): Values[] {
   const body = step["loop"] as readonly unknown[];
   const rounds = roundsOf(step);
-  if (rounds === null) notes.add("nobody knows how often this is gone through; the plan has it once");
+  if (rounds === null) notes.add("the loop count is not a constant, so the plan runs the loop once");
   const found: Values[] = [];
   let written = 0;
   for (const { count, element } of rounds ?? [{ count: 1, element: "" }]) {
@@ -82,11 +82,13 @@ function loopOf(step: Values, defaults: UserDefaults, notes: Notes): Values[] {
     written++;
   }
   if (rounds !== null && written < rounds.length)
-    notes.add(`a flow has room for ${written} of the ${rounds.length} rounds: raise the rate by what is missing`);
+    notes.add(
+      `only ${written} of the ${rounds.length} loop rounds fit into a flow; raise the rate to make up for the rest`,
+    );
   return found;
 }
 
-/** Null if a function or a variable says how many. `"3-5"` begins to count at 3. */
+/** Returns the rounds of a loop, or null if a function or variable decides their number. `"3-5"` counts from 3. */
 function roundsOf({ count, over }: Values): Round[] | null {
   if (Array.isArray(over)) return over.map((element, i) => ({ count: i + 1, element }));
   const range = /^(\d+)-(\d+)$/.exec(String(count));

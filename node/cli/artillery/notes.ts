@@ -1,57 +1,57 @@
-// What of a script has no counterpart in a plan, and what the plan needs beside it.
+// Collects the conversion notes: which parts of an Artillery script have no equivalent, and what else the plan needs.
 
-/** What all places of a script note together. */
-interface Book {
-  /** By message: where. */
+/** All `Notes` objects of one conversion share this state. */
+interface NoteStore {
+  /** Maps each message to the places in the script that it applies to. */
   readonly places: Map<string, string[]>;
   readonly environment: Set<string>;
-  /** Columns of whole numbers, by name: from the first to the last. */
+  /** Maps the name of each generated integer column to its first and last value. */
   readonly ranges: Map<string, readonly [number, number]>;
 }
 
-/** Places that are named beside a message; there may be one for each request. */
+/** A note lists at most this many places, because the same message may apply to every request. */
 const MAX_PLACES = 3;
 
 export class Notes {
   readonly #at: string;
-  readonly #book: Book;
+  readonly #store: NoteStore;
 
-  constructor(at = "", book: Book = { places: new Map(), environment: new Set(), ranges: new Map() }) {
+  constructor(at = "", store: NoteStore = { places: new Map(), environment: new Set(), ranges: new Map() }) {
     this.#at = at;
-    this.#book = book;
+    this.#store = store;
   }
 
-  /** For what stands below this place. */
+  /** Returns the notes for a child key or index of this place in the script. */
   below(key: string | number): Notes {
     const step = typeof key === "number" ? `[${key}]` : this.#at === "" ? key : `.${key}`;
-    return new Notes(`${this.#at}${step}`, this.#book);
+    return new Notes(`${this.#at}${step}`, this.#store);
   }
 
   add(message: string): void {
-    const places = this.#book.places.get(message) ?? [];
+    const places = this.#store.places.get(message) ?? [];
     if (!places.includes(this.#at)) places.push(this.#at);
-    this.#book.places.set(message, places);
+    this.#store.places.set(message, places);
   }
 
-  /** A variable of the environment. */
+  /** Records that the plan needs an environment variable. */
   needs(variable: string): void {
-    this.#book.environment.add(variable);
+    this.#store.environment.add(variable);
   }
 
-  /** Name of a column with these numbers. */
+  /** Registers a data column with the integers from `first` to `last` and returns its name. */
   range(first: number, last: number): string {
     const name = `from${first}to${last}`.replaceAll("-", "minus");
-    this.#book.ranges.set(name, [first, last]);
+    this.#store.ranges.set(name, [first, last]);
     return name;
   }
 
   ranges(): ReadonlyMap<string, readonly [number, number]> {
-    return this.#book.ranges;
+    return this.#store.ranges;
   }
 
-  /** `where: what`, in the order in which it was noted. */
+  /** Returns the notes as `place: message` lines, in the order in which they were added. */
   all(): string[] {
-    const { places, environment } = this.#book;
+    const { places, environment } = this.#store;
     const lines = Array.from(places, ([message, all]) => {
       const more = all.length > MAX_PLACES ? ` and ${all.length - MAX_PLACES} more` : "";
       return `${all.slice(0, MAX_PLACES).join(", ")}${more}: ${message}`;
@@ -59,6 +59,9 @@ export class Notes {
     const names = Array.from(environment, (name) => `$${name}`).join(" ");
     return names === ""
       ? lines
-      : [...lines, `the environment has to be put in: envsubst '${names}' < PLAN | loadswarm run -`];
+      : [
+          ...lines,
+          `substitute the environment variables before running the plan: envsubst '${names}' < PLAN | loadswarm run -`,
+        ];
   }
 }

@@ -1,4 +1,4 @@
-// Artillery's load phases as stages of a rate.
+// Converts Artillery's load phases to the stages of an arrival rate.
 
 import { isMap } from "../../plan/syntax/schema-kit.ts";
 import type { Notes } from "./notes.ts";
@@ -10,30 +10,30 @@ export interface Stage {
 }
 
 export interface Load {
-  /** Users per second of all scenarios together. */
+  /** The stage targets are new users per second, summed over all scenarios. */
   readonly stages: readonly Stage[];
   readonly maxVUs: number | null;
 }
 
-/** What Artillery does without any. */
+/** Artillery runs a single user if a script has no phases. */
 const ONE_USER = { duration: 1, arrivalCount: 1 };
 
 export function loadOf(phases: unknown, notes: Notes): Load {
   const list = phases === undefined ? [ONE_USER] : listOf(phases);
   const stages: Stage[] = [];
-  const most: number[] = [];
+  const maxVUsValues: number[] = [];
   for (const [i, phase] of list.entries()) {
     const at = notes.below(i);
-    if (!isMap(phase)) at.add("is no phase");
+    if (!isMap(phase)) at.add("is not a phase and was omitted");
     else {
       stages.push(...stagesOf(phase, at));
       const maxVusers = numberOf(phase["maxVusers"]);
-      if (maxVusers !== null) most.push(maxVusers);
+      if (maxVusers !== null) maxVUsValues.push(maxVusers);
     }
   }
-  if (new Set(most).size > 1 || (most.length > 0 && most.length < list.length))
-    notes.add("maxVusers holds for all phases: the highest was taken");
-  return { stages, maxVUs: most.length === 0 ? null : Math.max(...most) };
+  if (new Set(maxVUsValues).size > 1 || (maxVUsValues.length > 0 && maxVUsValues.length < list.length))
+    notes.add("maxVusers cannot differ between phases; the highest value applies to all of them");
+  return { stages, maxVUs: maxVUsValues.length === 0 ? null : Math.max(...maxVUsValues) };
 }
 
 function stagesOf(phase: Values, notes: Notes): Stage[] {
@@ -43,10 +43,10 @@ function stagesOf(phase: Values, notes: Notes): Stage[] {
     arrivalCount === undefined ? numberOf(arrivalRate) : (numberOf(arrivalCount) ?? Number.NaN) / (lasts?.seconds ?? 1);
   const to = rampTo === undefined ? from : numberOf(rampTo);
   if (lasts === null || from === null || to === null || Number.isNaN(from)) {
-    notes.add("has a duration or rate that is no number, and is left out");
+    notes.add("has a duration or rate that is not a number and was omitted");
     return [];
   }
-  // A phase begins with its own rate, whatever the one before ended with.
+  // A zero-length stage jumps to the phase's starting rate, regardless of where the previous phase ended.
   return [
     { duration: "0s", target: from },
     { duration: lasts.text, target: to },

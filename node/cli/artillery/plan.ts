@@ -1,4 +1,4 @@
-// A test script of Artillery as a plan, with what of it has no counterpart.
+// Converts an Artillery script to a plan and lists the parts that have no equivalent.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { isMap } from "../../plan/syntax/schema-kit.ts";
@@ -13,11 +13,11 @@ import { durationOf, merged, type Values } from "./values.ts";
 
 export interface Converted {
   readonly plan: Values;
-  /** `where: what`. */
+  /** Each note has the form `place: message`. */
   readonly notes: readonly string[];
 }
 
-/** What of each map is understood, or changes nothing. */
+/** These keys of each config section are either converted or safe to ignore. */
 const KNOWN = {
   config: [
     "target",
@@ -41,7 +41,7 @@ export function isArtillery(script: unknown): script is Values {
   return isMap(script) && isMap(script["config"]) && Array.isArray(script["scenarios"]);
 }
 
-/** `name`: of the plan. @throws LoadswarmError USAGE for an environment that there is not */
+/** Converts a script to a plan called `name`. @throws LoadswarmError USAGE if the script lacks the environment */
 export function convertArtillery(script: Values, name: string, environment: string | null, read: ReadFile): Converted {
   const notes = new Notes();
   const at = notes.below("config");
@@ -54,12 +54,12 @@ export function convertArtillery(script: Values, name: string, environment: stri
       (key) => !(KNOWN[what as keyof typeof KNOWN] as readonly string[]).includes(key),
     );
     for (const key of unknown)
-      (what === "config" ? at : at.below(what)).below(key).add("has no counterpart and is left out");
+      (what === "config" ? at : at.below(what)).below(key).add("has no equivalent and was omitted");
   }
   for (const hook of ["before", "after"])
-    if (script[hook] !== undefined) notes.below(hook).add("has no counterpart and is left out");
+    if (script[hook] !== undefined) notes.below(hook).add("has no equivalent and was omitted");
   const target = URL.parse(String(config["target"] ?? ""));
-  if (target === null) at.below("target").add("is no URL; name the target in the plan, or with --target-url");
+  if (target === null) at.below("target").add("is not a URL; set the target in the plan or with --target-url");
   const user = (): UserDefaults => ({
     path: target === null ? "" : target.pathname.replace(/\/$/, ""),
     headers: lowerCased(defaults["headers"], at.below("defaults")),
@@ -75,7 +75,7 @@ export function convertArtillery(script: Values, name: string, environment: stri
   );
   const tables = { ...data, ...rangesOf(notes) };
   const thresholds = thresholdsOf({ ...mapAt("ensure", plugins), ...mapAt("ensure") }, at.below("ensure"));
-  // A check that fails ends Artillery with an error.
+  // With the expect plugin, a failed check makes Artillery exit with an error. This threshold does the same.
   if (isMap(plugins["expect"]) && scenarios.haveChecks) thresholds["checks"] = ["rate>=1"];
   const plan = {
     name,
@@ -91,13 +91,14 @@ function configOf(config: Values, environment: string | null, notes: Notes): Val
   const environments = isMap(config["environments"]) ? config["environments"] : {};
   const names = Object.keys(environments).join(", ");
   if (environment === null) {
-    if (names !== "") notes.below("environments").add(`none was chosen: --environment takes ${names}`);
+    if (names !== "")
+      notes.below("environments").add(`no environment was applied; choose one with --environment: ${names}`);
     return config;
   }
   if (isMap(environments[environment])) return merged(config, environments[environment]) as Values;
   throw new LoadswarmError(
     "USAGE",
-    `--environment: the script has no ${environment}`,
-    names === "" ? "Leave it out." : `It has ${names}.`,
+    `--environment: the script has no environment called ${environment}`,
+    names === "" ? "The script defines no environments. Leave the option out." : `Choose one of: ${names}.`,
   );
 }

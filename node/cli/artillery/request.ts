@@ -1,4 +1,4 @@
-// One request of an Artillery flow as a step of a plan.
+// Converts one request of an Artillery flow to a step of a plan.
 
 import { METHODS } from "../../plan/schema/request.ts";
 import { isMap } from "../../plan/syntax/schema-kit.ts";
@@ -6,18 +6,18 @@ import type { Notes } from "./notes.ts";
 import { template, templates } from "./templates.ts";
 import { durationOf, listOf, numberOf, type Values } from "./values.ts";
 
-/** What all requests of a user have. */
+/** These defaults apply to every request of an Artillery user. */
 export interface UserDefaults {
-  /** Path that the target has, which comes before that of the request. */
+  /** The path of the target URL is prepended to the path of each request. */
   readonly path: string;
-  /** By lower-case name, in the words of a plan. */
+  /** The default headers have lower-case names, and their templates are already converted. */
   readonly headers: Values;
-  /** What the user has been told to send so far: it goes on sending them. */
+  /** Cookies accumulate here, because a user keeps sending a cookie once a request has set it. */
   readonly cookies: Values;
   readonly timeout: string | null;
 }
 
-const UNDERSTOOD = [
+const SUPPORTED_KEYS = [
   "url",
   "uri",
   "name",
@@ -36,14 +36,14 @@ const UNDERSTOOD = [
   "followRedirect",
 ];
 
-/** Null if it is none. */
+/** Converts a request step. Returns null if the step is not a request. */
 export function requestOf(step: Values, defaults: UserDefaults, notes: Notes): Values | null {
   const method = METHODS.find((each) => isMap(step[each]) || typeof step[each] === "string");
   if (method === undefined) return null;
   const at = notes.below(method);
   const options: Values = isMap(step[method]) ? step[method] : { url: step[method] };
   for (const key of Object.keys(options))
-    if (!UNDERSTOOD.includes(key)) at.add(`${key} has no counterpart and is left out`);
+    if (!SUPPORTED_KEYS.includes(key)) at.add(`${key} has no equivalent and was omitted`);
   if (isMap(options["cookie"])) Object.assign(defaults.cookies, templates(options["cookie"], at));
   const headers = { ...defaults.headers, ...headersOf(options, defaults.cookies, at) };
   const timeout = durationOf(options["timeout"])?.text ?? defaults.timeout;
@@ -85,7 +85,9 @@ function headersOf({ headers, auth }: Values, cookies: Values, notes: Notes): Va
   if (!isMap(auth)) return found;
   const login = `${String(auth["user"] ?? "")}:${String(auth["pass"] ?? "")}`;
   if (login.includes("{{"))
-    notes.add("auth has variables, which cannot be encoded as Basic credentials; send the header yourself");
+    notes.add(
+      "auth contains variables, which cannot be encoded as Basic credentials; set the authorization header yourself",
+    );
   else found["authorization"] = `Basic ${Buffer.from(login).toString("base64")}`;
   return found;
 }
@@ -95,13 +97,13 @@ function bodyOf(options: Values, notes: Notes): Values {
   if (key === undefined) return {};
   if (key === "json" && /"\{\{[^{}"]*\}\}"/.test(JSON.stringify(options[key]))) {
     notes.add(
-      "a variable by itself is text in json; if it is to be a number, write the JSON under body, without quotes around it",
+      "a variable under json is always sent as a string; to send a number, write the JSON under body and leave the variable unquoted",
     );
   }
   return { [key]: templates(options[key], notes) };
 }
 
-/** `expect` of the plugin, and the older `match`. */
+/** Converts the checks of Artillery's expect plugin and of its older `match` option. */
 function expectOf({ expect, match }: Values, notes: Notes): Values {
   const found: Values = {};
   const headers: Values = {};
@@ -113,13 +115,13 @@ function expectOf({ expect, match }: Values, notes: Notes): Values {
         found["status"] = Array.isArray(value) ? statuses : statuses[0];
       else if (key === "headerEquals" && Array.isArray(value)) headers[String(value[0]).toLowerCase()] = value[1];
       else if (key === "contentType" && String(value).includes("/")) headers["content-type"] = value;
-      else notes.add(`the check ${key} has no counterpart and is left out`);
+      else notes.add(`the check ${key} has no equivalent and was omitted`);
     }
   }
   for (const each of listOf(match)) {
     const { json: path, value } = isMap(each) ? each : {};
     if (typeof path !== "string" || String(value).includes("{{"))
-      notes.add("match compares with what no check can, and is left out");
+      notes.add("match was omitted: a check can only compare a JSON path with a constant");
     else json[jsonPath(path)] = value;
   }
   return { ...found, ...filled("headers", headers), ...filled("json", json) };
@@ -130,16 +132,16 @@ function captureOf(capture: unknown, notes: Notes): Values {
   for (const each of listOf(capture)) {
     const { as, json, header, regexp, group } = isMap(each) ? each : {};
     if (typeof as !== "string" || (json ?? header ?? regexp) === undefined)
-      notes.add(`only json, header and regexp can be captured: ${String(as)} is left out`);
+      notes.add(`the capture ${String(as)} was omitted: only json, header and regexp captures are supported`);
     else
       found[as] =
         json !== undefined ? { json: jsonPath(String(json)) } : header !== undefined ? { header } : { regex: regexp };
-    if (group !== undefined && group !== 1) notes.add("the first group counts, whatever group says");
+    if (group !== undefined && group !== 1) notes.add("group is ignored; the first group of the regexp is captured");
   }
   return found;
 }
 
-/** `$.items.0.id` is one of the ways to write `$.items[0].id`. */
+/** Rewrites array indexes in a JSON path, so that `$.items.0.id` becomes `$.items[0].id`. */
 function jsonPath(path: string): string {
   return path.replace(/\.(\d+)(?=\.|\[|$)/g, "[$1]");
 }

@@ -1,4 +1,4 @@
-// Artillery's scenarios, which share the users by weight, as those of a plan, each with its own rate.
+// Converts Artillery's scenarios, which share one arrival rate by weight, to scenarios that each have their own rate.
 
 import { isMap } from "../../plan/syntax/schema-kit.ts";
 import { flowOf } from "./flow.ts";
@@ -8,10 +8,10 @@ import type { UserDefaults } from "./request.ts";
 import { numberOf, type Values } from "./values.ts";
 
 const HOOKS = ["beforeScenario", "afterScenario", "beforeRequest", "afterResponse", "onError"];
-/** Rates are split by weight, and written without the rounding of a double. */
+/** Rates split by weight are rounded to this many decimals to hide floating-point error. */
 const DECIMALS = 6;
 
-/** `user`: what a new one begins with. */
+/** Converts all HTTP scenarios of a script. `user` returns fresh request defaults for each scenario. */
 export function scenariosOf(
   scenarios: readonly unknown[],
   load: Load,
@@ -27,9 +27,10 @@ export function scenariosOf(
     const at = notes.below("scenarios").below(i);
     if (!isMap(scenario) || weightOf(scenario) === 0) continue;
     const { engine = "http", name } = scenario;
-    if (engine !== "http") at.add(`speaks ${String(engine)}, and is left out with its part of the users`);
+    if (engine !== "http")
+      at.add(`uses the ${String(engine)} engine and was omitted, along with its share of the users`);
     if (engine !== "http") continue;
-    for (const hook of HOOKS) if (scenario[hook] !== undefined) at.add(`${hook} calls a function, and is left out`);
+    for (const hook of HOOKS) if (scenario[hook] !== undefined) at.add(`${hook} calls a function and was omitted`);
     const { steps, times } = flowOf(scenario["flow"], user(), at.below("flow"));
     haveChecks ||= steps.some((step) => step["expect"] !== undefined);
     const flow = steps.map((step) =>
@@ -49,7 +50,7 @@ export function scenariosOf(
   return { byName, haveChecks };
 }
 
-/** The name itself or, if it is taken, with a number behind it; taken from then on. */
+/** Returns the wanted name, with a number appended if it is taken, and adds the result to `taken`. */
 function unique(wanted: string, before: string, taken: Set<string>): string {
   let name = wanted;
   for (let number = 2; taken.has(name); number++) name = `${wanted}${before}${number}`;
@@ -57,31 +58,31 @@ function unique(wanted: string, before: string, taken: Set<string>): string {
   return name;
 }
 
-/** Users keep cookies and follow redirects, unless each of their requests says that they do not. */
+/** Artillery's users keep cookies. They also follow redirects, unless every request of the flow turns that off. */
 function httpOf(flow: unknown, notes: Notes): Values {
-  const said = Array.from(
+  const redirectOptOuts = Array.from(
     JSON.stringify(flow ?? []).matchAll(/"followRedirect":(true|false)/g),
     ([, value]) => value === "false",
   );
   const requests = Array.from(JSON.stringify(flow ?? []).matchAll(/"(?:url|uri)":/g)).length;
-  const follows = !said.includes(true) || said.filter((isNot) => isNot).length < requests;
-  if (follows && said.includes(true))
-    notes.add("followRedirect holds for all requests of a scenario; here they follow");
+  const follows = !redirectOptOuts.includes(true) || redirectOptOuts.filter((isNot) => isNot).length < requests;
+  if (follows && redirectOptOuts.includes(true))
+    notes.add("followRedirect cannot differ within a scenario; all of its requests follow redirects");
   return follows ? { cookies: true, redirects: 10 } : { cookies: true };
 }
 
 function executorOf({ stages, maxVUs }: Load, part: number): Values {
   const rate = (target: number) => Number((target * part).toFixed(DECIMALS));
-  const most = maxVUs === null ? {} : { maxVUs: Math.max(1, Math.ceil(maxVUs * Math.min(1, part))) };
+  const maxVUsValues = maxVUs === null ? {} : { maxVUs: Math.max(1, Math.ceil(maxVUs * Math.min(1, part))) };
   const [jump, only, ...others] = stages;
   if (others.length === 0 && jump !== undefined && jump.target === only!.target) {
-    return { executor: "constant-arrival-rate", rate: rate(only!.target), duration: only!.duration, ...most };
+    return { executor: "constant-arrival-rate", rate: rate(only!.target), duration: only!.duration, ...maxVUsValues };
   }
-  // A stage that begins where the one before has ended needs no jump.
+  // A zero-length stage is dropped if the previous stage already ends at its rate.
   const needed = stages.filter((stage, i) => stage.duration !== "0s" || (stages[i - 1]?.target ?? 0) !== stage.target);
   return {
     executor: "ramping-arrival-rate",
     stages: needed.map(({ duration: lasts, target }) => ({ duration: lasts, target: rate(target) })),
-    ...most,
+    ...maxVUsValues,
   };
 }

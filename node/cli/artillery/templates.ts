@@ -1,4 +1,4 @@
-// Artillery's templates in the words of a plan, which knows names only.
+// Converts Artillery's templates to plan templates, which support only plain names.
 
 import type { Notes } from "./notes.ts";
 
@@ -6,15 +6,17 @@ const REFERENCE = /\{\{\{?\s*([^{}]*?)\s*\}?\}\}/g;
 const NAME = /^[A-Za-z_]\w*$/;
 const ENVIRONMENT = /^\$(?:processEnvironment|env)\.([A-Za-z_]\w*)$/;
 const RANDOM_NUMBER = /^\$randomNumber\(\s*(-?\d+)\s*,\s*(-?\d+)\s*\)$/;
-/** A column has so many rows at most. */
+/** A `$randomNumber` range becomes a data column only if it has at most this many values. */
 const MAX_RANGE = 1000;
 
-/** Text with its references replaced; those that mean nothing in a plan are noted and stay, so that `validate` finds them. */
+/**
+ * Converts the references in a text. Unsupported ones get a note and stay in place, so that `validate` reports them.
+ */
 export function template(text: string, notes: Notes): string {
   return text.replace(REFERENCE, (whole, inside: string) => {
     const replaced = referenceOf(inside, notes);
     if (replaced !== null) return replaced;
-    notes.add(`${whole} has no counterpart; capture a value under a plain name, or give it a column of data`);
+    notes.add(`${whole} has no equivalent; capture the value under a plain name, or put it in a data column`);
     return whole;
   });
 }
@@ -28,7 +30,7 @@ function referenceOf(inside: string, notes: Notes): string | null {
   }
   if (/^\$(?:uuid|randomUUID|randomString)\b/.test(inside)) {
     notes.add(
-      `$${/\w+/.exec(inside)![0]} is the name of the run and the number of the iteration: as there, one for each user`,
+      `$${/\w+/.exec(inside)![0]} was replaced by the run id and the iteration number, which is also unique for each user`,
     );
     return "{{ run }}-{{ iterationInTest }}";
   }
@@ -36,16 +38,16 @@ function referenceOf(inside: string, notes: Notes): string | null {
   if (range === null) return null;
   const [first, last] = [Number(range[1]), Number(range[2])];
   if (last >= first && last - first < MAX_RANGE) return `{{ ${notes.range(first, last)} }}`;
-  notes.add(`${inside} is any whole number, not one of that range`);
+  notes.add(`${inside} was replaced by a random integer that is not limited to that range`);
   return "{{ randomInt }}";
 }
 
-/** The same within any value. */
+/** Converts the references in every string of a nested value. */
 export function templates(value: unknown, notes: Notes): unknown {
   return inTexts(value, (text) => template(text, notes));
 }
 
-/** What a round of a loop calls itself, filled in. */
+/** Fills in `$loopCount` and `$loopElement` for one round of an unrolled loop. */
 export function inRound(step: unknown, count: unknown, element: unknown): unknown {
   return inTexts(step, (text) =>
     text.replace(/\{\{\s*\$loopCount\s*\}\}/g, String(count)).replace(/\{\{\s*\$loopElement\s*\}\}/g, String(element)),

@@ -1,30 +1,30 @@
-// How many agents a plan needs, what each of them and the swarm will use, and which limit breaks first.
+// Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
 import { IN_FLIGHT_PER_WORKER } from "../../load/limits.ts";
 import type { Demand } from "./demand.ts";
 
 export interface Machines {
   readonly nodeCores: number;
-  /** How many there are; null = as many as it takes. */
+  /** This is the number of available nodes. Null means as many as the plan needs. */
   readonly nodes: number | null;
   readonly requestsPerCore: number;
-  /** Addresses, each with a port, that the target has. */
+  /** The target has this many distinct pairs of address and port. */
   readonly targetAddresses: number;
-  /** Of one request and its answer, with headers. */
+  /** This is the size of one request plus its response, including headers. */
   readonly exchangeBytes: number;
   readonly nodeGbps: number;
   readonly ports: number;
   readonly conntrack: number;
 }
 
-/** One of the things that can run out. */
+/** A limit describes one resource that can run out. */
 export interface Limit {
   readonly name: string;
   readonly need: number;
   readonly limit: number;
-  /** need / limit */
+  /** The utilisation is `need / limit`. */
   readonly used: number;
-  /** Where the numbers come from. */
+  /** The origin says whether the figures are measured, configured, computed or simulated. */
   readonly origin: string;
 }
 
@@ -35,7 +35,7 @@ export interface Capacity {
   readonly perAgent: {
     readonly requestsPerSecond: number;
     readonly connections: number;
-    /** What its limit should be, at least. */
+    /** The agent's memory limit should be at least this high. */
     readonly memoryMiB: number;
     readonly megabitsPerSecond: number;
   };
@@ -44,40 +44,43 @@ export interface Capacity {
     readonly samplesPerSecond: number;
     readonly bytesPerSecond: number;
   };
-  /** The fullest first. */
+  /** The limits are sorted by utilisation, highest first. */
   readonly limits: readonly Limit[];
 }
 
-/** Left to the kubelet, the system and the agent's own control thread. */
-const CORES_LEFT = 1;
-/** A limit is not planned to be used further than this: shares are uneven while agents come and go. */
+/** This many cores per node are reserved for the kubelet, the system and the agent's main thread. */
+const RESERVED_CORES = 1;
+/** The estimate uses at most this fraction of any limit, because shares are uneven while agents join and leave. */
 const HEADROOM = 0.7;
-/** Fewer cannot tell a dead agent from a cut network. */
-const FEWEST_AGENTS = 3;
-/** Largest swarm that was simulated. */
+/** A swarm of fewer agents cannot distinguish a crashed agent from a network partition. */
+const MIN_AGENTS = 3;
+/** This is the size of the largest swarm that has been simulated. */
 const MAX_AGENTS = 3000;
-/** Linux keeps the port of a closed connection for 60 s, and its conntrack entry for 120 s. */
+/** Linux reserves the port of a closed connection for 60 s and keeps its conntrack entry for 120 s. */
 const TIME_WAIT_S = 60;
 const CONNTRACK_TIME_WAIT_S = 120;
-/** containerd's default for a container. */
+/** This is containerd's default limit on open files per container. */
 const FILES = 1_048_576;
-/** Of the process beside its sockets: libp2p's links, threads, logs. */
+/** An agent needs this many file descriptors besides target connections, for libp2p links, threads and logs. */
 const OWN_FILES = 300;
-/** Resident, measured with 1 to 8 workers; an iteration in flight with its connection is about 10 kB. */
+/**
+ * These resident memory sizes were measured with 1 to 8 load threads. An iteration in flight takes about 10 kB with its
+ * connection.
+ */
 const AGENT_MIB = 130;
 const WORKER_MIB = 17;
 const ITERATION_KIB = 10;
-/** Remote write: series per agent, and fewer where more agents than this make too many. */
+/** An agent pushes about this many series by remote write, and fewer in swarms above `LEAN_ABOVE_AGENTS`. */
 const SERIES = 250;
 const LEAN_SERIES = 100;
 const LEAN_ABOVE_AGENTS = 500;
 const PUSH_EVERY_S = 5;
-/** Of one series in a compressed push. */
+/** One series takes this many bytes in a compressed push. */
 const SERIES_BYTES = 36;
 
 export function capacityFor(demand: Demand, machines: Machines): Capacity {
-  const workers = Math.max(1, machines.nodeCores - CORES_LEFT);
-  const agents = machines.nodes ?? fewest(demand, machines, workers);
+  const workers = Math.max(1, machines.nodeCores - RESERVED_CORES);
+  const agents = machines.nodes ?? minAgentsFor(demand, machines, workers);
   const limits = limitsOf(demand, machines, workers, agents).sort((a, b) => b.used - a.used);
   const memoryMiB = AGENT_MIB + WORKER_MIB * workers + (ITERATION_KIB * demand.iterationsInFlight) / agents / 1024;
   const seriesPerAgent = agents > LEAN_ABOVE_AGENTS ? LEAN_SERIES : SERIES;
@@ -97,12 +100,12 @@ export function capacityFor(demand: Demand, machines: Machines): Capacity {
   };
 }
 
-/** Agents with which no limit is used further than planned. */
-function fewest(demand: Demand, machines: Machines, workers: number): number {
+/** Returns the smallest number of agents that keeps every limit within the headroom. */
+function minAgentsFor(demand: Demand, machines: Machines, workers: number): number {
   const alone = limitsOf(demand, machines, workers, 1).filter(({ name }) => name !== MEMBERS);
-  // Everything but the process's own files is shared out evenly.
+  // Every need except the agent's own file descriptors is divided evenly among the agents.
   const needed = alone.map(({ used }) => Math.ceil(used / HEADROOM - 1e-9));
-  return Math.max(FEWEST_AGENTS, ...needed);
+  return Math.max(MIN_AGENTS, ...needed);
 }
 
 const MEMBERS = "members of the swarm";

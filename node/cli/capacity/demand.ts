@@ -1,21 +1,21 @@
-// What a plan asks of the whole swarm at most: requests, connections, and how they come and go.
+// Computes a plan's peak demand on the whole swarm: requests, iterations, open connections and closed connections.
 
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Executor, Plan, Scenario } from "../../plan/types.ts";
 
-/** Each is the most there is at any moment: what is full first need not be full when most requests are made. */
+/** Each figure is a separate maximum, because a resource may run out at another time than the peak request rate. */
 export interface Demand {
-  /** Iterations that begin. */
+  /** This many iterations start per second. */
   readonly iterationsPerSecond: number;
-  /** Under way at once, those that think included, if every answer takes as long as assumed. */
+  /** This many iterations are in flight at the assumed latency, including those in a think step. */
   readonly iterationsInFlight: number;
   readonly requestsPerSecond: number;
-  /** Connections in use at once, if every answer takes as long as assumed. */
+  /** This many connections are in use at the assumed latency. */
   readonly connections: number;
-  /** New connections per second whose ports the kernel keeps for a while after them: `close: close`. */
+  /** This many connections are closed per second with `close: close`, which leaves their ports in TIME_WAIT. */
   readonly closedPerSecond: number;
-  /** When most requests are made, milliseconds since the start of the run. */
+  /** The request rate peaks this many milliseconds after the start of the run. */
   readonly atMs: number;
 }
 
@@ -27,19 +27,21 @@ const NONE: Demand = {
   closedPerSecond: 0,
   atMs: 0,
 };
-/** Just before a scenario's end it is still on. */
+/** Demand is also sampled this long before the end of each stage, when the stage is still active. */
 const JUST_BEFORE_MS = 1e-3;
 
-/** `latencyMs` is what each answer is assumed to take. */
+/** Returns the peak demand of a plan, assuming that every response takes `latencyMs`. */
 export function peakDemand(plan: Plan, latencyMs: number): Demand {
   const moments = plan.scenarios.flatMap((scenario) => momentsOf(scenario)).sort((a, b) => a - b);
   const demands = moments.map((atMs) =>
     plan.scenarios.map((one) => demandAt(one, atMs, latencyMs)).reduce(sum, { ...NONE, atMs }),
   );
-  return demands.reduce(most, NONE);
+  return demands.reduce(maxOf, NONE);
 }
 
-/** Rates are linear between these, so that their sum is greatest at one of them. */
+/**
+ * Returns the times of a scenario's stage boundaries. Rates are linear in between, so their sum peaks at a boundary.
+ */
 function momentsOf({ executor, startTimeMs }: Scenario): number[] {
   const stages = "curve" in executor ? executor.curve.stages : "stages" in executor ? executor.stages : [];
   const ends: number[] = [];
@@ -49,7 +51,7 @@ function momentsOf({ executor, startTimeMs }: Scenario): number[] {
   return [startTimeMs, ...ends.flatMap((end) => [end - JUST_BEFORE_MS, end])];
 }
 
-function most(a: Demand, b: Demand): Demand {
+function maxOf(a: Demand, b: Demand): Demand {
   return {
     iterationsPerSecond: Math.max(a.iterationsPerSecond, b.iterationsPerSecond),
     iterationsInFlight: Math.max(a.iterationsInFlight, b.iterationsInFlight),
@@ -81,7 +83,7 @@ function demandAt(scenario: Scenario, atMs: number, latencyMs: number): Demand {
   const elapsedMs = atMs - scenario.startTimeMs;
   const iterationsPerSecond = iterationRate(scenario.executor, elapsedMs, iterationMs);
   const requestsPerSecond = iterationsPerSecond * requests;
-  // Little's law: what is on at once is how much begins per second times how long it takes.
+  // By Little's law, concurrency equals the arrival rate times the duration.
   const iterationsInFlight = (iterationsPerSecond * iterationMs) / 1000;
   const connections = (requestsPerSecond * latencyMs) / 1000;
   const closedPerSecond = scenario.http?.close === "close" ? requestsPerSecond : 0;

@@ -1,4 +1,4 @@
-// One request to an agent's HTTP API, with errors a user can act on.
+// Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
 
 import { type ErrorCode, LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -6,15 +6,19 @@ import type { Fault } from "../../plan/types.ts";
 import { printable } from "../../summary/format.ts";
 import { whileAlive } from "./liveness-timeout.ts";
 
-/** To connect and to answer in full. An agent that takes longer is as good as gone, unless it has to ask others. */
+/**
+ * The timeout covers connecting and the whole response. A slower agent counts as gone, unless it is querying its swarm.
+ */
 const TIMEOUT_MS = 3000;
-/** A summary of 600 intervals is under 200 kB; a list of 3,000 members under 1 MB. */
-export const MAX_ANSWER_BYTES = 16 * 1024 * 1024;
+/**
+ * The size limit is generous: a summary of 600 intervals is under 200 kB, and a list of 3,000 members is under 1 MB.
+ */
+export const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 
 export interface PublishResponse {
   readonly run: string;
   readonly plan: string;
-  /** RFC 3339; null while the run waits for its minimum of agents. */
+  /** The start time is in RFC 3339 format, or null while the run waits for its minimum number of agents. */
   readonly startsAt: string | null;
   readonly members: number;
   readonly acceptedBy: string;
@@ -26,9 +30,9 @@ export interface Member {
   readonly zone: string;
   readonly state: string;
   readonly weight: number;
-  /** Share of the swarm's rate, 0 to 1. */
+  /** The member's share of the swarm's rate is between 0 and 1. */
   readonly share: number;
-  /** Origin of the member's own HTTP API; empty if it has none. */
+  /** This is the origin of the member's HTTP API, or empty if it has no API. */
   readonly api: string;
 }
 
@@ -42,9 +46,9 @@ export interface RunEntry {
   readonly run: string;
   readonly plan: string;
   readonly state: Summary["state"];
-  /** RFC 3339; null while the run waits for its minimum of agents. */
+  /** The start time is in RFC 3339 format, or null while the run waits for its minimum number of agents. */
   readonly startsAt: string | null;
-  /** Times what its plan says. */
+  /** The run's current rate is its planned rate multiplied by this factor. */
   readonly factor: number;
 }
 
@@ -58,14 +62,15 @@ const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
   422: "PLAN_INVALID",
 };
 
-/** An agent refused what was asked; `faults` are what it found wrong with a plan. */
+/** An agent rejected the request with a 4xx status. If the request was a plan, `faults` lists the plan's errors. */
 export class RefusedError extends LoadswarmError {
   readonly status: number;
   readonly faults: readonly Fault[];
 
   constructor(base: string, status: number, message: string, hint: unknown, faults: readonly Fault[]) {
-    const said = typeof hint === "string" && hint !== "" ? printable(hint) : `Answered by the agent at ${base}.`;
-    super(CODE_OF_STATUS[status] ?? "USAGE", printable(message), said);
+    const detail =
+      typeof hint === "string" && hint !== "" ? printable(hint) : `This error came from the agent at ${base}.`;
+    super(CODE_OF_STATUS[status] ?? "USAGE", printable(message), detail);
     this.status = status;
     this.faults = faults;
   }
@@ -73,17 +78,17 @@ export class RefusedError extends LoadswarmError {
 
 export interface Call {
   readonly method: "GET" | "POST" | "PATCH";
-  /** Below the agent's origin, e.g. `/api/v1/runs`. */
+  /** The path is relative to the agent's origin, for example `/api/v1/runs`. */
   readonly path: string;
   readonly body?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** The agent gathers the answer from its swarm, which takes as long as its members are far from each other. */
+  /** The agent must query its whole swarm to respond, so the client waits for as long as the agent stays alive. */
   readonly isGathered?: true;
 }
 
 /**
- * Asks the agent at the origin `base`.
- * @throws LoadswarmError UNREACHABLE when nobody answers, or not as an agent would; RefusedError for 4xx.
+ * Sends a request to the agent at the origin `base` and returns the JSON response.
+ * @throws LoadswarmError UNREACHABLE if there is no response or it is not from an agent; RefusedError for a 4xx status.
  */
 export async function call(
   base: string,
@@ -109,72 +114,76 @@ export async function call(
   } finally {
     liveness.end();
   }
-  const answer = parseObject(text);
-  if (status >= 200 && status < 300 && answer !== null) return answer;
-  if (status >= 400 && status < 500 && typeof answer?.["error"] === "string") {
-    throw new RefusedError(base, status, answer["error"], answer["hint"], faultsOf(answer["faults"]));
+  const json = parseObject(text);
+  if (status >= 200 && status < 300 && json !== null) return json;
+  if (status >= 400 && status < 500 && typeof json?.["error"] === "string") {
+    throw new RefusedError(base, status, json["error"], json["hint"], diagnosticsOf(json["faults"]));
   }
-  if (answer?.["code"] === "UNREACHABLE") {
+  if (json?.["code"] === "UNREACHABLE") {
     throw new LoadswarmError(
       "UNREACHABLE",
-      `${base}: ${printable(String(answer["error"]))}`,
-      printable(String(answer["hint"])),
+      `${base}: ${printable(String(json["error"]))}`,
+      printable(String(json["hint"])),
     );
   }
-  const said = typeof answer?.["error"] === "string" ? `: ${answer["error"]}` : "";
+  const detail = typeof json?.["error"] === "string" ? `: ${json["error"]}` : "";
   throw unreachable(
     base,
-    answer === null ? `what answers there is no agent (HTTP ${status})` : `HTTP ${status}${said}`,
+    json === null ? `HTTP ${status} from a server that is not an agent` : `HTTP ${status}${detail}`,
   );
 }
 
-export const VERSION_HINT = "Is it an agent, and of the same version as this command?";
+export const VERSION_HINT = "Check that the URL points to an agent of the same version as this command.";
 
-/** A run's summary. @throws as `call` */
+/** Fetches the summary of a run. Throws the same errors as `call`. */
 export async function fetchSummary(
   caller: (call: Call) => Promise<Record<string, unknown>>,
   run: string,
 ): Promise<Summary> {
-  const answer = await caller({ method: "GET", path: runPath(run), isGathered: true });
-  if (answer["schema"] === "loadswarm.summary/1") return answer as unknown as Summary;
-  throw new LoadswarmError("UNREACHABLE", `run ${run}: the agent's answer is no loadswarm.summary/1`, VERSION_HINT);
+  const json = await caller({ method: "GET", path: runPath(run), isGathered: true });
+  if (json["schema"] === "loadswarm.summary/1") return json as unknown as Summary;
+  throw new LoadswarmError(
+    "UNREACHABLE",
+    `run ${run}: the agent's response is not a loadswarm.summary/1 document`,
+    VERSION_HINT,
+  );
 }
 
 export const runPath = (run: string): string => `/api/v1/runs/${encodeURIComponent(run)}`;
 
-/** The swarm as an agent sees it. @throws as `call` */
+/** Fetches the swarm's members as one agent sees them. Throws the same errors as `call`. */
 export async function fetchMembers(caller: (call: Call) => Promise<Record<string, unknown>>): Promise<MembersResponse> {
-  const answer = await caller({ method: "GET", path: "/api/v1/members" });
-  if (Array.isArray(answer["members"])) return answer as unknown as MembersResponse;
-  throw new LoadswarmError("UNREACHABLE", "the agent's answer is no list of members", VERSION_HINT);
+  const json = await caller({ method: "GET", path: "/api/v1/members" });
+  if (Array.isArray(json["members"])) return json as unknown as MembersResponse;
+  throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of members", VERSION_HINT);
 }
 
-/** The runs an agent knows, latest first. @throws as `call` */
+/** Fetches the runs that an agent knows, newest first. Throws the same errors as `call`. */
 export async function fetchRuns(caller: (call: Call) => Promise<Record<string, unknown>>): Promise<RunEntry[]> {
   const { runs } = await caller({ method: "GET", path: "/api/v1/runs" });
   if (!Array.isArray(runs))
-    throw new LoadswarmError("UNREACHABLE", "the agent's answer is no list of runs", VERSION_HINT);
+    throw new LoadswarmError("UNREACHABLE", "the agent's response is not a list of runs", VERSION_HINT);
   return runs as RunEntry[];
 }
 
 export function unreachable(base: string, reason: string, cause?: unknown): LoadswarmError {
-  const hint = "Is an agent running there? Start one with: loadswarm agent. Or name another one with --to URL.";
-  return new LoadswarmError("UNREACHABLE", `no agent answers at ${base} (${reason})`, hint, cause);
+  const hint = "Is an agent running there? Start one with `loadswarm agent`, or choose another one with --to URL.";
+  return new LoadswarmError("UNREACHABLE", `cannot reach an agent at ${base} (${reason})`, hint, cause);
 }
 
 const REASONS: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
   ECONNRESET: "connection reset",
   ENOTFOUND: "unknown host name",
-  EAI_AGAIN: "host name cannot be resolved now",
+  EAI_AGAIN: "temporary DNS failure",
   EHOSTUNREACH: "no route to host",
   UND_ERR_SOCKET: "connection closed",
-  ERR_SSL_WRONG_VERSION_NUMBER: "it speaks no TLS: write http://",
+  ERR_SSL_WRONG_VERSION_NUMBER: "the server does not use TLS; use http://",
 };
 
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (error.name === "TimeoutError") return `no answer within ${TIMEOUT_MS / 1000} s`;
+  if (error.name === "TimeoutError") return `no response within ${TIMEOUT_MS / 1000} s`;
   const cause = error.cause instanceof Error ? error.cause : error;
   const code = "code" in cause ? String(cause.code) : "";
   return REASONS[code] ?? (cause.message || code);
@@ -185,7 +194,7 @@ async function boundedText(response: Response): Promise<string> {
   let sizeBytes = 0;
   for await (const chunk of response.body ?? []) {
     sizeBytes += chunk.length;
-    if (sizeBytes > MAX_ANSWER_BYTES) throw new Error("its answer is too long");
+    if (sizeBytes > MAX_RESPONSE_BYTES) throw new Error("the response is too large");
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");
@@ -202,7 +211,7 @@ function parseObject(text: string): Record<string, unknown> | null {
   }
 }
 
-function faultsOf(value: unknown): Fault[] {
+function diagnosticsOf(value: unknown): Fault[] {
   if (!Array.isArray(value)) return [];
   return value.slice(0, 100).map((each) => ({
     path: printable(String(each?.path ?? "")),

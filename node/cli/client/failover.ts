@@ -1,70 +1,70 @@
-// A client that outlives the agent it talks to: it learns where the others answer and goes on with one of them.
+// Implements an API client that learns the addresses of the other agents and fails over to one if its agent dies.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
 import { type Call, call, RefusedError } from "./client.ts";
 
-/** How often the list of other agents is brought up to date. */
-const LEARN_EVERY_MS = 5000;
-/** Between two rounds over all known agents when none answers. */
+/** The client refreshes its list of agents at this interval. */
+const REFRESH_MS = 5000;
+/** The client waits this long before it tries all known agents again, after none has responded. */
 const RETRY_MS = 500;
-/** Other agents remembered. More would only lengthen the time until all have been tried. */
+/** The client remembers at most this many agents. More would only make each round of attempts longer. */
 const MAX_KNOWN = 64;
 
 export interface FailoverOptions {
-  /** None of the known agents answering for this long is the end. */
+  /** The client gives up when no known agent has responded for this long. */
   readonly giveUpMs?: number;
-  /** Told once per agent that is given up, and where the client goes on. */
+  /** The client calls this once per failover, with the old origin, the new origin and the reason. */
   readonly onMoved?: (from: string, to: string, why: string) => void;
 }
 
 export class FailoverClient {
   readonly #giveUpMs: number;
   readonly #onMoved: NonNullable<FailoverOptions["onMoved"]>;
-  /** In the order in which they are tried; the first is the current one. */
+  /** The origins are tried in this order. The first one is the current agent. */
   #known: string[];
-  #answered = false;
-  #learntMs = Number.NEGATIVE_INFINITY;
+  #hasResponded = false;
+  #refreshedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(origins: readonly string[], { giveUpMs = 30_000, onMoved = () => undefined }: FailoverOptions = {}) {
     if (origins.length === 0) {
-      throw new LoadswarmError("USAGE", "no agent to ask", "Name one with --to URL.");
+      throw new LoadswarmError("USAGE", "no agent URL was given", "Give one with --to URL.");
     }
     this.#known = [...origins];
     this.#giveUpMs = giveUpMs;
     this.#onMoved = onMoved;
   }
 
-  /** The agent asked last. */
+  /** Returns the origin of the agent that the client currently uses. */
   get current(): string {
     return this.#known[0]!;
   }
 
   /**
-   * Asks the current agent, else the others in turn, again and again until one answers. Only for calls that may be
-   * made twice. Before any agent has ever answered one round is enough: the address is wrong, not the agent dead.
-   * @throws LoadswarmError UNREACHABLE after `giveUpMs`; RefusedError when an agent refuses
+   * Sends a request to the current agent, then to the other known agents in turn, until one responds. The request must
+   * be idempotent. If no agent has ever responded, the address is probably wrong, so only one round is tried.
+   * @throws LoadswarmError UNREACHABLE after `giveUpMs`; RefusedError if an agent rejects the request
    */
   async call(request: Call): Promise<Record<string, unknown>> {
     const sinceMs = performance.now();
     for (;;) {
       const outcome = await this.#round(request);
-      if ("answer" in outcome) {
-        this.#answered = true;
-        await this.#learn();
-        return outcome.answer;
+      if ("response" in outcome) {
+        this.#hasResponded = true;
+        await this.#refreshAgents();
+        return outcome.response;
       }
       const { error } = outcome;
-      if (!this.#answered) throw error;
+      if (!this.#hasResponded) throw error;
       if (performance.now() - sinceMs >= this.#giveUpMs) {
         if (error instanceof RefusedError) throw error;
         const seconds = Math.round(this.#giveUpMs / 1000);
-        const none = `none of ${this.#known.length} known agents has answered for ${seconds} s`;
-        const message = `${none}; the last: ${error.message}`;
+        const none = `none of ${this.#known.length} known agents has responded for ${seconds} s`;
+        const message = `${none}; last error: ${error.message}`;
         throw new LoadswarmError(
           "UNREACHABLE",
           message,
-          "The run may go on without being watched. Try: loadswarm watch --to URL",
+          "The run may still be active. To reconnect: loadswarm watch --to URL",
           error,
         );
       }
@@ -72,21 +72,21 @@ export class FailoverClient {
     }
   }
 
-  /** One try with every known agent. */
-  async #round(request: Call): Promise<{ answer: Record<string, unknown> } | { error: LoadswarmError }> {
+  /** Tries each known agent once and returns the first response, or else the first error. */
+  async #round(request: Call): Promise<{ response: Record<string, unknown> } | { error: LoadswarmError }> {
     const before = this.current;
     let first: LoadswarmError | null = null;
     for (const origin of this.#known) {
       try {
-        const answer = await call(origin, request);
+        const response = await call(origin, request);
         if (origin !== before) this.#moveTo(origin, first?.message ?? "");
-        return { answer };
+        return { response };
       } catch (error) {
         if (!(error instanceof LoadswarmError)) throw error;
-        // An agent that has just joined may not know yet what the one before knew: not its word for it. It may also
-        // answer at the same address, behind a port that is forwarded.
+        // A 404 is not final after a failover, because an agent that has just joined may not know the run yet. Behind a
+        // forwarded port, such an agent may even appear at the same address.
         const unknownYet =
-          error instanceof RefusedError && error.status === 404 && (origin !== before || this.#answered);
+          error instanceof RefusedError && error.status === 404 && (origin !== before || this.#hasResponded);
         if (error instanceof RefusedError && !unknownYet) throw error;
         first ??= error;
       }
@@ -97,14 +97,14 @@ export class FailoverClient {
   #moveTo(origin: string, why: string): void {
     const from = this.current;
     this.#known = [origin, ...this.#known.filter((each) => each !== origin)];
-    this.#learntMs = Number.NEGATIVE_INFINITY;
+    this.#refreshedAtMs = Number.NEGATIVE_INFINITY;
     this.#onMoved(from, origin, why);
   }
 
-  /** Keeps the list of agents fresh. Failing to is no failure: the next call will tell. */
-  async #learn(): Promise<void> {
-    if (performance.now() - this.#learntMs < LEARN_EVERY_MS) return;
-    this.#learntMs = performance.now();
+  /** Refreshes the list of agents. A failure is ignored, because the next request will detect a dead agent. */
+  async #refreshAgents(): Promise<void> {
+    if (performance.now() - this.#refreshedAtMs < REFRESH_MS) return;
+    this.#refreshedAtMs = performance.now();
     try {
       const { members } = await call(this.current, { method: "GET", path: "/api/v1/members" });
       if (!Array.isArray(members)) return;
@@ -117,7 +117,7 @@ export class FailoverClient {
   }
 }
 
-/** A member's API address as an origin; null if it is none, or a loopback address of another machine. */
+/** Returns a member's API address as an origin, or null if it is invalid or is another machine's loopback address. */
 export function reachableOrigin(api: unknown, learntFrom: string): string | null {
   if (typeof api !== "string" || api === "") return null;
   const url = URL.parse(api.includes("://") ? api : `http://${api}`);

@@ -1,4 +1,4 @@
-// Follows a run until it has ended, whoever executes it.
+// Follows a local or remote run until it ends, showing its progress and then writing its summary.
 
 import { EXIT } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -7,38 +7,38 @@ import type { Io } from "../io.ts";
 import { checkOutputs, type OutputOptions, textStream, writeOutputs } from "../output/outputs.ts";
 import { type Progress, startProgress } from "../output/progress.ts";
 
-/** As often as agents report. */
+/** The summary is polled once a second, which is how often agents report. */
 const POLL_MS = 1000;
-/** When this agent's part is over, the rest is a matter of moments. */
+/** Polling speeds up once the local agent has finished its part, because the run is then about to end. */
 const ENDING_POLL_MS = 200;
 
-/** Where the run is looked at and stopped: an agent in this process, or one behind its HTTP API. */
+/** A run source polls and stops a run, either through an agent in this process or through an agent's HTTP API. */
 export interface RunSource {
-  /** Its id. */
+  /** This is the id of the run. */
   readonly run: string;
   summary(): Promise<Summary>;
   stop(): Promise<void>;
-  /** Resolves when the part of the agent in this process is over; absent where it cannot be told. */
+  /** Resolves when the agent in this process has finished its part of the run. A remote source has no such promise. */
   readonly ending?: Promise<void>;
 }
 
 export interface FollowOptions extends OutputOptions {
-  /** What the first Ctrl-C does; the second one always leaves at once. */
+  /** The first Ctrl-C either stops the run or detaches from it. A second Ctrl-C always exits immediately. */
   readonly onInterrupt: "stop" | "detach";
-  /** Between two looks; tests have less time. */
+  /** Tests shorten the polling interval with this option. */
   readonly pollMs?: number;
 }
 
 export interface Follower {
-  /** Prints a message beside the progress. */
+  /** Prints a message without disturbing the progress display. */
   note(text: string): void;
-  /** Resolves to the exit code, after progress, summary and outputs have been written. */
+  /** Follows the run, writes the summary and the output files, and resolves to the exit code. */
   finish(source: RunSource): Promise<number>;
 }
 
 /**
- * Prepares to follow. @throws LoadswarmError USAGE if the outputs contradict each other, OUTPUT_FAILED if one cannot be
- * written
+ * Checks the output options and starts the progress display.
+ * @throws LoadswarmError USAGE if the outputs conflict, OUTPUT_FAILED if a file cannot be written
  */
 export async function follower(options: FollowOptions, io: Io): Promise<Follower> {
   const text = textStream(options, io);
@@ -48,14 +48,14 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     const end = await untilEnded(source, options, io, progress).finally(() => progress.stop());
     if (end === null) return EXIT.interrupted;
     await writeOutputs(end, options, io);
-    const fault = rateFault(end);
-    if (fault !== null) text.write(`rate not met: ${fault}\n`);
+    const shortfall = rateFault(end);
+    if (shortfall !== null) text.write(`rate not met: ${shortfall}\n`);
     return exitCode(end);
   };
   return { note: (text) => progress.note(text), finish };
 }
 
-/** The final summary; null if the user left before. */
+/** Polls the run until it ends. Returns the final summary, or null if the user exits first. */
 async function untilEnded(
   source: RunSource,
   options: FollowOptions,
@@ -66,69 +66,71 @@ async function untilEnded(
   let isEnding = false;
   void source.ending?.then(() => {
     isEnding = true;
-    interrupts.lookAgain();
+    interrupts.wake();
   });
   try {
     let stopping = false;
     let isStopped = false;
     for (;;) {
-      const summary = await interrupts.unlessLeaving(source.summary());
+      const summary = await interrupts.unlessExiting(source.summary());
       if (summary === null) break;
       progress.update(summary);
       if (isOver(summary)) return summary;
       const usualMs = options.pollMs ?? POLL_MS;
-      // A look takes some milliseconds of a core that the load may need, and where the end is told none is needed for it.
+      // Each poll takes a few milliseconds of CPU from the load. A local run signals its end, so it is polled only when
+      // the progress display needs an update.
       const nextMs = source.ending === undefined ? usualMs : Math.max(usualMs, Math.ceil(progress.untilNextMs()));
       await interrupts.wait(isEnding ? ENDING_POLL_MS : nextMs, stopping ? 2 : 1);
       if (interrupts.count === 1 && options.onInterrupt === "stop" && !stopping) {
         stopping = true;
-        progress.note("stopping; press Ctrl-C again to leave at once");
-        isStopped = (await interrupts.unlessLeaving(source.stop().then(() => true))) ?? false;
+        progress.note("stopping; press Ctrl-C again to exit immediately");
+        isStopped = (await interrupts.unlessExiting(source.stop().then(() => true))) ?? false;
       }
-      if (interrupts.areEnough) break;
+      if (interrupts.shouldExit) break;
     }
-    // An agent in this process takes its run with it.
-    if (isStopped || source.ending !== undefined) progress.note(`left; run ${source.run} is stopped`);
-    else if (stopping) progress.note(`left; run ${source.run} may go on: no agent has answered that it stops`);
-    else progress.note(`detached; run ${source.run} goes on`);
+    // A run on an agent in this process ends when the process exits.
+    if (isStopped || source.ending !== undefined) progress.note(`exiting; run ${source.run} is stopped`);
+    else if (stopping)
+      progress.note(`exiting; run ${source.run} may still be running, because no agent confirmed the stop`);
+    else progress.note(`detached; run ${source.run} continues`);
     return null;
   } finally {
     interrupts.stop();
   }
 }
 
-/** Counts Ctrl-C, and lets a wait end at one. */
+/** Counts Ctrl-C presses and lets them interrupt a wait. */
 class Interrupts {
   count = 0;
   readonly stop: () => void;
-  /** With so many the user leaves. */
-  readonly #enough: number;
+  /** The command exits after this many interrupts. */
+  readonly #exitCount: number;
   #until = 1;
   #wake: () => void = () => undefined;
-  #leave: () => void = () => undefined;
+  #exit: () => void = () => undefined;
 
-  constructor(io: Io, enough: number) {
-    this.#enough = enough;
+  constructor(io: Io, exitCount: number) {
+    this.#exitCount = exitCount;
     this.stop = io.onInterrupt(() => {
       this.count++;
       if (this.count >= this.#until) this.#wake();
-      if (this.areEnough) this.#leave();
+      if (this.shouldExit) this.#exit();
     });
   }
 
-  get areEnough(): boolean {
-    return this.count >= this.#enough;
+  get shouldExit(): boolean {
+    return this.count >= this.#exitCount;
   }
 
-  /** What is answered; null if the user leaves before: an agent that is gone may be waited for half a minute. */
-  unlessLeaving<T>(answer: Promise<T>): Promise<T | null> {
+  /** Resolves to the promise's value, or to null if the user exits first. Waiting for a dead agent can take 30 s. */
+  unlessExiting<T>(pending: Promise<T>): Promise<T | null> {
     const { promise, resolve } = Promise.withResolvers<null>();
-    this.#leave = () => resolve(null);
-    return Promise.race([answer, promise]);
+    this.#exit = () => resolve(null);
+    return Promise.race([pending, promise]);
   }
 
-  /** Ends a wait without an interrupt. */
-  lookAgain(): void {
+  /** Ends the current wait early without counting an interrupt. */
+  wake(): void {
     this.#wake();
   }
 

@@ -1,7 +1,7 @@
-// How long an answer is waited for that an agent has to gather from its whole swarm first.
+// Provides the timeout for requests that an agent can respond to only after it has queried its whole swarm.
 
-const ASK_EVERY_MS = 1000;
-/** Of agents that are as far from each other as the swarm allows for it takes half of this. */
+const PROBE_EVERY_MS = 1000;
+/** The overall limit is twice the time that a gather takes at the highest round-trip time that a swarm supports. */
 const MAX_MS = 60_000;
 
 export interface Timeout {
@@ -9,21 +9,21 @@ export interface Timeout {
   end(): void;
 }
 
-/** Lasts while the agent at the origin `base` answers within `timeoutMs` that it lives. */
+/** Returns a signal that aborts when the agent at `base` fails to respond to a liveness probe within `timeoutMs`. */
 export function whileAlive(base: string, timeoutMs: number): Timeout {
-  const over = new AbortController();
+  const controller = new AbortController();
   const sinceMs = performance.now();
-  const look = async (): Promise<void> => {
+  const probe = async (): Promise<void> => {
     if (performance.now() - sinceMs > MAX_MS) {
-      return over.abort(new Error(`it lives, but has not answered for ${MAX_MS / 1000} s`));
+      return controller.abort(new Error(`the agent is alive, but has not sent its response within ${MAX_MS / 1000} s`));
     }
     try {
       const response = await fetch(`${base}/livez`, { redirect: "error", signal: AbortSignal.timeout(timeoutMs) });
       await response.body?.cancel();
     } catch (error) {
-      over.abort(error);
+      controller.abort(error);
     }
   };
-  const timer = setInterval(look, ASK_EVERY_MS);
-  return { signal: over.signal, end: () => clearInterval(timer) };
+  const timer = setInterval(probe, PROBE_EVERY_MS);
+  return { signal: controller.signal, end: () => clearInterval(timer) };
 }

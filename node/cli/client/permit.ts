@@ -1,4 +1,4 @@
-// An operator's word for a plan, made where the operator's key is: no agent ever sees the key.
+// Signs a permit for a plan on the operator's machine, so that no agent ever sees the private key.
 
 import { randomBytes, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -11,38 +11,44 @@ import { planHash } from "../../wire/plan-hash.ts";
 import type { LoadedPlan } from "../plan-loading/plan-file.ts";
 import type { Call } from "./client.ts";
 
-/** The time between signing and the start, and what clocks differ by. Longer: a permit that leaks is good for longer. */
+/**
+ * A permit's expiry has this margin for the delay until the start and for clock skew. A larger margin would keep a
+ * leaked permit valid for longer.
+ */
 const SLACK_MS = 10 * 60_000;
 
-/** @throws LoadswarmError KEY_MISSING when the file cannot be read, CONFIG_INVALID when it holds something else */
+/**
+ * Reads an operator key. @throws LoadswarmError KEY_MISSING if the file is unreadable, CONFIG_INVALID if it is not a
+ * key
+ */
 export function readKeyFile(file: string): KeyObject {
-  const make = "make one with `loadswarm keygen --operator --out operator.key`";
+  const keygenHint = "create one with `loadswarm keygen --operator --out operator.key`";
   let pem: string;
   try {
     pem = readFileSync(file, "utf8");
   } catch (cause) {
     throw new LoadswarmError(
       "KEY_MISSING",
-      `the operator's key ${file} cannot be read: ${fileReason(cause, "read")}`,
-      make,
+      `the operator key ${file} cannot be read: ${fileReason(cause, "read")}`,
+      keygenHint,
       cause,
     );
   }
   try {
     return readOperatorKey(pem);
   } catch (cause) {
-    throw new LoadswarmError("CONFIG_INVALID", `${file} is no operator's key`, make, cause);
+    throw new LoadswarmError("CONFIG_INVALID", `${file} is not an operator key`, keygenHint, cause);
   }
 }
 
-/** Asks an agent which swarm it is of, and signs the plan for it. `key`: the run's idempotency key, if it is to have one. */
+/** Fetches the swarm's name from an agent and signs the plan for that swarm. `key` is the optional idempotency key. */
 export async function permitFor(
-  ask: (call: Call) => Promise<Record<string, unknown>>,
+  caller: (call: Call) => Promise<Record<string, unknown>>,
   operator: KeyObject,
   { plan, document }: LoadedPlan,
   key: string | null,
 ): Promise<string> {
-  const { swarm } = await ask({ method: "GET", path: "/api/v1/swarm" });
+  const { swarm } = await caller({ method: "GET", path: "/api/v1/swarm" });
   return makePermit(operator, {
     swarm: String(swarm),
     planHash: planHash(document),

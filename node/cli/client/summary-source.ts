@@ -1,4 +1,4 @@
-// A summary that a user names: by the id of a run, or by the file that it was written to.
+// Loads the summary that a user names on the command line, either by run id or by file.
 
 import { existsSync } from "node:fs";
 import { LoadswarmError } from "../../common/errors.ts";
@@ -6,12 +6,13 @@ import { fileReason } from "../../common/file-errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { readSummary } from "../../summary/read.ts";
 import { readBounded } from "../plan-loading/bounded-file.ts";
-import { fetchSummary, MAX_ANSWER_BYTES } from "./client.ts";
+import { fetchSummary, MAX_RESPONSE_BYTES } from "./client.ts";
 import { FailoverClient } from "./failover.ts";
 import { latestRun } from "./swarm-source.ts";
 
 /**
- * `name`: `-` for stdin, a file, or a run that the agents at `origins` are asked for; without one, the latest.
+ * Loads a summary. `name` is `-` for stdin, a file, or the id of a run to fetch from the agents at `origins`. Without a
+ * name, the latest run is fetched.
  * @throws LoadswarmError SUMMARY_INVALID, RUN_UNKNOWN, UNREACHABLE
  */
 export async function summaryOf(name: string | undefined, origins: readonly string[]): Promise<Summary> {
@@ -20,19 +21,22 @@ export async function summaryOf(name: string | undefined, origins: readonly stri
   return fetchSummary((call) => client.call(call), name ?? (await latestRun(client)));
 }
 
-/** What looks like a file is one, so that a wrong path is called so. No id of a run looks like that. */
+/**
+ * A name that looks like a path counts as a file, so that a wrong path gets a file error. Run ids never look like
+ * paths.
+ */
 function isFile(name: string): boolean {
   return name === "-" || name.includes("/") || name.endsWith(".json") || existsSync(name);
 }
 
 function textOf(file: string): string {
-  const hint = "Give a file that --json FILE wrote, or the id of a run.";
+  const hint = "Give a file written by --json FILE, or the id of a run.";
   let text: string | null;
   try {
-    text = readBounded(file, MAX_ANSWER_BYTES);
+    text = readBounded(file, MAX_RESPONSE_BYTES);
   } catch (error) {
     throw new LoadswarmError("SUMMARY_INVALID", `cannot read ${file}: ${fileReason(error, "read")}`, hint, error);
   }
-  if (text === null) throw new LoadswarmError("SUMMARY_INVALID", `${file} is too long for a summary`, hint);
+  if (text === null) throw new LoadswarmError("SUMMARY_INVALID", `${file} is too large to be a summary`, hint);
   return text;
 }

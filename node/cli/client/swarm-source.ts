@@ -1,14 +1,14 @@
-// A run somewhere in a swarm, seen through whichever of its agents answers.
+// Gives access to a run in a swarm through any agent that responds.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { type Call, fetchRuns, fetchSummary, runPath } from "./client.ts";
 import { FailoverClient } from "./failover.ts";
 import type { RunSource } from "./follow.ts";
 
-/** A client that tells the user when it has to turn to another agent. */
+/** Creates a client that notifies the user when it fails over to another agent. */
 export function watchingClient(origins: readonly string[], note: (text: string) => void): FailoverClient {
   return new FailoverClient(origins, {
-    onMoved: (from, to, why) => note(`agent at ${from} is gone: ${why}; going on with ${to}`),
+    onMoved: (from, to, why) => note(`agent at ${from} is gone: ${why}; continuing with ${to}`),
   });
 }
 
@@ -21,9 +21,9 @@ export function swarmSource(client: FailoverClient, run: string): RunSource {
   };
 }
 
-/** The id of the run that was published last. @throws LoadswarmError RUN_UNKNOWN if there is none */
+/** Returns the id of the most recently published run. @throws LoadswarmError RUN_UNKNOWN if there are no runs */
 export async function latestRun(client: FailoverClient): Promise<string> {
   const [latest] = await fetchRuns((request) => client.call(request));
   if (latest !== undefined) return latest.run;
-  throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no run yet", "Publish one: loadswarm publish PLAN --to URL");
+  throw new LoadswarmError("RUN_UNKNOWN", "the swarm has no runs yet", "Publish one: loadswarm publish PLAN --to URL");
 }

@@ -1,4 +1,4 @@
-// loadswarm agent: one member of a swarm, until a signal tells it to leave.
+// `loadswarm agent` runs one member of a swarm until the process receives a signal.
 
 import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
@@ -7,10 +7,13 @@ import type { Invocation } from "../invocation.ts";
 import { startAgent } from "../local/start-agent.ts";
 import { loadPlan } from "../plan-loading/plan-file.ts";
 
-/** After a fault of this program the agent leaves, so that others take its share over at once, but for no longer than this. */
-const FAULTY_MS = 10_000;
+/**
+ * After an uncaught exception, the agent leaves gracefully so that its share is taken over at once. It exits anyway
+ * after this long.
+ */
+const CRASH_LEAVE_TIMEOUT_MS = 10_000;
 
-/** The first signal leaves gracefully, the second one at once. */
+/** Runs the agent. The first signal starts a graceful leave, and a second one exits immediately. */
 export async function command({ values, io }: Invocation<"agent">): Promise<number> {
   let count = 0;
   const first = Promise.withResolvers<void>();
@@ -39,40 +42,41 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
       ...pushConfig(values),
     };
     const agent = await startAgent(config);
-    // The links to other agents fail in ways their library does not always catch; the load must not stop for that.
+    // libp2p does not catch every failure of a link, and such a failure must not stop the load.
     process.on("unhandledRejection", (cause) =>
-      agent.log.error({ err: cause }, "a failure nobody waited for; going on"),
+      agent.log.error({ err: cause }, "unhandled promise rejection; continuing"),
     );
-    let isFaulty = false;
+    let hasCrashed = false;
     const tooLong = Promise.withResolvers<number>();
     process.on("uncaughtException", (cause) => {
       agent.log.error(
         { err: cause },
-        "a fault of loadswarm itself: this agent leaves the swarm and ends; please report it",
+        "internal error: this agent is leaving the swarm and will exit; please report this as a bug",
       );
-      if (!isFaulty) setTimeout(() => tooLong.resolve(EXIT.internal), FAULTY_MS);
-      isFaulty = true;
+      if (!hasCrashed) setTimeout(() => tooLong.resolve(EXIT.internal), CRASH_LEAVE_TIMEOUT_MS);
+      hasCrashed = true;
       first.resolve();
     });
     if (values.json) {
       io.stdout.write(`${JSON.stringify({ member: agent.member, api: agent.apiUrl, listen: agent.listen })}\n`);
     }
-    // Started by another command: without it nobody would ever end this agent.
+    // An agent spawned by another command leaves when its parent exits, because nothing else would ever stop it.
     if (process.connected) {
       process.once("disconnect", () => first.resolve());
       process.channel?.unref();
     }
     if (plan !== null) {
       agent.publishAtStart(plan, leaving.signal).catch((cause: unknown) => {
-        if (!leaving.signal.aborted) agent.log.error({ err: cause }, "the plan given at the start was not published");
+        if (!leaving.signal.aborted)
+          agent.log.error({ err: cause }, "the plan given with --publish could not be published");
       });
     }
     await first.promise;
     leaving.abort();
     const left = agent.leave().then(
-      () => (isFaulty ? EXIT.internal : EXIT.pass),
+      () => (hasCrashed ? EXIT.internal : EXIT.pass),
       (cause: unknown) => {
-        if (!isFaulty) throw cause;
+        if (!hasCrashed) throw cause;
         return EXIT.internal;
       },
     );

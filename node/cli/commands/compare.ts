@@ -1,4 +1,4 @@
-// loadswarm compare: what has changed from one run to another, and what of it may be chance.
+// `loadswarm compare` shows the differences between two runs and whether each one exceeds noise.
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
@@ -10,41 +10,41 @@ import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {
-  const most = values["max-worse"];
+  const maxWorse = values["max-worse"];
   const [before, after] = (await Promise.all(positionals.map((name) => summaryOf(name, values.to)))) as [
     Summary,
     Summary,
   ];
-  for (const summary of [before, after]) assertComparable(summary, most !== null);
+  for (const summary of [before, after]) assertComparable(summary, maxWorse !== null);
   const changes = compare(before, after);
   const data = { before: before.run, after: after.run, changes };
   io.stdout.write(values.json ? `${JSON.stringify(data, null, 2)}\n` : text(before, after, changes));
-  const worse = most === null ? [] : changes.filter((change) => isWorseBy(change, most / 100));
+  const worse = maxWorse === null ? [] : changes.filter((change) => isWorseBy(change, maxWorse / 100));
   if (worse.length === 0) return EXIT.pass;
   io.stderr.write(
     printable(
-      `worse by more than ${most}%: ${worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ")}\n`,
+      `worse by more than ${maxWorse}%: ${worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ")}\n`,
     ),
   );
   return EXIT.thresholdsFailed;
 }
 
-/** @throws LoadswarmError USAGE for a run that has nothing to compare, or too little to judge by */
-function assertComparable({ run, requests, series }: Summary, isJudged: boolean): void {
+/** Throws USAGE if a run has no requests, or if it is too short for the noise estimate that --max-worse needs. */
+function assertComparable({ run, requests, series }: Summary, hasLimit: boolean): void {
   if (requests.total === 0)
     throw new LoadswarmError(
       "USAGE",
       `run ${run} has no requests to compare`,
-      "See what it came to: loadswarm report RUN|FILE",
+      "See its results: loadswarm report RUN|FILE",
     );
-  if (!isJudged || series.length >= MIN_INTERVALS) return;
-  const hint = `Let it last ${MIN_INTERVALS} s at least, or leave out --max-worse.`;
-  throw new LoadswarmError("USAGE", `run ${run} is too short to tell a change from chance`, hint);
+  if (!hasLimit || series.length >= MIN_INTERVALS) return;
+  const hint = `Run for at least ${MIN_INTERVALS} s, or leave out --max-worse.`;
+  throw new LoadswarmError("USAGE", `run ${run} is too short to distinguish a change from noise`, hint);
 }
 
-/** What was not there before is worse by more than any part of it. */
-function isWorseBy({ change, isWorse, isChance }: Change, most: number): boolean {
-  return isWorse && isChance === false && Math.abs(change ?? Number.POSITIVE_INFINITY) > most;
+/** Returns true if a change is a regression beyond both noise and the limit. A rise from zero exceeds every limit. */
+function isWorseBy({ change, isWorse, isChance }: Change, maxWorse: number): boolean {
+  return isWorse && isChance === false && Math.abs(change ?? Number.POSITIVE_INFINITY) > maxWorse;
 }
 
 function text(before: Summary, after: Summary, changes: readonly Change[]): string {
@@ -56,14 +56,16 @@ function text(before: Summary, after: Summary, changes: readonly Change[]): stri
     noise === null ? "-" : `±${trim(noise * 100)}%`,
     isChance === false ? (isWorse ? "worse" : "better") : "",
   ]);
-  return `${headOf("before", before)}${headOf("after", after)}\n${textTable(["", "before", "after", "change", "chance", ""], rows)}`;
+  return `${headOf("before", before)}${headOf("after", after)}\n${textTable(["", "before", "after", "change", "noise", ""], rows)}`;
 }
 
 function headOf(name: string, { run, state, durationSeconds, generator, agents }: Summary): string {
   const missing = agents.coverage < 1 ? `; ${agents.reported} of ${agents.planned} agents reported` : "";
-  const doubt =
-    generator.verdict === "ok" ? "" : `; its generator was ${generator.verdict}, which may be what is measured`;
-  return printable(`${name.padEnd(6)}  ${run}: ${state} after ${duration(durationSeconds * 1000)}${missing}${doubt}\n`);
+  const caveat =
+    generator.verdict === "ok" ? "" : `; its generator was ${generator.verdict}, which may distort the results`;
+  return printable(
+    `${name.padEnd(6)}  ${run}: ${state} after ${duration(durationSeconds * 1000)}${missing}${caveat}\n`,
+  );
 }
 
 function signed(change: number): string {

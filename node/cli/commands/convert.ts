@@ -1,4 +1,4 @@
-// loadswarm convert: a test script of Artillery as a plan.
+// `loadswarm convert` converts an Artillery script to a plan.
 
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
@@ -12,15 +12,15 @@ import { convertArtillery, isArtillery } from "../artillery/plan.ts";
 import type { Invocation } from "../invocation.ts";
 import { readText } from "../plan-loading/plan-file.ts";
 
-/** The plan goes to stdout, what it lacks to stderr. */
+/** Writes the plan to stdout and the conversion notes to stderr. */
 export async function command({ values, positionals, io }: Invocation<"convert">): Promise<number> {
   const [file] = positionals as [string];
   const { value: script, problems } = readYaml(readScript(file));
   if (problems.length > 0 || !isArtillery(script)) {
     throw new LoadswarmError(
       "USAGE",
-      `${file} is no test script of Artillery`,
-      "It has `config` and `scenarios`, in YAML or JSON; scripts in JavaScript cannot be converted.",
+      `${file} is not an Artillery script`,
+      "A script must be YAML or JSON with `config` and `scenarios`. JavaScript scripts cannot be converted.",
     );
   }
   const name =
@@ -43,5 +43,5 @@ export async function command({ values, positionals, io }: Invocation<"convert">
 }
 
 function readScript(file: string): string {
-  return readText(file, LIMITS.textBytes, "Give the path of a test script in YAML or JSON, or - for stdin.");
+  return readText(file, LIMITS.textBytes, "Give the path of an Artillery script in YAML or JSON, or - for stdin.");
 }

@@ -1,4 +1,4 @@
-// loadswarm demo: three agents share a rate, one is killed, a fourth joins; the target itself says what arrived.
+// `loadswarm demo` runs three agents, kills one and adds a fourth, while the target counts the requests it receives.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_OPTIONS } from "../../../examples/target/options.ts";
@@ -9,15 +9,17 @@ import { isOver } from "../../summary/exit-code.ts";
 import { call, fetchSummary } from "../client/client.ts";
 import type { Invocation } from "../invocation.ts";
 import type { Io } from "../io.ts";
-import { chartLine, judgeSpans } from "../local/demo-chart.ts";
+import { chartLine, evaluateSpans } from "../local/demo-chart.ts";
 import * as demo from "../local/demo-plan.ts";
 import { type AgentProcess, AgentProcesses, untilMembers, withoutSettings } from "../local/spawn-agents.ts";
 import { type OutputOptions, textStream, writeOutputs } from "../output/outputs.ts";
 
 const POLL_MS = 200;
-/** For three agents to find each other. */
-const GATHER_MS = 20_000;
-/** From the end of the load until the survivors agree on the result: graceful stop and a margin. */
+/** The three agents have this long to find each other. */
+const JOIN_TIMEOUT_MS = 20_000;
+/**
+ * After the load ends, the surviving agents have this long to report a final result: the graceful stop plus a margin.
+ */
 const SETTLE_MS = 15_000;
 
 interface TargetStats {
@@ -28,16 +30,16 @@ interface TargetStats {
 
 export async function command({ values, io }: Invocation<"demo">): Promise<number> {
   const text = textStream(values, io);
-  const say = (line: string): void => void text.write(`${line}\n`);
+  const print = (line: string): void => void text.write(`${line}\n`);
   const interrupted = Promise.withResolvers<null>();
   const undo = io.onInterrupt(() => interrupted.resolve(null));
   const agents = new AgentProcesses();
   const target = await startTarget({ ...DEFAULT_OPTIONS, port: 0 });
   try {
-    const playing = play(target, agents, io, values, say);
-    // When the user leaves first, what the play still says is of no interest.
-    playing.catch(() => undefined);
-    return (await Promise.race([playing, interrupted.promise])) ?? EXIT.interrupted;
+    const running = runDemo(target, agents, io, values, print);
+    // If the user interrupts the demo, its later errors are irrelevant.
+    running.catch(() => undefined);
+    return (await Promise.race([running, interrupted.promise])) ?? EXIT.interrupted;
   } finally {
     undo();
     await agents.end();
@@ -45,22 +47,22 @@ export async function command({ values, io }: Invocation<"demo">): Promise<numbe
   }
 }
 
-async function play(
+async function runDemo(
   target: RunningTarget,
   agents: AgentProcesses,
   io: Io,
   outputs: OutputOptions,
-  say: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<number> {
   const env = withoutSettings(io.env);
   const start = (number: number, join: readonly string[]): Promise<AgentProcess> =>
     agents.start({ env, name: `agent-${number}`, join, flags: ["--workers", "1", "--log-level", "warn"] });
-  say(`target   ${target.url}, counting for itself`);
+  print(`target   ${target.url}, counts the requests it receives`);
   const first = await start(1, []);
   const others = await Promise.all(Array.from({ length: demo.AGENTS - 1 }, (_, i) => start(i + 2, [first.listen])));
   const survivor = others[0]!;
-  for (const agent of [first, ...others]) say(`${agent.name}  ${agent.apiUrl}`);
-  await Promise.all([first, ...others].map((agent) => untilMembers(agent.apiUrl, demo.AGENTS, GATHER_MS)));
+  for (const agent of [first, ...others]) print(`${agent.name}  ${agent.apiUrl}`);
+  await Promise.all([first, ...others].map((agent) => untilMembers(agent.apiUrl, demo.AGENTS, JOIN_TIMEOUT_MS)));
   const { run, startsAt } = await call(first.apiUrl, {
     method: "POST",
     path: "/api/v1/runs",
@@ -68,60 +70,60 @@ async function play(
     body: demo.demoPlan(target.url),
   });
   if (typeof run !== "string" || typeof startsAt !== "string") {
-    throw new LoadswarmError("INTERNAL", "the agent took the plan but does not say when it starts", "");
+    throw new LoadswarmError("INTERNAL", "the agent accepted the plan but returned no start time", "");
   }
-  say(`run ${run}: ${demo.RATE_PER_SECOND}/s for ${demo.DURATION_S} s, published to ${first.name}\n`);
-  const hits = await watchTarget(target.url, Date.parse(startsAt), say, [
-    { atS: demo.KILL_AT_S, note: `${first.name}, which took the plan, killed`, happen: () => first.kill() },
-    { atS: demo.JOIN_AT_S, note: "agent-4 started", happen: () => start(4, [survivor.listen]) },
+  print(`run ${run}: ${demo.RATE_PER_SECOND}/s for ${demo.DURATION_S} s, published to ${first.name}\n`);
+  const hits = await watchTarget(target.url, Date.parse(startsAt), print, [
+    { atS: demo.KILL_AT_S, note: `${first.name}, which accepted the plan, killed`, trigger: () => first.kill() },
+    { atS: demo.JOIN_AT_S, note: "agent-4 started", trigger: () => start(4, [survivor.listen]) },
   ]);
   const summary = await settled(survivor, run);
-  say(`\nsummary by ${survivor.name}:`);
+  print(`\nsummary from ${survivor.name}:`);
   await writeOutputs(summary, outputs, io);
-  return judge(summary, await statsOf(target.url), hits, say);
+  return evaluate(summary, await statsOf(target.url), hits, print);
 }
 
 interface DemoEvent {
   readonly atS: number;
   readonly note: string;
-  happen(): unknown;
+  trigger(): unknown;
 }
 
-/** Prints a line per whole second within the run and makes the events happen; resolves to the hits per second. */
+/** Prints a chart line for each whole second of the run and triggers the events. Resolves to the hits per second. */
 async function watchTarget(
   url: string,
   startMs: number,
-  say: (line: string) => void,
+  print: (line: string) => void,
   events: readonly DemoEvent[],
 ): Promise<number[]> {
   const first = Math.ceil(startMs / 1000);
   const count = Math.floor(startMs / 1000 + demo.DURATION_S) - first;
   const hits: number[] = [];
   const pending = [...events];
-  // A new agent takes a moment to start; whatever goes wrong with it must not be lost.
-  const happening: Promise<unknown>[] = [];
+  // Starting an agent takes a moment. The promises are awaited at the end, so that no startup error is lost.
+  const triggered: Promise<unknown>[] = [];
   while (hits.length < count) {
     const next = pending[0];
     if (next !== undefined && Date.now() >= (first + next.atS) * 1000) {
       pending.shift();
-      const outcome = Promise.resolve(next.happen());
+      const outcome = Promise.resolve(next.trigger());
       outcome.catch(() => undefined);
-      happening.push(outcome);
+      triggered.push(outcome);
     }
     const seconds = new Map((await statsOf(url)).perSecond);
     const now = Math.max(...seconds.keys());
     for (let i = hits.length; i < count && first + i < now; i++) {
       hits.push(seconds.get(first + i) ?? 0);
       const note = events.find((event) => event.atS === i)?.note ?? "";
-      say(chartLine(i, hits[i]!, demo.RATE_PER_SECOND, note));
+      print(chartLine(i, hits[i]!, demo.RATE_PER_SECOND, note));
     }
     await sleep(POLL_MS);
   }
-  await Promise.all(happening);
+  await Promise.all(triggered);
   return hits;
 }
 
-/** The final summary, from an agent that is still there. */
+/** Polls a surviving agent until the run has ended and returns the final summary. */
 async function settled(agent: AgentProcess, run: string): Promise<Summary> {
   const sinceMs = performance.now();
   for (;;) {
@@ -134,36 +136,45 @@ async function settled(agent: AgentProcess, run: string): Promise<Summary> {
   }
 }
 
-/** Says what held and what did not, and returns the exit code. */
-function judge(summary: Summary, stats: TargetStats, hits: readonly number[], say: (line: string) => void): number {
+/** Prints the result of each of the demo's checks and returns the exit code. */
+function evaluate(
+  summary: Summary,
+  stats: TargetStats,
+  hits: readonly number[],
+  print: (line: string) => void,
+): number {
   const problems: string[] = [];
-  const busy = { late: summary.iterations.dropped.late ?? 0, mostLate: demo.MAX_LATE };
-  const spans = judgeSpans(hits, demo.RATE_PER_SECOND, demo.demoSpans(hits.length), demo.TOLERANCE, busy);
-  for (const { name, rate, held, tooBusyFor } of spans) {
-    const remark = tooBusyFor === 0 ? "" : `; this machine was too busy for the other ${tooBusyFor}, dropped as late`;
-    say(`  ${held ? "✓" : "✗"} ${name}: ${rate.toFixed(1)}/s of ${demo.RATE_PER_SECOND}/s${remark}`);
+  const busy = { late: summary.iterations.dropped.late ?? 0, maxLate: demo.MAX_LATE };
+  const spans = evaluateSpans(hits, demo.RATE_PER_SECOND, demo.demoSpans(hits.length), demo.TOLERANCE, busy);
+  for (const { name, rate, held, droppedLate } of spans) {
+    const remark =
+      droppedLate === 0 ? "" : `; ${droppedLate} iterations were dropped as late because this machine was too busy`;
+    print(`  ${held ? "✓" : "✗"} ${name}: ${rate.toFixed(1)}/s of ${demo.RATE_PER_SECOND}/s${remark}`);
     if (!held) problems.push(`the rate did not hold (${name})`);
   }
   const { started } = summary.iterations;
-  // What a killed agent did after its last report, at most a second old, is known to the target alone.
+  // Only the target knows about the requests that the killed agent sent after its last report, at most a second
+  // earlier.
   const unreported = stats.total_hits - started;
   const bound = Math.ceil((1.1 * demo.RATE_PER_SECOND) / demo.AGENTS);
   const exact = Math.abs(unreported) <= bound;
-  say(`  ${exact ? "✓" : "✗"} target counted ${stats.total_hits}, summary says ${started}; a crash may hide ${bound}`);
+  print(
+    `  ${exact ? "✓" : "✗"} target counted ${stats.total_hits}, summary says ${started}; a crash may hide up to ${bound}`,
+  );
   if (!exact) problems.push("the summary does not agree with the target");
-  say(`  ${stats.duplicates === 0 ? "✓" : "✗"} ${stats.duplicates} of ${stats.total_hits} iterations arrived twice`);
-  if (stats.duplicates > 0) problems.push("iterations were done twice");
+  print(`  ${stats.duplicates === 0 ? "✓" : "✗"} ${stats.duplicates} of ${stats.total_hits} iterations arrived twice`);
+  if (stats.duplicates > 0) problems.push("some iterations ran twice");
   if (summary.state !== "finished") problems.push(`the run was ${summary.state}`);
   if (problems.length > 0) {
-    say(`\ndemo failed: ${problems.join("; ")}`);
+    print(`\ndemo failed: ${problems.join("; ")}`);
     return spans.every((span) => span.held) ? EXIT.internal : EXIT.rateNotMet;
   }
   const failed = summary.thresholds.some((threshold) => !threshold.ok);
-  const tooBusy = spans.some((span) => span.tooBusyFor > 0);
-  say(
+  const tooBusy = spans.some((span) => span.droppedLate > 0);
+  print(
     failed
-      ? "\ndemo failed: a threshold was crossed"
-      : `\nthe rate held${tooBusy ? ", but for what this machine was too busy for" : ""}`,
+      ? "\ndemo failed: a threshold failed"
+      : `\nthe rate held${tooBusy ? ", except where this machine was too busy" : ""}`,
   );
   return failed ? EXIT.thresholdsFailed : EXIT.pass;
 }

@@ -1,4 +1,5 @@
-// loadswarm keygen: a swarm key, without which nobody can talk to the agents that have it; or an operator's, which signs plans.
+// `loadswarm keygen` generates a swarm key, which agents need to connect to each other, or an operator key, which signs
+// plans.
 
 import { randomBytes } from "node:crypto";
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
@@ -7,31 +8,36 @@ import { fileReason } from "../../common/file-errors.ts";
 import { newOperator } from "../../wire/permit.ts";
 import type { Invocation } from "../invocation.ts";
 
-/** What is written, and what is said of it. */
-interface Made {
+/** This holds the text of a new key and the message to print after it has been written to a file. */
+interface GeneratedKey {
   readonly key: string;
-  readonly said: (file: string) => string;
+  readonly message: (file: string) => string;
 }
 
-/** The format of https://github.com/libp2p/specs/blob/master/pnet/Private-Networks-PSK-V1.md */
-function swarmKey(): Made {
+/**
+ * Generates a swarm key in the format of https://github.com/libp2p/specs/blob/master/pnet/Private-Networks-PSK-V1.md
+ */
+function swarmKey(): GeneratedKey {
   const key = `/key/swarm/psk/1.0.0/\n/base16/\n${randomBytes(32).toString("hex")}\n`;
-  return { key, said: (file) => `swarm key written to ${file}\nuse it: loadswarm agent --swarm-key ${file}\n` };
+  return { key, message: (file) => `swarm key written to ${file}\nuse it: loadswarm agent --swarm-key ${file}\n` };
 }
 
-/** PEM passes over what stands before it: there the public key is at hand. */
-function operatorKey(): Made {
+/** Generates an operator key. PEM parsers ignore leading text, so the file starts with the public key for reference. */
+function operatorKey(): GeneratedKey {
   const { pem, operator } = newOperator();
   return {
     key: `Public key, for loadswarm agent --operators: ${operator}\n${pem}`,
-    said: (file) =>
-      `operator's key written to ${file}\n` +
-      `tell the agents: loadswarm agent --operators ${operator}\n` +
-      `use it: loadswarm publish PLAN --operator-key ${file}\n`,
+    message: (file) =>
+      `operator key written to ${file}\n` +
+      `start agents with: loadswarm agent --operators ${operator}\n` +
+      `sign plans with: loadswarm publish PLAN --operator-key ${file}\n`,
   };
 }
 
-/** A key that is overwritten locks out every agent that still has it; half a key, on a full disk, is none and goes again. */
+/**
+ * Writes a key to a new file. Overwriting is refused, because it would lock out every agent that has the old key. A
+ * partly written file, for example on a full disk, is removed.
+ */
 function writeNew(file: string, text: string): void {
   const handle = openSync(file, "wx", 0o600);
   try {
@@ -45,7 +51,7 @@ function writeNew(file: string, text: string): void {
 }
 
 export async function command({ values, io }: Invocation<"keygen">): Promise<number> {
-  const { key, said } = values.operator ? operatorKey() : swarmKey();
+  const { key, message } = values.operator ? operatorKey() : swarmKey();
   if (values.out === null) {
     io.stdout.write(key);
     return EXIT.pass;
@@ -56,7 +62,7 @@ export async function command({ values, io }: Invocation<"keygen">): Promise<num
     if ((error as NodeJS.ErrnoException).code === "EEXIST") {
       throw new LoadswarmError(
         "USAGE",
-        `${values.out} exists and is not overwritten`,
+        `${values.out} already exists and will not be overwritten`,
         "Choose another name, or remove it first.",
         error,
       );
@@ -68,6 +74,6 @@ export async function command({ values, io }: Invocation<"keygen">): Promise<num
       error,
     );
   }
-  io.stdout.write(said(values.out));
+  io.stdout.write(message(values.out));
   return EXIT.pass;
 }

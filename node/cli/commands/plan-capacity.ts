@@ -1,4 +1,4 @@
-// loadswarm plan-capacity: how many agents a plan needs, and which limit breaks first.
+// `loadswarm plan-capacity` estimates how many agents a plan needs and which limit it reaches first.
 
 import { EXIT } from "../../common/errors.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
@@ -35,22 +35,22 @@ function text(
 ): string {
   const first = limits[0]!;
   const outcome = fits
-    ? `first to break: ${first.name}, at ${number(1 / first.used)} times this rate`
+    ? `first limit reached: ${first.name}, at ${number(1 / first.used)} times this rate`
     : `does not fit: ${limits
         .filter(({ used }) => used > 1)
         .map(({ name }) => name)
         .join(", ")}`;
-  const rows = [["limit", "need", "there is", "used", "where the numbers come from"], ...limits.map(cells)];
+  const rows = [["limit", "need", "available", "used", "source"], ...limits.map(cells)];
   const widths = [0, 1, 2, 3].map((column) => Math.max(...rows.map((row) => row[column]!.length)));
   const table = rows.map(
     (row) =>
       `  ${row.map((cell, i) => (i === 0 ? cell.padEnd(widths[0]!) : i < 4 ? cell.padStart(widths[i]!) : cell)).join("  ")}`,
   );
   return `${[
-    `${file}, at most: ${number(demand.requestsPerSecond)} requests/s (${formatDuration(Math.round(demand.atMs))} after its start), ${number(demand.iterationsPerSecond)} iterations/s, ${number(demand.connections)} connections`,
+    `${file}, at peak: ${number(demand.requestsPerSecond)} requests/s (${formatDuration(Math.round(demand.atMs))} after its start), ${number(demand.iterationsPerSecond)} iterations/s, ${number(demand.connections)} connections`,
     `  ${number(agents)} agents of ${workers} load threads, on nodes of ${cores} cores`,
     `  each  ${number(perAgent.requestsPerSecond)} requests/s, ${number(perAgent.connections)} connections, ${number(perAgent.megabitsPerSecond)} Mbit/s; memory limit ${number(perAgent.memoryMiB)} MiB`,
-    `  remote write  ${number(metrics.samplesPerSecond)} samples/s, ${bytes(metrics.bytesPerSecond)}/s (${metrics.seriesPerAgent} series an agent)`,
+    `  remote write  ${number(metrics.samplesPerSecond)} samples/s, ${bytes(metrics.bytesPerSecond)}/s (${metrics.seriesPerAgent} series per agent)`,
     "",
     ...table,
     "",
@@ -62,7 +62,7 @@ function cells({ name, need, limit, used, origin }: Limit): string[] {
   return [name, number(need), number(limit), `${number(used * 100)} %`, origin];
 }
 
-/** With commas; two digits where it is small. */
+/** Formats a number with thousands separators, or with two significant digits if it is below 100. */
 function number(value: number): string {
   return value < 100 ? String(Number(value.toPrecision(2))) : Math.round(value).toLocaleString("en-US");
 }

@@ -1,4 +1,4 @@
-// loadswarm publish: hands a plan to one agent of a swarm and follows the run.
+// `loadswarm publish` sends a plan to one agent of a swarm and follows the run.
 
 import type { KeyObject } from "node:crypto";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
@@ -12,22 +12,20 @@ import type { Invocation } from "../invocation.ts";
 import { PlanError } from "../plan-error.ts";
 import { type LoadedPlan, loadPlan } from "../plan-loading/plan-file.ts";
 
-/** What arrives in a header as it was written: HTTP cuts spaces off at the ends, and clients differ beyond ASCII. */
+/**
+ * An idempotency key must survive an HTTP header unchanged. HTTP trims outer spaces, and clients differ beyond ASCII.
+ */
 const IS_KEY = /^[!-~]([ -~]*[!-~])?$/;
 
 export async function command({ values, positionals, io }: Invocation<"publish">): Promise<number> {
   const [file] = positionals as [string];
   const plan = loadPlan(file, values["target-url"]);
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
-  // Without a key, too, it is safe to publish again when the answer did not come: the same plan is the same run.
+  // Retrying after a lost response is safe even without a key, because publishing the same plan returns the same run.
   const { key } = values;
   if (key !== null && !IS_KEY.test(key)) {
-    const message = `--key ${JSON.stringify(key)} cannot be sent`;
-    throw new LoadswarmError(
-      "USAGE",
-      message,
-      "Use letters without accents, digits and signs, and no space at either end.",
-    );
+    const message = `--key ${JSON.stringify(key)} cannot be sent in an HTTP header`;
+    throw new LoadswarmError("USAGE", message, "Use only printable ASCII characters, with no space at either end.");
   }
   if (values.detach) {
     if (values.junit !== null || values.html !== null || (values.json !== null && values.json !== "-")) {
@@ -50,7 +48,7 @@ export async function command({ values, positionals, io }: Invocation<"publish">
   const agents = members === 1 ? "1 agent" : `${members} agents`;
   const { minAgents } = plan.plan.start;
   note(
-    `run ${printable(run)}: ${agents}, starts ${startsAt ?? `when enough agents are there (minAgents: ${minAgents})`}`,
+    `run ${printable(run)}: ${agents}, starts ${startsAt ?? `when enough agents have joined (minAgents: ${minAgents})`}`,
   );
   return finish(swarmSource(client, run));
 }
@@ -64,7 +62,7 @@ async function publish(
 ): Promise<PublishResponse> {
   const permit = operator === null ? null : await permitFor((call) => client.call(call), operator, plan, key);
   try {
-    const answer = await client.call({
+    const response = await client.call({
       method: "POST",
       path: "/api/v1/runs",
       headers: {
@@ -74,14 +72,14 @@ async function publish(
       },
       body: plan.document,
     });
-    if (typeof answer["run"] === "string") return answer as unknown as PublishResponse;
+    if (typeof response["run"] === "string") return response as unknown as PublishResponse;
   } catch (error) {
     if (error instanceof RefusedError && error.faults.length > 0) throw new PlanError(file, error.faults, error);
     throw error;
   }
   throw new LoadswarmError(
     "UNREACHABLE",
-    `what answers at ${client.current} is no agent`,
-    "Name an agent with --to URL.",
+    `the server at ${client.current} is not an agent`,
+    "Give the URL of an agent with --to URL.",
   );
 }

@@ -1,11 +1,11 @@
-// loadswarm report: the summary of a run again, as text, page, JSON or JUnit.
+// `loadswarm report` writes the summary of a run as text, HTML, JSON or JUnit XML.
 
 import { EXIT } from "../../common/errors.ts";
 import { summaryOf } from "../client/summary-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { checkOutputs, writeOutputs } from "../output/outputs.ts";
 
-/** Succeeds whatever the run came to: that was the exit code of whoever followed it. */
+/** Exits with 0 even if the run failed. Only the commands that follow a run reflect its outcome in their exit code. */
 export async function command({ values, positionals, io }: Invocation<"report">): Promise<number> {
   const options = { json: values.json, junit: values.junit, html: values.html };
   checkOutputs(options);

@@ -1,4 +1,4 @@
-// loadswarm run: a plan or a URL, by an agent in this process, and by further processes if asked for.
+// `loadswarm run` runs a plan or a URL on an agent in this process, and on child agents if --agents is above 1.
 
 import { EXIT } from "../../common/errors.ts";
 import { pushConfig, pushEnvironment } from "../args/push-options.ts";
@@ -9,8 +9,8 @@ import { type RunningAgent, startAgent } from "../local/start-agent.ts";
 import { loadPlan, parseOrThrow } from "../plan-loading/plan-file.ts";
 import { planOfUrl, startingWith, withOverrides } from "../plan-loading/plan-from-flags.ts";
 
-/** For all agents to agree on one view before the plan is published. */
-const GATHER_MS = 20_000;
+/** The agents have this long to agree on a view before the plan is published. */
+const JOIN_TIMEOUT_MS = 20_000;
 
 export async function command(invocation: Invocation<"run">): Promise<number> {
   const { values, io } = invocation;
@@ -22,7 +22,7 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   );
   const others = values.agents === 1 ? null : new (await import("../local/spawn-agents.ts")).AgentProcesses();
   let agent: RunningAgent | null = null;
-  // Until there is a run that could be stopped, Ctrl-C just ends everything.
+  // Until the run is published there is nothing to stop, so Ctrl-C simply shuts everything down.
   const interrupted = Promise.withResolvers<null>();
   const undo = io.onInterrupt(() => interrupted.resolve(null));
   try {
@@ -44,7 +44,7 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   }
 }
 
-/** Everything wrong with the arguments comes to light here, before anything is started. */
+/** Builds the plan document from the arguments. Any error in them is thrown here, before an agent is started. */
 function documentOf(source: string, { values }: Invocation<"run">): string {
   const overrides = { rate: values.rate, durationMs: values.duration, vus: values.vus };
   const url = /^https?:\/\//.test(source) ? URL.parse(source) : null;
@@ -70,7 +70,7 @@ async function start({ values, io }: Invocation<"run">, others: AgentProcesses |
     ...pushConfig(values),
   };
   if (others === null) return startAgent(config);
-  // Many load threads per agent would only take turns on the same cores.
+  // Local agents default to one load thread each, because more would only compete for the same cores.
   const workers = values.workers ?? 1;
   const flags = ["--workers", String(workers), "--log-level", values["log-level"]];
   if (config.swarmKeyFile !== null) flags.push("--swarm-key", config.swarmKeyFile);
@@ -83,6 +83,6 @@ async function start({ values, io }: Invocation<"run">, others: AgentProcesses |
   );
   const own = startAgent({ ...config, name: "agent-1", listen: "127.0.0.1:0", join: [first.listen], workers });
   await Promise.all([...rest, own]);
-  await untilMembers(first.apiUrl, values.agents, GATHER_MS);
+  await untilMembers(first.apiUrl, values.agents, JOIN_TIMEOUT_MS);
   return own;
 }

@@ -1,4 +1,4 @@
-// loadswarm scale: changes the rate of a run while it is on.
+// `loadswarm scale` changes the rate of an active run.
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../summary/format.ts";
@@ -13,19 +13,21 @@ export async function command({ values, positionals, io }: Invocation<"scale">):
     throw new LoadswarmError(
       "USAGE",
       "scale needs --factor F",
-      "2 is twice what the plan says, 1 what it says, 0 a pause",
+      "2 doubles the planned rate, 1 restores it, and 0 pauses the run.",
     );
-  const answer = await new FailoverClient(values.to).call({
+  const response = await new FailoverClient(values.to).call({
     method: "PATCH",
     path: runPath(run),
     body: JSON.stringify({ factor }),
   });
-  if (answer["factor"] !== factor)
-    throw new LoadswarmError("UNREACHABLE", "the agent's answer does not say what the rate is", VERSION_HINT);
-  if (values.json) io.stdout.write(`${JSON.stringify(answer)}\n`);
+  if (response["factor"] !== factor)
+    throw new LoadswarmError("UNREACHABLE", "the agent's response does not confirm the new rate", VERSION_HINT);
+  if (values.json) io.stdout.write(`${JSON.stringify(response)}\n`);
   else {
     const from =
-      typeof answer["from"] === "string" ? `from ${printable(answer["from"])} on` : "once enough agents are there";
+      typeof response["from"] === "string"
+        ? `starting at ${printable(response["from"])}`
+        : "once enough agents have joined";
     io.stdout.write(`${printable(run)}: ${factor} x the rate of its plan, ${from}\n`);
   }
   return EXIT.pass;

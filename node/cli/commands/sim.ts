@@ -1,4 +1,4 @@
-// loadswarm sim: the swarm's own core under attack, in virtual time, on one core of this machine.
+// `loadswarm sim` injects faults into a simulated swarm that runs the real core in virtual time, on one CPU core.
 
 import { writeFileSync } from "node:fs";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
@@ -8,7 +8,7 @@ import type { Invocation } from "../invocation.ts";
 const GUARANTEE_VIOLATED = EXIT.internal;
 
 export async function command({ values, io }: Invocation<"sim">): Promise<number> {
-  // Loaded here, for no other command needs it.
+  // The simulator is imported here because no other command needs it.
   const { scenarioList, simulate } = await import("../../../sim/main.ts");
   if (values.list) {
     io.stdout.write(scenarioList());

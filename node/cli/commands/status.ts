@@ -1,4 +1,4 @@
-// loadswarm status: who is in the swarm, and what it is doing.
+// `loadswarm status` lists the members and the runs of a swarm.
 
 import { EXIT } from "../../common/errors.ts";
 import { percent, trim } from "../../summary/format.ts";

@@ -1,4 +1,4 @@
-// loadswarm stop: ends a run, or all of them, on every agent.
+// `loadswarm stop` stops one run, or all runs, on every agent.
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../summary/format.ts";
@@ -12,13 +12,13 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
     throw new LoadswarmError("USAGE", "stop needs either a run or --all", "See the runs: loadswarm status");
   }
   const path = run === undefined ? "/api/v1/stop" : `${runPath(run)}/stop`;
-  const answer = await new FailoverClient(values.to).call({ method: "POST", path });
-  if (!Array.isArray(answer["stopped"])) {
-    throw new LoadswarmError("UNREACHABLE", "the agent's answer does not say what was stopped", VERSION_HINT);
+  const response = await new FailoverClient(values.to).call({ method: "POST", path });
+  if (!Array.isArray(response["stopped"])) {
+    throw new LoadswarmError("UNREACHABLE", "the agent's response does not list the stopped runs", VERSION_HINT);
   }
-  if (values.json) io.stdout.write(`${JSON.stringify(answer)}\n`);
+  if (values.json) io.stdout.write(`${JSON.stringify(response)}\n`);
   else {
-    const stopped = run === undefined ? answer["stopped"].map(String) : [run];
+    const stopped = run === undefined ? response["stopped"].map(String) : [run];
     io.stdout.write(stopped.length === 0 ? "nothing was running\n" : `stopped ${printable(stopped.join(", "))}\n`);
   }
   return EXIT.pass;

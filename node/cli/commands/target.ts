@@ -1,4 +1,4 @@
-// loadswarm target: the demo target, until a signal ends it.
+// `loadswarm target` runs the demo target until the process receives a signal.
 
 import { parseAddress, redisFromEnv } from "../../../examples/target/options.ts";
 import { startTarget } from "../../../examples/target/target.ts";
@@ -27,7 +27,7 @@ export async function command({ values, io }: Invocation<"target">): Promise<num
   }).catch((error: NodeJS.ErrnoException) => {
     undo();
     if (error.code !== "EADDRINUSE" && error.code !== "EADDRNOTAVAIL" && error.code !== "EACCES") throw error;
-    const hint = "Choose another address with --listen (and --sink-port, --grpc-port); port 0 takes any free one.";
+    const hint = "Choose another address with --listen, --sink-port or --grpc-port. Port 0 picks a free port.";
     throw new LoadswarmError("ADDRESS_IN_USE", `the target cannot listen: ${error.message}`, hint, error);
   });
   io.stdout.write(`target listening on ${target.url}\n`);

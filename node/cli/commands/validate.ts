@@ -1,4 +1,4 @@
-// loadswarm validate: everything wrong with a plan, or what it will do.
+// `loadswarm validate` lists all errors in a plan, or describes the load that a valid plan will generate.
 
 import { EXIT } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";

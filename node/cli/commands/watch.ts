@@ -1,4 +1,4 @@
-// loadswarm watch: follows a run from whichever agent is alive; Ctrl-C leaves the run alone.
+// `loadswarm watch` follows a run through any live agent. Ctrl-C detaches without stopping the run.
 
 import { follower } from "../client/follow.ts";
 import { latestRun, swarmSource, watchingClient } from "../client/swarm-source.ts";

@@ -1,8 +1,8 @@
-// The demo's picture: a line per second of what the target counted, beside what the plan asks for.
+// Draws the demo's chart, which compares the hits that the target counted each second with the planned rate.
 
 const BAR_WIDTH = 30;
 
-/** `  7s  ██████████████████████████████  300 of 300/s  <- note` */
+/** Returns one line of the chart, such as `  7s  ██████████████████████████████  300 of 300/s  <- note`. */
 export function chartLine(second: number, hits: number, planned: number, note: string): string {
   const filled = Math.round(Math.min(1.2, hits / planned) * BAR_WIDTH);
   const bar = "█".repeat(filled).padEnd(BAR_WIDTH, "·");
@@ -12,40 +12,42 @@ export function chartLine(second: number, hits: number, planned: number, note: s
 
 export interface Span {
   readonly name: string;
-  /** Whole seconds of the run, the first and the one after the last. */
+  /** The span covers the whole seconds of the run from `from` up to, but not including, `to`. */
   readonly from: number;
   readonly to: number;
 }
 
 export interface SpanRate extends Span {
-  /** Mean hits per second. */
+  /** The rate is the mean number of hits per second. */
   readonly rate: number;
   readonly held: boolean;
-  /** Of the arrivals that were dropped, as many as explain why it is short and yet held. */
-  readonly tooBusyFor: number;
+  /** This many arrivals dropped as late explain why the span counts as held although its rate is too low. */
+  readonly droppedLate: number;
 }
 
 /**
- * Whether the mean rate was held in each span, within `tolerance` (0.03 = 3 %). Means, because the target counts by
- * wall-clock second: a busy machine that answers 50 ms late moves hits from one second to the next, and no rate.
- * `late` arrivals, over all spans, were the swarm's own and counted as such, but the machine did not come to them in
- * time: a span that is short by no more of them, and by no more than `mostLate` (0.1 = 10 %), held too.
+ * Checks whether the mean rate of each span is within `tolerance` of the plan (0.03 is 3 %). Means are used because the
+ * target counts by wall-clock second, so a 50 ms delay on a busy machine moves hits to the next second without changing
+ * the rate.
+ *
+ * `late` is the total number of arrivals that the swarm dropped because the machine was too busy. A span also holds if
+ * these explain its shortfall and the shortfall is at most `maxLate` (0.1 is 10 %).
  */
-export function judgeSpans(
+export function evaluateSpans(
   hits: readonly number[],
   planned: number,
   spans: readonly Span[],
   tolerance: number,
-  { late, mostLate } = { late: 0, mostLate: 0 },
+  { late, maxLate } = { late: 0, maxLate: 0 },
 ): SpanRate[] {
   let unused = late;
   return spans.map((span) => {
     const seconds = Math.max(1, span.to - span.from);
     const rate = hits.slice(span.from, span.to).reduce((sum, each) => sum + each, 0) / seconds;
-    if (Math.abs(rate - planned) <= tolerance * planned) return { ...span, rate, held: true, tooBusyFor: 0 };
+    if (Math.abs(rate - planned) <= tolerance * planned) return { ...span, rate, held: true, droppedLate: 0 };
     const missing = Math.round((planned - rate) * seconds);
-    const held = missing > 0 && missing <= Math.min(unused, mostLate * planned * seconds);
+    const held = missing > 0 && missing <= Math.min(unused, maxLate * planned * seconds);
     if (held) unused -= missing;
-    return { ...span, rate, held, tooBusyFor: held ? missing : 0 };
+    return { ...span, rate, held, droppedLate: held ? missing : 0 };
   });
 }

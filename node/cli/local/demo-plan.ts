@@ -1,22 +1,25 @@
-// What the demo does and when.
+// Defines the demo's plan, its timeline and its tolerances.
 
 import type { Span } from "./demo-chart.ts";
 
 export const RATE_PER_SECOND = 300;
 export const DURATION_S = 20;
 export const AGENTS = 3;
-/** Seconds after the first whole second of the run at which the agent that took the plan is killed. */
+/** The agent that accepted the plan is killed this many seconds after the first whole second of the run. */
 export const KILL_AT_S = 8;
-/** And at which a new one is started. */
+/** A new agent is started at this second of the run. */
 export const JOIN_AT_S = 12;
-/** By then the others carry the share of the dead one: promised within 3 s of a crash. */
+/** By this second, the survivors carry the killed agent's share. The takeover guarantee allows 3 s after a crash. */
 const TAKEN_OVER_AT_S = 12;
-/** By then the new one carries load: promised within 5 s. */
+/** By this second, the new agent carries load. The seamless scaling guarantee allows 5 s. */
 const JOINED_AT_S = 17;
-/** How far a span's mean rate may be off. The promise is 1 %; the rest is the target's clock on a busy machine. */
+/**
+ * A span's mean rate may be off by this fraction. The guarantee is 1 %, and the rest allows for the target's timing on
+ * a busy machine.
+ */
 export const TOLERANCE = 0.03;
 
-/** And how far below, where that many arrivals were dropped because the machine had no time for them, and counted as that. */
+/** A span's rate may be too low by this fraction if the missing arrivals were dropped and counted as late. */
 export const MAX_LATE = 0.1;
 
 export function demoPlan(target: string): string {
@@ -36,11 +39,11 @@ export function demoPlan(target: string): string {
   });
 }
 
-/** Where the rate has to hold. `seconds` is the number of whole seconds within the run. */
+/** Returns the spans in which the rate must hold. `seconds` is the number of whole seconds within the run. */
 export function demoSpans(seconds: number): Span[] {
   return [
     { name: "three agents", from: 0, to: KILL_AT_S },
     { name: "one killed, share taken over", from: TAKEN_OVER_AT_S, to: JOINED_AT_S },
-    { name: "with the new one", from: JOINED_AT_S, to: seconds },
+    { name: "with the new agent", from: JOINED_AT_S, to: seconds },
   ];
 }

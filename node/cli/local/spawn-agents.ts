@@ -1,4 +1,4 @@
-// Agent processes on this machine, for `run --agents` and the demo.
+// Spawns and stops agent processes on this machine, for `run --agents` and the demo.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -8,33 +8,36 @@ import { call } from "../client/client.ts";
 import { MALLOC } from "../heap.ts";
 
 const MAIN = new URL("../../main.ts", import.meta.url).pathname;
-/** From the start of the process until its ready line. */
+/** A child process has this long to print its ready line. */
 const READY_MS = 20_000;
-/** From SIGTERM until SIGKILL: a graceful leave takes a view change. */
+/** A child gets SIGKILL this long after SIGTERM, which leaves time for the view change of a graceful leave. */
 const LEAVE_MS = 8000;
 const MAX_TAIL = 4000;
 
 export interface SpawnOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly name: string;
-  /** `H:P` of agents to join. */
+  /** The agent joins the agents at these `HOST:PORT` addresses. */
   readonly join: readonly string[];
-  /** Further flags of `loadswarm agent`. */
+  /** These extra flags are passed to `loadswarm agent`. */
   readonly flags: readonly string[];
 }
 
-/** The environment without what it tells agents: meant for another, it would set the children of a command against each other. */
+/**
+ * Removes the LOADSWARM_ settings from an environment. They are meant for other agents and could make the child agents
+ * conflict.
+ */
 export function withoutSettings(env: SpawnOptions["env"]): SpawnOptions["env"] {
   return Object.fromEntries(
     Object.entries(env).filter(([name]) => !name.startsWith("LOADSWARM_") || name === "LOADSWARM_DEBUG"),
   );
 }
 
-/** A child process that is a ready agent. */
+/** Represents a child process whose agent is ready. */
 export class AgentProcess {
   readonly name: string;
   readonly member: string;
-  /** Origin of its HTTP API. */
+  /** This is the origin of the agent's HTTP API. */
   readonly apiUrl: string;
   readonly listen: string;
   readonly #child: ChildProcess;
@@ -49,11 +52,11 @@ export class AgentProcess {
     this.#log = log;
   }
 
-  /** Resolves when the agent has logged something that matches. @throws LoadswarmError INTERNAL after 20 s */
+  /** Resolves when the agent's log matches the pattern. @throws LoadswarmError INTERNAL after 20 s */
   async said(pattern: RegExp): Promise<void> {
     for (const sinceMs = performance.now(); !pattern.test(this.#log.text); await sleep(50)) {
       if (performance.now() - sinceMs < READY_MS) continue;
-      throw new LoadswarmError("INTERNAL", `${this.name} never said ${pattern}`, this.#log.text);
+      throw new LoadswarmError("INTERNAL", `${this.name} never logged ${pattern}`, this.#log.text);
     }
   }
 
@@ -61,12 +64,12 @@ export class AgentProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** SIGKILL: no chance to say goodbye. */
+  /** Kills the agent with SIGKILL, so that it cannot leave gracefully. */
   kill(): void {
     this.#child.kill("SIGKILL");
   }
 
-  /** SIGTERM, and SIGKILL if that takes too long; resolves when the process is gone. */
+  /** Sends SIGTERM, then SIGKILL if leaving takes too long. Resolves when the process has exited. */
   async leave(): Promise<void> {
     await end(this.#child);
   }
@@ -81,7 +84,7 @@ async function end(child: ChildProcess): Promise<void> {
   clearTimeout(timer);
 }
 
-/** Children of one command: however it ends, none is left behind. */
+/** Owns the child agents of one command and ensures that none of them outlives the command. */
 export class AgentProcesses {
   readonly #children = new Set<ChildProcess>();
   #isEnding = false;
@@ -93,14 +96,15 @@ export class AgentProcesses {
     process.once("exit", this.#killAll);
   }
 
-  /** Starts an agent on free loopback ports. @throws LoadswarmError INTERNAL with the last of what it said */
+  /** Starts an agent on free loopback ports. @throws LoadswarmError INTERNAL with the end of the agent's stderr */
   async start({ env, name, join, flags }: SpawnOptions): Promise<AgentProcess> {
     const args = ["agent", "--listen", "127.0.0.1:0", "--api", "127.0.0.1:0", "--name", name, "--json", ...flags];
     if (join.length > 0) args.push("--join", join.join(","));
     if (this.#isEnding)
-      throw new LoadswarmError("INTERNAL", `${name} is not started any more`, "The command was ended.");
-    // Its own process group: Ctrl-C is for the parent, which then ends its children in order. The fourth channel
-    // carries nothing: it breaks when the parent is gone, however it went, and then the child leaves.
+      throw new LoadswarmError("INTERNAL", `${name} was not started`, "The command is shutting down.");
+    // The child gets its own process group, so that Ctrl-C reaches only the parent, which then stops its children
+    // cleanly. The IPC channel carries no data. It closes when the parent dies for any reason, and the child then
+    // leaves.
     const child = spawn(process.execPath, [MAIN, ...args], {
       env: { ...MALLOC, ...env },
       stdio: ["ignore", "pipe", "pipe", "ipc"],
@@ -113,14 +117,14 @@ export class AgentProcesses {
     return new AgentProcess(name, child, ready, log);
   }
 
-  /** SIGKILL for all of them; resolves when they are gone. */
+  /** Kills all child agents with SIGKILL and resolves when they have exited. */
   async killAll(): Promise<void> {
     const gone = [...this.#children].map((child) => once(child, "exit"));
     this.#killAll();
     await Promise.all(gone);
   }
 
-  /** Ends all of them, gracefully where they let it be. */
+  /** Stops all child agents, gracefully if they leave in time. */
   async end(): Promise<void> {
     this.#isEnding = true;
     await Promise.all([...this.#children].map(end));
@@ -128,7 +132,7 @@ export class AgentProcesses {
   }
 }
 
-/** The last of what a process said on stderr. */
+/** Keeps the end of a child process's stderr. */
 class Tail {
   text = "";
 
@@ -146,13 +150,13 @@ async function readyLine(
 ): Promise<{ member: string; api: string; listen: string }> {
   let line = "";
   const failed = (why: string): LoadswarmError =>
-    new LoadswarmError("INTERNAL", `${name} ${why}`, log.text.trim() || "It said nothing on stderr.");
+    new LoadswarmError("INTERNAL", `${name} ${why}`, log.text.trim() || "It wrote nothing to stderr.");
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(failed(`was not ready within ${READY_MS / 1000} s`)), READY_MS);
     child.once("error", (error) => reject(failed(`could not be started: ${error.message}`)));
     child.once("close", (code, signal) => {
       clearTimeout(timer);
-      reject(failed(`ended before it was ready (${signal ?? `exit code ${code}`})`));
+      reject(failed(`exited before it was ready (${signal ?? `exit code ${code}`})`));
     });
     child.stdout!.on("data", (chunk) => {
       if (line.includes("\n")) return;
@@ -162,13 +166,13 @@ async function readyLine(
       try {
         resolve(JSON.parse(line.slice(0, line.indexOf("\n"))));
       } catch {
-        reject(failed(`said something else than that it is ready: ${line.slice(0, 200)}`));
+        reject(failed(`printed something other than its ready line: ${line.slice(0, 200)}`));
       }
     });
   });
 }
 
-/** Waits until the agent at `apiUrl` counts `count` living members, itself included. */
+/** Waits until the agent at `apiUrl` sees `count` live members, including itself. */
 export async function untilMembers(apiUrl: string, count: number, timeoutMs: number): Promise<void> {
   const sinceMs = performance.now();
   for (;;) {
@@ -176,11 +180,11 @@ export async function untilMembers(apiUrl: string, count: number, timeoutMs: num
     const alive = Array.isArray(members) ? members.filter((member) => member?.state === "alive").length : 0;
     if (alive >= count) return;
     if (performance.now() - sinceMs > timeoutMs) {
-      const message = `only ${alive} of ${count} agents have found each other within ${timeoutMs / 1000} s`;
+      const message = `only ${alive} of ${count} agents found each other within ${timeoutMs / 1000} s`;
       throw new LoadswarmError(
         "INTERNAL",
         message,
-        "Run again with LOADSWARM_DEBUG=1, and look whether the machine is overloaded.",
+        "Check whether the machine is overloaded, and run again with LOADSWARM_DEBUG=1.",
       );
     }
     await sleep(200);

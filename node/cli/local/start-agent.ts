@@ -1,4 +1,4 @@
-// The agent in this process as the command line sees it; loaded only by the commands that need one.
+// Starts an agent in this process for the command line. Only the commands that need an agent load this file.
 
 import type { AgentConfig } from "../../agent/config/config.ts";
 import type { Logger } from "../../agent/log.ts";
@@ -8,24 +8,24 @@ import { PlanError } from "../plan-error.ts";
 
 export interface RunningAgent {
   readonly member: string;
-  /** Origin of its HTTP API as bound; null if it has none. */
+  /** This is the bound origin of the agent's HTTP API, or null if the API is disabled. */
   readonly apiUrl: string | null;
-  /** `H:P` on which other agents reach it, as bound; null when solo. */
+  /** Other agents reach this agent at this bound `HOST:PORT`. It is null for a solo agent. */
   readonly listen: string | null;
   readonly log: Logger;
-  /** The run's id. @throws FaultsError, about `file` */
+  /** Publishes a plan and resolves to the run's id. @throws PlanError, which names `file` */
   publish(text: string, file: string): Promise<string>;
-  /** Once there are enough agents. Never rejects but by `signal`. */
+  /** Publishes the plan once enough agents have joined. Aborting `signal` cancels the wait and rejects the promise. */
   publishAtStart(plan: PlanAtStart, signal: AbortSignal): Promise<unknown>;
   summary(run: string): Promise<Summary>;
   stop(run: string): Promise<unknown>;
-  /** Until its own part of the run is over. */
+  /** Resolves when this agent's part of the run has ended. */
   untilOver(run: string): Promise<void>;
-  /** Graceful: hands its share over first. */
+  /** Leaves the swarm gracefully, after other agents have taken over this agent's share. */
   leave(): Promise<void>;
 }
 
-/** @throws LoadswarmError when the configuration is refused or an address is taken */
+/** Starts the agent. @throws LoadswarmError if the configuration is invalid or an address is in use */
 export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
   const api = await import("../../api/start.ts");
   const { agent, apiUrl, leave } = await api.startAgent(config);
@@ -50,7 +50,7 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
   };
 }
 
-/** `/ip4/127.0.0.1/tcp/7400/p2p/…` as `127.0.0.1:7400`; null if it is no TCP address. */
+/** Converts `/ip4/127.0.0.1/tcp/7400/p2p/…` to `127.0.0.1:7400`. Returns null if the multiaddr is not a TCP address. */
 export function hostPort(multiaddr: string): string | null {
   const match = /^\/(ip4|ip6|dns[46]?)\/([^/]+)\/tcp\/(\d+)(?:\/|$)/.exec(multiaddr);
   if (match === null) return null;

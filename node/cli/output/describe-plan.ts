@@ -1,4 +1,4 @@
-// What a plan will do, in words and numbers.
+// Describes the load that a plan will generate, for `loadswarm validate`.
 
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs } from "../../plan/schedule/duration.ts";
@@ -10,7 +10,7 @@ export interface Description {
   readonly name: string;
   readonly targets: readonly string[];
   readonly durationMs: number;
-  /** Iterations that are sure to be scheduled; null if virtual users decide how many there will be. */
+  /** The plan schedules this many iterations. It is null if the number depends on how fast virtual users run. */
   readonly iterations: number | null;
   readonly scenarios: readonly { readonly name: string; readonly executor: string; readonly load: string }[];
 }
@@ -30,7 +30,7 @@ export function describePlan(plan: Plan): Description {
   };
 }
 
-/** A line for the plan and one per scenario. */
+/** Formats a description as one line for the plan and one line per scenario. */
 export function descriptionText(file: string, description: Description): string {
   const { name, targets, scenarios, iterations, durationMs: lengthMs } = description;
   const total = iterations === null ? "" : `, ${iterations} iterations`;

@@ -1,11 +1,11 @@
-// How a run is going: a bar per scenario on a terminal, a line every few seconds elsewhere.
+// Shows a run's progress: one bar per scenario on a terminal, and otherwise a line every few seconds.
 
 import type { MultiBar, SingleBar } from "cli-progress";
 import type { Summary } from "../../core/summary-type.ts";
 import { duration, percent, trim } from "../../summary/format.ts";
 import type { Io } from "../io.ts";
 
-/** Without a terminal: how often a line is printed. Shorter floods the logs of a CI system. */
+/** Without a terminal, a progress line is printed at this interval. A shorter one would flood CI logs. */
 const LINE_EVERY_MS = 5000;
 
 const CLEAR_BELOW = "\x1b[J";
@@ -14,15 +14,18 @@ const NO_WRAP = "\x1b[?7l";
 
 export interface Progress {
   update(summary: Summary): void;
-  /** Until it has something to show of a run that is on; to know sooner is of no use to it. */
+  /** Returns the time until the display needs its next update. Polling a running run any sooner is wasted. */
   untilNextMs(): number;
-  /** Prints a message without tearing a bar apart. */
+  /** Prints a message without corrupting the progress bars. */
   note(text: string): void;
-  /** Ends the bars; what is written afterwards comes below them. */
+  /** Stops the progress bars. Later output appears below them. */
   stop(): void;
 }
 
-/** `stream` is stderr whenever stdout carries data. Messages go to stderr when they cannot go above a bar. */
+/**
+ * Starts the progress display on `stream`, which is stderr if stdout carries data. Without a terminal, notes go to
+ * stderr.
+ */
 export async function startProgress(stream: Io["stdout"], io: Io): Promise<Progress> {
   const lines = new LineProgress(stream, io);
   if (stream.isTTY !== true) return lines;
@@ -37,7 +40,7 @@ export async function startProgress(stream: Io["stdout"], io: Io): Promise<Progr
     clearOnComplete: false,
     gracefulExit: false,
     emptyOnZero: true,
-    // A message takes the place of bars, also of those that have not changed since.
+    // A message overwrites the bars, so even unchanged bars must be redrawn.
     forceRedraw: true,
     fps: 5,
   });
@@ -47,7 +50,10 @@ export async function startProgress(stream: Io["stdout"], io: Io): Promise<Progr
 class BarProgress implements Progress {
   readonly #bars: MultiBar;
   readonly #stream: Io["stdout"];
-  /** In the place of bars that the terminal has no room for: it cannot go back to what has left it at the top. */
+  /**
+   * Progress falls back to lines if the bars do not fit the terminal, whose cursor cannot reach rows that have scrolled
+   * off.
+   */
   readonly #lines: LineProgress;
   readonly #byScenario = new Map<string, SingleBar>();
 
@@ -80,7 +86,7 @@ class BarProgress implements Progress {
       this.#stream.write(`${text}\n`);
       return;
     }
-    // While there are bars no line is wrapped: a long message would be cut off.
+    // Line wrapping is off while bars are shown. It is turned on here so that a long message is not truncated.
     this.#bars.log(`${CLEAR_BELOW}${WRAP}${text}\n${NO_WRAP}`);
     this.#bars.update();
   }

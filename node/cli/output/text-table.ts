@@ -1,8 +1,8 @@
-// Rows under a head, each column as wide as its widest cell.
+// Formats rows under a header as a text table, in which each column is as wide as its widest cell.
 
 import { printable } from "../../summary/format.ts";
 
-/** Ends with a line feed. */
+/** Returns the table's text, including a final newline. */
 export function textTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const all = [head, ...rows].map((row) => row.map((cell) => printable(String(cell))));
   const widths = head.map((_, column) => Math.max(...all.map((row) => row[column]!.length)));

@@ -1,12 +1,15 @@
-// Text from a file that a user names, whatever it is.
+// Reads a user-supplied file, pipe or device with a size limit.
 
 import { closeSync, openSync, readSync } from "node:fs";
 
 const STDIN = 0;
-/** Between two looks at a stdin that does not wait by itself: whoever shares it has made it so. */
-const LOOK_MS = 10;
+/** A read is retried at this interval if another process has made the shared stdin non-blocking. */
+const RETRY_MS = 10;
 
-/** `-` is stdin. No more than the limit is ever read, from a pipe neither: null if there is more. @throws what the system says */
+/**
+ * Reads a file, or stdin for `-`. Returns null as soon as the input exceeds `maxBytes`. Throws file system errors
+ * unchanged.
+ */
 export function readBounded(file: string, maxBytes: number): string | null {
   const buffer = Buffer.allocUnsafe(maxBytes + 1);
   const descriptor = file === "-" ? STDIN : openSync(file, "r");
@@ -29,7 +32,7 @@ function readOnce(descriptor: number, buffer: Buffer, at: number): number {
       return readSync(descriptor, buffer, at, buffer.length - at, null);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOOK_MS);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, RETRY_MS);
     }
   }
 }

@@ -1,24 +1,24 @@
-// A CSV file (RFC 4180) as a data table: quotes, CRLF, a header line with the names of the columns.
+// Parses a CSV file (RFC 4180) into a data table. The first line must name the columns.
 
 import { readIdentifier } from "../../plan/schema/expect.ts";
 import type { DataTable } from "../../plan/types.ts";
 
-export type CsvResult = { readonly ok: true; readonly table: DataTable } | CsvFault;
+export type CsvResult = { readonly ok: true; readonly table: DataTable } | CsvError;
 
-interface CsvFault {
+interface CsvError {
   readonly ok: false;
   readonly line: number;
   readonly message: string;
 }
 
 interface CsvRecord {
-  /** In which it begins, from 1. */
+  /** The record starts on this line, counted from 1. */
   readonly line: number;
   readonly values: readonly string[];
 }
 
-/** The records of a text, with the first one; blank lines are passed over. */
-export function readRecords(text: string): { readonly ok: true; readonly records: readonly CsvRecord[] } | CsvFault {
+/** Returns all records of a CSV text, including the header. Blank lines are skipped. */
+export function readRecords(text: string): { readonly ok: true; readonly records: readonly CsvRecord[] } | CsvError {
   const records: CsvRecord[] = [];
   let at = text.startsWith("\ufeff") ? 1 : 0;
   let line = 1;
@@ -32,12 +32,12 @@ export function readRecords(text: string): { readonly ok: true; readonly records
   return { ok: true, records };
 }
 
-/** Every record must have as many values as the header. */
+/** Parses a CSV text into a table. Every record must have as many values as the header. */
 export function parseCsv(text: string): CsvResult {
   const read = readRecords(text);
   if (!read.ok) return read;
   const [header, ...rows] = read.records;
-  if (header === undefined) return { ok: false, line: 1, message: "is empty; the first line names the columns" };
+  if (header === undefined) return { ok: false, line: 1, message: "is empty; the first line must name the columns" };
   if (rows.length === 0) return { ok: false, line: header.line, message: "has a header but no rows" };
   const fields = header.values.map((name) => name.trim());
   const unfit = fields.map(readIdentifier).find((name) => !name.ok);
@@ -56,7 +56,7 @@ export function parseCsv(text: string): CsvResult {
   return { ok: true, table: { fields, rows: rows.map((row) => row.values) } };
 }
 
-/** One record from `start` on, and where the next begins; or what is wrong with it. */
+/** Reads the record at `start`. Returns its values and the start of the next record, or an error message. */
 function readRecord(text: string, start: number): { values: string[]; end: number; lines: number } | string {
   const values: string[] = [];
   let at = start;
@@ -83,7 +83,7 @@ function readRecord(text: string, start: number): { values: string[]; end: numbe
   }
 }
 
-/** A quoted value, its doubled quotes made single; null if it does not end. */
+/** Reads a quoted value and unescapes its doubled quotes. Returns null if the closing quote is missing. */
 function readQuoted(text: string, start: number): { value: string; end: number } | null {
   let value = "";
   let at = start + 1;

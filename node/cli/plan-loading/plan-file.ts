@@ -1,4 +1,4 @@
-// Reads a plan from a file, with the CSV and .proto files it refers to, so that nothing but the text has to travel.
+// Loads a plan file and inlines the CSV and .proto files it refers to, so that agents need only the plan's text.
 
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, resolve } from "node:path";
@@ -16,18 +16,18 @@ import { parseCsv } from "./csv.ts";
 import { descriptorOf } from "./proto-descriptor.ts";
 import { readProtos } from "./proto-files.ts";
 
-/** A file larger than this cannot fit into a plan anyway. */
+/** A referenced file above this size could not fit into a plan. */
 const MAX_FILE_BYTES = 4 * LIMITS.textBytes;
 
 export interface LoadedPlan {
   readonly plan: Plan;
-  /** Canonical JSON with all tables in it: what is published. */
+  /** The document is the canonical JSON that gets published, with all data tables inlined. */
   readonly document: string;
 }
 
 /**
- * Reads and validates; the file `-` is stdin. `defaultTarget` serves a plan that names no target.
- * @throws FaultsError with every fault; LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
+ * Reads and validates a plan file, or stdin for `-`. `defaultTarget` applies if the plan sets no target.
+ * @throws PlanError with all diagnostics; LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
 export function loadPlan(file: string, defaultTarget: string | null): LoadedPlan {
   const text = readText(
@@ -41,14 +41,14 @@ export function loadPlan(file: string, defaultTarget: string | null): LoadedPlan
   if (document === loaded.document) return loaded;
   const sizeBytes = Buffer.byteLength(document);
   if (sizeBytes > LIMITS.textBytes) {
-    throw tooLarge(`${file} with the files it names has ${sizeBytes} bytes, more than ${LIMITS.textBytes}`);
+    throw tooLarge(`${file} is ${sizeBytes} bytes including the files it refers to; the limit is ${LIMITS.textBytes}`);
   }
   const parsed = parsePlan(document);
   if (!parsed.ok) throw new PlanError(file, placedIn(text, parsed.faults));
   return parsed;
 }
 
-/** The document with the tables and texts that its files hold. */
+/** Returns the document with the contents of its CSV and .proto files inlined. */
 function withFiles(document: string, file: string): string {
   const folder = dirname(file);
   const references = csvReferences(document);
@@ -67,24 +67,28 @@ function withFiles(document: string, file: string): string {
   );
 }
 
-/** Faults of a document that was made of this text, at the places where the user can mend them, and in their order. */
+/** Maps the diagnostics of the inlined document back to positions in the user's text, and sorts them by position. */
 function placedIn(text: string, faults: readonly Fault[]): Fault[] {
   const source = readYaml(text);
-  const placed = faults.map((fault) => ({ ...fault, ...source.locate({ path: partsOf(fault.path), message: "" }) }));
-  // Without a path is the one that counts those not listed: it stays the last.
+  const placed = faults.map((diagnostic) => ({
+    ...diagnostic,
+    ...source.locate({ path: partsOf(diagnostic.path), message: "" }),
+  }));
+  // The diagnostic without a path counts the unlisted errors, so it must stay last.
   return placed.sort((a, b) => Number(a.path === "") - Number(b.path === "") || a.line - b.line || a.column - b.column);
 }
 
-/** `scenarios.browse.flow[1].headers["x y"]`, taken apart. */
+/** Splits a path such as `scenarios.browse.flow[1].headers["x y"]` into its keys and indexes. */
 function partsOf(path: string): (string | number)[] {
   return Array.from(path.matchAll(/\[(\d+|"(?:[^"\\]|\\.)*")\]|[\w-]+/g), ([word, bracketed]) =>
     bracketed === undefined ? word : JSON.parse(bracketed),
   );
 }
 
-/** @throws FaultsError */
+/** Parses the text of a plan. @throws PlanError if the plan is invalid */
 export function parseOrThrow(text: string, file: string, defaultTarget: string | null): LoadedPlan {
-  // LOADSWARM_TARGET_URL may have a path, for POST /tests; a plan's target has none. Credentials stay, to be refused there.
+  // LOADSWARM_TARGET_URL may have a path for POST /tests, but a plan's target must not. Credentials are kept, so that
+  // validation rejects them.
   const target = defaultTarget === null ? null : (URL.parse("/", defaultTarget)?.href ?? defaultTarget);
   const parsed = parsePlan(text, target === null ? {} : { defaultTarget: target });
   if (!parsed.ok) throw new PlanError(file, parsed.faults);
@@ -94,15 +98,18 @@ export function parseOrThrow(text: string, file: string, defaultTarget: string |
 function readCsv(file: string, from: string): DataTable {
   const parsed = parseCsv(readText(file, MAX_FILE_BYTES, referredBy(from), `CSV file ${file}`));
   if (parsed.ok) return parsed.table;
-  throw new LoadswarmError("PLAN_INVALID", `${file}:${parsed.line} ${parsed.message}`, `It is read for ${from}.`);
+  throw new LoadswarmError("PLAN_INVALID", `${file}:${parsed.line} ${parsed.message}`, `The file is used by ${from}.`);
 }
 
-/** `from`: where in the plan the file is named. */
+/** Returns the hint for an unreadable referenced file. `from` is the place in the plan that refers to it. */
 function referredBy(from: string): string {
   return `${from} refers to it; paths are relative to the plan.`;
 }
 
-/** `hint` tells what to give instead of a file that cannot be read, `named` what it is called. @throws LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE */
+/**
+ * Reads a text file with a size limit. Errors call the file `named` and show `hint`.
+ * @throws LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
+ */
 export function readText(file: string, maxBytes: number, hint: string, named = file): string {
   let text: string | null;
   try {
@@ -118,6 +125,6 @@ function tooLarge(message: string): LoadswarmError {
   return new LoadswarmError(
     "PLAN_TOO_LARGE",
     message,
-    "A plan travels to every agent in one message: 1 MiB is the most.",
+    "A plan is sent to every agent in one message, so it is limited to 1 MiB.",
   );
 }

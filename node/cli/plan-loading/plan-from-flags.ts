@@ -1,36 +1,36 @@
-// Plans made on the command line: one GET from a URL, or a plan file with another rate or duration.
+// Builds plans from command-line flags: a single GET for a URL, or a plan file with another rate or duration.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { ArrivalRateExecutor, Plan } from "../../plan/types.ts";
 import type { LoadedPlan } from "./plan-file.ts";
 
-/** `run URL` without more said: enough to see percentiles, too little to hurt. */
+/** The defaults of `run URL` send enough requests for percentiles, but too few to harm a target. */
 const DEFAULT_RATE = 50;
 const DEFAULT_DURATION_MS = 10_000;
 
 export interface Overrides {
-  /** Iterations per second of the whole swarm. */
+  /** The rate is in iterations per second for the whole swarm. */
   readonly rate: number | null;
   readonly durationMs: number | null;
   readonly vus: number | null;
 }
 
-/** Text of a plan that GETs one URL. */
+/** Returns the text of a plan that sends GET requests to one URL. */
 export function planOfUrl(url: URL, overrides: Overrides): string {
   if (overrides.vus !== null && overrides.rate !== null) {
     throw new LoadswarmError(
       "USAGE",
-      "--vus and --rate exclude each other",
-      "Virtual users go as fast as the target answers; a rate is kept whatever it answers.",
+      "--vus and --rate cannot be used together",
+      "Choose one: virtual users go as fast as the target responds, while a rate is independent of the target.",
     );
   }
   if (url.username !== "" || url.password !== "") {
-    // As in a plan, and without repeating the URL: what is printed may end up in a log.
+    // Plans reject credentials too. The error omits the URL, because the output may end up in a log.
     throw new LoadswarmError(
       "USAGE",
-      "the URL must not carry credentials",
-      "Send them as a header of the step, in a plan.",
+      "the URL must not contain credentials",
+      "Write a plan and send them in a header of the step.",
     );
   }
   const duration = formatDuration(overrides.durationMs ?? DEFAULT_DURATION_MS);
@@ -46,15 +46,15 @@ export function planOfUrl(url: URL, overrides: Overrides): string {
   });
 }
 
-/** Text of the plan with another rate or duration. A ramp keeps its shape: `rate` is then its peak. */
+/** Returns the plan's text with the rate or duration overridden. A ramp keeps its shape, and `rate` sets its peak. */
 export function withOverrides(loaded: LoadedPlan, file: string, overrides: Overrides): string {
   if (overrides.vus !== null) {
-    throw new LoadswarmError("USAGE", "--vus is for a URL only", `Set vus in ${file}.`);
+    throw new LoadswarmError("USAGE", "--vus can only be used with a URL", `Set vus in ${file}.`);
   }
   if (overrides.rate === null && overrides.durationMs === null) return loaded.document;
   const { name, executor } = onlyArrivalRate(loaded.plan, file);
   const { curve } = executor;
-  // Neither is zero: a plan without any load is not valid.
+  // The peak and the length are never zero, because a plan without any load is invalid.
   const peak = Math.max(curve.startPerSecond, ...curve.stages.map((stage) => stage.targetPerSecond));
   const lengthMs = curve.stages.reduce((sum, stage) => sum + stage.durationMs, 0);
   const rateFactor = overrides.rate === null ? 1 : overrides.rate / peak;
@@ -75,7 +75,7 @@ export function withOverrides(loaded: LoadedPlan, file: string, overrides: Overr
   return JSON.stringify(document);
 }
 
-/** Text of the plan for a swarm that nobody will join: it waits for no more agents than there are. */
+/** Returns the plan's text with `start.minAgents` capped at `agents`, because no other agent will join a local run. */
 export function startingWith(agents: number, { plan, document }: LoadedPlan): string {
   if (plan.start.minAgents <= agents) return document;
   const content = JSON.parse(document) as { start: object };

@@ -1,4 +1,4 @@
-// What a plan has to carry of its .proto files: the methods that it calls, and the types that they need.
+// Extracts the parts of .proto files that a plan must carry: the methods it calls and the types that they use.
 
 import { createRequire } from "node:module";
 import type { Enum, Field, NamespaceBase, ReflectionObject, Root, Type } from "protobufjs";
@@ -10,7 +10,10 @@ const require = createRequire(import.meta.url);
 
 type Json = Record<string, unknown>;
 
-/** `methods` as `package.Service/Method`. If one of them is not there, the others are named. */
+/**
+ * Builds the descriptor for `methods`, each written as `package.Service/Method`. If one is missing, the descriptor also
+ * lists the other available methods, for the error message.
+ */
 export function descriptorOf(root: Root, methods: readonly string[]): Descriptor {
   const { Service } = require("protobufjs") as typeof import("protobufjs");
   const all = methodsOf(root);
@@ -63,7 +66,9 @@ function servicePart(service: import("protobufjs").Service, methods: readonly st
   return { methods: Object.fromEntries(parts) };
 }
 
-/** All of one edition, whatever the files are of: what differs between them stands at each field. */
+/**
+ * The descriptor uses one protobuf edition for all files. Differences between editions become features on each field.
+ */
 const EDITION = "2023";
 
 function typePart(type: Type | Enum): Json {

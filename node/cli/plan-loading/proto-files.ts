@@ -1,4 +1,4 @@
-// Reads the .proto files that a plan names, with what they import.
+// Reads the .proto files that a plan lists, along with their imports.
 
 import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
@@ -7,16 +7,16 @@ import { LoadswarmError } from "../../common/errors.ts";
 
 const require = createRequire(import.meta.url);
 
-/** `read`: the text of a file. `find`: where the file really is, null if there is none. */
+/** `read` returns the text of a file. `find` returns the real path of a file, or null if it does not exist. */
 export interface Files {
   read(file: string): string;
   find(file: string): string | null;
 }
 
 /**
- * All types and methods of the files. An import is looked for from the folder of the plan on, and from each folder above the file that has
- * it: compilers are told where to begin, plans are not.
- * @throws LoadswarmError PLAN_INVALID for a file that is none, an import that is nowhere, or types that do not fit together
+ * Loads all types and methods of the files. Plans have no include path, so an import is searched for in the plan's
+ * folder, then in the importing file's folder and each of its parents.
+ * @throws LoadswarmError PLAN_INVALID for a syntax error, a missing import or an unresolved type
  */
 export function readProtos(paths: readonly string[], folder: string, files: Files): Root {
   const protobuf = require("protobufjs") as typeof import("protobufjs");
@@ -25,11 +25,12 @@ export function readProtos(paths: readonly string[], folder: string, files: File
   const bundled = new Set<string>();
   const open = paths.map((path) => resolve(folder, path));
   for (let file = open.shift(); file !== undefined; file = open.shift()) {
-    // One that is reached by two names is one; but what it imports lies beside the name.
+    // A file that is reachable by two paths is loaded once. Its imports are resolved from the path used, not the real
+    // path.
     const real = files.find(file) ?? file;
     if (known.has(real)) continue;
     known.add(real);
-    const imports = attempt(`${file} is no .proto file`, () => {
+    const imports = attempt(`${file} is not a valid .proto file`, () => {
       const { imports = [], weakImports = [] } = protobuf.parse(files.read(file!), root);
       return [...imports, ...weakImports];
     });
@@ -40,7 +41,7 @@ export function readProtos(paths: readonly string[], folder: string, files: File
       bundled.add(name);
     }
   }
-  attempt("the .proto files of the plan do not fit together", () => root.resolveAll());
+  attempt("the types in the plan's .proto files cannot be resolved", () => root.resolveAll());
   return root;
 }
 
@@ -50,7 +51,7 @@ function attempt<T>(what: string, act: () => T): T {
   } catch (error) {
     if (error instanceof LoadswarmError) throw error;
     const reason = error instanceof Error ? error.message : String(error);
-    throw invalid(`${what}: ${reason}`, "Correct the file, or name another one under protos.", error);
+    throw invalid(`${what}: ${reason}`, "Correct the file, or list a different one under protos.", error);
   }
 }
 
@@ -58,15 +59,15 @@ function invalid(message: string, hint: string, cause?: unknown): LoadswarmError
   return new LoadswarmError("PLAN_INVALID", message, hint, cause);
 }
 
-/** Google's own, which come with every compiler. */
+/** Adds one of Google's well-known .proto files, which every protobuf compiler bundles. Throws for any other name. */
 function addBundled(root: Root, name: string, from: string, folder: string): void {
   const protobuf = require("protobufjs") as typeof import("protobufjs");
   const common = name.startsWith("google/protobuf/") ? protobuf.common.get(name) : null;
   const json = common ?? lessCommon(name);
   if (json === null)
     throw invalid(
-      `${from} imports ${name}, which is nowhere`,
-      `It is looked for in ${folder}, beside the file, and in the folders above.`,
+      `${from} imports ${name}, which was not found`,
+      `Imports are searched for in ${folder}, in the folder of the importing file, and in its parent folders.`,
     );
   root.addJSON(json.nested!);
 }

@@ -1,4 +1,4 @@
-// What an agent is told at its start: what is unsafe or impossible is refused, with what to do about it.
+// Tests that an unsafe or invalid agent configuration is rejected with a hint on how to fix it.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -24,15 +24,15 @@ const HEX = "0123456789abcdef".repeat(4);
 const KEY = file("swarm.key", `/key/swarm/psk/1.0.0/\n/base16/\n${HEX}\n`);
 const GARBAGE: Readonly<Record<string, string>> = {
   empty: "",
-  "of text": "secret",
+  "with arbitrary text": "secret",
   "without its header": HEX,
   "with half the digits": `/key/swarm/psk/1.0.0/\n/base16/\n${HEX.slice(32)}\n`,
-  "with a digit that is none": `/key/swarm/psk/1.0.0/\n/base16/\n${HEX.slice(1)}g\n`,
+  "with a non-hex digit": `/key/swarm/psk/1.0.0/\n/base16/\n${HEX.slice(1)}g\n`,
   "on one line": `/key/swarm/psk/1.0.0/ /base16/ ${HEX}`,
   "of another version": `/key/swarm/psk/2.0.0/\n/base16/\n${HEX}\n`,
 };
 
-describe("refused", () => {
+describe("the configuration check rejects", () => {
   const open = { listen: "0.0.0.0:7700" };
   const cases: readonly [string, Partial<AgentConfig>, string, RegExp, RegExp][] = [
     [
@@ -67,44 +67,50 @@ describe("refused", () => {
       /127\.0\.0\.1/,
     ],
     [
-      "a listening place without a port",
+      "a listen address without a port",
       { listen: "127.0.0.1" },
       "CONFIG_INVALID",
       /^--listen: "127\.0\.0\.1"/,
       /--listen/,
     ],
-    ["an API without a host", { api: ":7600" }, "CONFIG_INVALID", /^--api:/, /--api/],
-    ["probes without a port", { health: "0.0.0.0" }, "CONFIG_INVALID", /^--health: "0\.0\.0\.0"/, /--health/],
+    ["an API address without a host", { api: ":7600" }, "CONFIG_INVALID", /^--api:/, /--api/],
+    ["a health address without a port", { health: "0.0.0.0" }, "CONFIG_INVALID", /^--health: "0\.0\.0\.0"/, /--health/],
     [
-      "a place to join with an impossible port",
+      "a join address with an invalid port",
       { join: ["a:1", "b:70000"] },
       "CONFIG_INVALID",
       /^--join: "b:70000"/,
       /--join/,
     ],
-    ["a name to join without a port", { joinDns: ["swarm"] }, "CONFIG_INVALID", /^--join-dns: "swarm"/, /--join-dns/],
-    ["a name that others would refuse", { name: "n".repeat(101) }, "CONFIG_INVALID", /^--name has 101/, /to 100/],
-    ["a zone that others would refuse", { zone: "z".repeat(101) }, "CONFIG_INVALID", /^--zone has 101/, /to 100/],
+    [
+      "a DNS name to join without a port",
+      { joinDns: ["swarm"] },
+      "CONFIG_INVALID",
+      /^--join-dns: "swarm"/,
+      /--join-dns/,
+    ],
+    ["a name that is too long for peers", { name: "n".repeat(101) }, "CONFIG_INVALID", /^--name has 101/, /to 100/],
+    ["a zone that is too long for peers", { zone: "z".repeat(101) }, "CONFIG_INVALID", /^--zone has 101/, /to 100/],
     [
       "a target for /tests without http://",
       { targetUrl: "localhost:8080" },
       "CONFIG_INVALID",
-      /"localhost:8080" is no http URL/,
+      /"localhost:8080" is not an HTTP URL/,
       /http:\/\/host/,
     ],
     [
-      "a target for /tests that is no URL",
+      "a target for /tests that is not a URL",
       { targetUrl: "shop" },
       "CONFIG_INVALID",
-      /"shop" is no http URL/,
+      /"shop" is not an HTTP URL/,
       /http:\/\/host/,
     ],
-    ["no workers", { workers: 0 }, "CONFIG_INVALID", /--workers 0 /, /1 to 1024/],
-    ["half a worker", { workers: 1.5 }, "CONFIG_INVALID", /--workers 1\.5 /, /1 to 1024/],
+    ["zero workers", { workers: 0 }, "CONFIG_INVALID", /--workers 0 /, /1 to 1024/],
+    ["a fractional number of workers", { workers: 1.5 }, "CONFIG_INVALID", /--workers 1\.5 /, /1 to 1024/],
     ["too many workers", { workers: 1025 }, "CONFIG_INVALID", /--workers 1025 /, /1 to 1024/],
-    ["workers that are no number", { workers: NaN }, "CONFIG_INVALID", /--workers NaN /, /1 to 1024/],
+    ["a worker count that is not a number", { workers: NaN }, "CONFIG_INVALID", /--workers NaN /, /1 to 1024/],
     [
-      "a swarm beyond this machine that may aim at anything",
+      "listening beyond loopback without a list of allowed targets",
       { ...open, swarmKeyFile: KEY },
       "CONFIG_INVALID",
       /which targets/,
@@ -138,8 +144,8 @@ describe("refused", () => {
     });
   }
 
-  it("a log level there is not, before anything is started", async () => {
-    const error = { code: "CONFIG_INVALID", message: /log level is called "loud"/, hint: /trace, debug, info/ };
+  it("an unknown log level, before anything is started", async () => {
+    const error = { code: "CONFIG_INVALID", message: /unknown log level "loud"/, hint: /trace, debug, info/ };
     assert.throws(() => createLog("loud", "a"), error);
     await assert.rejects(Agent.start(checkConfig(configOf({ logLevel: "loud" })), ""), error);
   });
@@ -147,7 +153,7 @@ describe("refused", () => {
 
 describe("allowed targets", () => {
   for (const entry of ["", "10.0.0.0/33", "http://x", "*.example.com", "shop.example.com:443", "10.0.0.256", "a\nb"]) {
-    it(`an agent does not start with ${JSON.stringify(entry)} among its targets, and says what would be right`, () => {
+    it(`an agent rejects the allow-list entry ${JSON.stringify(entry)} and shows valid examples`, () => {
       assert.throws(
         () => checkConfig(configOf({ allowTargets: ["10.0.0.1", entry] })),
         (error) =>
@@ -165,37 +171,37 @@ describe("allowed targets", () => {
   });
 });
 
-describe("accepted", () => {
-  it("solo, everything by default", () => {
+describe("the configuration check accepts", () => {
+  it("a solo agent with all defaults", () => {
     const checked = checkConfig(configOf({ api: null, workers: null, name: "" }));
     assert.ok(checked.workers >= 1);
     assert.equal(checked.name, `${hostname()}-${process.pid}`);
     assert.deepEqual([checked.listen, checked.api, checked.swarmKey], [null, null, null]);
   });
 
-  it("probes on every address, as they obey nobody", () => {
+  it("a health address on all interfaces, because it is read-only", () => {
     assert.deepEqual(checkConfig(configOf({ health: "0.0.0.0:7481" })).health, { host: "0.0.0.0", port: 7481 });
   });
 
-  it("on one machine that machine is the only target", () => {
+  it("an agent on loopback, and limits it to loopback targets", () => {
     for (const listen of [null, "127.0.0.1:0", "[::1]:0", "localhost:7700"]) {
       assert.deepEqual(checkConfig(configOf({ listen })).guard, { loopbackOnly: true });
     }
   });
 
-  it("beyond this machine with a key and a list of targets", () => {
+  it("listening beyond loopback with a key and a list of targets", () => {
     const checked = checkConfig(configOf({ listen: "0.0.0.0:7700", swarmKeyFile: KEY, allowTargets: ["10.0.0.0/8"] }));
     assert.deepEqual(checked.guard, { allow: ["10.0.0.0/8"] });
     assert.deepEqual(checked.listen, { host: "0.0.0.0", port: 7700 });
     assert.equal(new TextDecoder().decode(checked.swarmKey!), `/key/swarm/psk/1.0.0/\n/base16/\n${HEX}`);
   });
 
-  it("a key file with the line ends of Windows", () => {
+  it("a key file with Windows line endings", () => {
     const swarmKeyFile = file("windows", `/key/swarm/psk/1.0.0/\r\n/base16/\r\n${HEX}\r\n`);
     assert.ok(checkConfig(configOf({ swarmKeyFile })).swarmKey !== null);
   });
 
-  it("places to join, in order", () => {
+  it("join addresses, and keeps their order", () => {
     const { join: places, joinNames } = checkConfig(configOf({ join: ["a:1", "[::1]:2"], joinDns: ["swarm:3"] }));
     assert.deepEqual(places, [
       { host: "a", port: 1 },
@@ -205,7 +211,7 @@ describe("accepted", () => {
   });
 });
 
-describe("loopback", () => {
+describe("isLoopback", () => {
   const cases: readonly [string, boolean][] = [
     ["127.0.0.1", true],
     ["127.8.9.10", true],
@@ -218,5 +224,6 @@ describe("loopback", () => {
     ["localhost.example", false],
     ["", false],
   ];
-  for (const [host, is] of cases) it(`"${host}" is ${is ? "" : "not "}`, () => assert.equal(isLoopback(host), is));
+  for (const [host, is] of cases)
+    it(`"${host}" is ${is ? "" : "not "}a loopback host`, () => assert.equal(isLoopback(host), is));
 });

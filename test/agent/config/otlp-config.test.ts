@@ -1,4 +1,4 @@
-// Where metrics go by OTLP, as told: what is refused and with which hint, and what becomes of the rest.
+// Tests how the OTLP settings are normalised, and which ones are rejected with which hint.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,8 +6,8 @@ import { checkOtlp } from "../../../node/agent/config/otlp-config.ts";
 
 const check = (url: string | null, intervalMs = 5000) => checkOtlp({ url, intervalMs });
 
-describe("the export by OTLP", () => {
-  it("without a URL there is none", () => {
+describe("the OTLP export", () => {
+  it("is disabled without a URL", () => {
     for (const none of [null, { url: null, intervalMs: 5000 }, { url: "", intervalMs: 5000 }])
       assert.equal(checkOtlp(none), null);
   });
@@ -21,14 +21,14 @@ describe("the export by OTLP", () => {
   }
 
   for (const [what, url, intervalMs, message, hint] of [
-    ["no URL", "collector:4318", 5000, /no http URL/, /4318/],
-    ["another scheme", "grpc://collector:4317", 5000, /no http URL/, /4318/],
-    ["a password in it", "http://u:p@collector:4318", 5000, /password/, /OTEL_EXPORTER_OTLP_HEADERS/],
-    ["a password in a faulty one", "htp://u:secret@collector:4318", 5000, /^(?!.*secret).*no http URL/, /4318/],
-    ["ten times a second", "http://collector:4318", 100, /below a second/, /5s/],
-    ["never", "http://collector:4318", Number.NaN, /below a second/, /5s/],
+    ["a value that is not a URL", "collector:4318", 5000, /not an HTTP URL/, /4318/],
+    ["a URL with another scheme", "grpc://collector:4317", 5000, /not an HTTP URL/, /4318/],
+    ["a URL with a password", "http://u:p@collector:4318", 5000, /password/, /OTEL_EXPORTER_OTLP_HEADERS/],
+    ["an invalid URL with a password", "htp://u:secret@collector:4318", 5000, /^(?!.*secret).*not an HTTP URL/, /4318/],
+    ["an interval of 100 ms", "http://collector:4318", 100, /below a second/, /5s/],
+    ["an interval that is not a number", "http://collector:4318", Number.NaN, /below a second/, /5s/],
   ] as const) {
-    it(`${what} is refused`, () => {
+    it(`rejects ${what}`, () => {
       assert.throws(() => check(url, intervalMs), { code: "CONFIG_INVALID", message, hint });
     });
   }

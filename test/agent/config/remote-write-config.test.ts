@@ -1,4 +1,4 @@
-// Where metrics go, as told: what is refused and with which hint, and what becomes of the rest.
+// Tests how the remote write settings are read, and which ones are rejected with which hint.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -35,7 +35,7 @@ const config = (more: Partial<RemoteWriteConfig> = {}): RemoteWriteConfig => ({
 });
 
 describe("remote write", () => {
-  it("without a URL there is none", () => {
+  it("is disabled without a URL", () => {
     for (const none of [null, config({ url: null }), config({ url: "" })]) assert.equal(checkRemoteWrite(none), null);
   });
 
@@ -44,7 +44,7 @@ describe("remote write", () => {
     assert.deepEqual(checked.receiver.headers, { "X-Scope-OrgID": "team-a", "x-query": "a=b" });
   });
 
-  it("basic and bearer authorization come from files, read anew each time", async () => {
+  it("basic and bearer credentials are read from their files before every push", async () => {
     const basic = checkRemoteWrite(config({ user: "me", passwordFile: SECRET }))!.receiver.authorization!;
     assert.equal(await basic(), `Basic ${btoa("me:hunter2")}`);
     const bearer = checkRemoteWrite(config({ tokenFile: SECRET }))!.receiver.authorization!;
@@ -53,11 +53,11 @@ describe("remote write", () => {
     assert.equal(await bearer(), "Bearer rotated");
   });
 
-  it("a token that becomes none fails the push, and never gets into a header", async () => {
+  it("a token that becomes invalid fails the push and never reaches a header", async () => {
     const bearer = checkRemoteWrite(config({ tokenFile: SECRET }))!.receiver.authorization!;
     for (const none of ["", "two\nlines", "caf\u00e9", "a\u0000b"]) {
       writeFileSync(SECRET, none);
-      await assert.rejects(bearer(), /holds no token/);
+      await assert.rejects(bearer(), /does not contain a valid token/);
       assert.throws(() => checkRemoteWrite(config({ tokenFile: SECRET })), {
         code: "CONFIG_INVALID",
         hint: /one line/,
@@ -67,7 +67,7 @@ describe("remote write", () => {
     assert.equal(await bearer(), "Bearer hunter2");
   });
 
-  it("certificates are read at the start", () => {
+  it("certificates are read at startup", () => {
     const files = { caFile: CERT_FILE, certFile: CERT_FILE, keyFile: KEY_FILE };
     const { ca, cert, key } = checkRemoteWrite(config(files))!.receiver;
     assert.deepEqual([ca, cert, key], [CERTIFICATE, CERTIFICATE, KEY]);
@@ -75,44 +75,54 @@ describe("remote write", () => {
 
   const missing = join(folder, "missing");
   const refused: readonly [string, Partial<RemoteWriteConfig>, RegExp, RegExp][] = [
-    ["a URL that is none", { url: "prometheus:9090" }, /is no http URL/, /api\/v1\/write/],
-    ["another scheme", { url: "ftp://prometheus/" }, /is no http URL/, /http:/],
+    ["a value that is not a URL", { url: "prometheus:9090" }, /is not an HTTP URL/, /api\/v1\/write/],
+    ["a URL with another scheme", { url: "ftp://prometheus/" }, /is not an HTTP URL/, /http:/],
     ["a password in the URL", { url: "http://me:secret@prometheus/" }, /process lists/, /password-file/],
     [
-      "a password in a faulty URL",
+      "a password in an invalid URL",
       { url: "http://me:secret@prometheus:99999/" },
       /"http:\/\/…@prometheus:99999/,
       /http:/,
     ],
     ["a password with an @ in it", { url: "ftp://me:a@secret@prometheus/" }, /"ftp:\/\/…@prometheus/, /http:/],
     ["an interval below a second", { intervalMs: 999 }, /below a second/, /1s/],
-    ["an unknown version", { protocol: "3.0" }, /"3.0" does not exist/, /auto, 1.0, 2.0/],
-    ["unknown histograms", { histograms: "sparse" }, /does not exist/, /native, classic/],
-    ["a header without a value", { headers: ["X-Scope-OrgID"] }, /is no header/, /NAME=VALUE/],
-    ["a header with a line break", { headers: ["a=b\nc: d"] }, /is no header/, /NAME=VALUE/],
+    ["an unknown version", { protocol: "3.0" }, /"3.0" is not a valid value/, /auto, 1.0, 2.0/],
+    ["an unknown histogram kind", { histograms: "sparse" }, /is not a valid value/, /native, classic/],
+    ["a header without a value", { headers: ["X-Scope-OrgID"] }, /is not a valid header/, /NAME=VALUE/],
+    ["a header with a line break", { headers: ["a=b\nc: d"] }, /is not a valid header/, /NAME=VALUE/],
     [
-      "a header whose value nobody should read",
+      "an invalid header with a secret value",
       { headers: ["X-Token: secret@"] },
-      /"X-Token" is no header/,
+      /"X-Token" is not a valid header/,
       /NAME=VALUE/,
     ],
-    ["a header of the protocol", { headers: ["Content-Encoding=gzip"] }, /belongs to the protocol/, /leave it out/],
-    ["a user without a password", { user: "me" }, /go together/, /both/],
-    ["two ways to authorize", { user: "me", passwordFile: SECRET, tokenFile: SECRET }, /both/, /one/],
-    ["a token that is not there", { tokenFile: missing }, /cannot be read/, /path/],
-    ["a certificate without its key", { certFile: SECRET }, /go together/, /both/],
     [
-      "a certificate that is none",
+      "a header that the protocol sets",
+      { headers: ["Content-Encoding=gzip"] },
+      /belongs to the protocol/,
+      /leave it out/,
+    ],
+    ["a user without a password", { user: "me" }, /must be used together/, /both/],
+    [
+      "basic authentication together with a token",
+      { user: "me", passwordFile: SECRET, tokenFile: SECRET },
+      /both/,
+      /one/,
+    ],
+    ["a missing token file", { tokenFile: missing }, /cannot be read/, /path/],
+    ["a certificate without its key", { certFile: SECRET }, /must be used together/, /both/],
+    [
+      "an invalid certificate",
       { certFile: SECRET, keyFile: KEY_FILE },
-      /tls\.key are no certificate and its key/,
+      /tls\.key are not a certificate and its key/,
       /PEM/,
     ],
-    ["a key that is none", { certFile: CERT_FILE, keyFile: SECRET }, /are no certificate and its key/, /PEM/],
-    ["an authority that is none", { caFile: SECRET }, /holds no certificate/, /BEGIN CERTIFICATE/],
-    ["an authority that is not there", { caFile: missing }, /--remote-write-ca .* cannot be read/, /path/],
+    ["an invalid key", { certFile: CERT_FILE, keyFile: SECRET }, /are not a certificate and its key/, /PEM/],
+    ["an invalid CA file", { caFile: SECRET }, /does not contain a certificate/, /BEGIN CERTIFICATE/],
+    ["a missing CA file", { caFile: missing }, /--remote-write-ca .* cannot be read/, /path/],
   ];
   for (const [what, more, message, hint] of refused) {
-    it(`${what} is refused`, () => {
+    it(`${what} is rejected`, () => {
       assert.throws(
         () => checkRemoteWrite(config(more)),
         (error: Error & { code: string; hint: string }) => {

@@ -1,9 +1,9 @@
-// What an agent exports, and for how long.
+// Tests which metrics an agent exports, and for how long.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { AgentMetrics, LEAN_ABOVE_MEMBERS } from "../../../node/agent/metrics/agent-metrics.ts";
-import type { Gathered } from "../../../node/agent/metrics/swarm-metrics.ts";
+import type { SwarmResults } from "../../../node/agent/metrics/swarm-metrics.ts";
 import { nothingDropped } from "../../../node/core/dropped.ts";
 import type { MemberShare } from "../../../node/core/events.ts";
 import type { RunRecord } from "../../../node/core/records.ts";
@@ -23,22 +23,23 @@ let nowMs = START;
 let members = 3;
 let running: Measured[] = [];
 let metrics: AgentMetrics;
-/** Runs whose summary was asked for. */
+/** This list records the runs whose summary was requested. */
 let asked: string[] = [];
 
-/** What is known of runs, and what a summary says of requests. */
+/** Each test sets the run records and the per-step results that the fake metric sources return. */
 let records = new Map<string, RunRecord>();
-let steps: Gathered["steps"] = {};
+let steps: SwarmResults["steps"] = {};
 
-const seat = (id: string): MemberShare => ({ member: { id, state: "alive" }, share: 0.25 }) as unknown as MemberShare;
+const memberShare = (id: string): MemberShare =>
+  ({ member: { id, state: "alive" }, share: 0.25 }) as unknown as MemberShare;
 const record = (author: string, publishedAtMs: number, sequence: number): RunRecord =>
   ({ spec: { author, publishedAtMs }, control: { sequence } }) as unknown as RunRecord;
-const stepOf = (requests: number, failed: number): Gathered["steps"][string] =>
+const stepOf = (requests: number, failed: number): SwarmResults["steps"][string] =>
   ({
     requests,
     failed,
     duration: { count: requests, med: 5, "p(95)": 20, "p(99)": 50 },
-  }) as unknown as Gathered["steps"][string];
+  }) as unknown as SwarmResults["steps"][string];
 
 function measured(run: string): Measured {
   const report = new RunReport(run, "me", plan, START);
@@ -59,7 +60,7 @@ beforeEach(() => {
     uptimeMs: () => UPTIME_MS,
     clockOffsetMs: () => 0,
     viewNumber: () => 4,
-    memberShares: () => Array.from({ length: members }, (_, i) => seat(`m${i}`)),
+    memberShares: () => Array.from({ length: members }, (_, i) => memberShare(`m${i}`)),
     measure: () => running,
     network: () => ({
       framesDropped: 1,
@@ -90,7 +91,7 @@ afterEach(() => metrics.stop());
 const named = (name: string): Reading[] => metrics.read().filter(({ meter }) => meter.name === name);
 const values = (name: string) => named(name).map(({ labels, value }) => [...labels, value]);
 
-it("tells how the swarm is", () => {
+it("the state of the swarm is exported", () => {
   metrics.event({ type: "resplit", atMs: START, members: 3, share: 0.25 });
   metrics.event({ type: "lost", atMs: START, member: "m9", name: "nine" });
   metrics.event({ type: "run", atMs: START, run: "r-1", state: "running" });
@@ -119,7 +120,7 @@ it("tells how the swarm is", () => {
   ]);
 });
 
-it("how long news of a run took: of runs that others published since this agent is up", () => {
+it("delivery time is recorded only for runs that other agents published after this agent started", () => {
   const heard = (run: string, ms: number) => metrics.event({ type: "run", run, state: "scheduled", atMs: START + ms });
   records.set("theirs", record("m1", START + 100, 1));
   records.set("mine", record("m0", START + 100, 1));
@@ -131,7 +132,7 @@ it("how long news of a run took: of runs that others published since this agent 
   assert.deepEqual([sketchCount(sketch), sketch.sum], [1, 250]);
 });
 
-it("the number of the latest word on a run, for as long as it is on", () => {
+it("the version of a run's control record is exported while the run is active", () => {
   running = [measured("r-1")];
   assert.deepEqual(values("loadswarm_plan_version"), []);
   records.set("r-1", record("m1", START, 7));
@@ -140,7 +141,7 @@ it("the number of the latest word on a run, for as long as it is on", () => {
   assert.deepEqual(values("loadswarm_plan_version"), []);
 });
 
-it("of a run: requests by name, and the part of the rate that is this agent's while the run lasts", () => {
+it("a run exports its requests by name, and this agent's target rate while it is running", () => {
   running = [measured("r-1")];
   const { name: scenario } = plan.scenarios[0]!;
   const [one, two] = plan.scenarios[0]!.flow.map((each) => (each.kind === "http" ? each.name : ""));
@@ -159,7 +160,7 @@ it("of a run: requests by name, and the part of the rate that is this agent's wh
   }
 });
 
-it("a run's last numbers stay for a minute after it, its gauges of the present do not", () => {
+it("a run's final counts are exported for a minute after its end, but its live gauges are not", () => {
   running = [measured("r-1")];
   metrics.finished(running[0]!);
   running = [];
@@ -170,16 +171,16 @@ it("a run's last numbers stay for a minute after it, its gauges of the present d
   assert.deepEqual(values("loadswarm_requests_total"), []);
 });
 
-it("a run that ended longer ago is forgotten when the next one ends, though nobody reads", () => {
+it("an old run is pruned when the next one ends, even if the metrics are never read", () => {
   metrics.finished(measured("r-1"));
   nowMs += 60_001;
   metrics.finished(measured("r-2"));
-  // By this clock nothing is old enough to be forgotten by reading.
+  // The clock is set back, so that the read below cannot be what prunes the run.
   nowMs = START;
   assert.deepEqual([...new Set(named("loadswarm_requests_total").map(({ labels }) => labels[0]))], ["r-2"]);
 });
 
-it("in a large swarm requests have no names; a run that has begun keeps to how it began", () => {
+it("a large swarm omits request names, but an active run keeps its initial detail level", () => {
   running = [measured("r-1")];
   assert.equal(
     values("loadswarm_requests_total")[0]![2],
@@ -195,34 +196,34 @@ it("in a large swarm requests have no names; a run that has begun keeps to how i
   assert.deepEqual(names("r-2"), ["", ""]);
 });
 
-it("the first in hash order asks how the thresholds stand, not more often than it pushes, and tells the latest answer", async () => {
+it("the first agent in hash order queries thresholds at most once per push and exports the latest result", async () => {
   members = 1;
   const one = measured("r-1");
   const threshold = { metric: "http_req_failed" } as Threshold;
   running = [{ ...one, assignment: { ...one.assignment, plan: { ...plan, thresholds: [threshold] } } }];
-  const told = () => values("loadswarm_threshold_ok");
+  const calls = () => values("loadswarm_threshold_ok");
   nowMs = START - 1;
-  assert.deepEqual(told(), []);
+  assert.deepEqual(calls(), []);
   assert.deepEqual(asked, []);
   nowMs = START;
-  assert.deepEqual(told(), []);
+  assert.deepEqual(calls(), []);
   await Promise.resolve();
-  assert.deepEqual([told(), asked.length], [[["r-1", "http_req_failed: rate<0.1", 0]], 1]);
+  assert.deepEqual([calls(), asked.length], [[["r-1", "http_req_failed: rate<0.1", 0]], 1]);
   nowMs += 5000;
-  told();
+  calls();
   await Promise.resolve();
-  assert.deepEqual([told(), asked.length], [[["r-1", "http_req_failed: rate<0.1", 1]], 2]);
+  assert.deepEqual([calls(), asked.length], [[["r-1", "http_req_failed: rate<0.1", 1]], 2]);
 });
 
 describe("in a large swarm", () => {
-  /** Reads until the answer of the gathering is there. */
+  /** Triggers a gather by reading the metrics, and waits for its result. */
   async function gathered(): Promise<void> {
     nowMs += 5000;
     metrics.read();
     await Promise.resolve();
   }
 
-  /** A run for which this agent is first in hash order, or is not. */
+  /** Sets up a run for which this agent is, or is not, the first in hash order. */
   function first(isFirst = true): void {
     members = LEAN_ABOVE_MEMBERS + 1;
     const ids = Array.from({ length: members }, (_, i) => `m${i}`);
@@ -233,7 +234,7 @@ describe("in a large swarm", () => {
     }
   }
 
-  it("one agent tells requests by name for all: counts, and quantiles of all together", async () => {
+  it("one agent exports swarm-wide counts and quantiles by request name", async () => {
     first();
     const [{ assignment }] = running as [Measured];
     steps = { "/one": stepOf(1000, 10), "/idle": stepOf(0, 0) };
@@ -251,7 +252,7 @@ describe("in a large swarm", () => {
     ]);
   });
 
-  it("and a gathering that misses somebody makes no counter go back", async () => {
+  it("counters do not decrease when a gather misses an agent", async () => {
     first();
     const total = () => values("loadswarm_swarm_requests_total").map((row) => row.at(-1));
     steps = { "/one": stepOf(1000, 10) };
@@ -265,7 +266,7 @@ describe("in a large swarm", () => {
     assert.deepEqual(total(), [1188, 12]);
   });
 
-  it("the others tell nothing of the kind, and in a small one nobody does", async () => {
+  it("other agents export no swarm-wide request metrics, and neither does any agent of a small swarm", async () => {
     steps = { "/one": stepOf(1, 0) };
     first(false);
     await gathered();
@@ -276,7 +277,7 @@ describe("in a large swarm", () => {
   });
 });
 
-it("of a hundred agents one asks", () => {
+it("an agent that is not first in hash order does not query the swarm", () => {
   const one = measured("r-1");
   running = [{ ...one, assignment: { ...one.assignment, plan: { ...plan, thresholds: [{} as Threshold] } } }];
   members = 100;
@@ -284,7 +285,7 @@ it("of a hundred agents one asks", () => {
   assert.deepEqual(asked, []);
 });
 
-it("an agent in the middle of a run of 20 requests, a quarter of which also fail, keeps to 250 series", () => {
+it("an agent exports at most 250 series for a run of 20 requests, a quarter of which also fail", () => {
   const flow = (of: number, count: number) =>
     Array.from({ length: count }, (_, i) =>
       step(`/${of}/${i}`, { checks: [{ name: "up", kind: "status", anyOf: [200] }] }),
@@ -321,7 +322,7 @@ it("an agent in the middle of a run of 20 requests, a quarter of which also fail
     metrics.event({ type, atMs: START, member: "m9", name: "nine" });
   for (const state of ["scheduled", "running", "finished"] as const)
     metrics.event({ type: "run", atMs: START, run: "large", state });
-  // And what the push counts of itself: samples by three results, answers by two codes, and five more.
+  // The push adds 10 series of its own: samples by three results, responses by two codes, and five others.
   const series = metrics.read().length + 10;
   assert.ok(series > 130 && series <= 250, `${series} series`);
 });

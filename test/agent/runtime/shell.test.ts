@@ -1,4 +1,4 @@
-// The shell: what becomes of each effect, which clock the machine is given, and when it is woken.
+// Tests the shell: how it executes each effect, which clock it gives the core, and when it wakes the core.
 
 import assert from "node:assert/strict";
 import { describe, it, mock, type TestContext } from "node:test";
@@ -14,43 +14,43 @@ import { member } from "../../core/support.ts";
 const SELF = { id: "self", name: "self", zone: "", addresses: [], api: "", weight: 1, startLeadMs: 0 };
 const B = member("b");
 
-/** A shell around a machine that records its inputs and answers them as the test says. */
+/** Creates a shell around a mock core that records its inputs and returns the effects given by `react`. */
 function setUp(t: TestContext, react: (input: In) => Effect[] = () => []) {
   t.mock.timers.enable({ apis: ["setTimeout"] });
-  const told: string[] = [];
-  const tell = (what: string) => (value: unknown) =>
-    void told.push(`${what} ${JSON.stringify(value) ?? String(value)}`);
+  const calls: string[] = [];
+  const record = (what: string) => (value: unknown) =>
+    void calls.push(`${what} ${JSON.stringify(value) ?? String(value)}`);
   const inputs: { readonly input: In; readonly localMs: number }[] = [];
   const local = { nowMs: 1000 };
   const clock = { localMs: () => local.nowMs, nowMs: () => local.nowMs + 77 } as SwarmClock;
   const network: Network = {
     ...SOLO,
-    send: (to, frame) => tell("send")({ to: to.id, frame }),
-    broadcast: tell("broadcast"),
-    hold: (members) => tell("hold")(members.map(({ id }) => id)),
-    probe: ({ id }) => tell("probe")(id),
-    unlink: tell("unlink"),
+    send: (to, frame) => record("send")({ to: to.id, frame }),
+    broadcast: record("broadcast"),
+    hold: (members) => record("hold")(members.map(({ id }) => id)),
+    probe: ({ id }) => record("probe")(id),
+    unlink: record("unlink"),
   };
   const shell = new Shell({
     self: SELF,
     clock,
     network,
     log: pino({ level: "silent" }),
-    assign: tell("assign"),
-    lease: (untilMs) => tell("lease")(String(untilMs)),
-    clockOffset: tell("clockOffset"),
-    event: tell("event"),
+    assign: record("assign"),
+    lease: (untilMs) => record("lease")(String(untilMs)),
+    clockOffset: record("clockOffset"),
+    event: record("event"),
   });
   mock.method(shell.machine, "handle", (input: In, localMs: number) => {
     inputs.push({ input, localMs });
     return react(input);
   });
-  /** Local time passes, and with it the time of timers. */
+  /** Advances both local time and the mock timers. */
   const pass = (ms: number): void => {
     local.nowMs += ms;
     t.mock.timers.tick(ms);
   };
-  return { shell, network, told, inputs, local, pass, kinds: () => inputs.map(({ input }) => input.kind) };
+  return { shell, network, calls, inputs, local, pass, kinds: () => inputs.map(({ input }) => input.kind) };
 }
 
 const EFFECTS: readonly (readonly [Effect, string])[] = [
@@ -70,15 +70,15 @@ const EFFECTS: readonly (readonly [Effect, string])[] = [
 
 describe("effects", () => {
   for (const [effect, expected] of EFFECTS) {
-    it(`${effect.kind} is done as ${expected.split(" ")[0]}`, (t) => {
-      const { shell, told } = setUp(t, () => [effect]);
+    it(`the effect ${effect.kind} calls ${expected.split(" ")[0]}`, (t) => {
+      const { shell, calls } = setUp(t, () => [effect]);
       shell.linkUp("b");
-      assert.deepEqual(told, [expected]);
+      assert.deepEqual(calls, [expected]);
     });
   }
 
-  it("are done in order, and what one sets off at once is handled after all of them", (t) => {
-    const { shell, told, kinds, network } = setUp(t, ({ kind }) =>
+  it("run in order, and an input that one of them causes is handled after all of them", (t) => {
+    const { shell, calls, kinds, network } = setUp(t, ({ kind }) =>
       kind === "linkUp"
         ? [
             { kind: "unlink", peer: "x" },
@@ -87,17 +87,17 @@ describe("effects", () => {
         : [{ kind: "lease", untilMs: 6 }],
     );
     mock.method(network, "unlink", (peer: string) => {
-      told.push("unlink");
+      calls.push("unlink");
       shell.linkDown(peer);
     });
     shell.linkUp("b");
     assert.deepEqual(kinds(), ["linkUp", "linkDown"]);
-    assert.deepEqual(told, ["unlink", 'lease "5"', 'lease "6"']);
+    assert.deepEqual(calls, ["unlink", 'lease "5"', 'lease "6"']);
   });
 });
 
 describe("inputs", () => {
-  it("come with local time, not swarm time", (t) => {
+  it("carry local time, not swarm time", (t) => {
     const { shell, inputs } = setUp(t);
     shell.start();
     shell.refused("b");
@@ -107,7 +107,7 @@ describe("inputs", () => {
     ]);
   });
 
-  it("that come after the stop are not handled, and no timer is left", (t) => {
+  it("are ignored after the shell stops, and no timer remains", (t) => {
     const { shell, kinds, pass } = setUp(t, () => [{ kind: "wakeAt", atMs: 1050 }]);
     shell.start();
     shell.stop();
@@ -117,24 +117,24 @@ describe("inputs", () => {
   });
 });
 
-describe("a question", () => {
+describe("a pending command", () => {
   for (const when of ["before", "after"]) {
-    it(`asked ${when} the stop, and not answered by then, is refused at once`, async (t) => {
+    it(`is rejected immediately if it was sent ${when} the stop`, async (t) => {
       const { shell } = setUp(t);
       if (when === "after") shell.stop();
-      const answer = shell.ask({ kind: "summarise", run: "r" }).catch((error: LoadswarmError) => error.code);
+      const result = shell.request({ kind: "summarise", run: "r" }).catch((error: LoadswarmError) => error.code);
       shell.stop();
-      assert.equal(await Promise.race([answer, nextTurn("nothing")]), "UNREACHABLE");
+      assert.equal(await Promise.race([result, nextTurn("nothing")]), "UNREACHABLE");
     });
   }
 });
 
-/** [what, wishes as (made at, for), instants at which the machine is woken] in local ms after the start. */
-const WISHES: readonly (readonly [string, readonly (readonly [number, number])[], readonly number[]])[] = [
-  ["once, at its instant", [[0, 40]], [40]],
-  ["at once, when that has passed", [[10, 5]], [10]],
+/** Each row holds a name, wake-up requests as [made at, wake at], and the expected wake-ups, in ms after the start. */
+const WAKE_REQUESTS: readonly (readonly [string, readonly (readonly [number, number])[], readonly number[]])[] = [
+  ["once, at the requested time", [[0, 40]], [40]],
+  ["immediately, if the requested time has passed", [[10, 5]], [10]],
   [
-    "at the later one, if it was put off",
+    "at the later time, if the request was postponed",
     [
       [0, 40],
       [20, 90],
@@ -142,7 +142,7 @@ const WISHES: readonly (readonly [string, readonly (readonly [number, number])[]
     [90],
   ],
   [
-    "at the earlier one, if it was brought forward",
+    "at the earlier time, if the request was brought forward",
     [
       [0, 90],
       [20, 40],
@@ -150,7 +150,7 @@ const WISHES: readonly (readonly [string, readonly (readonly [number, number])[]
     [40],
   ],
   [
-    "never, if it was put off for ever",
+    "never, if the request was cancelled",
     [
       [0, 40],
       [20, Number.POSITIVE_INFINITY],
@@ -158,7 +158,7 @@ const WISHES: readonly (readonly [string, readonly (readonly [number, number])[]
     [],
   ],
   [
-    "if that was taken back again",
+    "at the new time, if a cancelled request was renewed",
     [
       [0, 40],
       [20, Number.POSITIVE_INFINITY],
@@ -166,23 +166,23 @@ const WISHES: readonly (readonly [string, readonly (readonly [number, number])[]
     ],
     [60],
   ],
-  ["not before the fraction of a millisecond", [[0, 40.5]], [41]],
+  ["no earlier than a fractional millisecond", [[0, 40.5]], [41]],
 ];
 
-describe("the machine is woken", () => {
-  for (const [what, wishes, expected] of WISHES) {
+describe("the core is woken", () => {
+  for (const [what, requests, expected] of WAKE_REQUESTS) {
     it(what, (t) => {
       const { shell, inputs, local, pass } = setUp(t, (input) =>
         input.kind === "linkUp" ? [{ kind: "wakeAt", atMs: 1000 + Number(input.peer) }] : [],
       );
       for (let ms = 0; ms < 200; ms++) {
-        for (const [madeAt, wish] of wishes) if (madeAt === ms) shell.linkUp(String(wish));
+        for (const [madeAt, wakeAtMs] of requests) if (madeAt === ms) shell.linkUp(String(wakeAtMs));
         pass(1);
       }
       const woken = inputs
         .filter(({ input }) => input.kind === "wake")
         .map(({ localMs }) => Math.floor(localMs - 1000));
-      // A timer of 0 fires with the next tick.
+      // A timer with a delay of 0 fires on the next tick, so a wake-up may be 1 ms late.
       assert.deepEqual(
         woken.map((ms) => (expected.includes(ms - 1) ? ms - 1 : ms)),
         expected,
@@ -191,7 +191,7 @@ describe("the machine is woken", () => {
     });
   }
 
-  it("again and again, each time as it asks", (t) => {
+  it("repeatedly, each time it requests a wake-up", (t) => {
     const { shell, inputs, pass, local } = setUp(t, () => [{ kind: "wakeAt", atMs: local.nowMs + 100 }]);
     shell.start();
     for (let ms = 0; ms < 450; ms++) pass(1);

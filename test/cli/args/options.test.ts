@@ -1,4 +1,4 @@
-// Flags beat the environment, the environment beats the file, the file beats the defaults.
+// Tests option parsing and precedence: flags, then the environment, then the config file, then the defaults.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { TABLES } from "../../../node/cli/args/command-specs.ts";
 import { COMMON } from "../../../node/cli/args/common-options.ts";
-import { type CommandTable, resolveOptions } from "../../../node/cli/args/options.ts";
+import { type CommandSpec, resolveOptions } from "../../../node/cli/args/options.ts";
 import { LoadswarmError } from "../../../node/common/errors.ts";
 
 const TABLE = {
@@ -22,7 +22,7 @@ const TABLE = {
     { name: "label", type: "string", default: null, help: "a label" },
     { name: "all", type: "boolean", default: false, help: "everything" },
   ],
-} as const satisfies CommandTable;
+} as const satisfies CommandSpec;
 const KNOWN = new Set([...TABLE.options.map((option) => option.name as string), "elsewhere"]);
 
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-options-"));
@@ -38,7 +38,7 @@ function configFile(content: string): string {
 const resolve = (argv: string[], env: Record<string, string> = {}) =>
   resolveOptions("thing", TABLE, COMMON, KNOWN, argv, env);
 
-test("each source beats the next", async () => {
+test("flags override the environment, which overrides the file, which overrides the defaults", async () => {
   const config = configFile("rate: 2\njoin-dns: [a:1, b:2]\nall: true\nelsewhere: 5\n");
   const rate = async (argv: string[], env: Record<string, string>) => (await resolve(argv, env)).values.rate;
   assert.equal(await rate([], {}), 1);
@@ -52,11 +52,11 @@ test("each source beats the next", async () => {
   assert.equal(values.all, true);
 });
 
-test("a flag that is false beats an environment that is true", async () => {
+test("a flag set to false overrides an environment variable set to true", async () => {
   assert.equal((await resolve(["--all=false"], { LOADSWARM_ALL: "true" })).values.all, false);
 });
 
-test("a file for the summary, in a config file or the environment, is no matter of commands that only print JSON", async () => {
+test("a json file name in the config file or environment does not affect commands whose --json is a boolean", async () => {
   const config = configFile("json: out.json\n");
   const json = async (command: "run" | "validate", argv: string[], env: Record<string, string>) =>
     (await resolveOptions(command, TABLES[command], COMMON, new Set(["json"]), ["PLAN", ...argv], env)).values.json;
@@ -66,7 +66,7 @@ test("a file for the summary, in a config file or the environment, is no matter 
   assert.equal(await json("validate", ["--json"], {}), true);
 });
 
-test("types", async () => {
+test("each option type is parsed", async () => {
   const argv = [
     "it",
     "--count",
@@ -93,13 +93,13 @@ test("types", async () => {
   });
 });
 
-test("help needs nothing else to be right", async () => {
+test("--help works even if other arguments are invalid", async () => {
   assert.equal((await resolve(["-h", "a"])).help, true);
   assert.equal((await resolve(["--help", "--rate", "x"])).help, true);
 });
 
-const SAD: [argv: string[], env: Record<string, string>, code: string, message: RegExp, hint?: RegExp][] = [
-  [["--rat", "1"], {}, "USAGE", /unknown option --rat of thing/, /Did you mean --rate/],
+const INVALID: [argv: string[], env: Record<string, string>, code: string, message: RegExp, hint?: RegExp][] = [
+  [["--rat", "1"], {}, "USAGE", /unknown option --rat for thing/, /Did you mean --rate/],
   [["--zzzzzz"], {}, "USAGE", /unknown option --zzzzzz/, /thing --help/],
   [["-x"], {}, "USAGE", /unknown option -x/],
   [["--rate"], {}, "USAGE", /--rate needs a value/],
@@ -113,7 +113,7 @@ const SAD: [argv: string[], env: Record<string, string>, code: string, message: 
   [["--wait", "soon"], {}, "USAGE", /--wait: must be a duration/],
   [["--to", "ftp://x"], {}, "USAGE", /not an http URL/],
   [["--all=perhaps"], {}, "USAGE", /not true or false/],
-  [["a", "b"], {}, "USAGE", /unexpected argument b of thing/],
+  [["a", "b"], {}, "USAGE", /unexpected argument b for thing/],
   [[], { LOADSWARM_RATE: "fast" }, "CONFIG_INVALID", /LOADSWARM_RATE: "fast" is not a number/],
   [["--config", join(folder, "none.yaml")], {}, "CONFIG_INVALID", /none\.yaml: .*no such file/],
   [["--config", configFile("- a\n")], {}, "CONFIG_INVALID", /not a map/],
@@ -123,8 +123,8 @@ const SAD: [argv: string[], env: Record<string, string>, code: string, message: 
   [["--config", configFile("rate: fast\n")], {}, "CONFIG_INVALID", /yaml: rate: "fast" is not a number/],
 ];
 
-for (const [argv, env, code, message, hint] of SAD) {
-  test(`refuses ${argv.join(" ").replaceAll(folder, "")} ${Object.keys(env)} ${message.source}`, async () => {
+for (const [argv, env, code, message, hint] of INVALID) {
+  test(`rejects ${argv.join(" ").replaceAll(folder, "")} ${Object.keys(env)} ${message.source}`, async () => {
     await assert.rejects(resolve(argv, env), (error) => {
       assert.ok(error instanceof LoadswarmError);
       assert.equal(error.code, code);

@@ -1,11 +1,11 @@
-// What agents in processes of their own are told about pushing metrics.
+// Tests that the metrics export options reach child agents through the environment.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type CommandTable, resolveOptions } from "../../../node/cli/args/options.ts";
+import { type CommandSpec, resolveOptions } from "../../../node/cli/args/options.ts";
 import { PUSH, pushEnvironment } from "../../../node/cli/args/push-options.ts";
 
-const TABLE = { summary: "", positionals: [], options: PUSH } as const satisfies CommandTable;
+const TABLE = { summary: "", positionals: [], options: PUSH } as const satisfies CommandSpec;
 
 const CASES: readonly string[][] = [
   [],
@@ -21,9 +21,9 @@ const CASES: readonly string[][] = [
 ];
 
 for (const argv of CASES) {
-  test(`the environment says the same as the flags: ${argv.join(" ")}`, async () => {
+  test(`the environment reproduces the flags: ${argv.join(" ")}`, async () => {
     const { values } = await resolveOptions("run", TABLE, [], new Set(), argv, {});
-    const told = await resolveOptions("agent", TABLE, [], new Set(), [], pushEnvironment(values));
-    assert.deepEqual(told.values, values);
+    const fromEnv = await resolveOptions("agent", TABLE, [], new Set(), [], pushEnvironment(values));
+    assert.deepEqual(fromEnv.values, values);
   });
 }

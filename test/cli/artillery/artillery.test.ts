@@ -1,4 +1,4 @@
-// Test scripts of Artillery as plans: what becomes of each part, and what is said of those without a counterpart.
+// Tests how each part of an Artillery script is converted, and the notes for parts that have no equivalent.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -34,17 +34,17 @@ function convert(
 describe("phases", () => {
   const rows: readonly (readonly [name: string, phases: readonly Values[], expected: Values])[] = [
     [
-      "one rate",
+      "a single rate becomes a constant arrival rate",
       [{ duration: "2 min", arrivalRate: 5 }],
       { executor: "constant-arrival-rate", rate: 5, duration: "2m" },
     ],
     [
-      "a number of users",
+      "an arrival count becomes a constant arrival rate",
       [{ duration: 60, arrivalCount: 30 }],
       { executor: "constant-arrival-rate", rate: 0.5, duration: "60s" },
     ],
     [
-      "ramps, jumps and pauses",
+      "ramps, jumps and pauses become stages",
       [
         { duration: 5, arrivalRate: 1, rampTo: 3 },
         { duration: 5, arrivalRate: 3 },
@@ -76,20 +76,20 @@ describe("phases", () => {
 
 describe("a request", () => {
   const rows: readonly (readonly [name: string, written: Values, step: Values, notes?: RegExp])[] = [
-    ["has its path below that of the target", { get: "/a" }, { get: "/v1/a" }],
-    ["may lead elsewhere", { get: { url: "http://h:1/b" } }, { get: "http://h:1/b" }],
+    ["gets the target's path as a prefix", { get: "/a" }, { get: "/v1/a" }],
+    ["keeps an absolute URL", { get: { url: "http://h:1/b" } }, { get: "http://h:1/b" }],
     [
-      "has its query in the URL",
+      "gets its qs appended to the URL",
       { get: { url: "/a?b=1", qs: { "c d": "{{ vu }}" } } },
       { get: "/v1/a?b=1&c%20d={{ vu }}" },
     ],
     [
-      "logs in",
+      "gets headers for its auth and cookies",
       { get: { url: "/", auth: { user: "a", pass: "b" }, cookie: { c: 1 } } },
       { get: "/v1/", headers: { cookie: "c=1", authorization: "Basic YTpi" } },
     ],
     [
-      "checks and captures",
+      "keeps its checks and captures",
       {
         post: {
           url: "/",
@@ -110,29 +110,29 @@ describe("a request", () => {
       },
     ],
     [
-      "says what it cannot do",
+      "gets notes for unsupported options",
       { get: { url: "/", expect: { hasProperty: "x" }, beforeRequest: "f" } },
       { get: "/v1/" },
-      /get: beforeRequest has .*\n.*: the check hasProperty has no counterpart/,
+      /get: beforeRequest has .*\n.*: the check hasProperty has no equivalent/,
     ],
     [
-      "has Artillery's own variables by other names",
+      "has Artillery's built-in variables replaced",
       { get: "/{{ $uuid }}/{{{ $randomNumber(1, 9) }}}" },
       { get: "/v1/{{ run }}-{{ iterationInTest }}/{{ from1to9 }}" },
-      /one for each user/,
+      /unique for each user/,
     ],
   ];
-  for (const [name, written, step, said = /^$/] of rows) {
+  for (const [name, written, step, expectedText = /^$/] of rows) {
     it(name, () => {
       const { a, notes } = convert({ target: "http://h:1/v1/" }, [written]);
       assert.deepEqual(a["flow"], [step]);
-      assert.match(notes.join("\n"), said);
+      assert.match(notes.join("\n"), expectedText);
     });
   }
 });
 
 describe("a flow", () => {
-  it("has its loops written out, and pauses", () => {
+  it("has its loops unrolled and keeps its pauses", () => {
     const { a, notes } = convert({}, [
       { log: "x" },
       { think: "0.5s" },
@@ -140,16 +140,16 @@ describe("a flow", () => {
       { function: "f" },
     ]);
     assert.deepEqual(a["flow"], [{ think: "0.5s" }, { get: "/" }, { think: "1s" }, { get: "/" }, { think: "1s" }]);
-    assert.deepEqual(notes, ["scenarios[0].flow[3]: function f has no counterpart and is left out"]);
+    assert.deepEqual(notes, ["scenarios[0].flow[3]: function f has no equivalent and was omitted"]);
   });
 
-  it("that is one loop comes as often as it was gone through", () => {
+  it("that is a single loop has its rate multiplied by the loop count", () => {
     const { a, notes } = convert({}, [{ loop: [GET], count: 100 }]);
     assert.deepEqual([a["rate"], a["flow"]], [200, [{ get: "/" }]]);
-    assert.match(notes[0]!, /each user did this 100 times/);
+    assert.match(notes[0]!, /each user repeated this flow 100 times/);
   });
 
-  it("has its part of the rate by its weight; other protocols are left out", () => {
+  it("gets a share of the rate by weight, and is omitted if it is not HTTP", () => {
     const scenarios = [{ name: "a b", weight: 3, flow: [GET] }, { flow: [GET] }, { engine: "ws", flow: [] }];
     const { plan, notes } = convert({}, [], { scenarios });
     assert.deepEqual(
@@ -159,10 +159,10 @@ describe("a flow", () => {
         ["scenario-2", 0.4],
       ],
     );
-    assert.deepEqual(notes, ["scenarios[2]: speaks ws, and is left out with its part of the users"]);
+    assert.deepEqual(notes, ["scenarios[2]: uses the ws engine and was omitted, along with its share of the users"]);
   });
 
-  it("goes round as often as it says, and each round knows which it is", () => {
+  it("repeats a loop up to the step limit and fills in the loop variables", () => {
     const urls = (loop: Values) =>
       convert({}, [GET, { loop: [{ get: "/{{ $loopCount }}/{{ $loopElement }}" }], ...loop }])
         .a["flow"].slice(1)
@@ -178,7 +178,7 @@ describe("a flow", () => {
     assert.deepEqual([a["flow"].length, notes.length], [100, 1]);
   });
 
-  it("has users that go on sending the cookies they were told to", () => {
+  it("keeps sending the cookies that earlier requests set", () => {
     const { a } = convert({ defaults: { cookie: { a: 1 } } }, [GET, { get: { url: "/", cookie: { b: 2 } } }, GET]);
     assert.deepEqual(
       a["flow"].map(({ headers }: Values) => headers["cookie"]),
@@ -186,7 +186,7 @@ describe("a flow", () => {
     );
   });
 
-  it("has pauses that differ, and names for each request", () => {
+  it("keeps the jitter of its pauses and gets unique request names", () => {
     const named = { get: { url: "/", name: "x" } };
     const { a } = convert({}, [named, { think: 2, jitter: "50%" }, named]);
     assert.deepEqual(a["flow"], [
@@ -197,36 +197,38 @@ describe("a flow", () => {
   });
 });
 
-describe("configuration", () => {
-  it("of an environment counts if it is chosen", () => {
+describe("the configuration", () => {
+  it("uses an environment only if it is chosen", () => {
     const environments = { load: { phases: [{ duration: 1, arrivalRate: 9 }] } };
     assert.equal(convert({ environments }, [GET], {}, {}, "load").a["rate"], 9);
     assert.deepEqual(convert({ environments }).notes, [
-      "config.environments: none was chosen: --environment takes load",
+      "config.environments: no environment was applied; choose one with --environment: load",
     ]);
-    assert.throws(() => convert({ environments }, [GET], {}, {}, "laod"), /has no laod/);
+    assert.throws(() => convert({ environments }, [GET], {}, {}, "laod"), /has no environment called laod/);
   });
 
-  it("is completed by its environment, item by item", () => {
+  it("is merged with its environment item by item", () => {
     const environments = { load: { phases: [{ arrivalRate: 9 }], defaults: { headers: { B: 2 } } } };
     const { a } = convert({ environments, defaults: { headers: { a: 1 } } }, [GET], {}, {}, "load");
     assert.deepEqual([a["rate"], a["duration"], a["flow"][0].headers], [9, "10s", { a: 1, b: 2 }]);
   });
 
-  it("has what the environment holds put in before", () => {
+  it("leaves environment variables for envsubst", () => {
     const { plan, notes } = convert({ variables: { key: "{{ $processEnvironment.KEY }}" } }, [
       { get: "/{{ $env.ID }}" },
     ]);
     assert.deepEqual([plan["data"].key.rows, plan["scenarios"].a.flow], [[["${KEY}"]], [{ get: "/${ID}" }]]);
-    assert.deepEqual(notes, ["the environment has to be put in: envsubst '$KEY $ID' < PLAN | loadswarm run -"]);
+    assert.deepEqual(notes, [
+      "substitute the environment variables before running the plan: envsubst '$KEY $ID' < PLAN | loadswarm run -",
+    ]);
   });
 
-  it("fails where Artillery fails: if a check does", () => {
+  it("gets a checks threshold if it uses the expect plugin", () => {
     const { plan } = convert({ plugins: { expect: {} } }, [{ get: { url: "/", expect: { statusCode: 200 } } }]);
     assert.deepEqual(plan["thresholds"], { checks: ["rate>=1"] });
   });
 
-  it("has what each run has to keep", () => {
+  it("has its ensure conditions converted to thresholds", () => {
     const ensure = {
       p95: 200,
       maxErrorRate: 1,
@@ -240,7 +242,7 @@ describe("configuration", () => {
     });
   });
 
-  it("brings data: in the plan where its file does not name the columns", () => {
+  it("has its data converted, with CSV files inlined if they lack a header", () => {
     const files = { "a.csv": "u,v\n1,2\n", "b.csv": '3,"4,5"\n5,6\n   \n' };
     const payload = [
       { path: "a.csv", fields: ["u", "v"] },
@@ -268,15 +270,15 @@ describe("loadswarm convert", () => {
     return runCli(["convert", join(folder, "my test.yml")], new FakeIo());
   };
 
-  it("writes a plan that runs, and beside it what is missing", async () => {
+  it("prints a valid plan to stdout and the notes to stderr", async () => {
     const { code, out, err } = await run(
       "config: { target: 'http://h', processor: x.js }\nscenarios: [ { flow: [ { get: / } ] } ]\n",
     );
     assert.deepEqual([code, parse(out).name, parsePlan(out).ok], [0, "my-test", true]);
-    assert.match(err, /config\.processor: has no counterpart/);
+    assert.match(err, /config\.processor: has no equivalent/);
   });
 
-  it("says what is wrong with a plan that does not run", async () => {
+  it("reports the errors of a converted plan that is invalid", async () => {
     const { code, err } = await run(
       "config: { target: 'http://h' }\nscenarios: [ { flow: [ { get: '/{{ a.b }}' } ] } ]\n",
     );
@@ -284,9 +286,9 @@ describe("loadswarm convert", () => {
     assert.match(err, /the plan needs to be corrected:\n.*flow\[0\]\.get/s);
   });
 
-  it("takes no other files", async () => {
+  it("rejects a file that is not an Artillery script", async () => {
     const { code, err } = await run("name: x\n");
     assert.equal(code, 104);
-    assert.match(err, /is no test script of Artillery/);
+    assert.match(err, /is not an Artillery script/);
   });
 });

@@ -1,4 +1,4 @@
-// How often a run is looked at, and that nobody is kept by an agent that does not answer.
+// Tests how often a run is polled, and that an unresponsive agent never keeps the user from exiting.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -9,52 +9,56 @@ import { FakeIo } from "../fake-io.ts";
 
 const OPTIONS = { json: null, junit: null, html: null, onInterrupt: "stop", pollMs: 1 } as const;
 
-/** A run that ends at the look with this number, or when told; counts the looks. */
-function source(lastLook: number, ending?: Promise<void>) {
+/** Creates a run source that counts its polls. The run ends at poll number `lastPoll` or when `ending` resolves. */
+function source(lastPoll: number, ending?: Promise<void>) {
   let isOver = false;
   void ending?.then(() => (isOver = true));
-  const counted = { looks: 0 };
+  const counted = { polls: 0 };
   const summary = async (): Promise<Summary> =>
-    fullSummary({ state: ++counted.looks >= lastLook || isOver ? "finished" : "running" });
+    fullSummary({ state: ++counted.polls >= lastPoll || isOver ? "finished" : "running" });
   const followed: RunSource = { run: "r1", summary, stop: async () => {}, ...(ending === undefined ? {} : { ending }) };
   return { ...followed, counted };
 }
 
-it("whose end is told is not looked at for it, but only when a line is to be printed", async () => {
+it("a run that signals its end is polled only when a progress line is due", async () => {
   const { promise, resolve } = Promise.withResolvers<void>();
   const followed = source(Number.POSITIVE_INFINITY, promise);
   setTimeout(resolve, 100);
   const { finish } = await follower(OPTIONS, new FakeIo());
   await finish(followed);
-  assert.equal(followed.counted.looks, 2);
+  assert.equal(followed.counted.polls, 2);
 });
 
-it("whose end nobody tells is looked at until it has ended", async () => {
+it("a run that does not signal its end is polled until it has ended", async () => {
   const followed = source(7);
   const { finish } = await follower(OPTIONS, new FakeIo());
   await finish(followed);
-  assert.equal(followed.counted.looks, 7);
+  assert.equal(followed.counted.polls, 7);
 });
 
-it("that has not begun is looked at until it has: that is worth a line at once", { timeout: 4_000 }, async () => {
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const followed = source(Number.POSITIVE_INFINITY, promise);
-  const states = ["scheduled", "scheduled", "running"] as const;
-  const inner = followed.summary;
-  const summary = async (): Promise<Summary> => {
-    const state = states[followed.counted.looks];
-    if (state === "running") setTimeout(resolve, 10);
-    const known = await inner();
-    return known.state === "running" && state !== undefined ? { ...known, state } : known;
-  };
-  const { finish } = await follower(OPTIONS, new FakeIo());
-  await finish({ ...followed, summary });
-  assert.equal(followed.counted.looks, 4);
-});
+it(
+  "a scheduled run is polled until it starts, so that its start is shown immediately",
+  { timeout: 4_000 },
+  async () => {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const followed = source(Number.POSITIVE_INFINITY, promise);
+    const states = ["scheduled", "scheduled", "running"] as const;
+    const inner = followed.summary;
+    const summary = async (): Promise<Summary> => {
+      const state = states[followed.counted.polls];
+      if (state === "running") setTimeout(resolve, 10);
+      const known = await inner();
+      return known.state === "running" && state !== undefined ? { ...known, state } : known;
+    };
+    const { finish } = await follower(OPTIONS, new FakeIo());
+    await finish({ ...followed, summary });
+    assert.equal(followed.counted.polls, 4);
+  },
+);
 
 const NEVER = new Promise<never>(() => undefined);
 
-it("Ctrl-C ends a watch while no agent answers", { timeout: 4_000 }, async () => {
+it("Ctrl-C ends a watch while no agent responds", { timeout: 4_000 }, async () => {
   const io = new FakeIo();
   const { finish } = await follower({ ...OPTIONS, onInterrupt: "detach" }, io);
   const code = finish({ run: "r1", summary: () => NEVER, stop: async () => {} });
@@ -62,7 +66,7 @@ it("Ctrl-C ends a watch while no agent answers", { timeout: 4_000 }, async () =>
   assert.equal(await code, 130);
 });
 
-it("a second Ctrl-C leaves while no agent answers that the run is to stop", { timeout: 4_000 }, async () => {
+it("a second Ctrl-C exits while the stop request is still pending", { timeout: 4_000 }, async () => {
   const io = new FakeIo();
   const { finish } = await follower(OPTIONS, io);
   const stop = () => {
@@ -74,13 +78,13 @@ it("a second Ctrl-C leaves while no agent answers that the run is to stop", { ti
   assert.equal(await code, 130);
 });
 
-const LEFT: [where: string, stop: () => Promise<void>, ending: Promise<void> | undefined, said: RegExp][] = [
-  ["in this process", () => NEVER, NEVER, /left; run r1 is stopped/],
-  ["that a swarm has stopped", async () => {}, undefined, /left; run r1 is stopped/],
-  ["that nobody has said to be stopped", () => NEVER, undefined, /left; run r1 may go on/],
+const LEFT: [where: string, stop: () => Promise<void>, ending: Promise<void> | undefined, expectedText: RegExp][] = [
+  ["in this process", () => NEVER, NEVER, /exiting; run r1 is stopped/],
+  ["that a swarm has stopped", async () => {}, undefined, /exiting; run r1 is stopped/],
+  ["whose stop is unconfirmed", () => NEVER, undefined, /exiting; run r1 may still be running/],
 ];
-for (const [where, stop, ending, said] of LEFT) {
-  it(`whoever leaves a run ${where} is told what becomes of it`, { timeout: 4_000 }, async () => {
+for (const [where, stop, ending, expectedText] of LEFT) {
+  it(`a user who exits a run ${where} sees what happens to the run`, { timeout: 4_000 }, async () => {
     const io = new FakeIo();
     const { finish } = await follower(OPTIONS, io);
     const stopping = () => {
@@ -90,11 +94,11 @@ for (const [where, stop, ending, said] of LEFT) {
     const code = finish({ ...source(Number.POSITIVE_INFINITY, ending), stop: stopping });
     io.interrupt();
     assert.equal(await code, 130);
-    assert.match(io.stderr.text, said);
+    assert.match(io.stderr.text, expectedText);
   });
 }
 
-it("that lost more than is tolerated is told so, with the exit code that says it", async () => {
+it("a run that lost too many iterations prints the reason and exits with 111", async () => {
   const io = new FakeIo();
   const iterations = { scheduled: 100, started: 90, completed: 90, dropped: {}, lost: 10 };
   const { finish } = await follower(OPTIONS, io);
@@ -102,6 +106,6 @@ it("that lost more than is tolerated is told so, with the exit code that says it
   assert.equal(code, 111);
   assert.match(
     io.stdout.text,
-    /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost by the generator; lost is the share of agents that died or heard no majority.*\n$/,
+    /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost by the generator; lost iterations belonged to agents that crashed or could not reach a majority.*\n$/,
   );
 });

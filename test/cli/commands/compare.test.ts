@@ -1,4 +1,4 @@
-// Two summaries beside each other, and an exit code for CI.
+// Tests the output of `loadswarm compare` and the exit code of --max-worse.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { runCli } from "../fake-io.ts";
 
 const FOLDER = temporaryFolder();
 
-/** A summary of a run whose durations were so many milliseconds, always; `seconds` of it. */
+/** Writes the summary of a run that lasted `seconds` and in which every request took `ms`. Returns the file's path. */
 function file(ms: number, seconds = 20): string {
   const point = { target: 1, started: 1, failed: 0, p50: ms, p95: ms, p99: ms, agents: 1 };
   const full = fullSummary({ steps: {}, series: Array.from({ length: seconds }, (_, t) => ({ t, ...point })) });
@@ -20,29 +20,29 @@ function file(ms: number, seconds = 20): string {
   return path;
 }
 
-test("says what changed, and by how much", async () => {
+test("compare shows what changed and by how much", async () => {
   const { code, out } = await runCli(["compare", file(10), file(12)]);
   assert.equal(code, 0);
   assert.match(
     out,
-    /^before {2}movies-baseline-\S+: finished after 2m30s; 4 of 5 agents reported; its generator was strained, which may be what is measured\nafter /,
+    /^before {2}movies-baseline-\S+: finished after 2m30s; 4 of 5 agents reported; its generator was strained, which may distort the results\nafter /,
   );
   assert.match(out, /^http_req_duration med {4}10ms +12ms +\+20% +±1\.1% +worse$/m);
   assert.match(out, /^http_req_failed rate +0\.013% +0\.013% +\+0% +±\d/m);
 });
 
-for (const [after, most, code] of [
+for (const [after, maxWorse, code] of [
   [12, 25, 0],
   [12, 15, 99],
   [8, 0, 0],
   [10, 0, 0],
 ] as const) {
-  test(`from 10 to ${after} ms, with ${most} % tolerated: exit code ${code}`, async () => {
-    assert.equal((await runCli(["compare", file(10), file(after), "--max-worse", String(most)])).code, code);
+  test(`a change from 10 to ${after} ms with --max-worse ${maxWorse} exits with ${code}`, async () => {
+    assert.equal((await runCli(["compare", file(10), file(after), "--max-worse", String(maxWorse)])).code, code);
   });
 }
 
-test("what is too much is named, and only that", async () => {
+test("only the statistics that exceed --max-worse are listed", async () => {
   const { err } = await runCli(["compare", file(10), file(12), "--max-worse", "15"]);
   assert.equal(
     err,
@@ -50,14 +50,14 @@ test("what is too much is named, and only that", async () => {
   );
 });
 
-test("runs that are too short are shown, and not judged", async () => {
+test("short runs can be compared, but not with --max-worse", async () => {
   assert.equal((await runCli(["compare", file(10, 19), file(12, 19)])).code, 0);
   const { code, err } = await runCli(["compare", file(10, 19), file(12, 19), "--max-worse", "15"]);
   assert.equal(code, 104);
-  assert.match(err, /too short to tell a change from chance\n {2}Let it last 20 s at least/);
+  assert.match(err, /too short to distinguish a change from noise\n {2}Run for at least 20 s/);
 });
 
-test("a run without requests is compared with nothing", async () => {
+test("a run without requests cannot be compared", async () => {
   const path = join(FOLDER, "none.json");
   writeFileSync(path, JSON.stringify(fullSummary({ requests: { ...fullSummary().requests, total: 0, failed: 0 } })));
   for (const pair of [
@@ -67,7 +67,7 @@ test("a run without requests is compared with nothing", async () => {
     assert.match((await runCli(["compare", ...pair])).err, /has no requests to compare/);
 });
 
-test("as data", async () => {
+test("--json prints the changes as JSON", async () => {
   const { out } = await runCli(["compare", file(10), file(20), "--json"]);
   const { before, after, changes } = JSON.parse(out);
   assert.deepEqual([before, after], [fullSummary().run, fullSummary().run]);

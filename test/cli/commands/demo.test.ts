@@ -1,4 +1,4 @@
-// The demo, which is to need nothing and to be hindered by nothing. All of it takes a minute: here it is left once it has begun.
+// Tests that the demo starts in any environment. The full demo takes up to a minute, so the test interrupts it early.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,16 +6,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { newOperator } from "../../../node/wire/permit.ts";
 import { FakeIo, runCli } from "../fake-io.ts";
 
-test("the demo begins whatever the environment tells agents", async () => {
+test("the demo starts regardless of agent settings in the environment", async () => {
   const io = new FakeIo({
     ...process.env,
     LOADSWARM_OPERATORS: newOperator().operator,
     LOADSWARM_ALLOW_TARGET: "192.0.2.0/24",
   });
-  const playing = runCli(["demo"], io);
-  const hasEnded = playing.then(() => true);
+  const running = runCli(["demo"], io);
+  const hasEnded = running.then(() => true);
   while (!io.stdout.text.includes("published to") && !(await Promise.race([hasEnded, sleep(50, false)])));
   io.interrupt();
-  const { code, err } = await playing;
+  const { code, err } = await running;
   assert.equal(code, 130, err);
 });

@@ -1,4 +1,4 @@
-// Keys are written once, for their owner's eyes.
+// Tests that key files are readable only by their owner and are never overwritten.
 
 import assert from "node:assert/strict";
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -17,7 +17,7 @@ test("keygen writes a key only its owner can read, and never overwrites one", as
   const before = readFileSync(key, "utf8");
   const again = await runCli(["keygen", "--out", key]);
   assert.equal(again.code, 104);
-  assert.match(again.err, /swarm\.key exists and is not overwritten/);
+  assert.match(again.err, /swarm\.key already exists and will not be overwritten/);
   assert.equal(readFileSync(key, "utf8"), before);
   assert.equal((await runCli(["keygen", "--out", join(folder, "no", "key")])).code, 1);
   assert.equal(existsSync(join(folder, "no")), false);

@@ -1,4 +1,4 @@
-// The capacity planner: what a plan asks for at its peak, how many agents that takes, and which limit breaks first.
+// Tests the capacity planner: a plan's peak demand, the number of agents needed, and the first limit reached.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -23,7 +23,7 @@ function planOf(scenarios: object): Plan {
   return parsed.plan;
 }
 
-describe("demand at the peak", () => {
+describe("peak demand is computed", () => {
   const constant = (rate: number, more: object = {}) => ({
     executor: "constant-arrival-rate",
     rate,
@@ -32,24 +32,24 @@ describe("demand at the peak", () => {
     ...more,
   });
   const cases: readonly [string, object, Partial<Demand>][] = [
-    ["of a constant rate", { a: constant(50) }, { iterationsPerSecond: 50, requestsPerSecond: 50, connections: 5 }],
+    ["for a constant rate", { a: constant(50) }, { iterationsPerSecond: 50, requestsPerSecond: 50, connections: 5 }],
     [
-      "with several requests an iteration",
+      "for several requests per iteration",
       { a: constant(50, { flow: [get, { think: "1s" }, { get: "/2" }] }) },
       { iterationsPerSecond: 50, requestsPerSecond: 100 },
     ],
     [
-      "of scenarios that overlap",
+      "for overlapping scenarios",
       { a: constant(50), b: constant(30, { startTime: "5s" }) },
       { requestsPerSecond: 80, atMs: 5000 },
     ],
     [
-      "of scenarios that follow each other",
+      "for consecutive scenarios",
       { a: constant(50), b: constant(30, { startTime: "10s" }) },
       { requestsPerSecond: 50, atMs: 0 },
     ],
     [
-      "of a ramp that goes up and down",
+      "for a ramp that goes up and down",
       {
         a: {
           executor: "ramping-arrival-rate",
@@ -64,12 +64,12 @@ describe("demand at the peak", () => {
       { requestsPerSecond: 400, atMs: 10_000 },
     ],
     [
-      "of virtual users, who wait for answers and think",
+      "for virtual users, which wait for responses and think",
       { a: { executor: "constant-vus", vus: 20, duration: "1m", flow: [get, { think: "900ms" }] } },
       { requestsPerSecond: 20, connections: 2 },
     ],
     [
-      "of a ramp of virtual users",
+      "for a ramp of virtual users",
       {
         a: {
           executor: "ramping-vus",
@@ -81,21 +81,21 @@ describe("demand at the peak", () => {
       { requestsPerSecond: 40 },
     ],
     [
-      "of iterations that think: they are in flight, and have no connection",
+      "for thinking iterations, which are in flight without a connection",
       { a: constant(50, { flow: [get, { think: "60s" }] }) },
       { iterationsInFlight: 3005, connections: 5 },
     ],
     [
-      "of each thing when most of it is needed",
+      "separately for each resource",
       {
         a: constant(50),
         b: constant(40, { startTime: "10s", http: { close: "close" }, flow: [get, { think: "1s" }] }),
       },
       { requestsPerSecond: 50, atMs: 0, closedPerSecond: 40, iterationsInFlight: 44 },
     ],
-    ["of connections that are closed", { a: constant(50, { http: { close: "close" } }) }, { closedPerSecond: 50 }],
+    ["for connections that are closed", { a: constant(50, { http: { close: "close" } }) }, { closedPerSecond: 50 }],
     [
-      "of connections that are reset: they leave no port behind",
+      "for connections that are reset, which leaves no port in TIME_WAIT",
       { a: constant(50, { http: { close: "rst" } }) },
       { closedPerSecond: 0 },
     ],
@@ -131,7 +131,7 @@ describe("capacity", () => {
     atMs: 0,
   };
 
-  it("six million requests per second on 200 nodes are a fifth of what their load threads can do", () => {
+  it("six million requests per second on 200 nodes use a fifth of the load threads' capacity", () => {
     const { agents, workers, perAgent, fits, limits } = capacityFor(demand, { ...machines, nodes: 200 });
     assert.deepEqual(
       [agents, workers, perAgent.requestsPerSecond, perAgent.connections, fits],
@@ -140,44 +140,44 @@ describe("capacity", () => {
     assert.deepEqual([limits[0]!.name, limits[0]!.used], ["requests per second of the load threads", 0.2]);
   });
 
-  it("as many agents as it takes leave every limit headroom, and one fewer does not", () => {
+  it("the estimate is the smallest number of agents that leaves headroom on every limit", () => {
     const { agents, limits } = capacityFor(demand, machines);
     const worst = (nodes: number) => capacityFor(demand, { ...machines, nodes }).limits[0]!.used;
     assert.ok(limits.every(({ used }) => used <= 0.7));
     assert.ok(worst(agents - 1) > 0.7);
   });
 
-  it("never fewer than three agents", () => {
+  it("the estimate is never below three agents", () => {
     assert.equal(capacityFor({ ...demand, requestsPerSecond: 1, connections: 1 }, machines).agents, 3);
   });
 
   const breaking: readonly [string, Partial<Demand>, Partial<Machines>, RegExp][] = [
-    ["a connection per request: the ports of one target address", { closedPerSecond: 6e6 }, {}, /^local ports/],
+    ["the port limit with a connection per request", { closedPerSecond: 6e6 }, {}, /^local ports/],
     [
-      "the same to many addresses: the conntrack table",
+      "the conntrack limit with a connection per request to many addresses",
       { closedPerSecond: 6e6 },
       { targetAddresses: 100 },
       /^conntrack/,
     ],
-    ["a thin network", {}, { nodeGbps: 0.1 }, /^megabits/],
-    ["slow load threads", {}, { requestsPerCore: 100 }, /^requests per second/],
-    ["iterations that think for long", { iterationsInFlight: 6e7 }, {}, /^iterations in flight/],
+    ["the bandwidth limit with a slow network", {}, { nodeGbps: 0.1 }, /^megabits/],
+    ["the request rate limit with slow load threads", {}, { requestsPerCore: 100 }, /^requests per second/],
+    ["the in-flight limit with long think times", { iterationsInFlight: 6e7 }, {}, /^iterations in flight/],
   ];
   for (const [name, more, less, first] of breaking) {
-    it(`${name} breaks first, and the plan does not fit`, () => {
+    it(`${name} is reached first, and the plan does not fit`, () => {
       const capacity = capacityFor({ ...demand, ...more }, { ...machines, nodes: 200, ...less });
       assert.match(capacity.limits[0]!.name, first);
       assert.equal(capacity.fits, false);
     });
   }
 
-  it("iterations that think take memory, too", () => {
+  it("thinking iterations count towards memory", () => {
     const memoryMiB = (iterationsInFlight: number) =>
       capacityFor({ ...demand, iterationsInFlight }, { ...machines, nodes: 200 }).perAgent.memoryMiB;
     assert.ok(memoryMiB(2e7) - memoryMiB(0) >= 1000);
   });
 
-  it("of thousands of agents writes fewer series each", () => {
+  it("a swarm of a thousand agents pushes fewer series per agent", () => {
     assert.equal(capacityFor(demand, { ...machines, nodes: 200 }).metrics.samplesPerSecond, 10_000);
     assert.equal(capacityFor(demand, { ...machines, nodes: 1000 }).metrics.seriesPerAgent, 100);
   });
@@ -193,12 +193,12 @@ describe("loadswarm plan-capacity", () => {
     return { code, out: io.stdout.text, err: io.stderr.text };
   }
 
-  it("says in words what is needed and what breaks first", async () => {
+  it("prints the resources needed and the first limit reached", async () => {
     const { code, out } = await run(6_000_000, "--node-cores", "16", "--nodes", "200", "--latency", "20ms");
     assert.equal(code, 0);
     assert.match(out, /200 agents of 15 load threads, on nodes of 16 cores/);
     assert.match(out, /each {2}30,000 requests\/s, 600 connections, 240 Mbit\/s/);
-    assert.match(out, /first to break: requests per second of the load threads, at 5 times this rate/);
+    assert.match(out, /first limit reached: requests per second of the load threads, at 5 times this rate/);
   });
 
   it("exits with 111 and names the limits when it does not fit", async () => {
@@ -207,13 +207,13 @@ describe("loadswarm plan-capacity", () => {
     assert.match(out, /does not fit: requests per second of the load threads/);
   });
 
-  it("--json prints the same as one object", async () => {
+  it("--json prints the estimate as one object", async () => {
     const { out } = await run(1000, "--json");
     const { demand, agents, limits } = JSON.parse(out);
     assert.deepEqual([demand.requestsPerSecond, agents, limits.length], [1000, 3, 7]);
   });
 
-  it("refuses nodes without cores", async () => {
+  it("rejects nodes with zero cores", async () => {
     const { code, err } = await run(1, "--node-cores", "0");
     assert.equal(code, 104);
     assert.match(err, /--node-cores/);

@@ -1,4 +1,4 @@
-// A run by several processes, whatever else the environment tells agents.
+// Tests `run --agents` with agent settings in the environment.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -11,7 +11,7 @@ import { FakeIo, runCli } from "../fake-io.ts";
 
 const SECRET = "for-the-receiver-alone";
 
-test("run --agents runs its plan though agents are to ask operators, and tells its children secrets in private", async (t) => {
+test("run --agents ignores LOADSWARM_OPERATORS and keeps secrets out of its children's arguments", async (t) => {
   const keys = new Set<unknown>();
   let processes = "";
   const server = createServer((request, response) => {

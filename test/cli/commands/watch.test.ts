@@ -1,4 +1,4 @@
-// Watching outlives agents; Ctrl-C stops what one started and leaves alone what one watches.
+// Tests that watching survives the loss of agents, and that Ctrl-C stops a published run but not a watched one.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ const running = (): Summary => fullSummary({ state: "running" });
 const finished = (): Summary => fullSummary({ thresholds: [], generator: { verdict: "ok" } });
 const POLL_MS = 5;
 
-test("watch goes on with another agent when the one it asks dies, and says so", async (t) => {
+test("watch fails over to another agent when its agent dies, and reports the failover", async (t) => {
   const a = await new FakeAgent().start(t);
   const b = await new FakeAgent().start(t);
   a.peers = b.peers = [a, b];
@@ -25,12 +25,12 @@ test("watch goes on with another agent when the one it asks dies, and says so", 
   const { code, out, err } = await runCli(["watch", "--to", a.url]);
   assert.equal(code, 0);
   assert.ok(err.includes(`agent at ${a.url} is gone`));
-  assert.ok(err.includes(`going on with ${b.url}`));
+  assert.ok(err.includes(`continuing with ${b.url}`));
   assert.match(out, /movies-baseline {3}finished/);
 });
 
 for (const more of [{}, { isGathered: true }] as const) {
-  test(`an agent that hangs counts as gone, too, ${more.isGathered ? "while a summary is waited for" : "whatever it is asked"}`, async (t) => {
+  test(`a hung agent causes a failover ${more.isGathered ? "during a summary request" : "during an ordinary request"}`, async (t) => {
     const a = await new FakeAgent().start(t);
     const b = await new FakeAgent().start(t);
     a.peers = b.peers = [a, b];
@@ -42,7 +42,7 @@ for (const more of [{}, { isGathered: true }] as const) {
   });
 }
 
-test("a summary that a far swarm takes long to gather is waited for while its agent lives", async (t) => {
+test("the client waits for a slow summary as long as the agent is alive", async (t) => {
   const a = await new FakeAgent().start(t);
   a.gatherMs = 4000;
   a.summaryOf = finished;
@@ -51,7 +51,7 @@ test("a summary that a far swarm takes long to gather is waited for while its ag
   assert.match(out, /movies-baseline {3}finished/);
 });
 
-test("an agent that does not know the run yet is not believed while another may", async (t) => {
+test("after a failover, a 404 from one agent makes the client try the next", async (t) => {
   const a = await new FakeAgent().start(t);
   const b = await new FakeAgent().start(t);
   const c = await new FakeAgent().start(t);
@@ -59,47 +59,47 @@ test("an agent that does not know the run yet is not believed while another may"
   const client = new FailoverClient([a.url]);
   await client.call({ method: "GET", path: "/api/v1/runs/r1" });
   a.die();
-  b.answer = { status: 404, body: { error: "there is no run" } };
+  b.override = { status: 404, body: { error: "there is no run" } };
   await client.call({ method: "GET", path: "/api/v1/runs/r1" });
   assert.equal(client.current, c.url);
 });
 
-test("where the only address is a forwarded port, whoever answers there next is gone on with", async (t) => {
+test("the client reconnects to a new agent behind the same forwarded port", async (t) => {
   const a = await new FakeAgent().start(t);
   const client = new FailoverClient([a.url]);
   await client.call({ method: "GET", path: "/api/v1/runs/r1" });
   a.die();
-  const answer = client.call({ method: "GET", path: "/api/v1/runs/r1" });
+  const result = client.call({ method: "GET", path: "/api/v1/runs/r1" });
   await assert.rejects(fetch(a.url));
   const b = await new FakeAgent().start(t, Number(new URL(a.url).port));
-  await answer;
+  await result;
   assert.equal(b.received[0]!.path, "/api/v1/runs/r1");
 });
 
-test("a newcomer at the only address is asked again until it knows the run", async (t) => {
+test("a new agent at the only address is retried until it knows the run", async (t) => {
   const a = await new FakeAgent().start(t);
   const client = new FailoverClient([a.url]);
   await client.call({ method: "GET", path: "/api/v1/runs/r1" });
   let refusals = 1;
-  Object.defineProperty(a, "answer", {
+  Object.defineProperty(a, "override", {
     get: () => (refusals-- > 0 ? { status: 404, body: { error: "there is no run" } } : null),
   });
   assert.equal((await client.call({ method: "GET", path: "/api/v1/runs/r1" }))["run"], fullSummary().run);
 });
 
-test("a run that stays unknown is called so in the end, and at once where no agent has answered before", async (t) => {
+test("an unknown run is reported after the retry period, or immediately if no agent has responded before", async (t) => {
   const a = await new FakeAgent().start(t);
   const unknown = { exitCode: 104, message: "there is no run" };
   const client = new FailoverClient([a.url], { giveUpMs: 50 });
   await client.call({ method: "GET", path: "/api/v1/runs/r1" });
-  a.answer = { status: 404, body: { error: "there is no run" } };
+  a.override = { status: 404, body: { error: "there is no run" } };
   await assert.rejects(client.call({ method: "GET", path: "/api/v1/runs/r1" }), unknown);
   const before = a.received.length;
   await assert.rejects(new FailoverClient([a.url]).call({ method: "GET", path: "/api/v1/runs/r1" }), unknown);
   assert.equal(a.received.length, before + 1);
 });
 
-test("when none answers any more it gives up with 112", async (t) => {
+test("the client gives up with exit code 112 when no agent responds any more", async (t) => {
   const a = await new FakeAgent().start(t);
   const b = await new FakeAgent().start(t);
   a.peers = b.peers = [a, b];
@@ -109,15 +109,15 @@ test("when none answers any more it gives up with 112", async (t) => {
   b.die();
   await assert.rejects(client.call({ method: "GET", path: "/api/v1/runs/r1" }), (error: any) => {
     assert.equal(error.exitCode, 112);
-    assert.match(error.message, /none of 2 known agents has answered/);
+    assert.match(error.message, /none of 2 known agents has responded/);
     return true;
   });
 });
 
-test("an agent that refuses is not left for another", async (t) => {
+test("a rejected request is not retried on another agent", async (t) => {
   const a = await new FakeAgent().start(t);
   const b = await new FakeAgent().start(t);
-  a.answer = { status: 422, body: { error: "no" } };
+  a.override = { status: 422, body: { error: "no" } };
   await assert.rejects(new FailoverClient([a.url, b.url]).call({ method: "POST", path: "/api/v1/runs" }), {
     message: "no",
   });
@@ -135,7 +135,7 @@ const ORIGINS: [api: unknown, from: string, origin: string | null][] = [
   [null, "http://10.0.0.1:7480", null],
 ];
 
-test("a member's address is taken only if it can be meant for us", () => {
+test("a member's API address is used only if the client could reach it", () => {
   for (const [api, from, origin] of ORIGINS) assert.equal(reachableOrigin(api, from), origin);
 });
 
@@ -153,7 +153,7 @@ test("Ctrl-C in publish stops the run, prints the summary and exits 105", async 
   assert.match(io.stdout.text, /stopped after/);
 });
 
-test("a second Ctrl-C leaves at once with 130 and without a summary", async () => {
+test("a second Ctrl-C exits immediately with 130 and prints no summary", async () => {
   const io = new FakeIo();
   let stops = 0;
   const { finish } = await follower({ json: null, junit: null, html: null, onInterrupt: "stop", pollMs: POLL_MS }, io);
@@ -170,7 +170,7 @@ test("a second Ctrl-C leaves at once with 130 and without a summary", async () =
   assert.doesNotMatch(io.stdout.text, /TOTAL RESULTS/);
 });
 
-test("Ctrl-C in watch leaves the run alone and exits 130", async (t) => {
+test("Ctrl-C in watch leaves the run running and exits 130", async (t) => {
   const agent = await new FakeAgent().start(t);
   const io = new FakeIo();
   agent.summaryOf = () => {
@@ -179,11 +179,11 @@ test("Ctrl-C in watch leaves the run alone and exits 130", async (t) => {
   };
   const { code, err } = await runCli(["watch", "r1", "--to", agent.url], io);
   assert.equal(code, 130);
-  assert.match(err, /detached; run .* goes on/);
+  assert.match(err, /detached; run .* continues/);
   assert.equal(agent.stopped, false);
 });
 
-test("without a terminal progress is plain lines, one per change of state", async (t) => {
+test("without a terminal, progress prints one line per change of state", async (t) => {
   const agent = await new FakeAgent().start(t);
   agent.summaryOf = (asked) => (asked < 2 ? running() : finished());
   const io = new FakeIo();
@@ -198,7 +198,7 @@ test("without a terminal progress is plain lines, one per change of state", asyn
   );
 });
 
-test("the end of a run in this process is not waited for until the next look", async () => {
+test("the end of a local run is noticed without waiting for the next poll", async () => {
   const io = new FakeIo();
   const { promise, resolve } = Promise.withResolvers<void>();
   let asked = 0;

@@ -1,4 +1,4 @@
-// Files for results are tried before a run, and left as they were.
+// Tests that output files are checked before a run and left unchanged by the check.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -13,21 +13,21 @@ const LOOP = join(FOLDER, "loop");
 symlinkSync(LOOP, LOOP);
 
 describe("before a run", () => {
-  it("files that can be written are left as they were", () => {
+  it("writable files are left unchanged", () => {
     const [old, fresh] = [join(FOLDER, "old.json"), join(FOLDER, "fresh.xml")];
     writeFileSync(old, "before");
     checkOutputs({ json: old, junit: fresh, html: null });
     assert.deepEqual([readFileSync(old, "utf8"), existsSync(fresh)], ["before", false]);
   });
 
-  it("a link to a file that is not there yet stays, and the file is still not there", () => {
+  it("a dangling symlink is kept, and its target is not created", () => {
     const [link, file] = [join(FOLDER, "link.json"), join(FOLDER, "linked.json")];
     symlinkSync(file, link);
     checkOutputs({ json: link, junit: null, html: null });
     assert.deepEqual([readlinkSync(link), existsSync(file)], [file, false]);
   });
 
-  it("stdout, nothing, and pipes are not tried: a reader would take that for the end", () => {
+  it("stdout and pipes are not opened, because a reader would see end-of-file", () => {
     const pipe = join(FOLDER, "pipe");
     execFileSync("mkfifo", [pipe]);
     checkOutputs({ json: "-", junit: null, html: null });
@@ -36,12 +36,12 @@ describe("before a run", () => {
 
   const rows: readonly [string, string, RegExp][] = [
     ["a folder", FOLDER, /: it is a folder$/],
-    ["a file in no folder", join(FOLDER, "none/x.json"), /: there is no such folder$/],
+    ["a file in a missing folder", join(FOLDER, "none/x.json"), /: there is no such folder$/],
     ["a link to itself", LOOP, /: ELOOP: /],
     ["a name that is too long", join(FOLDER, "x".repeat(300)), /: ENAMETOOLONG: /],
   ];
   for (const [what, file, message] of rows) {
-    it(`${what} is refused`, () => {
+    it(`${what} is rejected`, () => {
       const flags = [
         [{ json: file, junit: null, html: null }, /--json -/],
         [{ json: null, junit: file, html: null }, /--junit -/],

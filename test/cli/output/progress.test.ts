@@ -1,4 +1,4 @@
-// Progress as it is seen on a terminal, not as it is written to one.
+// Tests the progress display by emulating what a terminal would show.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -8,7 +8,7 @@ import { FakeIo } from "../fake-io.ts";
 
 const COLUMNS = 80;
 
-/** What a terminal shows that was sent this; as much of one as cli-progress needs. */
+/** Returns the lines that a terminal would show for this text. Only the escape codes of cli-progress are emulated. */
 function seen(text: string): string[] {
   const lines = [""];
   let [row, column, wraps] = [0, 0, true];
@@ -40,7 +40,7 @@ const summary = fullSummary({ state: "running" });
 const [scenario] = Object.values(summary.scenarios);
 const three = { ...summary, scenarios: { first: scenario!, second: scenario!, third: scenario! } };
 
-it("a message longer than a line is seen whole, above all bars", async () => {
+it("a message longer than a line is shown in full above the bars", async () => {
   const { io, progress } = await terminal(24);
   progress.update(three);
   progress.note("before");
@@ -63,7 +63,7 @@ it("a message longer than a line is seen whole, above all bars", async () => {
   );
 });
 
-it("more scenarios than the terminal has rows are told in lines", async () => {
+it("progress falls back to lines if there are more scenarios than terminal rows", async () => {
   const { io, progress } = await terminal(2);
   progress.update(three);
   progress.stop();

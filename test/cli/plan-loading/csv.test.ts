@@ -1,4 +1,4 @@
-// CSV files become tables, or are refused with the line that is wrong.
+// Tests that CSV files become tables, or are rejected with the number of the invalid line.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { parseCsv } from "../../../node/cli/plan-loading/csv.ts";
 
 const GOOD: [name: string, text: string, fields: string[], rows: string[][]][] = [
   [
-    "plain",
+    "a plain table",
     "a,b\n1,2\n3,4\n",
     ["a", "b"],
     [
@@ -14,31 +14,31 @@ const GOOD: [name: string, text: string, fields: string[], rows: string[][]][] =
       ["3", "4"],
     ],
   ],
-  ["CRLF, no line end at the end", "a,b\r\n1,2", ["a", "b"], [["1", "2"]]],
-  ["byte order mark and spaces in the header", "\ufeffa , b\n1,2", ["a", "b"], [["1", "2"]]],
-  ["quotes with comma, quote and line feed", 'a,b\n"x,""y""","l1\nl2"\n', ["a", "b"], [['x,"y"', "l1\nl2"]]],
+  ["CRLF without a final line ending", "a,b\r\n1,2", ["a", "b"], [["1", "2"]]],
+  ["a byte order mark and spaces in the header", "\ufeffa , b\n1,2", ["a", "b"], [["1", "2"]]],
+  ["quoted commas, quotes and line feeds", 'a,b\n"x,""y""","l1\nl2"\n', ["a", "b"], [['x,"y"', "l1\nl2"]]],
   ["empty values", "a,b\n,\n", ["a", "b"], [["", ""]]],
   ["blank lines", "a\n\n1\n\n\n2\n\n", ["a"], [["1"], ["2"]]],
-  ["quote inside an unquoted value", 'a\n5" disk\n', ["a"], [['5" disk']]],
+  ["a quote inside an unquoted value", 'a\n5" disk\n', ["a"], [['5" disk']]],
 ];
 
 for (const [name, text, fields, rows] of GOOD) {
-  test(`reads: ${name}`, () => assert.deepEqual(parseCsv(text), { ok: true, table: { fields, rows } }));
+  test(`the parser reads ${name}`, () => assert.deepEqual(parseCsv(text), { ok: true, table: { fields, rows } }));
 }
 
 const BAD: [name: string, text: string, line: number, message: RegExp][] = [
-  ["nothing", "", 1, /is empty/],
+  ["an empty file", "", 1, /is empty/],
   ["only blank lines", "\n\r\n", 1, /is empty/],
   ["only a header", "a,b\n", 1, /no rows/],
-  ["another separator than the comma", "\na;b\n1,5;2\n", 2, /is "a;b"; columns are separated by commas/],
+  ["a separator other than the comma", "\na;b\n1,5;2\n", 2, /is "a;b"; columns are separated by commas/],
   ["too few values", "a,b\n1,2\n3\n", 3, /has 1 values where the header names 2/],
-  ["too many values, after a value over two lines", 'a\n"1\n2"\n3,4\n', 4, /has 2 values/],
-  ["quote never closed", 'a\n1\n"2\n', 3, /never closed/],
+  ["too many values after a two-line value", 'a\n"1\n2"\n3,4\n', 4, /has 2 values/],
+  ["an unclosed quote", 'a\n1\n"2\n', 3, /never closed/],
   ["text after a closing quote", 'a\n"1"x\n', 2, /after a closing quote/],
 ];
 
 for (const [name, text, line, message] of BAD) {
-  test(`refuses: ${name}`, () => {
+  test(`the parser rejects ${name}`, () => {
     const result = parseCsv(text);
     assert.ok(!result.ok);
     assert.equal(result.line, line);

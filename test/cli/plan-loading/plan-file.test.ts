@@ -1,4 +1,4 @@
-// Plans read from files: what is wrong with one that has CSV files stands where the user wrote it.
+// Tests that the errors of a plan with CSV files point to the places where the user wrote them.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -13,8 +13,8 @@ const folder = mkdtempSync(join(tmpdir(), "loadswarm-plan-file-"));
 after(() => rmSync(folder, { recursive: true }));
 writeFileSync(join(folder, "texts.csv"), "text,vu\na,b\n");
 
-/** What is wrong with the plan `plan.yaml` of these steps and the table above. */
-function faultsOf(flow: string): PlanError {
+/** Loads a plan with these steps and the table texts.csv, and returns its error. */
+function planErrorOf(flow: string): PlanError {
   const file = join(folder, "plan.yaml");
   const scenario = `  s:\n    executor: constant-vus\n    vus: 1\n    duration: 1s\n    flow:\n${flow}`;
   writeFileSync(file, `name: p\ntarget: http://x\nscenarios:\n${scenario}data:\n  texts: { csv: texts.csv }\n`);
@@ -24,11 +24,11 @@ function faultsOf(flow: string): PlanError {
     if (error instanceof PlanError) return error;
     throw error;
   }
-  throw new Error("the plan has no faults");
+  throw new Error("the plan has no errors");
 }
 
-test("faults that show only with the rows of a CSV file stand at their places in the plan, in order", () => {
-  const { faults, file, hint } = faultsOf(
+test("errors found after inlining a CSV file have their positions in the plan file, in order", () => {
+  const { faults, file, hint } = planErrorOf(
     `      - get: /{{ txt }}\n      - { post: /, headers: { "a.b": "{{ txet }}" } }\n`,
   );
   assert.deepEqual(
@@ -43,12 +43,12 @@ test("faults that show only with the rows of a CSV file stand at their places in
   assert.ok(hint.endsWith(`loadswarm validate ${file}`), hint);
 });
 
-test("how many more there are is said after those that are listed", () => {
-  const { faults } = faultsOf("      - get: /{{ txt }}/{{ txet }}\n".repeat(LIMITS.faults / 2 + 1));
-  assert.match(faults.at(-1)!.message, /^and \d+ more faults/);
+test("the count of unlisted errors comes last", () => {
+  const { faults } = planErrorOf("      - get: /{{ txt }}/{{ txet }}\n".repeat(LIMITS.faults / 2 + 1));
+  assert.match(faults.at(-1)!.message, /^and \d+ more errors/);
 });
 
-test("credentials in the target for a plan that names none are refused as those in a plan, and not repeated", () => {
+test("credentials in the default target are rejected as in a plan, and are not printed", () => {
   const text = "{ name: p, scenarios: { s: { executor: constant-vus, vus: 1, duration: 1s, flow: [{ get: / }] } } }";
   const messages = ["http://user:pw@x/hit", "http://user@x"].map((target) => {
     try {
@@ -57,6 +57,6 @@ test("credentials in the target for a plan that names none are refused as those 
       return (error as PlanError).faults.map(({ path, message }) => `${path}: ${message}`).join();
     }
   });
-  const refused = "target: must not carry credentials: send them as a header of the step instead";
+  const refused = "target: must not contain credentials: send them in a header of the step instead";
   assert.deepEqual(messages, [refused, refused]);
 });

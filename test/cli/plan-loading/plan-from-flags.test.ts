@@ -1,4 +1,4 @@
-// Plans made from a URL, and plan files with another rate or duration.
+// Tests plans that are built from a URL, and plan files whose rate or duration is overridden.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -34,9 +34,9 @@ test("a URL becomes one GET at a constant rate", () => {
   assert.deepEqual([step.method, step.url], ["GET", "/a/b?q=1&r=%20"]);
 });
 
-test("a URL with credentials is refused, as in a plan", () => {
-  assert.throws(() => planOfUrl(new URL("http://me:secret@127.0.0.1/"), NONE), /must not carry credentials/);
-  assert.throws(() => planOfUrl(new URL("http://token@127.0.0.1/"), NONE), /must not carry credentials/);
+test("a URL with credentials is rejected, as in a plan", () => {
+  assert.throws(() => planOfUrl(new URL("http://me:secret@127.0.0.1/"), NONE), /must not contain credentials/);
+  assert.throws(() => planOfUrl(new URL("http://token@127.0.0.1/"), NONE), /must not contain credentials/);
 });
 
 test("a URL with virtual users becomes a closed model", () => {
@@ -45,12 +45,12 @@ test("a URL with virtual users becomes a closed model", () => {
   assert.deepEqual(executor, { kind: "constant-vus", vus: 3, durationMs: 1500 });
 });
 
-test("without overrides the plan stays as it is", () => {
+test("without overrides the plan is unchanged", () => {
   const loaded = plan({ executor: "constant-vus", vus: 1, duration: "1s" });
   assert.equal(withOverrides(loaded, "f", NONE), loaded.document);
 });
 
-test("a constant rate and its duration are replaced, whatever its unit was", () => {
+test("a constant rate and its duration are overridden, regardless of the time unit", () => {
   const executor = { executor: "constant-arrival-rate", rate: 600, timeUnit: "1m", duration: "30s" };
   assert.deepEqual(curveAfter(executor, { rate: 25 }), {
     startPerSecond: 25,
@@ -79,12 +79,12 @@ test("a ramp keeps its shape", () => {
   });
 });
 
-test("what cannot be scaled is refused", () => {
+test("overrides are rejected for a plan without an arrival rate", () => {
   const closed = { executor: "constant-vus", vus: 1, duration: "1s" };
   assert.throws(() => curveAfter(closed, { rate: 5 }), /exactly one arrival-rate scenario; f has 0/);
 });
 
-test("a plan waits for no more agents than its swarm will have, and else is as it was", () => {
+test("minAgents is capped at the number of local agents, and the rest of the plan is unchanged", () => {
   const waiting = (minAgents: number) => {
     const { document } = plan({ executor: "constant-vus", vus: 1, duration: "1s" });
     return parse(JSON.stringify({ ...JSON.parse(document), start: { minAgents, delay: "3s" } }));

@@ -1,4 +1,4 @@
-// .proto files of a plan: found with what they import, whichever folder their compiler would begin in.
+// Tests that a plan's .proto files and their imports are found without an include path.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,7 +11,7 @@ const typesOf = (texts: Readonly<Record<string, string>>, ...paths: string[]) =>
   read(texts, ...paths).nestedArray.map(({ name }) => name);
 
 describe("a .proto file", () => {
-  it("comes with what it imports, from the plan's folder, its own or one above", () => {
+  it("is loaded with its imports from the plan's folder, its own folder or a parent folder", () => {
     const disk = {
       "api/v1/a.proto":
         'import "api/v1/b.proto"; import "c.proto"; import "common/d.proto"; import "google/protobuf/empty.proto";',
@@ -34,24 +34,20 @@ describe("a .proto file", () => {
     assert.deepEqual(typesOf(disk, "a/a.proto", "b/b.proto").sort(), ["A", "B", "a", "b"]);
   });
 
-  const sad: readonly (readonly [name: string, disk: Record<string, string>, message: RegExp])[] = [
+  const invalid: readonly (readonly [name: string, disk: Record<string, string>, message: RegExp])[] = [
     [
-      "imports what is nowhere",
+      "imports a missing file",
       { "a.proto": 'import "b.proto";' },
-      /^\/plans\/a\.proto imports b\.proto, which is nowhere/,
+      /^\/plans\/a\.proto imports b\.proto, which was not found/,
     ],
-    ["is none", { "a.proto": "{" }, /^\/plans\/a\.proto is no \.proto file/],
+    ["has a syntax error", { "a.proto": "{" }, /^\/plans\/a\.proto is not a valid \.proto file/],
     [
-      "has a type twice",
+      "defines a type twice",
       { "a.proto": 'import "b.proto"; message A {}', "b.proto": "message A {}" },
-      /^\/plans\/b\.proto is no \.proto file: /,
+      /^\/plans\/b\.proto is not a valid \.proto file: /,
     ],
-    [
-      "needs a type that is missing",
-      { "a.proto": "message A { optional B b = 1; }" },
-      /do not fit together: no such type/i,
-    ],
+    ["uses an undefined type", { "a.proto": "message A { optional B b = 1; }" }, /cannot be resolved: no such type/i],
   ];
-  for (const [name, disk, message] of sad)
-    it(`is refused if it ${name}`, () => assert.throws(() => read(disk, "a.proto"), { message }));
+  for (const [name, disk, message] of invalid)
+    it(`is rejected if it ${name}`, () => assert.throws(() => read(disk, "a.proto"), { message }));
 });
