@@ -225,11 +225,11 @@ class HistoryRunner {
     this.#log(
       `partition (${style}) for ${forMs} ms: ${sides.map((side) => side.map(({ index }) => index).join(" ")).join(" | ")}`,
     );
-    const cut = this.#world.partition(
+    const partition = this.#world.partition(
       { style, oneWay: false, parts: [1 - part, part] },
       sides.map((side) => side.map(({ id }) => id)),
     );
-    this.#world.at(this.#world.elapsedMs + forMs, () => this.#world.heal(cut));
+    this.#world.at(this.#world.elapsedMs + forMs, () => this.#world.heal(partition));
   }
 
   #leave(on: Agent): void {

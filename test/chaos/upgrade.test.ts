@@ -34,7 +34,7 @@ const DONE_MS = 20_000;
 const ATTEMPTS = 2;
 const STALL_MS = 30;
 
-interface PhaseRecord {
+interface UpgradeRecord {
   readonly hits: readonly Hit[];
   readonly replaced: readonly string[];
   /** The summaries from one old and one new agent, taken while both versions were running. */
@@ -56,7 +56,7 @@ const skip = process.env["CI"] === undefined && missing !== null ? missing : fal
 describe("a rolling upgrade mid-run", { skip }, () => {
   const folder = mkdtempSync(join(tmpdir(), "loadswarm-upgrade-"));
   let testbed: OpenTestbed | undefined;
-  let record: PhaseRecord;
+  let record: UpgradeRecord;
 
   before(async () => {
     assert.equal(missing, null, `CI must be able to run the upgrade test: ${missing}`);
@@ -109,7 +109,7 @@ describe("a rolling upgrade mid-run", { skip }, () => {
   });
 });
 
-async function upgrade(testbed: OpenTestbed, older: string): Promise<PhaseRecord> {
+async function upgrade(testbed: OpenTestbed, older: string): Promise<UpgradeRecord> {
   const { net, target, metronome, rate } = testbed;
   const swarm = new Swarm(net, target);
   const starvation = new Starvation(() => swarm.agents.map(({ pid }) => pid));

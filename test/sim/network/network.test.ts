@@ -136,8 +136,8 @@ describe("a silent partition", () => {
     assert.deepEqual(all.rb.received(), ["frame 1", "frame 2", "frame 3", "frame 4"]);
     assert.deepEqual(all.ra.received(), []);
     // Retransmissions come 0.2, 0.6, 1.4, 3 and 6.2 s after the send. The partition heals just after the one at 3 s.
-    const sinceCutMs = all.rb.log[0]!.atMs - START - 100;
-    assert.ok(sinceCutMs > 6200 && sinceCutMs < 6300, `${sinceCutMs}`);
+    const sincePartitionMs = all.rb.log[0]!.atMs - START - 100;
+    assert.ok(sincePartitionMs > 6200 && sincePartitionMs < 6300, `${sincePartitionMs}`);
   });
 
   it("longer than TCP's timeout closes the sender's end, and dials time out until it heals", () => {
