@@ -84,10 +84,10 @@ describe("another non-member", () => {
     ["is refused if all linked non-members are recent", full(NON_MEMBER_GRACE_MS - 1), false, null],
     ["evicts the non-member that has been linked longest", full(NON_MEMBER_GRACE_MS), true, 7],
   ];
-  for (const [name, agesMs, isTaken, instead] of rows) {
+  for (const [name, agesMs, isAdmitted, evictIndex] of rows) {
     it(name, () => {
       const admission = new Admission();
-      assert.deepEqual(admission.arrives(agesMs), { isTaken, instead });
+      assert.deepEqual(admission.arrives(agesMs), { isAdmitted, evictIndex });
       assert.equal(admission.refused, agesMs.length < MAX_NON_MEMBERS ? 0 : 1);
     });
   }
