@@ -1,4 +1,4 @@
-// The load engine as the agent sees it: tell it what to do for a run, and it reports once a second.
+// The agent's interface to the load engine. The engine takes run assignments and reports results once a second.
 
 import type { Snapshot } from "../metrics/results.ts";
 import { isDealt } from "../plan/schedule/iteration-shares.ts";
@@ -14,78 +14,81 @@ import { PROTOS_LEAD_MS } from "./limits.ts";
 import type { Arena } from "./recording/arena.ts";
 import { type Measured, RunReport } from "./recording/report.ts";
 import { Precision } from "./threads/precision.ts";
-import { LoadThreads, type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
+import { ThreadPool, type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export type { SpawnWorker } from "./threads/thread-pool.ts";
 
 export interface EngineOptions {
-  /** Id of this agent, for its snapshots. */
+  /** The id of this agent, which is put into its snapshots. */
   member: string;
-  /** Number of load threads. */
+  /** The number of load threads. */
   workers: number;
-  /** Local time = monotonic milliseconds + this (clock.ts). */
+  /** Local time is monotonic milliseconds plus this base (clock.ts). */
   clockBaseMs: number;
   guard: GuardPolicy;
   onSnapshot(s: Snapshot): void;
-  /** The last measure of a run, whose numbers do not change any more. */
+  /** Receives the final measurements of a run when it has finished. */
   onFinished?(measured: Measured): void;
-  /** A thread crashed or a plan cannot be executed in full; the engine itself goes on. */
+  /** Reports that a thread crashed or that a plan cannot be executed in full. The engine keeps running. */
   onFault(error: Error): void;
 }
 
 const REPORT_INTERVAL_MS = 1000;
-/** Samples are taken this long after their second has ended, when the workers have counted what happened in it. */
+/** A sample is taken this long after its second has ended, so that the workers have finished counting that second. */
 const SAMPLE_DELAY_MS = 5;
 /**
- * Reports are spread over this much of a second by agent. All at once they cost every agent of a machine its cores for
- * a moment (measured: five agents on two cores, arrivals 100 ms late at every whole second).
+ * Each agent delays its reports by a fixed offset within this range. Simultaneous reports briefly occupy all cores of a
+ * shared machine: with five agents on two cores, arrivals were measured 100 ms late at every full second.
  */
 const REPORT_SPREAD_MS = 900;
-/** The last part of a run is judged if it lasted so long; a shorter one says nothing, unless it is all there was. */
+/**
+ * The last partial second of a run is diagnosed only if it lasted this long, or if it was the whole run. A shorter
+ * period is not meaningful.
+ */
 const MIN_DIAGNOSED_MS = 500;
-/** Runs that are remembered after their end, so that late news of one does not begin it anew. */
-const FINISHED_RUNS = 1000;
+/** The engine remembers this many finished runs, so that a late assignment does not restart one. */
+const MAX_FINISHED_RUNS = 1000;
 
-/** Where a run stands in one worker. */
+/** The state of one run in one load thread. */
 interface Part {
   readonly arena: Arena;
   readonly memory: SharedArrayBuffer;
   readonly fromMs: readonly number[];
-  /** By scenario; outlives the thread. */
+  /** The progress of each fixed-iteration scenario, in memory that survives a crash of the thread. */
   readonly progress: readonly (SharedArrayBuffer | null)[];
   finished: boolean;
 }
 
 interface Run {
   assignment: Assignment;
-  /** All shares it ever had, also those that assignments do not tell any more. */
+  /** Every share that this agent has had in the run, including those that assignments no longer list. */
   shares: readonly Segment[];
   readonly report: RunReport;
-  /** By thread. */
+  /** The parts are indexed by load thread. */
   readonly parts: Part[];
   timer: NodeJS.Timeout | null;
-  /** Swarm time at which the threads were looked at last. */
+  /** The swarm time at which the threads were last diagnosed. */
   diagnosedAtMs: number;
 }
 
 export class LoadEngine {
   readonly #options: EngineOptions;
   readonly #clock: SharedClock;
-  readonly #threads: LoadThreads;
+  readonly #threads: ThreadPool;
   readonly #precision: Precision;
   readonly #runs = new Map<string, Run>();
   readonly #finished = new Set<string>();
   readonly #reportOffsetMs: number;
   #closed = false;
 
-  /** No thread runs until something is assigned, and nothing is offered until there is a lease. */
+  /** No thread starts until a run is assigned, and no load is sent until there is a lease. */
   constructor(options: EngineOptions, spawn: SpawnWorker = spawnThread) {
     this.#options = options;
     this.#clock = new SharedClock(options.clockBaseMs);
     const { workers, clockBaseMs, guard } = options;
     this.#precision = new Precision(workers, (error) => options.onFault(error));
-    this.#threads = new LoadThreads({
+    this.#threads = new ThreadPool({
       workers,
       settings: { clockBaseMs, clock: this.#clock.memory, guard, alarms: this.#precision.alarms },
       spawn,
@@ -96,22 +99,25 @@ export class LoadEngine {
       onReplaced: (index) => {
         for (const run of this.#runs.values()) if (!run.parts[index]!.finished) this.#startIn(index, run);
       },
-      onFault: (error) => options.onFault(error),
+      onError: (error) => options.onFault(error),
     });
     this.#reportOffsetMs = REPORT_SPREAD_MS * fractionOf(options.member);
   }
 
-  /** Starts the threads ahead of the first run; resolves when all are up and warm. Rejects if one cannot be started. */
+  /** Starts the threads before the first run. Resolves when all are warmed up, and rejects if one cannot be started. */
   prepare(): Promise<void> {
     return this.#threads.prepare();
   }
 
-  /** How long before its start the engine has to hear of a run that it is to carry alone, milliseconds; most need no time. */
+  /**
+   * Returns how many milliseconds before its start the engine must receive a run that it executes alone. Most plans
+   * need no lead time.
+   */
   leadMs(plan: Plan): number {
     return Math.max(plan.protos === undefined ? 0 : PROTOS_LEAD_MS, warmupLeadMs(plan, this.#threads.count));
   }
 
-  /** Begins a run, or replaces the shares, the rate and the end of one that has begun. */
+  /** Starts a run, or updates the shares, rate and end of a run that is already known. */
   assign(a: Assignment): void {
     if (this.#closed || this.#finished.has(a.run)) return;
     const run = this.#runs.get(a.run);
@@ -120,7 +126,7 @@ export class LoadEngine {
       return;
     }
     if (a.startAtMs !== run.assignment.startAtMs) {
-      this.#beginAnew(run, a);
+      this.#changeStart(run, a);
       return;
     }
     const { endAtMs, graceMs, segments, factors = [] } = a;
@@ -140,23 +146,25 @@ export class LoadEngine {
   }
 
   /**
-   * Nothing is offered after this local time, but for runs that ignore leases; Infinity: no bound. Each thread looks before
-   * every batch and before every later request of an iteration. What fell due until then and was not sent is dropped as
-   * late; what falls due before a lapsed lease is renewed is passed over, others own it. Iterations under way wait.
+   * Sets the local time after which no load is sent, except by runs that ignore leases. Infinity means no limit.
+   *
+   * Each thread checks the lease before every batch and before every later request of an iteration. Unsent arrivals
+   * that were due before the lease ended are dropped as late. Arrivals that fall due before a lapsed lease is renewed
+   * are skipped, because other agents own them. Iterations in progress wait for the renewal.
    */
   setLease(untilMs: number): void {
     this.#clock.setLease(untilMs);
   }
 
-  /** Swarm time is local time plus this from now on, in every thread; 0 until then. */
+  /** Sets the offset of swarm time from local time for all threads. The offset is initially 0. */
   setClockOffset(offsetMs: number): void {
     this.#clock.setOffset(offsetMs);
-    // They sleep until what is due next, by the time as it was.
+    // The threads computed their sleep times with the old offset, so they must be woken.
     if (this.#runs.size > 0)
       for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
   }
 
-  /** Of every run that is on or about to begin, as of now. */
+  /** Returns the current measurements of every run that is running or about to start. */
   measure(): Measured[] {
     return [...this.#runs.values()].map(({ assignment, report }) => report.measure(assignment));
   }
@@ -165,7 +173,10 @@ export class LoadEngine {
     return this.#threads.openCounts();
   }
 
-  /** Ends everything at once. Each run that was not over is reported once more, what was in flight as interrupted. */
+  /**
+   * Stops all threads immediately. Each unfinished run gets a final report, in which in-flight iterations count as
+   * interrupted.
+   */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -209,17 +220,18 @@ export class LoadEngine {
   }
 
   /**
-   * Another start won: two agents were given the plan before they heard of each other. Before the own start nothing has been
-   * sent; after it that stays, and only shares and the end are news.
+   * Handles a changed start time, which happens when the same plan was published at two agents concurrently and the
+   * other start won. If the old start has not passed, nothing has been sent and the run is set up again. Otherwise the
+   * old start is kept, and only the shares, the rate and the end are updated.
    */
-  #beginAnew(run: Run, assignment: Assignment): void {
+  #changeStart(run: Run, assignment: Assignment): void {
     const { startAtMs } = run.assignment;
     if (this.#now() >= startAtMs) return this.assign({ ...assignment, startAtMs });
     if (run.timer !== null) clearTimeout(run.timer);
     this.#begin(assignment);
   }
 
-  /** Faults here would crash every thread that is told of the plan. */
+  /** Compiles the plan on the main thread first, because a compile error would crash every load thread that gets it. */
   #isExecutable(plan: Plan): boolean {
     try {
       compileFlows(plan);
@@ -238,14 +250,16 @@ export class LoadEngine {
     this.#threads.post(index, { kind: "start", ...known, fromMs, progress, shape, memory });
   }
 
-  /** A thread's part of the agent's shares, from now on and at the start of each scenario. */
-  #sharesOf(index: number, run: Run): { readonly segments: Segment[]; readonly dealt: Stripe[] } {
+  /**
+   * Returns a thread's part of the agent's shares: the current segments, and its stripe at the start of each scenario.
+   */
+  #sharesOf(index: number, run: Run): { readonly segments: Segment[]; readonly assigned: Stripe[] } {
     const { plan, startAtMs, segments } = run.assignment;
     const weights = new Array<number>(this.#threads.count).fill(1);
     const part = (stripe: Stripe): Stripe => cut(weights, stripe)[index]!;
     return {
       segments: segments.map(({ fromMs, stripe }) => ({ fromMs, stripe: part(stripe) })),
-      dealt: plan.scenarios.map(({ startTimeMs }) => part(stripeAt(run.shares, startAtMs + startTimeMs))),
+      assigned: plan.scenarios.map(({ startTimeMs }) => part(stripeAt(run.shares, startAtMs + startTimeMs))),
     };
   }
 
@@ -256,12 +270,15 @@ export class LoadEngine {
     if (!run.parts.every((part) => part.finished)) return;
     const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
     const { startAtMs } = run.assignment;
-    const isAll = run.diagnosedAtMs === startAtMs && atMs >= startAtMs;
-    if (isAll || atMs >= run.diagnosedAtMs + MIN_DIAGNOSED_MS) this.#diagnose(run, atMs);
+    const isWholeRun = run.diagnosedAtMs === startAtMs && atMs >= startAtMs;
+    if (isWholeRun || atMs >= run.diagnosedAtMs + MIN_DIAGNOSED_MS) this.#diagnose(run, atMs);
     this.#finish(run);
   }
 
-  /** What the thread counted stays; another one counts on in its arena, from the first arrival that it had not dealt with. */
+  /**
+   * Handles a crashed thread. Its counts are kept, and its replacement continues in the same arena from the first
+   * arrival that was not handled.
+   */
   #crashed(index: number): void {
     const nowMs = this.#now();
     for (const run of this.#runs.values()) {
@@ -269,25 +286,26 @@ export class LoadEngine {
       const { arena, finished } = part;
       if (finished) continue;
       arena.abandon();
-      // A hair earlier, because this instant is the arrival's own, rounded; a worker's arrivals are further apart. Not later than
-      // now: the next one is that of the share as it was, and with another share, or any at all, more may be due before it.
+      // The resume time is the rounded time of the next arrival, so half a microsecond is subtracted; a worker's
+      // arrivals are further apart than that. The time is capped at now because it was computed for the old share, and
+      // under a new share other arrivals may be due earlier.
       const fromMs = part.fromMs.map((before, i) => Math.max(before, Math.min(arena.resumeAtMs(i) - 0.0005, nowMs)));
-      // The next thread says it anew, or crashes before it has come to it: then it stays as it is.
+      // The replacement thread writes its own resume time. If it crashes before that, `fromMs` stays unchanged.
       fromMs.forEach((_, i) => arena.setResumeAtMs(i, 0));
       run.parts[index] = { ...part, fromMs };
     }
   }
 
-  /** At the end of every second a sample, and some time into the next one, another for each agent, a report. */
+  /** Schedules a sample at the end of each second, and a report after this agent's offset into the next second. */
   #scheduleReport(run: Run): void {
     const { startAtMs } = run.assignment;
     const second = Math.max(1, Math.floor((this.#now() - SAMPLE_DELAY_MS - startAtMs) / REPORT_INTERVAL_MS) + 1);
     const dueMs = startAtMs + second * REPORT_INTERVAL_MS;
-    // A timer may hold at most 2^31 ms; a run further ahead than a day is looked at again then.
+    // A timer holds at most 2^31 ms, so the wait is capped at one day and then scheduled again.
     const waitMs = Math.min(86_400_000, dueMs + SAMPLE_DELAY_MS - this.#now());
     run.timer = setTimeout(() => {
       if (this.#now() < dueMs) return this.#scheduleReport(run);
-      // As of the end of the second, so that durations count in the interval that has just ended.
+      // The sample is dated at the end of the second, so that durations count in the interval that has just ended.
       const endedMs = dueMs + Math.floor((this.#now() - dueMs) / REPORT_INTERVAL_MS) * REPORT_INTERVAL_MS;
       run.report.sample(endedMs - 1);
       this.#diagnose(run, endedMs - 1);
@@ -310,13 +328,13 @@ export class LoadEngine {
     this.#precision.release(id);
     this.#runs.delete(id);
     this.#finished.add(id);
-    if (this.#finished.size > FINISHED_RUNS) this.#finished.delete(this.#finished.values().next().value!);
+    if (this.#finished.size > MAX_FINISHED_RUNS) this.#finished.delete(this.#finished.values().next().value!);
     this.#options.onSnapshot(run.report.snapshot(this.#now(), true));
     this.#options.onFinished?.(run.report.measure(run.assignment));
   }
 }
 
-/** A number in [0, 1) that is always the same for a text: golden-ratio hashing of its characters. */
+/** Maps a string to a stable number in [0, 1) by golden-ratio hashing. */
 function fractionOf(text: string): number {
   let hash = 0;
   for (let i = 0; i < text.length; i++) hash = (Math.imul(hash, 31) + text.charCodeAt(i)) | 0;

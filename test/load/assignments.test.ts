@@ -1,4 +1,4 @@
-// News of a run that is on, or about to begin: another start, another end. The target judges.
+// Tests updates to the start and end of a pending or running run, checked against what the target receives.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +9,7 @@ import { assignmentOf, planOf, rate, scenario, startEngine, startTarget, step, s
 const COUNTED = step("/k/{{ iterationInTest }}");
 const first = (snapshot: Snapshot): ScenarioTotals => snapshot.totals.scenarios[0]!;
 
-test("another start that wins when it has passed changes nothing, but a stop told with it does", async () => {
+test("a new start time is ignored once the run has started, but a stop in the same assignment takes effect", async () => {
   await using target = await startTarget();
   await using harness = startEngine();
   const { engine } = harness;
@@ -25,7 +25,7 @@ test("another start that wins when it has passed changes nothing, but a stop tol
   assert.equal(first(last).started, target.seen.length);
 });
 
-test("iterations in flight at the end have no longer than the assignment grants them, and are reported", async () => {
+test("iterations in flight at the end are interrupted after the assignment's grace period, and are reported", async () => {
   await using target = await startTarget(() => {});
   await using harness = startEngine();
   const { engine } = harness;
@@ -39,7 +39,7 @@ test("iterations in flight at the end have no longer than the assignment grants 
   assert.ok(started > 0 && interrupted === started, `${interrupted} of ${started}`);
 });
 
-test("a run that is stopped is over though some of its scenarios have yet to begin; nothing of them was due", async () => {
+test("a stopped run ends even if some scenarios have not begun, and those schedule nothing", async () => {
   await using target = await startTarget();
   await using harness = startEngine();
   const { engine } = harness;
@@ -59,7 +59,7 @@ test("a run that is stopped is over though some of its scenarios have yet to beg
   engine.assign(assignment);
   await until("a request", () => target.seen.length > 0);
   engine.assign({ ...assignment, endAtMs: swarmNow() });
-  await until("the last report", () => harness.snapshots.some(({ done }) => done));
+  await until("the final report", () => harness.snapshots.some(({ done }) => done));
   const { totals } = await harness.done;
   assert.deepEqual(
     totals.scenarios.slice(1).map(({ scheduled }) => scheduled),
@@ -67,7 +67,7 @@ test("a run that is stopped is over though some of its scenarios have yet to beg
   );
 });
 
-test("another start, or plan with it, that wins before either has come replaces the first; one that comes later changes nothing", async () => {
+test("a new start time and plan replace the old ones before the run starts, and are ignored afterwards", async () => {
   await using target = await startTarget();
   await using harness = startEngine();
   const { engine } = harness;
@@ -78,10 +78,10 @@ test("another start, or plan with it, that wins before either has come replaces 
   const late = assignmentOf(planAt(100), 900);
   engine.assign(late);
   await new Promise((resolve) => setTimeout(resolve, 700));
-  assert.equal(target.seen.length, 0, "the first start has passed");
+  assert.equal(target.seen.length, 0, "the replaced start time sent requests");
   await new Promise((resolve) => setTimeout(resolve, 400));
   engine.assign(early);
   const last = await harness.done;
   assert.deepEqual([first(last).scheduled, first(last).started], [50, target.seen.length]);
-  assert.equal(new Set(target.seen).size, target.seen.length, "none twice");
+  assert.equal(new Set(target.seen).size, target.seen.length, "an arrival was started twice");
 });

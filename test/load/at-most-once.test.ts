@@ -1,4 +1,5 @@
-// What a target has read, it has read once: every arrival reaches it at most once, and no more than is reported.
+// Tests that every arrival reaches the target at most once, and that the target sees no more requests than are
+// reported.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -8,10 +9,10 @@ import { planOf, rate, run, scenario, step } from "./support.ts";
 const CLOSING = OK.replace("content-length", "connection: close\r\ncontent-length");
 
 for (const [what, http] of [
-  ["one behind the other", {}],
+  ["without pipelining", {}],
   ["in pipelines of four", { pipelining: 4 }],
 ] as const) {
-  it(`a target that ends connections in every way it can sees each request once (${what})`, async () => {
+  it(`a target that closes connections in various ways receives each request at most once (${what})`, async () => {
     const seen: string[] = [];
     const server = onRequest((socket, head, nth) => {
       if (socket.destroyed || socket.writableEnded) return;
@@ -29,7 +30,7 @@ for (const [what, http] of [
     const [{ requests, failed } = assert.fail()] = last.totals.steps;
     assert.equal(new Set(seen).size, seen.length);
     assert.ok(failed > 0);
-    assert.ok(seen.length <= requests, `${seen.length} requests reached it, ${requests} are reported`);
+    assert.ok(seen.length <= requests, `the target received ${seen.length} requests, but ${requests} are reported`);
     const ended = last.totals.scenarios[0]!;
     assert.equal(requests, ended.started);
   });

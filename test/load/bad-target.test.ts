@@ -1,4 +1,4 @@
-// Targets that misbehave, seen through the whole engine: the kind of error, what is counted, and that the run goes on.
+// Runs the whole engine against misbehaving targets, and checks the error kind, the counts and that the run continues.
 
 import assert from "node:assert/strict";
 import { createServer, type Server, type Socket } from "node:net";
@@ -12,12 +12,12 @@ const HEAD = "HTTP/1.1 200 OK\r\n";
 const TIMEOUT_MS = 150;
 const PER_SECOND = 50;
 const LASTS_MS = 400;
-/** Resident, beyond what the threads and the test have: buffers of the sockets on both sides. */
+/** Resident memory may grow by this much during a test, which allows for the socket buffers on both sides. */
 const MEMORY_BYTES = 256 * 1024 * 1024;
 
 const MEGABYTE = Buffer.alloc(1024 * 1024, "x");
 
-/** As fast as it is taken. */
+/** Streams a 1 GB response as fast as the client reads it. */
 function gigabyte(socket: Socket): void {
   let left = 1024;
   socket.write(`${HEAD}content-length: ${left * MEGABYTE.length}\r\n\r\n`);
@@ -30,15 +30,15 @@ function gigabyte(socket: Socket): void {
 
 const fields = Array.from({ length: 10_000 }, (_, i) => `x-${i}: y\r\n`).join("");
 
-/** [what the target does, the server, kind of error, whether the plan reads bodies] */
+/** Each row holds the target's behaviour, its server, the expected error kind and whether the plan reads bodies. */
 const ROWS: readonly (readonly [string, () => Server, ErrorKind, boolean?])[] = [
   ["resets", () => onRequest((socket) => socket.resetAndDestroy()), "reset"],
-  ["resets whoever connects", () => createServer((socket) => socket.resetAndDestroy()), "reset"],
-  ["never answers", () => createServer(), "timeout"],
-  ["answers 1 GB", () => onRequest(gigabyte), "timeout"],
-  ["answers 1 GB where the plan reads the body", () => onRequest(gigabyte), "too_large", true],
+  ["resets every new connection", () => createServer((socket) => socket.resetAndDestroy()), "reset"],
+  ["never responds", () => createServer(), "timeout"],
+  ["sends 1 GB", () => onRequest(gigabyte), "timeout"],
+  ["sends 1 GB when the plan reads the body", () => onRequest(gigabyte), "too_large", true],
   [
-    "answers garbage",
+    "responds with garbage",
     () => onRequest((socket) => socket.write(Buffer.from("\x00\x01garbage\xff\r\n\r\n", "latin1"))),
     "protocol",
   ],
@@ -53,13 +53,17 @@ const ROWS: readonly (readonly [string, () => Server, ErrorKind, boolean?])[] = 
     "protocol",
   ],
   [
-    "flips to another protocol",
+    "switches to another protocol",
     () => onRequest((socket) => socket.write("HTTP/1.1 101 Switching Protocols\r\nupgrade: h2c\r\n\r\n")),
     "protocol",
   ],
-  ["speaks first", () => createServer((socket) => socket.write("220 smtp.test ready\r\n")), "protocol"],
   [
-    "answers slowly for ever",
+    "sends data before any request",
+    () => createServer((socket) => socket.write("220 smtp.test ready\r\n")),
+    "protocol",
+  ],
+  [
+    "trickles a response that never ends",
     () =>
       onRequest((socket) => {
         const timer = setInterval(() => socket.write("x"), 20);
@@ -70,8 +74,8 @@ const ROWS: readonly (readonly [string, () => Server, ErrorKind, boolean?])[] = 
   ],
 ];
 
-/** Iterations that ask the bad target first and a good one then. */
-async function attack(origin: string, readsBody: boolean) {
+/** Runs iterations that send one request to the bad target and then one to a healthy target. */
+async function runAgainst(origin: string, readsBody: boolean) {
   await using good = await startTarget();
   const checks = readsBody ? [{ name: "b", kind: "body" as const, contains: "x" }] : [];
   const flow = [
@@ -83,23 +87,23 @@ async function attack(origin: string, readsBody: boolean) {
     targets: [origin, good.url],
   };
   const before = process.memoryUsage().rss;
-  const { last, faults } = await run(plan);
-  return { ...last.totals, faults, seen: good.seen, grownBytes: process.memoryUsage().rss - before };
+  const { last, engineErrors } = await run(plan);
+  return { ...last.totals, engineErrors, seen: good.seen, grownBytes: process.memoryUsage().rss - before };
 }
 
-type Attack = Awaited<ReturnType<typeof attack>>;
+type Outcome = Awaited<ReturnType<typeof runAgainst>>;
 
-function holds({ scenarios, steps, errors, faults, seen, grownBytes }: Attack, kind: ErrorKind): void {
+function assertOutcome({ scenarios, steps, errors, engineErrors, seen, grownBytes }: Outcome, kind: ErrorKind): void {
   const { scheduled, started, completed, dropped } = scenarios[0]!;
   const [bad, then] = [steps[0]!, steps[1]!];
-  assert.deepEqual(faults, []);
-  // A machine that stands still may make the thread late; nothing else is dropped.
+  assert.deepEqual(engineErrors, []);
+  // A stalled machine may cause late drops, but nothing may be dropped for any other reason.
   assert.deepEqual([scheduled, completed], [(PER_SECOND * LASTS_MS) / 1000, started]);
   assert.equal(started + dropped[DROP_REASONS.indexOf("late")]!, scheduled);
   assert.ok(started > 0);
   assert.deepEqual([bad.requests, bad.failed, errors[ERROR_KINDS.indexOf(kind)]], [started, started, started]);
   assert.deepEqual([then.requests, then.failed, new Set(seen).size, seen.length], [started, 0, started, started]);
-  // A timeout is a latency like any other, from the moment the request was due; a failure at once is none.
+  // A timeout is recorded as a latency, measured from the intended start. An immediate failure is not recorded.
   assert.equal(sketchCount(bad.latency), kind === "timeout" ? started : 0);
   if (kind === "timeout")
     assert.ok(bad.latency.min >= TIMEOUT_MS && bad.latency.min >= bad.duration.min, String(bad.latency.min));
@@ -108,24 +112,24 @@ function holds({ scenarios, steps, errors, faults, seen, grownBytes }: Attack, k
 
 suite("a target that", () => {
   for (const [what, server, kind, readsBody = false] of ROWS) {
-    test(`${what}: ${kind}; every request is counted once, and the run goes on`, async () => {
+    test(`${what} causes errors of kind ${kind}; each request is counted once and the run continues`, async () => {
       await using target = await listen(server());
-      holds(await attack(target.origin, readsBody), kind);
+      assertOutcome(await runAgainst(target.origin, readsBody), kind);
     });
   }
 
-  test("refuses: refused; every request is counted once, and the run goes on", async () => {
+  test("refuses connections causes errors of kind refused; each request is counted once and the run continues", async () => {
     const gone = await listen(createServer());
     await gone[Symbol.asyncDispose]();
-    holds(await attack(gone.origin, false), "refused");
+    assertOutcome(await runAgainst(gone.origin, false), "refused");
   });
 
-  test("comes back: failures end, without anybody doing anything", async () => {
-    let asked = 0;
+  test("recovers stops causing errors without any intervention", async () => {
+    let requestCount = 0;
     await using target = await listen(
-      onRequest((socket) => void (++asked <= 5 ? socket.resetAndDestroy() : socket.write(OK))),
+      onRequest((socket) => void (++requestCount <= 5 ? socket.resetAndDestroy() : socket.write(OK))),
     );
-    const { scenarios, steps, errors } = await attack(target.origin, false);
+    const { scenarios, steps, errors } = await runAgainst(target.origin, false);
     assert.deepEqual(
       [steps[0]!.requests, steps[0]!.failed, errors[ERROR_KINDS.indexOf("reset")]],
       [scenarios[0]!.started, 5, 5],

@@ -1,4 +1,5 @@
-// A self-signed certificate for localhost, worthless elsewhere: tests show that it is refused.
+// A self-signed certificate for localhost and its throwaway key. Tests use it to show that such a certificate is
+// rejected.
 
 export const KEY = `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgaZxVkTxq4m9Yaaqt

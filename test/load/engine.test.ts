@@ -1,4 +1,4 @@
-// The engine as a whole, with the target as the judge of what it sent.
+// Tests the whole load engine by comparing its reports with what the target received.
 
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
@@ -15,7 +15,9 @@ const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0);
 const first = (snapshot: Snapshot): ScenarioTotals => snapshot.totals.scenarios[0]!;
 const numbersOf = (urls: readonly string[]) => urls.map((url) => Number(url.split("/").at(-1)));
 
-/** scheduled = started + dropped in every report; started = completed + interrupted in the last one. */
+/**
+ * Asserts that scheduled = started + dropped in every report, and started = completed + interrupted in the final one.
+ */
 function assertBalanced(snapshots: readonly Snapshot[]): void {
   assert.ok(snapshots.length > 0);
   for (const { totals, done } of snapshots) {
@@ -31,13 +33,16 @@ function assertUnique(numbers: readonly number[]): void {
   assert.equal(new Set(numbers).size, numbers.length, "an arrival was started twice");
 }
 
-// They mostly wait for the clock, so they wait together.
+// These tests spend most of their time waiting, so they run concurrently.
 suite("load engine", { concurrency: 3 }, () => {
-  test("what a constant rate schedules, the target counts: every arrival once, over several workers", async () => {
+  test("at a constant rate, the target receives every started arrival exactly once across several workers", async () => {
     await using target = await startTarget();
-    const { last, snapshots, faults } = await run(planOf(target.url, scenario(rate(300, 300, 2_000), [COUNTED])), {
-      workers: 2,
-    });
+    const { last, snapshots, engineErrors } = await run(
+      planOf(target.url, scenario(rate(300, 300, 2_000), [COUNTED])),
+      {
+        workers: 2,
+      },
+    );
     const totals = first(last);
     assert.equal(totals.scheduled, 600);
     assert.equal(totals.started, target.seen.length);
@@ -46,22 +51,22 @@ suite("load engine", { concurrency: 3 }, () => {
     assertUnique(numbersOf(target.seen));
     assert.ok(numbersOf(target.seen).every((k) => k >= 0 && k < 600));
     assertBalanced(snapshots);
-    assert.deepEqual(faults, []);
+    assert.deepEqual(engineErrors, []);
   });
 
   test("a thread that hangs in a regular expression is replaced, and the run ends", async () => {
     const hanging = `${"a".repeat(40)}!`;
     await using target = await startTarget((_, response) => response.end(hanging));
     const captures = [{ variable: "x", source: { kind: "regex" as const, pattern: "(a+)+$" } }];
-    const { last, snapshots, faults } = await run(
+    const { last, snapshots, engineErrors } = await run(
       planOf(target.url, scenario(rate(4, 4, 500), [{ ...COUNTED, captures }])),
     );
-    assert.match(String(faults[0]?.message), /crashed and is replaced: it hung/);
+    assert.match(String(engineErrors[0]?.message), /crashed and is replaced: it hung/);
     assert.deepEqual([first(last).scheduled, first(last).started], [2, target.seen.length]);
     assertBalanced(snapshots);
   });
 
-  test("reports come with rising sequences, and the series adds up to the totals", async () => {
+  test("reports have increasing sequence numbers, and the time series adds up to the totals", async () => {
     await using target = await startTarget();
     const { last, snapshots } = await run(planOf(target.url, scenario(rate(100, 100, 3_200), [COUNTED])));
     assert.deepEqual(
@@ -87,7 +92,7 @@ suite("load engine", { concurrency: 3 }, () => {
     assert.equal(sketchCount(totals.iterationDuration), totals.completed);
   });
 
-  test("a ramp schedules the area under it", async () => {
+  test("a ramp schedules as many arrivals as the area under its curve", async () => {
     await using target = await startTarget();
     const { last } = await run(planOf(target.url, scenario(rate(0, 400, 1_500), [COUNTED])));
     assert.equal(first(last).scheduled, 300);
@@ -95,7 +100,7 @@ suite("load engine", { concurrency: 3 }, () => {
     assertUnique(numbersOf(target.seen));
   });
 
-  test("a stop in the middle schedules nothing due after it", async () => {
+  test("a stop partway through a run schedules no arrival after the stop", async () => {
     await using target = await startTarget();
     await using harness = startEngine();
     await harness.warmUp();
@@ -109,7 +114,7 @@ suite("load engine", { concurrency: 3 }, () => {
     assertBalanced(harness.snapshots);
   });
 
-  test("a stop in the past ends a run at once", async () => {
+  test("a stop time in the past ends a run immediately", async () => {
     const { promise: busy, resolve } = Promise.withResolvers<void>();
     await using target = await startTarget((_, response) => {
       response.end();
@@ -127,25 +132,25 @@ suite("load engine", { concurrency: 3 }, () => {
     assertBalanced(harness.snapshots);
   });
 
-  test("two agents that change shares in the middle take every arrival once", async () => {
+  test("two agents that change shares during a run schedule every arrival exactly once", async () => {
     await using target = await startTarget();
     await using left = startEngine({ workers: 2, member: "left" });
     await using right = startEngine({ member: "right" });
     const plan = planOf(target.url, scenario(rate(200, 200, 2_400), [COUNTED]));
-    const [most, rest] = cut([3, 1]);
+    const [larger, rest] = cut([3, 1]);
     const [half, other] = cut([1, 1]);
     await Promise.all([left.warmUp(), right.warmUp()]);
     const base = assignmentOf(plan, 200);
     const { startAtMs } = base;
-    left.engine.assign({ ...base, segments: [{ fromMs: startAtMs, stripe: most! }] });
+    left.engine.assign({ ...base, segments: [{ fromMs: startAtMs, stripe: larger! }] });
     right.engine.assign({ ...base, segments: [{ fromMs: startAtMs, stripe: rest! }] });
-    // Known well before it holds, as the view agreement has it, but on its way at different times.
+    // As with a real view change, the engines learn of the new shares well before they take effect.
     const changeAtMs = startAtMs + 1_203.7;
     await new Promise((later) => setTimeout(later, 600));
     left.engine.assign({
       ...base,
       segments: [
-        { fromMs: startAtMs, stripe: most! },
+        { fromMs: startAtMs, stripe: larger! },
         { fromMs: changeAtMs, stripe: half! },
       ],
     });
@@ -163,7 +168,7 @@ suite("load engine", { concurrency: 3 }, () => {
     assertBalanced([...left.snapshots, ...right.snapshots]);
   });
 
-  test("an engine has no thread until something is assigned, and none after it is closed", async () => {
+  test("an engine has no threads before the first assignment or after it is closed", async () => {
     await using target = await startTarget();
     const spawned: Worker[] = [];
     const spawn = (settings: unknown) => {
@@ -183,10 +188,10 @@ suite("load engine", { concurrency: 3 }, () => {
     assert.equal(spawned.length, 2);
     await harness.engine.close();
     assert.ok(spawned.every((worker) => worker.threadId === -1));
-    assert.equal(harness.snapshots.filter(({ done }) => done).length, 1, "news of a finished run began it anew");
+    assert.equal(harness.snapshots.filter(({ done }) => done).length, 1, "a late assignment restarted a finished run");
   });
 
-  test("a crashed thread is replaced: no arrival is started twice and none is forgotten", async () => {
+  test("a crashed thread is replaced, and no arrival is started twice or left uncounted", async () => {
     const { promise: busy, resolve } = Promise.withResolvers<void>();
     await using target = await startTarget((_, response) => {
       response.end();
@@ -206,18 +211,18 @@ suite("load engine", { concurrency: 3 }, () => {
     await spawned[0]!.terminate();
     const last = await harness.done;
     assert.equal(spawned.length, 2);
-    assert.equal(harness.faults.length, 1);
-    assert.ok(harness.faults[0] instanceof LoadswarmError);
+    assert.equal(harness.engineErrors.length, 1);
+    assert.ok(harness.engineErrors[0] instanceof LoadswarmError);
     assert.equal(first(last).scheduled, 1_200);
     assertUnique(numbersOf(target.seen));
-    // What was on the point of being sent when the thread died was started, but did not reach the target.
+    // A request that was about to be sent when the thread died counts as started, but never reached the target.
     assert.ok(target.seen.length <= first(last).started);
     assert.ok(first(last).started - target.seen.length <= first(last).interrupted);
     assert.ok(Math.max(...numbersOf(target.seen)) > 900, "the new thread did nothing");
     assertBalanced(harness.snapshots);
   });
 
-  test("closing in the middle of a run reports what was counted, and what was in flight as interrupted", async () => {
+  test("closing the engine during a run reports the counts so far, with in-flight iterations as interrupted", async () => {
     const { promise: busy, resolve } = Promise.withResolvers<void>();
     await using target = await startTarget(() => {
       if (target.seen.length === 10) resolve();
@@ -233,29 +238,29 @@ suite("load engine", { concurrency: 3 }, () => {
     assertBalanced(harness.snapshots);
   });
 
-  test("more than maxVUs iterations are never in flight; what does not fit is dropped by that name", async () => {
+  test("at most maxVUs iterations are in flight, and further arrivals are dropped as max_vus", async () => {
     let open = 0;
-    let most = 0;
+    let peak = 0;
     await using target = await startTarget(() => {
       open++;
-      most = Math.max(most, open);
+      peak = Math.max(peak, open);
     });
     const plan = planOf(target.url, scenario(rate(100, 100, 1_000, 7), [COUNTED], { gracefulStopMs: 100 }));
     const { last, snapshots } = await run(plan, { workers: 2 });
     const totals = first(last);
-    assert.equal(most, 7);
+    assert.equal(peak, 7);
     assert.equal(totals.started, 7);
     assert.equal(totals.interrupted, 7);
     assert.equal(totals.scheduled, 100);
     assert.equal(totals.dropped[1]! + totals.dropped[0]!, 93);
     assert.ok(totals.dropped[1]! > 0);
-    // Sent and counted by the target, so counted here, but apart: nobody knows whether they would have failed.
+    // The target received these requests, but their outcome is unknown, so they are counted separately as unanswered.
     const { requests, failed, unanswered } = last.totals.steps[0]!;
     assert.deepEqual([requests, failed, unanswered], [0, 0, 7]);
     assertBalanced(snapshots);
   });
 
-  test("a scenario begins at its own start time, beside the others", async () => {
+  test("each scenario begins at its own start time", async () => {
     await using target = await startTarget();
     const plan = planOf(
       target.url,
@@ -277,7 +282,7 @@ suite("load engine", { concurrency: 3 }, () => {
     assert.equal(last.points[0]!.started + last.points[0]!.dropped, 50);
   });
 
-  test("a target that the agent does not allow is never connected to", async () => {
+  test("the engine never connects to a target that the agent does not allow", async () => {
     await using target = await startTarget();
     const plan = planOf(target.url, scenario(rate(50, 50, 400), [COUNTED]));
     const { last, snapshots } = await run(plan, { guard: { allow: ["192.0.2.0/24"] } });
@@ -289,7 +294,7 @@ suite("load engine", { concurrency: 3 }, () => {
     assertBalanced(snapshots);
   });
 
-  test("a template cannot lead a request away from the targets of the plan", async () => {
+  test("a template cannot send a request outside the plan's targets", async () => {
     await using target = await startTarget();
     await using other = await startTarget();
     const flow = [step(`${other.url}/{{ iterationInTest }}`), step("//127.0.0.1:1/x"), COUNTED];
@@ -301,13 +306,13 @@ suite("load engine", { concurrency: 3 }, () => {
     assert.equal(target.seen.length, started);
   });
 
-  test("a plan whose templates cannot work is a fault, and the run is over for this agent", async () => {
+  test("a plan with an invalid template reports an error and ends the run on this agent", async () => {
     const harness = startEngine();
     const plan = planOf("http://127.0.0.1:1", scenario(rate(20, 20, 300), [step("/{{ nothing }}")]));
     harness.engine.assign(assignmentOf(plan, 0, { segments: [{ fromMs: 0, stripe: ALL }] }));
     const last = await harness.done;
-    assert.equal(harness.faults.length, 1);
-    assert.match(harness.faults[0]!.message, /nothing/);
+    assert.equal(harness.engineErrors.length, 1);
+    assert.match(harness.engineErrors[0]!.message, /nothing/);
     assert.equal(first(last).scheduled, 0);
     await harness.engine.close();
   });

@@ -1,4 +1,4 @@
-// Leases and changes of swarm time with real threads: the target is the judge.
+// Tests leases and steps in swarm time with real threads, checked against what the target receives.
 
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
@@ -23,13 +23,13 @@ import {
 
 const COUNTED = step("/k/{{ iterationInTest }}");
 const LATE = DROP_REASONS.indexOf("late");
-/** Of the process in stoppable.ts. */
+/** The number of load threads in the process that stoppable.ts runs. */
 const STOPPABLE_THREADS = 2;
 const FOREVER = Number.POSITIVE_INFINITY;
 
 const numbersOf = (urls: readonly string[]) => urls.map((url) => Number(url.split("/").at(-1)));
 
-/** A target that says when it has seen so many requests. */
+/** Starts a target whose `sees(n)` resolves once it has received n more requests. */
 async function startCounting() {
   const waiting: { readonly count: number; readonly resolve: () => void }[] = [];
   const target = await startTarget((_, response) => {
@@ -41,8 +41,8 @@ async function startCounting() {
   return Object.assign(target, { sees });
 }
 
-/** Resolves when all threads have heard what was told before: a run that was over before it began has ended in them. */
-async function heard({ engine, done }: Harness): Promise<void> {
+/** Resolves when all threads have handled the earlier messages, by assigning an empty run and waiting for it to end. */
+async function flushMessages({ engine, done }: Harness): Promise<void> {
   engine.assign(
     assignmentOf(planOf("http://127.0.0.1:1", scenario(rate(1, 1, 1_000), [])), 0, { run: "over", endAtMs: 0 }),
   );
@@ -60,7 +60,7 @@ suite("leases", { concurrency: 3 }, () => {
     ["virtual users", users, [COUNTED, think]],
     ["iterations with several requests", rate(50, 50, 60_000), [COUNTED, think, COUNTED, think, COUNTED]],
   ] as const) {
-    test(`${what}: without a lease the target sees nothing, with one it does, and again when it is renewed`, async () => {
+    test(`${what}: the target receives requests only while there is a lease, including after a renewal`, async () => {
       await using target = await startCounting();
       await using harness = startEngine({ workers: 2 });
       const { engine } = harness;
@@ -72,7 +72,7 @@ suite("leases", { concurrency: 3 }, () => {
       engine.setLease(FOREVER);
       await target.sees(20);
       engine.setLease(swarmNow() - 1);
-      // What had been sent by then has arrived.
+      // This wait lets the requests that were already sent reach the target.
       await later(300);
       const seen = target.seen.length;
       await later(300);
@@ -82,7 +82,7 @@ suite("leases", { concurrency: 3 }, () => {
     });
   }
 
-  test("what falls due without a lease is nobody's here: not started, not dropped, not caught up with", async () => {
+  test("arrivals that fall due without a lease are skipped: they are not started, dropped or sent later", async () => {
     await using target = await startCounting();
     await using harness = startEngine();
     const { engine } = harness;
@@ -102,7 +102,7 @@ suite("leases", { concurrency: 3 }, () => {
     assert.ok(scheduled <= 1_000 - renewedMs / 2);
   });
 
-  test("a run that ignores leases goes on without one", async () => {
+  test("a run that ignores leases sends load without one", async () => {
     await using target = await startCounting();
     await using harness = startEngine();
     await harness.warmUp();
@@ -114,7 +114,7 @@ suite("leases", { concurrency: 3 }, () => {
     assert.ok(target.seen.length > 0);
   });
 
-  test("iterations that wait for a lease are interrupted when their time is over", async () => {
+  test("iterations that wait for a lease are interrupted after the graceful stop", async () => {
     await using target = await startCounting();
     await using harness = startEngine();
     await harness.warmUp();
@@ -129,7 +129,7 @@ suite("leases", { concurrency: 3 }, () => {
     assert.equal(started, completed + interrupted);
   });
 
-  test("swarm time that steps to and fro moves what is due and bends no duration", async () => {
+  test("steps in swarm time change which arrivals are due, but distort no duration", async () => {
     await using target = await startCounting();
     await using harness = startEngine();
     const { engine } = harness;
@@ -138,7 +138,7 @@ suite("leases", { concurrency: 3 }, () => {
     const assignment = assignmentOf(plan, 0);
     engine.assign(assignment);
     await target.sees(20);
-    // Ten seconds later at once: nothing of them is caught up with.
+    // Swarm time jumps ten seconds ahead, and the arrivals in between must not be sent.
     engine.setClockOffset(10_000);
     await target.sees(20);
     const beyond = numbersOf(target.seen).filter((k) => k > 1_000);
@@ -153,63 +153,67 @@ suite("leases", { concurrency: 3 }, () => {
   });
 
   test(
-    "a thread that sleeps until a start far ahead is awake when swarm time steps there",
+    "a thread that sleeps until a distant start wakes when swarm time steps to that start",
     { timeout: 20_000 },
     async () => {
       await using target = await startCounting();
       await using harness = startEngine();
       harness.engine.assign(assignmentOf(planOf(target.url, scenario(rate(100, 100, 60_000), [COUNTED])), 50_000));
-      await heard(harness);
+      await flushMessages(harness);
       harness.engine.setClockOffset(50_000);
       await target.sees(20);
     },
   );
 
-  test("a share that comes after a thread has crashed without one is offered", { timeout: 20_000 }, async () => {
-    const spawned: Worker[] = [];
-    await using target = await startCounting();
-    await using harness = startEngine({}, (settings) => {
-      spawned.push(spawnThread(settings));
-      return spawned.at(-1)!;
-    });
-    const assignment = assignmentOf(planOf(target.url, scenario(rate(100, 100, 60_000), [COUNTED])), 0);
-    const share = (stripe: Stripe) =>
-      harness.engine.assign({ ...assignment, segments: [{ fromMs: assignment.startAtMs, stripe }] });
-    share({ low: 0, width: 0 });
-    await heard(harness);
-    await spawned[0]!.terminate();
-    share(ALL);
-    await target.sees(20);
-    assert.equal(spawned.length, 2);
-  });
+  test(
+    "a share that is assigned after a thread crashed with an empty share is executed",
+    { timeout: 20_000 },
+    async () => {
+      const spawned: Worker[] = [];
+      await using target = await startCounting();
+      await using harness = startEngine({}, (settings) => {
+        spawned.push(spawnThread(settings));
+        return spawned.at(-1)!;
+      });
+      const assignment = assignmentOf(planOf(target.url, scenario(rate(100, 100, 60_000), [COUNTED])), 0);
+      const share = (stripe: Stripe) =>
+        harness.engine.assign({ ...assignment, segments: [{ fromMs: assignment.startAtMs, stripe }] });
+      share({ low: 0, width: 0 });
+      await flushMessages(harness);
+      await spawned[0]!.terminate();
+      share(ALL);
+      await target.sees(20);
+      assert.equal(spawned.length, 2);
+    },
+  );
 });
 
-test("a process that was stopped for longer than its lease sends nothing when it goes on, until that is renewed", async () => {
+test("a process that was suspended past its lease sends nothing on resuming until the lease is renewed", async () => {
   await using target = await startCounting();
-  const { child, told, order } = forkStoppable();
+  const { child, waitFor, send } = forkStoppable();
   try {
-    await told((one) => "done" in one);
+    await waitFor((one) => "done" in one);
     const assignment = assignmentOf(planOf(target.url, scenario(rate(500, 500, 60_000), [COUNTED, think, COUNTED])), 0);
-    await order({ leaseUntilMs: swarmNow() + 1_000 });
-    await order({ assign: assignment });
+    await send({ leaseUntilMs: swarmNow() + 1_000 });
+    await send({ assign: assignment });
     await target.sees(100);
     const leaseEndMs = swarmNow() + 1_000;
-    await order({ leaseUntilMs: leaseEndMs });
+    await send({ leaseUntilMs: leaseEndMs });
     child.kill("SIGSTOP");
     await later(3_000);
-    // The kernel has long delivered what was written before.
+    // By now the kernel has delivered everything that was written before the process was suspended.
     const seen = target.seen.length;
     child.kill("SIGCONT");
-    // Both threads have looked: they dropped what had been theirs until the lease ended.
-    await told((one) => "late" in one && one.late > 300);
-    // A thread may have been stopped between its look at the lease and its write: that one request is on its way already.
+    // Both threads have now checked the lease and dropped the arrivals that they owned until it ended.
+    await waitFor((one) => "late" in one && one.late > 300);
+    // A thread may have been suspended between its lease check and its write, so each may send one more request.
     assert.ok(target.seen.length <= seen + STOPPABLE_THREADS, `${target.seen.length - seen} requests without a lease`);
     const renewedAtMs = swarmNow();
-    await order({ leaseUntilMs: renewedAtMs + 60_000 });
+    await send({ leaseUntilMs: renewedAtMs + 60_000 });
     await target.sees(300);
     const dueMs = numbersOf(target.seen).map((k) => assignment.startAtMs + k * 2);
     const stale = dueMs.filter((atMs) => atMs > leaseEndMs && atMs < renewedAtMs);
-    assert.deepEqual(stale, [], "started what was others' by then");
+    assert.deepEqual(stale, [], "arrivals from the lease gap were started");
   } finally {
     child.kill("SIGKILL");
   }

@@ -1,4 +1,4 @@
-// Where the time of a request goes, measured from outside: a target that takes its time at known places.
+// Tests the timing of request phases against a target that delays at known points.
 
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
@@ -8,13 +8,13 @@ import { quantile, sketchCount } from "../../node/metrics/sketch.ts";
 import { listen, OK, onRequest } from "./protocols/http/h1/servers.ts";
 import { planOf, rate, run, scenario, step } from "./support.ts";
 
-/** A timer of the target may fire a little early. */
+/** The target's timers may fire up to this much early. */
 const EARLY_MS = 2;
 
 const named = (phases: readonly SketchData[]) =>
   Object.fromEntries(PHASES.map((name, i) => [name, phases[i]!])) as Record<(typeof PHASES)[number], SketchData>;
 
-it("waiting and receiving take as long as the target does, only a new connection is connected, and the parts add up", async () => {
+it("waiting and receiving match the target's delays, only new connections take connect time, and the phases add up", async () => {
   await using target = await listen(
     onRequest((socket) => {
       setTimeout(() => socket.write(OK.slice(0, 20)), 40);
@@ -40,7 +40,7 @@ it("waiting and receiving take as long as the target does, only a new connection
   assert.ok(Math.abs(sum - duration.sum) < 0.01 * requests, `${sum}, ${duration.sum}`);
 });
 
-it("an answer in one piece is received in no time, and every new connection is connected", async () => {
+it("a response in one chunk has zero receiving time, and every new connection has a connect time", async () => {
   await using target = await listen(onRequest((socket) => socket.write(OK)));
   const flow = [step("/")];
   const { last } = await run(planOf(target.origin, scenario(rate(100, 100, 300), flow, { http: { close: "close" } })));
@@ -50,7 +50,7 @@ it("an answer in one piece is received in no time, and every new connection is c
   assert.deepEqual([sketchCount(connecting), receiving.sum], [requests, 0]);
 });
 
-it("a request that was never written has no phases, and one that timed out has sent and received nothing", async () => {
+it("an unwritten request has no phases, and a timed-out request has a sending phase but no receiving phase", async () => {
   await using silent = await listen(createServer());
   const quick = [step("/", { timeoutMs: 50 })];
   const { last } = await run(planOf(silent.origin, scenario(rate(50, 50, 200), quick)));
@@ -63,7 +63,7 @@ it("a request that was never written has no phases, and one that timed out has s
   assert.deepEqual(refused.totals.scenarios[0]!.phases.map(sketchCount), [0, 0, 0, 0, 0]);
 });
 
-it("undici does not tell where the time goes, and nothing is made up", async () => {
+it("no phases are recorded for the undici client, which does not report them", async () => {
   await using target = await listen(onRequest((socket) => socket.write(OK)));
   const { last } = await run(
     planOf(target.origin, scenario(rate(50, 50, 200), [step("/")], { http: { client: "undici" } })),

@@ -1,9 +1,9 @@
-// From the load thread to the weight: a target that does not answer costs an agent nothing of its share, a late thread does.
+// Tests how load results affect an agent's weight: an unresponsive target does not lower it, but a late thread does.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Capacity } from "../../node/core/control/capacity.ts";
-import { OpenLoad } from "../../node/load/executors/arrival-rate.ts";
+import { ArrivalRateLoad } from "../../node/load/executors/arrival-rate.ts";
 import type { InFlight } from "../../node/load/executors/scenario.ts";
 import { IN_FLIGHT_PER_WORKER } from "../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../node/load/recording/arena.ts";
@@ -19,7 +19,10 @@ const START = 1_000_000;
 const SECONDS = 20;
 const RATE = 1_000;
 
-/** A load thread that has a turn every `turnMs`, and a target that answers nothing; what becomes of the agent's weight. */
+/**
+ * Simulates a load thread that gets a turn every `turnMs` against a target that never responds. Returns the resulting
+ * weight changes, drop reasons and verdicts.
+ */
 function weights(
   maxVUs: number | null,
   turnMs: number,
@@ -39,7 +42,7 @@ function weights(
       arena.started(0, 0, nowMs - intendedMs);
     },
   } as unknown as InFlight;
-  const load = new OpenLoad({
+  const load = new ArrivalRateLoad({
     scenario: 0,
     executor,
     factors: [],
@@ -63,23 +66,23 @@ function weights(
     const points = { sequence: second, atMs: nowMs, done: false, totals: arena.totals(), points: [] };
     const weight = capacity.report({ run: "r", member: "a", ...points }, plan, 0.5, viewOf("ab"), nowMs);
     if (weight !== null) found.push(weight);
-    verdicts.add(diagnosis.look([{ arena, thread: idle }])[0]!.verdict);
+    verdicts.add(diagnosis.sample([{ arena, thread: idle }])[0]!.verdict);
   }
   const { dropped } = arena.totals().scenarios[0]!;
   return { weights: found, reasons: DROP_REASONS.filter((_, i) => dropped[i]! > 0), verdicts };
 }
 
-test("virtual users that wait for the target: their number is the plan's, and the agent is fine", () => {
+test("reaching maxVUs because of a slow target changes neither the agent's weight nor its verdict", () => {
   assert.deepEqual(weights(50, 1), { weights: [], reasons: ["max_vus"], verdicts: new Set(["ok"]) });
 });
 
-test("more iterations in flight than a worker holds limit the test, but others would have no more luck with that target", () => {
+test("reaching the worker's in-flight limit makes the agent the bottleneck, but does not lower its weight", () => {
   const { weights: found, reasons, verdicts } = weights(null, 1);
   assert.deepEqual([found, reasons], [[], ["no_connection"]]);
   assert.ok(RATE * SECONDS > IN_FLIGHT_PER_WORKER && verdicts.has("bottleneck"));
 });
 
-test("a thread that comes too late for what is due has less of it, whatever the target does", () => {
+test("a thread that is late for its arrivals lowers the agent's weight, whatever the target does", () => {
   const { weights: found, reasons, verdicts } = weights(50, 200);
   assert.ok(found.length > 0 && found.every((weight) => weight < 4), String(found));
   assert.deepEqual([reasons.includes("late"), verdicts], [true, new Set(["bottleneck"])]);

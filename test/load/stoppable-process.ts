@@ -1,32 +1,32 @@
-// The parent's side of stoppable.ts: a load engine in a process of its own, for tests that stop it.
+// Forks and controls stoppable.ts, a load engine in a separate process that tests can suspend.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import type { Order, Told } from "./stoppable.ts";
+import type { Command, ChildMessage } from "./stoppable.ts";
 
 export interface Stoppable {
   readonly child: ChildProcess;
-  /** Settles once the process says something of the kind. */
-  told(wanted: (told: Told) => boolean): Promise<void>;
-  /** Settles once the order was carried out. */
-  order(one: Order): Promise<void>;
+  /** Resolves when the process sends a message that matches the predicate. */
+  waitFor(wanted: (message: ChildMessage) => boolean): Promise<void>;
+  /** Sends a command to the process, and resolves once the process has executed it. */
+  send(one: Command): Promise<void>;
 }
 
 export function forkStoppable(): Stoppable {
   const child = fork(fileURLToPath(new URL("./stoppable.ts", import.meta.url)));
-  const told = (wanted: (told: Told) => boolean): Promise<void> =>
+  const waitFor = (wanted: (message: ChildMessage) => boolean): Promise<void> =>
     new Promise((resolve) => {
-      const hear = (one: Told): void => {
+      const onMessage = (one: ChildMessage): void => {
         if (!wanted(one)) return;
-        child.off("message", hear);
+        child.off("message", onMessage);
         resolve();
       };
-      child.on("message", hear);
+      child.on("message", onMessage);
     });
-  const order = (one: Order): Promise<void> => {
-    const done = told((answer) => "done" in answer);
+  const send = (one: Command): Promise<void> => {
+    const done = waitFor((reply) => "done" in reply);
     child.send(one);
     return done;
   };
-  return { child, told, order };
+  return { child, waitFor, send };
 }

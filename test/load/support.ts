@@ -1,4 +1,4 @@
-// A target that counts what it sees, and plans and engines to load it with.
+// Helpers for load tests: a target that records its requests, and builders for plans and engines.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -12,11 +12,11 @@ import type { Executor, RequestStep, Plan, Scenario, Step } from "../../node/pla
 
 export const ALL: Stripe = { low: 0, width: CIRCLE };
 
-/** Swarm time as every engine here has it: local time, unless a test changes the offset. */
+/** All test engines use this clock base. Their swarm time equals local time unless a test sets an offset. */
 export const CLOCK_BASE_MS = 1_700_000_000_000;
 export const swarmNow = () => monotonicMs() + CLOCK_BASE_MS;
 
-/** A gate that is open, or whatever a test says; counts how often it asked for a turn. */
+/** Returns a gate that is open unless `isOpen` says otherwise. `wakes` counts the turns that the gate has scheduled. */
 export function gateOf(isOpen: () => boolean = () => true): Gate & { wakes: number } {
   const gate = Object.assign(new Gate(isOpen, () => gate.wakes++), { wakes: 0 });
   return gate;
@@ -24,18 +24,18 @@ export function gateOf(isOpen: () => boolean = () => true): Gate & { wakes: numb
 
 export interface Target extends AsyncDisposable {
   readonly url: string;
-  /** URLs asked for, in order. */
+  /** The URLs that the target has received, in order. */
   readonly seen: string[];
 }
 
-type Answer = (request: IncomingMessage, response: ServerResponse) => void;
+type Handler = (request: IncomingMessage, response: ServerResponse) => void;
 
-/** Listens on a free port of 127.0.0.1; answers `ok` unless told otherwise. */
-export async function startTarget(answer: Answer = (_, response) => response.end("ok")): Promise<Target> {
+/** Starts a target on a free port of 127.0.0.1. By default it responds with `ok`. */
+export async function startTarget(handler: Handler = (_, response) => response.end("ok")): Promise<Target> {
   const seen: string[] = [];
   const server: Server = createServer((request, response) => {
     seen.push(request.url!);
-    answer(request, response);
+    handler(request, response);
   });
   await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
   return {
@@ -67,7 +67,7 @@ export function scenario(executor: Executor, flow: readonly Step[], more: Partia
   return { name: "test", executor, startTimeMs: 0, gracefulStopMs: 3_000, flow, ...more };
 }
 
-/** `from` -> `to` arrivals per second; constant if they are the same. */
+/** Returns an executor that ramps from `from` to `to` arrivals per second, or a constant one if the two are equal. */
 export function rate(from: number, to: number, durationMs: number, maxVUs: number | null = null): Executor {
   const curve = { startPerSecond: from, stages: [{ durationMs, targetPerSecond: to }] };
   return { kind: from === to ? "constant-arrival-rate" : "ramping-arrival-rate", curve, maxVUs };
@@ -85,30 +85,30 @@ export function planOf(target: string, ...scenarios: Scenario[]): Plan {
   };
 }
 
-/** An assignment that begins in `inMs`; the whole swarm's load unless segments are given. */
+/** Returns an assignment that starts in `inMs`. It covers the whole swarm's load unless `more` sets segments. */
 export function assignmentOf(plan: Plan, inMs: number, more: Partial<Assignment> = {}): Assignment {
   const startAtMs = swarmNow() + inMs;
   const segments: readonly Segment[] = [{ fromMs: startAtMs, stripe: ALL }];
   return { run: "run-1", plan, startAtMs, endAtMs: startAtMs + 3_600_000, segments, ...more };
 }
 
-/** An engine with an unbounded lease, unless a test sets another one. */
+/** A load engine under test. Its lease is unlimited unless the test sets another. */
 export interface Harness extends AsyncDisposable {
   readonly engine: LoadEngine;
   readonly snapshots: Snapshot[];
-  readonly faults: Error[];
-  /** The last report of the run that is over next. */
+  readonly engineErrors: Error[];
+  /** Resolves to the final report of the first run that ends. */
   readonly done: Promise<Snapshot>;
-  /** Resolves when the threads run, so that no test depends on how long they take to start. */
+  /** Resolves when the threads are running, so that no test depends on their start-up time. */
   warmUp(): Promise<void>;
 }
 
-/** A run that is over before it begins. */
+/** The id of an empty run that only serves to wait until the threads have started. */
 const WARM_UP = "warm-up";
 
 export function startEngine(more: Partial<EngineOptions> = {}, spawn?: SpawnWorker): Harness {
   const snapshots: Snapshot[] = [];
-  const faults: Error[] = [];
+  const engineErrors: Error[] = [];
   const { promise, resolve } = Promise.withResolvers<Snapshot>();
   const warm = Promise.withResolvers<void>();
   const engine = new LoadEngine(
@@ -125,7 +125,7 @@ export function startEngine(more: Partial<EngineOptions> = {}, spawn?: SpawnWork
         snapshots.push(snapshot);
         if (snapshot.done) resolve(snapshot);
       },
-      onFault: (error) => faults.push(error),
+      onFault: (error) => engineErrors.push(error),
       ...more,
     },
     spawn,
@@ -134,7 +134,7 @@ export function startEngine(more: Partial<EngineOptions> = {}, spawn?: SpawnWork
   return {
     engine,
     snapshots,
-    faults,
+    engineErrors,
     done: promise,
     warmUp() {
       const plan = planOf("http://127.0.0.1:1", scenario(rate(1, 1, 1_000), []));
@@ -145,7 +145,7 @@ export function startEngine(more: Partial<EngineOptions> = {}, spawn?: SpawnWork
   };
 }
 
-/** Runs a plan to its end on one engine of its own, `inMs` from now. */
+/** Runs a plan to its end on a new engine, starting `inMs` from now. */
 export async function run(
   plan: Plan,
   more: Partial<EngineOptions> = {},

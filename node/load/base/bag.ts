@@ -1,10 +1,10 @@
-// An unordered collection for things that come and go by the hundred thousand.
+// An unordered collection for items that are added and removed hundreds of thousands of times.
 //
-// A Set would do, but for this: V8 makes it a new table every so many deletions, and the tables it has left behind hold on
-// to what was in them, and to each other, until the next full collection. Measured: everything survives every minor
-// collection, and collecting takes 8 % of the thread instead of 2 %.
+// A Set is unsuitable. V8 gives a Set a new hash table after a number of deletions, and the abandoned tables keep their
+// entries and each other alive until the next full garbage collection. In measurements every item then survived every
+// minor collection, and collecting took 8 % of the thread's time instead of 2 %.
 
-/** It knows its place in the bag, of which it is in one at most; -1 outside. */
+/** An item stores its own index in the bag, or -1 outside one, so it can be in at most one bag. */
 export interface Bagged {
   place: number;
 }
@@ -21,7 +21,7 @@ export class Bag<T extends Bagged> {
     this.#items.push(item);
   }
 
-  /** False if it was not in. */
+  /** Removes the item. Returns false if the item was not in a bag. */
   delete(item: T): boolean {
     const { place } = item;
     if (place < 0) return false;
@@ -34,7 +34,7 @@ export class Bag<T extends Bagged> {
     return true;
   }
 
-  /** What is in it now, whatever happens to it meanwhile. */
+  /** Returns a copy of the current items, so the caller may change the bag while iterating. */
   all(): readonly T[] {
     return this.#items.slice();
   }

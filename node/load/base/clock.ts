@@ -1,10 +1,14 @@
-// The clocks of an agent, and what its main thread tells every load thread at any moment: swarm time and the lease.
+// The clocks of an agent, and the shared memory in which the main thread publishes swarm time and the lease.
 //
-//   monotonic  process.hrtime: the same in every thread, never jumps, its zero means nothing. Durations are measured on it.
-//   local      monotonic + a base, fixed when the process starts so that it reads like the wall clock of that moment. The
-//              machine's time, and that of leases. A wall clock that jumps later changes nothing.
-//   swarm      local + an offset learnt from other agents (effect `clock`): the time of plans, shares and results. It is
-//              slewed by fractions of a millisecond; a step moves what is due, but no duration and no lease.
+// Monotonic time is process.hrtime. It is the same in every thread, never jumps and has an arbitrary zero. Durations
+// are measured on it.
+//
+// Local time is monotonic time plus a base, which is fixed at process start to match the wall clock. The core and
+// leases use local time, so a later jump of the wall clock has no effect.
+//
+// Swarm time is local time plus an offset learnt from other agents (the `clock` effect). Plans, shares and results use
+// it. The offset is slewed by fractions of a millisecond. A step changes which arrivals are due, but affects no
+// duration and no lease.
 
 import { performance } from "node:perf_hooks";
 import type { Lease } from "../../plan/schedule/lease.ts";
@@ -14,16 +18,22 @@ function hrtimeMs(): number {
   return seconds * 1e3 + nanoseconds / 1e6;
 }
 
-/** What `performance.now` counts from; it costs a third of `hrtime` and makes no garbage. The closest of some tries. */
+/**
+ * The origin of `performance.now` on the `hrtime` clock, as the best of 16 samples. `performance.now` is used because
+ * it costs a third of `hrtime` and allocates nothing.
+ */
 const originMs = Math.max(...Array.from({ length: 16 }, () => hrtimeMs() - performance.now()));
 
-/** Milliseconds since an arbitrary instant, the same in every thread, with nanosecond resolution; never jumps. */
+/**
+ * Returns milliseconds since an arbitrary instant, with nanosecond resolution. The clock is the same in every thread
+ * and never jumps.
+ */
 export function monotonicMs(): number {
   return originMs + performance.now();
 }
 
 const OFFSET = 0;
-/** Two slots of three numbers, used in turn: each renewal after a lapse fills the one that is not in use. */
+/** The lease is stored in two alternating slots of three numbers. A renewal after a lapse fills the unused slot. */
 const SLOTS = 1;
 const SLOT_FIELDS = 3;
 const UNTIL = 0;
@@ -32,10 +42,12 @@ const RENEWED_AT = 2;
 const FLOATS = SLOTS + 2 * SLOT_FIELDS;
 
 /**
- * Swarm time and the lease in memory that all load threads share; the main thread alone writes. No message could reach a
- * thread that is about to go on after the process was stopped; what stands here, it sees before each batch. Nothing can be
- * seen torn: an aligned Float64 is one load and one store on every 64-bit machine, each number has its meaning without
- * the others, and what belongs together, a renewal and the gap before it, is published as a slot by one atomic store.
+ * Holds swarm time and the lease in memory that all load threads share. Only the main thread writes.
+ *
+ * A message would not reach a thread in time when it resumes after the process was suspended, but the thread reads this
+ * memory before each batch. Torn reads are impossible: an aligned Float64 takes one load or store on every 64-bit
+ * machine, each number is meaningful by itself, and a renewal is published together with the gap before it by one
+ * atomic store that switches slots.
  */
 export class SharedClock {
   readonly memory: SharedArrayBuffer;
@@ -43,7 +55,10 @@ export class SharedClock {
   readonly #numbers: Float64Array;
   readonly #generation: Int32Array;
 
-  /** `baseMs` is local minus monotonic time. Without memory, a new one: no offset, and a lease that has lapsed. */
+  /**
+   * `baseMs` is local time minus monotonic time. If `memory` is omitted, the clock starts with no offset and a lapsed
+   * lease.
+   */
   constructor(baseMs: number, memory?: SharedArrayBuffer) {
     this.memory = memory ?? new SharedArrayBuffer(FLOATS * 8 + 8);
     this.#baseMs = baseMs;
@@ -56,27 +71,30 @@ export class SharedClock {
     return monotonicMs() + this.#baseMs;
   }
 
-  /** Swarm time. */
+  /** Returns the current swarm time. */
   nowMs(): number {
     return this.swarmOf(monotonicMs());
   }
 
-  /** Swarm time of an instant on the monotonic clock, as the offset stands now. */
+  /** Converts a monotonic instant to swarm time, using the current offset. */
   swarmOf(monotonic: number): number {
     return monotonic + this.#baseMs + this.#numbers[OFFSET]!;
   }
 
-  /** The other way round. */
+  /** Converts swarm time to a monotonic instant, using the current offset. */
   monotonicOf(swarmMs: number): number {
     return swarmMs - this.#numbers[OFFSET]! - this.#baseMs;
   }
 
-  /** At an instant on the monotonic clock, which must be no more than a moment ago. */
+  /**
+   * Returns true if the lease is valid at a monotonic instant. The instant must be very recent, because earlier gaps in
+   * the lease are not considered.
+   */
   isLeased(monotonic = monotonicMs()): boolean {
     return monotonic + this.#baseMs <= this.#numbers[this.#slot(Atomics.load(this.#generation, 0)) + UNTIL]!;
   }
 
-  /** In swarm time. */
+  /** Returns the lease with its times converted to swarm time. */
   lease(): Lease {
     const generation = Atomics.load(this.#generation, 0);
     const slot = this.#slot(generation);
@@ -90,12 +108,12 @@ export class SharedClock {
     };
   }
 
-  /** Main thread only. */
+  /** Sets the offset of swarm time from local time. Only the main thread may call this. */
   setOffset(offsetMs: number): void {
     this.#numbers[OFFSET] = offsetMs;
   }
 
-  /** Until a local time, which may have passed. Main thread only. */
+  /** Sets the end of the lease in local time, which may be in the past. Only the main thread may call this. */
   setLease(untilMs: number): void {
     const generation = this.#generation[0]!;
     const slot = this.#slot(generation);
@@ -105,7 +123,7 @@ export class SharedClock {
       this.#numbers[slot + UNTIL] = untilMs;
       return;
     }
-    // It has lapsed, and what was due since then is not taken back by news that come too late for it.
+    // The lease has lapsed. A late renewal does not reclaim the arrivals that fell due since the lapse.
     if (untilMs <= nowMs) return;
     const next = this.#slot(generation + 1);
     this.#numbers[next + LAPSED_AT] = beforeMs;

@@ -1,8 +1,9 @@
-// Timeouts of many requests with one timer: those that wait equally long expire in the order in which they began.
+// Runs the timeouts of many requests on one timer. Requests with equal timeouts expire in the order in which they
+// started, so each timeout value needs only a FIFO queue.
 
 import { monotonicMs } from "./clock.ts";
 
-/** What may expire. The links belong to the list it is in. */
+/** An item that can time out. `before` and `after` are managed by the queue that holds the item. */
 export interface Expiring {
   readonly startMs: number;
   before: Expiring | null;
@@ -10,10 +11,10 @@ export interface Expiring {
   expire(): void;
 }
 
-/** Empty lists are dropped when there are more; only odd timeouts make so many. */
-const LISTS = 32;
+/** Empty queues are discarded once there are this many queues, which takes an unusual variety of timeouts. */
+const MAX_QUEUES = 32;
 
-/** Those that wait equally long. */
+/** A doubly linked list of the items that have the same timeout, oldest first. */
 export class Queue {
   readonly timeoutMs: number;
   first: Expiring | null = null;
@@ -27,7 +28,7 @@ export class Queue {
     return this.first === null ? Number.POSITIVE_INFINITY : this.first.startMs + this.timeoutMs;
   }
 
-  /** Nothing happens if it has expired, or was removed. */
+  /** Removes the item. Does nothing if the item has already expired or been removed. */
   remove(item: Expiring): void {
     if (item.before !== null) item.before.after = item.after;
     else if (this.first === item) this.first = item.after;
@@ -43,7 +44,7 @@ export class Deadlines {
   #timer: NodeJS.Timeout | null = null;
   #timerMs = Number.POSITIVE_INFINITY;
 
-  /** It expires so long after its start, unless it is removed from the queue that is given back. */
+  /** Schedules the item to expire `timeoutMs` after its start. To cancel, remove the item from the returned queue. */
   add(item: Expiring, timeoutMs: number): Queue {
     const queue = this.#queues.get(timeoutMs) ?? this.#addQueue(timeoutMs);
     if (queue.last === null) {
@@ -57,7 +58,7 @@ export class Deadlines {
   }
 
   #addQueue(timeoutMs: number): Queue {
-    if (this.#queues.size >= LISTS) {
+    if (this.#queues.size >= MAX_QUEUES) {
       for (const [key, { first }] of this.#queues) if (first === null) this.#queues.delete(key);
     }
     const queue = new Queue(timeoutMs);
@@ -65,14 +66,14 @@ export class Deadlines {
     return queue;
   }
 
-  /** The timer holds no process: a connection, or the look-up of its address, does. */
+  /** The timer does not keep the process alive. The request's connection or DNS lookup does that. */
   #arm(dueMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timerMs = dueMs;
-    this.#timer = setTimeout(() => this.#look(), Math.max(1, Math.ceil(dueMs - monotonicMs()))).unref();
+    this.#timer = setTimeout(() => this.#expireDue(), Math.max(1, Math.ceil(dueMs - monotonicMs()))).unref();
   }
 
-  #look(): void {
+  #expireDue(): void {
     this.#timer = null;
     this.#timerMs = Number.POSITIVE_INFINITY;
     const nowMs = monotonicMs();

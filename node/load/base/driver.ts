@@ -1,130 +1,143 @@
-// What every protocol fulfils: a prepared request goes in, one callback comes out.
+// The interface that every protocol driver implements: it takes a prepared request and calls back once.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Rpc } from "../../plan/schema/protos.ts";
 import type { MqttSettings } from "../../plan/types.ts";
 
-/** How a request is sent; what is absent is as the plan's settings say. */
+/** Options for sending an HTTP request. An absent option takes the default of the plan's HTTP settings. */
 export interface HttpOptions {
   readonly client?: "own" | "undici";
-  /** HTTP/2 is negotiated in TLS, and spoken without asking elsewhere. "auto": the target chooses, and without TLS it is 1.1. */
+  /**
+   * HTTP/2 is negotiated over TLS and used with prior knowledge otherwise. With "auto" the target chooses over TLS, and
+   * plain connections use HTTP/1.1.
+   */
   readonly version?: 1.1 | 2 | "auto";
-  /** HTTP/2: requests on a connection at a time, as far as the target allows; 1 if absent. */
+  /** The maximum number of concurrent requests on an HTTP/2 connection, if the target allows it. The default is 1. */
   readonly streams?: number;
-  /** Only methods that may be repeated stand behind one another. */
+  /** The pipeline depth for HTTP/1.1. Only methods that are safe to repeat are pipelined. */
   readonly pipelining?: number;
   /**
-   * Kept for the next request; or closed after the answer, which the request announces; or the same with a reset, which
-   * leaves no port in TIME_WAIT. On TLS a reset is a close.
+   * "keep" reuses the connection. "close" announces in the request that the connection closes after the response. "rst"
+   * does the same with a TCP reset, which leaves no port in TIME_WAIT. Over TLS, "rst" acts like "close".
    */
   readonly close?: "keep" | "close" | "rst";
-  /** At most so many are followed, and only to these origins; the last answer counts. */
+  /** At most `max` redirects are followed, and only to `origins`. The last response is the one that is recorded. */
   readonly redirects?: { readonly most: number; readonly origins: ReadonlySet<string> };
 }
 
-/** Keeps cookies for whoever sends the requests. URLs are those that were asked for. */
+/** A cookie store for the sender of the requests. The URL arguments are the URLs that were requested. */
 export interface Cookies {
-  /** Value of the `cookie` header; null if there is none to send. */
+  /** Returns the value of the `cookie` header, or null if there is no cookie to send. */
   headerFor(url: URL): string | null;
-  /** Takes the values of `set-cookie` headers. */
+  /** Stores the cookies from the values of `set-cookie` headers. */
   store(url: URL, values: readonly string[]): void;
 }
 
-/** A request with every template filled in. */
+/** A request in which all templates have been rendered. */
 export interface PreparedRequest {
   readonly method: string;
-  /** Scheme, host and port, as URL.origin gives them. */
+  /** The scheme, host and port, in the format of URL.origin. */
   readonly origin: string;
-  /** Path and query. */
+  /** The path, including the query string. */
   readonly path: string;
-  /** Names and values in turn. */
+  /** Header names and values alternate in this list. */
   readonly headers: readonly string[];
   readonly body: string | null;
-  /** From the call to the last byte. */
+  /** The timeout covers the time from the call to `send` until the last byte of the response. */
   readonly timeoutMs: number;
-  /** The sink reads the body of the answer; else it is counted and thrown away. */
+  /** If true, the response body is kept for the sink. Otherwise its bytes are counted and discarded. */
   readonly keepBody: boolean;
-  /** False: nobody reads headers of the answer. */
+  /** If false, the response headers will not be read, so the driver need not keep them. */
   readonly keepHead?: boolean;
-  /** The same object for all requests of one step: what they have in common is computed once. */
+  /** All requests of one step pass the same object, which drivers use as a cache key for what the requests share. */
   readonly step?: object;
   readonly http?: HttpOptions;
   readonly cookies?: Cookies;
-  /** Of a gRPC call, whose body is a message as JSON. */
+  /** The method of a gRPC call. `body` then holds the request message as JSON. */
   readonly rpc?: Rpc;
-  /** What is sent instead of the body; by HTTP/2 only. */
+  /** These bytes are sent instead of `body`. Only the HTTP/2 client supports this. */
   readonly octets?: Buffer;
-  /** Of a message over another protocol than HTTP; with every template filled in, too. */
+  /** The settings of a TCP, UDP or MQTT message, with all templates rendered. */
   readonly message?: { readonly isAnswered: boolean; readonly mqtt?: MqttSettings };
 }
 
-/** How long the parts of getting a connection took. */
+/** The durations of the phases of opening a connection. */
 export interface Setup {
-  /** Before it could be opened: resolving the name, and whatever was sent before (redirects, a connection that was lost). */
+  /**
+   * The time before connecting began. It covers name resolution and earlier attempts (redirects, a lost connection).
+   */
   readonly blockedMs: number;
   readonly connectingMs: number;
-  /** 0 without TLS. */
+  /** The duration of the TLS handshake, or 0 without TLS. */
   readonly tlsMs: number;
 }
 
 /**
- * How a request ended. Times are monotonic milliseconds (clock.ts). From start to end it was setting up, then sending up
- * to `writtenMs`, waiting up to `firstByteMs`, receiving up to `endMs`.
+ * The outcome of a request. Times are monotonic milliseconds (clock.ts). A request first sets up its connection, then
+ * sends until `writtenMs`, waits until `firstByteMs` and receives until `endMs`.
  */
 export interface Exchange {
-  /** 0 if no answer came. */
+  /** The response status, or 0 if there was no response. */
   readonly status: number;
-  /** Null if a whole answer came, whatever its status. */
+  /** The kind of error, or null if a complete response arrived, whatever its status. */
   readonly error: ErrorKind | null;
-  /** When the driver was called: connecting, if need be, counts as part of the request. */
+  /** The time at which the driver was called, so any time spent connecting counts as part of the request. */
   readonly startMs: number;
-  /** Null if a connection was open already; absent where the driver cannot tell, and then no phase is recorded. */
+  /**
+   * The setup is null if an open connection was reused. It is absent if the driver cannot measure it, and then no
+   * phases are recorded.
+   */
   readonly setup?: Setup | null | undefined;
-  /** When the request was handed to the socket; 0 if it was not. */
+  /** The time at which the request was written to the socket, or 0 if it never was. */
   readonly writtenMs: number;
-  /** When the answer began; 0 if it did not. */
+  /** The time at which the first byte of the response arrived, or 0 if none did. */
   readonly firstByteMs: number;
-  /** When the answer, or the attempt, ended. */
+  /** The time at which the response ended or the request failed. */
   readonly endMs: number;
   /**
-   * Bytes of the protocol on the connection, headers and framing included, those of TLS not; of all that was sent for
-   * it, if a connection was lost or a redirect followed.
+   * Byte counts include headers and framing, but not TLS overhead. They cover all attempts if a connection was lost or
+   * a redirect was followed.
    */
   readonly bytesSent: number;
   readonly bytesReceived: number;
-  /** A header of the answer by its lower-case name, several of them joined by ", "; null if it is not there. */
+  /** Returns a response header by its lower-case name, or null if it is absent. Repeated headers are joined by ", ". */
   header(name: string): string | null;
-  /** The same, one by one; absent where the driver cannot tell. */
+  /** Returns each value of a response header separately. Not every driver provides this method. */
   values?(name: string): readonly string[];
-  /** Of the fields after the body; absent where the driver does not keep them. */
+  /** Returns a trailer field by name. Drivers that do not keep trailers omit this method. */
   trailer?(name: string): string | null;
-  /** Empty unless `keepBody` was asked for. */
+  /** The response body, which is empty unless the request set `keepBody`. */
   readonly body: Buffer;
 }
 
 export interface Sink {
-  /** Of messages: whose connection they go on. Each virtual user of a scenario has its own. */
+  /** The VU whose connection carries a TCP, UDP or MQTT message. Each VU of a scenario has its own connection. */
   readonly vu?: number;
-  /** Run and scenario. */
+  /** The key identifies the run and the scenario that `vu` belongs to. */
   readonly scenarioKey?: string;
-  /** Called exactly once for a request that was not aborted, perhaps before `send` has returned. */
+  /** The driver calls this exactly once for a request that was not aborted, possibly before `send` returns. */
   onSettled(exchange: Exchange): void;
-  /** Asked just before a request is written that could not be written at once, such as one that had to connect first. */
+  /** The driver asks this just before it writes a delayed request, such as one that had to connect first. */
   mayBegin(): boolean;
-  /** It might not: nothing of it was written, the call is over, and `onSettled` will not be called. */
+  /**
+   * The driver calls this if `mayBegin` returned false. Nothing was written, the call has ended, and `onSettled` will
+   * not be called.
+   */
   onDeferred(): void;
 }
 
 export interface Call {
-  /** Ends the request without a call to the sink; returns what has happened so far. */
+  /** Ends the request without calling the sink, and returns the exchange so far. */
   abort(): Exchange;
 }
 
 export interface Driver {
-  /** Of this crowd these virtual users live elsewhere now; absent where users have nothing to themselves. */
+  /**
+   * Releases the resources of VUs that have moved to another thread or agent. Drivers without per-VU state omit this.
+   */
   forget?(scenarioKey: string, vus: readonly number[]): void;
-  /** `nowMs` is this instant on the monotonic clock, from whoever has just looked. */
+  /** Sends a request. A caller that has just read the monotonic clock can pass `nowMs` to save another read. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call;
-  /** Closes every connection at once. */
+  /** Closes all connections immediately. */
   close(): void;
 }

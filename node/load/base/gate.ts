@@ -1,18 +1,18 @@
-// A run's gate to its target: shut while the lease has lapsed. Whoever finds it shut on the way waits here.
+// The gate holds back the requests of a run while the lease has lapsed. Iterations in progress wait at the gate.
 
 import { monotonicMs } from "./clock.ts";
 
-/** Somebody with a request to send. */
-export interface Waiting {
+/** An iteration that has a request to send once the gate opens. */
+export interface Waiter {
   resume(): void;
 }
 
 export class Gate {
   readonly #isOpen: (monotonic: number) => boolean;
   readonly #wake: () => void;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new Set<Waiter>();
 
-  /** `wake` asks for a turn of the run soon, in which `release` is called if the gate has opened. */
+  /** `wake` schedules a turn of the run, which calls `release` if the gate has opened. */
   constructor(isOpen: (monotonic: number) => boolean, wake: () => void) {
     this.#isOpen = isOpen;
     this.#wake = wake;
@@ -22,33 +22,35 @@ export class Gate {
     return this.#waiting.size;
   }
 
-  /** Whether a request may be sent this very moment; whoever has just read the monotonic clock says so. */
+  /**
+   * Returns true if a request may be sent right now. A caller that has just read the monotonic clock can pass the time.
+   */
   isOpen(monotonic = monotonicMs()): boolean {
     return this.#isOpen(monotonic);
   }
 
-  wait(who: Waiting): void {
-    this.#waiting.add(who);
+  wait(waiter: Waiter): void {
+    this.#waiting.add(waiter);
     this.#wake();
   }
 
-  leave(who: Waiting): void {
-    this.#waiting.delete(who);
+  leave(waiter: Waiter): void {
+    this.#waiting.delete(waiter);
   }
 
-  /** Something else has to wait until the gate opens. */
+  /** Schedules a turn of the run without adding a waiter, for callers that keep their own list of pending work. */
   wake(): void {
     this.#wake();
   }
 
-  /** Lets at most so many go on, in the order in which they came. True if more wait. */
+  /** Resumes at most `limit` waiters in arrival order. Returns true if waiters remain. */
   release(limit: number): boolean {
     let released = 0;
-    // A copy: one that comes to its next request before this returns may wait again.
-    for (const who of Array.from(this.#waiting)) {
+    // The loop runs over a copy, because a resumed waiter may reach its next request and wait again.
+    for (const waiter of Array.from(this.#waiting)) {
       if (released++ >= limit || !this.isOpen()) break;
-      this.#waiting.delete(who);
-      who.resume();
+      this.#waiting.delete(waiter);
+      waiter.resume();
     }
     return this.#waiting.size > 0;
   }

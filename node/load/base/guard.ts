@@ -1,25 +1,25 @@
-// The guard between a plan and the network: no connection is made to an address that the agent does not allow.
+// The target guard ensures that a plan never connects to an address that the agent does not allow.
 
 import { lookup as resolveHost, type LookupAddress } from "node:dns";
 import { BlockList, isIP, type LookupFunction } from "node:net";
 import { domainToASCII } from "node:url";
 import { RequestError } from "./outcome.ts";
 
-/** Which targets this agent may send load to. `allow` holds addresses, CIDR blocks and host names. */
+/** The targets that this agent may send load to. `allow` holds addresses, CIDR blocks and host names. */
 export type GuardPolicy = { readonly loopbackOnly: true } | { readonly allow: readonly string[] };
 
 type Addresses = readonly { readonly address: string; readonly family: number }[];
 
-/** Every address of a host, as `dns.lookup` with `all` gives them. */
+/** Resolves a host name to all of its addresses, like `dns.lookup` with the `all` option. */
 export type Resolve = (hostname: string, done: (error: Error | null, addresses: Addresses) => void) => void;
 
-/** `place`: how many were told before of the same look-up. */
-type Told = (error: Error | null, addresses: Addresses, place: number) => void;
+/** `waiterIndex` is the position of this callback among those that share one DNS lookup. */
+type LookupCallback = (error: Error | null, addresses: Addresses, waiterIndex: number) => void;
 
 /**
- * Never a target, whatever the policy: link-local networks, where clouds serve credentials, and the metadata services
- * outside of them. IPv4 addresses also in the forms in which IPv6 carries them: mapped (BlockList sees through those by
- * itself), IPv4-compatible, NAT64, 6to4.
+ * These addresses are refused under every policy: link-local networks, where clouds serve credentials, and the metadata
+ * services outside them. IPv4 addresses are also listed in their IPv4-compatible, NAT64 and 6to4 forms. BlockList
+ * handles IPv4-mapped addresses itself.
  */
 const FORBIDDEN = [
   "169.254.0.0/16",
@@ -27,20 +27,20 @@ const FORBIDDEN = [
   "64:ff9b::169.254.0.0/112",
   "2002:a9fe::/32",
   "fe80::/10",
-  // Alibaba.
+  // These are the addresses of Alibaba Cloud's metadata service.
   "100.100.100.200",
   "::100.100.100.200",
   "64:ff9b::100.100.100.200",
   "2002:6464:64c8::/48",
   "fd00:100::100:200",
-  // Azure's platform, which hands out what its machines are set up with.
+  // These are the addresses of Azure's platform service, which serves the configuration of its machines.
   "168.63.129.16",
   "::168.63.129.16",
   "64:ff9b::168.63.129.16",
   "2002:a83f:8110::/48",
-  // AWS: instances' metadata, the credentials of EKS' pods, and what else it serves to instances.
+  // AWS serves instance metadata, EKS pod credentials and other instance services from this block.
   "fd00:ec2::/32",
-  // Akamai, Google, Oracle, Scaleway.
+  // These are the metadata addresses of Akamai, Google, Oracle and Scaleway.
   "fd00:a9fe:a9fe::1",
   "fd20:ce::254",
   "fd00:c1::a9fe:a9fe",
@@ -55,7 +55,7 @@ function blockListOf(entries: readonly string[]): BlockList {
   return list;
 }
 
-/** False if the entry is neither an address nor a CIDR block. A zone has no place in either. */
+/** Adds an address or CIDR block to the list. Returns false if the entry is neither, or if it has an IPv6 zone. */
 function addEntry(list: BlockList, entry: string): boolean {
   const [address = "", bits, ...rest] = entry.replace(/^\[([^\]]*)\](?=\/|$)/, "$1").split("/");
   const family = isIP(address);
@@ -74,30 +74,31 @@ function addEntry(list: BlockList, entry: string): boolean {
 const HOST_LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 
 /**
- * Why an entry of `--allow-target` is neither an address, a CIDR block nor a host name, as the rest of a sentence that
- * begins with the entry; null if it is one of them. The guard itself allows nothing by a faulty entry.
+ * Validates an entry of `--allow-target`. Returns null for an address, a CIDR block or a host name, and otherwise the
+ * rest of an error sentence that starts with the entry. In the guard itself, an invalid entry allows nothing.
  */
 export function faultyAllowEntry(entry: string): string | null {
   if (entry === "") return "is empty";
   if (addEntry(new BlockList(), entry)) return null;
-  if (entry.includes("://")) return "is a URL, of which only the host belongs here";
-  if (entry.includes("*")) return "has a wildcard, but every host name is given in full";
-  if (entry.includes("%")) return "has a zone, but the guard judges addresses without one";
-  if (entry.includes("/")) return "is no CIDR block, which is an address, / and the number of bits (0-32, IPv6 0-128)";
-  if (/^\[.*\]:\d*$|^[^:]*:\d*$/.test(entry)) return "has a port, but a host is allowed with all of its ports";
+  if (entry.includes("://")) return "is a URL; give only its host";
+  if (entry.includes("*")) return "has a wildcard; list each host name in full";
+  if (entry.includes("%")) return "has an IPv6 zone; give the address without it";
+  if (entry.includes("/"))
+    return "is not a CIDR block; write an address, / and a prefix length (0-32, or 0-128 for IPv6)";
+  if (/^\[.*\]:\d*$|^[^:]*:\d*$/.test(entry)) return "has a port; give only the host, which allows all of its ports";
   const labels = entry.replace(/\.$/, "").split(".");
-  // The URL standard reads every host that ends so as an IPv4 address, so no request ever goes to such a name.
-  if (/^(?:\d+|0x[0-9a-f]*)$/i.test(labels.at(-1)!)) return "is no IPv4 address, which has four numbers from 0 to 255";
+  // The URL standard parses a host that ends in a number as an IPv4 address, so no request can go to such a name.
+  if (/^(?:\d+|0x[0-9a-f]*)$/i.test(labels.at(-1)!)) return "is not an IPv4 address; write four numbers from 0 to 255";
   if (entry.length <= 253 && labels.every((label) => HOST_LABEL.test(label))) return null;
   const ascii = domainToASCII(entry);
-  if (ascii !== "" && ascii !== entry.toLowerCase()) return `is compared in ASCII, in which it is ${ascii}`;
+  if (ascii !== "" && ascii !== entry.toLowerCase()) return `must be written in ASCII, as ${ascii}`;
   return "is neither an address nor a host name";
 }
 
 const forbidden = blockListOf(FORBIDDEN);
 
 function isIn(list: BlockList, address: string): boolean {
-  // A zone (fe80::1%eth0) says through which interface, not whether.
+  // A zone (fe80::1%eth0) only selects an interface, so it is ignored when the address is checked.
   const bare = address.split("%", 1)[0]!;
   const family = isIP(bare);
   return family !== 0 && list.check(bare, family === 4 ? "ipv4" : "ipv6");
@@ -107,13 +108,13 @@ const systemResolve: Resolve = (hostname, done) => {
   resolveHost(hostname, { all: true, order: "verbatim" }, done);
 };
 
-/** Decides about every address before a connection is made, and makes connections only to addresses decided about. */
+/** Checks every address before a connection is made, and ensures that sockets connect only to checked addresses. */
 export class TargetGuard {
   readonly #allowed: BlockList;
   readonly #hosts: ReadonlySet<string>;
   readonly #resolve: Resolve;
-  /** By name, who waits for the look-up under way. */
-  readonly #waiting = new Map<string, Told[]>();
+  /** The callbacks that wait for a DNS lookup in progress, by host name. */
+  readonly #waiting = new Map<string, LookupCallback[]>();
 
   constructor(policy: GuardPolicy, resolve: Resolve = systemResolve) {
     const hosts = new Set<string>();
@@ -125,21 +126,24 @@ export class TargetGuard {
     this.#resolve = resolve;
   }
 
-  /** Why the host of a URL may not be connected to, as far as it is an address; null if allowed, or if it is a name. */
+  /**
+   * Returns the error for a URL host that is a refused IP address. Returns null for an allowed address, and for a name,
+   * which `lookup` checks later.
+   */
   refusalOfHost(hostname: string): RequestError | null {
     const bare = hostname.replace(/^\[(.*)\]$/, "$1");
     return isIP(bare) === 0 ? null : this.#refusal(bare, bare);
   }
 
   /**
-   * For `net.connect`, which then connects to the addresses given back and to no others. A name is refused as a whole
-   * if any of its addresses is: a name that points inside and outside at once is a mistake or a trick.
+   * The lookup function for `net.connect`, which connects only to the addresses that it returns. A name is refused
+   * entirely if any of its addresses is, because a mix of allowed and refused addresses is a mistake or an attack.
    */
   readonly lookup: LookupFunction = (hostname, options, callback) => {
-    this.#join(hostname, (error, addresses, place) => {
+    this.#sharedLookup(hostname, (error, addresses, waiterIndex) => {
       const refusal = error ?? this.#refusalOfAny(hostname, addresses);
       const family = options.family === "IPv4" ? 4 : options.family === "IPv6" ? 6 : (options.family ?? 0);
-      const usable = rotated(addresses?.filter((each) => family === 0 || each.family === family) ?? [], place);
+      const usable = rotated(addresses?.filter((each) => family === 0 || each.family === family) ?? [], waiterIndex);
       if (refusal !== null) callback(refusal as NodeJS.ErrnoException, options.all ? [] : "");
       else if (usable.length === 0) {
         callback(new RequestError("dns", `${hostname} has no address`), options.all ? [] : "");
@@ -148,15 +152,15 @@ export class TargetGuard {
     });
   };
 
-  /** The system looks up two names at a time for the whole process: connections that are opened together share one look-up. */
-  #join(hostname: string, told: Told): void {
+  /** Concurrent connections share one DNS lookup, because the process can resolve only two names at a time. */
+  #sharedLookup(hostname: string, callback: LookupCallback): void {
     const others = this.#waiting.get(hostname);
-    if (others !== undefined) return void others.push(told);
-    const all = [told];
+    if (others !== undefined) return void others.push(callback);
+    const all = [callback];
     this.#waiting.set(hostname, all);
     this.#resolve(hostname, (error, addresses) => {
       this.#waiting.delete(hostname);
-      all.forEach((each, place) => each(error, addresses, place));
+      all.forEach((each, waiterIndex) => each(error, addresses, waiterIndex));
     });
   }
 
@@ -177,15 +181,18 @@ export class TargetGuard {
   }
 }
 
-/** Each of those who share a look-up begins with another address; of the same family, which is the system's choice. */
-function rotated(addresses: Addresses, place: number): Addresses {
+/**
+ * Rotates the addresses so that connections that share a lookup start with different ones. Only addresses of the family
+ * that the system prefers are rotated.
+ */
+function rotated(addresses: Addresses, waiterIndex: number): Addresses {
   const preferred = addresses.filter(({ family }) => family === addresses[0]!.family);
   const others = addresses.filter(({ family }) => family !== addresses[0]!.family);
-  const first = place % preferred.length;
+  const first = waiterIndex % preferred.length;
   return [...preferred.slice(first), ...preferred.slice(0, first), ...others];
 }
 
-/** Host names are compared without case and without the final dot of a fully qualified one. */
+/** Host names are compared case-insensitively and without the trailing dot of a fully qualified name. */
 function hostKey(host: string): string {
   return host.toLowerCase().replace(/\.$/, "");
 }

@@ -1,20 +1,19 @@
-// What a load thread has open: its connections, and its requests that wait for their answers; in memory that the main thread
-// reads.
+// Counts the open connections and in-flight requests of a load thread, in memory that the main thread reads.
 
 const MADE = 0;
-const GONE = 1;
+const CLOSED = 1;
 const SENT = 2;
 const SETTLED = 3;
 
-/** Of all threads of an agent. */
+/** Connection and request counts, summed over all load threads of an agent. */
 export interface OpenCounts {
   readonly open: number;
   readonly made: number;
-  /** Requests that wait for their answers. */
+  /** The number of requests that are waiting for a response. */
   readonly requests: number;
 }
 
-/** The thread writes, with plain stores; whoever reads is a moment behind. */
+/** The counters of one load thread. The thread writes with plain stores, so a reader may see slightly stale values. */
 export class OpenCount {
   readonly memory: SharedArrayBuffer;
   readonly #numbers: Float64Array;
@@ -24,32 +23,32 @@ export class OpenCount {
     this.#numbers = new Float64Array(memory);
   }
 
-  /** A connection was asked for, whether or not it comes about. */
+  /** Counts a connection attempt, whether or not it succeeds. */
   begin(): void {
     this.#numbers[MADE]!++;
   }
 
   end(): void {
-    this.#numbers[GONE]!++;
+    this.#numbers[CLOSED]!++;
   }
 
-  /** A request was handed to a driver … */
+  /** Counts a request that was passed to a driver. */
   send(): void {
     this.#numbers[SENT]!++;
   }
 
-  /** … and there is nothing more to wait for. */
+  /** Counts a request that is no longer in flight. */
   settle(): void {
     this.#numbers[SETTLED]!++;
   }
 
-  /** The thread is gone, and its connections and requests with it. */
+  /** Marks all connections and requests as ended, because the thread has exited. */
   endAll(): void {
-    this.#numbers[GONE] = this.#numbers[MADE]!;
+    this.#numbers[CLOSED] = this.#numbers[MADE]!;
     this.#numbers[SETTLED] = this.#numbers[SENT]!;
   }
 
-  /** Requests that wait for their answers, those for which a connection is still to be found included. */
+  /** The number of requests that are waiting for a response, including those that have no connection yet. */
   get requests(): number {
     return this.#numbers[SENT]! - this.#numbers[SETTLED]!;
   }
@@ -59,6 +58,6 @@ export class OpenCount {
   }
 
   get open(): number {
-    return this.#numbers[MADE]! - this.#numbers[GONE]!;
+    return this.#numbers[MADE]! - this.#numbers[CLOSED]!;
   }
 }

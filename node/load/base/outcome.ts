@@ -1,8 +1,8 @@
-// What a failed request failed of, in the closed list of ERROR_KINDS.
+// Classifies the error of a failed request as one of the fixed ERROR_KINDS.
 
 import { ERROR_KINDS, type ErrorKind } from "../../metrics/results.ts";
 
-/** A failure whose kind is known where it is thrown. */
+/** An error whose kind is already known where it is thrown. */
 export class RequestError extends Error {
   readonly kind: ErrorKind;
 
@@ -20,7 +20,7 @@ const KIND_OF_CODE: ReadonlyMap<string, ErrorKind> = new Map(
     UND_ERR_HEADERS_TIMEOUT: "timeout",
     UND_ERR_BODY_TIMEOUT: "timeout",
     ECONNREFUSED: "refused",
-    // No route to the target is as final as a refusal, and as little the generator's fault.
+    // An unreachable target counts as refused: the failure is just as final, and the generator did not cause it.
     EHOSTUNREACH: "refused",
     ENETUNREACH: "refused",
     ECONNRESET: "reset",
@@ -39,7 +39,7 @@ const KIND_OF_CODE: ReadonlyMap<string, ErrorKind> = new Map(
     UND_ERR_HEADERS_OVERFLOW: "protocol",
     UND_ERR_RES_CONTENT_LENGTH_MISMATCH: "protocol",
     UND_ERR_RES_EXCEEDED_MAX_SIZE: "too_large",
-    // Out of ports, descriptors or memory: the generator's own limits, never the target's fault.
+    // Running out of ports, file descriptors or memory is a limit of the generator, not a failure of the target.
     EADDRNOTAVAIL: "generator",
     EADDRINUSE: "generator",
     EMFILE: "generator",
@@ -49,7 +49,7 @@ const KIND_OF_CODE: ReadonlyMap<string, ErrorKind> = new Map(
   }),
 );
 
-/** Families of codes, for those with many members. */
+/** Large families of error codes are matched by prefix. */
 const KIND_OF_PREFIX: readonly (readonly [string, ErrorKind])[] = [
   ["EAI_", "dns"],
   ["HPE_", "protocol"],
@@ -61,7 +61,10 @@ const KIND_OF_PREFIX: readonly (readonly [string, ErrorKind])[] = [
   ["UNABLE_TO_", "tls"],
 ];
 
-/** Kind of an error that Node or undici raised. Wrapped errors and those of several addresses are looked into. */
+/**
+ * Returns the kind of an error from Node or undici. Wrapped errors are classified by their cause, and aggregate errors
+ * by their first error.
+ */
 export function classify(error: unknown, depth = 0): ErrorKind {
   if (error instanceof RequestError) return error.kind;
   if (!(error instanceof Error) || depth > 4) return "other";

@@ -1,4 +1,5 @@
-// Opens sockets: plain or TLS, always through the guard, always reading into the memory that all of them share.
+// Opens plain and TLS sockets. Names are always resolved through the target guard, and a caller can supply a shared
+// read buffer.
 
 import { connect as connectPlain, isIP, type OnReadOpts, type Socket, type TcpNetConnectOpts } from "node:net";
 import { type ConnectionOptions, connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
@@ -7,17 +8,20 @@ import type { TargetGuard } from "./guard.ts";
 const HTTP_1_1 = ["http/1.1"];
 const OVER_TLS = ["https:", "tls:", "mqtts:"];
 
-/** Where connections go, and what the last of them left for the next. */
+/** The destination of connections, and the TLS state that they share. */
 export interface Endpoint {
   readonly isTls: boolean;
-  /** UDP. */
+  /** True if the endpoint uses UDP. */
   readonly isDatagram: boolean;
-  /** An address, or a name that the guard looks up for each connection. */
+  /** The host is an IP address, or a name that the guard resolves for each connection. */
   readonly host: string;
   readonly port: number;
-  /** For the handshake to be short (RFC 8446, 2.2). */
+  /** The latest TLS session, which the next connection resumes to shorten its handshake (RFC 8446, 2.2). */
   session: Buffer | null;
-  /** What all of them trust. Made anew for each, as Node does by itself, it is 25 kB and a third of the handshake's CPU. */
+  /**
+   * All connections share one TLS context. Node's default of one per connection costs 25 kB and a third of the
+   * handshake's CPU time.
+   */
   context: SecureContext | null;
 }
 
@@ -34,7 +38,10 @@ export function endpointOf(url: URL): Endpoint {
   };
 }
 
-/** `onread`: null for a socket that emits what it reads. `protocols` are those that TLS may negotiate, the one that is preferred first. */
+/**
+ * Opens a socket. If `onread` is null, the socket emits "data" events. `protocols` lists the ALPN protocols to offer,
+ * in order of preference.
+ */
 export function openSocket(
   endpoint: Endpoint,
   guard: TargetGuard,
@@ -53,7 +60,7 @@ export function openSocket(
   const secure: ConnectionOptions & TcpNetConnectOpts = {
     ...options,
     secureContext: (endpoint.context ??= createSecureContext()),
-    // Nothing else may be negotiated: it would not be what the plan says.
+    // Only these protocols are offered, because any other would differ from what the plan specifies.
     ...(protocols.length === 0 ? {} : { ALPNProtocols: protocols as string[] }),
     servername: isIP(host) === 0 ? host.replace(/\.$/, "") : "",
     rejectUnauthorized: true,

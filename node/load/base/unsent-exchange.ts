@@ -1,4 +1,4 @@
-// An exchange without a request, for every client: over before it began.
+// The exchange that any client returns for a request that fails before it is sent.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import { monotonicMs } from "./clock.ts";
@@ -6,7 +6,7 @@ import type { Call, Exchange, Sink } from "./driver.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
-/** A request that is not made: the guard refuses its target, or HTTP does not allow it. */
+/** A request that is never sent, because the guard refuses its target or because it is not valid HTTP. */
 export class Unsent implements Call, Exchange {
   readonly status = 0;
   readonly error: ErrorKind;

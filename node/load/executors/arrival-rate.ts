@@ -1,4 +1,4 @@
-// Open model: iterations start on schedule, whatever the target answers.
+// The arrival-rate executors (open model): iterations start on schedule, however the target responds.
 
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
@@ -11,32 +11,32 @@ import type { ArrivalRateExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import type { Iteration } from "../flow/iteration.ts";
 import { IN_FLIGHT_PER_WORKER, LATE_LIMIT_MS, OVERDUE_MS } from "../limits.ts";
-import { type Due, Pacer } from "./pacer.ts";
+import { type ArrivalSink, Pacer } from "./pacer.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
 import { VuNumbers } from "./vu-numbers.ts";
-import { VuTurns } from "./vu-round-robin.ts";
+import { VuRoundRobin } from "./vu-round-robin.ts";
 
-export interface OpenLoadOptions extends ScenarioOptions {
+export interface ArrivalRateLoadOptions extends ScenarioOptions {
   readonly executor: ArrivalRateExecutor;
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
-  /** Arrivals due before it are not this worker's business. */
+  /** This worker ignores arrivals that are due before this swarm time. */
   readonly fromMs: number;
   readonly clock: Pick<SharedClock, "monotonicOf" | "swarmOf">;
 }
 
-export class OpenLoad implements ScenarioLoad, Due {
-  readonly #options: OpenLoadOptions;
+export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
+  readonly #options: ArrivalRateLoadOptions;
   readonly #pacer: Pacer;
   #segments: readonly Segment[];
   #endMs: number;
-  /** This worker's part of maxVUs. */
+  /** This worker's part of the scenario's maxVUs. */
   #slots = Number.POSITIVE_INFINITY;
-  readonly #vus: VuNumbers | VuTurns;
-  /** Until when the stripe holds from which both follow. */
+  readonly #vus: VuNumbers | VuRoundRobin;
+  /** The swarm time at which the stripe changes, after which `#slots` and `#vus` must be updated. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
   #nowMs = 0;
-  /** Of the lease: its latest gap is dealt with. */
+  /** The lease generation whose gap has already been handled. */
   #generation = 0;
   readonly #ended = (iteration: Iteration, endMs: number): void => {
     this.#vus.release(iteration.vu);
@@ -44,12 +44,14 @@ export class OpenLoad implements ScenarioLoad, Due {
     if (clock.swarmOf(endMs) - arena.resumeAtMs(scenario) > OVERDUE_MS) gate.wake();
   };
 
-  constructor(options: OpenLoadOptions) {
+  constructor(options: ArrivalRateLoadOptions) {
     const { executor, factors, span, segments, fromMs } = options;
     this.#options = options;
     const { connections } = executor;
     this.#vus =
-      connections === undefined ? new VuNumbers() : new VuTurns(connections, (vus) => options.inFlight.forget(vus));
+      connections === undefined
+        ? new VuNumbers()
+        : new VuRoundRobin(connections, (vus) => options.inFlight.forget(vus));
     this.#segments = segments;
     this.#endMs = span.endMs;
     const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new TurnWalk(stripe, connections);
@@ -60,18 +62,19 @@ export class OpenLoad implements ScenarioLoad, Due {
 
   turn(nowMs: number, limit: number, lease: Lease): boolean {
     this.#nowMs = nowMs;
-    this.#follow(lease);
+    this.#followLease(lease);
     const more = nowMs <= lease.untilMs && this.#pacer.turn(nowMs, limit, this);
-    // What was due before a change needs its connection until it is sent.
-    if (!more && this.#vus instanceof VuTurns && nowMs >= this.#stripeUntilMs) this.#followStripe();
+    // Connections are released only once nothing is due, because arrivals from before the stripe change still need
+    // them.
+    if (!more && this.#vus instanceof VuRoundRobin && nowMs >= this.#stripeUntilMs) this.#followStripe();
     return more;
   }
 
   nextAtMs(): number {
-    // Connections that are another worker's are to be closed also where no arrival comes any more.
+    // A turn is also needed at a stripe change with no arrivals left, to close connections that move to another worker.
     return Math.min(
       this.#pacer.nextAtMs(),
-      this.#vus instanceof VuTurns ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
+      this.#vus instanceof VuRoundRobin ? this.#stripeUntilMs : Number.POSITIVE_INFINITY,
     );
   }
 
@@ -81,7 +84,7 @@ export class OpenLoad implements ScenarioLoad, Due {
 
   retarget({ factors, segments, endAtMs }: Retarget, nowMs: number, lease: Lease): void {
     this.#nowMs = nowMs;
-    this.#follow(lease);
+    this.#followLease(lease);
     this.#endMs = endAtMs;
     this.#pacer.end(endAtMs, nowMs, this);
     this.#pacer.retarget(segments, nowMs, this, curveOf(scaled(this.#options.executor, factors)));
@@ -99,7 +102,7 @@ export class OpenLoad implements ScenarioLoad, Due {
 
   start(k: number, atMs: number): void {
     const { inFlight, worker, clock, gate } = this.#options;
-    // Between two starts of a batch the process may have been stopped for any time.
+    // The clock is read for each start, because the process may have been suspended in the middle of a batch.
     const startMs = monotonicMs();
     if (clock.swarmOf(startMs) - atMs > LATE_LIMIT_MS || !gate.isOpen(startMs)) return this.drop("late", atMs);
     if (this.#vus instanceof VuNumbers && this.#nowMs >= this.#stripeUntilMs) this.#followStripe();
@@ -115,8 +118,8 @@ export class OpenLoad implements ScenarioLoad, Due {
     arena.dropped(scenario, intervalAt(atMs), DROP_REASONS.indexOf(reason));
   }
 
-  /** What fell due while the lease had lapsed, as far as it is known by now, is not ours. */
-  #follow(lease: Lease): void {
+  /** Skips the arrivals that fell due while the lease had lapsed, because this agent does not own them. */
+  #followLease(lease: Lease): void {
     if (lease.generation !== this.#generation) {
       this.#generation = lease.generation;
       this.#pacer.lapse(lease.lapsedAtMs, lease.renewedAtMs, this);
@@ -125,13 +128,14 @@ export class OpenLoad implements ScenarioLoad, Due {
   }
 
   /**
-   * Of the swarm's virtual users 0 <= v < maxVUs those are this worker's whose position lies in its stripe. If there is none, it has
-   * one all the same: its arrivals are nobody else's. Connections need no bound: each has its own arrivals, one at a time.
+   * Updates the VU limit for the current stripe. This worker owns the VUs 0 <= v < maxVUs whose position lies in its
+   * stripe, and always at least one, because no other worker can take its arrivals. With `connections` no limit is
+   * needed: each connection runs its own arrivals one at a time.
    */
   #followStripe(): void {
     const { executor, inFlight } = this.#options;
     const stripe = stripeAt(this.#segments, this.#nowMs);
-    const isUnbounded = executor.maxVUs === null || this.#vus instanceof VuTurns;
+    const isUnbounded = executor.maxVUs === null || this.#vus instanceof VuRoundRobin;
     this.#slots = isUnbounded ? Number.POSITIVE_INFINITY : Math.max(1, ownedBelow(stripe, executor.maxVUs!));
     this.#vus.follow(stripe, () => inFlight.vus());
     this.#stripeUntilMs = nextChangeMs(this.#segments, this.#nowMs);

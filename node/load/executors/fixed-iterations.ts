@@ -1,4 +1,4 @@
-// Closed model with a fixed number of iterations: virtual users start the next one until all are taken or time is over.
+// The shared-iterations and per-vu-iterations executors: VUs loop until all iterations are taken or time runs out.
 
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { iterationsDealt, Pool } from "../../plan/schedule/iteration-shares.ts";
@@ -9,52 +9,59 @@ import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS, IN_FLIGHT_PER_WORKER } from "../limits.ts";
 import type { ScenarioLoad, ScenarioOptions, Span } from "./scenario.ts";
 
-const NOTHING: Stripe = { low: 0, width: 0 };
+const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
 
-/** Fields of the memory that outlives the thread: whether all is settled, whether it has begun, then iterations taken, in all or by user. */
+/**
+ * The progress memory survives a thread crash. It holds a finished flag, a started flag, and then the number of
+ * iterations taken, either in total or for each VU.
+ */
 const SETTLED = 0;
 const BEGUN = 1;
 const TAKEN = 2;
 
-/** Memory in which a worker notes how far it is, so that another thread can go on in its place. */
+/**
+ * Allocates the memory in which a worker records its progress, so that a replacement thread can continue from there.
+ */
 export function allocateProgress({ kind, vus }: IterationsExecutor): SharedArrayBuffer {
   return new SharedArrayBuffer(8 * (TAKEN + (kind === "shared-iterations" ? 1 : vus)));
 }
 
-export interface IterationsLoadOptions extends ScenarioOptions {
+export interface FixedIterationsLoadOptions extends ScenarioOptions {
   readonly executor: IterationsExecutor;
-  /** What this worker owns at the start of the scenario, as far as it is known. */
-  readonly dealt: Stripe;
+  /** The stripe that this worker owns at the start of the scenario, as far as it is known yet. */
+  readonly assigned: Stripe;
   readonly progress: SharedArrayBuffer;
   readonly clock: Pick<SharedClock, "swarmOf">;
 }
 
-/** A virtual user of this worker. */
+/** A VU that runs in this worker. */
 interface User {
   readonly vu: number;
-  /** Where its own iterations are counted, or those of all. */
+  /**
+   * The index of the progress counter for this VU's iterations. With shared iterations all VUs use the same counter.
+   */
   readonly field: number;
 }
 
-export class IterationsLoad implements ScenarioLoad {
-  readonly #options: IterationsLoadOptions;
+export class FixedIterationsLoad implements ScenarioLoad {
+  readonly #options: FixedIterationsLoadOptions;
   readonly #progress: Float64Array;
   #span: Span;
-  #dealt: Stripe;
+  #assigned: Stripe;
   #pool: Pool | null = null;
-  /** Iterations dealt to this worker; null until the scenario has started. */
+  /** The number of iterations assigned to this worker, or null until the scenario has started. */
   #total: number | null = null;
-  /** Users that are to start an iteration in the next turn. */
+  /** The VUs that will start an iteration in the next turn. */
   readonly #ready = new Set<User>();
   #starting = false;
-  /** The worker had no room for those that were ready in the latest turn. */
+  /** True if the worker's in-flight limit kept ready VUs from starting in the latest turn. */
   #isFull = false;
 
-  constructor(options: IterationsLoadOptions) {
+  constructor(options: FixedIterationsLoadOptions) {
     this.#options = options;
     this.#progress = new Float64Array(options.progress);
     this.#span = options.span;
-    this.#dealt = options.dealt;
+    this.#assigned = options.assigned;
   }
 
   turn(nowMs: number, limit: number, lease: Lease): boolean {
@@ -66,17 +73,17 @@ export class IterationsLoad implements ScenarioLoad {
     }
     this.#isFull = false;
     let starts = 0;
-    // Those that end as they begin are ready again, but for the next turn.
-    let most = this.#ready.size;
+    // A VU whose iteration ends synchronously becomes ready again, but must wait for the next turn.
+    let readyCount = this.#ready.size;
     for (const user of this.#ready) {
-      if (most-- === 0) break;
+      if (readyCount-- === 0) break;
       if (!this.#hasWork(user)) {
         this.#ready.delete(user);
         continue;
       }
       if (starts++ >= limit) return true;
       this.#isFull = this.#options.worker.inFlight >= IN_FLIGHT_PER_WORKER;
-      // Until it opens, or there is room, they are ready and come back to this.
+      // VUs stay ready and are retried until the gate opens and the worker is below its in-flight limit.
       const startMs = monotonicMs();
       if (this.#isFull || !this.#options.gate.isOpen(startMs)) return false;
       this.#ready.delete(user);
@@ -94,31 +101,32 @@ export class IterationsLoad implements ScenarioLoad {
     return this.#ready.size > 0 ? nowMs : this.#span.endMs;
   }
 
-  /** Shares that change later change nothing: what was dealt stays where it is. */
-  retarget({ endAtMs, dealt }: { endAtMs: number; dealt: Stripe }): void {
+  /** Updates the end. The stripe is updated only before the scenario starts, because assigned iterations never move. */
+  retarget({ endAtMs, assigned }: { endAtMs: number; assigned: Stripe }): void {
     this.#span = { ...this.#span, endMs: endAtMs };
-    if (this.#total === null) this.#dealt = dealt;
+    if (this.#total === null) this.#assigned = assigned;
   }
 
   isOver(nowMs: number): boolean {
     const { startMs, endMs } = this.#span;
-    // Where it ended before it began, nothing was dealt.
+    // A scenario that was stopped before its start has no assigned iterations.
     return this.#progress[SETTLED] === 1 || (endMs <= startMs && nowMs >= endMs);
   }
 
   /**
-   * Without a lease at the start nothing was dealt here: what this agent took to be its own, others may have had since. That
-   * is judged once: who comes in the place of another thread may find a lease that has lapsed and was renewed since.
+   * Assigns this worker's iterations. An agent without a lease at the scenario's start gets none, because other agents
+   * may have taken over its share. The lease is checked only by the first thread, since a replacement thread may see a
+   * lease that has lapsed and been renewed in the meantime.
    */
   #begin(lease: Lease): void {
     const { executor } = this.#options;
     const { vus, kind } = executor;
-    if (this.#progress[BEGUN] === 0 && !covers(lease, this.#span.startMs)) this.#dealt = NOTHING;
+    if (this.#progress[BEGUN] === 0 && !covers(lease, this.#span.startMs)) this.#assigned = EMPTY_STRIPE;
     this.#progress[BEGUN] = 1;
-    this.#total = iterationsDealt(executor, this.#dealt);
+    this.#total = iterationsDealt(executor, this.#assigned);
     const isShared = kind === "shared-iterations";
-    if (isShared && this.#total > 0) this.#pool = new Pool(this.#dealt, vus, this.#progress[TAKEN]!);
-    const walk = new StripeWalk(this.#dealt);
+    if (isShared && this.#total > 0) this.#pool = new Pool(this.#assigned, vus, this.#progress[TAKEN]!);
+    const walk = new StripeWalk(this.#assigned);
     for (let vu = walk.seek(0), i = 0; vu < vus; vu = walk.next(), i++) {
       this.#ready.add({ vu, field: isShared ? TAKEN : TAKEN + i });
     }
@@ -131,7 +139,7 @@ export class IterationsLoad implements ScenarioLoad {
 
   #start(user: User, startMs: number): void {
     const { executor, inFlight, arena, scenario } = this.#options;
-    // Nothing is called before it is noted here too (Arena.take).
+    // No call may come between `Arena.take` and the increment, so that a terminated thread records both or neither.
     arena.take(scenario);
     const before = this.#progress[user.field]!++;
     const k = this.#pool === null ? user.vu + executor.vus * before : this.#pool.take();
@@ -144,39 +152,43 @@ export class IterationsLoad implements ScenarioLoad {
     const { gate, clock } = this.#options;
     const startMs = monotonicMs();
     if (clock.swarmOf(startMs) >= this.#span.endMs) return;
-    // One that ended as it began, because its target is blocked, waits for the next turn instead of recursing.
+    // If the iteration ended synchronously (its target is blocked), the VU waits for the next turn to avoid recursion.
     if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs)) return this.#start(user, startMs);
-    // Also without work: the turn finds out whether that was the last one.
+    // A VU with no work left is queued too, so that the next turn can detect that the scenario has finished.
     this.#ready.add(user);
     if (!this.#starting) gate.wake();
   }
 
-  /** Before the time was over: somebody has stopped it. */
+  /** Returns why the remaining iterations are dropped. An end before maxDuration means that the run was stopped. */
   #endReason(): DropReason {
     const { startMs, endMs } = this.#span;
     return endMs < startMs + this.#options.executor.maxDurationMs ? "stopped" : "max_duration";
   }
 
-  /** Iterations of users that still wait for room; of shared ones each of them would have started one at least. */
-  #kept(): number {
+  /**
+   * Counts the iterations of VUs that are blocked by the in-flight limit. With shared iterations, each such VU would
+   * have started at least one.
+   */
+  #blockedIterations(): number {
     if (!this.#isFull) return 0;
     const { kind, iterations } = this.#options.executor;
-    let kept = 0;
-    for (const { field } of this.#ready) kept += kind === "shared-iterations" ? 1 : iterations - this.#progress[field]!;
-    return kept;
+    let blocked = 0;
+    for (const { field } of this.#ready)
+      blocked += kind === "shared-iterations" ? 1 : iterations - this.#progress[field]!;
+    return blocked;
   }
 
-  /** Nothing more starts. What is left, if anything, is dropped. */
+  /** Finishes the scenario and counts any remaining iterations as dropped. */
   #settle(): void {
     const { arena, scenario, intervalAt, clock } = this.#options;
     let taken = 0;
     for (let field = TAKEN; field < this.#progress.length; field++) taken += this.#progress[field]!;
     this.#progress[SETTLED] = 1;
     const left = this.#total! - taken;
-    // Who never found room at all would have done everything, for all that is known.
-    const kept = this.#isFull && taken === 0 ? left : Math.min(left, this.#kept());
+    // If the in-flight limit prevented every start, all remaining iterations are attributed to that limit.
+    const blocked = this.#isFull && taken === 0 ? left : Math.min(left, this.#blockedIterations());
     const interval = intervalAt(clock.swarmOf(monotonicMs()));
-    if (kept > 0) arena.dropped(scenario, interval, DROP_REASONS.indexOf("no_connection"), kept);
-    if (left > kept) arena.dropped(scenario, interval, DROP_REASONS.indexOf(this.#endReason()), left - kept);
+    if (blocked > 0) arena.dropped(scenario, interval, DROP_REASONS.indexOf("no_connection"), blocked);
+    if (left > blocked) arena.dropped(scenario, interval, DROP_REASONS.indexOf(this.#endReason()), left - blocked);
   }
 }

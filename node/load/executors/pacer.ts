@@ -1,102 +1,112 @@
-// When the next arrival is due. Pure arithmetic: the caller brings the clock.
+// The pacer decides which arrivals are due. It is pure arithmetic: the caller supplies the time.
 
 import type { RateCurve } from "../../plan/schedule/curve.ts";
 import type { Arrival, OwnArrivals, Segment } from "../../plan/schedule/schedule.ts";
-import { DROPS_PER_TURN, LATE_LIMIT_MS } from "../limits.ts";
+import { MAX_DROPS_PER_TURN, LATE_LIMIT_MS } from "../limits.ts";
 
-/** What becomes of the arrivals that are due. */
-export interface Due {
+/** Receives the arrivals that the pacer starts or drops. */
+export interface ArrivalSink {
   start(k: number, atMs: number): void;
   drop(reason: "late" | "stopped", atMs: number): void;
-  /** Called before either of them: it is about one arrival, and the one after it is due at `nextAtMs`. */
+  /** The pacer calls this before each `start` or `drop`. `nextAtMs` is the due time of the following arrival. */
   taken(nextAtMs: number): void;
-  /** Others were passed over: the first that has not been dealt with is due at `nextAtMs`. */
+  /** The pacer calls this after it may have skipped arrivals. The first unhandled arrival is due at `nextAtMs`. */
   advanced(nextAtMs: number): void;
 }
 
 /**
- * Releases an owner's arrivals as they fall due, in vegeta's way: it compares the schedule with the clock instead of
- * sleeping between two sends, so that no error adds up. What is more than LATE_LIMIT_MS late is dropped, which bounds
- * the burst after a stall: a second sees at most its own arrivals and those of the 50 ms before, 1.05 times the rate.
+ * Releases a worker's arrivals as they fall due. Like vegeta, it compares the schedule with the clock instead of
+ * sleeping between sends, so timing errors do not accumulate. Arrivals more than LATE_LIMIT_MS late are dropped, which
+ * bounds the burst after a stall: a second contains at most its own arrivals and those of the 50 ms before it, or 1.05
+ * times the rate.
  */
 export class Pacer {
   readonly #arrivals: OwnArrivals;
-  /** Taken over when the share changed, and still to be started. */
+  /** Arrivals that were due under the previous share and have not started yet. */
   readonly #backlog: Arrival[] = [];
   #endAtMs: number;
 
-  /** Arrivals due at or after `endAtMs` do not exist. */
+  /** Arrivals that are due at or after `endAtMs` are ignored. */
   constructor(arrivals: OwnArrivals, endAtMs: number) {
     this.#arrivals = arrivals;
     this.#endAtMs = endAtMs;
   }
 
-  /** Deals with what is due at `nowMs`, starting at most `limit`. True if more is due: call again soon. */
-  turn(nowMs: number, limit: number, due: Due): boolean {
+  /**
+   * Handles the arrivals due at `nowMs`, starting at most `limit`. Returns true if more are due and another turn is
+   * needed.
+   */
+  turn(nowMs: number, limit: number, sink: ArrivalSink): boolean {
     let starts = 0;
-    for (let drops = 0; drops < DROPS_PER_TURN;) {
+    for (let drops = 0; drops < MAX_DROPS_PER_TURN;) {
       const arrival = this.#backlog[0] ?? this.#next();
       if (arrival === null || arrival.atMs > nowMs) return false;
       const late = nowMs - arrival.atMs > LATE_LIMIT_MS;
       if (!late && starts >= limit) return true;
       this.#consume();
-      due.taken(this.nextAtMs());
+      sink.taken(this.nextAtMs());
       if (late) {
         drops++;
-        due.drop("late", arrival.atMs);
+        sink.drop("late", arrival.atMs);
       } else {
         starts++;
-        due.start(arrival.k, arrival.atMs);
+        sink.start(arrival.k, arrival.atMs);
       }
     }
     return true;
   }
 
-  /** Swarm time at which `turn` has something to do; Infinity when nothing is left. */
+  /** Returns the swarm time at which the next arrival is due, or Infinity if none is left. */
   nextAtMs(): number {
     return (this.#backlog[0] ?? this.#next())?.atMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Another share, or another curve, from `nowMs` on. What is due by then stays ours, and is dropped if it is too late for it. */
-  retarget(segments: readonly Segment[], nowMs: number, due: Due, curve?: RateCurve): void {
+  /**
+   * Switches to another share or rate curve from `nowMs` on. Arrivals that are already due stay with this worker, and
+   * are dropped if they are too late.
+   */
+  retarget(segments: readonly Segment[], nowMs: number, sink: ArrivalSink, curve?: RateCurve): void {
     for (let arrival = this.#next(); arrival !== null && arrival.atMs <= nowMs; arrival = this.#next()) {
       this.#arrivals.advance();
       if (nowMs - arrival.atMs > LATE_LIMIT_MS) {
-        due.taken(this.nextAtMs());
-        due.drop("late", arrival.atMs);
+        sink.taken(this.nextAtMs());
+        sink.drop("late", arrival.atMs);
       } else this.#backlog.push(arrival);
     }
     this.#arrivals.retarget(segments, nowMs, curve);
-    due.advanced(this.nextAtMs());
+    sink.advanced(this.nextAtMs());
   }
 
   /**
-   * Nothing was ours that fell due after `fromMs` and before `toMs`: it is passed over. What was due by `fromMs` and has
-   * not started comes too late.
+   * Handles a lapse of the lease. Arrivals due after `fromMs` and before `toMs` are skipped, because this agent did not
+   * own them. Unstarted arrivals that were due by `fromMs` are dropped as late.
    */
-  lapse(fromMs: number, toMs: number, due: Due): void {
+  lapse(fromMs: number, toMs: number, sink: ArrivalSink): void {
     for (let atMs = this.nextAtMs(); atMs <= fromMs; atMs = this.nextAtMs()) {
       this.#consume();
-      due.taken(this.nextAtMs());
-      due.drop("late", atMs);
+      sink.taken(this.nextAtMs());
+      sink.drop("late", atMs);
     }
     while (this.#backlog.length > 0 && this.#backlog[0]!.atMs < toMs) this.#backlog.shift();
     this.#arrivals.passOver(toMs);
-    due.advanced(this.nextAtMs());
+    sink.advanced(this.nextAtMs());
   }
 
-  /** Another end. One that has passed is a stop: what is due and has not started is dropped and nothing starts. */
-  end(endAtMs: number, nowMs: number, due: Due): void {
+  /**
+   * Changes the end. An earlier end that has already passed is a stop: unstarted arrivals that were due before it are
+   * dropped, and no more start.
+   */
+  end(endAtMs: number, nowMs: number, sink: ArrivalSink): void {
     const stop = endAtMs < this.#endAtMs && endAtMs <= nowMs;
     this.#endAtMs = endAtMs;
     if (!stop) return;
     for (let atMs = this.nextAtMs(); atMs < endAtMs; atMs = this.nextAtMs()) {
       this.#consume();
-      due.taken(this.nextAtMs());
-      due.drop("stopped", atMs);
+      sink.taken(this.nextAtMs());
+      sink.drop("stopped", atMs);
     }
     this.#backlog.length = 0;
-    due.advanced(this.nextAtMs());
+    sink.advanced(this.nextAtMs());
   }
 
   #next(): Arrival | null {

@@ -1,4 +1,4 @@
-// What every kind of scenario has in common in a worker: its iterations in flight, and when all of it is over.
+// What all executors share within a worker: their interface, the scenario's time span and its iterations in flight.
 
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Lease } from "../../plan/schedule/lease.ts";
@@ -11,55 +11,59 @@ import type { Gate } from "../base/gate.ts";
 import { Iteration, type IterationContext, scenarioKeyOf } from "../flow/iteration.ts";
 import type { Arena } from "../recording/arena.ts";
 
-/** Iterations of the whole worker, all runs together: in flight now, and started since it began. */
+/** Counts a worker's iterations over all runs: those in flight now, and those started since the worker began. */
 export interface WorkerLoad {
   inFlight: number;
   starts: number;
 }
 
-/** What every kind of scenario is given, beside its executor and what of it is this worker's. */
+/** The options that every executor receives, besides its own settings and this worker's share. */
 export interface ScenarioOptions {
-  /** Index of the scenario in the plan. */
+  /** The index of the scenario in the plan. */
   readonly scenario: number;
   readonly span: Span;
   readonly arena: Arena;
   readonly inFlight: InFlight;
   readonly worker: WorkerLoad;
   readonly gate: Gate;
-  /** Series interval of an instant in swarm time. */
+  /** Returns the index of the time series interval that contains an instant in swarm time. */
   intervalAt(swarmMs: number): number;
 }
 
-/** One scenario in one worker. All times are swarm time. */
+/** Runs one scenario in one worker. All times are in swarm time. */
 export interface ScenarioLoad {
-  /** Starts what is due, at most `limit` iterations, and nothing while the lease has lapsed. True if more is due already. */
+  /**
+   * Starts at most `limit` due iterations, and none while the lease has lapsed. Returns true if more are already due.
+   */
   turn(nowMs: number, limit: number, lease: Lease): boolean;
-  /** When `turn` has to be called next, unless the lease has lapsed; Infinity if nothing is left to start. */
+  /** Returns when `turn` must be called next, assuming a valid lease, or Infinity if nothing is left to start. */
   nextAtMs(nowMs: number): number;
-  /** Nothing more will start, whatever shares become. */
+  /** Returns true if no more iterations will start, however the shares change. */
   isOver(nowMs: number): boolean;
   retarget(retarget: Retarget, nowMs: number, lease: Lease): void;
 }
 
-/** Another share, another rate or another end of a scenario. */
+/** An update to the share, rate or end of a scenario. */
 export interface Retarget {
-  /** Of the scenario's rate or users, by its own time. */
+  /** The factors scale the scenario's rate or VU count. Their times are relative to the scenario's start. */
   readonly factors: readonly Factor[];
   readonly segments: readonly Segment[];
-  /** What of the circle is this worker's at the start of the scenario. */
-  readonly dealt: Stripe;
+  /** The stripe that this worker owns at the start of the scenario. */
+  readonly assigned: Stripe;
   readonly endAtMs: number;
 }
 
-/** When a scenario runs, given where the run ends; one that has yet to begin when the run is stopped ends before its start. */
+/**
+ * The period in which a scenario runs. If the run is stopped before the scenario begins, `endMs` is before `startMs`.
+ */
 export interface Span {
   readonly startMs: number;
   readonly endMs: number;
-  /** Iterations still in flight then are interrupted. */
+  /** Iterations that are still in flight at this time are interrupted. */
   readonly hardEndMs: number;
 }
 
-/** `graceMs`: as in an assignment. */
+/** Computes a scenario's span. `graceMs` limits how long iterations may continue after the run's end. */
 export function spanOf(
   scenario: Scenario,
   runStartAtMs: number,
@@ -71,13 +75,13 @@ export function spanOf(
   return { startMs, endMs, hardEndMs: Math.min(endMs + scenario.gracefulStopMs, runEndAtMs + graceMs) };
 }
 
-/** When the stripe changes next; Infinity if it does not. */
+/** Returns the time of the next stripe change, or Infinity if there is none. */
 export function nextChangeMs(segments: readonly Segment[], nowMs: number): number {
   for (let i = 1; i < segments.length; i++) if (segments[i]!.fromMs > nowMs) return segments[i]!.fromMs;
   return Number.POSITIVE_INFINITY;
 }
 
-/** The iterations of a scenario in flight. */
+/** Starts and tracks the in-flight iterations of one scenario. */
 export class InFlight {
   readonly #context: IterationContext;
   readonly #worker: WorkerLoad;
@@ -85,7 +89,7 @@ export class InFlight {
   readonly #ended = (iteration: Iteration, endMs: number): void => {
     this.#active.delete(iteration);
     this.#worker.inFlight--;
-    iteration.onOver!(iteration, endMs);
+    iteration.onEnded!(iteration, endMs);
   };
 
   constructor(context: IterationContext, worker: WorkerLoad) {
@@ -97,29 +101,32 @@ export class InFlight {
     return this.#active.size;
   }
 
-  /** `onOver` is called when it has ended, perhaps before this returns. `startMs` is now, on the monotonic clock. */
+  /**
+   * Starts an iteration. `onEnded` is called when it ends, possibly before this method returns. `startMs` is the
+   * current monotonic time.
+   */
   start(
     k: number,
     vu: number,
     intendedMs: number | null,
-    onOver: (iteration: Iteration, endMs: number) => void,
+    onEnded: (iteration: Iteration, endMs: number) => void,
     startMs: number,
     row = k,
   ): void {
     const iteration = new Iteration(this.#context, k, vu, intendedMs, this.#ended, startMs, row);
-    iteration.onOver = onOver;
+    iteration.onEnded = onEnded;
     this.#active.add(iteration);
     this.#worker.inFlight++;
     this.#worker.starts++;
     iteration.begin();
   }
 
-  /** These virtual users live elsewhere now. */
+  /** Notifies the driver that these VUs have left this worker, so that it can close their connections. */
   forget(vus: readonly number[]): void {
     if (vus.length > 0) this.#context.driver.forget?.(scenarioKeyOf(this.#context), vus);
   }
 
-  /** Numbers of their virtual users. */
+  /** Returns the numbers of the VUs that have an iteration in flight. */
   vus(): number[] {
     return this.#active.all().map(({ vu }) => vu);
   }

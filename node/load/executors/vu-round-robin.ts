@@ -1,17 +1,17 @@
-// Virtual users that take turns: each arrival is that of one of them, who has a connection of its own.
+// Assigns arrivals to a fixed set of VUs in round-robin order. Each VU has its own connection.
 
 import { usersOf } from "../../plan/schedule/round-robin.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 
-/** Of the swarm's users 0 <= v < `users` those whose position lies in this worker's stripe. */
-export class VuTurns {
+/** Tracks the VUs 0 <= v < `users` whose position lies in this worker's stripe. */
+export class VuRoundRobin {
   readonly #users: number;
   readonly #onGone: (vus: readonly number[]) => void;
   #own: ReadonlySet<number> = new Set();
-  /** 1 for each that has yet to end an arrival. */
+  /** The entry of a VU is 1 while that VU has an iteration in flight. */
   readonly #busy: Uint8Array;
 
-  /** `onGone` is told of those that have become another worker's and have nothing to do here. */
+  /** `onGone` receives the VUs that have moved to another worker, once they are idle in this one. */
   constructor(users: number, onGone: (vus: readonly number[]) => void) {
     this.#users = users;
     this.#busy = new Uint8Array(users);
@@ -25,7 +25,7 @@ export class VuTurns {
     if (gone.length > 0) this.#onGone(gone);
   }
 
-  /** Whose arrival it is; null if that one has yet to end another. */
+  /** Returns the VU that arrival `k` belongs to, or null if that VU is still busy with an earlier arrival. */
   take(k: number): number | null {
     const vu = k % this.#users;
     if (this.#busy[vu] === 1) return null;
@@ -33,7 +33,7 @@ export class VuTurns {
     return vu;
   }
 
-  /** Its user is free again, unless it is another worker's by now. */
+  /** Marks a VU as idle, and reports it as gone if it now belongs to another worker. */
   release(vu: number): void {
     this.#busy[vu] = 0;
     if (!this.#own.has(vu)) this.#onGone([vu]);

@@ -1,4 +1,4 @@
-// Closed model: virtual users, each of which starts its next iteration when the last one has ended.
+// The constant-vus and ramping-vus executors (closed model): each VU starts its next iteration when its last one ends.
 
 import { DROP_REASONS } from "../../metrics/results.ts";
 import { DEFAULTS } from "../../plan/defaults.ts";
@@ -11,66 +11,77 @@ import type { Iteration } from "../flow/iteration.ts";
 import { FULL_TICK_MS, IN_FLIGHT_PER_WORKER } from "../limits.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 
-/** How often the number of virtual users follows a ramp. */
+/** The number of VUs is adjusted to a ramp at this interval. */
 const RAMP_TICK_MS = 50;
 
-export interface ClosedLoadOptions extends ScenarioOptions {
+export interface VusLoadOptions extends ScenarioOptions {
   readonly factors: readonly Factor[];
   readonly executor: ConstantVusExecutor | RampingVusExecutor;
   readonly segments: readonly Segment[];
   readonly clock: Pick<SharedClock, "swarmOf">;
 }
 
-/** A virtual user that this worker has had, whether it is here now or not. */
+/** A VU that runs in this worker, or did so earlier in the scenario. */
 interface User {
   readonly v: number;
-  /** Microseconds of its last iteration, so that the next one has a higher number. */
-  last: number;
-  /** Iterations it has started here. */
+  /**
+   * The timestamp of the VU's last iteration, in microseconds. It ensures that the next iteration has a higher number.
+   */
+  lastStartUs: number;
+  /** The number of iterations that the VU has started in this worker. */
   starts: number;
-  /** It has an iteration in flight. */
+  /** True while the VU has an iteration in flight. */
   isBusy: boolean;
-  /** It is to start an iteration in the next turn. */
+  /** True if the VU will start an iteration in the next turn. */
   isReady: boolean;
-  /** It was ramped away: when its iteration is interrupted; else Infinity. */
+  /** The time at which the iteration of a ramped-down VU is interrupted, or Infinity for any other VU. */
   leavesAtMs: number;
 }
 
 /**
- * Virtual user v of the swarm lives in the worker whose stripe holds its position. One that moves away finishes its
- * iteration here and starts the next one there. The number of an iteration is v + users * (microseconds since the
- * start of the scenario): unique in the swarm without anybody counting, while users * microseconds stays below 2^53
- * (10,000 users for ten days; a million for two and a half hours; beyond that numbers may repeat).
- * Rows of data are for all to be used in turn: they go by v + users * (iterations that the user has started here).
+ * VU v of the swarm runs in the worker whose stripe contains its position. A VU that moves finishes its iteration in
+ * the old worker and starts the next one in the new worker.
+ *
+ * An iteration's number is v + VUs * (microseconds since the scenario's start). This is unique across the swarm without
+ * coordination while VUs * microseconds stays below 2^53, which allows 10,000 VUs for ten days or a million for two and
+ * a half hours. Beyond that, numbers may repeat.
+ *
+ * Data rows need numbers without gaps, so they use v + VUs * (iterations that the VU has started in this worker).
  */
-export class ClosedLoad implements ScenarioLoad {
-  readonly #options: ClosedLoadOptions;
+export class VusLoad implements ScenarioLoad {
+  readonly #options: VusLoadOptions;
   #factors: readonly Factor[];
-  /** Of all that there were so far: never fewer, so that numbers given out later are higher. */
-  #mostVus = 0;
-  /** Users that take rows in turn. */
-  #inTurn = 0;
+  /**
+   * The highest VU count that the factors have allowed so far. It never decreases, so later iteration numbers are
+   * higher.
+   */
+  #maxVus = 0;
+  /** The number of VUs that share the data rows, and so the distance between one VU's consecutive rows. */
+  #rowStride = 0;
   #span: Span;
   #segments: readonly Segment[];
   #stripe: Stripe = { low: 0, width: 0 };
   #vus = 0;
-  /** By number. Nothing is put in or taken out while users come and go by the thousand. */
+  /** The VUs by number. Entries are never removed, which avoids map churn when thousands of VUs come and go. */
   readonly #users = new Map<number, User>();
-  /** In the order in which they start. */
+  /** The VUs that are ready, in the order in which they will start. */
   #ready: User[] = [];
-  /** Users that were ramped away, and perhaps some that have ended since. */
+  /** The VUs that were ramped down during an iteration. Some of them may have finished since. */
   #leaving: User[] = [];
   readonly #onEnd = (iteration: Iteration): void => this.#ended(this.#users.get(iteration.vu)!);
   #starting = false;
-  /** Users that found no room in the latest turn, and iterations that others have started since. */
+  /**
+   * `#waiting` counts the VUs that the in-flight limit blocked in the latest turn, and `#starts` counts the iterations
+   * that other VUs have started since.
+   */
   #waiting = 0;
   #starts = 0;
-  /** Iterations that the thread had started by the latest turn. */
-  #seen = 0;
-  /** Iterations that those that wait have missed and that are not counted yet: less than one. */
+  /** The number of iterations that the whole thread had started by the latest turn. */
+  #threadStarts = 0;
+  /** The fraction of an iteration that waiting VUs have missed and that is not yet counted as dropped. */
   #missed = 0;
 
-  constructor(options: ClosedLoadOptions) {
+  constructor(options: VusLoadOptions) {
     this.#options = options;
     this.#factors = options.factors;
     this.#span = options.span;
@@ -81,29 +92,30 @@ export class ClosedLoad implements ScenarioLoad {
     const { startMs, endMs } = this.#span;
     if (nowMs < startMs) return false;
     if (nowMs >= endMs) {
-      // Those that were ramped away have no more time than they had.
+      // The end of the scenario does not extend the grace period of VUs that were ramped down.
       this.#interruptLeaving(nowMs);
       return false;
     }
     this.#follow(nowMs);
-    // Those that end as they begin are ready again, but for the next turn.
-    const most = this.#ready.length;
+    // A VU whose iteration ends synchronously becomes ready again, but must wait for the next turn.
+    const readyCount = this.#ready.length;
     let taken = 0;
     let isFull = false;
-    while (taken < most) {
+    while (taken < readyCount) {
       if (taken >= limit) break;
       const startMs = monotonicMs();
       isFull = this.#options.worker.inFlight >= IN_FLIGHT_PER_WORKER;
-      // Until it opens, or there is room, they are ready and come back to this.
+      // VUs stay ready and are retried until the gate opens and the worker is below its in-flight limit.
       if (isFull || !this.#options.gate.isOpen(startMs)) break;
       const user = this.#ready[taken++]!;
       user.isReady = false;
       this.#start(user, nowMs, startMs);
     }
     this.#ready.splice(0, taken);
-    // Who waited before and still does is not new, though this turn has ended for another reason.
-    this.#miss(isFull ? most - taken : Math.min(this.#waiting, most - taken), nowMs);
-    return taken === limit && taken < most;
+    // If the turn ended for a reason other than the in-flight limit, VUs that were already waiting still count as
+    // waiting, so they are not counted as newly blocked later.
+    this.#countMissed(isFull ? readyCount - taken : Math.min(this.#waiting, readyCount - taken), nowMs);
+    return taken === limit && taken < readyCount;
   }
 
   nextAtMs(nowMs: number): number {
@@ -127,17 +139,20 @@ export class ClosedLoad implements ScenarioLoad {
   }
 
   /**
-   * Each user that finds no room misses an iteration, and another one whenever all that run have begun another: however
-   * long the scenario lasts, what is missing of its users is missing of its iterations. Where none of its own run, it goes
-   * by all of the thread.
+   * Counts the iterations that VUs miss because of the in-flight limit. Each blocked VU misses one at first, and one
+   * more each time that all running VUs have started another. The fraction of dropped iterations thus matches the
+   * fraction of blocked VUs, however long the scenario lasts. If none of the scenario's VUs is running, the pace of the
+   * whole thread is used.
    */
-  #miss(waiting: number, nowMs: number): void {
+  #countMissed(waiting: number, nowMs: number): void {
     const { arena, scenario, intervalAt, inFlight, worker } = this.#options;
     const before = Math.min(waiting, this.#waiting);
     const turns =
-      inFlight.size > 0 ? this.#starts / inFlight.size : (worker.starts - this.#seen) / Math.max(1, worker.inFlight);
+      inFlight.size > 0
+        ? this.#starts / inFlight.size
+        : (worker.starts - this.#threadStarts) / Math.max(1, worker.inFlight);
     if (waiting > 0) this.#missed += waiting - before + before * turns;
-    this.#seen = worker.starts;
+    this.#threadStarts = worker.starts;
     this.#waiting = waiting;
     this.#starts = 0;
     const missed = Math.floor(this.#missed);
@@ -145,7 +160,7 @@ export class ClosedLoad implements ScenarioLoad {
     if (missed > 0) arena.dropped(scenario, intervalAt(nowMs), DROP_REASONS.indexOf("no_connection"), missed);
   }
 
-  /** Finds the users that have come, and lets those go that have gone. */
+  /** Applies the current stripe and VU count: activates the VUs that were added and retires those that were removed. */
   #follow(nowMs: number): void {
     const stripe = stripeAt(this.#segments, nowMs);
     const vus = this.#vusAt(nowMs - this.#span.startMs);
@@ -153,42 +168,42 @@ export class ClosedLoad implements ScenarioLoad {
     if (moved || vus !== this.#vus) {
       const walk = new StripeWalk(stripe);
       for (let v = walk.seek(moved ? 0 : Math.min(vus, this.#vus)); v < vus; v = walk.next())
-        this.#come(this.#userOf(v));
+        this.#activate(this.#userOf(v));
       this.#stripe = stripe;
       this.#vus = vus;
-      for (const user of this.#ready) user.isReady = this.#isMine(user.v);
+      for (const user of this.#ready) user.isReady = this.#isOwned(user.v);
       this.#ready = this.#ready.filter(({ isReady }) => isReady);
-      this.#letGo(nowMs);
+      this.#rampDown(nowMs);
       if (moved)
         this.#options.inFlight.forget(
-          [...this.#users.values()].flatMap(({ v, isBusy }) => (isBusy || this.#isMine(v) ? [] : [v])),
+          [...this.#users.values()].flatMap(({ v, isBusy }) => (isBusy || this.#isOwned(v) ? [] : [v])),
         );
     }
     this.#interruptLeaving(nowMs);
   }
 
-  /** A factor leaves at least one of the plan's users, unless it is a pause. */
+  /** Returns the VU count after scaling. A factor leaves at least one of the planned VUs, unless it is 0 (a pause). */
   #vusAt(elapsedMs: number): number {
     const { executor } = this.#options;
     const factor = factorAt(this.#factors, elapsedMs);
     const planned = vusAt(executor, elapsedMs);
-    const most = mostVus(executor);
+    const plannedMax = maxVusOf(executor);
     const begun = this.#factors.filter(({ fromMs }) => fromMs <= elapsedMs);
-    this.#inTurn = Math.max(1, Math.ceil(factor * most));
-    this.#mostVus = Math.ceil(most * Math.max(1, ...begun.map((one) => one.factor)));
+    this.#rowStride = Math.max(1, Math.ceil(factor * plannedMax));
+    this.#maxVus = Math.ceil(plannedMax * Math.max(1, ...begun.map((one) => one.factor)));
     return planned === 0 || factor === 0 ? 0 : Math.max(1, Math.round(factor * planned));
   }
 
   #userOf(v: number): User {
     let user = this.#users.get(v);
     if (user === undefined) {
-      user = { v, last: -1, starts: 0, isBusy: false, isReady: false, leavesAtMs: Number.POSITIVE_INFINITY };
+      user = { v, lastStartUs: -1, starts: 0, isBusy: false, isReady: false, leavesAtMs: Number.POSITIVE_INFINITY };
       this.#users.set(v, user);
     }
     return user;
   }
 
-  #come(user: User): void {
+  #activate(user: User): void {
     user.leavesAtMs = Number.POSITIVE_INFINITY;
     if (!user.isBusy) this.#makeReady(user);
   }
@@ -199,7 +214,7 @@ export class ClosedLoad implements ScenarioLoad {
     this.#ready.push(user);
   }
 
-  #letGo(nowMs: number): void {
+  #rampDown(nowMs: number): void {
     const { executor } = this.#options;
     const { gracefulRampDownMs } = executor.kind === "ramping-vus" ? executor : DEFAULTS;
     for (const user of this.#users.values()) {
@@ -212,25 +227,25 @@ export class ClosedLoad implements ScenarioLoad {
   #interruptLeaving(nowMs: number): void {
     if (this.#leaving.length === 0) return;
     const due = new Set(this.#leaving.filter(({ leavesAtMs }) => leavesAtMs <= nowMs).map(({ v }) => v));
-    // Also without those that have ended meanwhile, or are to stay after all.
+    // The filter also removes VUs that have finished in the meantime or were ramped up again.
     this.#leaving = this.#leaving.filter(
       ({ leavesAtMs }) => leavesAtMs > nowMs && leavesAtMs < Number.POSITIVE_INFINITY,
     );
     if (due.size > 0) this.#options.inFlight.interrupt((iteration) => due.has(iteration.vu));
   }
 
-  #isMine(v: number): boolean {
+  #isOwned(v: number): boolean {
     return v < this.#vus && owns(this.#stripe, v);
   }
 
   #start(user: User, nowMs: number, startMs: number): void {
     const elapsedUs = Math.floor((nowMs - this.#span.startMs) * 1000);
-    user.last = Math.max(elapsedUs, user.last + 1);
+    user.lastStartUs = Math.max(elapsedUs, user.lastStartUs + 1);
     user.isBusy = true;
     this.#starts++;
     this.#starting = true;
-    const row = user.v + this.#inTurn * user.starts++;
-    this.#options.inFlight.start(user.v + this.#mostVus * user.last, user.v, null, this.#onEnd, startMs, row);
+    const row = user.v + this.#rowStride * user.starts++;
+    this.#options.inFlight.start(user.v + this.#maxVus * user.lastStartUs, user.v, null, this.#onEnd, startMs, row);
     this.#starting = false;
   }
 
@@ -241,8 +256,8 @@ export class ClosedLoad implements ScenarioLoad {
     const startMs = monotonicMs();
     const nowMs = clock.swarmOf(startMs);
     if (nowMs >= this.#span.endMs) return;
-    if (!this.#isMine(user.v)) return this.#options.inFlight.forget([user.v]);
-    // One that ended as it began, because its target is blocked, waits for the next turn instead of recursing.
+    if (!this.#isOwned(user.v)) return this.#options.inFlight.forget([user.v]);
+    // If the iteration ended synchronously (its target is blocked), the VU waits for the next turn to avoid recursion.
     if (!this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
       return this.#start(user, nowMs, startMs);
     }
@@ -251,12 +266,12 @@ export class ClosedLoad implements ScenarioLoad {
   }
 }
 
-function mostVus(executor: ConstantVusExecutor | RampingVusExecutor): number {
+function maxVusOf(executor: ConstantVusExecutor | RampingVusExecutor): number {
   if (executor.kind === "constant-vus") return executor.vus;
-  return executor.stages.reduce((most, stage) => Math.max(most, stage.target), Math.max(1, executor.startVUs));
+  return executor.stages.reduce((max, stage) => Math.max(max, stage.target), Math.max(1, executor.startVUs));
 }
 
-/** Number of virtual users at an instant of the scenario; ramps are linear. */
+/** Returns the planned number of VUs at a time since the scenario's start. Ramps are linear. */
 export function vusAt(executor: ConstantVusExecutor | RampingVusExecutor, elapsedMs: number): number {
   if (executor.kind === "constant-vus") return executor.vus;
   let from = executor.startVUs;

@@ -1,4 +1,4 @@
-// Judging an answer and taking values from it: the checks and captures of a step, compiled once per run.
+// Compiles the checks and captures of a step once per run, and evaluates them on each response.
 
 import { parseJsonPath } from "../../plan/syntax/json-path.ts";
 import type { Capture, Check, RequestStep } from "../../plan/types.ts";
@@ -6,14 +6,17 @@ import type { Exchange } from "../base/driver.ts";
 import { unpacked } from "../protocols/http/content-coding.ts";
 import type { Scope } from "./variables.ts";
 
-/** A captured value longer than this is no identifier; the capture fails. */
-const MAX_CAPTURE = 65_536;
+/** A capture fails if its value is longer than this, because captures are meant for identifiers and tokens. */
+const MAX_CAPTURE_CHARS = 65_536;
 
-/** A number of so many digits may be larger than a double holds exactly. Fractions, and text that begins with digits, are no such. */
+/**
+ * Matches an integer with so many digits that a double may not hold it exactly. Fractional digits and strings that
+ * start with digits do not match.
+ */
 const MANY_DIGITS = /(?<![\d."])\d{16}/;
 
 declare global {
-  /** What TypeScript does not know of yet: https://tc39.es/proposal-json-parse-with-source/ */
+  /** TypeScript does not yet have types for https://tc39.es/proposal-json-parse-with-source/ */
   interface JSON {
     parse(text: string, reviver: (key: string, value: unknown, context: { source: string }) => unknown): unknown;
     rawJSON(text: string): { readonly rawJSON: string };
@@ -24,8 +27,8 @@ declare global {
 const ABSENT = Symbol("absent");
 type Found = unknown | typeof ABSENT;
 
-/** An answer whose body is unpacked, decoded and parsed at most once, and only if somebody asks. */
-class Answer {
+/** A response whose body is decompressed, decoded and parsed lazily, and at most once. */
+class ParsedResponse {
   readonly exchange: Exchange;
   #body: Buffer | null = null;
   #text: string | null = null;
@@ -44,7 +47,10 @@ class Answer {
     return (this.#text ??= this.body.toString("utf8"));
   }
 
-  /** The value at the path, as text if it is a number with more digits than a double; ABSENT if there is none, or if the body is not JSON. */
+  /**
+   * Returns the JSON value at the path, or ABSENT if there is none or the body is not JSON. An integer that is too
+   * large for a double is returned as a string.
+   */
   at(path: readonly (string | number)[]): Found {
     if (!this.#parsed) {
       this.#parsed = true;
@@ -65,81 +71,84 @@ class Answer {
   }
 }
 
-/** Ids of 64 bits stay as they are written; a double would make others of them. */
+/** This reviver keeps 64-bit ids as they are written, because converting them to doubles would change their values. */
 function withAllDigits(_: string, value: unknown, { source }: { source: string }): unknown {
   return Number.isInteger(value) && !Number.isSafeInteger(value) ? JSON.rawJSON(source) : value;
 }
 
-type Judge = (answer: Answer) => boolean;
-type Take = (answer: Answer) => string | null;
+type CompiledCheck = (response: ParsedResponse) => boolean;
+type CompiledCapture = (response: ParsedResponse) => string | null;
 
-/** Is told of each check in order, and of each capture: null if there was nothing to take. */
-export interface Findings {
+/** Receives the result of each check and capture in order. A capture that found nothing has the value null. */
+export interface EvaluationSink {
   onCheck(index: number, passed: boolean): void;
   onCapture(index: number, value: string | null): void;
 }
 
-/** Checks and captures of one step. */
+/** The compiled checks and captures of one step. */
 export interface Evaluation {
-  /** Some of them read the body. */
+  /** True if a check or capture reads the response body. */
   readonly needsBody: boolean;
-  /** Some of them read header fields, or the body, which a header field says how to unpack. */
-  readonly needsHead: boolean;
-  /** Whether a whole answer is one of a successful request: by the step's own word for its status, else if that is below 400. */
+  /** True if a check or capture reads response headers, or reads the body, which needs `content-encoding`. */
+  readonly needsHeaders: boolean;
+  /**
+   * Returns true if a complete response counts as a success. The step's status checks decide; without any, the status
+   * must be below 400.
+   */
   isExpected(exchange: Exchange): boolean;
   readonly checkCount: number;
-  evaluate(exchange: Exchange, found: Findings): void;
+  evaluate(exchange: Exchange, sink: EvaluationSink): void;
 }
 
 export function compileEvaluation(step: RequestStep, scope: Scope): Evaluation {
-  const judges = step.checks.map(judgeOf);
-  const takes = step.captures.map(takeOf);
+  const checks = step.checks.map(compileCheck);
+  const captures = step.captures.map(compileCapture);
   const slots = step.captures.map((capture) => scope.captureIndex(capture.variable));
-  const statuses = step.checks.flatMap((check) => (check.kind === "status" ? [statusJudge(check)] : []));
+  const statuses = step.checks.flatMap((check) => (check.kind === "status" ? [compileStatusCheck(check)] : []));
   const needsBody =
     step.checks.some((check) => check.kind === "json" || check.kind === "body") ||
     step.captures.some((capture) => capture.source.kind !== "header");
   return {
-    checkCount: judges.length,
+    checkCount: checks.length,
     needsBody,
-    needsHead:
+    needsHeaders:
       needsBody ||
       step.checks.some((check) => check.kind === "header") ||
       step.captures.some((capture) => capture.source.kind === "header"),
     isExpected:
       statuses.length === 0
         ? ({ status }) => status < 400
-        : (exchange) => statuses.every((isRight) => isRight(exchange)),
-    evaluate(exchange, found) {
-      if (judges.length === 0 && takes.length === 0) return;
-      const answer = new Answer(exchange);
-      const whole = exchange.error === null;
-      for (let i = 0; i < judges.length; i++) found.onCheck(i, whole && judges[i]!(answer));
-      for (let i = 0; i < takes.length; i++) found.onCapture(slots[i]!, whole ? takes[i]!(answer) : null);
+        : (exchange) => statuses.every((matches) => matches(exchange)),
+    evaluate(exchange, sink) {
+      if (checks.length === 0 && captures.length === 0) return;
+      const response = new ParsedResponse(exchange);
+      const isComplete = exchange.error === null;
+      for (let i = 0; i < checks.length; i++) sink.onCheck(i, isComplete && checks[i]!(response));
+      for (let i = 0; i < captures.length; i++) sink.onCapture(slots[i]!, isComplete ? captures[i]!(response) : null);
     },
   };
 }
 
-function statusJudge({ anyOf, grpc }: Extract<Check, { kind: "status" }>): (exchange: Exchange) => boolean {
+function compileStatusCheck({ anyOf, grpc }: Extract<Check, { kind: "status" }>): (exchange: Exchange) => boolean {
   if (grpc === undefined) return ({ status }) => anyOf.includes(status);
   return (exchange) =>
     anyOf.includes(exchange.status) && grpc.includes(Number(exchange.header("grpc-status") ?? Number.NaN));
 }
 
-function judgeOf(check: Check): Judge {
+function compileCheck(check: Check): CompiledCheck {
   switch (check.kind) {
     case "status": {
-      const isRight = statusJudge(check);
-      return ({ exchange }) => isRight(exchange);
+      const matches = compileStatusCheck(check);
+      return ({ exchange }) => matches(exchange);
     }
     case "json": {
       const path = parseJsonPath(check.path);
-      return (answer) => path !== null && answer.at(path) === check.equals;
+      return (response) => path !== null && response.at(path) === check.equals;
     }
     case "body": {
       const { contains } = check;
-      // Octets that are no UTF-8 become this character, in the text only.
-      if (contains.includes("\ufffd")) return (answer) => answer.text.includes(contains);
+      // Invalid UTF-8 decodes to U+FFFD, so a search for that character must use the decoded text.
+      if (contains.includes("\ufffd")) return (response) => response.text.includes(contains);
       const bytes = Buffer.from(contains);
       return ({ body }) => body.includes(bytes);
     }
@@ -152,11 +161,11 @@ function judgeOf(check: Check): Judge {
   }
 }
 
-function takeOf({ source }: Capture): Take {
+function compileCapture({ source }: Capture): CompiledCapture {
   switch (source.kind) {
     case "json": {
       const path = parseJsonPath(source.path);
-      return (answer) => (path === null ? null : textOf(answer.at(path)));
+      return (response) => (path === null ? null : textOf(response.at(path)));
     }
     case "header": {
       const name = source.header.toLowerCase();
@@ -164,17 +173,18 @@ function takeOf({ source }: Capture): Take {
     }
     case "regex": {
       const pattern = new RegExp(source.pattern);
-      return (answer) => {
-        const match = search(pattern, answer.text);
+      return (response) => {
+        const match = search(pattern, response.text);
         if (match === null) return null;
-        // The first group if there is one, as in k6's and Artillery's examples; else the whole match. A group may take no part in it.
+        // The value is the first group if there is one, as in k6's and Artillery's examples, and otherwise the whole
+        // match. The capture fails if the group did not participate in the match.
         return bounded((match.length > 1 ? match[1] : match[0]) ?? null);
       };
     }
   }
 }
 
-/** Null also if V8 gives up: a repeated group takes room on its stack for every time that it matches. */
+/** Returns null if there is no match or if V8 runs out of stack, which a repeated group uses for every repetition. */
 function search(pattern: RegExp, text: string): RegExpExecArray | null {
   try {
     return pattern.exec(text);
@@ -183,20 +193,20 @@ function search(pattern: RegExp, text: string): RegExpExecArray | null {
   }
 }
 
-/** Text as it is, other values as JSON writes them; null if there is no value. */
+/** Returns a string unchanged and any other value as JSON. Returns null if the value is absent, null or too long. */
 function textOf(value: Found): string | null {
   if (value === ABSENT || value === null || value === undefined) return null;
   return bounded(typeof value === "string" ? value : jsonOf(value));
 }
 
-/** Null if there is more in it than a capture has room for, or if it is nested so deeply that V8 gives up, or takes seconds. */
+/** Returns the value as JSON, or null if it has too many elements for a capture or is nested too deeply for V8. */
 function jsonOf(value: unknown): string | null {
   let values = 0;
   try {
-    // With a function V8 bounds the depth; without one the time grows with its square.
+    // With a replacer function V8 limits the nesting depth. Without one, the time grows with the square of the depth.
     return JSON.stringify(value, (_, each: unknown) => {
-      // Each takes a character at least.
-      if (++values > MAX_CAPTURE) throw new RangeError("too long for a capture");
+      // Each value takes at least one character, so the count of values is a lower bound of the length.
+      if (++values > MAX_CAPTURE_CHARS) throw new RangeError("too long for a capture");
       return each;
     });
   } catch {
@@ -205,5 +215,5 @@ function jsonOf(value: unknown): string | null {
 }
 
 function bounded(text: string | null): string | null {
-  return text === null || text.length > MAX_CAPTURE ? null : text;
+  return text === null || text.length > MAX_CAPTURE_CHARS ? null : text;
 }

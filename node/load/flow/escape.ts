@@ -1,19 +1,21 @@
-// How the value of a variable is escaped: by the place in the request where it stands, decided once per run.
+// Chooses how to escape a variable's value from its position in the request. The choice is made once per run.
 
 import type { BodyFormat } from "../../plan/types.ts";
 
 export type Escape = (value: string) => string;
 
 /**
- * The escape of a slot, by the text of the template before it, in which every earlier slot is a SLOT. Null: inserted
- * as it is.
+ * Returns the escape function for a variable, given the template text before it, in which every earlier variable is
+ * replaced by SLOT. Null means that the value is inserted unchanged.
  */
-export type Place = (before: string) => Escape | null;
+export type EscapeContext = (before: string) => Escape | null;
 
-/** Stands for a variable in the text before a slot; never literal text, because no template may hold it. */
+/**
+ * The placeholder for an earlier variable. It cannot be confused with literal text, because no template may contain it.
+ */
 export const SLOT = "{{}}";
 
-/** What encodeURIComponent leaves alone although it is reserved, and the slash that it does not. */
+/** Matches the reserved characters that encodeURIComponent leaves unescaped, and the slash that it escapes. */
 const RESERVED_OR_SLASH = /%2F|[!'()*]/g;
 const PLAIN_PATH_VALUE = /^[A-Za-z0-9\-._~/]*$/;
 
@@ -21,30 +23,33 @@ function inPathAs(encoded: string): string {
   return encoded === "%2F" ? "/" : `%${encoded.charCodeAt(0).toString(16).toUpperCase()}`;
 }
 
-/** Everything but the unreserved characters of RFC 3986 and `/`; lone surrogates become U+FFFD. */
+/** Percent-encodes everything except `/` and the unreserved characters of RFC 3986. Lone surrogates become U+FFFD. */
 export function escapePath(value: string): string {
   if (PLAIN_PATH_VALUE.test(value)) return value;
   return encodeURIComponent(value.toWellFormed()).replace(RESERVED_OR_SLASH, inPathAs);
 }
 
-/** For a query and for a form field; a space becomes %20. Lone surrogates become U+FFFD. */
+/** Escapes a value for a query string or form field. A space becomes %20, and lone surrogates become U+FFFD. */
 export function escapeComponent(value: string): string {
   return encodeURIComponent(value.toWellFormed());
 }
 
-/** The inside of a JSON string; numbers, true and false stay as they are. Lone surrogates become `\udXXX`. */
+/**
+ * Escapes a value for use inside a JSON string. Numbers, true and false are unchanged, and lone surrogates become
+ * `\udXXX`.
+ */
 export function escapeJson(value: string): string {
   return JSON.stringify(value).slice(1, -1);
 }
 
-/** The text before a slot that is the first thing of a URL, or stands in its origin. */
+/** Matches the text before a variable that starts the URL or is part of its origin. */
 const BEFORE_ORIGIN = /^(?:(?:[A-Za-z0-9+.-]|\{\{\}\})+:\/\/[^/?]*)?$/;
 
 /**
- * In a URL. What can hold an origin is inserted as it is: it may be an absolute URL, and whoever sends the request
- * must compare the origin that comes out with the plan's targets.
+ * Chooses the escape for a variable in a URL. A value that can contain an origin is inserted unchanged, because it may
+ * be an absolute URL. The sender must then check the resulting origin against the plan's targets.
  */
-export const inUrl: Place = (before) => {
+export const inUrl: EscapeContext = (before) => {
   if (BEFORE_ORIGIN.test(before)) return null;
   return before.includes("?") ? escapeComponent : escapePath;
 };
@@ -55,9 +60,11 @@ const BODY_ESCAPES: Readonly<Record<BodyFormat, Escape | null>> = {
   text: null,
 };
 
-export function inBody(format: BodyFormat): Place {
+export function inBody(format: BodyFormat): EscapeContext {
   return () => BODY_ESCAPES[format];
 }
 
-/** In a header, for one: what that cannot carry, no escape makes it carry. */
-export const asItIs: Place = () => null;
+/**
+ * Inserts values unchanged. Headers use this, because they have no escape for the characters that they cannot carry.
+ */
+export const verbatim: EscapeContext = () => null;

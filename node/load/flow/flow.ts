@@ -1,4 +1,4 @@
-// What one iteration of a scenario does, compiled once per run: its steps with their templates, checks and captures.
+// Compiles a scenario's flow once per run: its steps with their templates, checks and captures.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { Protos } from "../../plan/schema/protos.ts";
@@ -7,35 +7,38 @@ import { isHttpTarget } from "../../plan/syntax/url.ts";
 import type { HttpSettings, MessageSettings, Plan, RequestStep, Scenario } from "../../plan/types.ts";
 import type { HttpOptions, PreparedRequest } from "../base/driver.ts";
 import { compileEvaluation, type Evaluation } from "./checks.ts";
-import { asItIs, inBody, inUrl } from "./escape.ts";
+import { verbatim, inBody, inUrl } from "./escape.ts";
 import { compileTemplate, type Template } from "./template.ts";
 import { Scope, type Variables } from "./variables.ts";
 
-/** Where a request goes; "blocked" if the plan does not list that origin among its targets. */
+/** The destination of a request, or "blocked" if its origin is not among the plan's targets. */
 export type Destination = { readonly origin: string; readonly path: string } | "blocked";
 
-/** Names and values in turn; "unsendable" if a value holds what HTTP/1.1 cannot carry, such as a line break. */
+/**
+ * Alternating header names and values, or "unsendable" if a value has a character that HTTP/1.1 cannot carry, such as a
+ * line break.
+ */
 export type RenderedHeaders = readonly string[] | "unsendable";
 
-/** What a request of another protocol than HTTP has instead of the scenario's settings. */
-type OfProtocol = Pick<PreparedRequest, "http" | "rpc" | "message">;
+/** The settings that a gRPC, TCP, UDP or MQTT request uses instead of the scenario's HTTP settings. */
+type ProtocolSettings = Pick<PreparedRequest, "http" | "rpc" | "message">;
 
 export interface CompiledRequest {
   readonly kind: "http";
-  /** Index over all HTTP steps of the plan. */
+  /** The index of this step among all request steps of the plan. */
   readonly step: number;
-  /** Index over all checks of the plan, of the first one of this step. */
+  /** The index of this step's first check among all checks of the plan. */
   readonly firstCheck: number;
   readonly method: string;
   readonly timeoutMs: number;
   readonly evaluation: Evaluation;
-  /** Each of them gives null if it names a capture that failed. */
+  /** `destination`, `headers` and `body` each render to null if their template uses a capture that failed. */
   destination(variables: Variables): Destination | null;
   headers(variables: Variables): RenderedHeaders | null;
   readonly body: Template | null;
-  /** Null for HTTP; it gives null if it names a capture that failed. */
-  readonly protocol: Rendering<OfProtocol> | null;
-  /** The request itself, if every iteration sends the same. */
+  /** The protocol settings, or null for plain HTTP. They render to null if they use a capture that failed. */
+  readonly protocol: Rendering<ProtocolSettings> | null;
+  /** The prepared request if every iteration sends the same one, and otherwise null. */
   readonly constant: PreparedRequest | null;
 }
 
@@ -46,14 +49,14 @@ export interface CompiledThink {
 }
 
 export interface Flow {
-  /** Of all its requests; null if the scenario says nothing. */
+  /** The HTTP options for all requests of the flow, or null if the scenario sets none. */
   readonly http: HttpOptions | null;
   readonly keepsCookies: boolean;
   readonly steps: readonly (CompiledRequest | CompiledThink)[];
   readonly captureCount: number;
 }
 
-/** Flows of all scenarios of a plan, in order. Throws PLAN_INVALID for a template that cannot work. */
+/** Compiles the flows of all scenarios of a plan, in order. Throws PLAN_INVALID for an invalid template. */
 export function compileFlows(plan: Plan): Flow[] {
   let step = 0;
   let firstCheck = 0;
@@ -75,33 +78,33 @@ export function compileFlows(plan: Plan): Flow[] {
 
 function httpOptionsOf(settings: HttpSettings | undefined, targets: readonly string[]): HttpOptions | null {
   if (settings === undefined) return null;
-  const { cookies: _, redirects: most = 0, ...options } = settings;
-  return most === 0 ? options : { ...options, redirects: { most, origins: originsOf(targets) } };
+  const { cookies: _, redirects: max = 0, ...options } = settings;
+  return max === 0 ? options : { ...options, redirects: { most: max, origins: originsOf(targets) } };
 }
 
-/** Null for HTTP. */
+/** Compiles the settings of a gRPC call or a message. Returns null for plain HTTP. */
 function protocolOf(
   { grpc, message }: RequestStep,
   { http }: Scenario,
   scope: Scope,
   protos: Protos | null,
-): Rendering<OfProtocol> | null {
+): Rendering<ProtocolSettings> | null {
   if (grpc !== undefined) return always({ rpc: valid(protos!.find(grpc)), http: callOptionsOf(http) });
   return message === undefined ? null : compileMessage(message, scope);
 }
 
-/** Calls always go over HTTP/2 and by our own client; where to, and how, is the scenario's. */
+/** gRPC calls always use HTTP/2 and the built-in client. Only `streams` and `close` come from the scenario. */
 function callOptionsOf({ streams, close }: HttpSettings = {}): HttpOptions {
   return { version: 2, ...(streams === undefined ? {} : { streams }), ...(close === undefined ? {} : { close }) };
 }
 
-function compileMessage(message: MessageSettings, scope: Scope): Rendering<OfProtocol> {
+function compileMessage(message: MessageSettings, scope: Scope): Rendering<ProtocolSettings> {
   const { mqtt } = message;
   if (mqtt === undefined) return always({ message });
   const { qos, retain, ...texts } = mqtt;
-  const templates = Object.entries(texts).map(([key, text]) => [key, compileTemplate(text, scope, asItIs)] as const);
+  const templates = Object.entries(texts).map(([key, text]) => [key, compileTemplate(text, scope, verbatim)] as const);
   if (templates.every(([, template]) => template.constant !== null)) return always({ message });
-  return depending((variables) => {
+  return dynamic((variables) => {
     const rendered = templates.map(([key, template]) => [key, template.render(variables)] as const);
     if (rendered.some(([, text]) => text === null)) return null;
     return { message: { ...message, mqtt: { qos, retain, ...(Object.fromEntries(rendered) as typeof texts) } } };
@@ -119,11 +122,11 @@ function compileRequest(
   step: number,
   firstCheck: number,
   http: HttpOptions | null,
-  protocol: Rendering<OfProtocol> | null,
+  protocol: Rendering<ProtocolSettings> | null,
 ): CompiledRequest {
   const { method, timeoutMs } = source;
   const evaluation = compileEvaluation(source, scope);
-  // A message goes to a target as a whole.
+  // The URL of a message is the whole target, with no path.
   const destination =
     source.message === undefined
       ? compileDestination(source.url, scope, plan.targets)
@@ -158,27 +161,36 @@ function constantOf(
   request: Omit<CompiledRequest, "constant">,
   destination: Destination,
   headers: RenderedHeaders,
-  settings: OfProtocol | null,
+  settings: ProtocolSettings | null,
 ): PreparedRequest | null {
   if (destination === "blocked" || headers === "unsendable") return null;
   const { method, timeoutMs, evaluation } = request;
-  const { needsBody: keepBody, needsHead: keepHead } = evaluation;
+  const { needsBody: keepBody, needsHeaders: keepHead } = evaluation;
   const body = request.body?.constant ?? null;
-  const prepared = { method, ...destination, headers, body, timeoutMs, keepBody, keepHead, step: request };
+  const prepared: PreparedRequest = {
+    method,
+    ...destination,
+    headers,
+    body,
+    timeoutMs,
+    keepBody,
+    keepHead,
+    step: request,
+  };
   return settings === null ? prepared : { ...prepared, ...settings };
 }
 
-/** A path that goes on the wire as it is: no fragment, space or backslash for URL to interpret. */
+/** Matches a path that can be sent unchanged, because it has no fragment, space or backslash for URL to interpret. */
 const PLAIN_PATH = /^\/[!-"$-[\]-~]*$/;
 
-/** A function of the variables; what it gives, if they do not matter. */
+/** A function that renders a value from the variables. `constant` holds the result if it does not depend on them. */
 type Rendering<T> = ((variables: Variables) => T | null) & { readonly constant: T | null };
 
 function always<T>(constant: T): Rendering<T> {
   return Object.assign(() => constant, { constant });
 }
 
-function depending<T>(render: (variables: Variables) => T | null): Rendering<T> {
+function dynamic<T>(render: (variables: Variables) => T | null): Rendering<T> {
   return Object.assign(render, { constant: null });
 }
 
@@ -187,34 +199,38 @@ function compileDestination(source: string, scope: Scope, targets: readonly stri
   const [base] = origins;
   if (base === undefined) throw new LoadswarmError("PLAN_INVALID", "plan has no target", "Add `target`.");
   const url = compileTemplate(source, scope, inUrl);
-  // Written as a path, it stays one: a value that makes `//host` of it leads nowhere else, since it is never resolved.
+  // A URL written as a path stays a path. It is appended to the base rather than resolved, so a value that turns it
+  // into `//host` cannot change the origin.
   const isPath = /^\/(?![/\\])/.test(source);
   const locate = (text: string): Destination => {
     if (isPath && PLAIN_PATH.test(text)) return { origin: base, path: text };
     const parsed = isPath ? URL.parse(base + text) : URL.parse(text, base);
-    // A template may not lead a request away from what the plan says it touches.
+    // A template must not send a request to an origin that the plan does not list as a target.
     if (parsed === null || !origins.has(parsed.origin)) return "blocked";
     return { origin: parsed.origin, path: parsed.pathname + parsed.search };
   };
   if (url.constant !== null) return always(locate(url.constant));
-  return depending((variables) => {
+  return dynamic((variables) => {
     const text = url.render(variables);
     return text === null ? null : locate(text);
   });
 }
 
-/** What no field value may hold (RFC 9110, 5.5): a line break would begin another header, or another request. */
+/**
+ * Matches characters that a header value may not contain (RFC 9110, 5.5). A line break would start another header or
+ * another request.
+ */
 const UNSENDABLE = /[^\t\x20-\x7e\x80-\xff]/;
 
 function compileHeaders(headers: RequestStep["headers"], scope: Scope): Rendering<RenderedHeaders> {
   const templates = Object.entries(headers).map(
-    ([name, value]) => [name, compileTemplate(value, scope, asItIs)] as const,
+    ([name, value]) => [name, compileTemplate(value, scope, verbatim)] as const,
   );
   if (templates.every(([, value]) => value.constant !== null)) {
     const constant = templates.flatMap(([name, value]) => [name, value.constant!]);
     return always(templates.some(([, value]) => UNSENDABLE.test(value.constant!)) ? "unsendable" : constant);
   }
-  return depending((variables) => {
+  return dynamic((variables) => {
     let sendable = true;
     const rendered: string[] = [];
     for (const [name, template] of templates) {

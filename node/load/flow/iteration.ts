@@ -1,4 +1,4 @@
-// One iteration: the steps of a flow in order. It is its own set of variables and the sink of its own requests.
+// An iteration runs the steps of a flow in order. It also holds its template variables and is the sink of its requests.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Bagged } from "../base/bag.ts";
@@ -9,56 +9,61 @@ import type { OpenCount } from "../base/open-count.ts";
 import { errorIndex } from "../base/outcome.ts";
 import { CookieJar } from "../protocols/http/cookies.ts";
 import type { Arena } from "../recording/arena.ts";
-import type { Findings } from "./checks.ts";
+import type { EvaluationSink } from "./checks.ts";
 import type { CompiledRequest, Flow } from "./flow.ts";
 import type { Variables } from "./variables.ts";
 
 const NO_CAPTURES: (string | null)[] = [];
 
-/** What the iterations of one scenario in one worker share. */
+/** The state that all iterations of one scenario share within a worker. */
 export interface IterationContext {
-  /** Index in the plan. */
+  /** The index of the scenario in the plan. */
   readonly scenario: number;
   readonly run: string;
   readonly flow: Flow;
   readonly arena: Arena;
   readonly driver: Driver;
-  /** Of the thread's requests, among others. */
+  /** The thread's counters, in which the iteration counts its in-flight requests. */
   readonly counts: OpenCount;
-  /** Whoever starts an iteration has found it open; each further request is held back here while it is shut. */
+  /**
+   * The executor checks the gate before it starts an iteration. Each later request waits here while the gate is closed.
+   */
   readonly gate: Gate;
-  /** Series interval of an instant on the monotonic clock. */
+  /** Returns the index of the time series interval that contains a monotonic instant. */
   intervalOf(monotonicMs: number): number;
 }
 
-/** Whose virtual users the drivers tell apart by their numbers. */
+/** Returns the key of a run and scenario. Drivers identify a VU by this key and the VU's number. */
 export function scenarioKeyOf({ run, scenario }: IterationContext): string {
   return `${run}/${scenario}`;
 }
 
 /**
- * A failed request does not end an iteration. A template that needs a capture which failed does: the iteration ends
- * there, completed, and one error of kind "other" is counted, because a request that the flow asks for is missing. A
- * request that must not be sent counts as a failed one, and the flow goes on: its error is of kind "blocked" if its
- * URL leads to no target of the plan, and "other" if a header value holds what a header cannot carry.
+ * A failed request does not end an iteration, but a template that needs a failed capture does. That request counts as
+ * failed with an error of kind "capture", and the iteration counts as completed.
+ *
+ * A request that must not be sent also counts as failed, but the flow continues. Its error is of kind "blocked" if its
+ * URL leads outside the plan's targets, and "other" if a header value contains a forbidden character.
  */
-export class Iteration implements Sink, Variables, Bagged, Findings {
+export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
   place = -1;
-  /** For whoever started it, when it has ended and is counted out; at that instant on the monotonic clock. */
-  onOver: ((iteration: Iteration, endMs: number) => void) | null = null;
+  /**
+   * The executor's callback, which receives the monotonic end time once the iteration no longer counts as in flight.
+   */
+  onEnded: ((iteration: Iteration, endMs: number) => void) | null = null;
   readonly k: number;
   readonly row: number;
   readonly vu: number;
   readonly captures: (string | null)[];
   readonly #context: IterationContext;
-  /** When it should have started, monotonic milliseconds; null in a closed model, where nothing is due. */
+  /** The intended start in monotonic milliseconds. It is null in the closed model, which has no schedule. */
   readonly #intendedMs: number | null;
   readonly #onEnd: (iteration: Iteration, endMs: number) => void;
   readonly #startMs: number;
-  /** What the scenario asks for beyond the usual. */
+  /** The scenario's HTTP options and this iteration's cookie jar, or null if the scenario sets no options. */
   readonly #http: Pick<PreparedRequest, "http" | "cookies"> | null;
   #next = 0;
-  /** Of the request whose answer is looked at. */
+  /** The plan-wide index of the first check of the request whose response is being evaluated. */
   #firstCheck = 0;
   #request: CompiledRequest | null = null;
   #call: Call | null = null;
@@ -95,7 +100,7 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     return this.#context.run;
   }
 
-  /** Counts the start and begins with the first step. */
+  /** Counts the iteration as started and runs its first step. */
   begin(): void {
     const { arena, scenario, intervalOf } = this.#context;
     const pacingMs = this.#intendedMs === null ? null : this.#startMs - this.#intendedMs;
@@ -103,7 +108,7 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     this.#proceed(this.#startMs);
   }
 
-  /** Ends it where it is. A request under way, also one that waits for its connection, counts as unanswered. */
+  /** Ends the iteration immediately. A request in flight counts as unanswered, even if it has no connection yet. */
   interrupt(): void {
     if (this.#ended) return;
     this.#ended = true;
@@ -151,21 +156,24 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     this.#wait();
   }
 
-  /** `nowMs` is null if nobody has just looked at the clock; `answeredMs` is when the answer came that it goes on from. */
-  #proceed(nowMs: number | null, answeredMs = nowMs): void {
+  /**
+   * Runs the next step. `nowMs` is null if the caller has not just read the clock. `respondedMs` is when the previous
+   * response ended.
+   */
+  #proceed(nowMs: number | null, respondedMs = nowMs): void {
     const step = this.#context.flow.steps[this.#next++];
-    if (step === undefined) this.#complete(answeredMs ?? monotonicMs());
+    if (step === undefined) this.#complete(respondedMs ?? monotonicMs());
     else if (step.kind === "http") this.#send(step, nowMs ?? monotonicMs());
     else this.#timer = setTimeout(resume, step.minMs + Math.random() * (step.maxMs - step.minMs), this);
   }
 
-  /** The pause of a think step is over, or the gate has opened. */
+  /** Continues the flow after a think step has ended or the gate has opened. */
   resume(): void {
     this.#timer = null;
     this.#proceed(monotonicMs());
   }
 
-  /** For the gate, with the step that has just been taken. */
+  /** Waits at the gate, and rewinds so that the current step runs again when the gate opens. */
   #wait(): void {
     this.#next--;
     this.#context.gate.wait(this);
@@ -180,11 +188,14 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     this.#request = request;
     counts.send();
     const call = driver.send(prepared, this, nowMs);
-    // Unless it has ended already, and perhaps the next one is on its way.
+    // The call is not stored if the request settled synchronously, because the next request may already be in flight.
     if (this.#request === request && this.#call === null) this.#call = call;
   }
 
-  /** With every template filled in; null if there is nothing to send, and the iteration has gone on. */
+  /**
+   * Renders the request's templates. Returns null if the request cannot be sent, in which case the iteration has
+   * already continued or ended.
+   */
   #prepare(request: CompiledRequest, nowMs: number): PreparedRequest | null {
     const destination = request.destination(this);
     const headers = request.headers(this);
@@ -192,7 +203,7 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     const settings = request.protocol === null ? this.#http : request.protocol(this);
     const isComplete = (body !== null || request.body === null) && (settings !== null || request.protocol === null);
     if (destination === null || headers === null || !isComplete) {
-      // What comes after it would go wrong as well.
+      // The iteration ends here, because the later steps would fail as well.
       this.#refuse(request, "capture", nowMs);
       this.#complete(nowMs);
       return null;
@@ -204,12 +215,22 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     }
     const { method, timeoutMs } = request;
     const { origin, path } = destination;
-    const { needsBody: keepBody, needsHead: keepHead } = request.evaluation;
-    const prepared = { method, origin, path, headers, body, timeoutMs, keepBody, keepHead, step: request };
+    const { needsBody: keepBody, needsHeaders: keepHead } = request.evaluation;
+    const prepared: PreparedRequest = {
+      method,
+      origin,
+      path,
+      headers,
+      body,
+      timeoutMs,
+      keepBody,
+      keepHead,
+      step: request,
+    };
     return settings === null ? prepared : { ...prepared, ...settings };
   }
 
-  /** The request cannot or must not be sent, and counts as failed. */
+  /** Counts a request that cannot or must not be sent as failed, along with all of its checks. */
   #refuse(request: CompiledRequest, kind: ErrorKind, nowMs: number): void {
     const { arena, intervalOf } = this.#context;
     arena.request(request.step, intervalOf(nowMs), true, 0, 0);
@@ -224,12 +245,12 @@ export class Iteration implements Sink, Variables, Bagged, Findings {
     arena.request(request.step, intervalOf(endMs), failed, exchange.bytesSent, exchange.bytesReceived, status);
     if (status > 0) arena.status(status);
     if (error !== null) arena.error(errorIndex(error), request.step);
-    // A connection that failed at once says nothing about how long answers take; a timeout says a lot.
+    // A connection error says nothing about response times, so it is not timed. A timeout does, so it is.
     if (error !== null && error !== "timeout") return;
-    // Only the first step was due at a certain time: the others are due when the answer before them has come.
+    // Only the first step has a scheduled time. Each later step is due when the step before it has ended.
     const intendedMs = this.#next === 1 && this.#intendedMs !== null ? this.#intendedMs : startMs;
     const waitingMs = firstByteMs > 0 && writtenMs > 0 ? firstByteMs - writtenMs : -1;
-    // A driver that does not know how it got its connection does not know how long it sent, either.
+    // Phases are recorded only if the driver reports the connection setup, because the sending time is derived from it.
     if (writtenMs > 0 && setup !== undefined) {
       const setupMs = setup === null ? 0 : setup.blockedMs + setup.connectingMs + setup.tlsMs;
       arena.phases(scenario, setup, writtenMs - startMs - setupMs, firstByteMs > 0 ? endMs - firstByteMs : -1);

@@ -1,26 +1,27 @@
-// Templates compiled once per run, rendered once per request.
+// Templates are compiled once per run and rendered once per request.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { parseTemplate } from "../../plan/syntax/template.ts";
-import { type Escape, type Place, SLOT } from "./escape.ts";
+import { type Escape, type EscapeContext, SLOT } from "./escape.ts";
 import type { Reader, Scope, Variables } from "./variables.ts";
 
 export interface Template {
-  /** The whole text, if it names no variable. */
+  /** The whole text if the template uses no variable, and otherwise null. */
   readonly constant: string | null;
-  /** Null if a variable is missing because its capture failed. */
+  /** Returns the rendered text, or null if a variable is missing because its capture failed. */
   render(variables: Variables): string | null;
 }
 
 /**
- * `place` says how the values of variables are escaped. Throws PLAN_INVALID for what the parser of plans refuses too.
+ * Compiles a template. `context` chooses how the values of variables are escaped. Throws PLAN_INVALID for a template
+ * that the plan parser would also reject.
  */
-export function compileTemplate(text: string, scope: Scope, place: Place): Template {
+export function compileTemplate(text: string, scope: Scope, context: EscapeContext): Template {
   const parsed = parseTemplate(text);
   if (!parsed.ok) throw new LoadswarmError("PLAN_INVALID", `template ${parsed.message}`, "Correct the template.");
   let before = "";
   const parts = parsed.value.map((part) => {
-    const compiled = typeof part === "string" ? part : escaped(readerOf(part.variable, scope), place(before));
+    const compiled = typeof part === "string" ? part : escaped(readerOf(part.variable, scope), context(before));
     before += typeof part === "string" ? part : SLOT;
     return compiled;
   });
@@ -52,6 +53,6 @@ function escaped(read: Reader, escape: Escape | null): Reader {
 function readerOf(variable: string, scope: Scope): Reader {
   const reader = scope.reader(variable);
   if (reader !== null) return reader;
-  const hint = "Capture it in an earlier step, or give it a column of a data table.";
-  throw new LoadswarmError("PLAN_INVALID", `template names {{ ${variable} }}, which nothing defines`, hint);
+  const hint = "Capture the variable in an earlier step, or add it as a column of a data table.";
+  throw new LoadswarmError("PLAN_INVALID", `template uses {{ ${variable} }}, which is not defined`, hint);
 }

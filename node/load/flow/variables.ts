@@ -1,23 +1,25 @@
-// The variables of an iteration: the builtins, the fields of its data row, and what it has captured so far.
+// The variables of an iteration: the built-in ones, the fields of its data rows, and the values captured so far.
 
 import { randomInt, randomUUID } from "node:crypto";
 import { BUILTINS, type Builtin } from "../../plan/syntax/template.ts";
 import type { DataTable, Plan, Scenario } from "../../plan/types.ts";
 
-/** What a template reads from. */
+/** The per-iteration values that templates read. */
 export interface Variables {
-  /** Number of the iteration: unique within its scenario over the whole swarm. */
+  /** The number of the iteration, which is unique within its scenario across the whole swarm. */
   readonly k: number;
-  /** Chooses the row of every table: k, or where k has gaps a number without. */
+  /** This number selects the row of every data table. It equals `k`, except in executors whose `k` has gaps. */
   readonly row: number;
-  /** Number of the virtual user. */
+  /** The number of the VU that runs the iteration. */
   readonly vu: number;
   readonly run: string;
-  /** By the index the scope gave the variable; null until captured, and again after a capture that failed. */
+  /**
+   * The captured values, indexed by `Scope.captureIndex`. A value is null before its capture and after a failed one.
+   */
   readonly captures: (string | null)[];
 }
 
-/** Reads one variable; null if a capture has not filled it. */
+/** Reads one variable. Returns null if the variable is a capture that has no value. */
 export type Reader = (variables: Variables) => string | null;
 
 const READERS: Readonly<Record<Builtin, Reader>> = {
@@ -28,7 +30,7 @@ const READERS: Readonly<Record<Builtin, Reader>> = {
   randomInt: () => String(randomInt(0, 2 ** 31)),
 };
 
-/** The variables that the templates of one scenario may name. Captures hide data fields, and those hide builtins. */
+/** The variables that the templates of one scenario may use. Captures shadow data fields, which shadow built-ins. */
 export class Scope {
   readonly #plan: Plan;
   readonly #captures = new Map<string, number>();
@@ -46,12 +48,12 @@ export class Scope {
     return this.#captures.size;
   }
 
-  /** Index of a captured variable. */
+  /** Returns the index of a captured variable in `Variables.captures`. */
   captureIndex(variable: string): number {
     return this.#captures.get(variable)!;
   }
 
-  /** Null if no such variable exists. */
+  /** Returns the function that reads a variable, or null if no such variable exists. */
   reader(variable: string): Reader | null {
     const captured = this.#captures.get(variable);
     if (captured !== undefined) return ({ captures }) => captures[captured] ?? null;
@@ -63,7 +65,7 @@ export class Scope {
   }
 }
 
-/** Rows are handed out by number, so the swarm as a whole walks the table in order. */
+/** Rows are selected by iteration number, so the swarm as a whole reads the table in order. */
 function fieldReader(table: DataTable, column: number): Reader {
   return ({ row }) => table.rows[row % table.rows.length]?.[column] ?? null;
 }

@@ -1,30 +1,33 @@
-// Where in its memory an arena keeps what: first all numbers, then the buckets of all sketches.
+// The memory layout of an arena: all Float64 numbers come first, followed by the buckets of all sketches.
 
 import type { PlanShape } from "../../metrics/merge.ts";
 import { DROP_REASONS, ERROR_KINDS, OUTCOMES, PHASES } from "../../metrics/results.ts";
 import { STATS } from "../../metrics/sketch.ts";
 
-/** How much room an arena needs. */
+/** The dimensions that determine the size of an arena. */
 export interface ArenaShape extends PlanShape {
-  /** Series intervals; whatever happens after the last one is counted in it. */
+  /** The number of time series intervals. Events after the last interval are counted in the last one. */
   readonly intervals: number;
 }
 
-/** Codes at or above it, which HTTP does not define, are counted as 0. */
+/** Status codes at or above this value, which HTTP does not define, are counted as 0. */
 export const STATUS_CODES = 600;
-/** Duration of iterations, pacing error, and the phases of requests. */
+/** Each scenario has sketches for the iteration duration, the pacing error and each request phase. */
 const SKETCHES_PER_SCENARIO = 2 + PHASES.length;
 const SKETCHES_PER_STEP = 4;
 
-/** Fields of a scenario's ledger; one counter per drop reason follows. */
+/** These are the fields of a scenario's ledger. One counter for each drop reason follows them. */
 export const STARTED = 0;
 export const COMPLETED = 1;
 export const INTERRUPTED = 2;
 export const RESUME_AT = 3;
-/** Requests on a connection that was open already, and answers that came in one piece: zeros of phases, which most are. */
-export const KEPT = 4;
-export const WHOLE = 5;
-/** 1 while what was taken is neither started nor dropped yet. */
+/**
+ * These fields count requests that reused a connection and responses that arrived in one chunk. Their phases take zero
+ * time, which is so common that it is counted here instead of in the sketches.
+ */
+export const REUSED_CONNECTIONS = 4;
+export const SINGLE_CHUNK_RESPONSES = 5;
+/** This field is 1 while an arrival has been claimed but is neither started nor dropped yet. */
 export const CLAIMED = 6;
 export const DROPPED = 7;
 export const SCENARIO_FIELDS = DROPPED + DROP_REASONS.length;
@@ -34,7 +37,7 @@ export const FAILED = 1;
 export const SENT = 2;
 export const RECEIVED = 3;
 export const UNANSWERED = 4;
-/** One counter per status class and outcome, then one per kind of error. */
+/** A step has one counter for each status class and outcome, followed by one for each kind of error. */
 export const OUTCOME = 5;
 export const ERROR = OUTCOME + OUTCOMES;
 export const STEP_FIELDS = ERROR + ERROR_KINDS.length;
@@ -45,7 +48,7 @@ export const INTERVAL_REQUESTS = 2;
 export const INTERVAL_FAILED = 3;
 export const INTERVAL_FIELDS = 4;
 
-/** Offsets, in Float64 elements, of the parts of an arena. */
+/** The offsets of an arena's sections, in Float64 elements. */
 export interface Layout {
   readonly steps: number;
   readonly checks: number;

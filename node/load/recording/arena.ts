@@ -1,4 +1,5 @@
-// Everything one worker counts in one run, in shared memory: the worker writes, the main thread reads at any time.
+// An arena holds one worker's counts for one run in shared memory. The worker writes, and the main thread reads at any
+// time.
 
 import {
   DROP_REASONS,
@@ -26,7 +27,7 @@ import {
   INTERVAL_FIELDS,
   INTERVAL_REQUESTS,
   INTERVAL_STARTED,
-  KEPT,
+  REUSED_CONNECTIONS,
   type Layout,
   layoutOf,
   OUTCOME,
@@ -39,13 +40,13 @@ import {
   STATUS_CODES,
   STEP_FIELDS,
   UNANSWERED,
-  WHOLE,
+  SINGLE_CHUNK_RESPONSES,
 } from "./arena-layout.ts";
 
 const SENDING = PHASES.indexOf("sending");
 const RECEIVING = PHASES.indexOf("receiving");
 
-/** What an interval of the series counted, but for its durations. */
+/** The counters of one time series interval, without its durations. */
 export interface IntervalCounts {
   readonly started: number;
   readonly dropped: number;
@@ -53,32 +54,38 @@ export interface IntervalCounts {
   readonly failed: number;
 }
 
-/** Iterations over all scenarios. */
+/** Iteration counts, summed over all scenarios. */
 export interface Ledger {
   readonly scheduled: number;
   readonly started: number;
-  /** Due and not started because the worker came too late or held as many as it can. */
+  /** The iterations that were due but not started because the worker was late or at its in-flight limit. */
   readonly missed: number;
 }
 
-/** Drop reasons that are the generator's own limits. */
+/** These drop reasons are caused by the generator's own limits. */
 const MISSED = (["late", "no_connection"] as const).map((reason) => DROP_REASONS.indexOf(reason));
 
-/** Memory for a new arena, zeroed. */
+/** Allocates zeroed memory for a new arena. */
 export function allocateArena(shape: ArenaShape): SharedArrayBuffer {
   const layout = layoutOf(shape);
   return new SharedArrayBuffer(layout.floats * 8 + layout.sketches * BUCKETS * 4);
 }
 
-/** A view of an arena. Numbers are Float64, exact up to 2^53; there is one writer, so plain stores do. */
+/**
+ * Reads and writes an arena's memory. Counters are Float64 and exact up to 2^53. Plain stores suffice, because there is
+ * only one writer.
+ */
 export class Arena {
   readonly shape: ArenaShape;
   readonly #layout: Layout;
   readonly #numbers: Float64Array;
   readonly #scenarioSketches: readonly (readonly [Sketch, Sketch])[];
-  /** By scenario, by index in PHASES. */
+  /** The sketches of request phases, indexed by scenario and then by position in PHASES. */
   readonly #phases: readonly (readonly Sketch[])[];
-  /** By step: durations of requests that succeeded, latency, waiting, durations of those that failed. */
+  /**
+   * Each step has four sketches: duration of successful requests, latency, waiting time and duration of failed
+   * requests.
+   */
   readonly #stepSketches: readonly (readonly [Sketch, Sketch, Sketch, Sketch])[];
 
   constructor(shape: ArenaShape, memory: SharedArrayBuffer) {
@@ -97,7 +104,7 @@ export class Arena {
     this.#stepSketches = Array.from({ length: shape.steps }, () => [sketch(), sketch(), sketch(), sketch()] as const);
   }
 
-  /** An iteration started, `pacingMs` after it was due; null where nothing is due at a certain time. */
+  /** Counts an iteration that started `pacingMs` after it was due. `pacingMs` is null in the closed model. */
   started(scenario: number, interval: number, pacingMs: number | null): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + STARTED]!++;
@@ -106,7 +113,7 @@ export class Arena {
     this.#count(interval, INTERVAL_STARTED);
   }
 
-  /** Arrivals were due and did not start; `reason` by index in DROP_REASONS. */
+  /** Counts iterations that were due but did not start. `reason` is an index into DROP_REASONS. */
   dropped(scenario: number, interval: number, reason: number, times = 1): void {
     const at = scenario * SCENARIO_FIELDS;
     this.#numbers[at + DROPPED + reason]! += times;
@@ -123,7 +130,7 @@ export class Arena {
     this.#numbers[scenario * SCENARIO_FIELDS + INTERRUPTED]!++;
   }
 
-  /** A request ended, one way or another; `status` 0: without an answer. */
+  /** Counts a request that has succeeded or failed. A `status` of 0 means that there was no response. */
   request(step: number, interval: number, failed: boolean, bytesSent: number, bytesReceived: number, status = 0): void {
     const at = this.#layout.steps + step * STEP_FIELDS;
     const numbers = this.#numbers;
@@ -137,7 +144,7 @@ export class Arena {
     this.#count(interval, INTERVAL_FAILED);
   }
 
-  /** A request was given up before it ended, because its iteration had no more time. */
+  /** Counts a request that was aborted because its iteration was interrupted. */
   unanswered(step: number, bytesSent: number, bytesReceived: number): void {
     const at = this.#layout.steps + step * STEP_FIELDS;
     this.#numbers[at + UNANSWERED]!++;
@@ -145,29 +152,29 @@ export class Arena {
     this.#numbers[at + RECEIVED]! += bytesReceived;
   }
 
-  /** How long a request took; `waitingMs` is negative when no byte of an answer came. */
+  /** Records the timings of a request. `waitingMs` is negative if no byte of a response arrived. */
   timings(step: number, durationMs: number, latencyMs: number, waitingMs: number, failed = false): void {
     const [okDuration, latency, waiting, failedDuration] = this.#stepSketches[step]!;
     const tookMs = durationMs > 0 ? durationMs : 0;
     const bucket = bucketOf(tookMs);
     (failed ? failedDuration : okDuration).recordIn(bucket, tookMs);
-    // In a closed model it is the same.
+    // Latency equals duration in the closed model, so the bucket need not be computed twice.
     if (latencyMs === durationMs) latency.recordIn(bucket, tookMs);
     else latency.record(latencyMs);
     if (waitingMs >= 0) waiting.record(waitingMs);
   }
 
   /**
-   * What the time of a request that was written went into, but for waiting. `setup` is null if its connection was open
-   * already; `receivingMs` is negative when no byte of an answer came.
+   * Records all phases of a written request except waiting. `setup` is null if the connection was reused, and
+   * `receivingMs` is negative if no byte of a response arrived.
    */
   phases(scenario: number, setup: Setup | null, sendingMs: number, receivingMs: number): void {
     const at = scenario * SCENARIO_FIELDS;
-    if (setup === null) this.#numbers[at + KEPT]!++;
+    if (setup === null) this.#numbers[at + REUSED_CONNECTIONS]!++;
     else this.#setUp(scenario, setup);
     const sketches = this.#phases[scenario]!;
     sketches[SENDING]!.record(sendingMs);
-    if (receivingMs === 0) this.#numbers[at + WHOLE]!++;
+    if (receivingMs === 0) this.#numbers[at + SINGLE_CHUNK_RESPONSES]!++;
     else if (receivingMs > 0) sketches[RECEIVING]!.record(receivingMs);
   }
 
@@ -179,13 +186,15 @@ export class Arena {
     this.#numbers[this.#layout.status + (code > 0 && code < STATUS_CODES ? code : 0)]!++;
   }
 
-  /** `kind` by index in ERROR_KINDS. */
+  /** Counts a request error. `kind` is an index into ERROR_KINDS. */
   error(kind: number, step: number): void {
     this.#numbers[this.#layout.errors + kind]!++;
     this.#numbers[this.#layout.steps + step * STEP_FIELDS + ERROR + kind]!++;
   }
 
-  /** Swarm time up to which a scenario's arrivals are dealt with; 0 if the worker has not come to it yet. */
+  /**
+   * Returns the swarm time up to which a scenario's arrivals have been handled, or 0 if the worker has not set it yet.
+   */
   resumeAtMs(scenario: number): number {
     return this.#numbers[scenario * SCENARIO_FIELDS + RESUME_AT]!;
   }
@@ -195,8 +204,9 @@ export class Arena {
   }
 
   /**
-   * An arrival or an iteration is taken, and is started or dropped at once; the next one is due at `resumeAtMs`. Both are
-   * noted without a call between them: a thread ends at calls and loops only, so never with one of the two.
+   * Claims an arrival or iteration that is about to be started or dropped. The next one is due at `resumeAtMs`. A
+   * thread can be terminated only at calls and loops, and there is none between the two stores, so both or neither take
+   * effect.
    */
   take(scenario: number, resumeAtMs = 0): void {
     const at = scenario * SCENARIO_FIELDS;
@@ -204,7 +214,10 @@ export class Arena {
     this.#numbers[at + CLAIMED] = 1;
   }
 
-  /** The writer is gone: what it had in hand was started, and what it had in flight counts as interrupted. */
+  /**
+   * Balances the ledger after the writer has exited. A claimed iteration counts as started, and all iterations in
+   * flight count as interrupted.
+   */
   abandon(): void {
     for (let scenario = 0; scenario < this.shape.scenarios; scenario++) {
       const at = scenario * SCENARIO_FIELDS;
@@ -215,7 +228,7 @@ export class Arena {
     }
   }
 
-  /** Actual start -> last byte, over all steps. */
+  /** Returns the request durations (actual start to last byte), merged over all steps. */
   overall(): SketchData {
     const durations = this.#stepSketches.flatMap(([ok, , , failed]) => [ok.extract(), failed.extract()]);
     return durations.reduce(mergeSketch, EMPTY_SKETCH);
@@ -232,7 +245,7 @@ export class Arena {
     return { scheduled: started + dropped, started, missed };
   }
 
-  /** Intended start -> actual start, over all scenarios. */
+  /** Returns the pacing errors (intended start to actual start), merged over all scenarios. */
   pacing(): SketchData {
     return this.#scenarioSketches.reduce((sum, [, pacing]) => mergeSketch(sum, pacing.extract()), EMPTY_SKETCH);
   }
@@ -249,8 +262,8 @@ export class Arena {
   }
 
   /**
-   * `details`: read before by whoever wants both. The durations then contain exactly those of failed requests that stand
-   * there, although the worker goes on counting.
+   * Returns the totals. A caller that also needs the details reads them first and passes them in. The totals then
+   * contain exactly the failed durations that the details do, even though the worker keeps counting.
    */
   totals(details?: readonly StepDetail[]): Totals {
     const { scenarios, steps, checks } = this.shape;
@@ -270,7 +283,7 @@ export class Arena {
     };
   }
 
-  /** By step, what the totals do not tell. */
+  /** Returns each step's breakdown by outcome and error kind, which the totals do not include. */
   details(): StepDetail[] {
     return this.#stepSketches.map(([, , , failedDuration], step) => {
       const at = this.#layout.steps + step * STEP_FIELDS;
@@ -284,7 +297,7 @@ export class Arena {
     const at = index * SCENARIO_FIELDS;
     const numbers = this.#numbers;
     const [duration, pacing] = this.#scenarioSketches[index]!;
-    // Ends before starts, and `scheduled` as a sum: so the ledger balances even while the worker goes on counting.
+    // Ends are read before starts and `scheduled` is derived as a sum, so the ledger balances while the worker counts.
     const completed = numbers[at + COMPLETED]!;
     const interrupted = numbers[at + INTERRUPTED]!;
     const started = numbers[at + STARTED]!;
@@ -318,10 +331,10 @@ export class Arena {
     tls!.record(tlsMs);
   }
 
-  /** How often a phase took no time and was counted beside its sketch. */
+  /** Returns how often a phase took zero time and was counted outside its sketch. */
   #zerosOf(at: number, phase: number): number {
     if (phase === SENDING) return 0;
-    return this.#numbers[at + (phase === RECEIVING ? WHOLE : KEPT)]!;
+    return this.#numbers[at + (phase === RECEIVING ? SINGLE_CHUNK_RESPONSES : REUSED_CONNECTIONS)]!;
   }
 
   #count(interval: number, field: number, times = 1): void {

@@ -1,4 +1,4 @@
-// What the load threads show of themselves in a run, second by second.
+// Diagnoses once a second whether each load thread is keeping up with a run.
 
 import type { EventLoopUtilization } from "node:perf_hooks";
 import { type CpuQuota, cpuQuota, throttling } from "../../metrics/catalogue/cgroup.ts";
@@ -7,61 +7,61 @@ import { type GeneratorVerdict, type Signs, verdictOf } from "../../metrics/self
 import { differenceOf, EMPTY_SKETCH, quantile, sketchCount } from "../../metrics/sketch.ts";
 import type { Arena, Ledger } from "./arena.ts";
 
-/** A load thread as far as it shows how busy it is. */
-export interface Busy {
+/** The part of a Worker that reports its event loop utilization. */
+export interface MonitoredThread {
   readonly performance: {
     eventLoopUtilization(now?: EventLoopUtilization, before?: EventLoopUtilization): EventLoopUtilization;
   };
 }
 
-/** A load thread in the last second. */
-export interface Diagnosed extends Signs {
+/** The measurements of one load thread over the last second, and the verdict on them. */
+export interface ThreadDiagnosis extends Signs {
   readonly verdict: GeneratorVerdict;
 }
 
-/** Where a thread stood a second ago. */
-interface Mark {
-  readonly thread: Busy | null;
+/** A thread's cumulative counters at the time of one sample. */
+interface Sample {
+  readonly thread: MonitoredThread | null;
   readonly utilization: EventLoopUtilization | null;
   readonly ledger: Ledger;
   readonly pacing: SketchData;
 }
 
-const NOTHING: Ledger = { scheduled: 0, started: 0, missed: 0 };
+const EMPTY_LEDGER: Ledger = { scheduled: 0, started: 0, missed: 0 };
 
-/** No thread is there: it is being replaced, and nothing is started. */
-const ABSENT = 1;
+/** A thread that is being replaced starts nothing, so it counts as fully utilized. */
+const ABSENT_UTILIZATION = 1;
 
 export class RunDiagnosis {
   readonly #quota: CpuQuota;
   readonly #readThrottled: () => number;
   #throttled: number;
-  #marks: (Mark | undefined)[] = [];
+  #samples: (Sample | undefined)[] = [];
 
-  /** `readThrottled`: how often the process has used up its quota so far. */
+  /** `readThrottled` returns how often the process has exhausted its CPU quota so far. */
   constructor(readThrottled?: () => number) {
     this.#quota = cpuQuota();
     this.#readThrottled = readThrottled ?? (() => throttling(this.#quota)?.periods ?? 0);
     this.#throttled = this.#readThrottled();
   }
 
-  /** What has happened since the last call, or since the beginning, by thread. */
-  look(threads: readonly { readonly arena: Arena; readonly thread: Busy | null }[]): Diagnosed[] {
+  /** Diagnoses each thread for the period since the last call, or since the start on the first call. */
+  sample(threads: readonly { readonly arena: Arena; readonly thread: MonitoredThread | null }[]): ThreadDiagnosis[] {
     const throttledBefore = this.#throttled;
     this.#throttled = this.#readThrottled();
     return threads.map(({ arena, thread }, index) => {
-      const mark = this.#marks[index];
+      const previous = this.#samples[index];
       const utilization = thread?.performance.eventLoopUtilization() ?? null;
-      const now: Mark = { thread, utilization, ledger: arena.ledger(), pacing: arena.pacing() };
-      this.#marks[index] = now;
-      const signs = signsOf(now, mark, this.#throttled - throttledBefore);
+      const now: Sample = { thread, utilization, ledger: arena.ledger(), pacing: arena.pacing() };
+      this.#samples[index] = now;
+      const signs = signsOf(now, previous, this.#throttled - throttledBefore);
       return { ...signs, verdict: verdictOf(signs) };
     });
   }
 }
 
-function signsOf(now: Mark, before: Mark | undefined, throttled: number): Signs {
-  const { scheduled, started, missed } = before?.ledger ?? NOTHING;
+function signsOf(now: Sample, before: Sample | undefined, throttled: number): Signs {
+  const { scheduled, started, missed } = before?.ledger ?? EMPTY_LEDGER;
   const pacing = differenceOf(now.pacing, before?.pacing ?? EMPTY_SKETCH);
   return {
     utilization: utilizationOf(now, before),
@@ -73,9 +73,12 @@ function signsOf(now: Mark, before: Mark | undefined, throttled: number): Signs 
   };
 }
 
-/** Since the last look; a thread that was not there then began in between, which takes all it has and says nothing. */
-function utilizationOf({ thread, utilization }: Mark, before: Mark | undefined): number {
-  if (thread === null || utilization === null) return ABSENT;
+/**
+ * Returns the utilization since the last sample. A new thread reports 0, because starting up keeps it fully busy and
+ * says nothing about the load.
+ */
+function utilizationOf({ thread, utilization }: Sample, before: Sample | undefined): number {
+  if (thread === null || utilization === null) return ABSENT_UTILIZATION;
   if (before?.thread !== thread || before.utilization === null) return 0;
   return thread.performance.eventLoopUtilization(utilization, before.utilization).utilization;
 }

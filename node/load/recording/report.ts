@@ -1,4 +1,4 @@
-// What one agent reports on one run: its workers' arenas as one.
+// Merges the arenas of an agent's workers into that agent's report on one run.
 
 import { emptyTotals, mergeDetails, mergeTotals } from "../../metrics/merge.ts";
 import {
@@ -16,16 +16,16 @@ import type { Assignment } from "../../plan/schedule/schedule.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
 import { allocateArena, Arena } from "./arena.ts";
-import { type Busy, type Diagnosed, RunDiagnosis } from "./diagnosis.ts";
+import { type MonitoredThread, type ThreadDiagnosis, RunDiagnosis } from "./diagnosis.ts";
 import { shapeOf } from "./shape.ts";
 
-/** What this agent has counted of a run since its start, for its own metrics. */
+/** This agent's cumulative counts for a run, which it exports as its own metrics. */
 export interface Measured {
   readonly assignment: Assignment;
   readonly totals: Totals;
   readonly details: readonly StepDetail[];
-  /** The load threads in the last second of the run. */
-  readonly threads: readonly Diagnosed[];
+  /** The diagnosis of each load thread for the latest second of the run. */
+  readonly threads: readonly ThreadDiagnosis[];
 }
 
 export class RunReport {
@@ -36,16 +36,16 @@ export class RunReport {
   readonly #widthMs: number;
   readonly #arenas: Arena[] = [];
   #sequence = 0;
-  /** Last interval of the report before. */
+  /** The index of the last interval in the previous report. */
   #reported = 0;
-  /** How much had happened in each interval when it was last sent. */
+  /** The number of events that each interval had when it was last sent. */
   readonly #sent: number[] = [];
-  /** All durations reported so far, and which of them fell into which interval. */
+  /** `#overall` holds all request durations sampled so far, and `#durations` splits them by interval. */
   #overall: SketchData = EMPTY_SKETCH;
   readonly #durations: SketchData[] = [];
   readonly #diagnosis = new RunDiagnosis();
-  #threads: readonly Diagnosed[] = [];
-  /** By interval, how many of its seconds were judged how, by index in GENERATOR_VERDICTS. */
+  #threads: readonly ThreadDiagnosis[] = [];
+  /** For each interval, the number of seconds that got each verdict, in the order of GENERATOR_VERDICTS. */
   readonly #verdicts: number[][] = [];
 
   constructor(run: string, member: string, plan: Plan, startAtMs: number) {
@@ -56,7 +56,7 @@ export class RunReport {
     this.#widthMs = intervalMs(durationMs(plan));
   }
 
-  /** Memory for one more worker. */
+  /** Allocates the arena for one more worker. */
   addArena(): { arena: Arena; memory: SharedArrayBuffer } {
     const memory = allocateArena(this.shape);
     const arena = new Arena(this.shape, memory);
@@ -65,8 +65,9 @@ export class RunReport {
   }
 
   /**
-   * Puts the durations since the last call into the latest interval in which requests ended. Called at the end of an
-   * interval, that is the right one to within the time by which the call is late. Returns that interval and the current.
+   * Assigns the durations recorded since the last call to the latest interval in which requests ended. When called at
+   * the end of an interval, this is accurate to within the delay of the call. Returns that interval as `busy` and the
+   * current one as `last`.
    */
   sample(atMs: number): { busy: number; last: number } {
     const last = this.#intervalAt(atMs);
@@ -79,20 +80,24 @@ export class RunReport {
     return { busy, last };
   }
 
-  /** Judges the second that has just ended, by what each thread shows of itself. */
-  diagnose(threads: readonly { readonly arena: Arena; readonly thread: Busy | null }[], atMs: number): void {
-    this.#threads = this.#diagnosis.look(threads);
+  /** Diagnoses the threads for the second that has just ended, and records the worst verdict. */
+  diagnose(threads: readonly { readonly arena: Arena; readonly thread: MonitoredThread | null }[], atMs: number): void {
+    this.#threads = this.#diagnosis.sample(threads);
     const verdict = GENERATOR_VERDICTS.indexOf(worstVerdict(this.#threads.map((thread) => thread.verdict)));
     (this.#verdicts[this.#intervalAt(atMs)] ??= GENERATOR_VERDICTS.map(() => 0))[verdict]!++;
   }
 
-  /** Everything up to swarm time `atMs`. Starts, drops, requests and failures stand in the interval in which they happened. */
+  /**
+   * Returns the results up to swarm time `atMs`. Starts, drops, requests and failures are attributed to the interval in
+   * which they happened.
+   */
   snapshot(atMs: number, done: boolean): Snapshot {
     const { busy, last } = this.sample(atMs);
     const points: Point[] = [];
     for (let index = 0; index <= last; index++) {
       const point = this.#point(index);
-      // After a stall the worker drops arrivals of intervals long past, so each one is looked at.
+      // Every interval is checked for changes, because after a stall the worker drops arrivals of much earlier
+      // intervals.
       const events = point.started + point.dropped + point.requests + point.failed;
       if (done || index >= last - 1 || index === busy || events !== this.#sent[index]) points.push(point);
       this.#sent[index] = events;
@@ -102,7 +107,7 @@ export class RunReport {
     return { run: this.#run, member: this.#member, sequence: ++this.#sequence, atMs, done, totals, points };
   }
 
-  /** Everything counted so far. */
+  /** Returns everything that has been counted so far, for the agent's metrics. */
   measure(assignment: Assignment): Measured {
     const details = this.#arenas.map((arena) => arena.details());
     return {
@@ -118,7 +123,7 @@ export class RunReport {
     return Math.min(this.shape.intervals - 1, Math.max(0, current));
   }
 
-  /** `details` by arena, if they have been read. */
+  /** Merges the totals of all arenas. `details` holds each arena's step details, if the caller has read them. */
   #totals(details: readonly StepDetail[][] = []): Totals {
     return this.#arenas.reduce((sum, arena, i) => mergeTotals(sum, arena.totals(details[i])), emptyTotals(this.shape));
   }

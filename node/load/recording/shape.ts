@@ -1,12 +1,14 @@
-// What a plan needs counted: its steps and checks in order, and the intervals of its series.
+// Computes the arena dimensions for a plan: the numbers of scenarios, steps, checks and time series intervals.
 
 import { intervalMs } from "../../metrics/results.ts";
 import { durationMs, endMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
 
-/** Series intervals kept for the time after the plan's end; answers later than that count in the last one. */
-const CLOSING_INTERVALS = 120;
+/**
+ * At most this many intervals are reserved for the time after the plan's end. Later responses count in the last one.
+ */
+const MAX_CLOSING_INTERVALS = 120;
 
 export function shapeOf(plan: Plan): ArenaShape {
   let steps = 0;
@@ -19,7 +21,7 @@ export function shapeOf(plan: Plan): ArenaShape {
     }
   }
   const widthMs = intervalMs(durationMs(plan));
-  const closing = Math.min(CLOSING_INTERVALS, Math.ceil((endMs(plan) - durationMs(plan)) / widthMs));
+  const closing = Math.min(MAX_CLOSING_INTERVALS, Math.ceil((endMs(plan) - durationMs(plan)) / widthMs));
   const intervals = Math.max(1, Math.ceil(durationMs(plan) / widthMs)) + closing + 1;
   return { scenarios: plan.scenarios.length, steps, checks, intervals };
 }

@@ -1,20 +1,23 @@
-// Alarms with a resolution of a fifth of a millisecond: a pacer thread sleeps in the kernel and wakes the load threads.
+// Alarms with a resolution of 0.2 ms: a pacer thread sleeps in the kernel and wakes the load threads.
 //
-// A load thread must not sleep in Atomics.wait: answers would lie unread, and durations would seem up to 18 times as
-// long. Its own timers have a resolution of a millisecond. So another thread waits for it, and wakes it by notify.
+// A load thread's own timers have a resolution of 1 ms. It must not sleep in Atomics.wait, because responses would stay
+// unread and durations would appear up to 18 times as long. The pacer thread therefore waits on its behalf and wakes it
+// with Atomics.notify.
 
 import { monotonicMs } from "../base/clock.ts";
 
-/** Shortest sleep of the pacer thread. Shorter costs it more CPU (0.15 of a core at 0.2 ms), and gains little. */
-const TICK_MS = 0.2;
-/** Longest sleep, so that a thread that has nothing to do is seen to live. */
-const MAX_MS = 100;
+/**
+ * The pacer thread sleeps at least this long. A shorter sleep gains little and costs more CPU (0.15 cores at 0.2 ms).
+ */
+const MIN_SLEEP_MS = 0.2;
+/** The pacer thread sleeps at most this long, so that it shows activity even when no alarm is set. */
+const MAX_SLEEP_MS = 100;
 
-/** Int32 fields: the bell of the pacer thread, then how often each load thread was woken. */
-const BELL = 0;
+/** The Int32 fields are the signal that wakes the pacer thread, followed by a wake-up count for each load thread. */
+const PACER_SIGNAL = 0;
 const WOKEN = 1;
 
-/** Memory for the alarms of so many load threads. */
+/** Allocates the shared memory for the alarms of `threads` load threads. */
 export function allocateAlarms(threads: number): SharedArrayBuffer {
   const memory = new SharedArrayBuffer(8 * (1 + threads) + 4 * (WOKEN + threads));
   new Float64Array(memory, 0, 1 + threads).fill(Number.POSITIVE_INFINITY);
@@ -22,7 +25,10 @@ export function allocateAlarms(threads: number): SharedArrayBuffer {
 }
 
 interface Fields {
-  /** Until when the pacer thread sleeps, then when each load thread wants to be woken. Monotonic milliseconds. */
+  /**
+   * The first entry is when the pacer thread wakes next, and the rest are the load threads' alarm times. All are
+   * monotonic milliseconds.
+   */
   readonly atMs: Float64Array;
   readonly signals: Int32Array;
 }
@@ -35,34 +41,34 @@ function fieldsOf(memory: SharedArrayBuffer): Fields {
   };
 }
 
-/** A full fence: what was written before is seen by others before what is read after was read. */
+/** A full memory fence: other threads see earlier writes before any later read happens. Returns the pacer signal. */
 function fence(signals: Int32Array): number {
-  return Atomics.add(signals, BELL, 0);
+  return Atomics.add(signals, PACER_SIGNAL, 0);
 }
 
-/** The alarm of one load thread. */
+/** The alarm with which the pacer thread wakes one load thread. */
 export class Alarm {
   readonly #fields: Fields;
   readonly #index: number;
   readonly #onAlarm: () => void;
   #isWaiting = false;
 
-  /** `onAlarm` is called once the time has come, at the earliest when the event loop turns. */
+  /** `onAlarm` is called from the event loop once the alarm time has been reached. */
   constructor(memory: SharedArrayBuffer, index: number, onAlarm: () => void) {
     this.#fields = fieldsOf(memory);
     this.#index = index;
     this.#onAlarm = onAlarm;
   }
 
-  /** Instead of any time set before. Nothing comes of it while no pacer thread runs. */
+  /** Sets the alarm, replacing any earlier time. The alarm fires only while a pacer thread is running. */
   set(atMs: number): void {
     const { atMs: times, signals } = this.#fields;
     times[1 + this.#index] = atMs;
     this.#wait();
     fence(signals);
     if (atMs >= times[0]!) return;
-    Atomics.add(signals, BELL, 1);
-    Atomics.notify(signals, BELL);
+    Atomics.add(signals, PACER_SIGNAL, 1);
+    Atomics.notify(signals, PACER_SIGNAL);
   }
 
   #wait(): void {
@@ -70,7 +76,8 @@ export class Alarm {
     const { signals } = this.#fields;
     const at = WOKEN + this.#index;
     const wait = Atomics.waitAsync(signals, at, Atomics.load(signals, at));
-    // Never at once: nobody wakes a thread that has not set a time, and it has set none since it was woken.
+    // The wait is always asynchronous in practice: a thread is woken only for an alarm that it has set, and this thread
+    // has set none since it was last woken.
     if (!wait.async) return;
     this.#isWaiting = true;
     void wait.value.then(() => {
@@ -80,8 +87,8 @@ export class Alarm {
   }
 }
 
-/** What the pacer thread does, again and again: wakes those whose time has come and sleeps until the next one's. */
-export class Ringer {
+/** The loop body of the pacer thread. Each turn wakes the load threads that are due and sleeps until the next alarm. */
+export class AlarmScheduler {
   readonly #fields: Fields;
 
   constructor(memory: SharedArrayBuffer) {
@@ -90,11 +97,11 @@ export class Ringer {
 
   turn(): void {
     const { atMs: times, signals } = this.#fields;
-    // Whoever sets a time from here on rings the bell, and then there is no sleep.
+    // From here on, any thread that sets an alarm also changes the signal, which cancels the sleep below.
     times[0] = Number.POSITIVE_INFINITY;
-    const bell = fence(signals);
+    const signal = fence(signals);
     const nowMs = monotonicMs();
-    let nextMs = nowMs + MAX_MS;
+    let nextMs = nowMs + MAX_SLEEP_MS;
     for (let i = 1; i < times.length; i++) {
       const dueMs = times[i]!;
       if (dueMs > nowMs) {
@@ -105,7 +112,7 @@ export class Ringer {
       Atomics.add(signals, WOKEN + i - 1, 1);
       Atomics.notify(signals, WOKEN + i - 1);
     }
-    times[0] = Math.max(nextMs, nowMs + TICK_MS);
-    Atomics.wait(signals, BELL, bell, times[0] - nowMs);
+    times[0] = Math.max(nextMs, nowMs + MIN_SLEEP_MS);
+    Atomics.wait(signals, PACER_SIGNAL, signal, times[0] - nowMs);
   }
 }

@@ -1,27 +1,30 @@
-// The threads in which V8 compiles and collects garbage, four for the whole process: they yield to whoever makes the load.
+// Lowers the priority of V8's four compiler and garbage collector threads, so that they yield to the load threads.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { getPriority, setPriority } from "node:os";
 
 /**
- * By how much they are nicer than the process; that needs no privilege. 0: while the code of a run is being compiled, four of
- * them take four fifths of a core from the load thread that shares it, and arrivals of the first second are dropped. 10 and
- * more: a load thread that waits for one of them in a garbage collection waits for as long as others keep the cores busy
- * (measured with two threads at their limit on two cores: 12 to 20 ms at most with 5, 31 to 144 ms with 10, 470 ms with 19).
+ * The helper threads' nice value is raised by this much, which needs no privilege. With 0, the four helpers take four
+ * fifths of a shared core from a load thread while a run's code is compiled, and arrivals are dropped in the first
+ * second. With 10 or more, a load thread that waits for a helper during garbage collection stalls while other threads
+ * keep the cores busy. With two saturated threads on two cores, the longest measured stalls were 12 to 20 ms with 5, 31
+ * to 144 ms with 10, and 470 ms with 19.
  */
-export const NICER_BY = 5;
+export const NICE_INCREMENT = 5;
 
-const NICEST = 19;
+const MAX_NICE = 19;
 const TASKS = "/proc/self/task";
-/** Part of their name, which was `V8Worker` and `node-V8Worker` so far. */
+/** Helper threads are named `V8Worker` or `node-V8Worker`, depending on the Node version. */
 const HELPER = "V8Worker";
 
-/** Lowers their priority. Where that is not possible nothing happens: the load goes on, a little less evenly. */
+/**
+ * Lowers the priority of V8's helper threads. Failures are ignored, because the load is then only a little less even.
+ */
 export function lowerHelperThreads(): void {
   if (process.platform !== "linux") return;
   try {
-    const nice = Math.min(NICEST, getPriority() + NICER_BY);
-    // On Linux each thread has its own nice value, and its id is taken for that of a process.
+    const nice = Math.min(MAX_NICE, getPriority() + NICE_INCREMENT);
+    // On Linux each thread has its own nice value, and setPriority accepts a thread id as a process id.
     for (const task of readdirSync(TASKS)) if (nameOf(task).includes(HELPER)) setPriority(Number(task), nice);
   } catch {}
 }

@@ -1,4 +1,4 @@
-// What the main thread and the workers of the load engine say to each other.
+// The messages between the load engine's main thread and its workers.
 
 import type { Factor } from "../../plan/schedule/scaling.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
@@ -7,24 +7,24 @@ import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { ArenaShape } from "../recording/arena-layout.ts";
 
-/** What a worker is told when it is created. */
+/** The settings that a worker receives when it is created. */
 export interface WorkerSettings {
-  /** Local time = monotonic milliseconds + this. */
+  /** Local time is monotonic milliseconds plus this base. */
   readonly clockBaseMs: number;
-  /** Swarm time and the lease, as they change (clock.ts). */
+  /** The shared memory that holds the current swarm time offset and lease (clock.ts). */
   readonly clock: SharedArrayBuffer;
   readonly guard: GuardPolicy;
-  /** Number of the thread among those of the agent. */
+  /** The index of this thread among the agent's load threads. */
   readonly index: number;
-  /** For `precision: high` (alarm.ts). */
+  /** The shared memory of the alarms that `precision: high` uses (alarm.ts). */
   readonly alarms: SharedArrayBuffer;
-  /** One Int32 that the thread counts up while its event loop turns (watchdog.ts). */
+  /** One Int32 that the thread keeps incrementing while its event loop is responsive (watchdog.ts). */
   readonly pulse: SharedArrayBuffer;
-  /** What the thread holds open (open-count.ts). */
+  /** The shared counters of the thread's open connections and in-flight requests (open-count.ts). */
   readonly connections: SharedArrayBuffer;
 }
 
-/** A run begins for this worker, perhaps in the middle. Times are swarm time. */
+/** Starts a run in a worker, possibly partway through the run. All times are in swarm time. */
 export interface StartMessage {
   readonly kind: "start";
   readonly run: string;
@@ -32,13 +32,16 @@ export interface StartMessage {
   readonly startAtMs: number;
   readonly endAtMs: number;
   readonly graceMs?: number | undefined;
-  /** Shares of this worker. */
+  /** The shares of this worker over time. */
   readonly segments: readonly Segment[];
-  /** By scenario: what of the circle is this worker's when it starts. */
-  readonly dealt: readonly Stripe[];
-  /** By scenario: arrivals due before are dealt with, or are not this worker's business. */
+  /** For each scenario, the stripe that this worker owns when the scenario starts. */
+  readonly assigned: readonly Stripe[];
+  /** For each scenario, the time before which arrivals are already handled or do not belong to this worker. */
   readonly fromMs: readonly number[];
-  /** By scenario: how far those before have come; null where the executor keeps no such memory (fixed-iterations.ts). */
+  /**
+   * For each scenario, the progress made by this thread's predecessors. It is null unless the scenario has fixed
+   * iterations (fixed-iterations.ts).
+   */
   readonly progress: readonly (SharedArrayBuffer | null)[];
   readonly factors?: readonly Factor[] | undefined;
   readonly ignoresLease: boolean;
@@ -46,7 +49,7 @@ export interface StartMessage {
   readonly memory: SharedArrayBuffer;
 }
 
-/** Another end, another rate or another share of a run that has begun. */
+/** Updates the end, rate or share of a run that the worker already has. */
 export interface RetargetMessage {
   readonly kind: "retarget";
   readonly run: string;
@@ -54,23 +57,25 @@ export interface RetargetMessage {
   readonly graceMs?: number | undefined;
   readonly factors?: readonly Factor[] | undefined;
   readonly segments: readonly Segment[];
-  readonly dealt: readonly Stripe[];
+  readonly assigned: readonly Stripe[];
 }
 
-/** Swarm time has moved: what is due next may be due earlier. */
+/** Wakes a worker after swarm time has shifted, because its next arrival may now be due earlier. */
 export interface WakeMessage {
   readonly kind: "wake";
 }
 
 export type ToWorker = StartMessage | RetargetMessage | WakeMessage;
 
-/** Nothing of the run is in flight in the worker and nothing more will start; its arena does not change any more. */
+/**
+ * Reports that the worker has finished a run: nothing is in flight, nothing more will start, and the arena is final.
+ */
 export interface FinishedMessage {
   readonly kind: "finished";
   readonly run: string;
 }
 
-/** The thread is up and warm. What was told before is dealt with now. */
+/** Reports that the thread has started and warmed up. It now handles the messages that were sent to it earlier. */
 export interface ReadyMessage {
   readonly kind: "ready";
 }

@@ -1,10 +1,10 @@
-// The pacer thread of `precision: high`: it sleeps, and wakes the load threads in time (alarm.ts).
+// The pacer thread for `precision: high`. It sleeps until an alarm is due and then wakes that load thread (alarm.ts).
 
 import { workerData } from "node:worker_threads";
-import { Ringer } from "./alarm.ts";
+import { AlarmScheduler } from "./alarm.ts";
 
-const ringer = new Ringer((workerData as { readonly alarms: SharedArrayBuffer }).alarms);
-// It never returns. The entry (thread.mjs) has something to do before.
+const scheduler = new AlarmScheduler((workerData as { readonly alarms: SharedArrayBuffer }).alarms);
+// The loop never returns, so it is deferred until the entry point (thread.mjs) has flushed the compile cache.
 setImmediate(() => {
-  for (;;) ringer.turn();
+  for (;;) scheduler.turn();
 });

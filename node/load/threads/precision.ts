@@ -1,4 +1,4 @@
-// The pacer thread: there while a run wants `precision: high`.
+// Runs the pacer thread for as long as any run uses `precision: high`.
 
 import { Worker } from "node:worker_threads";
 import { LoadswarmError } from "../../common/errors.ts";
@@ -6,14 +6,14 @@ import { allocateAlarms } from "./alarm.ts";
 
 export class Precision {
   readonly alarms: SharedArrayBuffer;
-  readonly #onFault: (error: Error) => void;
+  readonly #onError: (error: Error) => void;
   readonly #runs = new Set<string>();
   #thread: Worker | null = null;
 
-  /** Without the thread, load threads go by their own timers: what it cannot do is less precise, and shows as pacing error. */
-  constructor(threads: number, onFault: (error: Error) => void) {
+  /** If the pacer thread fails, load threads fall back to their own timers, which shows as a larger pacing error. */
+  constructor(threads: number, onError: (error: Error) => void) {
     this.alarms = allocateAlarms(threads);
-    this.#onFault = onFault;
+    this.#onError = onError;
   }
 
   want(run: string): void {
@@ -38,9 +38,14 @@ export class Precision {
     });
     thread.on("error", (error) => {
       if (this.#thread === thread) this.#thread = null;
-      const message = `the pacer thread crashed, so iterations start to about a millisecond: ${String(error)}`;
-      this.#onFault(
-        new LoadswarmError("INTERNAL", message, "The pacing error of the summary tells how exact they were.", error),
+      const message = `the pacer thread crashed, so iterations now start with a precision of about 1 ms: ${String(error)}`;
+      this.#onError(
+        new LoadswarmError(
+          "INTERNAL",
+          message,
+          "Check the pacing error in the summary to see how precise the starts were.",
+          error,
+        ),
       );
     });
     return thread;

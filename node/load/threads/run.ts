@@ -1,4 +1,4 @@
-// One run in one worker thread: its scenarios side by side.
+// Executes one run in one load thread, with all of its scenarios running concurrently.
 
 import { intervalMs } from "../../metrics/results.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
@@ -10,25 +10,25 @@ import type { SharedClock } from "../base/clock.ts";
 import type { Driver } from "../base/driver.ts";
 import { Gate } from "../base/gate.ts";
 import type { OpenCount } from "../base/open-count.ts";
-import { OpenLoad } from "../executors/arrival-rate.ts";
-import { IterationsLoad } from "../executors/fixed-iterations.ts";
+import { ArrivalRateLoad } from "../executors/arrival-rate.ts";
+import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
-import { ClosedLoad } from "../executors/vus.ts";
+import { VusLoad } from "../executors/vus.ts";
 import { compileFlows, type Flow } from "../flow/flow.ts";
-import { LAPSED_TICK_MS, STARTS_PER_TURN } from "../limits.ts";
+import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN } from "../limits.ts";
 import { Arena } from "../recording/arena.ts";
 import type { RetargetMessage, StartMessage } from "./messages.ts";
 
-/** How often a scenario that starts nothing any more looks whether its last iterations have ended. */
+/** After a scenario's end, the thread checks at this interval whether its last iterations have finished. */
 const CLOSING_TICK_MS = 10;
 
-/** What a run needs of the worker it is in. */
+/** The dependencies that a run gets from its load thread. */
 export interface RunDeps {
   readonly driver: Driver;
   readonly counts: OpenCount;
   readonly worker: WorkerLoad;
   readonly clock: SharedClock;
-  /** Asks for a turn as soon as may be. */
+  /** Schedules a turn as soon as possible. */
   wake(): void;
 }
 
@@ -45,7 +45,7 @@ export class RunLoad {
   readonly #widthMs: number;
   readonly #gate: Gate;
   readonly #parts: readonly Part[];
-  /** The lease had lapsed in the latest turn. */
+  /** True if the lease had lapsed in the latest turn. */
   #lapsed = false;
 
   constructor(start: StartMessage, deps: RunDeps) {
@@ -68,20 +68,20 @@ export class RunLoad {
     return this.#start.run;
   }
 
-  /** Swarm time. */
+  /** The start of the run in swarm time. */
   get startAtMs(): number {
     return this.#start.startAtMs;
   }
 
-  /** Its turns are to come as soon as they are due. */
+  /** True if the run's turns are timed by the pacer thread (`precision: high`). */
   get isPrecise(): boolean {
     return this.#start.plan.precision === "high";
   }
 
-  /** Starts what is due and interrupts what has overrun its time. True if more is due already. */
+  /** Starts due iterations and interrupts those past their graceful stop. Returns true if more are already due. */
   turn(nowMs: number): boolean {
-    // Every scenario has its part of the starts, so that a late one does not starve the others.
-    const limit = Math.max(1, Math.floor(STARTS_PER_TURN / this.#parts.length));
+    // The starts of a turn are divided among the scenarios, so that one that is behind does not starve the rest.
+    const limit = Math.max(1, Math.floor(MAX_STARTS_PER_TURN / this.#parts.length));
     const lease = this.#lease();
     this.#lapsed = nowMs > lease.untilMs;
     let more = false;
@@ -89,11 +89,11 @@ export class RunLoad {
       if (nowMs >= span.hardEndMs && inFlight.size > 0) inFlight.interrupt(() => true);
       if (load.turn(nowMs, limit, lease)) more = true;
     }
-    if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(STARTS_PER_TURN)) more = true;
+    if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(MAX_STARTS_PER_TURN)) more = true;
     return more;
   }
 
-  /** When `turn` has to be called next, swarm time; Infinity if never. */
+  /** Returns the swarm time at which `turn` must be called next, or Infinity if no turn is needed. */
   nextAtMs(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const { load, inFlight, span } of this.#parts) {
@@ -105,7 +105,7 @@ export class RunLoad {
     return this.#gate.waiting > 0 ? Math.min(nextMs, nowMs + LAPSED_TICK_MS) : nextMs;
   }
 
-  /** Nothing is in flight and nothing more will start. */
+  /** Returns true if no iteration is in flight and none will start. */
   isFinished(nowMs: number): boolean {
     return this.#parts.every(({ load, inFlight }) => inFlight.size === 0 && load.isOver(nowMs));
   }
@@ -113,16 +113,16 @@ export class RunLoad {
   retarget(message: RetargetMessage, nowMs: number): void {
     const { plan, startAtMs } = this.#start;
     const lease = this.#lease();
-    const { segments, dealt } = message;
+    const { segments, assigned } = message;
     plan.scenarios.forEach((scenario, index) => {
       const part = this.#parts[index]!;
       part.span = spanOf(scenario, startAtMs, message.endAtMs, message.graceMs);
       const factors = factorsOf(scenario, message.factors);
-      part.load.retarget({ factors, segments, dealt: dealt[index]!, endAtMs: part.span.endMs }, nowMs, lease);
+      part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs: part.span.endMs }, nowMs, lease);
     });
   }
 
-  /** Ends everything in flight where it is. */
+  /** Interrupts all iterations in flight. */
   interrupt(): void {
     for (const { inFlight } of this.#parts) inFlight.interrupt(() => true);
   }
@@ -147,7 +147,7 @@ export class RunLoad {
   }
 }
 
-/** Options that all kinds of load have. */
+/** The options that all executors receive. */
 interface CommonOptions {
   readonly scenario: number;
   readonly span: Span;
@@ -165,14 +165,14 @@ function loadOf(executor: Executor, common: CommonOptions, start: StartMessage, 
   switch (executor.kind) {
     case "constant-arrival-rate":
     case "ramping-arrival-rate":
-      return new OpenLoad({ ...common, executor, fromMs: start.fromMs[scenario]!, clock });
+      return new ArrivalRateLoad({ ...common, executor, fromMs: start.fromMs[scenario]!, clock });
     case "constant-vus":
     case "ramping-vus":
-      return new ClosedLoad({ ...common, executor, clock });
+      return new VusLoad({ ...common, executor, clock });
     case "shared-iterations":
     case "per-vu-iterations": {
-      const dealt = start.dealt[scenario]!;
-      return new IterationsLoad({ ...common, executor, dealt, progress: start.progress[scenario]!, clock });
+      const assigned = start.assigned[scenario]!;
+      return new FixedIterationsLoad({ ...common, executor, assigned, progress: start.progress[scenario]!, clock });
     }
   }
 }

@@ -1,4 +1,4 @@
-// The load threads of an agent: each in its place, watched, and replaced when it crashes or hangs.
+// Starts and watches the load threads of an agent, and replaces a thread that crashes or hangs.
 
 import { Worker } from "node:worker_threads";
 import { LoadswarmError } from "../../common/errors.ts";
@@ -8,92 +8,93 @@ import { lowerHelperThreads } from "./helper-threads.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./messages.ts";
 import { Watchdog, type Watched } from "./watchdog.ts";
 
-/** A worker that crashes again within this time waits for the rest of it, so that crashes cannot follow like sparks. */
+/** A thread is replaced no sooner than this after it was spawned, which prevents a tight crash loop. */
 const RESPAWN_INTERVAL_MS = 1000;
-/** A place whose threads crashed so often before any of them was up will not have one: `prepare` gives up. */
-const HOPELESS_CRASHES = 3;
+/** `prepare` rejects if the threads in one slot crash this many times before any of them becomes ready. */
+const MAX_STARTUP_CRASHES = 3;
 
 /**
- * Room for the young objects of a load thread, MB: three times the four of a semi-space. What a request leaves is dead when the
- * next thousand are; with the 16 that V8 goes up to by and by a thread seems to leak for its first quarter of an hour, and holds
- * 25 MB more. Less would have requests in flight copied twice.
+ * The size of a load thread's young generation in MB, which is three times a semi-space of 4 MB. A request's garbage is
+ * dead a thousand requests later, so this suffices. By default V8 gradually grows a semi-space to 16 MB, so a thread
+ * appears to leak for its first 15 minutes and holds 25 MB more. With a smaller value, the objects of requests in
+ * flight would be copied twice.
  */
-const YOUNG_MB = 12;
+const YOUNG_GENERATION_MB = 12;
 
-/** Makes a load thread. */
+/** Creates a load thread. */
 export type SpawnWorker = (settings: WorkerSettings) => Worker;
 
 export function spawnThread(settings: WorkerSettings): Worker {
-  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_MB };
+  const resourceLimits = { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
   return new Worker(new URL("./thread.mjs", import.meta.url), { workerData: settings, name: "load", resourceLimits });
 }
 
-/** A worker thread's place; the thread in it may be replaced. */
+/** A position in the pool. The slot persists when its thread is replaced. */
 interface Slot {
   readonly index: number;
   worker: Worker | null;
   spawnedAtMs: number;
   respawn: NodeJS.Timeout | null;
-  /** Resolved when the first thread in this place was up. */
+  /** Resolves when the first thread in this slot becomes ready. */
   readonly ready: PromiseWithResolvers<void>;
-  /** Threads that crashed in this place. */
+  /** The number of threads that have crashed in this slot. */
   crashes: number;
-  /** Of all threads that were in this place. */
+  /** The connection and request counters, which accumulate over all threads that have run in this slot. */
   readonly connections: OpenCount;
 }
 
-export interface ThreadsOptions {
+export interface ThreadPoolOptions {
   readonly workers: number;
   readonly settings: Omit<WorkerSettings, "pulse" | "connections" | "index">;
   readonly spawn: SpawnWorker;
   onMessage(index: number, message: FromWorker): void;
-  /** Nothing of what it did goes on. */
+  /** Reports that a thread has exited, which has ended all of its connections and iterations. */
   onCrash(index: number): void;
-  /** Another thread is in its place, and knows nothing. */
+  /** Reports that a replacement thread has been spawned. The new thread knows of no runs yet. */
   onReplaced(index: number): void;
-  onFault(error: Error): void;
+  onError(error: Error): void;
 }
 
-export class LoadThreads {
-  readonly #options: ThreadsOptions;
+export class ThreadPool {
+  readonly #options: ThreadPoolOptions;
   readonly #watchdog = new Watchdog();
   #slots: readonly Slot[] = [];
   #closed = false;
 
-  /** No thread runs before `start`. */
-  constructor(options: ThreadsOptions) {
+  /** No thread is spawned until `start` is called. */
+  constructor(options: ThreadPoolOptions) {
     this.#options = options;
   }
 
-  /** Threads there are or will be. */
+  /** The configured number of threads, whether or not they have started. */
   get count(): number {
     return this.#options.workers;
   }
 
-  /** Does nothing if they run already. */
+  /** Spawns the threads. Does nothing if they are already running. */
   start(): void {
     if (this.#slots.length > 0) return;
     lowerHelperThreads();
     this.#slots = Array.from({ length: this.#options.workers }, (_, index) => this.#slot(index));
   }
 
-  /** Resolves when all are up and warm; rejects if one cannot be started. */
+  /** Starts the threads and resolves when all are warmed up. Rejects if one cannot be started. */
   async prepare(): Promise<void> {
     this.start();
     await Promise.all(this.#slots.map((slot) => slot.ready.promise));
   }
 
-  /** One that is being replaced does not hear of it. */
+  /** Sends a message to a thread. The message is discarded if the thread is being replaced. */
   post(index: number, message: ToWorker): void {
     this.#slots[index]?.worker?.postMessage(message);
   }
 
-  /** The thread in a place; null while it is being replaced. */
+  /** Returns the thread in a slot, or null while it is being replaced. */
   at(index: number): Worker | null {
     return this.#slots[index]?.worker ?? null;
   }
 
-  /** Connections that are open, how many were made since the start, and requests that wait for their answers. */
+  /** Returns the numbers of open connections, of connections made since the start, and of requests in flight. */
   openCounts(): OpenCounts {
     const sum = (of: (count: OpenCount) => number) =>
       this.#slots.reduce((total, slot) => total + of(slot.connections), 0);
@@ -122,7 +123,7 @@ export class LoadThreads {
       crashes: 0,
       connections: new OpenCount(),
     };
-    // Whoever does not wait for it hears of the crashes by onFault.
+    // The rejection may go unobserved, because crashes are also reported through `onError`.
     slot.ready.promise.catch(() => {});
     this.#populate(slot);
     return slot;
@@ -134,12 +135,12 @@ export class LoadThreads {
     const worker = spawn({ ...settings, index: slot.index, pulse, connections: slot.connections.memory });
     slot.worker = worker;
     slot.spawnedAtMs = monotonicMs();
-    let fault: Error | null = null;
+    let failure: Error | null = null;
     const watched: Watched = {
       pulse,
       isUp: false,
       hung: () => {
-        fault = new Error("it hung; does a capture's regular expression backtrack without end?");
+        failure = new Error("it hung; check whether the regular expression of a capture backtracks endlessly");
         void worker.terminate();
       },
     };
@@ -150,11 +151,11 @@ export class LoadThreads {
       slot.ready.resolve();
     });
     worker.on("error", (error) => {
-      fault = error instanceof Error ? error : new Error(String(error));
+      failure = error instanceof Error ? error : new Error(String(error));
     });
     worker.on("exit", (code) => {
       this.#watchdog.unwatch(watched);
-      this.#crashed(slot, fault ?? new Error(`load thread exited with code ${code}`));
+      this.#crashed(slot, failure ?? new Error(`load thread exited with code ${code}`));
     });
   }
 
@@ -162,13 +163,13 @@ export class LoadThreads {
     slot.connections.endAll();
     if (this.#closed) return;
     slot.worker = null;
-    if (++slot.crashes >= HOPELESS_CRASHES) slot.ready.reject(error);
+    if (++slot.crashes >= MAX_STARTUP_CRASHES) slot.ready.reject(error);
     this.#options.onCrash(slot.index);
     const message = `load thread ${slot.index + 1} crashed and is replaced: ${error.message}`;
     const hint = "If this repeats, run the agent with fewer --workers or a smaller plan.";
     const waitMs = slot.spawnedAtMs + RESPAWN_INTERVAL_MS - monotonicMs();
     slot.respawn = setTimeout(() => this.#respawn(slot), Math.max(0, waitMs));
-    this.#options.onFault(new LoadswarmError("INTERNAL", message, hint, error));
+    this.#options.onError(new LoadswarmError("INTERNAL", message, hint, error));
   }
 
   #respawn(slot: Slot): void {

@@ -1,16 +1,16 @@
-// Notices load threads that hang: a capture's regular expression that backtracks for ever stops everything in its thread.
+// Detects load threads that hang, for example because a capture's regular expression backtracks endlessly.
 
-/** How often a thread says that its event loop turns. */
+/** A thread increments its pulse counter at this interval to show that its event loop is responsive. */
 export const PULSE_MS = 250;
 
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /**
- * Silent looks in a row after which a thread counts as hung. Fewer would kill threads of a machine that is merely
- * starved; a process that was stopped as a whole is no matter, because its looks stop as well.
+ * A thread counts as hung after this many consecutive checks without a pulse. A lower value would kill threads on a
+ * machine that is merely overloaded. Suspending the whole process is harmless, because the checks stop too.
  */
-const SILENT_LOOKS = 5;
+const MAX_SILENT_CHECKS = 5;
 
-/** What is watched of a thread: memory it counts up in, whether it is up, and what to do when it hangs. */
+/** A watched thread: its pulse counter, whether it has finished starting, and the callback for when it hangs. */
 export interface Watched {
   readonly pulse: SharedArrayBuffer;
   isUp: boolean;
@@ -18,12 +18,12 @@ export interface Watched {
 }
 
 export class Watchdog {
-  readonly #silent = new Map<Watched, { last: number; looks: number }>();
+  readonly #silent = new Map<Watched, { last: number; silentChecks: number }>();
   #timer: NodeJS.Timeout | null = null;
 
   watch(thread: Watched): void {
-    this.#silent.set(thread, { last: -1, looks: 0 });
-    this.#timer ??= setInterval(() => this.#look(), LOOK_MS).unref();
+    this.#silent.set(thread, { last: -1, silentChecks: 0 });
+    this.#timer ??= setInterval(() => this.#check(), CHECK_INTERVAL_MS).unref();
   }
 
   unwatch(thread: Watched): void {
@@ -34,12 +34,12 @@ export class Watchdog {
     if (this.#timer !== null) clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #check(): void {
     for (const [thread, seen] of this.#silent) {
       const count = new Int32Array(thread.pulse)[0]!;
-      seen.looks = thread.isUp && count === seen.last ? seen.looks + 1 : 0;
+      seen.silentChecks = thread.isUp && count === seen.last ? seen.silentChecks + 1 : 0;
       seen.last = count;
-      if (seen.looks < SILENT_LOOKS) continue;
+      if (seen.silentChecks < MAX_SILENT_CHECKS) continue;
       this.unwatch(thread);
       thread.hung();
     }

@@ -1,4 +1,4 @@
-// A load thread: sleeps until something is due, starts it, and counts what becomes of it in the run's arena.
+// A load thread sleeps until iterations are due, starts them, and records their results in the run's arena.
 
 import { parentPort, workerData } from "node:worker_threads";
 import { SharedClock } from "../base/clock.ts";
@@ -11,11 +11,11 @@ import { warmUp } from "./warmup/first-requests.ts";
 import { WARMUP, WarmupRun } from "./warmup/warmup-run.ts";
 import { PULSE_MS } from "./watchdog.ts";
 
-/** Timers have a resolution of a millisecond; what falls due between two of them is caught up with. */
+/** Timers have a resolution of one millisecond. Arrivals that fall due between two ticks start at the next one. */
 const TICK_MS = 1;
-/** The timer waits so much longer where an alarm is set: it is there in case that nobody rings. */
+/** When an alarm is set, the timer waits this much longer and serves only as a fallback for a missed alarm. */
 const ALARM_GRACE_MS = 2;
-/** Longest sleep, so that a timer far ahead cannot overflow. */
+/** A single sleep is capped at this value, so that a start far in the future cannot overflow the timer. */
 const MAX_SLEEP_MS = 60_000;
 
 const port = parentPort!;
@@ -23,7 +23,7 @@ const { clockBaseMs, clock: memory, guard, pulse, connections, index, alarms } =
 const clock = new SharedClock(clockBaseMs, memory);
 const now = () => clock.nowMs();
 
-// Loaded here and not by the main thread, which has no use for it.
+// The protocol drivers are loaded only here, because the main thread does not need them.
 const { Protocols } = await import("../protocols/protocols.ts");
 const counts = new OpenCount(connections);
 const driver = new Protocols(new TargetGuard(guard), counts);
@@ -31,8 +31,8 @@ const firstDriver = new Protocols(new TargetGuard({ loopbackOnly: true }));
 await warmUp(firstDriver);
 firstDriver.close();
 
-const beats = new Int32Array(pulse);
-setInterval(() => beats[0]!++, PULSE_MS).unref();
+const pulses = new Int32Array(pulse);
+setInterval(() => pulses[0]!++, PULSE_MS).unref();
 
 const deps = { driver, counts, worker: { inFlight: 0, starts: 0 }, clock, wake };
 const runs = new Map<string, RunLoad>();
@@ -46,7 +46,7 @@ function loop(): void {
   if (immediate !== null) clearImmediate(immediate);
   timer = null;
   immediate = null;
-  warmup.look(now());
+  warmup.checkDeadline(now());
   let more = false;
   let nextMs = Number.POSITIVE_INFINITY;
   let preciseMs = Number.POSITIVE_INFINITY;
@@ -61,7 +61,7 @@ function loop(): void {
     if (run.isPrecise) preciseMs = Math.min(preciseMs, dueMs);
     nextMs = Math.min(nextMs, run.isPrecise ? dueMs + ALARM_GRACE_MS : dueMs);
   }
-  // Sockets are read between two batches of starts; a timer would wait, and a microtask would not let go.
+  // setImmediate lets sockets be read between two batches. A timer would add delay, and a microtask would starve I/O.
   if (more) return wake();
   if (nextMs < Number.POSITIVE_INFINITY) timer = setTimeout(loop, sleepMs(nextMs - now()));
   if (preciseMs < Number.POSITIVE_INFINITY) alarm.set(clock.monotonicOf(preciseMs));
@@ -76,7 +76,7 @@ function sleepMs(untilDueMs: number): number {
 }
 
 function finish(run: RunLoad): void {
-  if (run.run === WARMUP) return warmup.endAct();
+  if (run.run === WARMUP) return warmup.endPass();
   runs.delete(run.run);
   driver.end(run.run);
   if (runs.size === 0) driver.close();
@@ -84,7 +84,7 @@ function finish(run: RunLoad): void {
 }
 
 function start(message: StartMessage): void {
-  // Before the first arrival is due, which would wait for it.
+  // The plan's drivers are loaded now, so that the first arrival does not have to wait for them.
   driver.load(message.plan);
   runs.set(message.run, new RunLoad(message, deps));
   warmup.prepare(message);

@@ -1,11 +1,11 @@
-// A bag holds what was put in and not taken out, whatever the order.
+// Tests that a Bag holds exactly the items that were added and not removed, in any order of operations.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Bag, type Bagged } from "../../../node/load/base/bag.ts";
 import { forSeeds } from "../../support/random.ts";
 
-test("a bag holds the same as a Set, and every item knows whether it is in", () => {
+test("a bag holds the same items as a Set, and each item's index shows whether it is in the bag", () => {
   forSeeds(200, (random) => {
     const items: Bagged[] = Array.from({ length: 20 }, () => ({ place: -1 }));
     const bag = new Bag<Bagged>();
@@ -24,7 +24,7 @@ test("a bag holds the same as a Set, and every item knows whether it is in", () 
   });
 });
 
-test("what is in it may be taken out while one goes through it", () => {
+test("items can be removed while iterating over the bag", () => {
   const bag = new Bag<Bagged>();
   for (let i = 0; i < 5; i++) bag.add({ place: -1 });
   let seen = 0;

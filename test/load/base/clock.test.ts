@@ -1,4 +1,4 @@
-// The clock and the lease as threads share them: what another view of the same memory sees.
+// Tests what a load thread sees of the clock and the lease through shared memory.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,28 +7,31 @@ import { SharedClock } from "../../../node/load/base/clock.ts";
 const BASE = 1_700_000_000_000;
 const HOUR = 3_600_000;
 
-/** The main thread's view and a load thread's view of the same memory. */
+/** Returns two clocks on the same memory, one for the main thread and one for a load thread. */
 function setUp(): { main: SharedClock; thread: SharedClock } {
   const main = new SharedClock(BASE);
   return { main, thread: new SharedClock(BASE, main.memory) };
 }
 
-/** [what, lease ends set one after the other, relative to now; leased in the end, gaps] */
+/**
+ * Each row holds a label, the successive lease ends relative to now, whether the lease is then valid, and the gap
+ * count.
+ */
 const ROWS: readonly (readonly [string, readonly number[], boolean, number])[] = [
-  ["nothing was ever leased", [], false, 0],
-  ["the first lease", [HOUR], true, 1],
-  ["an unbounded one", [Number.POSITIVE_INFINITY], true, 1],
-  ["one that had passed when it came", [-1], false, 0],
-  ["renewed in time", [HOUR, 2 * HOUR], true, 1],
-  ["cut short, but not by now", [2 * HOUR, HOUR], true, 1],
-  ["lapsed", [HOUR, -1000], false, 1],
-  ["lapsed and renewed", [HOUR, -1000, HOUR], true, 2],
-  ["lapsed, and renewed too late for it", [HOUR, -1000, -500], false, 1],
-  ["lapsed twice", [HOUR, -1000, HOUR, -700, HOUR], true, 3],
+  ["no lease was ever set", [], false, 0],
+  ["the first lease is set", [HOUR], true, 1],
+  ["the lease is unlimited", [Number.POSITIVE_INFINITY], true, 1],
+  ["the lease had already expired when it was set", [-1], false, 0],
+  ["the lease is renewed in time", [HOUR, 2 * HOUR], true, 1],
+  ["the lease is shortened but still ends in the future", [2 * HOUR, HOUR], true, 1],
+  ["the lease lapses", [HOUR, -1000], false, 1],
+  ["the lease lapses and is renewed", [HOUR, -1000, HOUR], true, 2],
+  ["the lease lapses and its renewal has already expired", [HOUR, -1000, -500], false, 1],
+  ["the lease lapses and is renewed twice", [HOUR, -1000, HOUR, -700, HOUR], true, 3],
 ];
 
 for (const [what, ends, leased, generation] of ROWS) {
-  test(`${what}: ${leased ? "load may be offered" : "nothing may be offered"}, ${generation} gaps`, () => {
+  test(`${what}: ${leased ? "load may be sent" : "no load may be sent"}, ${generation} gaps`, () => {
     const { main, thread } = setUp();
     for (const end of ends) main.setLease(main.localMs() + end);
     assert.equal(thread.isLeased(), leased);
@@ -37,7 +40,7 @@ for (const [what, ends, leased, generation] of ROWS) {
   });
 }
 
-test("the gap that a thread sees runs from the end of the lapsed lease to the moment of its renewal", () => {
+test("a thread sees a gap from the end of the lapsed lease to the moment of its renewal", () => {
   const { main, thread } = setUp();
   main.setLease(Number.POSITIVE_INFINITY);
   const lapsedAtMs = main.localMs() - 20_000;
@@ -50,7 +53,7 @@ test("the gap that a thread sees runs from the end of the lapsed lease to the mo
   assert.ok(lease.renewedAtMs >= beforeMs && lease.renewedAtMs <= main.localMs());
 });
 
-test("a step of swarm time moves what the lease is in swarm time, and not when it ends", () => {
+test("a step in swarm time shifts the lease's swarm time, but not the real moment at which it ends", () => {
   const { main, thread } = setUp();
   main.setLease(main.localMs() + HOUR);
   const before = thread.lease();

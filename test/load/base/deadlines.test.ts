@@ -1,11 +1,11 @@
-// Many timeouts with one timer: who expires, in which order, and who never does.
+// Tests which items of a Deadlines timer expire, and in which order.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { monotonicMs } from "../../../node/load/base/clock.ts";
 import { Deadlines, type Expiring } from "../../../node/load/base/deadlines.ts";
 
-/** Holds the process while timers that do not are waited for. */
+/** This interval keeps the process alive while the tests wait for unreferenced timers. */
 const holding = setInterval(() => {}, 1_000);
 test.after(() => clearInterval(holding));
 
@@ -15,7 +15,7 @@ function item(expire: () => void): Expiring {
 
 const later = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-test("each expires once, not before its time, the earlier ones first", async () => {
+test("each item expires once and never early, and items with equal timeouts expire in order", async () => {
   const deadlines = new Deadlines();
   const expired: string[] = [];
   const done = [80, 20, 50, 20, 0].map(
@@ -35,13 +35,13 @@ test("each expires once, not before its time, the earlier ones first", async () 
   assert.ok(expired.indexOf("20 (1)") < expired.indexOf("20 (3)"));
 });
 
-test("those that are removed never expire, wherever in the list they stood", async () => {
+test("a removed item never expires, whatever its position in the queue", async () => {
   for (const removed of [[0], [1], [2], [0, 1], [1, 2], [0, 2], [0, 1, 2], [2, 1, 0]]) {
     const deadlines = new Deadlines();
     const expired: number[] = [];
     const items = [0, 1, 2].map((i) => item(() => expired.push(i)));
     const queues = items.map((each) => deadlines.add(each, 5));
-    // Twice is as good as once.
+    // Removing an item twice is harmless.
     for (const i of [...removed, ...removed]) queues[i]!.remove(items[i]!);
     deadlines.add(
       item(() => expired.push(9)),
@@ -52,7 +52,10 @@ test("those that are removed never expire, wherever in the list they stood", asy
   }
 });
 
-/** Who expires, in order, where the first adds others while it does, one of them with a shorter timeout, and removes the second. */
+/**
+ * Returns the order of expiry when the first item's callback removes the second item and adds two more, one of them
+ * with a shorter timeout.
+ */
 async function whileExpiring(): Promise<string[]> {
   const deadlines = new Deadlines();
   const expired: string[] = [];
@@ -75,14 +78,14 @@ async function whileExpiring(): Promise<string[]> {
   return expired;
 }
 
-test("one that expires may add another and remove its neighbours", async () => {
+test("an expiring item can add and remove other items", async () => {
   let expired = await whileExpiring();
-  // Where the machine stands still for 10 ms both are due at once, and nothing is to be seen of their order.
+  // If the machine stalls for 10 ms, both items are due together and their order means nothing, so the test retries.
   for (let again = 0; again < 9 && expired[1] === "third"; again++) expired = await whileExpiring();
   assert.deepEqual(expired, ["first", "fourth", "third"]);
 });
 
-test("ever new timeouts are not remembered for ever", async () => {
+test("timeouts still work after 100,000 distinct timeout values have been used", async () => {
   const deadlines = new Deadlines();
   for (let i = 1; i <= 100_000; i++) {
     const each = item(() => assert.fail("expired"));

@@ -1,4 +1,4 @@
-// The gate: who waits, who goes on, and when a turn is asked for.
+// Tests how the gate queues and releases waiters, and when it schedules a turn.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { gateOf } from "../support.ts";
 
 const named = (name: string, went: string[], act = () => {}) => ({ resume: () => void (went.push(name), act()) });
 
-test("whoever waits asks for a turn, and goes on in the order of coming, so many at a time", () => {
+test("each waiter schedules a turn, and waiters are released in arrival order up to the limit", () => {
   const went: string[] = [];
   const gate = gateOf();
   for (const name of ["a", "b", "c"]) gate.wait(named(name, went));
@@ -18,7 +18,7 @@ test("whoever waits asks for a turn, and goes on in the order of coming, so many
   assert.equal(gate.release(2), false);
 });
 
-test("whoever has left does not go on", () => {
+test("a waiter that has left is not resumed", () => {
   const went: string[] = [];
   const gate = gateOf();
   const a = named("a", went);
@@ -28,7 +28,7 @@ test("whoever has left does not go on", () => {
   assert.deepEqual(went, []);
 });
 
-test("one that comes to wait again while others are let go waits for the next time", () => {
+test("a waiter that waits again during a release is held until the next release", () => {
   const went: string[] = [];
   const gate = gateOf();
   const a = named("a", went, () => gate.wait(a));
@@ -37,7 +37,7 @@ test("one that comes to wait again while others are let go waits for the next ti
   assert.deepEqual(went, ["a"]);
 });
 
-test("it lets nobody go once it has shut in the middle", () => {
+test("a release stops as soon as the gate closes", () => {
   const went: string[] = [];
   let open = true;
   const gate = gateOf(() => open);

@@ -1,4 +1,4 @@
-// The guard by table: the tricks by which an address is written, and names that point to several.
+// Tests the target guard with unusual spellings of addresses and with names that resolve to several addresses.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import { RequestError } from "../../../node/load/base/outcome.ts";
 const LOOPBACK: GuardPolicy = { loopbackOnly: true };
 const ANYWHERE: GuardPolicy = { allow: ["0.0.0.0/0", "::/0"] };
 
-/** Resolves every name to these addresses. */
+/** Returns a fake resolver that resolves every name to these addresses. */
 function resolvesTo(...addresses: string[]): Resolve {
   return (_, done) =>
     done(
@@ -17,7 +17,7 @@ function resolvesTo(...addresses: string[]): Resolve {
     );
 }
 
-/** What the guard lets `net.connect` connect to, or the kind of its refusal. */
+/** Returns the addresses that the guard would give to `net.connect`, or the kind of error if it refuses. */
 function lookUp(guard: TargetGuard, host: string, family = 0): string[] | string {
   let outcome: string[] | string = "nothing";
   guard.lookup(host, { all: true, family }, (error, addresses) => {
@@ -32,7 +32,7 @@ const LITERALS: readonly (readonly [string, GuardPolicy, boolean])[] = [
   ["http://127.9.8.7/", LOOPBACK, true],
   ["http://[::1]/", LOOPBACK, true],
   ["http://[::ffff:127.0.0.1]/", LOOPBACK, true],
-  // Decimal, octal, hexadecimal and short forms are all 127.0.0.1 once parsed.
+  // The decimal, octal, hexadecimal and short forms all parse to 127.0.0.1.
   ["http://2130706433/", LOOPBACK, true],
   ["http://0177.0.0.1/", LOOPBACK, true],
   ["http://0x7f.1/", LOOPBACK, true],
@@ -51,12 +51,12 @@ const LITERALS: readonly (readonly [string, GuardPolicy, boolean])[] = [
   ["http://[2001:db9::9]/", { allow: ["2001:db8::/32"] }, false],
   ["http://[2001:db8::1]/", { allow: ["[2001:db8::1]"] }, true],
   ["http://10.0.0.1/", { allow: [] }, false],
-  // A malformed block is no block, and allows nothing.
+  // A malformed CIDR block allows nothing.
   ["http://10.0.0.1/", { allow: ["10.0.0.0/33", "10.0.0.0/", "10.0.0.0/8/8", "10.0.0.0/-1"] }, false],
-  // An address with a port is not another address, nor one with a zone.
+  // An entry with a port or a zone is not misread as an address.
   ["http://[::1:80]/", { allow: ["[::1]:80"] }, false],
   ["http://[2001:db8::1]/", { allow: ["2001:db8::1%eth0"] }, false],
-  // Never, whatever is allowed.
+  // Link-local and metadata addresses are refused under every policy, but their neighbours are not.
   ["http://169.254.169.254/", ANYWHERE, false],
   ["http://169.254.0.1/", { allow: ["169.254.0.1"] }, false],
   ["http://2852039166/", ANYWHERE, false],
@@ -90,7 +90,7 @@ const LITERALS: readonly (readonly [string, GuardPolicy, boolean])[] = [
 
 for (const [url, policy, allowed] of LITERALS) {
   const where = "allow" in policy ? `with ${JSON.stringify(policy.allow)} allowed` : "in loopback-only mode";
-  test(`${url} is ${allowed ? "let through" : "refused"} ${where}`, () => {
+  test(`${url} is ${allowed ? "allowed" : "refused"} ${where}`, () => {
     const refusal = new TargetGuard(policy).refusalOfHost(new URL(url).hostname);
     assert.equal(refusal?.kind ?? null, allowed ? null : "blocked");
   });
@@ -114,12 +114,12 @@ const NAMES: readonly (readonly [string, string[], GuardPolicy, string[] | strin
 
 for (const [host, addresses, policy, outcome] of NAMES) {
   const where = "allow" in policy ? JSON.stringify(policy.allow) : "loopback";
-  test(`${host} at [${addresses}] gives ${outcome} where ${where} is allowed`, () => {
+  test(`looking up ${host} at [${addresses}] gives ${outcome} when ${where} is allowed`, () => {
     assert.deepEqual(lookUp(new TargetGuard(policy, resolvesTo(...addresses)), host), outcome);
   });
 }
 
-test("a caller that wants one family or one address gets only what was checked", () => {
+test("a lookup for one address family or a single address returns only checked addresses", () => {
   const guard = new TargetGuard(LOOPBACK, resolvesTo("127.0.0.1", "::1"));
   assert.deepEqual(lookUp(guard, "localhost", 6), ["::1"]);
   let single: unknown[] = [];
@@ -127,31 +127,31 @@ test("a caller that wants one family or one address gets only what was checked",
   assert.deepEqual(single, [null, "127.0.0.1", 4]);
 });
 
-test("connections that are opened together share a look-up and spread over the addresses; a later one looks up anew", () => {
+test("concurrent connections share a lookup and spread over its addresses, and a later connection looks up again", () => {
   const pending: Parameters<Resolve>[1][] = [];
   const guard = new TargetGuard({ allow: ["10.0.0.0/8", "::1"] }, (_, done) => void pending.push(done));
-  const told: unknown[] = [];
+  const results: unknown[] = [];
   const lookUpAll = (host: string) =>
     guard.lookup(host, { all: true }, (error, all) => {
-      told.push(
+      results.push(
         error instanceof RequestError ? error.kind : Array.isArray(all) && all.map(({ address }) => address).join(" "),
       );
     });
-  const answer = (...addresses: string[]) => resolvesTo(...addresses)("", pending.shift()!);
+  const resolveNext = (...addresses: string[]) => resolvesTo(...addresses)("", pending.shift()!);
   for (const host of ["a.test", "a.test", "b.test", "a.test"]) lookUpAll(host);
   assert.equal(pending.length, 2);
-  answer("10.0.0.1", "10.0.0.2", "::1");
-  assert.deepEqual(told.splice(0), ["10.0.0.1 10.0.0.2 ::1", "10.0.0.2 10.0.0.1 ::1", "10.0.0.1 10.0.0.2 ::1"]);
+  resolveNext("10.0.0.1", "10.0.0.2", "::1");
+  assert.deepEqual(results.splice(0), ["10.0.0.1 10.0.0.2 ::1", "10.0.0.2 10.0.0.1 ::1", "10.0.0.1 10.0.0.2 ::1"]);
   lookUpAll("a.test");
   assert.equal(pending.length, 2);
-  answer("10.0.0.3");
-  // The name has changed meanwhile, and every address is judged for everybody.
+  resolveNext("10.0.0.3");
+  // The name now resolves to a refused address as well, so both waiting connections are blocked.
   lookUpAll("a.test");
-  answer("10.0.0.1", "192.0.2.1");
-  assert.deepEqual(told, ["10.0.0.3", "blocked", "blocked"]);
+  resolveNext("10.0.0.1", "192.0.2.1");
+  assert.deepEqual(results, ["10.0.0.3", "blocked", "blocked"]);
 });
 
-test("a name that does not resolve keeps its own error", () => {
+test("a failed DNS lookup keeps its original error", () => {
   const guard = new TargetGuard(LOOPBACK, (_, done) => done(new Error("ENOTFOUND"), []));
   assert.equal(lookUp(guard, "nowhere.test"), "ENOTFOUND");
 });
@@ -174,10 +174,10 @@ for (const entry of [
   "1password.example",
   "a".repeat(63),
 ]) {
-  test(`${entry} can be allowed`, () => assert.equal(faultyAllowEntry(entry), null));
+  test(`${entry} is a valid allow-list entry`, () => assert.equal(faultyAllowEntry(entry), null));
 }
 
-const FAULTY: readonly (readonly [string, RegExp])[] = [
+const INVALID: readonly (readonly [string, RegExp])[] = [
   ["", /is empty/],
   ["10.0.0.0/33", /CIDR/],
   ["::/129", /CIDR/],
@@ -210,6 +210,7 @@ const FAULTY: readonly (readonly [string, RegExp])[] = [
   [`${"a.".repeat(127)}aa`, /neither/],
 ];
 
-for (const [entry, reason] of FAULTY) {
-  test(`${JSON.stringify(entry)} cannot be allowed`, () => assert.match(faultyAllowEntry(entry) ?? "", reason));
+for (const [entry, reason] of INVALID) {
+  test(`${JSON.stringify(entry)} is rejected as an allow-list entry`, () =>
+    assert.match(faultyAllowEntry(entry) ?? "", reason));
 }

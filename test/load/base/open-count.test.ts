@@ -1,4 +1,4 @@
-// What a thread counts of its connections: kept ones once, lost ones as gone.
+// Tests a thread's counts of connections and requests. A reused connection counts once.
 
 import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
@@ -22,7 +22,7 @@ before(async () => {
 
 after(() => new Promise((resolve) => server.close(resolve)));
 
-it("connections are counted when they are made and when they go, and seen from elsewhere", async () => {
+it("opened and closed connections are counted, and the counts are visible through shared memory", async () => {
   const count = new OpenCount();
   const elsewhere = new OpenCount(count.memory);
   const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }), count);
@@ -32,7 +32,7 @@ it("connections are counted when they are made and when they go, and seen from e
       driver.send(request, {
         onSettled: () => resolve(),
         mayBegin: () => true,
-        onDeferred: () => reject(new Error("held")),
+        onDeferred: () => reject(new Error("deferred")),
       });
     });
   const numbers = () => [elsewhere.made, elsewhere.open];
@@ -48,7 +48,7 @@ it("connections are counted when they are made and when they go, and seen from e
   assert.deepEqual(numbers(), [3, 0]);
 });
 
-it("a thread that crashed holds none any more", () => {
+it("a crashed thread has no open connections", () => {
   const count = new OpenCount();
   for (let i = 0; i < 5; i++) count.begin();
   count.end();
@@ -56,7 +56,7 @@ it("a thread that crashed holds none any more", () => {
   assert.deepEqual([count.made, count.open], [5, 0]);
 });
 
-it("requests are in flight from when they are sent until they are settled, or their thread is gone", () => {
+it("a request is in flight from when it is sent until it settles or its thread exits", () => {
   const count = new OpenCount();
   const elsewhere = new OpenCount(count.memory);
   for (let i = 0; i < 3; i++) count.send();

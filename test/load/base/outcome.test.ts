@@ -1,4 +1,4 @@
-// Kinds of error by table.
+// Tests how errors are classified into error kinds.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,24 +16,28 @@ const ROWS: readonly (readonly [string, unknown, string])[] = [
     (code) => [code, withCode(code), "tls"] as const,
   ),
   ...["HPE_INVALID_CONSTANT", "UND_ERR_HEADERS_OVERFLOW"].map((code) => [code, withCode(code), "protocol"] as const),
-  // Our own shortage is never the target's fault.
+  // Resource exhaustion in the generator is never blamed on the target.
   ...["EADDRNOTAVAIL", "EMFILE", "ENFILE", "ENOBUFS"].map((code) => [code, withCode(code), "generator"] as const),
-  ["a parser's error without code", named("HTTPParserError"), "protocol"],
-  ["a kind that is known already", new RequestError("blocked", "no"), "blocked"],
-  ["several addresses", new AggregateError([withCode("ECONNREFUSED"), withCode("ETIMEDOUT")]), "refused"],
+  ["a parser error without a code", named("HTTPParserError"), "protocol"],
+  ["a RequestError with a known kind", new RequestError("blocked", "no"), "blocked"],
+  [
+    "an aggregate error for several addresses",
+    new AggregateError([withCode("ECONNREFUSED"), withCode("ETIMEDOUT")]),
+    "refused",
+  ],
   ["a wrapped error", new Error("outer", { cause: withCode("EMFILE") }), "generator"],
-  ["a wrapped refusal of the guard", new Error("outer", { cause: new RequestError("blocked", "no") }), "blocked"],
+  ["a wrapped refusal by the guard", new Error("outer", { cause: new RequestError("blocked", "no") }), "blocked"],
   ["an unknown code", withCode("E_NEW"), "other"],
-  ["a name of Object.prototype as code", withCode("toString"), "other"],
-  ["no error at all", "text", "other"],
+  ["a code that is a property name of Object.prototype", withCode("toString"), "other"],
+  ["a value that is not an Error", "text", "other"],
   ["nothing", undefined, "other"],
 ];
 
 for (const [what, error, kind] of ROWS) {
-  test(`${what} is of kind ${kind}`, () => assert.equal(classify(error), kind));
+  test(`${what} is classified as ${kind}`, () => assert.equal(classify(error), kind));
 }
 
-test("an error that is its own cause ends the search", () => {
+test("classifying an error that is its own cause terminates", () => {
   const error = new Error("loop");
   error.cause = error;
   assert.equal(classify(error), "other");

@@ -1,9 +1,9 @@
-// The open model in one worker: arrivals for which there is no room, and arrivals without a lease.
+// Tests the arrival-rate executor in one worker, including its VU limits and lapses of the lease.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Gate } from "../../../node/load/base/gate.ts";
-import { OpenLoad } from "../../../node/load/executors/arrival-rate.ts";
+import { ArrivalRateLoad } from "../../../node/load/executors/arrival-rate.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
 import type { Iteration } from "../../../node/load/flow/iteration.ts";
 import { IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
@@ -18,17 +18,20 @@ import { ALL, gateOf, planOf, rate, scenario, step } from "../support.ts";
 const START = 1_000_000;
 const WHOLE = [{ fromMs: 0, stripe: ALL }];
 
-/** [what, maxVUs of the plan, iterations in flight here, in the whole worker, what the arrival is dropped as] */
+/**
+ * Each row holds a label, the plan's maxVUs, the iterations in flight in the scenario and in the worker, and the
+ * expected drop reason.
+ */
 const ROWS = [
-  ["room", 5, 4, 4, null],
-  ["the plan's bound", 5, 5, 5, "max_vus"],
-  ["the worker's own bound, where the plan sets none", null, 7, IN_FLIGHT_PER_WORKER, "no_connection"],
-  ["the plan's bound before the worker's", 5, 5, IN_FLIGHT_PER_WORKER, "max_vus"],
+  ["below all limits", 5, 4, 4, null],
+  ["at the plan's maxVUs", 5, 5, 5, "max_vus"],
+  ["at the worker's in-flight limit with no maxVUs", null, 7, IN_FLIGHT_PER_WORKER, "no_connection"],
+  ["at both maxVUs and the worker's in-flight limit", 5, 5, IN_FLIGHT_PER_WORKER, "max_vus"],
 ] as const;
 
 type Ended = Parameters<InFlight["start"]>[3];
 
-/** A load of `perSecond` arrivals from START on; what starts and what is dropped as what. */
+/** Creates an executor that begins at START, and records which arrivals it starts and why it drops any. */
 function setUp(
   executor: ArrivalRateExecutor,
   more: { size?: number; inFlight?: number; gate?: Gate; nowMs?: () => number; diesAt?: number; stripe?: Stripe } = {},
@@ -52,7 +55,7 @@ function setUp(
     vus: () => vus,
     forget: (some: readonly number[]) => void gone.push(...some),
   } as unknown as InFlight;
-  const load = new OpenLoad({
+  const load = new ArrivalRateLoad({
     scenario: 0,
     executor,
     factors: [],
@@ -76,7 +79,7 @@ function setUp(
 }
 
 for (const [what, maxVUs, size, inFlight, reason] of ROWS) {
-  test(`${what}: ${reason ?? "started"}`, () => {
+  test(`an arrival ${what} is ${reason === null ? "started" : `dropped as ${reason}`}`, () => {
     const { load, ks, drops } = setUp(rate(1, 1, 1_000, maxVUs) as ArrivalRateExecutor, { size, inFlight });
     load.turn(START, 64, UNBOUNDED);
     assert.deepEqual(drops(), reason === null ? {} : { [reason]: 1 });
@@ -84,7 +87,7 @@ for (const [what, maxVUs, size, inFlight, reason] of ROWS) {
   });
 }
 
-test("virtual users of a swarm's workers have numbers of their own, the least below the plan's bound", () => {
+test("the workers of a swarm use distinct VU numbers, which together are the numbers below maxVUs", () => {
   const executor = rate(1_000, 1_000, 1_000, 20) as ArrivalRateExecutor;
   const workers = cut([1, 1, 2]).map((stripe) => setUp(executor, { stripe }));
   for (const { load } of workers) load.turn(START + 19, 64, UNBOUNDED);
@@ -94,7 +97,7 @@ test("virtual users of a swarm's workers have numbers of their own, the least be
   );
 });
 
-test("where the plan has fewer virtual users than the swarm has workers, each has one and none drops all its arrivals", () => {
+test("with fewer VUs than workers, each worker still gets one VU and starts arrivals", () => {
   const executor = rate(1_000, 1_000, 1_000, 2) as ArrivalRateExecutor;
   const workers = cut([1, 1, 1, 1]).map((stripe) => setUp(executor, { stripe }));
   for (const { load } of workers) load.turn(START + 19, 64, UNBOUNDED);
@@ -105,7 +108,7 @@ test("where the plan has fewer virtual users than the swarm has workers, each ha
   assert.ok(workers.every(({ ks }) => ks.length > 0));
 });
 
-/** One arrival a millisecond, at each full one. */
+/** This executor has one arrival at every full millisecond. */
 const dense = rate(1_000, 1_000, 1_000) as ArrivalRateExecutor;
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 const until = (ms: number, generation = 0, lapsedMs = -1, renewedMs = -1): Lease => ({
@@ -115,7 +118,7 @@ const until = (ms: number, generation = 0, lapsedMs = -1, renewedMs = -1): Lease
   renewedAtMs: START + renewedMs,
 });
 
-test("one that was about to start when its thread ended is in flight, and the next one is the first of another thread", () => {
+test("an arrival that was starting when its thread died counts as interrupted, and the replacement resumes after it", () => {
   const { load, arena, resumeAtMs } = setUp(dense, { diesAt: 3 });
   assert.throws(() => load.turn(START + 9, 64, UNBOUNDED), /the thread ends/);
   arena.abandon();
@@ -123,20 +126,20 @@ test("one that was about to start when its thread ended is in flight, and the ne
   assert.deepEqual([scheduled, started, interrupted, resumeAtMs()], [4, 4, 4, 4]);
 });
 
-test("nothing starts while the lease has lapsed: what was due before is late, what falls due is nobody's business here", () => {
+test("nothing starts during a lease lapse: earlier arrivals are dropped as late, and those in the lapse are skipped", () => {
   const { load, ks, drops, resumeAtMs } = setUp(dense);
   load.turn(START + 10.5, 64, until(20.5));
   assert.deepEqual(ks, range(0, 11));
   for (const ms of [30.5, 100.5, 299.5]) assert.equal(load.turn(START + ms, 64, until(20.5)), false);
   assert.deepEqual([ks.length, drops()], [11, { late: 10 }]);
   assert.equal(resumeAtMs(), 300);
-  // Renewed at 310, seen at 315: what is due since then is ours again, and in time.
+  // The lease is renewed at 310 ms and seen at 315 ms. Arrivals due since the renewal are owned again and on time.
   load.turn(START + 315.5, 64, until(9_000, 1, 20.5, 310));
   assert.deepEqual(ks.slice(11), range(310, 316));
   assert.deepEqual(drops(), { late: 10 });
 });
 
-test("a thread that slept through a lapse starts nothing of it, and drops only what was its own", () => {
+test("a thread that slept through a lapse starts no arrival from the lapse, and drops only arrivals that it owned", () => {
   const { load, ks, drops } = setUp(dense);
   load.turn(START + 10.5, 64, until(40.5));
   load.turn(START + 420.5, 64, until(9_000, 1, 40.5, 400));
@@ -144,7 +147,7 @@ test("a thread that slept through a lapse starts nothing of it, and drops only w
   assert.deepEqual(drops(), { late: 30 });
 });
 
-test("a stall after the renewal drops what is late, and there is no burst", () => {
+test("a stall after a lease renewal drops the late arrivals and causes no burst", () => {
   const { load, ks, drops } = setUp(dense);
   load.turn(START + 0.5, 64, until(0.5));
   load.turn(START + 700.5, 64, until(9_000, 1, 0.5, 400));
@@ -152,24 +155,24 @@ test("a stall after the renewal drops what is late, and there is no burst", () =
   assert.deepEqual(drops(), { late: 251 });
 });
 
-test("the share changes while the lease has lapsed: what fell due before is not started under either share", () => {
+test("if the share changes during a lapse, arrivals due before the renewal start under neither share", () => {
   const { load, ks, drops } = setUp(dense);
   load.turn(START + 10.5, 64, until(20.5));
-  load.retarget({ factors: [], segments: WHOLE, dealt: ALL, endAtMs: START + 1_000 }, START + 60.5, until(20.5));
+  load.retarget({ factors: [], segments: WHOLE, assigned: ALL, endAtMs: START + 1_000 }, START + 60.5, until(20.5));
   load.turn(START + 80.5, 64, until(9_000, 1, 20.5, 70));
   assert.deepEqual(ks, [...range(0, 11), ...range(70, 81)]);
   assert.deepEqual(drops(), { late: 10 });
 });
 
-test("a batch that is interrupted by the end of the lease ends there", () => {
-  let asked = 0;
-  const gate = gateOf(() => ++asked <= 3);
+test("a batch stops as soon as the lease ends", () => {
+  let gateChecks = 0;
+  const gate = gateOf(() => ++gateChecks <= 3);
   const { load, ks, drops } = setUp(dense, { gate });
   load.turn(START + 9.5, 64, until(9_000));
   assert.deepEqual([ks, drops()], [[0, 1, 2], { late: 7 }]);
 });
 
-test("a batch in which the process stands still starts nothing more that is too late by then", () => {
+test("if the process stalls during a batch, arrivals that have become too late are dropped", () => {
   let starts = 0;
   const nowMs = () => START + (starts++ < 3 ? 9.5 : 56.5);
   const { load, ks, drops } = setUp(dense, { nowMs });
@@ -177,7 +180,7 @@ test("a batch in which the process stands still starts nothing more that is too 
   assert.deepEqual([ks, drops()], [[0, 1, 2, 7, 8, 9], { late: 4 }]);
 });
 
-test("a lapse that lasts until the end leaves nothing to start", () => {
+test("a lapse that lasts until the scenario's end leaves nothing to start", () => {
   const { load, ks, drops } = setUp(dense);
   load.turn(START - 100, 64, until(-200));
   load.turn(START + 1_200, 64, until(-200));
@@ -185,15 +188,17 @@ test("a lapse that lasts until the end leaves nothing to start", () => {
   assert.deepEqual([ks, drops()], [[], {}]);
 });
 
-/** [what, when the answer comes, whether a turn is asked for], with an arrival due at 10 */
-const ANSWERS = [
-  ["while nothing is due", 9.9, false],
-  ["just as something falls due: the timer will not be late for it", 10.2, false],
-  ["while something has been due for a while", 10.3, true],
+/**
+ * Each row holds a label, the time of the response and whether it triggers a turn. The next arrival is due at 10 ms.
+ */
+const RESPONSES = [
+  ["before the next arrival is due", 9.9, false],
+  ["just after the next arrival falls due", 10.2, false],
+  ["when the next arrival is overdue", 10.3, true],
 ] as const;
 
-for (const [what, atMs, asks] of ANSWERS) {
-  test(`an answer ${what}: ${asks ? "it starts at once" : "it waits for its turn"}`, () => {
+for (const [what, atMs, triggersTurn] of RESPONSES) {
+  test(`a response ${what} ${triggersTurn ? "triggers a turn immediately" : "leaves the arrival to the timer"}`, () => {
     let wakes = 0;
     const gate = new Gate(
       () => true,
@@ -204,11 +209,11 @@ for (const [what, atMs, asks] of ANSWERS) {
     load.turn(START + 9.5, 64, UNBOUNDED);
     nowMs = START + atMs;
     ends[0]!({ vu: 0 } as Iteration, atMs);
-    assert.equal(wakes, asks ? 1 : 0);
+    assert.equal(wakes, triggersTurn ? 1 : 0);
   });
 }
 
-test("an answer after the last arrival asks for nothing", () => {
+test("a response after the last arrival triggers no turn", () => {
   let wakes = 0;
   const gate = new Gate(
     () => true,
@@ -222,7 +227,7 @@ test("an answer after the last arrival asks for nothing", () => {
   assert.equal(wakes, 0);
 });
 
-test("a rate that is changed counts from its instant on: no arrival comes twice, and none is left out", () => {
+test("a rate change takes effect at its instant, and no arrival is repeated or skipped", () => {
   const { load, ks, drops } = setUp(dense);
   const factors = [
     { fromMs: 100, factor: 2 },
@@ -232,8 +237,8 @@ test("a rate that is changed counts from its instant on: no arrival comes twice,
   const startedBy = new Map<number, number>();
   for (let atMs = 10; atMs <= 190; atMs += 10) {
     if (atMs === 60)
-      load.retarget({ factors, segments: WHOLE, dealt: ALL, endAtMs: START + 1_000 }, START + 55.5, until(9_000));
-    // Up to the arrival of that instant, and without it.
+      load.retarget({ factors, segments: WHOLE, assigned: ALL, endAtMs: START + 1_000 }, START + 55.5, until(9_000));
+    // The turn stops just short of the arrival that is due at `atMs`.
     while (load.turn(START + atMs - 0.1, 64, until(9_000)));
     startedBy.set(atMs, ks.length);
   }
@@ -244,7 +249,7 @@ test("a rate that is changed counts from its instant on: no arrival comes twice,
   assert.deepEqual([ks, drops()], [range(0, 210), {}]);
 });
 
-test("connections have their own arrivals, whoever else is busy; what was due before a change keeps its connection until then", () => {
+test("each connection runs only its own arrivals, and stays open for those that were due before a share change", () => {
   const executor = { ...(rate(1_000, 1_000, 1_000, 4) as ArrivalRateExecutor), connections: 4 };
   const { load, vus, ends, gone, drops } = setUp(executor, { size: 99 });
   load.turn(START + 3.5, 64, until(9_000));
@@ -260,7 +265,7 @@ test("connections have their own arrivals, whoever else is busy; what was due be
         { fromMs: 0, stripe: ALL },
         { fromMs: START + 9, stripe: half },
       ],
-      dealt: ALL,
+      assigned: ALL,
       endAtMs: START + 1_000,
     },
     START + 7.6,
@@ -269,7 +274,7 @@ test("connections have their own arrivals, whoever else is busy; what was due be
   for (const [i, vu] of vus.entries()) if (i !== 2) ends[i]!({ vu } as Iteration, START + 8);
   load.turn(START + 12.5, 64, until(9_000));
   const others = [0, 1, 2, 3].filter((vu) => !owns(half, vu));
-  assert.equal(vus[5], 0, "due before the change");
+  assert.equal(vus[5], 0, "the arrival was due before the share changed");
   assert.deepEqual(
     gone.filter((vu) => vu !== 0).sort(),
     others.filter((vu) => vu !== 0),

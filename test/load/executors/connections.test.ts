@@ -1,4 +1,4 @@
-// Scenarios with `connections`, as the target sees them: so many there are, and each has the same rate.
+// Tests that a scenario with `connections` opens exactly that many at the target and uses them in round-robin order.
 
 import assert from "node:assert/strict";
 import { createServer, type Socket } from "node:net";
@@ -11,7 +11,10 @@ const CONNECTIONS = 60;
 const PER_SECOND = 600;
 const MESSAGE = step("", { method: "SEND", body: "{{ iterationInTest }}\n", message: { isAnswered: false } });
 
-/** Keeps the numbers of the messages on each connection, and tells how many are open when one comes. */
+/**
+ * Starts a TCP target that records the message numbers on each connection. `onMessage` also receives the number of open
+ * connections.
+ */
 async function startSink(onMessage: (k: number, open: number) => void = () => {}) {
   const messages = new Map<Socket, number[]>();
   const open = new Set<Socket>();
@@ -36,7 +39,7 @@ const planFor = (origin: string, durationMs: number) =>
     ]),
   );
 
-test("every connection has its turn in each round, whichever load thread it is in", async () => {
+test("each connection carries the arrivals of exactly one VU, across several load threads", async () => {
   const { messages, target } = await startSink();
   await using _ = target;
   const { last } = await run(planFor(target.origin, 1_000), { workers: 2 });
@@ -46,9 +49,9 @@ test("every connection has its turn in each round, whichever load thread it is i
   assert.equal([...messages.values()].flat().length, last.totals.scenarios[0]!.started);
 });
 
-test("a user that another agent takes over leaves no connection behind", async () => {
+test("a VU that moves to another agent closes its old connection", async () => {
   const open = new Set<number>();
-  // From half a second after the change until as long before the end.
+  // Open connections are sampled from 500 ms after the share change until 500 ms before the end.
   const { messages, target } = await startSink(
     (k, count) => k >= 1.5 * PER_SECOND && k < 2 * PER_SECOND && open.add(count),
   );

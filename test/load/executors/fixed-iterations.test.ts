@@ -1,10 +1,10 @@
-// A fixed number of iterations: each is started once, by as many users as there are, or dropped by name.
+// Tests the fixed-iteration executors: every iteration is either started once or dropped with a reason.
 
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import type { Gate } from "../../../node/load/base/gate.ts";
-import { allocateProgress, IterationsLoad } from "../../../node/load/executors/fixed-iterations.ts";
+import { allocateProgress, FixedIterationsLoad } from "../../../node/load/executors/fixed-iterations.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
 import type { Iteration } from "../../../node/load/flow/iteration.ts";
 import { IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
@@ -30,7 +30,7 @@ const COUNTED = step("/{{ vu }}/{{ iterationInTest }}");
 const range = (length: number) => Array.from({ length }, (_, i) => i);
 const sorted = (numbers: readonly number[]) => numbers.toSorted((a, b) => a - b);
 
-/** Iterations that end when the test says so. */
+/** Creates an executor whose iterations end only when the test ends them. */
 function setUp(
   executor: IterationsExecutor,
   gate: Gate = gateOf(),
@@ -59,7 +59,7 @@ function setUp(
     scenario: 0,
     executor,
     span,
-    dealt: ALL,
+    assigned: ALL,
     progress,
     arena,
     inFlight,
@@ -67,7 +67,7 @@ function setUp(
     gate,
     clock: { swarmOf: () => clock.nowMs },
   };
-  const load = new IterationsLoad({ ...common, intervalAt: () => 0 });
+  const load = new FixedIterationsLoad({ ...common, intervalAt: () => 0 });
   const end = (vu: number): void => {
     const onEnd = open.get(vu)!;
     open.delete(vu);
@@ -85,7 +85,7 @@ function setUp(
   return { load, turn, end, open, started, worker, arena, ledger, drops, progress };
 }
 
-test("a user that is fast takes more of the shared iterations, and none is taken twice", () => {
+test("a faster VU takes more of the shared iterations, and none is taken twice", () => {
   const { load, turn, end, started, drops } = setUp(shared(3, 8));
   turn(1);
   assert.deepEqual(
@@ -95,13 +95,13 @@ test("a user that is fast takes more of the shared iterations, and none is taken
   for (let i = 0; i < 5; i++) end(1);
   assert.equal(started.filter(({ vu }) => vu === 1).length, 6);
   for (const vu of [0, 1, 2]) end(vu);
-  assert.equal(load.isOver(2), false, "the turn finds out");
+  assert.equal(load.isOver(2), false, "only the next turn detects the end");
   turn(2);
   assert.deepEqual([load.isOver(2), load.nextAtMs(2), drops()], [true, Number.POSITIVE_INFINITY, {}]);
   assert.deepEqual(sorted(started.map(({ k }) => k)), range(8));
 });
 
-test("every user has its own iterations, however fast it is", () => {
+test("with per-vu-iterations, each VU runs its own iterations however fast it is", () => {
   const { load, turn, end, started } = setUp(perVu(3, 2));
   turn(1);
   for (const vu of [0, 0, 1, 1, 2]) end(vu);
@@ -121,7 +121,7 @@ for (const [executor, left] of [
   [shared(2, 10, 100), 7],
   [perVu(2, 5, 100), 7],
 ] as const) {
-  test(`${executor.kind}: what has not started when the time is over is dropped, once, by the reason`, () => {
+  test(`${executor.kind}: iterations not started by the end are dropped once, with the right reason`, () => {
     for (const [endAtMs, reason] of [
       [100, "max_duration"],
       [60, "stopped"],
@@ -129,7 +129,7 @@ for (const [executor, left] of [
       const { load, turn, end, drops } = setUp(executor);
       turn(1);
       end(0);
-      if (endAtMs < 100) load.retarget({ endAtMs, dealt: ALL });
+      if (endAtMs < 100) load.retarget({ endAtMs, assigned: ALL });
       turn(endAtMs);
       turn(endAtMs + 1);
       end(0);
@@ -139,7 +139,7 @@ for (const [executor, left] of [
     }
   });
 
-  test(`${executor.kind}: a thread that takes the place of another goes on from where that was`, () => {
+  test(`${executor.kind}: a replacement thread continues where its predecessor stopped`, () => {
     const first = setUp(executor);
     first.turn(1);
     first.end(0);
@@ -155,7 +155,7 @@ for (const [executor, left] of [
     assert.deepEqual(second.drops(), {});
   });
 
-  test(`${executor.kind}: one that was about to start when its thread ended is in flight, and is not started again`, () => {
+  test(`${executor.kind}: an iteration that was starting when its thread died is interrupted and not repeated`, () => {
     const first = setUp(executor, gateOf(), allocateProgress(executor), 3);
     first.turn(1);
     first.end(0);
@@ -171,17 +171,17 @@ for (const [executor, left] of [
   });
 }
 
-test("no iteration starts while the gate is shut, and nothing is lost by it", () => {
-  let shut = false;
-  const gate = gateOf(() => !shut);
+test("no iteration starts while the gate is closed, and all start after it opens", () => {
+  let isClosed = false;
+  const gate = gateOf(() => !isClosed);
   const { load, turn, end, started } = setUp(shared(2, 4), gate);
   turn(1);
-  shut = true;
+  isClosed = true;
   end(0);
   end(1);
   turn(2);
   assert.equal(started.length, 2);
-  shut = false;
+  isClosed = false;
   turn(3);
   end(0);
   end(1);
@@ -190,7 +190,7 @@ test("no iteration starts while the gate is shut, and nothing is lost by it", ()
   assert.equal(started.length, 4);
 });
 
-test("a worker that is full starts the rest when there is room", () => {
+test("a worker at its in-flight limit starts the remaining VUs once it is below the limit", () => {
   const { load, turn, started, worker } = setUp(perVu(3, 1));
   worker.inFlight = IN_FLIGHT_PER_WORKER;
   turn(1);
@@ -201,7 +201,7 @@ test("a worker that is full starts the rest when there is room", () => {
   assert.equal(started.length, 3);
 });
 
-test("users beyond what a worker can hold start when others have done theirs", () => {
+test("VUs beyond the worker's in-flight limit start when other VUs have finished", () => {
   const vus = IN_FLIGHT_PER_WORKER + 5;
   const { load, turn, end, open, started, worker, drops } = setUp(perVu(vus, 2));
   turn(1, IN_FLIGHT_PER_WORKER);
@@ -227,7 +227,7 @@ for (const [executor, expected] of [
   [perVu(5, 3), { no_connection: 6, max_duration: 6 }],
   [shared(5, 15), { no_connection: 2, max_duration: 10 }],
 ] as const) {
-  test(`${executor.kind}: what users would have started that never found room is dropped as the generator's own limit`, () => {
+  test(`${executor.kind}: iterations of VUs blocked by the in-flight limit are dropped as no_connection`, () => {
     const { load, turn, end, worker, drops } = setUp(executor);
     turn(1, 3);
     worker.inFlight = IN_FLIGHT_PER_WORKER;
@@ -238,7 +238,7 @@ for (const [executor, expected] of [
   });
 }
 
-test("all that users without any room leave is the generator's own limit", () => {
+test("if the in-flight limit blocks every VU throughout, all iterations are dropped as no_connection", () => {
   const { turn, worker, drops } = setUp(shared(1, 5_000));
   worker.inFlight = IN_FLIGHT_PER_WORKER;
   turn(1);
@@ -246,35 +246,35 @@ test("all that users without any room leave is the generator's own limit", () =>
   assert.deepEqual(drops(), { no_connection: 5_000 });
 });
 
-test("a share that changes after the start changes nothing, one before it does", () => {
+test("a share change affects the assigned iterations only before the scenario starts", () => {
   const [none, all] = [{ low: 0, width: 0 }, ALL];
   const before = setUp(shared(2, 4));
-  before.load.retarget({ endAtMs: 10_000, dealt: none });
+  before.load.retarget({ endAtMs: 10_000, assigned: none });
   before.turn(1);
   assert.deepEqual([before.load.isOver(2), before.started], [true, []]);
   const after = setUp(shared(2, 4));
   after.turn(1);
-  after.load.retarget({ endAtMs: 10_000, dealt: none });
+  after.load.retarget({ endAtMs: 10_000, assigned: none });
   for (const vu of [0, 1, 0, 1]) after.end(vu);
   assert.equal(after.started.length, 4);
   assert.equal(all.width > 0, true);
 });
 
-for (const [what, lease, isMine] of [
-  ["covers it", { untilMs: 500, lapsedAtMs: -900, renewedAtMs: -800 }, true],
-  ["lapses right after it", { untilMs: 0, lapsedAtMs: -900, renewedAtMs: -800 }, true],
-  ["had lapsed before it", { untilMs: -1, lapsedAtMs: -900, renewedAtMs: -800 }, false],
-  ["had lapsed before it and was renewed after it", { untilMs: 9_000, lapsedAtMs: -1, renewedAtMs: 5 }, false],
-  ["lapsed after it and was renewed", { untilMs: 9_000, lapsedAtMs: 1, renewedAtMs: 8 }, true],
+for (const [what, lease, isAssigned] of [
+  ["covers the start", { untilMs: 500, lapsedAtMs: -900, renewedAtMs: -800 }, true],
+  ["lapses right after the start", { untilMs: 0, lapsedAtMs: -900, renewedAtMs: -800 }, true],
+  ["lapsed before the start", { untilMs: -1, lapsedAtMs: -900, renewedAtMs: -800 }, false],
+  ["lapsed before the start and was renewed after it", { untilMs: 9_000, lapsedAtMs: -1, renewedAtMs: 5 }, false],
+  ["lapsed after the start and was renewed", { untilMs: 9_000, lapsedAtMs: 1, renewedAtMs: 8 }, true],
 ] as const) {
-  test(`a lease that ${what}: the iterations are ${isMine ? "ours, also later" : "none of ours, ever"}`, () => {
+  test(`with a lease that ${what}, the worker ${isAssigned ? "runs all of its iterations" : "never gets iterations"}`, () => {
     const { load, turn, end, started, drops, progress } = setUp(shared(2, 4));
     turn(10, 64, { generation: 1, ...lease });
-    assert.equal(load.isOver(2), !isMine);
+    assert.equal(load.isOver(2), !isAssigned);
     turn(20);
-    for (const vu of isMine ? [0, 1, 0, 1] : []) end(vu);
+    for (const vu of isAssigned ? [0, 1, 0, 1] : []) end(vu);
     turn(30);
-    assert.deepEqual([started.length, drops(), load.isOver(2)], [isMine ? 4 : 0, {}, true]);
+    assert.deepEqual([started.length, drops(), load.isOver(2)], [isAssigned ? 4 : 0, {}, true]);
     const successor = setUp(shared(2, 4), gateOf(), progress);
     successor.turn(40);
     assert.deepEqual([successor.started, successor.drops()], [[], {}]);
@@ -282,7 +282,7 @@ for (const [what, lease, isMine] of [
 }
 
 for (const taken of [0, 2]) {
-  test(`a thread that takes the place of one that had begun ${taken} does the rest, whatever the lease was since`, () => {
+  test(`a replacement for a thread that started ${taken} iterations runs the rest, despite a later lease gap`, () => {
     const before = setUp(
       shared(2, 4),
       gateOf(() => taken > 0),
@@ -301,9 +301,9 @@ for (const taken of [0, 2]) {
 const first = ({ totals }: Snapshot) => totals.scenarios[0]!;
 const numbersOf = (urls: readonly string[]) => sorted(urls.map((url) => Number(url.split("/")[2])));
 
-suite("iterations in threads", { concurrency: 3 }, () => {
+suite("fixed iterations in real load threads", { concurrency: 3 }, () => {
   for (const executor of [shared(5, 83), perVu(5, 9)]) {
-    test(`${executor.kind}: the target counts each once, over several workers, and the run ends early`, async () => {
+    test(`${executor.kind}: the target receives each iteration once across several workers, and the run ends early`, async () => {
       await using target = await startTarget();
       const { last } = await run(planOf(target.url, scenario(executor, [COUNTED])), { workers: 2 });
       const due = executor.kind === "shared-iterations" ? 83 : 45;
@@ -313,7 +313,7 @@ suite("iterations in threads", { concurrency: 3 }, () => {
     });
   }
 
-  test("three agents share iterations by their weights at the start, whatever becomes of the shares later", async () => {
+  test("three agents divide the iterations by their shares at the start, regardless of later share changes", async () => {
     await using target = await startTarget((_, response) => setTimeout(() => response.end(), 5));
     const stripes = cut([1, 2, 4]);
     const agents = stripes.map((_, i) => startEngine({ member: `agent-${i}` }));
@@ -321,7 +321,7 @@ suite("iterations in threads", { concurrency: 3 }, () => {
     const base = assignmentOf(planOf(target.url, scenario(shared(40, 400), [COUNTED])), 150);
     agents.forEach(({ engine }, i) => engine.assign({ ...base, segments: [{ fromMs: 0, stripe: stripes[i]! }] }));
     const changeAtMs = base.startAtMs + 20;
-    // The first one has gone, and what it had is the others'; assignments soon tell nothing of before.
+    // The first agent's share moves to the other two, and the new assignments no longer list the original shares.
     cut([0, 1, 1]).forEach((stripe, i) => {
       const segments = [{ fromMs: changeAtMs, stripe }];
       setTimeout(() => agents[i]!.engine.assign({ ...base, segments }), 300);
@@ -335,7 +335,7 @@ suite("iterations in threads", { concurrency: 3 }, () => {
     );
   });
 
-  test("a crashed thread is replaced: no iteration is started twice and none is forgotten", async () => {
+  test("a crashed thread is replaced, and no iteration is started twice or left uncounted", async () => {
     const { promise: busy, resolve } = Promise.withResolvers<void>();
     await using target = await startTarget((_, response) => {
       setTimeout(() => response.end(), 5);
@@ -357,14 +357,14 @@ suite("iterations in threads", { concurrency: 3 }, () => {
     assert.deepEqual([scheduled, started, completed + interrupted], [200, 200, 200]);
     const numbers = numbersOf(target.seen);
     assert.equal(new Set(numbers).size, numbers.length);
-    // Those in flight when the thread died may not have reached the target.
+    // Iterations that were in flight when the thread died may not have reached the target.
     assert.ok(
       numbers.length >= 200 - interrupted && interrupted <= 4,
       `${numbers.length} seen, ${interrupted} interrupted`,
     );
   });
 
-  test("what is not done by maxDuration is dropped by that name, and what is in flight has its graceful stop", async () => {
+  test("at maxDuration, unstarted iterations are dropped as max_duration and running ones get their graceful stop", async () => {
     await using target = await startTarget(() => {});
     const plan = planOf(target.url, scenario(shared(3, 10, 1_500), [COUNTED], { gracefulStopMs: 100 }));
     const { last } = await run(plan);

@@ -1,8 +1,8 @@
-// The pacer by table: what starts, what is dropped, and what survives a change of shares.
+// Tests which arrivals the pacer starts and drops across stalls, share changes, lease lapses and stops.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Due, Pacer } from "../../../node/load/executors/pacer.ts";
+import { type ArrivalSink, Pacer } from "../../../node/load/executors/pacer.ts";
 import { LATE_LIMIT_MS } from "../../../node/load/limits.ts";
 import { RateCurve } from "../../../node/plan/schedule/curve.ts";
 import { OwnArrivals, type Segment } from "../../../node/plan/schedule/schedule.ts";
@@ -13,26 +13,26 @@ const START = 1_000_000;
 const FOREVER = Number.POSITIVE_INFINITY;
 const whole: Segment[] = [{ fromMs: 0, stripe: ALL }];
 
-class Recorder implements Due {
+class Recorder implements ArrivalSink {
   readonly started: { k: number; atMs: number; onMs: number }[] = [];
   readonly dropped = { late: 0, stopped: 0 };
   nowMs = 0;
   resumeAtMs = 0;
-  isOneInHand = false;
+  isClaimed = false;
 
   start(k: number, atMs: number): void {
-    this.#putDown();
+    this.#releaseClaim();
     this.started.push({ k, atMs, onMs: this.nowMs });
   }
 
   drop(reason: "late" | "stopped"): void {
-    this.#putDown();
+    this.#releaseClaim();
     this.dropped[reason]++;
   }
 
   taken(nextAtMs: number): void {
-    assert.ok(!this.isOneInHand);
-    this.isOneInHand = true;
+    assert.ok(!this.isClaimed);
+    this.isClaimed = true;
     this.resumeAtMs = nextAtMs;
   }
 
@@ -40,9 +40,9 @@ class Recorder implements Due {
     this.resumeAtMs = atMs;
   }
 
-  #putDown(): void {
-    assert.ok(this.isOneInHand, "a thread that had ended here would have forgotten one, or done it twice");
-    this.isOneInHand = false;
+  #releaseClaim(): void {
+    assert.ok(this.isClaimed, "the arrival was not claimed first, so a crash here would lose or repeat it");
+    this.isClaimed = false;
   }
 
   get ks(): number[] {
@@ -50,12 +50,12 @@ class Recorder implements Due {
   }
 }
 
-/** Instants between two arrivals of a thousand a second, one after each. */
+/** Yields the instant half a millisecond after each arrival, at a rate of 1,000 arrivals per second. */
 function* ticks(from: number, to: number): Generator<number> {
   for (let atMs = from; atMs < to; atMs++) yield atMs + 0.5;
 }
 
-/** A pacer of `perSecond` arrivals over `seconds`, and somebody who takes them. */
+/** Creates a pacer with `perSecond` arrivals per second for `seconds`, and a recorder that receives them. */
 function setUp(perSecond: number, seconds: number, segments = whole, endAtMs = FOREVER) {
   const curve = new RateCurve({
     startPerSecond: perSecond,
@@ -72,7 +72,7 @@ function setUp(perSecond: number, seconds: number, segments = whole, endAtMs = F
 
 const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i);
 
-test("nothing starts before it is due, and what is due starts in order", () => {
+test("no arrival starts before it is due, and due arrivals start in order", () => {
   const { taken, turn, pacer } = setUp(100, 1);
   assert.equal(turn(-1), false);
   assert.deepEqual(taken.ks, []);
@@ -86,7 +86,7 @@ test("nothing starts before it is due, and what is due starts in order", () => {
   assert.equal(pacer.nextAtMs(), START + 40);
 });
 
-test("over the whole curve every arrival comes up exactly once", () => {
+test("every arrival of the curve starts exactly once", () => {
   const { taken, turn, pacer } = setUp(1000, 2);
   for (let atMs = 0.5; atMs < 2_010; atMs += 7) turn(atMs);
   assert.deepEqual(taken.ks, range(0, 2_000));
@@ -100,7 +100,7 @@ for (const { stallMs, late } of [
   { stallMs: 700, late: 650 },
   { stallMs: 5_000, late: 4_950 },
 ]) {
-  test(`a stall of ${stallMs} ms drops ${late} of the arrivals it covers, and the others start`, () => {
+  test(`a stall of ${stallMs} ms drops ${late} arrivals as late and starts the rest`, () => {
     const { taken, turn } = setUp(1000, 10);
     for (const atMs of ticks(0, 1_000)) turn(atMs);
     const before = taken.started.length;
@@ -109,7 +109,7 @@ for (const { stallMs, late } of [
     assert.equal(taken.started.length - before, stallMs - late);
   });
 
-  test(`after a stall of ${stallMs} ms no second sees more than 1.05 times the rate`, () => {
+  test(`after a stall of ${stallMs} ms, no second exceeds 1.05 times the rate`, () => {
     const { taken, turn } = setUp(1000, 10);
     for (let atMs = 0; atMs <= 10_000; atMs += atMs === 1_000 ? Math.max(1, stallMs) : 1) turn(atMs);
     let first = 0;
@@ -120,7 +120,7 @@ for (const { stallMs, late } of [
   });
 }
 
-test("a turn starts no more than its limit and says that more is due", () => {
+test("a turn starts no more than its limit and reports that more arrivals are due", () => {
   const { taken, turn } = setUp(10_000, 1);
   assert.equal(turn(20, 64), true);
   assert.equal(taken.ks.length, 64);
@@ -130,11 +130,11 @@ test("a turn starts no more than its limit and says that more is due", () => {
   assert.deepEqual(taken.ks, range(0, 201));
 });
 
-test("what is due at a change of shares is started once, under the old share", () => {
+test("arrivals that are due when the share changes start once, under the old share", () => {
   const [left, right] = cut([1, 1]);
   const { taken, turn, pacer } = setUp(1000, 1, [{ fromMs: 0, stripe: left! }]);
   for (const atMs of ticks(0, 100)) turn(atMs);
-  // Not yet taken at 120 ms, when the news comes: owed under the old share all the same.
+  // The update comes at 120 ms. Arrivals that are due but not yet started still belong to the old share.
   pacer.retarget([{ fromMs: 0, stripe: right! }], START + 120.5, taken);
   for (const atMs of ticks(120, 1_000)) turn(atMs, 5);
   const expected = range(0, 1_000).filter((k) => owns(k <= 120 ? left! : right!, k));
@@ -142,7 +142,7 @@ test("what is due at a change of shares is started once, under the old share", (
   assert.deepEqual(taken.dropped, { late: 0, stopped: 0 });
 });
 
-test("what is too late when the share changes is dropped, not forgotten", () => {
+test("arrivals that are too late when the share changes are counted as dropped", () => {
   const { taken, pacer, turn } = setUp(1000, 1);
   pacer.retarget(whole, START + 200.5, taken);
   turn(200.5);
@@ -150,7 +150,7 @@ test("what is too late when the share changes is dropped, not forgotten", () => 
   assert.deepEqual(taken.ks, range(151, 201));
 });
 
-test("two shares that change at an agreed instant leave no arrival out and take none twice", () => {
+test("shares that change at an agreed instant neither skip nor repeat an arrival", () => {
   const [first, second, third] = cut([3, 1, 2]);
   const [half, other] = cut([1, 1]);
   const change = START + 500.25;
@@ -166,7 +166,7 @@ test("two shares that change at an agreed instant leave no arrival out and take 
     ]),
   ];
   for (let atMs = 0; atMs <= 1_000; atMs += 3) {
-    // The second one hears of the change only while it is on its way.
+    // The second pacer learns of the change only after the run has started.
     if (atMs === 450) {
       const known = [
         { fromMs: 0, stripe: second! },
@@ -180,15 +180,18 @@ test("two shares that change at an agreed instant leave no arrival out and take 
   assert.deepEqual(all, range(0, 1_000));
 });
 
-/** A lapse from 100.5 ms on, of a thousand arrivals a second. [until, taken until, dropped as late, first one after it] */
+/**
+ * The lease lapses at 100.5 ms, at 1,000 arrivals per second. Each row holds a label, the end of the lapse, the time of
+ * the last turn, the number of late drops and the first arrival after the lapse.
+ */
 for (const [what, toMs, takenMs, late, next] of [
-  ["what was due before it and not taken is late", 300.5, 90.5, 10, 301],
-  ["nothing that was taken is dropped", 300.5, 100.5, 0, 301],
-  ["one that ends at an arrival leaves that arrival", 300, 100.5, 0, 300],
-  ["of no length changes nothing", 100.5, 100.5, 0, 101],
-  ["beyond the curve leaves nothing", 5_000, 100.5, 0, null],
+  ["unstarted arrivals from before it are dropped as late", 300.5, 90.5, 10, 301],
+  ["arrivals that have started are not dropped", 300.5, 100.5, 0, 301],
+  ["an arrival exactly at its end is kept", 300, 100.5, 0, 300],
+  ["a length of zero changes nothing", 100.5, 100.5, 0, 101],
+  ["an end beyond the curve leaves no arrival", 5_000, 100.5, 0, null],
 ] as const) {
-  test(`a lapse: ${what}, and the rest of it is passed over`, () => {
+  test(`a lease lapse skips the arrivals within it, and ${what}`, () => {
     const { taken, turn, pacer } = setUp(1000, 1);
     for (const atMs of ticks(0, takenMs + 0.5)) turn(atMs);
     const before = taken.started.length;
@@ -202,7 +205,7 @@ for (const [what, toMs, takenMs, late, next] of [
   });
 }
 
-test("a lapse passes over what a change of shares had put aside, and drops what of it was due before", () => {
+test("a lapse also applies to the backlog of a share change, and drops the part that was due before the lapse", () => {
   const { taken, turn, pacer } = setUp(1000, 1);
   for (const atMs of ticks(0, 100)) turn(atMs);
   pacer.retarget(whole, START + 120.5, taken);
@@ -212,7 +215,7 @@ test("a lapse passes over what a change of shares had put aside, and drops what 
   assert.deepEqual(taken.ks, [...range(0, 100), ...range(201, 206)]);
 });
 
-test("a lapse told in pieces is the same as told at once", () => {
+test("a lapse that is reported in several calls has the same effect as one call", () => {
   const { taken, turn, pacer } = setUp(1000, 1);
   for (const atMs of ticks(0, 90)) turn(atMs);
   for (const toMs of [110.5, 150.5, 150.5, 299.5]) pacer.lapse(START + 100.5, START + toMs, taken);
@@ -221,7 +224,7 @@ test("a lapse told in pieces is the same as told at once", () => {
   assert.deepEqual(taken.ks, [...range(0, 90), ...range(300, 321)]);
 });
 
-test("arrivals at or after the end do not exist", () => {
+test("arrivals at or after the end are neither started nor dropped", () => {
   const { taken, turn, pacer } = setUp(1000, 1, whole, START + 300);
   for (const atMs of ticks(0, 1_000)) turn(atMs);
   assert.deepEqual(taken.ks, range(0, 300));
@@ -229,14 +232,14 @@ test("arrivals at or after the end do not exist", () => {
   assert.equal(pacer.nextAtMs(), FOREVER);
 });
 
-test("what was due before the end still starts just after it", () => {
+test("an arrival that was due before the end still starts just after the end", () => {
   const { taken, turn } = setUp(1000, 1, whole, START + 300);
   for (const atMs of ticks(0, 280)) turn(atMs);
   turn(301);
   assert.deepEqual(taken.ks, range(0, 300));
 });
 
-test("a stop in the past starts nothing more and drops what was due before it", () => {
+test("a stop in the past starts nothing more and drops the arrivals that were due before it", () => {
   const { taken, turn, pacer } = setUp(1000, 1);
   for (const atMs of ticks(0, 101)) turn(atMs);
   pacer.end(START + 109.5, START + 115, taken);
@@ -246,7 +249,7 @@ test("a stop in the past starts nothing more and drops what was due before it", 
   assert.equal(pacer.nextAtMs(), FOREVER);
 });
 
-test("news that repeats an end which has come is no stop", () => {
+test("an update that repeats an end time that has passed is not treated as a stop", () => {
   const { taken, turn, pacer } = setUp(1000, 1, whole, START + 300);
   for (const atMs of ticks(0, 290)) turn(atMs);
   pacer.end(START + 300, START + 301, taken);
@@ -254,7 +257,7 @@ test("news that repeats an end which has come is no stop", () => {
   assert.deepEqual(taken.ks, range(0, 300));
 });
 
-test("the instant to resume from is that of the first arrival not dealt with", () => {
+test("the resume time is the due time of the first unhandled arrival", () => {
   const { taken, turn } = setUp(100, 1);
   turn(35);
   assert.equal(taken.resumeAtMs, START + 40);
@@ -262,7 +265,7 @@ test("the instant to resume from is that of the first arrival not dealt with", (
   assert.equal(taken.resumeAtMs, FOREVER);
 });
 
-test("a ramp is followed exactly: at any instant so much has started as the area under it, over all its owners", () => {
+test("at every instant, the arrivals started by all owners equal the area under the rate curve", () => {
   const stages = [
     { durationMs: 2_000, targetPerSecond: 900 },
     { durationMs: 0, targetPerSecond: 300 },

@@ -1,14 +1,14 @@
-// Virtual users that take turns: each has its own arrivals, also while it is busy and the stripe changes.
+// Tests that arrivals map to VUs in round-robin order, including when a VU is busy or the stripe changes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { VuTurns } from "../../../node/load/executors/vu-round-robin.ts";
+import { VuRoundRobin } from "../../../node/load/executors/vu-round-robin.ts";
 import { cut, owns } from "../../../node/plan/schedule/stripe.ts";
 
 const [half, other] = cut([1, 1]);
 
-test("an arrival is that of one user, who misses it while another one has yet to end", () => {
-  const turns = new VuTurns(3, () => {});
+test("each arrival belongs to one VU, which misses it while busy with an earlier arrival", () => {
+  const turns = new VuRoundRobin(3, () => {});
   assert.deepEqual(
     [0, 1, 2, 3, 4].map((k) => turns.take(k)),
     [0, 1, 2, null, null],
@@ -20,9 +20,9 @@ test("an arrival is that of one user, who misses it while another one has yet to
   );
 });
 
-test("who has gone to another worker is told of, once it has nothing to do", () => {
+test("a VU that has moved to another worker is reported as gone once it is idle", () => {
   const gone: number[] = [];
-  const turns = new VuTurns(8, (vus) => void gone.push(...vus));
+  const turns = new VuRoundRobin(8, (vus) => void gone.push(...vus));
   turns.follow({ low: 0, width: 2 ** 32 });
   const busy = [turns.take(0)!, turns.take(9)!];
   turns.follow(half!);

@@ -1,4 +1,4 @@
-// Virtual users in real load threads: how many at once, each one at a time, with numbers of their own.
+// Tests the VU executors in real load threads: concurrency, moves between agents and unique iteration numbers.
 
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
@@ -9,29 +9,32 @@ import { assignmentOf, planOf, run, scenario, startEngine, startTarget, step } f
 const constant = (vus: number, durationMs: number): ConstantVusExecutor => ({ kind: "constant-vus", vus, durationMs });
 const COUNTED = step("/{{ vu }}/{{ iterationInTest }}");
 
-/** An answer after a while, so that iterations overlap; keeps count of those open at the same time, by user. */
+/**
+ * Returns a handler that delays its responses so that iterations overlap, and tracks peak concurrency overall and per
+ * VU.
+ */
 function slowly(afterMs: number) {
   const open = new Map<string, number>();
-  const most = { users: 0, perUser: 0 };
-  const answer: Parameters<typeof startTarget>[0] = (request, response) => {
+  const peak = { users: 0, perUser: 0 };
+  const handler: Parameters<typeof startTarget>[0] = (request, response) => {
     const vu = request.url!.split("/")[1]!;
     open.set(vu, (open.get(vu) ?? 0) + 1);
-    most.users = Math.max(most.users, open.size);
-    most.perUser = Math.max(most.perUser, open.get(vu)!);
+    peak.users = Math.max(peak.users, open.size);
+    peak.perUser = Math.max(peak.perUser, open.get(vu)!);
     setTimeout(() => {
       open.set(vu, open.get(vu)! - 1);
       if (open.get(vu) === 0) open.delete(vu);
       response.end();
     }, afterMs);
   };
-  return { answer, most };
+  return { handler, peak };
 }
 
 const usersOf = (urls: readonly string[]) => new Set(urls.map((url) => Number(url.split("/")[1])));
 const numbersOf = (urls: readonly string[]) => urls.map((url) => Number(url.split("/")[2]));
 
 suite("closed model", { concurrency: 3 }, () => {
-  test("users take the rows of a table in turn, over several workers", async () => {
+  test("VUs take the rows of a data table in round-robin order across several workers", async () => {
     await using target = await startTarget();
     const rows = Array.from({ length: 12 }, (_, i) => [String(i)]);
     const plan = planOf(target.url, scenario(constant(3, 500), [step("/{{ vu }}/{{ id }}")]));
@@ -46,13 +49,13 @@ suite("closed model", { concurrency: 3 }, () => {
     }
   });
 
-  test("a number of users each have one iteration in flight, over several workers", async () => {
-    const { answer, most } = slowly(20);
-    await using target = await startTarget(answer);
+  test("each VU has one iteration in flight at a time, across several workers", async () => {
+    const { handler, peak } = slowly(20);
+    await using target = await startTarget(handler);
     const { last } = await run(planOf(target.url, scenario(constant(6, 800), [COUNTED])), { workers: 2 });
     const { scheduled, started, completed, interrupted } = last.totals.scenarios[0]!;
     assert.deepEqual(usersOf(target.seen), new Set([0, 1, 2, 3, 4, 5]));
-    assert.deepEqual(most, { users: 6, perUser: 1 });
+    assert.deepEqual(peak, { users: 6, perUser: 1 });
     assert.equal(started, target.seen.length);
     assert.equal(scheduled, started);
     assert.equal(completed, started);
@@ -60,9 +63,9 @@ suite("closed model", { concurrency: 3 }, () => {
     assert.equal(new Set(numbersOf(target.seen)).size, target.seen.length);
   });
 
-  test("a user that moves to another agent lives in one place at a time and repeats no number", async () => {
-    const { answer, most } = slowly(5);
-    await using target = await startTarget(answer);
+  test("a VU that moves to another agent overlaps by at most one iteration and repeats no iteration number", async () => {
+    const { handler, peak } = slowly(5);
+    await using target = await startTarget(handler);
     await using left = startEngine({ member: "left" });
     await using right = startEngine({ member: "right" });
     await Promise.all([left.warmUp(), right.warmUp()]);
@@ -77,21 +80,21 @@ suite("closed model", { concurrency: 3 }, () => {
     right.engine.assign({ ...base, segments: segments(none, other) });
     const [kept, moved] = (await Promise.all([left.done, right.done])).map(({ totals }) => totals.scenarios[0]!);
     assert.equal(kept!.started + moved!.started, target.seen.length);
-    assert.ok(moved!.started > 0, "nobody moved");
+    assert.ok(moved!.started > 0, "no VU moved");
     assert.ok([...usersOf(target.seen)].some((v) => owns(half!, v)));
     assert.equal(new Set(numbersOf(target.seen)).size, target.seen.length);
-    // The last iteration on the old agent may overlap with the first on the new one.
-    assert.ok(most.perUser <= 2, `${most.perUser} at once`);
+    // A VU's last iteration on the old agent may overlap with its first on the new agent.
+    assert.ok(peak.perUser <= 2, `${peak.perUser} at once`);
   });
 
-  test("users whose target is blocked start again, but do not take the thread for themselves", async () => {
+  test("VUs whose target is blocked keep iterating without monopolizing the thread", async () => {
     await using target = await startTarget();
     const plan = planOf(target.url, scenario(constant(3, 1_500), [COUNTED]));
-    const { last, faults } = await run(plan, { guard: { allow: [] } });
+    const { last, engineErrors } = await run(plan, { guard: { allow: [] } });
     const { started, completed } = last.totals.scenarios[0]!;
     assert.equal(completed, started);
     assert.ok(started > 3 && started <= 3 * 1_500, `${started} iterations`);
-    assert.deepEqual([faults, target.seen], [[], []]);
+    assert.deepEqual([engineErrors, target.seen], [[], []]);
   });
 
   test("iterations still running after the graceful stop are interrupted", async () => {
@@ -102,7 +105,7 @@ suite("closed model", { concurrency: 3 }, () => {
     assert.deepEqual([started, completed, interrupted], [4, 0, 4]);
   });
 
-  test("users that are ramped away are interrupted when their time is over, the others go on", async () => {
+  test("ramped-down VUs are interrupted after gracefulRampDown, and the remaining VUs continue", async () => {
     await using target = await startTarget(() => {});
     const executor: RampingVusExecutor = {
       kind: "ramping-vus",

@@ -1,10 +1,10 @@
-// Virtual users: how many at once, where they live, when they go.
+// Tests the VU executors with fake iterations: how many VUs run, in which worker, and when they stop.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Gate } from "../../../node/load/base/gate.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
-import { ClosedLoad, vusAt } from "../../../node/load/executors/vus.ts";
+import { VusLoad, vusAt } from "../../../node/load/executors/vus.ts";
 import type { Iteration } from "../../../node/load/flow/iteration.ts";
 import { IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
@@ -37,10 +37,10 @@ for (const [elapsedMs, vus] of [
   [1_500, 0],
   [9_999, 0],
 ] as const) {
-  test(`${elapsedMs} ms into the ramp there are ${vus} users`, () => assert.equal(vusAt(RAMP, elapsedMs), vus));
+  test(`${elapsedMs} ms into the ramp there are ${vus} VUs`, () => assert.equal(vusAt(RAMP, elapsedMs), vus));
 }
 
-/** A load of virtual users whose iterations end when the test says so. */
+/** Creates a VU executor whose iterations end only when the test ends them. */
 function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate) {
   const shape = shapeOf(planOf("http://127.0.0.1", scenario(executor, [COUNTED])));
   const open = new Map<number, (iteration: Iteration) => void>();
@@ -71,7 +71,7 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate) {
       for (const vu of Array.from(open.keys())) if (which({ vu })) end(vu);
     },
   } as unknown as InFlight;
-  const load = new ClosedLoad({
+  const load = new VusLoad({
     scenario: 0,
     executor,
     factors: [],
@@ -97,19 +97,19 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate) {
   return { load, turn, end, open, started, forgotten, rows, worker, missed };
 }
 
-test("users that have moved to another worker are forgotten once they have nothing to do", () => {
+test("VUs that have moved to another worker are released once they are idle", () => {
   const { load, turn, end, forgotten } = setUp(constant(8, 10_000), gateOf());
   turn(10);
   end(0);
   const [half] = cut([1, 1]);
-  load.retarget({ factors: [], segments: [{ fromMs: 0, stripe: half! }], dealt: half!, endAtMs: 10_000 });
+  load.retarget({ factors: [], segments: [{ fromMs: 0, stripe: half! }], assigned: half!, endAtMs: 10_000 });
   turn(20);
   const others = [0, 1, 2, 3, 4, 5, 6, 7].filter((vu) => !owns(half!, vu));
   for (const vu of others) if (!forgotten.includes(vu)) end(vu);
   assert.deepEqual(forgotten.sort(), others);
 });
 
-test("a number of users that is changed is followed up and down, with the iterations under way ended by themselves", () => {
+test("the VU count follows scaling up and down, and iterations in progress finish normally", () => {
   const { load, turn, end, started, open } = setUp(constant(4, 10_000), gateOf());
   turn(10);
   const factors = [
@@ -117,26 +117,26 @@ test("a number of users that is changed is followed up and down, with the iterat
     { fromMs: 200, factor: 0.01 },
     { fromMs: 300, factor: 0 },
   ];
-  load.retarget({ factors, segments: [{ fromMs: 0, stripe: ALL }], dealt: ALL, endAtMs: 10_000 });
+  load.retarget({ factors, segments: [{ fromMs: 0, stripe: ALL }], assigned: ALL, endAtMs: 10_000 });
   turn(100);
   assert.deepEqual(started, [0, 1, 2, 3, 4, 5]);
   turn(200);
   for (const vu of [0, 1, 2, 3, 4, 5]) end(vu);
   turn(210);
-  assert.deepEqual([...open.keys()], [0], "one is left, however small the factor");
+  assert.deepEqual([...open.keys()], [0], "one VU remains, however small the factor");
   turn(300);
   end(0);
   turn(310);
   assert.deepEqual([...open.keys()], []);
 });
 
-test("rows are taken in turn by as many users as there are", () => {
+test("each VU advances through the data rows in steps of the current VU count", () => {
   const { load, turn, end, open, rows } = setUp(constant(2, 10_000), gateOf());
   const factors = [
     { fromMs: 100, factor: 2 },
     { fromMs: 200, factor: 1 },
   ];
-  load.retarget({ factors, segments: [{ fromMs: 0, stripe: ALL }], dealt: ALL, endAtMs: 10_000 });
+  load.retarget({ factors, segments: [{ fromMs: 0, stripe: ALL }], assigned: ALL, endAtMs: 10_000 });
   const roundAt = (nowMs: number): number[] => {
     rows.length = 0;
     for (const vu of Array.from(open.keys())) end(vu);
@@ -151,27 +151,27 @@ test("rows are taken in turn by as many users as there are", () => {
   );
 });
 
-test("no user starts an iteration while the gate is shut, and each starts one when it opens", () => {
-  let shut = false;
-  const gate = gateOf(() => !shut);
+test("no VU starts an iteration while the gate is closed, and each idle VU starts one when it opens", () => {
+  let isClosed = false;
+  const gate = gateOf(() => !isClosed);
   const { load, turn, end, started, open } = setUp(constant(4, 10_000), gate);
   turn(10);
   assert.deepEqual(started, [0, 1, 2, 3]);
-  shut = true;
+  isClosed = true;
   end(1);
   end(3);
   assert.equal(gate.wakes, 2);
   assert.equal(turn(20), false);
   assert.deepEqual([started.length, [...open.keys()]], [4, [0, 2]]);
   assert.equal(load.nextAtMs(20), 20);
-  shut = false;
+  isClosed = false;
   turn(30);
   assert.deepEqual(started.slice(4), [1, 3]);
   end(0);
-  assert.deepEqual(started.slice(6), [0], "open, the next iteration follows at once");
+  assert.deepEqual(started.slice(6), [0], "with the gate open, the next iteration starts immediately");
 });
 
-test("users that find no room start when there is some, and meanwhile miss as many iterations as the others begin", () => {
+test("VUs blocked by the in-flight limit miss as many iterations as running VUs start, and start once unblocked", () => {
   const { load, turn, end, started, worker, missed } = setUp(constant(6, 10_000), gateOf());
   turn(10, 4);
   worker.inFlight = IN_FLIGHT_PER_WORKER;
@@ -190,7 +190,7 @@ test("users that find no room start when there is some, and meanwhile miss as ma
   assert.deepEqual([started.slice(-2), missed()], [[4, 5], 8]);
 });
 
-test("users that wait behind those of another scenario miss as many iterations as that begins", () => {
+test("VUs blocked by another scenario's iterations miss iterations at that scenario's pace", () => {
   const { turn, started, worker, missed } = setUp(constant(5, 10_000), gateOf());
   worker.inFlight = IN_FLIGHT_PER_WORKER;
   turn(10);
@@ -199,7 +199,7 @@ test("users that wait behind those of another scenario miss as many iterations a
   assert.deepEqual([started, missed()], [[], 5 + 20 * 5]);
 });
 
-test("users that still wait after some have found room are not missed anew", () => {
+test("VUs that are still blocked after others have started are not counted as missed again", () => {
   const { turn, worker, missed } = setUp(constant(200, 10_000), gateOf());
   turn(5, 100);
   worker.inFlight = IN_FLIGHT_PER_WORKER;
@@ -213,11 +213,11 @@ test("users that still wait after some have found room are not missed anew", () 
   assert.ok(missed()! >= 100 && missed()! < 200, String(missed()));
 });
 
-test("a gate that shuts in the middle of a batch stops it there", () => {
-  let asked = 0;
+test("a batch stops as soon as the gate closes", () => {
+  let gateChecks = 0;
   const { turn, started } = setUp(
     constant(5, 10_000),
-    gateOf(() => ++asked !== 3),
+    gateOf(() => ++gateChecks !== 3),
   );
   assert.equal(turn(10), false);
   assert.deepEqual(started, [0, 1]);
@@ -225,8 +225,8 @@ test("a gate that shuts in the middle of a batch stops it there", () => {
   assert.deepEqual(started, [0, 1, 2, 3, 4]);
 });
 
-test("users that are ramped away while the gate is shut are gone when it opens, and those in flight end in time", () => {
-  let shut = false;
+test("VUs ramped down while the gate is closed do not restart, and their iterations are interrupted on time", () => {
+  let isClosed = false;
   const ramp: RampingVusExecutor = {
     kind: "ramping-vus",
     startVUs: 4,
@@ -239,21 +239,21 @@ test("users that are ramped away while the gate is shut are gone when it opens, 
   };
   const { turn, end, started, open } = setUp(
     ramp,
-    gateOf(() => !shut),
+    gateOf(() => !isClosed),
   );
   turn(10);
-  shut = true;
+  isClosed = true;
   end(0);
   end(3);
   turn(110);
   turn(170);
   assert.deepEqual([...open.keys()], []);
-  shut = false;
+  isClosed = false;
   turn(200);
   assert.deepEqual(started, [0, 1, 2, 3, 0]);
 });
 
-test("users that were ramped away have their time to end also when the scenario ends meanwhile, and no more", () => {
+test("ramped-down VUs get exactly gracefulRampDown, even if the scenario ends in the meantime", () => {
   const ramp: RampingVusExecutor = {
     kind: "ramping-vus",
     startVUs: 3,
@@ -270,5 +270,5 @@ test("users that were ramped away have their time to end also when the scenario 
   turn(10_010);
   assert.deepEqual([[...open.keys()], load.isOver(10_010)], [[0, 1, 2], true]);
   turn(10_060);
-  assert.deepEqual([...open.keys()], [0], "the graceful stop is for those that were to stay");
+  assert.deepEqual([...open.keys()], [0], "the graceful stop applies only to VUs that were not ramped down");
 });

@@ -1,4 +1,4 @@
-// Checks and captures by table.
+// Tests checks and captures against tables of responses.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,12 +8,12 @@ import { Scope } from "../../../node/load/flow/variables.ts";
 import type { Capture, Check } from "../../../node/plan/types.ts";
 import { planOf, rate, scenario, step } from "../support.ts";
 
-interface Answer extends Partial<Omit<Exchange, "body">> {
+interface FakeResponse extends Partial<Omit<Exchange, "body">> {
   readonly text?: string;
   readonly headers?: Record<string, string>;
 }
 
-function exchangeOf({ text = "", headers = {}, ...more }: Answer): Exchange {
+function exchangeOf({ text = "", headers = {}, ...more }: FakeResponse): Exchange {
   return {
     status: 200,
     error: null,
@@ -29,13 +29,13 @@ function exchangeOf({ text = "", headers = {}, ...more }: Answer): Exchange {
   };
 }
 
-function evaluate(answer: Answer, checks: readonly Check[], captures: readonly Capture[] = []) {
+function evaluate(response: FakeResponse, checks: readonly Check[], captures: readonly Capture[] = []) {
   const source = step("/", { checks, captures });
   const plan = planOf("http://127.0.0.1", scenario(rate(1, 1, 1_000), [source]));
   const evaluation = compileEvaluation(source, new Scope(plan, plan.scenarios[0]!));
   const passed: boolean[] = [];
   const captured: (string | null)[] = [];
-  evaluation.evaluate(exchangeOf(answer), {
+  evaluation.evaluate(exchangeOf(response), {
     onCheck: (index, ok) => void (passed[index] = ok),
     onCapture: (index, value) => void (captured[index] = value),
   });
@@ -46,7 +46,7 @@ type CheckBody = Check extends infer C ? (C extends Check ? Omit<C, "name"> : ne
 
 const MOVIE = '[{"id":"tt01","year":1999,"seen":true,"note":null,"cast":["a","b"],"first name":"x"}]';
 
-const CHECKS: readonly (readonly [CheckBody, Answer, boolean])[] = [
+const CHECKS: readonly (readonly [CheckBody, FakeResponse, boolean])[] = [
   [{ kind: "status", anyOf: [200, 201] }, { status: 201 }, true],
   [{ kind: "status", anyOf: [200, 201] }, { status: 404 }, false],
   [{ kind: "json", path: "$[0].id", equals: "tt01" }, { text: MOVIE }, true],
@@ -55,7 +55,7 @@ const CHECKS: readonly (readonly [CheckBody, Answer, boolean])[] = [
   [{ kind: "json", path: "$[0].year", equals: "1999" }, { text: MOVIE }, false],
   [{ kind: "json", path: "$[0].seen", equals: true }, { text: MOVIE }, true],
   [{ kind: "json", path: "$[0].note", equals: null }, { text: MOVIE }, true],
-  // Absent is not null.
+  // An absent value does not equal null.
   [{ kind: "json", path: "$[0].absent", equals: null }, { text: MOVIE }, false],
   [{ kind: "json", path: "$[1].id", equals: null }, { text: MOVIE }, false],
   [{ kind: "json", path: "$.length", equals: 1 }, { text: MOVIE }, false],
@@ -66,7 +66,7 @@ const CHECKS: readonly (readonly [CheckBody, Answer, boolean])[] = [
   [{ kind: "json", path: "$", equals: null }, { text: "null" }, true],
   [{ kind: "json", path: "$.id", equals: null }, { text: "<html>" }, false],
   [{ kind: "json", path: "$.id", equals: null }, { text: "" }, false],
-  // More digits than a double has: a plan can only have them as text.
+  // A plan must write an integer that is too large for a double as a string.
   [{ kind: "json", path: "$.id", equals: "1234567890123456789" }, { text: '{"id":1234567890123456789}' }, true],
   [{ kind: "json", path: "$.id", equals: "1234567890123456789" }, { text: '{"id":1234567890123456788}' }, false],
   [{ kind: "json", path: "$[1]", equals: 5 }, { text: "[1234567890123456789,5]" }, true],
@@ -78,18 +78,18 @@ const CHECKS: readonly (readonly [CheckBody, Answer, boolean])[] = [
   [{ kind: "header", header: "X-Kind", equals: "" }, {}, false],
   [{ kind: "maxDuration", maxMs: 20 }, {}, true],
   [{ kind: "maxDuration", maxMs: 19.9 }, {}, false],
-  // No answer, nothing passes.
+  // Every check fails if there is no complete response.
   [{ kind: "maxDuration", maxMs: 1_000 }, { error: "refused", status: 0 }, false],
   [{ kind: "status", anyOf: [200] }, { error: "timeout", status: 200 }, false],
 ];
 
-for (const [check, answer, expected] of CHECKS) {
-  test(`${JSON.stringify(check)} is ${expected} for ${JSON.stringify(answer)}`, () => {
-    assert.deepEqual(evaluate(answer, [{ ...check, name: "check" } as Check]).passed, [expected]);
+for (const [check, response, expected] of CHECKS) {
+  test(`${JSON.stringify(check)} is ${expected} for ${JSON.stringify(response)}`, () => {
+    assert.deepEqual(evaluate(response, [{ ...check, name: "check" } as Check]).passed, [expected]);
   });
 }
 
-const CAPTURES: readonly (readonly [Capture["source"], Answer, string | null])[] = [
+const CAPTURES: readonly (readonly [Capture["source"], FakeResponse, string | null])[] = [
   [{ kind: "json", path: "$[0].id" }, { text: MOVIE }, "tt01"],
   [{ kind: "json", path: "$[0].year" }, { text: MOVIE }, "1999"],
   [{ kind: "json", path: "$[0].seen" }, { text: MOVIE }, "true"],
@@ -109,18 +109,18 @@ const CAPTURES: readonly (readonly [Capture["source"], Answer, string | null])[]
   [{ kind: "regex", pattern: "token=(\\w+)|expired" }, { text: "expired" }, null],
   [{ kind: "regex", pattern: "nothing" }, { text: "a token=abc b" }, null],
   [{ kind: "regex", pattern: "." }, { text: "x", error: "reset" }, null],
-  // More than V8's stack for regular expressions holds.
+  // This input overflows V8's stack for regular expressions.
   [{ kind: "regex", pattern: "id=(\\w+|-)+;" }, { text: `id=${"a-".repeat(2_000_000)};` }, null],
 ];
 
-for (const [source, answer, expected] of CAPTURES) {
-  const shown = JSON.stringify(answer).slice(0, 80);
-  test(`${JSON.stringify(source)} takes ${expected} from ${shown}`, () => {
-    assert.deepEqual(evaluate(answer, [], [{ variable: "v", source }]).captured, [expected]);
+for (const [source, response, expected] of CAPTURES) {
+  const shown = JSON.stringify(response).slice(0, 80);
+  test(`${JSON.stringify(source)} captures ${expected} from ${shown}`, () => {
+    assert.deepEqual(evaluate(response, [], [{ variable: "v", source }]).captured, [expected]);
   });
 }
 
-test("a body is asked for only if something reads it", () => {
+test("the response body is kept only if a check or capture reads it", () => {
   const needs = (checks: Check[], captures: Capture[] = []) => evaluate({}, checks, captures).evaluation.needsBody;
   assert.equal(needs([]), false);
   assert.equal(needs([{ name: "s", kind: "status", anyOf: [200] }]), false);
@@ -130,7 +130,7 @@ test("a body is asked for only if something reads it", () => {
   assert.equal(needs([], [{ variable: "v", source: { kind: "regex", pattern: "x" } }]), true);
 });
 
-test("the expected statuses are those of the status checks, and all of them have to agree", () => {
+test("a status is expected only if all status checks accept it", () => {
   const expected = (...sets: number[][]) => {
     const { evaluation } = evaluate(
       {},
@@ -143,7 +143,7 @@ test("the expected statuses are those of the status checks, and all of them have
   assert.deepEqual(expected([200, 201], [201, 202]), [201]);
 });
 
-test("a code of gRPC is the expected one, not only one with the same status; an answer without any is none", () => {
+test("a gRPC status check needs the exact gRPC code, so another code with the same HTTP status or no code fails", () => {
   const { evaluation } = evaluate({}, [{ name: "s", kind: "status", anyOf: [400, 503], grpc: [11, 14] }]);
   const as = (status: number, code: string | null) =>
     evaluation.isExpected({ status, header: () => code } as unknown as Exchange);

@@ -1,4 +1,4 @@
-// Escaping by table, place by place, and what a target receives in the end.
+// Tests how values are escaped in each part of a request, and what the target finally receives.
 
 import assert from "node:assert/strict";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -15,7 +15,7 @@ import { shapeOf } from "../../../node/load/recording/shape.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { gateOf, startTarget } from "../support.ts";
 
-/** Value, in a path, in a query or form, in JSON. */
+/** Each row holds a value and its escaped forms for a path, for a query or form, and for JSON. */
 const VALUES: readonly (readonly [string, string, string, string])[] = [
   ["", "", "", ""],
   ["Az09-._~", "Az09-._~", "Az09-._~", "Az09-._~"],
@@ -81,7 +81,7 @@ for (const [before, escape] of PLACES) {
   });
 }
 
-test("the place in a body does not matter, only its format", () => {
+test("escaping in a body depends only on the body's format, not on the variable's position", () => {
   for (const before of ["", '{"a":"', "?"]) {
     assert.equal(inBody("json")(before), escapeJson);
     assert.equal(inBody("form")(before), escapeComponent);
@@ -114,13 +114,13 @@ function planText(target: string): string {
   return JSON.stringify({ name: "x", target, scenarios: { a: { ...executor, flow } } });
 }
 
-test("a target receives what was meant, at the path, query, body and host that were meant", async () => {
+test("a captured value with special characters reaches the target intact and never changes the host", async () => {
   const received: Received[] = [];
-  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+  const handler = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     received.push({ url: request.url!, host: request.headers.host, body: await text(request) });
     response.end(JSON.stringify({ value: NASTY, n: 42, next: `http://${request.headers.host}/next?p=a%20b` }));
   };
-  await using target = await startTarget((request, response) => void answer(request, response));
+  await using target = await startTarget((request, response) => void handler(request, response));
   const parsed = parsePlan(planText(target.url));
   assert.ok(parsed.ok);
   const { plan } = parsed;
@@ -144,8 +144,8 @@ test("a target receives what was meant, at the path, query, body and host that w
   const [, path, query, json, body, form, plain, next, ...more] = received;
   assert.ok(path!.url.startsWith("//a%20b%3F"));
   assert.equal(decodeURIComponent(path!.url), `/${meant}`);
-  const asked = new URL(query!.url, target.url);
-  assert.deepEqual([asked.pathname, ...asked.searchParams], ["/q", ["v", meant], ["n", "42"]]);
+  const queryUrl = new URL(query!.url, target.url);
+  assert.deepEqual([queryUrl.pathname, ...queryUrl.searchParams], ["/q", ["v", meant], ["n", "42"]]);
   assert.deepEqual(JSON.parse(json!.body), { v: NASTY, n: "42" });
   assert.deepEqual(JSON.parse(body!.body), { v: NASTY, n: 42 });
   assert.deepEqual(
@@ -156,7 +156,7 @@ test("a target receives what was meant, at the path, query, body and host that w
     ],
   );
   assert.equal(plain!.body, `<${meant}>`);
-  // The request before it is missing: its header would have held a line break.
+  // The /header request before this one was not sent, because its header would have contained a line break.
   assert.equal(next!.url, "/next?p=a%20b");
   assert.deepEqual(more, []);
   assert.deepEqual(new Set(received.map(({ host }) => host)), new Set([new URL(target.url).host]));

@@ -1,4 +1,4 @@
-// Where rendered URLs lead, and how steps are numbered.
+// Tests how a flow renders URLs, headers and bodies, and how it numbers steps and checks.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ const ROWS: readonly (readonly [string, string, string])[] = [
   ["relative", BASE, "/relative"],
   ["http://127.0.0.1:9090/x", "http://127.0.0.1:9090", "/x"],
   ["http://127.0.0.1:9090", "http://127.0.0.1:9090", "/"],
-  // All of them lead elsewhere.
+  // The following URLs all lead outside the plan's targets.
   ["http://127.0.0.1:9091/x", "blocked", ""],
   ["https://127.0.0.1:8080/x", "blocked", ""],
   ["//elsewhere.test/x", "blocked", ""],
@@ -37,7 +37,7 @@ for (const [url, origin, path] of ROWS) {
   });
 }
 
-// A value stays where the template has put it, whatever it holds.
+// A value stays within the part of the URL where the template puts it, whatever characters it contains.
 const VALUES: readonly (readonly [string, string, string, string])[] = [
   ["/{{ run }}", "/evil.example/", BASE, "//evil.example/"],
   ["/{{ run }}", "//evil.example/", BASE, "///evil.example/"],
@@ -48,7 +48,7 @@ const VALUES: readonly (readonly [string, string, string, string])[] = [
   ["/a/{{ run }}/b", "x?y#z", BASE, "/a/x%3Fy%23z/b"],
   ["/a b/{{ run }}", "/c d", BASE, "/a%20b//c%20d"],
   ["/a?q={{ run }}", "1&admin=1", BASE, "/a?q=1%26admin%3D1"],
-  // Where a value may hold an origin, it is compared with the targets.
+  // Where a value can contain an origin, the resulting origin is checked against the plan's targets.
   ["{{ run }}", "/next?page=2&q=a%20b", BASE, "/next?page=2&q=a%20b"],
   ["{{ run }}", "http://127.0.0.1:9090/next", "http://127.0.0.1:9090", "/next"],
   ["{{ run }}/x", "http://127.0.0.1:9090", "http://127.0.0.1:9090", "/x"],
@@ -94,7 +94,7 @@ const HEADERS: readonly (readonly [string, string, boolean])[] = [
 for (const [what, value, sendable] of HEADERS) {
   for (const template of ["{{ run }}", value]) {
     const where = template === value ? "written in the plan" : "in a variable";
-    test(`a header with ${what} ${where} is ${sendable ? "sent as it is" : "not sent"}`, () => {
+    test(`a header with ${what} ${where} is ${sendable ? "sent unchanged" : "not sent"}`, () => {
       const headers = { a: "1", x: template, z: "{{ vu }}" };
       for (const each of [headers, { a: "1", x: template }]) {
         const [flow] = compileFlows(planOf(BASE, scenario(rate(1, 1, 1_000), [step("/", { headers: each })])));
@@ -114,7 +114,7 @@ for (const [format, expected] of [
   ["text", '"&\n'],
   [undefined, '"&\n'],
 ] as const) {
-  test(`a value in a body of format ${format} is escaped for it`, () => {
+  test(`a value in a body of format ${format} is escaped for that format`, () => {
     const more = { method: "POST", body: "{{ run }}", ...(format === undefined ? {} : { bodyFormat: format }) };
     const [flow] = compileFlows(planOf(BASE, scenario(rate(1, 1, 1_000), [step("/", more)])));
     const compiled = flow!.steps[0]!;

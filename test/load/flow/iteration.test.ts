@@ -1,4 +1,4 @@
-// One iteration against a driver that answers at once.
+// Tests a single iteration against a fake driver that responds synchronously.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,34 +13,34 @@ import { ERROR_KINDS, type ErrorKind, type Totals } from "../../../node/metrics/
 import type { Capture, Check, Step } from "../../../node/plan/types.ts";
 import { gateOf, planOf, rate, scenario, step } from "../support.ts";
 
-interface Answer {
+interface FakeResponse {
   readonly status?: number;
   readonly error?: ErrorKind;
   readonly text?: string;
   readonly tookMs?: number;
 }
 
-/** Answers by path, at once or when told to; a path without an answer stays open. */
+/** Responds synchronously according to the request's path. A request for an unknown path stays in flight. */
 class FakeDriver implements Driver {
   readonly requests: PreparedRequest[] = [];
-  readonly #answers: Readonly<Record<string, Answer>>;
+  readonly #responses: Readonly<Record<string, FakeResponse>>;
 
-  constructor(answers: Readonly<Record<string, Answer>>) {
-    this.#answers = answers;
+  constructor(responses: Readonly<Record<string, FakeResponse>>) {
+    this.#responses = responses;
   }
 
   send(request: PreparedRequest, sink: Sink): Call {
     this.requests.push(request);
-    const answer = this.#answers[request.path];
-    const exchange = exchangeOf(answer ?? {});
-    if (answer !== undefined) sink.onSettled(exchange);
+    const response = this.#responses[request.path];
+    const exchange = exchangeOf(response ?? {});
+    if (response !== undefined) sink.onSettled(exchange);
     return { abort: () => exchange };
   }
 
   close(): void {}
 }
 
-function exchangeOf({ status = 200, error, text = "", tookMs = 10 }: Answer): Exchange {
+function exchangeOf({ status = 200, error, text = "", tookMs = 10 }: FakeResponse): Exchange {
   const startMs = monotonicMs();
   return {
     status: error === undefined ? status : 0,
@@ -64,12 +64,17 @@ interface Outcome {
   readonly inFlight: number;
 }
 
-/** One iteration of a flow, begun 5 ms after it was due unless the model is closed. */
-function iterate(flow: readonly Step[], answers: Record<string, Answer>, open = true, gate = gateOf()): () => Outcome {
+/** Starts one iteration of a flow. In the open model it starts 5 ms after it was due. */
+function iterate(
+  flow: readonly Step[],
+  responses: Record<string, FakeResponse>,
+  open = true,
+  gate = gateOf(),
+): () => Outcome {
   const plan = planOf("http://127.0.0.1:1", scenario(rate(1, 1, 1_000), flow));
   const shape = shapeOf(plan);
   const arena = new Arena(shape, allocateArena(shape));
-  const driver = new FakeDriver(answers);
+  const driver = new FakeDriver(responses);
   const counts = new OpenCount();
   const context = {
     scenario: 0,
@@ -101,7 +106,7 @@ function iterate(flow: readonly Step[], answers: Record<string, Answer>, open = 
 const capture = (variable: string, path: string): Capture => ({ variable, source: { kind: "json", path } });
 const errorsOf = ({ errors }: Totals) => Object.fromEntries(ERROR_KINDS.map((kind, i) => [kind, errors[i]]));
 
-test("a value captured from one answer stands in the next request", () => {
+test("a value captured from one response is used in the next request", () => {
   const flow = [step("/list", { captures: [capture("id", "$.id")] }), step("/{{ id }}?k={{ iterationInTest }}")];
   const { paths, totals, ended } = iterate(flow, { "/list": { text: '{"id":42}' }, "/42?k=3": {} })();
   assert.deepEqual(paths, ["/list", "/42?k=3"]);
@@ -110,8 +115,8 @@ test("a value captured from one answer stands in the next request", () => {
 });
 
 test("a failed request does not end the iteration", () => {
-  const answers: Record<string, Answer> = { "/a": { status: 500 }, "/b": { error: "reset" }, "/c": {} };
-  const { paths, totals } = iterate([step("/a"), step("/b"), step("/c")], answers)();
+  const responses: Record<string, FakeResponse> = { "/a": { status: 500 }, "/b": { error: "reset" }, "/c": {} };
+  const { paths, totals } = iterate([step("/a"), step("/b"), step("/c")], responses)();
   assert.deepEqual(paths, ["/a", "/b", "/c"]);
   assert.deepEqual(
     totals.steps.map(({ failed }) => failed),
@@ -126,7 +131,7 @@ for (const [where, next] of Object.entries({
   header: step("/next", { headers: { authorization: "{{ id }}" } }),
   body: step("/next", { method: "POST", body: "{{ id }}" }),
 })) {
-  test(`an iteration ends with a failed request where the ${where} needs a capture that failed`, () => {
+  test(`an iteration ends with a failed request if the ${where} needs a capture that failed`, () => {
     const checks: Check[] = [{ name: "s", kind: "status", anyOf: [200] }];
     const flow = [step("/list", { captures: [capture("id", "$.id")] }), { ...next, checks }, step("/last")];
     const { paths, totals, ended } = iterate(flow, { "/list": { text: "{}" } })();
@@ -146,44 +151,44 @@ for (const [where, next] of Object.entries({
   });
 }
 
-test("a capture that fails hides the value that was captured before", () => {
+test("a failed capture clears the value that was captured earlier", () => {
   const captures = [capture("id", "$.id")];
   const flow = [step("/one", { captures }), step("/two", { captures }), step("/{{ id }}")];
   const { paths } = iterate(flow, { "/one": { text: '{"id":1}' }, "/two": { text: "{}" } })();
   assert.deepEqual(paths, ["/one", "/two"]);
 });
 
-const FAILED: readonly (readonly [string, Check[], Answer, boolean])[] = [
+const FAILED: readonly (readonly [string, Check[], FakeResponse, boolean])[] = [
   ["200 without a status check", [], { status: 200 }, false],
   ["302 without a status check", [], { status: 302 }, false],
   ["404 without a status check", [], { status: 404 }, true],
   ["an expected 404", [{ name: "s", kind: "status", anyOf: [404] }], { status: 404 }, false],
   ["an unexpected 200", [{ name: "s", kind: "status", anyOf: [404] }], { status: 200 }, true],
-  ["a failed check of something else", [{ name: "b", kind: "body", contains: "x" }], { text: "y" }, false],
+  ["a failed body check", [{ name: "b", kind: "body", contains: "x" }], { text: "y" }, false],
   ["a timeout", [], { error: "timeout" }, true],
 ];
 
-for (const [what, checks, answer, failed] of FAILED) {
-  test(`${what} is ${failed ? "a failed request" : "no failed request"}`, () => {
-    const { totals } = iterate([step("/a", { checks })], { "/a": answer })();
+for (const [what, checks, response, failed] of FAILED) {
+  test(`${what} ${failed ? "counts" : "does not count"} as a failed request`, () => {
+    const { totals } = iterate([step("/a", { checks })], { "/a": response })();
     assert.equal(totals.steps[0]!.failed, failed ? 1 : 0);
     assert.equal(totals.steps[0]!.requests, 1);
   });
 }
 
-test("latency runs from the intended start for the first step only, and in an open model only", () => {
-  const answers = { "/a": { tookMs: 10 }, "/b": { tookMs: 20 } };
-  const open = iterate([step("/a"), step("/b")], answers)().totals;
+test("latency is measured from the intended start only for the first step in the open model", () => {
+  const responses = { "/a": { tookMs: 10 }, "/b": { tookMs: 20 } };
+  const open = iterate([step("/a"), step("/b")], responses)().totals;
   assert.ok(open.steps[0]!.latency.sum >= 15);
   assert.ok(Math.abs(open.steps[0]!.duration.sum - 10) < 1e-6);
   assert.ok(Math.abs(open.steps[1]!.latency.sum - 20) < 1e-6);
   assert.ok(open.scenarios[0]!.pacing.sum >= 5);
-  const closed = iterate([step("/a"), step("/b")], answers, false)().totals;
+  const closed = iterate([step("/a"), step("/b")], responses, false)().totals;
   assert.ok(Math.abs(closed.steps[0]!.latency.sum - 10) < 1e-6);
-  assert.deepEqual(closed.scenarios[0]!.pacing.count, [], "nothing was due");
+  assert.deepEqual(closed.scenarios[0]!.pacing.count, [], "the closed model has no pacing error");
 });
 
-test("a refused connection has no duration, a timeout has", () => {
+test("a timeout records a duration, but a refused connection does not", () => {
   const durations = (error: ErrorKind) => {
     const { totals } = iterate([step("/a")], { "/a": { error, tookMs: 500 } })();
     return totals.steps[0]!.duration.sum;
@@ -192,14 +197,14 @@ test("a refused connection has no duration, a timeout has", () => {
   assert.ok(Math.abs(durations("timeout") - 500) < 1e-6);
 });
 
-test("a request is in flight until it is answered, or the iteration interrupted", () => {
+test("a request is in flight until its response arrives or the iteration is interrupted", () => {
   const outcome = iterate([step("/answered"), step("/open")], { "/answered": {} });
   assert.deepEqual([outcome().paths, outcome().inFlight], [["/answered", "/open"], 1]);
   outcome().iteration.interrupt();
   assert.equal(outcome().inFlight, 0);
 });
 
-test("an interrupted iteration counts the request it had sent, once, as unanswered: neither as failed nor as one that did not fail", () => {
+test("an interrupted iteration counts its in-flight request once as unanswered, not as failed or successful", () => {
   const outcome = iterate([step("/a"), step("/open"), step("/never")], { "/a": {} });
   assert.equal(outcome().ended, false);
   outcome().iteration.interrupt();
@@ -214,7 +219,7 @@ test("an interrupted iteration counts the request it had sent, once, as unanswer
   assert.equal(totals.steps[1]!.duration.sum, 0);
 });
 
-test("think time passes before the next step, and an interruption ends it", (t) => {
+test("a think step delays the next step, and an interruption cancels it", (t) => {
   t.mock.timers.enable({ apis: ["setTimeout"] });
   const think = { kind: "think" as const, minMs: 1_000, maxMs: 1_000 };
   const outcome = iterate([step("/a"), think, step("/b"), think], { "/a": {}, "/b": {} });
@@ -229,12 +234,12 @@ test("think time passes before the next step, and an interruption ends it", (t) 
 });
 
 for (const [where, before] of [
-  ["after an answer", [step("/a")]],
-  ["after a pause", [{ kind: "think" as const, minMs: 1_000, maxMs: 1_000 }]],
+  ["after a response", [step("/a")]],
+  ["after a think step", [{ kind: "think" as const, minMs: 1_000, maxMs: 1_000 }]],
 ] as const) {
-  test(`the next request ${where} waits while the gate is shut, and goes once`, (t) => {
+  test(`the next request ${where} waits while the gate is closed, and is then sent once`, (t) => {
     t.mock.timers.enable({ apis: ["setTimeout"] });
-    // Whoever starts an iteration has asked already, so the first step does not.
+    // The executor checks the gate before it starts an iteration, so the first step does not check it again.
     let open = false;
     const gate = gateOf(() => open);
     const begun = iterate([...before, step("/b"), step("/c")], { "/a": {}, "/b": {}, "/c": {} }, true, gate);
@@ -250,7 +255,7 @@ for (const [where, before] of [
   });
 }
 
-test("an iteration that is interrupted at the gate has left it, and sends nothing more", () => {
+test("an iteration that is interrupted at the gate leaves the gate and sends nothing more", () => {
   const gate = gateOf(() => false);
   const outcome = iterate([step("/a"), step("/b")], { "/a": {}, "/b": {} }, true, gate);
   assert.equal(gate.waiting, 1);
@@ -263,7 +268,7 @@ test("an iteration that is interrupted at the gate has left it, and sends nothin
   assert.deepEqual([started, completed, interrupted], [1, 0, 1]);
 });
 
-test("a request that the driver holds back waits at the gate and is sent anew, counted once", () => {
+test("a request that the driver defers waits at the gate, is sent again and is counted once", () => {
   let open = true;
   const gate = gateOf(() => open);
   const outcome = iterate([step("/open"), step("/b")], { "/b": {} }, true, gate);
@@ -284,7 +289,7 @@ test("a request that the driver holds back waits at the gate and is sent anew, c
   assert.ok(outcome().ended);
 });
 
-test("what the plan does not name is blocked, fails its checks, and the flow goes on", () => {
+test("a request outside the plan's targets is blocked and fails its checks, and the flow continues", () => {
   const checks: Check[] = [{ name: "s", kind: "status", anyOf: [200] }];
   const { totals, paths } = iterate([step("http://10.0.0.1/x", { checks }), step("/b")], { "/b": {} })();
   assert.deepEqual(paths, ["/b"]);
@@ -293,12 +298,12 @@ test("what the plan does not name is blocked, fails its checks, and the flow goe
   assert.equal(totals.steps[0]!.failed, 1);
 });
 
-test("a request whose header would hold a line break is counted as failed, not sent, and the flow goes on", () => {
+test("a request with a line break in a header is not sent and counts as failed, and the flow continues", () => {
   const checks: Check[] = [{ name: "s", kind: "status", anyOf: [200] }];
   const headers = { "x-id": "{{ id }}" };
   const flow = [step("/list", { captures: [capture("id", "$.id")] }), step("/a", { headers, checks }), step("/b")];
-  const answers = { "/list": { text: JSON.stringify({ id: "1\r\nx-admin: 1" }) }, "/b": {} };
-  const { totals, paths, ended } = iterate(flow, answers)();
+  const responses = { "/list": { text: JSON.stringify({ id: "1\r\nx-admin: 1" }) }, "/b": {} };
+  const { totals, paths, ended } = iterate(flow, responses)();
   assert.deepEqual(paths, ["/list", "/b"]);
   assert.ok(ended);
   assert.equal(errorsOf(totals)["other"], 1);

@@ -1,9 +1,9 @@
-// Templates and the variables they read.
+// Tests how templates are compiled and which variables they read.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LoadswarmError } from "../../../node/common/errors.ts";
-import { asItIs, type Place } from "../../../node/load/flow/escape.ts";
+import { verbatim, type EscapeContext } from "../../../node/load/flow/escape.ts";
 import { compileTemplate } from "../../../node/load/flow/template.ts";
 import { Scope, type Variables } from "../../../node/load/flow/variables.ts";
 import type { Plan } from "../../../node/plan/types.ts";
@@ -30,7 +30,7 @@ const plan: Plan = {
 const scope = new Scope(plan, plan.scenarios[0]!);
 
 function render(text: string, more: Partial<Variables> = {}): string | null {
-  return compileTemplate(text, scope, asItIs).render({
+  return compileTemplate(text, scope, verbatim).render({
     k: 9,
     row: 7,
     vu: 3,
@@ -50,7 +50,7 @@ const ROWS: readonly (readonly [string, Partial<Variables>, string | null])[] = 
   ["{{ title }}", { row: 3_000_002 }, "Cube"],
   ["Bearer {{ token }}", {}, "Bearer abc"],
   ["{{ token }}", { captures: ["", null] }, ""],
-  // A capture hides the data field of the same name, also while it is missing.
+  // A capture shadows the data field of the same name, even while the capture has no value.
   ["/x/{{ id }}", {}, null],
   ["/x/{{ id }}", { captures: [null, "9"] }, "/x/9"],
 ];
@@ -64,13 +64,13 @@ for (const [text, variables, expected] of ROWS) {
 for (const text of ["{{ nothing }}", "{{ nobody }}", "{{ toString }}", "{{", "{{ a b }}"]) {
   test(`${JSON.stringify(text)} does not compile`, () => {
     assert.throws(
-      () => compileTemplate(text, scope, asItIs),
+      () => compileTemplate(text, scope, verbatim),
       (error) => error instanceof LoadswarmError && error.code === "PLAN_INVALID",
     );
   });
 }
 
-test("random variables are new at every use", () => {
+test("random variables have a new value at every use", () => {
   const [first, second] = render("{{ uuid }} {{ uuid }}")!.split(" ");
   assert.match(first!, /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/);
   assert.notEqual(first, second);
@@ -79,21 +79,21 @@ test("random variables are new at every use", () => {
   assert.ok(new Set(numbers).size > 40);
 });
 
-test("a template without variables is known before it is rendered", () => {
-  assert.equal(compileTemplate("/a", scope, asItIs).constant, "/a");
-  assert.equal(compileTemplate("/{{ vu }}", scope, asItIs).constant, null);
+test("a template without variables compiles to a constant", () => {
+  assert.equal(compileTemplate("/a", scope, verbatim).constant, "/a");
+  assert.equal(compileTemplate("/{{ vu }}", scope, verbatim).constant, null);
 });
 
-test("every slot is escaped as the text before it demands, decided once, and literal text is left alone", () => {
-  const asked: string[] = [];
-  const place: Place = (before) => {
-    asked.push(before);
+test("each variable's escape is chosen once from the text before it, and literal text is not escaped", () => {
+  const prefixes: string[] = [];
+  const context: EscapeContext = (before) => {
+    prefixes.push(before);
     return before === "" ? null : (value) => `<${value}>`;
   };
-  const template = compileTemplate("{{ token }}a{{ token }}{{ id }}", scope, place);
+  const template = compileTemplate("{{ token }}a{{ token }}{{ id }}", scope, context);
   const variables = { k: 0, row: 0, vu: 0, run: "r", captures: ["x", "y"] };
   assert.equal(template.render(variables), "xa<x><y>");
   assert.equal(template.render(variables), "xa<x><y>");
   assert.equal(template.render({ ...variables, captures: ["x", null] }), null);
-  assert.deepEqual(asked, ["", "{{}}a", "{{}}a{{}}"]);
+  assert.deepEqual(prefixes, ["", "{{}}a", "{{}}a{{}}"]);
 });

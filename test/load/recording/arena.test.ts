@@ -1,4 +1,4 @@
-// The shared memory in which a worker counts.
+// Tests the arena, the shared memory in which a worker records its results.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -12,17 +12,17 @@ import { planOf, rate, scenario, step } from "../support.ts";
 
 const SHAPE: ArenaShape = { scenarios: 2, steps: 3, checks: 2, intervals: 4 };
 
-/** A writer and a reader of the same memory. */
+/** Returns a writer and a reader on the same memory. */
 function setUp() {
   const memory = allocateArena(SHAPE);
   return { writer: new Arena(SHAPE, memory), reader: new Arena(SHAPE, memory) };
 }
 
-test("new memory reads as nothing", () => {
+test("a new arena reads as empty totals", () => {
   assert.deepEqual(setUp().reader.totals(), emptyTotals(SHAPE));
 });
 
-test("the reader sees what the writer counted, each thing in its own place", () => {
+test("the reader sees every count of the writer in the right field", () => {
   const { writer, reader } = setUp();
   writer.started(1, 0, 0.5);
   writer.started(1, 1, 1.5);
@@ -91,7 +91,7 @@ test("the reader sees what the writer counted, each thing in its own place", () 
   );
 });
 
-test("what happens outside of the series counts in its first or last interval", () => {
+test("events outside the time series count in its first or last interval", () => {
   const { writer, reader } = setUp();
   writer.started(0, -1, 0);
   writer.started(0, 99, 0);
@@ -101,7 +101,7 @@ test("what happens outside of the series counts in its first or last interval", 
   );
 });
 
-test("after a crash what was in flight is interrupted, and only that", () => {
+test("after a crash, exactly the iterations in flight count as interrupted", () => {
   const { writer, reader } = setUp();
   for (let i = 0; i < 5; i++) writer.started(0, 0, 0);
   writer.completed(0, 1);
@@ -112,7 +112,7 @@ test("after a crash what was in flight is interrupted, and only that", () => {
   assert.deepEqual([started, completed, interrupted], [5, 2, 3]);
 });
 
-test("after a crash what was in hand was started and is interrupted, once; what was counted by then is not counted again", () => {
+test("after a crash, a claimed arrival counts once as started and interrupted, unless it was already counted", () => {
   for (const [then, expected] of [
     [() => {}, { scheduled: 1, started: 1, interrupted: 1 }],
     [(arena: Arena) => arena.started(1, 0, null), { scheduled: 1, started: 1, interrupted: 1 }],
@@ -129,7 +129,7 @@ test("after a crash what was in hand was started and is interrupted, once; what 
   }
 });
 
-test("an arena has room for every step, check and interval of the plan, however long it runs", () => {
+test("an arena fits every step, check and interval of the plan, and its size is bounded for long runs", () => {
   const check = { name: "c", kind: "body" as const, contains: "x" };
   const flow = [step("/a", { checks: [check, check] }), { kind: "think" as const, minMs: 1, maxMs: 1 }, step("/b")];
   const of = (durationMs: number, gracefulStopMs: number) =>

@@ -1,10 +1,10 @@
-// Threads judged second by second: each by its own signs, and by those of that second alone.
+// Tests that each load thread is diagnosed from its own measurements of the latest second only.
 
 import assert from "node:assert/strict";
 import type { EventLoopUtilization } from "node:perf_hooks";
 import { test } from "node:test";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
-import { type Busy, RunDiagnosis } from "../../../node/load/recording/diagnosis.ts";
+import { type MonitoredThread, RunDiagnosis } from "../../../node/load/recording/diagnosis.ts";
 import { RunReport } from "../../../node/load/recording/report.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
 import { DROP_REASONS, type DropReason } from "../../../node/metrics/results.ts";
@@ -14,8 +14,8 @@ const plan = planOf("http://127.0.0.1", scenario(rate(1, 1, 20_000), [step("/")]
 const SHAPE = shapeOf(plan);
 const newArena = () => new Arena(SHAPE, allocateArena(SHAPE));
 
-/** A thread that is busy for such a part of every look. */
-function busy(part: number): Busy & { part: number } {
+/** Returns a fake thread that is busy for the given fraction of every sample. */
+function busy(part: number): MonitoredThread & { part: number } {
   let active = 0;
   let idle = 0;
   const thread = {
@@ -41,11 +41,11 @@ function starts(arena: Arena, count: number, pacingMs: number): void {
 
 const drop = (arena: Arena, reason: DropReason, times = 1) => arena.dropped(1, 0, DROP_REASONS.indexOf(reason), times);
 
-test("each thread is judged by itself, and by what has happened since the last look", () => {
+test("each thread is diagnosed separately, from what happened since the last sample", () => {
   const diagnosis = new RunDiagnosis(() => 0);
   const threads = [busy(0.5), busy(0.9), busy(0.99)].map((thread) => ({ thread, arena: newArena() }));
-  const verdicts = () => diagnosis.look(threads).map(({ verdict }) => verdict);
-  assert.deepEqual(verdicts(), ["ok", "ok", "ok"], "how busy they were before is none of the run's business");
+  const verdicts = () => diagnosis.sample(threads).map(({ verdict }) => verdict);
+  assert.deepEqual(verdicts(), ["ok", "ok", "ok"], "utilization from before the run is ignored");
   assert.deepEqual(verdicts(), ["ok", "strained", "bottleneck"]);
   starts(threads[0]!.arena, 100, 5);
   assert.deepEqual(verdicts(), ["strained", "strained", "bottleneck"]);
@@ -54,7 +54,7 @@ test("each thread is judged by itself, and by what has happened since the last l
   assert.deepEqual(verdicts(), ["ok", "ok", "bottleneck"]);
 });
 
-test("what a thread misses by its own limits counts, what the plan, a person or the target keeps it from does not", () => {
+test("only drops caused by the generator's own limits make a thread the bottleneck", () => {
   for (const [reason, verdict] of [
     ["late", "bottleneck"],
     ["no_connection", "bottleneck"],
@@ -64,41 +64,41 @@ test("what a thread misses by its own limits counts, what the plan, a person or 
   ] as const) {
     const diagnosis = new RunDiagnosis(() => 0);
     const arena = newArena();
-    const look = () => diagnosis.look([{ thread: busy(0), arena }])[0]!;
+    const sample = () => diagnosis.sample([{ thread: busy(0), arena }])[0]!;
     starts(arena, 100, 0.5);
-    assert.equal(look().verdict, "ok");
+    assert.equal(sample().verdict, "ok");
     drop(arena, reason, 100);
-    const found = look();
+    const found = sample();
     assert.deepEqual([found.verdict, found.scheduled, found.started], [verdict, 100, 0], reason);
-    assert.equal(look().verdict, "ok");
+    assert.equal(sample().verdict, "ok");
   }
 });
 
-test("a quota that was used up makes all threads the bottleneck in that second", () => {
+test("an exhausted CPU quota makes all threads the bottleneck for that second", () => {
   let periods = 7;
   const diagnosis = new RunDiagnosis(() => periods);
   const threads = [busy(0.1), busy(0.1)].map((thread) => ({ thread, arena: newArena() }));
-  const verdicts = () => diagnosis.look(threads).map(({ verdict }) => verdict);
+  const verdicts = () => diagnosis.sample(threads).map(({ verdict }) => verdict);
   assert.deepEqual(verdicts(), ["ok", "ok"]);
   periods = 8;
   assert.deepEqual(verdicts(), ["bottleneck", "bottleneck"]);
   assert.deepEqual(verdicts(), ["ok", "ok"]);
 });
 
-test("a thread that is being replaced starts nothing; its successor is judged by what has happened since", () => {
+test("a thread that is being replaced is the bottleneck, and its successor is diagnosed afresh", () => {
   const diagnosis = new RunDiagnosis(() => 0);
   const arena = newArena();
   starts(arena, 500, 9);
-  const look = (thread: Busy | null) => diagnosis.look([{ thread, arena }])[0]!.verdict;
-  assert.equal(look(busy(0.2)), "strained");
-  assert.equal(look(null), "bottleneck");
+  const sample = (thread: MonitoredThread | null) => diagnosis.sample([{ thread, arena }])[0]!.verdict;
+  assert.equal(sample(busy(0.2)), "strained");
+  assert.equal(sample(null), "bottleneck");
   starts(arena, 100, 1);
   const successor = busy(0.2);
-  assert.equal(look(successor), "ok");
-  assert.equal(look(successor), "ok");
+  assert.equal(sample(successor), "ok");
+  assert.equal(sample(successor), "ok");
 });
 
-test("a report says how many seconds of each interval were judged, and how, by the worst of the threads", () => {
+test("a report counts the diagnosed seconds of each interval by the verdict of the worst thread", () => {
   const report = new RunReport("run", "agent", plan, 1_000_000);
   const threads = [report.addArena(), report.addArena()].map(({ arena }) => ({ arena, thread: busy(0.1) }));
   const marks = () =>
@@ -115,6 +115,6 @@ test("a report says how many seconds of each interval were judged, and how, by t
     [0, 0, 0],
   ]);
   report.diagnose(threads, 1_002_999);
-  assert.deepEqual(marks()[2], [2, 0, 1], "a good second does not make good a bad one");
+  assert.deepEqual(marks()[2], [2, 0, 1], "a good second does not cancel a bad one");
   assert.equal(report.measure({} as never).threads.length, 2);
 });

@@ -1,4 +1,4 @@
-// What an agent reports, and when an interval is sent again.
+// Tests what an agent's reports contain, and when an interval is sent again.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ const indices = ({ points }: Snapshot) => points.map(({ index }) => index);
 const NAMES = { run: "run", plan: "p", scenarios: ["s"], steps: [{ scenario: 0, name: "/" }], checks: [] };
 const durations = ({ points }: Snapshot) => points.map(({ duration }) => sketchCount(duration));
 
-test("a report holds the last two intervals, the final one all of them", () => {
+test("a report holds the last two intervals, and the final report holds all of them", () => {
   const report = setUp();
   report.addArena();
   assert.deepEqual(indices(report.snapshot(START + 999, false)), [0]);
@@ -25,7 +25,7 @@ test("a report holds the last two intervals, the final one all of them", () => {
   assert.deepEqual(indices(report.snapshot(START + 3_999, true)), [0, 1, 2, 3]);
 });
 
-test("an interval that changed after all is sent again", () => {
+test("an earlier interval that has changed is sent again", () => {
   const report = setUp();
   const { arena } = report.addArena();
   report.snapshot(START + 4_999, false);
@@ -41,7 +41,7 @@ test("an interval that changed after all is sent again", () => {
   );
 });
 
-test("durations stand in the interval in which requests ended since the report before", () => {
+test("durations are attributed to the interval in which requests ended since the previous report", () => {
   const report = setUp();
   const { arena } = report.addArena();
   arena.request(0, 0, false, 1, 1);
@@ -49,11 +49,11 @@ test("durations stand in the interval in which requests ended since the report b
   assert.deepEqual(durations(report.snapshot(START + 999, false)), [1]);
   arena.request(0, 1, false, 1, 1);
   arena.timings(0, 6, 6, 6);
-  // Late: the second interval is over and nothing has ended in the third.
+  // This snapshot is late: the second interval has ended, and no request has ended in the third.
   assert.deepEqual(durations(report.snapshot(START + 2_003, true)), [1, 1, 0]);
 });
 
-test("what all workers counted is added up, also of one that crashed", () => {
+test("the counts of all workers are added up, including those of a crashed worker", () => {
   const report = setUp();
   const first = report.addArena().arena;
   first.started(0, 0, 1);

@@ -1,4 +1,4 @@
-// Alarms: they ring after their time and not before, none is lost, and runs that want them are exact as all others.
+// Tests that alarms never fire early or get lost, and that runs with `precision: high` count their arrivals exactly.
 
 import assert from "node:assert/strict";
 import { after, suite, test } from "node:test";
@@ -14,7 +14,7 @@ suite("alarms of a pacer thread", () => {
   });
   after(() => pacer.terminate());
 
-  /** Sets the alarm and resolves to the time at which it rang. */
+  /** Returns a function that sets one thread's alarm and resolves to the time at which the alarm fired. */
   function alarmClock(index: number): (atMs: number) => Promise<number> {
     let resolve: (ms: number) => void = () => {};
     const alarm = new Alarm(alarms, index, () => resolve(monotonicMs()));
@@ -28,24 +28,24 @@ suite("alarms of a pacer thread", () => {
   const first = alarmClock(0);
   const second = alarmClock(1);
 
-  test("ring after their time, each for its own thread", async () => {
+  test("each thread's alarm fires no earlier than its own time", async () => {
     const nowMs = monotonicMs();
     const [one, other] = await Promise.all([first(nowMs + 40), second(nowMs + 20)]);
     assert.ok(one >= nowMs + 40 && other >= nowMs + 20);
   });
 
-  test("one that is due already rings as well", async () => {
+  test("an alarm that is set in the past fires", async () => {
     assert.ok((await first(monotonicMs() - 1_000)) > 0);
   });
 
-  test("one that is set anew for an earlier time rings, while the pacer sleeps for the later one", async () => {
+  test("an alarm that is moved to an earlier time fires while the pacer thread sleeps until the later time", async () => {
     const nowMs = monotonicMs();
     void first(nowMs + 3_600_000);
     await second(nowMs + 10);
     assert.ok((await first(nowMs + 20)) < nowMs + 3_600_000);
   });
 
-  test("none of many is lost", async () => {
+  test("none of 300 consecutive alarms is lost", async () => {
     let rung = 0;
     for (let i = 0; i < 300; i++) {
       const atMs = monotonicMs() + (i % 3) / 10;
@@ -56,11 +56,11 @@ suite("alarms of a pacer thread", () => {
   });
 });
 
-test("a run of high precision starts every arrival once, over several workers", async () => {
+test("a high-precision run starts every arrival once across several workers", async () => {
   await using target = await startTarget();
   const plan = planOf(target.url, scenario(rate(0, 400, 1_500), [step("/k/{{ iterationInTest }}")]));
-  const { last, faults } = await run({ ...plan, precision: "high" }, { workers: 2 });
+  const { last, engineErrors } = await run({ ...plan, precision: "high" }, { workers: 2 });
   const { scheduled, started } = last.totals.scenarios[0]!;
-  assert.deepEqual([scheduled, started, faults], [300, target.seen.length, []]);
+  assert.deepEqual([scheduled, started, engineErrors], [300, target.seen.length, []]);
   assert.equal(new Set(target.seen).size, target.seen.length);
 });

@@ -1,4 +1,4 @@
-// Load threads that crash again and again: what is kept of them, and where the next one begins.
+// Tests what is kept from load threads that crash repeatedly, and where each replacement resumes.
 
 import assert from "node:assert/strict";
 import { EventEmitter } from "node:events";
@@ -8,18 +8,18 @@ import { Arena } from "../../../node/load/recording/arena.ts";
 import type { StartMessage, ToWorker } from "../../../node/load/threads/messages.ts";
 import { assignmentOf, planOf, rate, scenario, startEngine, step } from "../support.ts";
 
-test("threads that follow one another in a place count in the same memory, and nothing is lost or counted twice", async () => {
+test("successive threads in a slot share one arena, and nothing is lost or counted twice", async () => {
   const starts: StartMessage[] = [];
   const arenaOf = ({ shape, memory }: StartMessage) => new Arena(shape, memory);
-  /** What each thread does with the run before it crashes. */
+  /** Each function is what one thread records in the arena before it crashes. */
   const lives = [
     (arena: Arena, { startAtMs }: StartMessage) => {
       for (let i = 0; i < 3; i++) arena.started(0, 0, 0);
       arena.completed(0, 5);
-      // The next one of its share; with another share some may be due before.
+      // This is the next arrival under the thread's share. Under another share, arrivals may be due earlier.
       arena.take(0, startAtMs + 30_000);
     },
-    // It has not come to it.
+    // The second thread crashes before it has handled the run.
     () => {},
     (arena: Arena) => {
       arena.started(0, 0, 0);

@@ -1,18 +1,18 @@
-// V8's helper threads, as the kernel sees them.
+// Tests the priority of V8's helper threads as the kernel reports it.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { getPriority } from "node:os";
 import { it } from "node:test";
-import { lowerHelperThreads, NICER_BY } from "../../../node/load/threads/helper-threads.ts";
+import { lowerHelperThreads, NICE_INCREMENT } from "../../../node/load/threads/helper-threads.ts";
 import { startEngine } from "../support.ts";
 
-/** Nice values of the threads of this process; a thread that is gone meanwhile has none. */
+/** Returns the nice values of this process's helper threads or of its other threads, skipping any that have exited. */
 function niceOf(isHelper: boolean): number[] {
   return readdirSync("/proc/self/task").flatMap((task) => {
     try {
       const [, name, rest] = /^\d+ \((.*)\) (.*)$/s.exec(readFileSync(`/proc/self/task/${task}/stat`, "latin1"))!;
-      // Field 19 of proc(5), counted from 1; the rest begins with field 3.
+      // The nice value is field 19 in proc(5), counted from 1, and `rest` starts at field 3.
       return name!.includes("V8Worker") === isHelper ? [Number(rest!.split(" ")[16])] : [];
     } catch {
       return [];
@@ -20,18 +20,22 @@ function niceOf(isHelper: boolean): number[] {
   });
 }
 
-const skip = process.platform === "linux" ? false : "nice values of threads are Linux's";
+const skip = process.platform === "linux" ? false : "only Linux has per-thread nice values";
 
-it("an engine that starts its threads lowers the helpers of V8, and nobody else", { skip }, async () => {
-  const own = getPriority();
-  const helpers = niceOf(true);
-  assert.ok(helpers.length > 0, "V8 calls its helpers otherwise now");
-  await using harness = startEngine();
-  await harness.engine.prepare();
-  const lowered = Math.min(19, own + NICER_BY);
-  assert.deepEqual(new Set(niceOf(true)), new Set([lowered]));
-  assert.deepEqual(new Set(niceOf(false)), new Set([own]));
-  // However often.
-  lowerHelperThreads();
-  assert.deepEqual(new Set(niceOf(true)), new Set([lowered]));
-});
+it(
+  "starting an engine's threads lowers the priority of V8's helper threads and of no other thread",
+  { skip },
+  async () => {
+    const own = getPriority();
+    const helpers = niceOf(true);
+    assert.ok(helpers.length > 0, "V8's helper threads have a different name in this Node version");
+    await using harness = startEngine();
+    await harness.engine.prepare();
+    const lowered = Math.min(19, own + NICE_INCREMENT);
+    assert.deepEqual(new Set(niceOf(true)), new Set([lowered]));
+    assert.deepEqual(new Set(niceOf(false)), new Set([own]));
+    // A second call does not lower the priority any further.
+    lowerHelperThreads();
+    assert.deepEqual(new Set(niceOf(true)), new Set([lowered]));
+  },
+);

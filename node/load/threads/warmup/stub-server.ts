@@ -1,33 +1,33 @@
-// A target in this very thread: something to send requests to when none may reach anybody.
+// A minimal HTTP server inside the load thread. Warm-up requests go to it so that they never reach a real target.
 
 import { type AddressInfo, createServer, type Socket } from "node:net";
 
 const BODY = '{"id":1,"name":"nobody"}';
 const HEAD = "HTTP/1.1 200 OK\r\nserver: loadswarm\r\ncontent-type: application/json\r\nconnection: keep-alive\r\n";
-/** Answers come in both forms, so that neither is new to whoever reads them. */
-const ANSWERS = [
+/** Connections alternate between fixed-length and chunked responses, so that both parser paths are warmed up. */
+const RESPONSES = [
   `${HEAD}content-length: ${BODY.length}\r\n\r\n${BODY}`,
   `${HEAD}transfer-encoding: chunked\r\n\r\n${BODY.length.toString(16)}\r\n${BODY}\r\n0\r\n\r\n`,
 ];
-/** Ends the first line of a request, and hardly stands anywhere else. */
+/** This string ends a request line and rarely occurs elsewhere, so the server uses it to detect requests. */
 const REQUEST = " HTTP/1.1\r\n";
 
-export interface OwnTarget {
+export interface StubServer {
   readonly origin: string;
-  /** Ends all connections. */
+  /** Stops the server and closes all of its connections. */
   close(): void;
 }
 
-/** Null if it cannot listen. It answers, and that is all: it reads no request. */
-export async function ownTarget(): Promise<OwnTarget | null> {
+/** Starts the stub server, which responds to requests without parsing them. Returns null if it cannot listen. */
+export async function startStubServer(): Promise<StubServer | null> {
   const sockets = new Set<Socket>();
   let nth = 0;
   const server = createServer((socket) => {
-    const answer = ANSWERS[nth++ % ANSWERS.length]!;
+    const response = RESPONSES[nth++ % RESPONSES.length]!;
     sockets.add(socket);
     socket.on("data", (bytes: Buffer) => {
       for (let at = bytes.indexOf(REQUEST); at >= 0; at = bytes.indexOf(REQUEST, at + REQUEST.length))
-        socket.write(answer);
+        socket.write(response);
     });
     socket.on("error", () => {});
     socket.on("close", () => sockets.delete(socket));

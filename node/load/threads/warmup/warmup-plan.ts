@@ -1,47 +1,58 @@
-// Which runs are worth a rehearsal, and the plan of it: the same flows, slower, shorter, and sent to the thread itself.
+// Decides which runs need a warm-up and derives the warm-up plan: the same flows, slower, shorter and sent to a stub
+// server.
 
 import { curveOf } from "../../../plan/schedule/curve.ts";
 import type { ArrivalRateExecutor, HttpSettings, Plan, RequestStep, Scenario, Step } from "../../../plan/types.ts";
 
-/** It is played so often: in the first act V8 takes what belongs to one run for all there is, in the second it learns. */
-export const ACTS = 2;
-/** How long an act goes on. Shorter leaves code uncompiled; longer costs CPU time, and delays runs of a swarm of one. */
-export const ACT_MS = 150;
-/** Between its end and the start of the run: for what it leaves behind to be closed and compiled. */
-export const REST_MS = 100;
-/** From the start of a rehearsal to that of its run. */
-export const WARMUP_LEAD_MS = ACTS * ACT_MS + REST_MS;
-
-/** A worker that is to send fewer requests per second as a run begins needs none: slow code is fast enough. */
-const SLOW_PER_SECOND = 2_000;
 /**
- * Requests per second of a rehearsal at most, at its end; it begins with a fifth. A thread that answers itself cannot do
- * much more while its code is slow, and a compiler that gets no time makes it no faster.
+ * The warm-up has two passes. In the first, V8 specializes the code for one run's objects; the second makes it general.
+ */
+export const PASSES = 2;
+/**
+ * The duration of one pass. A shorter pass leaves code uncompiled. A longer one costs CPU time and delays runs on a
+ * single agent.
+ */
+export const PASS_MS = 150;
+/** The pause between the warm-up and the run, in which connections close and pending compilation finishes. */
+export const SETTLE_MS = 100;
+/** The warm-up starts this long before its run. */
+export const WARMUP_LEAD_MS = PASSES * PASS_MS + SETTLE_MS;
+
+/**
+ * A worker that starts a run below this many requests per second needs no warm-up, because unoptimized code keeps up.
+ */
+const MIN_PER_SECOND = 2_000;
+/**
+ * A warm-up pass ramps from a fifth of its peak rate to at most this many requests per second. A thread that also
+ * serves its own requests cannot do much more with unoptimized code, and would leave the compiler no CPU time.
  */
 const MAX_PER_SECOND = 5_000;
-const FIRST_PART = 0.2;
-/** What is due in so long a time from its start is what a scenario begins with. */
+const INITIAL_FRACTION = 0.2;
+/** A scenario's initial rate is measured over this period from its start. */
 const BEGINNING_MS = 1000;
 
-/** Whether a worker rehearses a run of which it has this share, 0 to 1. Closed models drop nothing: they warm up as they go. */
+/**
+ * Returns true if a worker with this share (0 to 1) of a run should warm up. Closed-model scenarios do not count,
+ * because they drop nothing while their code is slow.
+ */
 export function needsWarmup(plan: Plan, share: number): boolean {
-  return share * requestsAtFirst(plan) >= SLOW_PER_SECOND;
+  return share * initialRequestRate(plan) >= MIN_PER_SECOND;
 }
 
-/** How long before its start so many workers that share a run evenly have to know of it. */
+/** Returns how long before its start a run must reach the workers, if that many workers share it evenly. */
 export function warmupLeadMs(plan: Plan, workers: number): number {
   return needsWarmup(plan, 1 / workers) ? WARMUP_LEAD_MS : 0;
 }
 
-/** The plan of one act, to be given the same share. */
+/** Returns the plan for one warm-up pass, which the worker runs with the same share as the real run. */
 export function warmupOf(plan: Plan, share: number, origin: string): Plan {
-  const slower = Math.min(1, MAX_PER_SECOND / (share * requestsAtFirst(plan)));
+  const slower = Math.min(1, MAX_PER_SECOND / (share * initialRequestRate(plan)));
   const scenarios = plan.scenarios.flatMap((scenario): Scenario[] => {
-    const perSecond = slower * iterationsAtFirst(scenario);
+    const perSecond = slower * initialIterationRate(scenario);
     if (perSecond === 0) return [];
     const { name, flow, http } = scenario;
-    const stages = [{ durationMs: ACT_MS, targetPerSecond: perSecond }];
-    const curve = { startPerSecond: FIRST_PART * perSecond, stages };
+    const stages = [{ durationMs: PASS_MS, targetPerSecond: perSecond }];
+    const curve = { startPerSecond: INITIAL_FRACTION * perSecond, stages };
     const { connections } = scenario.executor as ArrivalRateExecutor;
     const executor: ArrivalRateExecutor = {
       kind: "ramping-arrival-rate",
@@ -49,46 +60,58 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
       maxVUs: null,
       ...(connections === undefined ? {} : { connections }),
     };
-    // Without what makes it wait.
-    if (!flow.some(isPlayed)) return [];
-    const steps = flow.filter((step) => step.kind === "http").map((step) => played(step, plan.targets, origin));
-    const rest = http === undefined ? {} : { http: spoken(http) };
+    // Think steps are left out, and so are scenarios that have no step that the stub server can handle.
+    if (!flow.some(canWarmUp)) return [];
+    const steps = flow.filter((step) => step.kind === "http").map((step) => toWarmupStep(step, plan.targets, origin));
+    const rest = http === undefined ? {} : { http: toWarmupSettings(http) };
     return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: steps, ...rest }];
   });
   return { ...plan, targets: [origin], scenarios, thresholds: [] };
 }
 
-/** Per second, over all scenarios and the whole swarm. */
-function requestsAtFirst({ scenarios }: Plan): number {
-  const requests = (one: Scenario) => iterationsAtFirst(one) * one.flow.filter(isPlayed).length;
+/** Returns the initial requests per second, summed over all scenarios and the whole swarm. */
+function initialRequestRate({ scenarios }: Plan): number {
+  const requests = (one: Scenario) => initialIterationRate(one) * one.flow.filter(canWarmUp).length;
   return scenarios.reduce((sum, one) => sum + requests(one), 0);
 }
 
-/** Nobody there speaks gRPC or MQTT. */
-function isPlayed(step: Step): step is RequestStep {
+/** The stub server does not support gRPC or MQTT, so those steps cannot be warmed up. */
+function canWarmUp(step: Step): step is RequestStep {
   return step.kind === "http" && step.grpc === undefined && step.message?.mqtt === undefined;
 }
 
-/** A message is read there, but not answered. What cannot be played becomes a request, so that others may use what it captures. */
-function played({ grpc, message, ...step }: RequestStep, targets: readonly string[], origin: string): RequestStep {
+/**
+ * Redirects a step to the stub server, which reads messages but does not reply to them. A gRPC or MQTT step becomes a
+ * plain GET, so that its captures remain defined for later steps.
+ */
+function toWarmupStep(
+  { grpc, message, ...step }: RequestStep,
+  targets: readonly string[],
+  origin: string,
+): RequestStep {
   if (grpc !== undefined || message?.mqtt !== undefined)
     return { ...step, method: "GET", url: "/", headers: {}, body: null };
-  if (message === undefined) return { ...step, url: moved(step, targets, origin) };
+  if (message === undefined) return { ...step, url: toStubUrl(step, targets, origin) };
   return { ...step, url: origin.replace("http:", "tcp:"), message: { isAnswered: false } };
 }
 
-function iterationsAtFirst({ executor }: Scenario): number {
+function initialIterationRate({ executor }: Scenario): number {
   if (executor.kind !== "constant-arrival-rate" && executor.kind !== "ramping-arrival-rate") return 0;
   return curveOf(executor).firstAtOrAfter(BEGINNING_MS) / (BEGINNING_MS / 1000);
 }
 
-/** Where a request goes instead. One that names its target otherwise is "blocked", as all that lead away from a plan's. */
-function moved({ url }: Pick<RequestStep, "url">, targets: readonly string[], origin: string): string {
+/**
+ * Replaces the target in a URL with the stub server's origin. A URL that spells its target differently is left alone
+ * and then fails as "blocked", like any URL outside the plan's targets.
+ */
+function toStubUrl({ url }: Pick<RequestStep, "url">, targets: readonly string[], origin: string): string {
   const target = targets.find((each) => url.startsWith(each) && /^(?:[/?#]|$)/.test(url.slice(each.length)));
   return target === undefined ? url : origin + url.slice(target.length);
 }
 
-/** Nobody there speaks HTTP/2, and undici would be one more client to load. */
-function spoken({ version: _version, client: _client, ...http }: HttpSettings): HttpSettings {
+/**
+ * Removes `version` and `client`: the stub server does not support HTTP/2, and undici would be another client to load.
+ */
+function toWarmupSettings({ version: _version, client: _client, ...http }: HttpSettings): HttpSettings {
   return http;
 }

@@ -1,4 +1,5 @@
-// The rehearsal of a run: shortly before the start, a worker plays its beginning to itself, so that its code is fast by then.
+// Shortly before a run starts, a worker runs its flows against a stub server, so that V8 has optimized the code in
+// time.
 
 import { stripeAt } from "../../../plan/schedule/schedule.ts";
 import { CIRCLE } from "../../../plan/schedule/stripe.ts";
@@ -10,91 +11,91 @@ import { allocateArena } from "../../recording/arena.ts";
 import { shapeOf } from "../../recording/shape.ts";
 import type { StartMessage } from "../messages.ts";
 import { RunLoad } from "../run.ts";
-import { type OwnTarget, ownTarget } from "./stub-server.ts";
-import { ACTS, needsWarmup, WARMUP_LEAD_MS, warmupOf, REST_MS } from "./warmup-plan.ts";
+import { type StubServer, startStubServer } from "./stub-server.ts";
+import { PASSES, needsWarmup, WARMUP_LEAD_MS, warmupOf, SETTLE_MS } from "./warmup-plan.ts";
 
-/** Stands for the rehearsal among the runs of a worker; no run is called so. */
+/** The key of the warm-up in a worker's map of runs. No real run has this id. */
 export const WARMUP = "";
-/** Longest wait at a time, so that a timer far ahead cannot overflow. */
+/** A single wait is capped at this value, so that a start far in the future cannot overflow the timer. */
 const MAX_WAIT_MS = 86_400_000;
 
-/** The worker it takes place in. */
-export interface Stage {
+/** The parts of a worker that the warm-up uses. */
+export interface WarmupHost {
   readonly clock: SharedClock;
-  /** Those it has, whether or not they have begun. An act is among them while it lasts, and gets its turns like any other. */
+  /** The worker's runs, started or not. A warm-up pass is added while it lasts and gets turns like any other run. */
   readonly runs: Map<string, RunLoad>;
   wake(): void;
 }
 
 /**
- * At most one at a time, and none while a run is on. Nothing of it is counted anywhere, nothing of it reaches a target, and
- * it is over before any run starts.
+ * Schedules and runs warm-ups. At most one is active at a time, and none while a run is running. A warm-up is not
+ * counted in any results, never reaches a target, and ends before any run starts.
  */
 export class WarmupRun {
-  readonly #stage: Stage;
-  #isOn = false;
-  /** Swarm time at which it has to be over. */
+  readonly #host: WarmupHost;
+  #isRunning = false;
+  /** The swarm time by which the active warm-up must end. */
   #untilMs = Number.POSITIVE_INFINITY;
-  #endAct: (() => void) | null = null;
+  #endPass: (() => void) | null = null;
 
-  constructor(stage: Stage) {
-    this.#stage = stage;
+  constructor(host: WarmupHost) {
+    this.#host = host;
   }
 
-  /** The worker has just been told of a run. */
+  /** Schedules a warm-up for a run that the worker has just received, and shortens an active warm-up if necessary. */
   prepare(start: StartMessage): void {
-    if (this.#isOn) this.#untilMs = Math.min(this.#untilMs, start.startAtMs - REST_MS);
-    if (needsWarmup(start.plan, shareOf(start))) this.#await(start);
+    if (this.#isRunning) this.#untilMs = Math.min(this.#untilMs, start.startAtMs - SETTLE_MS);
+    if (needsWarmup(start.plan, shareOf(start))) this.#schedule(start);
   }
 
-  /** To be called before every turn: ends it when its time has come. */
-  look(nowMs: number): void {
-    if (nowMs >= this.#untilMs) this.endAct();
+  /** Ends the current pass if the warm-up's time is up. The worker must call this before every turn. */
+  checkDeadline(nowMs: number): void {
+    if (nowMs >= this.#untilMs) this.endPass();
   }
 
-  /** The act has nothing more to do, or no time. */
-  endAct(): void {
-    this.#endAct?.();
-    this.#endAct = null;
+  /** Ends the current pass, because it has finished or run out of time. */
+  endPass(): void {
+    this.#endPass?.();
+    this.#endPass = null;
   }
 
-  #await(start: StartMessage): void {
-    const waitMs = start.startAtMs - WARMUP_LEAD_MS - this.#stage.clock.nowMs();
+  #schedule(start: StartMessage): void {
+    const waitMs = start.startAtMs - WARMUP_LEAD_MS - this.#host.clock.nowMs();
     setTimeout(
       () => {
-        if (waitMs > MAX_WAIT_MS) this.#await(start);
-        // What goes wrong here will go wrong once more where it is told; all that is missing is warmth.
-        else this.#play(start).catch(() => {});
+        if (waitMs > MAX_WAIT_MS) this.#schedule(start);
+        // Errors are ignored. The same error will be reported in the real run, and only the warm-up is lost.
+        else this.#run(start).catch(() => {});
       },
       Math.min(MAX_WAIT_MS, Math.max(0, waitMs)),
     );
   }
 
-  async #play(start: StartMessage): Promise<void> {
-    const { clock, runs } = this.#stage;
-    const untilMs = Math.min(...Array.from(runs.values(), (run) => run.startAtMs)) - REST_MS;
-    if (this.#isOn || !runs.has(start.run) || untilMs <= clock.nowMs()) return;
-    this.#isOn = true;
+  async #run(start: StartMessage): Promise<void> {
+    const { clock, runs } = this.#host;
+    const untilMs = Math.min(...Array.from(runs.values(), (run) => run.startAtMs)) - SETTLE_MS;
+    if (this.#isRunning || !runs.has(start.run) || untilMs <= clock.nowMs()) return;
+    this.#isRunning = true;
     this.#untilMs = untilMs;
     try {
-      for (let act = 0; act < ACTS; act++) {
-        const target = await ownTarget();
+      for (let pass = 0; pass < PASSES; pass++) {
+        const target = await startStubServer();
         if (target === null) return;
         try {
-          if (clock.nowMs() < this.#untilMs) await this.#act(start, target);
+          if (clock.nowMs() < this.#untilMs) await this.#runPass(start, target);
         } finally {
           target.close();
         }
       }
     } finally {
-      this.#isOn = false;
+      this.#isRunning = false;
       this.#untilMs = Number.POSITIVE_INFINITY;
     }
   }
 
-  /** Resolves when nothing of it is left. */
-  #act(start: StartMessage, target: OwnTarget): Promise<void> {
-    const { clock, runs, wake } = this.#stage;
+  /** Runs one pass, and resolves when the pass has ended and its connections are closed. */
+  #runPass(start: StartMessage, target: StubServer): Promise<void> {
+    const { clock, runs, wake } = this.#host;
     const plan = warmupOf(start.plan, shareOf(start), target.origin);
     const shape = shapeOf(plan);
     const startAtMs = clock.nowMs();
@@ -105,7 +106,7 @@ export class WarmupRun {
       startAtMs,
       endAtMs: this.#untilMs,
       segments: [{ fromMs: startAtMs, stripe: stripeAt(start.segments, start.startAtMs) }],
-      dealt: [],
+      assigned: [],
       fromMs: plan.scenarios.map(() => startAtMs),
       progress: [],
       ignoresLease: start.ignoresLease,
@@ -115,7 +116,7 @@ export class WarmupRun {
     const driver = new Protocols(new TargetGuard({ loopbackOnly: true }));
     const load = new RunLoad(own, { driver, counts: new OpenCount(), worker: { inFlight: 0, starts: 0 }, clock, wake });
     const { promise, resolve } = Promise.withResolvers<void>();
-    this.#endAct = () => {
+    this.#endPass = () => {
       runs.delete(WARMUP);
       load.interrupt();
       driver.close();
@@ -127,7 +128,7 @@ export class WarmupRun {
   }
 }
 
-/** Of the plan, at the start of the run. */
+/** Returns the worker's share of the plan (0 to 1) at the start of the run. */
 function shareOf({ segments, startAtMs }: StartMessage): number {
   return stripeAt(segments, startAtMs).width / CIRCLE;
 }

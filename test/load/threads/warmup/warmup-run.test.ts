@@ -1,4 +1,4 @@
-// The rehearsal of a run, in a worker made of a map of runs and a loop.
+// Tests the warm-up of a run in a fake worker, which consists of a map of runs and a loop.
 
 import assert from "node:assert/strict";
 import { channel } from "node:diagnostics_channel";
@@ -13,7 +13,7 @@ import { allocateArena } from "../../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../../node/load/recording/shape.ts";
 import type { StartMessage } from "../../../../node/load/threads/messages.ts";
 import { RunLoad } from "../../../../node/load/threads/run.ts";
-import { ACTS, WARMUP_LEAD_MS, REST_MS } from "../../../../node/load/threads/warmup/warmup-plan.ts";
+import { PASSES, WARMUP_LEAD_MS, SETTLE_MS } from "../../../../node/load/threads/warmup/warmup-plan.ts";
 import { WARMUP, WarmupRun } from "../../../../node/load/threads/warmup/warmup-run.ts";
 import type { Plan } from "../../../../node/plan/types.ts";
 import { ALL, assignmentOf, CLOCK_BASE_MS, planOf, rate, run, scenario, startTarget, step } from "../../support.ts";
@@ -22,37 +22,37 @@ const TARGET = "http://127.0.0.1:1";
 const FAST = planOf(TARGET, scenario(rate(10_000, 10_000, 60_000), [step("/{{ iterationInTest }}")]));
 const later = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A worker that gives turns to rehearsals only, so that whatever is sent, they send. */
+/** Returns a fake worker that gives turns only to warm-up passes, so that all traffic comes from the warm-up. */
 function worker() {
   const clock = new SharedClock(CLOCK_BASE_MS);
   clock.setLease(Number.POSITIVE_INFINITY);
-  const acts: RunLoad[] = [];
+  const passes: RunLoad[] = [];
   const ended = Promise.withResolvers<void>();
   class Runs extends Map<string, RunLoad> {
     override set(key: string, load: RunLoad): this {
-      if (key === WARMUP) acts.push(load);
+      if (key === WARMUP) passes.push(load);
       return super.set(key, load);
     }
 
     override delete(key: string): boolean {
-      if (key === WARMUP && acts.length === ACTS) ended.resolve();
+      if (key === WARMUP && passes.length === PASSES) ended.resolve();
       return super.delete(key);
     }
   }
   const runs = new Runs();
   const loop = (): void => {
-    warmup.look(clock.nowMs());
-    const act = runs.get(WARMUP);
-    if (act === undefined) return;
-    act.turn(clock.nowMs());
-    if (act.isFinished(clock.nowMs())) warmup.endAct();
+    warmup.checkDeadline(clock.nowMs());
+    const pass = runs.get(WARMUP);
+    if (pass === undefined) return;
+    pass.turn(clock.nowMs());
+    if (pass.isFinished(clock.nowMs())) warmup.endPass();
     else setTimeout(loop, 1);
   };
   const warmup = new WarmupRun({ clock, runs, wake: () => void setImmediate(loop) });
   const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }));
   const counts = new OpenCount();
-  /** As a worker does when it is told of a run that begins `inMs` from now. */
-  const tell = (plan: Plan, inMs: number, id = "run-1"): StartMessage => {
+  /** Adds a run that starts `inMs` from now, as a real worker does when it receives a start message. */
+  const addRun = (plan: Plan, inMs: number, id = "run-1"): StartMessage => {
     const { startAtMs, endAtMs, segments } = assignmentOf(plan, inMs);
     const shape = shapeOf(plan);
     const fromMs = plan.scenarios.map(() => startAtMs);
@@ -62,7 +62,7 @@ function worker() {
       startAtMs,
       endAtMs,
       segments,
-      dealt: [ALL],
+      assigned: [ALL],
       fromMs,
       progress: [null],
       ignoresLease: false,
@@ -72,14 +72,14 @@ function worker() {
     warmup.prepare(start);
     return start;
   };
-  return { clock, runs, acts, warmup, tell, ended: ended.promise };
+  return { clock, runs, passes, warmup, addRun, ended: ended.promise };
 }
 
-/** Every socket of this process from now on, whichever side it is on. */
+/** Records every client and server socket that this process opens from now on. */
 function sockets() {
   const clients: Socket[] = [];
   const servers: Socket[] = [];
-  /** Those that were connected to, and those that were accepted on. */
+  /** `ports` holds the ports that clients connected to, and `accepting` the ports on which servers accepted. */
   const ports: number[] = [];
   const accepting = new Set<number>();
   const onClient = (message: unknown): void => {
@@ -101,80 +101,79 @@ function sockets() {
   return { clients, servers, ports, accepting, stop };
 }
 
-it(
-  "plays the run to itself: every connection is one to this process, and all are closed",
-  { timeout: 20_000 },
-  async () => {
-    const opened = sockets();
-    const { runs, acts, tell, ended } = worker();
-    tell(FAST, WARMUP_LEAD_MS);
-    await ended;
-    assert.equal(acts.length, ACTS);
-    assert.deepEqual([...runs.keys()], ["run-1"]);
-    opened.stop();
-    assert.ok(opened.ports.length > 0);
-    // This process has accepted them, on ports that the run knows nothing of.
-    assert.ok(opened.ports.every((port) => opened.accepting.has(port)));
-    // A test that waits for one that stays open does not end.
-    const open = [...opened.clients, ...opened.servers].filter((socket) => !socket.closed);
-    await Promise.all(open.map((socket) => once(socket, "close")));
-  },
-);
+it("a warm-up connects only to its own process and closes all of its connections", { timeout: 20_000 }, async () => {
+  const opened = sockets();
+  const { runs, passes, addRun, ended } = worker();
+  addRun(FAST, WARMUP_LEAD_MS);
+  await ended;
+  assert.equal(passes.length, PASSES);
+  assert.deepEqual([...runs.keys()], ["run-1"]);
+  opened.stop();
+  assert.ok(opened.ports.length > 0);
+  // Every connection went to a port on which this process accepted it, not to the run's target.
+  assert.ok(opened.ports.every((port) => opened.accepting.has(port)));
+  // The test times out if any socket stays open.
+  const open = [...opened.clients, ...opened.servers].filter((socket) => !socket.closed);
+  await Promise.all(open.map((socket) => once(socket, "close")));
+});
 
-it("is over as soon as its time is: another run that begins earlier, or now, waits for nothing", async () => {
-  const { clock, runs, acts, warmup, tell } = worker();
-  tell(FAST, WARMUP_LEAD_MS);
-  while (acts.length === 0) await later(1);
+it("a warm-up ends immediately when another run is due to start", async () => {
+  const { clock, runs, passes, warmup, addRun } = worker();
+  addRun(FAST, WARMUP_LEAD_MS);
+  while (passes.length === 0) await later(1);
   assert.ok(runs.has(WARMUP));
-  tell(FAST, 0, "run-2");
-  warmup.look(clock.nowMs());
+  addRun(FAST, 0, "run-2");
+  warmup.checkDeadline(clock.nowMs());
   assert.ok(!runs.has(WARMUP));
-  // Nor does a second act begin.
+  // The second pass does not start either.
   await later(50);
-  assert.equal(acts.length, 1);
+  assert.equal(passes.length, 1);
 });
 
-it("ends without a word from the load itself, once the rest before the start begins", async () => {
-  const { runs, acts, warmup, tell } = worker();
-  const { startAtMs } = tell(FAST, WARMUP_LEAD_MS);
-  while (acts.length === 0) await later(1);
-  warmup.look(startAtMs - REST_MS - 0.001);
+it("a warm-up ends when the pause before the run begins, even if its pass has not finished", async () => {
+  const { runs, passes, warmup, addRun } = worker();
+  const { startAtMs } = addRun(FAST, WARMUP_LEAD_MS);
+  while (passes.length === 0) await later(1);
+  warmup.checkDeadline(startAtMs - SETTLE_MS - 0.001);
   assert.ok(runs.has(WARMUP));
-  warmup.look(startAtMs - REST_MS);
+  warmup.checkDeadline(startAtMs - SETTLE_MS);
   assert.ok(!runs.has(WARMUP));
 });
 
-/** [why, what the worker is told] */
+/** Each row holds the reason why no warm-up runs, and a function that sets up that situation. */
 const ROWS: readonly (readonly [
   string,
-  (tell: ReturnType<typeof worker>["tell"], runs: Map<string, RunLoad>) => void,
+  (addRun: ReturnType<typeof worker>["addRun"], runs: Map<string, RunLoad>) => void,
 ])[] = [
-  ["another run is on", (tell) => void [tell(FAST, -1000, "run-0"), tell(FAST, WARMUP_LEAD_MS)]],
-  ["the run has begun", (tell) => void tell(FAST, -1000)],
-  ["there is no time for it", (tell) => void tell(FAST, REST_MS)],
-  ["the run is slow", (tell) => void tell(planOf(TARGET, scenario(rate(10, 10, 60_000), [step("/")])), WARMUP_LEAD_MS)],
-  ["the run has been stopped meanwhile", (tell, runs) => void [tell(FAST, WARMUP_LEAD_MS), runs.delete("run-1")]],
+  ["another run is running", (addRun) => void [addRun(FAST, -1000, "run-0"), addRun(FAST, WARMUP_LEAD_MS)]],
+  ["the run has already started", (addRun) => void addRun(FAST, -1000)],
+  ["the run starts too soon", (addRun) => void addRun(FAST, SETTLE_MS)],
+  [
+    "the run has a low rate",
+    (addRun) => void addRun(planOf(TARGET, scenario(rate(10, 10, 60_000), [step("/")])), WARMUP_LEAD_MS),
+  ],
+  ["the run was stopped in the meantime", (addRun, runs) => void [addRun(FAST, WARMUP_LEAD_MS), runs.delete("run-1")]],
 ];
 
-for (const [why, told] of ROWS) {
-  it(`none is played where ${why}`, async () => {
-    const { acts, runs, tell } = worker();
-    told(tell, runs);
+for (const [why, arrange] of ROWS) {
+  it(`no warm-up runs if ${why}`, async () => {
+    const { passes, runs, addRun } = worker();
+    arrange(addRun, runs);
     await later(50);
-    assert.equal(acts.length, 0);
+    assert.equal(passes.length, 0);
   });
 }
 
-it("one that is a month ahead is waited for in pieces that a timer can hold", (t) => {
+it("the wait for a run that starts in a month is split so that the timer does not overflow", (t) => {
   const timers = t.mock.method(globalThis, "setTimeout");
-  worker().tell(FAST, 30 * 86_400_000);
+  worker().addRun(FAST, 30 * 86_400_000);
   const calls = timers.mock.calls.map(({ arguments: [, delayMs], result }) => ({ delayMs, timer: result }));
   for (const { timer } of calls) clearTimeout(timer);
   assert.equal(calls.length, 1);
   assert.ok(calls[0]!.delayMs! < 2 ** 31);
 });
 
-it("what was rehearsed is neither counted nor sent: the target and the report know of the run alone", async () => {
+it("warm-up requests are neither counted in the report nor sent to the target", async () => {
   await using target = await startTarget();
   const flow = [step("/{{ iterationInTest }}")];
   const { last } = await run(planOf(target.url, scenario(rate(2_000, 2_000, 400), flow)), {}, WARMUP_LEAD_MS + 100);
