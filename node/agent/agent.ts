@@ -15,7 +15,7 @@ import { type Network, type NetworkEvents, SOLO } from "../mesh/network.ts";
 import type { Reading } from "../metrics/catalogue/reading.ts";
 import { Unmet } from "../metrics/unmet-rate.ts";
 import { notRunnable } from "../plan/runnable.ts";
-import type { Fault, Plan } from "../plan/types.ts";
+import type { Diagnostic, Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
 import { planHash } from "../wire/plan-hash.ts";
 import type { CheckedConfig } from "./config/config.ts";
@@ -41,7 +41,7 @@ const SOLO_START_LEAD_MS = 20;
 
 export type Published =
   | { readonly ok: true; readonly run: RunRecord; readonly created: boolean }
-  | { readonly ok: false; readonly faults: readonly Fault[] };
+  | { readonly ok: false; readonly faults: readonly Diagnostic[] };
 
 export interface MemberView {
   readonly id: MemberId;
@@ -106,7 +106,7 @@ export class Agent {
         quorumWarning.check(snapshot.run, this.#shell.machine);
       },
       onFinished: (measured) => this.#finished(measured),
-      onFault: (error) => log.error({ err: error }, "a load thread failed and was replaced"),
+      onError: (error) => log.error({ err: error }, "a load thread failed and was replaced"),
     });
     this.#shell = new Shell({
       self: {
@@ -177,7 +177,7 @@ export class Agent {
   }
 
   get asksOperators(): boolean {
-    return this.#operators.areAsked;
+    return this.#operators.areRequired;
   }
 
   /**
@@ -246,7 +246,7 @@ export class Agent {
     checkFactor(record, factor, this.#operators);
     const reply = await this.#shell.request({ kind: "scale", run, factor });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
-    if (reply.kind === "cutOff") throw noMajority();
+    if (reply.kind === "noQuorum") throw noMajority();
     if (reply.kind === "notScaled") throw notScaled(run, reply.because);
     if (reply.kind !== "scaled") throw unexpected(reply);
     this.log.info({ run, factor }, "the rate of a run was changed");
@@ -337,7 +337,7 @@ export class Agent {
       summary: (run) => this.summary(run),
       openCounts: () => this.#engine.openCounts(),
       dropped: () => this.#shell.machine.dropped,
-      framesUnheard: () => this.#shell.machine.unheard,
+      framesUnheard: () => this.#shell.machine.untrustedFrames,
       runsRefused: () => this.#shell.machine.runs.refused + this.#operators.refused,
     });
   }
@@ -362,7 +362,7 @@ export class Agent {
   /**
    * Returns an error for each target address that the guard forbids. Host names are checked later, on every connection.
    */
-  #forbidden(plan: Plan): Fault[] {
+  #forbidden(plan: Plan): Diagnostic[] {
     return plan.targets.flatMap((target) => {
       const refusal = this.#guard.refusalOfHost(new URL(target).hostname);
       if (refusal === null) return [];

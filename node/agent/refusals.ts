@@ -2,18 +2,18 @@
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { Reply } from "../core/events.ts";
-import { ACTIVE_RUNS } from "../core/limits.ts";
+import { MAX_ACTIVE_RUNS } from "../core/limits.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
-import type { Fault } from "../plan/types.ts";
+import type { Diagnostic } from "../plan/types.ts";
 
 export const TOO_MANY_RUNS = planDiagnostic(
-  `too many active runs (limit ${ACTIVE_RUNS}), or their plans are too large in total; stop a run first`,
+  `too many active runs (limit ${MAX_ACTIVE_RUNS}), or their plans are too large in total; stop a run first`,
 );
 export const KEY_REUSED = planDiagnostic("the idempotency key was used for another plan; use a new key");
 export const KEY_SPENT = planDiagnostic("the idempotency key was used for a run that ended long ago; use a new key");
 
 /** Creates a diagnostic that applies to the whole plan and not to a particular line. */
-function planDiagnostic(message: string): Fault {
+function planDiagnostic(message: string): Diagnostic {
   return { path: "", line: 1, column: 1, message };
 }
 

@@ -57,8 +57,7 @@ function frontPage(agent: Agent): string {
     .map(({ name, zone, state, share }) => [name, zone || "-", state, percent(share)]);
   const hidden = members.length - memberRows.length;
   return pageOf(`loadswarm: ${self}`, REFRESH_S, [
-    html`<h1>loadswarm</h1>
-      <p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
+    html`<h1>loadswarm</h1><p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
     ...(runs.length === 0
       ? [html`<p>There are no runs yet. Publish a plan: <code>loadswarm publish PLAN --to URL</code></p>`]
       : []),

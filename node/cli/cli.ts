@@ -2,9 +2,9 @@
 
 import { readFileSync } from "node:fs";
 import { EXIT, LoadswarmError } from "../common/errors.ts";
-import { formatFaults } from "../plan/syntax/diagnostics.ts";
+import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
 import { nearest } from "../plan/syntax/suggest.ts";
-import { TABLES, type CommandName } from "./args/command-specs.ts";
+import { COMMAND_SPECS, type CommandName } from "./args/command-specs.ts";
 import { COMMON } from "./args/common-options.ts";
 import { commandHelp, overallHelp } from "./args/help.ts";
 import { resolveOptions } from "./args/options.ts";
@@ -39,7 +39,7 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
 };
 
 const OPTION_NAMES: ReadonlySet<string> = new Set(
-  Object.values(TABLES).flatMap((commandSpec) => commandSpec.options.map((spec) => spec.name)),
+  Object.values(COMMAND_SPECS).flatMap((commandSpec) => commandSpec.options.map((spec) => spec.name)),
 );
 
 /** Runs one command line, given without the program name. Resolves to the exit code and never rejects. */
@@ -47,14 +47,14 @@ export async function cli(argv: readonly string[], io: Io): Promise<number> {
   try {
     const [name, ...rest] = argv;
     if (name === undefined || name === "help" || name === "--help" || name === "-h") {
-      io.stdout.write(overallHelp(TABLES));
+      io.stdout.write(overallHelp(COMMAND_SPECS));
       return EXIT.pass;
     }
     if (name === "--version") {
       io.stdout.write(`${version()}\n`);
       return EXIT.pass;
     }
-    if (!Object.hasOwn(TABLES, name)) throw unknownCommand(name);
+    if (!Object.hasOwn(COMMAND_SPECS, name)) throw unknownCommand(name);
     return await dispatch(name as CommandName, rest, io);
   } catch (error) {
     return reportError(error, io);
@@ -62,7 +62,7 @@ export async function cli(argv: readonly string[], io: Io): Promise<number> {
 }
 
 async function dispatch<N extends CommandName>(name: N, argv: readonly string[], io: Io): Promise<number> {
-  const commandSpec = TABLES[name];
+  const commandSpec = COMMAND_SPECS[name];
   const { values, positionals, help } = await resolveOptions(name, commandSpec, COMMON, OPTION_NAMES, argv, io.env);
   if (help) {
     io.stdout.write(commandHelp(name, commandSpec, COMMON));
@@ -73,7 +73,7 @@ async function dispatch<N extends CommandName>(name: N, argv: readonly string[],
 }
 
 function unknownCommand(name: string): LoadswarmError {
-  const near = nearest(name, Object.keys(TABLES));
+  const near = nearest(name, Object.keys(COMMAND_SPECS));
   const hint = near === null ? "See: loadswarm --help" : `Did you mean: loadswarm ${near}`;
   return new LoadswarmError("USAGE", `unknown command ${name}`, hint);
 }
@@ -88,7 +88,7 @@ export function reportError(error: unknown, io: Pick<Io, "stderr" | "env">): num
   const known = error instanceof LoadswarmError;
   const message = error instanceof Error ? error.message : String(error);
   const hint = known ? error.hint : "This is a bug in loadswarm. Set LOADSWARM_DEBUG=1 to see the stack trace.";
-  if (error instanceof PlanError) io.stderr.write(`${formatFaults(error.file, error.faults)}\n`);
+  if (error instanceof PlanError) io.stderr.write(`${formatDiagnostics(error.file, error.faults)}\n`);
   io.stderr.write(`loadswarm: ${known ? "" : "internal error: "}${message}\n`);
   if (hint !== "") io.stderr.write(`  ${hint.replaceAll("\n", "\n  ")}\n`);
   if (io.env["LOADSWARM_DEBUG"] === "1") {

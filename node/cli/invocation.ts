@@ -1,11 +1,11 @@
 // Defines what a command receives: its option values, its positional arguments and its I/O.
 
-import type { CommandName, TABLES } from "./args/command-specs.ts";
+import type { CommandName, COMMAND_SPECS } from "./args/command-specs.ts";
 import type { Values } from "./args/options.ts";
 import type { Io } from "./io.ts";
 
 export interface Invocation<N extends CommandName> {
-  readonly values: Values<(typeof TABLES)[N]>;
+  readonly values: Values<(typeof COMMAND_SPECS)[N]>;
   readonly positionals: readonly string[];
   readonly io: Io;
 }

@@ -1,13 +1,13 @@
 // Defines the error for an invalid plan, which carries all of the plan's diagnostics.
 
 import { LoadswarmError } from "../common/errors.ts";
-import type { Fault } from "../plan/types.ts";
+import type { Diagnostic } from "../plan/types.ts";
 
 export class PlanError extends LoadswarmError {
   readonly file: string;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly Diagnostic[];
 
-  constructor(file: string, faults: readonly Fault[], cause?: unknown) {
+  constructor(file: string, faults: readonly Diagnostic[], cause?: unknown) {
     const count = faults.length === 1 ? "1 error" : `${faults.length} errors`;
     super(
       "PLAN_INVALID",

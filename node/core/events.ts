@@ -71,7 +71,7 @@ export type Reply =
   /** The run ends before the change would take effect, or it has reached the limit of rate changes. */
   | { readonly kind: "notScaled"; readonly because: "over" | "tooOften" }
   /** This agent sees no majority of its swarm, so the majority would not receive the change. */
-  | { readonly kind: "cutOff" }
+  | { readonly kind: "noQuorum" }
   | { readonly kind: "summary"; readonly summary: Summary }
   | { readonly kind: "unknownRun" }
   | { readonly kind: "tooManyRuns" }
@@ -103,7 +103,7 @@ export type Effect =
   | { readonly kind: "lease"; readonly untilMs: number }
   /** The assignment replaces the engine's previous assignment for the same run. */
   | { readonly kind: "assign"; readonly assignment: Assignment }
-  | { readonly kind: "answer"; readonly token: number; readonly reply: Reply }
+  | { readonly kind: "reply"; readonly token: number; readonly reply: Reply }
   | { readonly kind: "emit"; readonly event: SwarmEvent }
   /** The graceful leave is complete, so the shell may close the links. */
   | { readonly kind: "left" };

@@ -26,13 +26,13 @@ export const SHORT_LEASE_WINDOWS = 3;
  * closes. In a view of two members that takes this many extra windows, because brief silence of the only peer proves
  * nothing. The takeover is delayed by the same amount.
  */
-export const LONELY_WINDOWS = 1;
+export const PAIR_EXTRA_WINDOWS = 1;
 
 /**
  * An agent stays in short-lease mode for this many windows after the last sign of a link failure. This must outlast
  * `CLOSED_HINT_MS`.
  */
-export const TROUBLE_WINDOWS = LEASE_WINDOWS + 2;
+export const SHORT_LEASE_MODE_WINDOWS = LEASE_WINDOWS + 2;
 
 /**
  * The load threads stop if the main thread has not renewed their lease for this long, because the main thread may be
@@ -102,23 +102,23 @@ export const SILENT_ROUND_TRIPS = 8;
  * A neighbour's silence of this length counts as a link failure and shortens the lease, but does not yet raise a
  * suspicion.
  */
-export const UNEASY_MS = 1000;
+export const DEGRADED_MS = 1000;
 /**
  * This replaces `DEGRADED_MS` when there is only one neighbour. It must be no longer than `PAIR_EXTRA_WINDOWS` allows,
  * and no shorter than the delay of a packet that is lost three times in a row.
  */
-export const UNEASY_ALONE_MS = 2000;
+export const DEGRADED_ALONE_MS = 2000;
 /**
  * An agent that has recently heard less than this fraction of its neighbours considers itself isolated and suspects no
  * member. A higher value would silence members of a majority whose neighbours happen to be lost, and a lower one would
  * have no effect.
  */
-export const DEAF_BELOW = 0.25;
+export const ISOLATED_BELOW = 0.25;
 /**
  * A neighbour counts as recently heard for this long. The value must exceed the keepalive interval and be at least one
  * such interval below `SILENT_MS`.
  */
-export const HEARD_LATELY_MS = 750;
+export const RECENTLY_HEARD_MS = 750;
 /**
  * An agent that was itself stalled for this long suspects no member for the silence in that time, and enters
  * short-lease mode.
@@ -153,7 +153,7 @@ export const CLOSED_HINT_MS = 4000;
  * was partitioned for longer gets it when it repeats the suspicion. A larger value wastes traffic, because thousands of
  * withdrawals remain after half of a large swarm rejoins.
  */
-export const WITHDRAWAL_TOLD_MS = 10_000;
+export const WITHDRAWAL_GOSSIP_MS = 10_000;
 
 /**
  * Updates for the neighbours are batched for at least this long. A shorter interval spreads them sooner and costs more
@@ -177,22 +177,22 @@ export const FLUSH_LATE_FACTOR = 4;
  * In idle mode, all members send heartbeats and gossip once in this many windows, at the same instant. A larger value
  * costs less but detects silence later. Publishing a run makes all members active at once.
  */
-export const REST_WINDOWS = 4;
+export const IDLE_HEARTBEAT_WINDOWS = 4;
 /**
  * A swarm enters idle mode after this many windows without activity. That must be long enough for any activity to
  * become known to all members.
  */
-export const AWAKE_WINDOWS = 20;
+export const IDLE_AFTER_WINDOWS = 20;
 /**
  * Heartbeats are urgent for this many windows after idle mode ends, because a run starts two seconds after it is
  * published and needs a lease by then.
  */
-export const WAKING_WINDOWS = 2;
+export const ACTIVATING_WINDOWS = 2;
 /**
  * An agent leaves idle mode if it has seen no majority for this many windows. Heartbeats travel one hop per idle
  * heartbeat, so the value must allow for several hops.
  */
-export const RESTING_MAJORITY_WINDOWS = 20;
+export const IDLE_MAJORITY_WINDOWS = 20;
 
 /** An agent keeps this many views, the newest and its predecessors, so that members that are behind can catch up. */
 export const CHAIN_KEPT = 10;
@@ -201,12 +201,12 @@ export const CHAIN_KEPT = 10;
  * Discarded rounds are not forwarded, so the value must also cover the time that a majority takes to spread in idle
  * mode.
  */
-export const HEARTBEATS_KEPT = Math.max(LEASE_WINDOWS + 6, RESTING_MAJORITY_WINDOWS);
+export const HEARTBEATS_KEPT = Math.max(LEASE_WINDOWS + 6, IDLE_MAJORITY_WINDOWS);
 /**
  * An agent keeps this many distinct sets of excluded members per window. It ignores further ones, which shortens leases
  * but is safe.
  */
-export const LABELS_PER_WINDOW = 128;
+export const MAX_GROUPS_PER_WINDOW = 128;
 /** An agent keeps this many proposals for the successor of one view. */
 export const BALLOTS_KEPT = 64;
 
@@ -273,7 +273,7 @@ export const DRIFT = 500e-6;
  * An agent may join only if its interval for swarm time is at most this wide. Otherwise its share would start at the
  * wrong time.
  */
-export const SURE_MS = 500;
+export const MAX_CLOCK_UNCERTAINTY_MS = 500;
 
 /**
  * A clock that is this far behind is considered to have been paused. A smaller error is corrected gradually, and is
@@ -346,7 +346,7 @@ export const TIMEOUT_ROUND_TRIPS = 24;
  * Members that are still missing this many round trips after `QUERY_TIMEOUT_MS` are queried by another route, once
  * responses have stopped arriving.
  */
-export const ASK_AGAIN_ROUND_TRIPS = 12;
+export const RETRY_ROUND_TRIPS = 12;
 /**
  * Responses count as having stopped when none has arrived for this many round trips. Responses delayed by packet loss
  * come in bursts.
@@ -372,7 +372,7 @@ export const PART_AFTER = 0.25;
  */
 export const PART_EVERY_MS = 100;
 /** Missing members have this long to respond to a retried query. */
-export const ASK_AGAIN_TIMEOUT_MS = 400;
+export const RETRY_TIMEOUT_MS = 400;
 /**
  * A retry queries this many members directly, each for a portion of the missing members. Each one costs a dial, and
  * later retries use twice as many.
@@ -392,10 +392,10 @@ export const SETTLED_MS = 5000;
  * A run's monitors check its `abortOnFail` thresholds at this interval. A shorter one aborts sooner, but each check
  * costs a gather.
  */
-export const JUDGE_EVERY_MS = 2000;
+export const ABORT_CHECK_EVERY_MS = 2000;
 
 /** This many members monitor each run's `abortOnFail` thresholds, and any one of them can abort the run. */
-export const JUDGES = 3;
+export const ABORT_MONITORS = 3;
 
 /**
  * Members are placed on this many hashed rings and link to both neighbours in each. Five rings give at most 10 links
@@ -414,12 +414,12 @@ export const REPLICAS = 4;
  * of 30 requests is replicated every second. One of 500 requests is replicated only every 10 to 20 s, so a crash loses
  * that much more of its results.
  */
-export const HANDED_PER_SECOND = 100_000;
+export const MAX_REPLICATED_PER_SECOND = 100_000;
 /**
  * A leaving agent hands over at most this many numbers. That is about 15 MB, of the 32 MB that may queue on a link
  * before the link is closed.
  */
-export const HANDED_AT_ONCE = 8_000_000;
+export const MAX_HANDOVER_NUMBERS = 8_000_000;
 
 /**
  * An agent keeps this many ended runs besides the active ones, and forgets the oldest first. Each may hold megabytes of
@@ -442,19 +442,19 @@ export const FORGOTTEN_KEPT = 1000;
  * At most this many runs may be active or waiting, and publishing another is refused. All of them are sent to every
  * newcomer.
  */
-export const ACTIVE_RUNS = 100;
+export const MAX_ACTIVE_RUNS = 100;
 
 /**
  * The run limits are multiplied by this factor for runs received from peers, because two agents may each publish the
  * last permitted run at once. Without this slack, agents would keep different runs and send them to each other forever.
  */
-export const ROOM_FOR_OTHERS = 1.5;
+export const PEER_RUNS_FACTOR = 1.5;
 
 /**
  * An agent holds at most this many ended runs: those of the last minute and `RUNS_KEPT` older ones. It refuses further
  * ones.
  */
-export const ENDED_RUNS = RUNS_KEPT + ROOM_FOR_OTHERS * ACTIVE_RUNS;
+export const MAX_ENDED_RUNS = RUNS_KEPT + PEER_RUNS_FACTOR * MAX_ACTIVE_RUNS;
 
 /**
  * The plans of all active runs may total this many characters, and so may those of ended runs. A parsed plan takes

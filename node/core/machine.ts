@@ -37,7 +37,7 @@ export class SwarmMachine {
   readonly members: Members;
   readonly runs: Runs;
   /** This counts frames in which a non-member sent data that only members may send. Newcomers do that briefly. */
-  unheard = 0;
+  untrustedFrames = 0;
   readonly #out = new Outbox();
   readonly #time = new TimeSync();
   readonly #membership: Membership;
@@ -193,7 +193,7 @@ export class SwarmMachine {
     this.#results.own(snapshot);
     // This agent may have been the last one with iterations left, in which case the run ends early.
     const shouldCheck = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isMonitor(run.spec.id);
-    if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forJudge = true;
+    if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
     this.#weightController.report(snapshot, run.spec.plan, this.#nowMs);
   }
 
@@ -201,7 +201,7 @@ export class SwarmMachine {
     this.#out.links.delete(peer);
     this.#results.linkDown(peer);
     if (this.#gossip.linkDown(peer)) return;
-    this.#membership.agreement.cut(peer, this.#nowMs);
+    this.#membership.agreement.linkClosed(peer, this.#nowMs);
     const member = this.members.get(peer);
     if (this.#membership.neighbours.includes(peer) && member !== undefined) this.#out.push({ kind: "probe", member });
   }
@@ -213,7 +213,7 @@ export class SwarmMachine {
       peer !== undefined && (this.#gossip.received(peer, frame, localMs) || this.#follows(peer, frame, localMs));
     if (isOurs && frame.peerStatus !== undefined) {
       this.#membership.heard(from, this.#nowMs, frame.peerStatus.idleFrom);
-      if (!this.#membership.hear(frame, from, this.#nowMs)) this.unheard++;
+      if (!this.#membership.hear(frame, from, this.#nowMs)) this.untrustedFrames++;
     }
     this.#assignments.take(frame, from, this.#nowMs);
     const isRoutine = !this.#results.hear(from, frame, this.#nowMs) && frame.runs === undefined;
@@ -263,7 +263,7 @@ export class SwarmMachine {
   /** Does the work that depends on time. `dueMs` is the local time by which this turn should have happened. */
   #turn(dueMs: number, localMs: number): void {
     const idle = this.runs.activity(this.#nowMs) !== 2;
-    if (this.runs.hasWork(this.#nowMs)) this.#membership.agreement.disturb(this.#nowMs);
+    if (this.runs.hasWork(this.#nowMs)) this.#membership.agreement.markActive(this.#nowMs);
     const decides = this.#gossip.isDue(localMs);
     if (this.#membership.turn(this.#time.swarmMs(dueMs), this.#nowMs, idle, this.#roundTripMs, decides))
       this.#sharesChanged();
@@ -308,7 +308,7 @@ export class SwarmMachine {
   #doWhatIsDue(localMs: number): void {
     if (!this.#gossip.isSwitchingLineage(localMs)) this.#assignments.announce(this.#publisher.decide(this.#nowMs));
     for (const run of this.#abortMonitor.due(this.#nowMs))
-      this.#results.gather(run, false, this.#nowMs).forJudge = true;
+      this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
     const wasAtMs = this.#leaving.atMs();
     const mayExit = this.#leaving.turn(this.#nowMs);
     if (this.#leaving.atMs() !== wasAtMs) this.#assignments.assignAll(this.#nowMs);
@@ -316,7 +316,7 @@ export class SwarmMachine {
       // The other members may need this agent's latest lock or adoption to reach a quorum.
       this.#gossip.flushNow(localMs);
       this.#assignments.handOver(this.#nowMs);
-      this.#results.handOver();
+      this.#results.flushReplicas();
       this.#out.spread({ goodbye: true }, null);
       this.#out.push({ kind: "left" });
     }
@@ -353,10 +353,10 @@ export class SwarmMachine {
       const reply = isUnknown ? ({ kind: "unknownRun" } as const) : ({ kind: "summary", summary } as const);
       for (const token of gathering.tokens) this.#out.reply(token, reply);
       // A partitioned minority may end a run only if it keeps generating the run's load (`onMinority: hold`).
-      const mayEnd = run?.spec.plan.onMinority === "hold" || this.#results.isOfMajority(gathering);
+      const mayEnd = run?.spec.plan.onMinority === "hold" || this.#results.hasQuorum(gathering);
       // The end is recorded at once, because a client that sees "finished" may republish the plan immediately and
       // expects a new run.
-      if (!isUnknown && mayEnd && (gathering.forJudge || summary.state === "finished"))
+      if (!isUnknown && mayEnd && (gathering.forAbortMonitor || summary.state === "finished"))
         this.#assignments.change(this.#abortMonitor.verdict(run, summary, this.#nowMs), this.#nowMs);
     }
   }

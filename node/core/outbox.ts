@@ -35,7 +35,7 @@ export class Outbox {
   }
 
   reply(token: number, reply: Reply): void {
-    this.push({ kind: "answer", token, reply });
+    this.push({ kind: "reply", token, reply });
   }
 
   emit(event: SwarmEvent): void {

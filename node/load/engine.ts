@@ -1,8 +1,8 @@
 // The agent's interface to the load engine. The engine takes run assignments and reports results once a second.
 
 import type { Snapshot } from "../metrics/results.ts";
-import { isDealt } from "../plan/schedule/iteration-shares.ts";
-import { type Assignment, remembered, type Segment, stripeAt } from "../plan/schedule/schedule.ts";
+import { hasFixedIterations } from "../plan/schedule/iteration-shares.ts";
+import { type Assignment, mergeSegments, type Segment, stripeAt } from "../plan/schedule/schedule.ts";
 import { CIRCLE, cut, position, type Stripe } from "../plan/schedule/stripe.ts";
 import type { Plan } from "../plan/types.ts";
 import { SharedClock } from "./base/clock.ts";
@@ -31,7 +31,7 @@ export interface EngineOptions {
   /** Receives the final measurements of a run when it has finished. */
   onFinished?(measured: Measured): void;
   /** Reports that a thread crashed or that a plan cannot be executed in full. The engine keeps running. */
-  onFault(error: Error): void;
+  onError(error: Error): void;
 }
 
 const REPORT_INTERVAL_MS = 1000;
@@ -87,7 +87,7 @@ export class LoadEngine {
     this.#options = options;
     this.#clock = new SharedClock(options.clockBaseMs);
     const { workers, clockBaseMs, guard } = options;
-    this.#precision = new Precision(workers, (error) => options.onFault(error));
+    this.#precision = new Precision(workers, (error) => options.onError(error));
     this.#threads = new ThreadPool({
       workers,
       settings: { clockBaseMs, clock: this.#clock.memory, guard, alarms: this.#precision.alarms },
@@ -99,7 +99,7 @@ export class LoadEngine {
       onReplaced: (index) => {
         for (const run of this.#runs.values()) if (!run.parts[index]!.finished) this.#startIn(index, run);
       },
-      onError: (error) => options.onFault(error),
+      onError: (error) => options.onError(error),
     });
     this.#reportOffsetMs = REPORT_SPREAD_MS * fractionOf(options.member);
   }
@@ -131,7 +131,7 @@ export class LoadEngine {
     }
     const { endAtMs, graceMs, segments, factors = [] } = a;
     run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors };
-    run.shares = remembered(run.shares, a.segments);
+    run.shares = mergeSegments(run.shares, a.segments);
     run.parts.forEach(({ finished }, index) => {
       if (finished) return;
       this.#threads.post(index, {
@@ -212,7 +212,9 @@ export class LoadEngine {
     if (plan.precision === "high") this.#precision.want(id);
     const fromMs = plan.scenarios.map(() => this.#now());
     for (let index = 0; index < this.#threads.count; index++) {
-      const progress = plan.scenarios.map(({ executor }) => (isDealt(executor) ? allocateProgress(executor) : null));
+      const progress = plan.scenarios.map(({ executor }) =>
+        hasFixedIterations(executor) ? allocateProgress(executor) : null,
+      );
       run.parts.push({ ...report.addArena(), fromMs, progress, finished: false });
       this.#startIn(index, run);
     }
@@ -237,7 +239,7 @@ export class LoadEngine {
       compileFlows(plan);
       return true;
     } catch (error) {
-      this.#options.onFault(error instanceof Error ? error : new Error(String(error)));
+      this.#options.onError(error instanceof Error ? error : new Error(String(error)));
       return false;
     }
   }

@@ -38,10 +38,10 @@ export const FULL_TICK_MS = 10;
  * arrivals are dropped as "no_connection". VUs wait instead, and the iterations that they miss are counted under the
  * same reason.
  */
-export const IN_FLIGHT_PER_WORKER = 10_000;
+export const MAX_IN_FLIGHT_PER_WORKER = 10_000;
 
 /** A response body is kept for checks and captures up to this size. A larger one fails the request as "too_large". */
-export const KEPT_BODY_BYTES = 16 * 1024 * 1024;
+export const MAX_KEPT_BODY_BYTES = 16 * 1024 * 1024;
 
 /**
  * The total size of the bodies that one worker keeps for requests in flight. A response that does not fit fails as
@@ -49,10 +49,10 @@ export const KEPT_BODY_BYTES = 16 * 1024 * 1024;
  * memory (k8s/ gives two workers 1 GiB). A smaller one rejects concurrent large responses; this value fits 16 of the
  * maximum size.
  */
-export const KEPT_BODIES_BYTES = 256 * 1024 * 1024;
+export const MAX_KEPT_BODIES_BYTES = 256 * 1024 * 1024;
 
 /** A response larger than this is aborted as "too_large", whether or not its body is kept. */
-export const RESPONSE_BYTES = 1024 * 1024 * 1024;
+export const MAX_RESPONSE_BYTES = 1024 * 1024 * 1024;
 
 /**
  * Each thread takes 40 to 150 ms to load the protobuf code and read a plan's .proto files. With less lead time than

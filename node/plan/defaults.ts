@@ -43,7 +43,7 @@ export const LIMITS = {
   /** The maximum number of characters in one key. */
   keyLength: 1_024,
   /** The maximum number of errors that are listed individually. Further errors are only counted. */
-  faults: 100,
+  diagnostics: 100,
   targets: 100,
   scenarios: 100,
   steps: 100,

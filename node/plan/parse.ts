@@ -9,7 +9,7 @@ import { type Path, type Problem, pathText, toDiagnostics } from "./syntax/diagn
 import { isMap } from "./syntax/schema-kit.ts";
 import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
 import { didYouMean } from "./syntax/suggest.ts";
-import type { Fault, Plan } from "./types.ts";
+import type { Diagnostic, Plan } from "./types.ts";
 
 export interface ParseOptions {
   /** The name of the plan's file. Diagnostics do not contain it, because `formatDiagnostics` adds it as a prefix. */
@@ -21,7 +21,7 @@ export interface ParseOptions {
 export type ParsedPlan =
   /** `document` is the canonical JSON. Every agent parses it to the same plan and the same document. */
   | { readonly ok: true; readonly plan: Plan; readonly document: string }
-  | { readonly ok: false; readonly faults: Fault[] };
+  | { readonly ok: false; readonly faults: Diagnostic[] };
 
 /** Parses a plan written in YAML 1.2 or JSON. This function never throws: it returns all errors in `faults`. */
 export function parsePlan(text: string, options: ParseOptions = {}): ParsedPlan {

@@ -1,13 +1,13 @@
 // Finds the parts of a valid plan that still refer to files and therefore cannot be run yet.
 
-import type { Fault, Plan } from "./types.ts";
+import type { Diagnostic, Plan } from "./types.ts";
 
 /**
  * Returns the reasons why an agent cannot run a valid plan, or an empty list if it can. A parsed plan has no source
  * positions, so all errors are reported at 1:1.
  */
-export function notRunnable(plan: Plan): Fault[] {
-  const diagnostics: Fault[] = [];
+export function notRunnable(plan: Plan): Diagnostic[] {
+  const diagnostics: Diagnostic[] = [];
   for (const [name, table] of Object.entries(plan.data)) {
     if (table.rows.length > 0) continue;
     const message =

@@ -129,7 +129,7 @@ export interface MessageSettings {
    * If true, the step ends when the reply arrives: a line over TCP, a datagram over UDP, or an MQTT acknowledgement.
    * Otherwise the step ends when the message is sent.
    */
-  readonly isAnswered: boolean;
+  readonly awaitsReply: boolean;
   readonly mqtt?: MqttSettings;
 }
 
@@ -197,7 +197,7 @@ export interface Threshold {
 }
 
 /** One error in a plan. `line` and `column` start at 1. */
-export interface Fault {
+export interface Diagnostic {
   readonly path: string;
   readonly line: number;
   readonly column: number;

@@ -36,7 +36,6 @@ const MAX_TIME_TICKS = 10;
 const TIME_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 28_800, 86_400, 604_800];
 
 /** Draws the chart. Hovering over an interval shows its values in a tooltip. */
-// oxfmt-ignore
 export function lineChart({ title, atS, lines, format, marks, isInteger }: Chart): Markup {
   const widthS = intervalS(atS);
   const endS = atS.at(-1)! + widthS;
@@ -74,7 +73,9 @@ export function lineChart({ title, atS, lines, format, marks, isInteger }: Chart
     ),
     ...[...new Set(marks)]
       .filter((mark) => mark !== null)
-      .map((mark) => html`<span class="${mark}">${swatch(html`<rect width="20" height="8"/>`)} generator ${mark}</span>`),
+      .map(
+        (mark) => html`<span class="${mark}">${swatch(html`<rect width="20" height="8"/>`)} generator ${mark}</span>`,
+      ),
   ];
   return html`<figure><figcaption><b>${title}</b> ${legend}</figcaption>
 <svg viewBox="0 0 ${WIDTH} ${HEIGHT}" role="img" aria-label="${title} over time">

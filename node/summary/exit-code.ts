@@ -24,7 +24,7 @@ function droppedByGenerator(summary: Summary): number {
 }
 
 /** Returns why the rate counts as not met. Returns null if the rate was met or the run did not finish normally. */
-export function rateFault(summary: Summary): string | null {
+export function whyRateNotMet(summary: Summary): string | null {
   if (summary.state !== "finished") return null;
   if (summary.startedAt === null) return "the run never started: too few agents joined";
   const dropped = droppedByGenerator(summary);
@@ -38,7 +38,7 @@ export function rateFault(summary: Summary): string | null {
     : reason;
 }
 
-export function isOver({ state }: Summary): boolean {
+export function hasEnded({ state }: Summary): boolean {
   return state !== "scheduled" && state !== "running";
 }
 
@@ -47,5 +47,5 @@ export function exitCode(summary: Summary): number {
   if (summary.state === "aborted") return EXIT.abortedByThreshold;
   if (summary.state === "stopped") return EXIT.stoppedByPerson;
   if (summary.thresholds.some((threshold) => !threshold.ok)) return EXIT.thresholdsFailed;
-  return rateFault(summary) === null ? EXIT.pass : EXIT.rateNotMet;
+  return whyRateNotMet(summary) === null ? EXIT.pass : EXIT.rateNotMet;
 }

@@ -2,7 +2,7 @@
 // failure exactly when the run's exit code is not 0.
 
 import type { Summary } from "../core/summary-type.ts";
-import { rateFault } from "./exit-code.ts";
+import { whyRateNotMet } from "./exit-code.ts";
 import { escaped } from "./markup.ts";
 import { thresholdValue } from "./text.ts";
 
@@ -22,7 +22,7 @@ export function junit(summary: Summary): string {
   const ranToEnd = summary.state !== "aborted" && summary.state !== "stopped";
   thresholds.push(
     { name: "the run was not ended early", failure: ranToEnd ? null : `it was ${summary.state}` },
-    { name: "the generator met the rate", failure: rateFault(summary) },
+    { name: "the generator met the rate", failure: whyRateNotMet(summary) },
   );
   const checksThresholdFailed = summary.thresholds.some(({ metric, ok }) => !ok && metric.startsWith("checks"));
   const checks = Object.entries(summary.checks).map(([name, { passes, fails }]): Case => {

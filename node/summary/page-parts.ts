@@ -3,7 +3,6 @@
 
 import { html, type Markup } from "./markup.ts";
 
-// oxfmt-ignore
 const STYLE = html`
 :root{color-scheme:light dark;--ink:#1f2328;--faint:#656d76;--line:#d8dee4;--paper:#fff;--blue:#1f6feb;--green:#1a7f37;--red:#cf222e;--amber:#bf8700}
 @media(prefers-color-scheme:dark){:root{--ink:#e6edf3;--faint:#8d96a0;--line:#30363d;--paper:#0d1117;--blue:#4493f8;--green:#3fb950;--red:#f85149;--amber:#d29922}}
@@ -25,15 +24,16 @@ rect{fill:var(--ink);opacity:0}.strained rect{fill:var(--amber);opacity:.15}.bot
 `;
 
 /** Returns a complete HTML page. The browser reloads it every `refreshS` seconds, or never if that is null. */
-// oxfmt-ignore
 export function pageOf(title: string, refreshS: number | null, sections: readonly Markup[]): string {
   const refresh = refreshS === null ? "" : html`<meta http-equiv="refresh" content="${refreshS}">`;
   return `<!doctype html>
-${html`<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+${
+  html`<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <meta http-equiv="content-security-policy" content="default-src 'none'; style-src 'unsafe-inline'">${refresh}
 <title>${title}</title><style>${STYLE}</style></head><body>
 ${sections}
-</body></html>`.text}
+</body></html>`.text
+}
 `;
 }
 
@@ -41,7 +41,6 @@ export const good = (text: string): Markup => html`<span class="good">${text}</s
 export const bad = (text: string): Markup => html`<span class="bad">${text}</span>`;
 
 /** Returns a table with its heading, or an empty list if there are no rows. */
-// oxfmt-ignore
 export function table(
   title: string,
   columns: readonly string[],

@@ -4,7 +4,7 @@
 import { EXIT } from "../common/errors.ts";
 import type { SeriesPoint, Summary, Trend } from "../core/summary-type.ts";
 import { intervalS, lineChart } from "./chart.ts";
-import { exitCode, isOver, rateFault } from "./exit-code.ts";
+import { exitCode, hasEnded, whyRateNotMet } from "./exit-code.ts";
 import { bytes, duration, failureShare, perSecond, trim } from "./format.ts";
 import { html, type Markup } from "./markup.ts";
 import { bad, good, pageOf, table } from "./page-parts.ts";
@@ -25,11 +25,11 @@ export function summaryPage(summary: Summary, refreshS: number | null = null): s
     times(summary),
     ledger(summary),
   ];
-  return pageOf(`${summary.plan}: ${text}`, isOver(summary) ? null : refreshS, sections.flat());
+  return pageOf(`${summary.plan}: ${text}`, hasEnded(summary) ? null : refreshS, sections.flat());
 }
 
 function outcome(summary: Summary): { text: string; className: string } {
-  if (!isOver(summary)) return { text: summary.state, className: "" };
+  if (!hasEnded(summary)) return { text: summary.state, className: "" };
   switch (exitCode(summary)) {
     case EXIT.pass:
       return summary.verdict === "none" ? { text: "finished", className: "" } : { text: "passed", className: "good" };
@@ -46,9 +46,9 @@ function outcome(summary: Summary): { text: string; className: string } {
 
 function head(summary: Summary, title: Markup): Markup {
   const { agents, requests, generator, startedAt, durationSeconds } = summary;
-  const reason = rateFault(summary);
+  const reason = whyRateNotMet(summary);
   const facts: (readonly [string, string | Markup])[] = [
-    ["started", startedAt?.replace(/T(.*)\..*/, " $1 UTC") ?? (isOver(summary) ? "never" : "not yet")],
+    ["started", startedAt?.replace(/T(.*)\..*/, " $1 UTC") ?? (hasEnded(summary) ? "never" : "not yet")],
     ["duration", duration(durationSeconds * 1000)],
     ["requests", `${requests.total} (${trim(requests.rate)}/s)`],
     ["failed", requests.failed === 0 ? "none" : failureShare(requests.failed, requests.total)],
@@ -57,7 +57,6 @@ function head(summary: Summary, title: Markup): Markup {
     ["generator", generator.verdict],
   ];
   const warning = reason === null ? "" : html`<p class="bad">Rate not met: ${reason}.</p>`;
-  // oxfmt-ignore
   return html`<h1>${title}</h1><p class="run">run ${summary.run}</p>
 <dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>${warning}`;
 }
@@ -85,7 +84,7 @@ const REPORT_AGE_S = 1;
 /** Returns the series without its incomplete last intervals, which would className like a drop in the rate. */
 function completeIntervals(summary: Summary): SeriesPoint[] {
   const { series, durationSeconds } = summary;
-  const untilS = durationSeconds - (isOver(summary) ? 0 : REPORT_AGE_S) - intervalS(series.map(({ t }) => t));
+  const untilS = durationSeconds - (hasEnded(summary) ? 0 : REPORT_AGE_S) - intervalS(series.map(({ t }) => t));
   const whole = series.filter(({ t }) => t - untilS < 0.001);
   return whole.length === 0 ? series : whole;
 }

@@ -111,13 +111,13 @@ export class Operators {
     this.#onRefused = onRefused;
   }
 
-  get areAsked(): boolean {
+  get areRequired(): boolean {
     return this.#keys.size > 0;
   }
 
   /** Returns the reason why this agent may not execute the run, or null if it may. */
   refusalOf({ id, plan, planHash, notAfterMs, permit }: Wanted): string | null {
-    if (!this.areAsked) return null;
+    if (!this.areRequired) return null;
     const own = this.#own;
     if (own !== null && planHash === own.planHash && id === keyedId(plan.name, own.keyHash)) return null;
     if (permit === undefined) return "no operator has signed it";
@@ -142,7 +142,7 @@ export class Operators {
    * permit.
    */
   refusalOfFactor(factor: number): string | null {
-    return this.areAsked && factor > 1 ? "its rate is higher than what was signed" : null;
+    return this.areRequired && factor > 1 ? "its rate is higher than what was signed" : null;
   }
 
   /** Removes a run's rate changes if any exceeds the signed rate. The rest of the run record still applies. */

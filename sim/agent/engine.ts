@@ -3,7 +3,7 @@
 
 import type { Snapshot } from "../../node/metrics/results.ts";
 import { curveOf, type RateCurve } from "../../node/plan/schedule/curve.ts";
-import { isDealt } from "../../node/plan/schedule/iteration-shares.ts";
+import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { type Lease, UNBOUNDED } from "../../node/plan/schedule/lease.ts";
 import { withRates } from "../../node/plan/schedule/scaling.ts";
 import { type Assignment, OwnArrivals } from "../../node/plan/schedule/schedule.ts";
@@ -179,7 +179,7 @@ export class SimulatedEngine {
   /** Accepts an assignment of fixed iterations. Returns false if the assignment has another kind of executor. */
   #assignFixed(assignment: Assignment, localMs: number): boolean {
     const { executor } = assignment.plan.scenarios[0]!;
-    if (!isDealt(executor)) return false;
+    if (!hasFixedIterations(executor)) return false;
     const known = this.#fixedWork.get(assignment.run);
     if (known === undefined) {
       this.#fixedWork.set(assignment.run, new FixedIterationsWork(assignment, executor, localMs));

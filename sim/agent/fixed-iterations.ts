@@ -1,8 +1,8 @@
 // Simulates an executor with a fixed number of iterations, in which each VU starts an iteration every 250 ms.
 
-import { iterationsDealt, Pool } from "../../node/plan/schedule/iteration-shares.ts";
+import { assignedIterations, IterationPool } from "../../node/plan/schedule/iteration-shares.ts";
 import { covers, type Lease } from "../../node/plan/schedule/lease.ts";
-import { type Assignment, remembered, type Segment, stripeAt } from "../../node/plan/schedule/schedule.ts";
+import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../node/plan/schedule/schedule.ts";
 import { ownedBelow } from "../../node/plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../node/plan/types.ts";
 
@@ -25,7 +25,7 @@ export class FixedIterationsWork {
   #assignment: Assignment;
   #shares: readonly Segment[];
   /** The pool is null before the scenario starts, and stays null if this agent was assigned no iterations. */
-  #pool: Pool | null = null;
+  #pool: IterationPool | null = null;
   /** The number of iterations assigned to this agent, or null before the scenario starts. */
   #total: number | null = null;
   #vus = 0;
@@ -49,7 +49,7 @@ export class FixedIterationsWork {
   }
 
   assign(assignment: Assignment): void {
-    this.#shares = remembered(this.#shares, assignment.segments);
+    this.#shares = mergeSegments(this.#shares, assignment.segments);
     this.#assignment = assignment;
   }
 
@@ -80,9 +80,9 @@ export class FixedIterationsWork {
   #begin(isLeased: boolean): void {
     const { vus } = this.#executor;
     const stripe = stripeAt(this.#shares, this.#assignment.startAtMs);
-    this.#total = isLeased ? iterationsDealt(this.#executor, stripe) : 0;
+    this.#total = isLeased ? assignedIterations(this.#executor, stripe) : 0;
     if (this.#total === 0) return;
     this.#vus = ownedBelow(stripe, vus);
-    this.#pool = new Pool(stripe, vus, 0);
+    this.#pool = new IterationPool(stripe, vus, 0);
   }
 }

@@ -19,7 +19,7 @@
 import type { RunId, RunRecord } from "../../node/core/records.ts";
 import { endAtMs } from "../../node/core/runs/run-record.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { isDealt } from "../../node/plan/schedule/iteration-shares.ts";
+import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
 import { ADMISSION_MS, type Execution, type Run } from "./run.ts";
 
@@ -133,7 +133,7 @@ function recordOf({ id }: Run, { world }: Execution): RunRecord | undefined {
 }
 
 function isIterations({ drawn }: Run): boolean {
-  return isDealt(drawn.plan.scenarios[0]!.executor);
+  return hasFixedIterations(drawn.plan.scenarios[0]!.executor);
 }
 
 function unknown({ record: { spec } }: Run, execution: Execution): Verdict {

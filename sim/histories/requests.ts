@@ -44,7 +44,7 @@ export class Requests {
 
   #dispatchReplies(effects: readonly Effect[]): void {
     for (const effect of effects) {
-      if (effect.kind !== "answer") continue;
+      if (effect.kind !== "reply") continue;
       this.#callbacks.get(effect.token)?.(effect.reply);
       this.#callbacks.delete(effect.token);
     }

@@ -175,7 +175,7 @@ export class Processes {
         return agent.engine.lease(effect.untilMs, localMs);
       case "assign":
         return agent.engine.assign(effect.assignment, localMs);
-      case "answer": {
+      case "reply": {
         const then = this.replyCallbacks.get(effect.token);
         this.replyCallbacks.delete(effect.token);
         return then?.(effect.reply);

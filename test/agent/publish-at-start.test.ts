@@ -6,7 +6,7 @@ import type { Agent } from "../../node/agent/agent.ts";
 import { checkPlanAtStart, type PlanAtStart, publishAtStart } from "../../node/agent/publish-at-start.ts";
 import { KEY_SPENT } from "../../node/agent/refusals.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
-import type { Fault } from "../../node/plan/types.ts";
+import type { Diagnostic } from "../../node/plan/types.ts";
 
 function planOf(minAgents: number): PlanAtStart {
   const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/" }] };
@@ -17,7 +17,7 @@ function planOf(minAgents: number): PlanAtStart {
 }
 
 /** Creates a fake agent that sees each of `views` in turn and then stays on the last one. */
-function agentThatSees(views: readonly (readonly string[])[], faults: readonly Fault[] | null = null) {
+function agentThatSees(views: readonly (readonly string[])[], faults: readonly Diagnostic[] | null = null) {
   const left = [...views];
   const published: (string | null)[] = [];
   const errors: unknown[] = [];
@@ -78,7 +78,7 @@ describe("a plan given with --publish", () => {
   });
 
   it("logs a rejection without ending the agent, and logs nothing if its run ended long ago", async () => {
-    const other: Fault = { ...KEY_SPENT, message: "too many runs" };
+    const other: Diagnostic = { ...KEY_SPENT, message: "too many runs" };
     for (const [diagnostic, calls] of [
       [other, 1],
       [KEY_SPENT, 0],

@@ -29,7 +29,7 @@ export interface Hit {
   readonly k: number;
 }
 
-export class Judge {
+export class NginxTarget {
   readonly url: string;
   readonly #folder: string;
   readonly #process: ChildProcess;
@@ -40,13 +40,13 @@ export class Judge {
     this.url = `http://${ip}:${PORT}`;
   }
 
-  static async start(ip: string): Promise<Judge> {
+  static async start(ip: string): Promise<NginxTarget> {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-target-"));
     writeFileSync(join(folder, "nginx.conf"), configuration(folder, ip));
     // nginx runs at a higher priority than the agents, so that a busy host does not distort the timestamps in its log.
     const nginx = [NGINX, "-p", folder, "-c", join(folder, "nginx.conf")];
     const child = spawn("nice", ["-n", "-10", "setpriv", "--pdeathsig", "KILL", ...nginx], { stdio: "ignore" });
-    const target = new Judge(folder, ip, child);
+    const target = new NginxTarget(folder, ip, child);
     for (let tries = 0; ; tries++) {
       try {
         await fetch(`${target.url}/ready`);

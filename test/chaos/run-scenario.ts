@@ -3,10 +3,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Netns } from "../support/netns.ts";
 import { Firewall } from "../support/nftables.ts";
-import type { Metronome } from "../support/stall-detector.ts";
+import type { StallDetector } from "../support/stall-detector.ts";
 import type { AgentProcess } from "./agent-process.ts";
 import { lastAfter, type Recovery, recovery, twice, type Worst, worstSecond } from "./figures.ts";
-import type { Hit, Judge } from "./nginx-log.ts";
+import type { Hit, NginxTarget } from "./nginx-log.ts";
 import type { Fault, Phase, Scenario } from "./scenarios.ts";
 import { Starvation } from "./starvation.ts";
 import { type Run, Swarm } from "./swarm.ts";
@@ -25,8 +25,8 @@ const DRAIN_MS = 3000;
 
 export interface Testbed {
   readonly net: Netns;
-  readonly target: Judge;
-  readonly metronome: Metronome;
+  readonly target: NginxTarget;
+  readonly metronome: StallDetector;
   /** The swarm's total rate in requests per second. */
   readonly rate: number;
 }
@@ -260,7 +260,7 @@ export function longestUntilUseful(hits: readonly Hit[], started: readonly Agent
   return waits.includes(null) ? null : Math.max(...(waits as number[]));
 }
 
-export function longestStall(metronome: Metronome, fromMs: number, toMs: number): number {
+export function longestStall(metronome: StallDetector, fromMs: number, toMs: number): number {
   let longest = 0;
   for (let s = Math.floor(fromMs / 1000); s <= toMs / 1000; s++) longest = Math.max(longest, metronome.worstMs(s));
   return longest;

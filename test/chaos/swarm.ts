@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Host, Netns } from "../support/netns.ts";
 import { forwardPort } from "../support/nftables.ts";
 import { AgentProcess, API_PORT } from "./agent-process.ts";
-import { Judge } from "./nginx-log.ts";
+import { NginxTarget } from "./nginx-log.ts";
 
 /**
  * This many agents start at once before a run. During a run they start one at a time, so as not to starve the running
@@ -33,11 +33,11 @@ export class Swarm {
   /** The program that newly started agents run. If it is undefined, they run this repository's entry point. */
   main: string | undefined;
   readonly #net: Netns;
-  readonly #target: Judge;
+  readonly #target: NginxTarget;
   readonly #folder: string;
   #started = 0;
 
-  constructor(net: Netns, target: Judge) {
+  constructor(net: Netns, target: NginxTarget) {
     this.#net = net;
     this.#target = target;
     this.#folder = mkdtempSync(join(tmpdir(), "loadswarm-chaos-"));
@@ -87,7 +87,7 @@ export class Swarm {
       executor: "constant-arrival-rate",
       rate,
       duration: `${RUN_MINUTES}m`,
-      flow: [{ get: Judge.path, name: "hit" }],
+      flow: [{ get: NginxTarget.path, name: "hit" }],
     };
     const plan = { name: "chaos", target: this.#target.url, scenarios: { hits } };
     type Published = { run: string; startsAt: string };

@@ -4,8 +4,8 @@ import { freemem } from "node:os";
 import { slower } from "../support/dilation.ts";
 import { Netns, netnsMissing } from "../support/netns.ts";
 import { nftMissing } from "../support/nftables.ts";
-import { Metronome } from "../support/stall-detector.ts";
-import { Judge, nginxMissing } from "./nginx-log.ts";
+import { StallDetector } from "../support/stall-detector.ts";
+import { NginxTarget, nginxMissing } from "./nginx-log.ts";
 import type { Testbed } from "./run-scenario.ts";
 
 /** The memory budget per agent. An agent uses 80 to 130 MB. */
@@ -33,8 +33,8 @@ export interface OpenTestbed extends Testbed {
 
 export async function openTestbed(agents: number): Promise<OpenTestbed> {
   const net = new Netns(agents, slower());
-  const target = await Judge.start(net.outside);
-  const metronome = new Metronome();
+  const target = await NginxTarget.start(net.outside);
+  const metronome = new StallDetector();
   const close = async (): Promise<void> => {
     await Promise.all([target.stop(), metronome.stop()]);
     net.close();

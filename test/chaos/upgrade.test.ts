@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { checkOutOlder, hasOlderCommit } from "../support/released-version.ts";
+import { checkOutRelease, hasReleasedCommit } from "../support/released-version.ts";
 import type { AgentProcess } from "./agent-process.ts";
 import { type Recovery, recovery, twice, type Worst, worstSecond } from "./figures.ts";
 import type { Hit } from "./nginx-log.ts";
@@ -50,7 +50,7 @@ interface UpgradeRecord {
 
 const missing =
   chaosMissing() ??
-  (hasOlderCommit() ? null : "the commit of the last release is not in this clone (git fetch --unshallow)");
+  (hasReleasedCommit() ? null : "the commit of the last release is not in this clone (git fetch --unshallow)");
 const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
 
 describe("a rolling upgrade mid-run", { skip }, () => {
@@ -61,7 +61,7 @@ describe("a rolling upgrade mid-run", { skip }, () => {
   before(async () => {
     assert.equal(missing, null, `CI must be able to run the upgrade test: ${missing}`);
     testbed = await openTestbed(AGENTS);
-    const older = checkOutOlder(join(folder, "older"));
+    const older = checkOutRelease(join(folder, "older"));
     for (let attempt = 1; ; attempt++) {
       record = await upgrade(testbed, older);
       const { kept, worst, stallMs } = record;

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { TABLES } from "../../node/cli/args/command-specs.ts";
+import { COMMAND_SPECS } from "../../node/cli/args/command-specs.ts";
 import { reportError } from "../../node/cli/cli.ts";
 import { fullSummary } from "../summary/summaries.ts";
 import { FakeAgent } from "./fake-agent.ts";
@@ -41,9 +41,9 @@ test("the help lists every command, and each command's help lists all of its opt
   for (const argv of [[], ["--help"], ["-h"], ["help"]]) {
     const { code, out } = await runCli(argv);
     assert.equal(code, 0);
-    for (const name of Object.keys(TABLES)) assert.match(out, new RegExp(`^  ${name} `, "m"));
+    for (const name of Object.keys(COMMAND_SPECS)) assert.match(out, new RegExp(`^  ${name} `, "m"));
   }
-  for (const [name, table] of Object.entries(TABLES)) {
+  for (const [name, table] of Object.entries(COMMAND_SPECS)) {
     const { code, out } = await runCli([name, "--help"]);
     assert.equal(code, 0);
     for (const option of table.options) assert.ok(out.includes(`--${option.name}`), `${name} --${option.name}`);

@@ -7,7 +7,7 @@ import { Heartbeats } from "../../node/core/agreement/lease/heartbeats.ts";
 import { DROPPABLE, type Dropped, nothingDropped } from "../../node/core/dropped.ts";
 import {
   BALLOTS_KEPT,
-  LABELS_PER_WINDOW,
+  MAX_GROUPS_PER_WINDOW,
   MEMBERS_KEPT,
   MAX_PENDING_QUERIES,
   RUNS_KEPT,
@@ -35,7 +35,7 @@ const FLOODS: { readonly [what in keyof Dropped]: () => Readonly<Dropped> } = {
   roll_calls() {
     const dropped = nothingDropped();
     const heartbeats = new Heartbeats(dropped);
-    for (let i = 0; i < LABELS_PER_WINDOW + 3; i++) heartbeats.set(viewOf("abcdefghijkl"), W, Uint32Array.of(i), 0);
+    for (let i = 0; i < MAX_GROUPS_PER_WINDOW + 3; i++) heartbeats.set(viewOf("abcdefghijkl"), W, Uint32Array.of(i), 0);
     return dropped;
   },
   members() {

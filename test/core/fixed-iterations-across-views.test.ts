@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { iterationsDealt } from "../../node/plan/schedule/iteration-shares.ts";
-import { remembered, type Segment, stripeAt } from "../../node/plan/schedule/schedule.ts";
+import { assignedIterations } from "../../node/plan/schedule/iteration-shares.ts";
+import { mergeSegments, type Segment, stripeAt } from "../../node/plan/schedule/schedule.ts";
 import type { Stripe } from "../../node/plan/schedule/stripe.ts";
 import type { IterationsExecutor, Plan } from "../../node/plan/types.ts";
 import { plan } from "./support.ts";
@@ -24,7 +24,7 @@ function stripeOf(agent: Agent): Stripe | null {
   for (const effect of agent.effects) {
     if (effect.kind !== "assign") continue;
     const { segments, startAtMs, plan: assigned } = effect.assignment;
-    shares = remembered(shares, segments);
+    shares = mergeSegments(shares, segments);
     startMs = startAtMs + assigned.scenarios[0]!.startTimeMs;
   }
   return startMs === null ? null : stripeAt(shares, startMs);
@@ -59,7 +59,7 @@ function runWithEvent(
   const there = [...swarm.agents.values()].filter(({ id }) => leased.includes(id));
   const stripes = there.map((agent) => ({ id: agent.id, stripe: stripeOf(agent) }));
   const assignedCounts = new Map(
-    stripes.map(({ id, stripe }) => [id, stripe === null ? 0 : iterationsDealt(SHARED, stripe)]),
+    stripes.map(({ id, stripe }) => [id, stripe === null ? 0 : assignedIterations(SHARED, stripe)]),
   );
   const owners = stripes.flatMap(({ stripe }) => (stripe === null || stripe.width === 0 ? [] : [stripe]));
   return {

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Frame } from "../../node/core/frame.ts";
 import {
-  AWAKE_WINDOWS,
+  IDLE_AFTER_WINDOWS,
   DISSOLVE_MS,
   FLUSH_SOON_MS,
-  REST_WINDOWS,
-  RESTING_MAJORITY_WINDOWS,
+  IDLE_HEARTBEAT_WINDOWS,
+  IDLE_MAJORITY_WINDOWS,
   SILENT_MS,
   startOf,
   WINDOW_MS,
@@ -20,7 +20,7 @@ import { set, viewOf } from "./agreement/support.ts";
 import { frames, GossipFixture } from "./gossip/single-agent.ts";
 import { member, NOW, plan } from "./support.ts";
 
-const IDLE_HEARTBEAT_MS = REST_WINDOWS * WINDOW_MS;
+const IDLE_HEARTBEAT_MS = IDLE_HEARTBEAT_WINDOWS * WINDOW_MS;
 const STEP_MS = 10;
 
 describe("an agent in idle mode", () => {
@@ -56,7 +56,7 @@ describe("an agent in idle mode", () => {
 
   it("sends only at the idle heartbeats, which are at the same instants for all members", () => {
     const a = new GossipFixture("b").link("b");
-    sendTimes(a, AWAKE_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS);
+    sendTimes(a, IDLE_AFTER_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS);
     const times = sendTimes(a, 4 * IDLE_HEARTBEAT_MS);
     assert.equal(times.length, 4);
     assert.ok(
@@ -67,12 +67,12 @@ describe("an agent in idle mode", () => {
 
   it("sends at once when it becomes active, and at the normal rate afterwards", () => {
     const a = new GossipFixture("b").link("b");
-    sendTimes(a, AWAKE_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS + 600);
+    sendTimes(a, IDLE_AFTER_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS + 600);
     const fromMs = a.nowMs - NOW;
-    a.membership.agreement.disturb(a.nowMs);
-    const times = sendTimes(a, AWAKE_WINDOWS * WINDOW_MS);
+    a.membership.agreement.markActive(a.nowMs);
+    const times = sendTimes(a, IDLE_AFTER_WINDOWS * WINDOW_MS);
     assert.ok(times[0]! - fromMs <= FLUSH_SOON_MS + 2 * STEP_MS, `${times[0]! - fromMs}`);
-    assert.ok(times.length >= AWAKE_WINDOWS);
+    assert.ok(times.length >= IDLE_AFTER_WINDOWS);
   });
 
   const activators: readonly [string, (a: GossipFixture) => Frame][] = [
@@ -81,16 +81,16 @@ describe("an agent in idle mode", () => {
   for (const [name, frameOf] of activators) {
     it(`sends at the normal rate while one of its peers ${name}`, () => {
       const a = new GossipFixture("b").link("b");
-      sendTimes(a, 2 * AWAKE_WINDOWS * WINDOW_MS, frameOf);
-      assert.ok(sendTimes(a, 4 * IDLE_HEARTBEAT_MS, frameOf).length >= 4 * REST_WINDOWS);
+      sendTimes(a, 2 * IDLE_AFTER_WINDOWS * WINDOW_MS, frameOf);
+      assert.ok(sendTimes(a, 4 * IDLE_HEARTBEAT_MS, frameOf).length >= 4 * IDLE_HEARTBEAT_WINDOWS);
     });
   }
 
   it("returns to the normal rate when a member record changes", () => {
     const a = new GossipFixture("b").link("b");
-    sendTimes(a, AWAKE_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS);
+    sendTimes(a, IDLE_AFTER_WINDOWS * WINDOW_MS + IDLE_HEARTBEAT_MS);
     a.membership.take([member("d")], a.nowMs);
-    assert.ok(sendTimes(a, IDLE_HEARTBEAT_MS).length >= REST_WINDOWS);
+    assert.ok(sendTimes(a, IDLE_HEARTBEAT_MS).length >= IDLE_HEARTBEAT_WINDOWS);
   });
 });
 
@@ -107,30 +107,30 @@ describe("a member in idle mode", () => {
     const until = (window: number) => {
       for (const id of "bc") a.heard(id, at(window), W);
       a.turn(at(window), at(window));
-      return [a.idleMode.isResting(at(window)), a.hasLease(at(window)), a.seesMajority(at(window))];
+      return [a.idleMode.isIdle(at(window)), a.hasLease(at(window)), a.seesMajority(at(window))];
     };
-    const seen = Array.from({ length: RESTING_MAJORITY_WINDOWS + REST_WINDOWS }, (_, i) => until(W + 1 + i));
-    assert.deepEqual(seen[RESTING_MAJORITY_WINDOWS - 1], [true, false, true]);
+    const seen = Array.from({ length: IDLE_MAJORITY_WINDOWS + IDLE_HEARTBEAT_WINDOWS }, (_, i) => until(W + 1 + i));
+    assert.deepEqual(seen[IDLE_MAJORITY_WINDOWS - 1], [true, false, true]);
     // The member notices the missing majority at the next idle heartbeat.
     assert.deepEqual(seen.at(-1), [false, false, false]);
   });
 
   it("sends a heartbeat in the same window in which it becomes active", () => {
     const a = agreementOf("a", view, at(W));
-    const window = W + AWAKE_WINDOWS + 1;
-    assert.notEqual(window % REST_WINDOWS, 0);
+    const window = W + IDLE_AFTER_WINDOWS + 1;
+    assert.notEqual(window % IDLE_HEARTBEAT_WINDOWS, 0);
     for (let u = W + 1; u <= window; u++) {
       for (const id of "bc") a.heard(id, at(u), W);
       a.take(present(u), at(u));
       a.turn(at(u), at(u));
     }
-    assert.equal(a.idleMode.isResting(at(window)), true);
+    assert.equal(a.idleMode.isIdle(at(window)), true);
     for (const id of "bc") a.heard(id, at(window), W);
-    a.takeNews();
-    a.disturb(at(window));
+    a.takeUpdates();
+    a.markActive(at(window));
     a.turn(at(window), at(window));
     assert.deepEqual(
-      a.takeNews().heartbeats?.map((call) => call.window),
+      a.takeUpdates().heartbeats?.map((call) => call.window),
       [window],
     );
   });
@@ -142,7 +142,7 @@ describe("a swarm", () => {
   function idleWorld(): World {
     const world = new World(7);
     for (let i = 0; i < AGENTS; i++) world.join();
-    world.runFor(AWAKE_WINDOWS * WINDOW_MS + DISSOLVE_MS);
+    world.runFor(IDLE_AFTER_WINDOWS * WINDOW_MS + DISSOLVE_MS);
     return world;
   }
 
@@ -159,7 +159,7 @@ describe("a swarm", () => {
     world.publish(world.living()[0]!, plan(10, 60));
     world.runFor(IDLE_HEARTBEAT_MS);
     const activeFrames = framesIn(world, 10 * IDLE_HEARTBEAT_MS);
-    assert.ok(idleFrames <= activeFrames / (REST_WINDOWS - 1), `${idleFrames} of ${activeFrames}`);
+    assert.ok(idleFrames <= activeFrames / (IDLE_HEARTBEAT_WINDOWS - 1), `${idleFrames} of ${activeFrames}`);
     assert.deepEqual(
       world.living().map((id) => world.agent(id).view().number),
       numbers,

@@ -1,6 +1,6 @@
 // Generates the command and option tables of docs/cli.md from the command specs.
 
-import { TABLES } from "../../node/cli/args/command-specs.ts";
+import { COMMAND_SPECS } from "../../node/cli/args/command-specs.ts";
 import { COMMON, ENGINE, OUTPUTS } from "../../node/cli/args/common-options.ts";
 import { defaultText, flagText, usageText } from "../../node/cli/args/help.ts";
 import { type CommandSpec, type OptionSpec, variableOf } from "../../node/cli/args/options.ts";
@@ -9,7 +9,7 @@ import { fillSections } from "./pages.ts";
 
 export const FILE = "docs/cli.md";
 
-const COMMANDS: readonly (readonly [string, CommandSpec])[] = Object.entries(TABLES);
+const COMMANDS: readonly (readonly [string, CommandSpec])[] = Object.entries(COMMAND_SPECS);
 
 /** Each group of options is listed once, and the commands that accept it link to it. */
 const GROUPS: readonly (readonly [title: string, options: readonly OptionSpec[]])[] = [

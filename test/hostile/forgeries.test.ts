@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { ACTIVE_RUNS, ENDED_RUNS, ROOM_FOR_OTHERS } from "../../node/core/limits.ts";
+import { MAX_ACTIVE_RUNS, MAX_ENDED_RUNS, PEER_RUNS_FACTOR } from "../../node/core/limits.ts";
 import { Arena, type Attack, FRAMES } from "./attack.ts";
 import { fakes, fates, floodOfRuns, lineages, records, reports, runOf, runs, times, views } from "./lies.ts";
 
@@ -53,7 +53,7 @@ describe("a swarm with a running load ignores", () => {
   it("more runs than it would accept from a user", async () => {
     await arena.endures("flood of runs", () => floodOfRuns(arena, FRAMES / 200));
     const kept = await arena.swarm.runs(1);
-    assert.ok(kept.length <= ROOM_FOR_OTHERS * ACTIVE_RUNS + ENDED_RUNS, `${kept.length} runs are kept`);
+    assert.ok(kept.length <= PEER_RUNS_FACTOR * MAX_ACTIVE_RUNS + MAX_ENDED_RUNS, `${kept.length} runs are kept`);
   });
 
   for (const [name, attack, howMany] of LIES) {

@@ -1,4 +1,5 @@
-// Agents whose own process fails: a fault nobody caught, a log that cannot be written, a majority that is gone.
+// Tests how an agent process copes with an uncaught exception, a log that cannot be written, and the loss of its
+// quorum.
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -9,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
 const MAIN = fileURLToPath(new URL("../../node/main.ts", import.meta.url));
-/** Throws where nobody catches when it is told to. */
+/** This preloaded module makes the agent throw an uncaught exception on SIGUSR2. */
 const FAULTY = `data:text/javascript,process.on("SIGUSR2",()=>{throw new Error("boom")})`;
 
 const children: ChildProcess[] = [];
@@ -58,7 +59,7 @@ async function until(what: string, isSo: () => Promise<boolean>): Promise<void> 
 }
 
 describe("an agent", () => {
-  it("that has a fault says so, leaves the swarm as one should, and ends with code 1", async () => {
+  it("logs an uncaught exception, leaves the swarm gracefully and exits with code 1", async () => {
     const stays = await agent("pipe");
     const fails = await agent("pipe", [stays.listen]);
     let [log, staysLog] = ["", ""];
@@ -69,37 +70,37 @@ describe("an agent", () => {
     fails.child.kill("SIGUSR2");
     const [code] = await once(fails.child, "exit");
     assert.equal(code, 1);
-    const lines = log.split("\n").filter((line) => line.includes("a fault of loadswarm itself"));
+    const lines = log.split("\n").filter((line) => line.includes("internal error: this agent is leaving the swarm"));
     assert.deepEqual(
       lines.map((line) => JSON.parse(line).err.message),
       ["boom"],
     );
     await until("the other one goes on alone", async () => (await statesOf(stays.api)).length === 1);
-    await until("and knows that it has left", async () => staysLog.includes('"type":"left"'));
-    assert.ok(!staysLog.includes('"type":"lost"'), "not that it is lost");
+    await until("the other agent logs that it left", async () => staysLog.includes('"type":"left"'));
+    assert.ok(!staysLog.includes('"type":"lost"'), "the other agent must not log it as lost");
     stays.child.kill("SIGKILL");
   });
 
-  it("that hears no majority during a run says so once, and that it goes on when they are back", async () => {
+  it("warns once when it loses the quorum during a run, and logs when the quorum is back", async () => {
     const left = await agent("pipe");
     let log = "";
     left.child.stderr!.on("data", (chunk) => (log += String(chunk)));
     const others = [await agent("pipe", [left.listen]), await agent("pipe", [left.listen])];
     await until("all are in one swarm", async () => (await statesOf(left.api)).length === 3);
     await fetch(`${left.api}/api/v1/runs`, { method: "POST", body: plan("alarm", 3, "60s") });
-    await until("the run is on", async () => log.includes('"state":"running"'));
-    assert.doesNotMatch(log, /no majority/);
+    await until("the run has started", async () => log.includes('"state":"running"'));
+    assert.doesNotMatch(log, /cannot reach a majority/);
     for (const { child } of others) child.kill("SIGSTOP");
-    await until("it warns", async () => log.includes("hears no majority"));
-    // Two more reports of its load threads, each of which could be another warning.
+    await until("it warns", async () => log.includes("cannot reach a majority"));
+    // The wait covers two more reports from the load threads, each of which could repeat the warning.
     await sleep(2500);
     for (const { child } of others) child.kill("SIGCONT");
-    await until("it goes on", async () => log.includes("may offer load again"));
-    assert.equal(log.match(/"level":40[^\n]*hears no majority/g)?.length, 1);
+    await until("it goes on", async () => log.includes("may send load again"));
+    assert.equal(log.match(/"level":40[^\n]*cannot reach a majority/g)?.length, 1);
     for (const { child } of [left, ...others]) child.kill("SIGKILL");
   });
 
-  it("whose log has no room on its disk goes on", async () => {
+  it("keeps running when the disk of its log is full", async () => {
     const full = openSync("/dev/full", "w");
     const { child, api } = await agent(full);
     closeSync(full);
@@ -108,10 +109,10 @@ describe("an agent", () => {
     assert.deepEqual(await once(child, "exit"), [0, null]);
   });
 
-  it("whose log nobody reads any more goes on", async () => {
+  it("keeps running when the reader of its log closes the pipe", async () => {
     const { child, api } = await agent("pipe");
     child.stderr!.destroy();
-    // Each of these says something in the log.
+    // Each published plan writes a line to the log.
     for (let i = 0; i < 3; i++) await fetch(`${api}/api/v1/runs`, { method: "POST", body: plan(`r${i}`) });
     assert.deepEqual(await statesOf(api), ["alive"]);
     child.kill("SIGTERM");

@@ -1,4 +1,4 @@
-// Everything a user can get wrong, with real processes: the message, what to do next, and the exit code.
+// Tests the message, the hint and the exit code of common user errors, with real processes.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -29,7 +29,7 @@ scenarios:
     flow: [{ get: / }]
 ${change}`;
 
-/** [what is wrong, the plan, what stderr must say] */
+/** Each row has a description, an invalid plan, and the message that the plan must produce. */
 const PLANS: readonly (readonly [string, string, RegExp])[] = [
   ["broken YAML", "name: [", /plan-\d+\.yaml:1:\d+/],
   ["an unknown key", plan("thresholdz: {}"), /:9:1 thresholdz: .*did you mean thresholds/],
@@ -47,7 +47,7 @@ const PLANS: readonly (readonly [string, string, RegExp])[] = [
     plan("").replace("constant-arrival-rate", "constant-arival-rate"),
     /executor: .*constant-arrival-rate/,
   ],
-  ["a target that is no URL", plan("").replace("http://127.0.0.1:9", "not a url"), /:2:9 target/],
+  ["a target that is not a URL", plan("").replace("http://127.0.0.1:9", "not a url"), /:2:9 target/],
   ["a plan over 1 MiB", `# ${"x".repeat(1024 * 1024)}\n${plan("")}`, /1 MiB|1048576/],
 ];
 
@@ -62,7 +62,7 @@ describe("bad plans", { concurrency: 2 }, () => {
     }
   }
 
-  it("all faults are told at once", async () => {
+  it("all errors are reported at once", async () => {
     const { stderr } = await loadswarm("publish", planFile(plan("foo: 1\nbar: 2").replace("rate: 10", "rate: x")));
     assert.match(stderr, /foo/);
     assert.match(stderr, /bar/);
@@ -70,11 +70,11 @@ describe("bad plans", { concurrency: 2 }, () => {
   });
 });
 
-describe("nobody there", () => {
+describe("an agent that is not running", () => {
   it("publish to a dead address exits 112 and says what to do", async () => {
     const to = `http://127.0.0.1:${await freePort()}`;
     const { code, stderr } = await loadswarm("publish", planFile(plan("")), "--to", to);
-    assert.match(stderr, new RegExp(`no agent answers at ${to} \\(connection refused\\)`));
+    assert.match(stderr, new RegExp(`cannot reach an agent at ${to} \\(connection refused\\)`));
     assert.match(stderr, /loadswarm agent/);
     assert.equal(code, 112);
   });
@@ -137,7 +137,7 @@ describe("one agent", () => {
   });
 });
 
-it("an agent whose join address nobody answers says so, serves, and joins when somebody comes", async () => {
+it("an agent whose join address is unreachable warns, serves its API, and joins when an agent starts there", async () => {
   const processes = new AgentProcesses();
   try {
     const port = await freePort();
@@ -153,7 +153,7 @@ it("an agent whose join address nobody answers says so, serves, and joins when s
       return ((await response.json()) as { members: { name: string }[] }).members.map((member) => member.name).sort();
     };
     assert.deepEqual(await members(lonely.apiUrl), ["lonely"]);
-    await lonely.said(/no agent answers at 127\.0\.0\.1:\d+ yet; serving alone and still trying/);
+    await lonely.untilLogged(/no agent responds at 127\.0\.0\.1:\d+ yet; serving alone and still trying/);
     const late = await processes.start({
       env: process.env,
       name: "late",
@@ -170,7 +170,7 @@ it("an agent whose join address nobody answers says so, serves, and joins when s
   }
 });
 
-it("a key of another swarm does not get in, and the right one does", async () => {
+it("an agent with another swarm's key cannot join, and one with the right key can", async () => {
   const processes = new AgentProcesses();
   try {
     const keys = [join(folder, "a.key"), join(folder, "b.key")] as const;
@@ -178,25 +178,25 @@ it("a key of another swarm does not get in, and the right one does", async () =>
     const start = (name: string, key: string, places: string[]) =>
       processes.start({ env: process.env, name, join: places, flags: ["--workers", "1", "--swarm-key", key] });
     const first = await start("first", keys[0], []);
-    const stranger = await start("stranger", keys[1], [first.listen]);
+    const outsider = await start("outsider", keys[1], [first.listen]);
     const friend = await start("friend", keys[0], [first.listen]);
     const names = async (agent: AgentProcess) => {
       const { stdout } = await loadswarm("status", "--to", agent.apiUrl, "--json");
       return (JSON.parse(stdout) as { members: { name: string }[] }).members.map((member) => member.name).sort();
     };
     for (let tries = 0; (await names(friend)).length < 2; tries++) assert.ok(tries < 50, "the friend never got in");
-    await stranger.said(/no agent answers/);
+    await outsider.untilLogged(/no agent responds/);
     assert.deepEqual(await names(first), ["first", "friend"]);
-    assert.deepEqual(await names(stranger), ["stranger"]);
+    assert.deepEqual(await names(outsider), ["outsider"]);
   } finally {
     await processes.end();
   }
 });
 
-it("a key that does not fit on the disk is not left there in half: the next try finds no file in its way", async () => {
+it("keygen leaves no partial file when the disk is full, so that the next attempt succeeds", async () => {
   const file = join(folder, "full.key");
   const [node, main] = [process.execPath, fileURLToPath(new URL("../../node/main.ts", import.meta.url))];
-  // Files of this process may have no byte; a signal that is ignored makes that an error of the write.
+  // The file size limit is zero, and ignoring SIGXFSZ turns exceeding it into a write error.
   const script = `trap '' XFSZ; ulimit -f 0; exec "$0" "$1" keygen --out "$2"`;
   const full = spawnSync("sh", ["-c", script, node, main, file], { encoding: "utf8" });
   assert.match(full.stderr, /cannot write .*full\.key: EFBIG/);

@@ -1,4 +1,4 @@
-// Wall clocks that are set forward and back under real agents in the middle of a run, judged by nginx's log.
+// Sets the wall clocks of real agents forward and back during a run, and checks the load in nginx's log.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -13,13 +13,15 @@ import { Nginx, nginxMissing } from "../support/nginx.ts";
 
 const RATE = 60;
 const SECONDS = 10;
-/** Of each agent's clock, two seconds apart. */
+/** The agents' clocks jump by these offsets, one agent every two seconds. */
 const JUMPS_S = [300, -300, 0];
 
 const missing = nginxMissing ?? faketimeMissing();
 const skip = process.env["CI"] === undefined && missing !== null ? missing : false;
 
-/** A process with this environment has a wall clock that is off by the seconds in the file, and the kernel's monotonic one. */
+/**
+ * Returns an environment in which the wall clock is off by the seconds in `file`, while the monotonic clock stays real.
+ */
 function wallClockIn(file: string): NodeJS.ProcessEnv {
   const library = execFileSync("faketime", ["-m", "-f", "+0", "printenv", "LD_PRELOAD"], { encoding: "utf8" }).trim();
   return {
@@ -31,13 +33,13 @@ function wallClockIn(file: string): NodeJS.ProcessEnv {
   };
 }
 
-/** In one step: the file is read with every look at the clock. */
+/** Replaces the offset atomically, because faketime reads the file on every clock call. */
 function set(file: string, offS: number): void {
   writeFileSync(`${file}.new`, `${offS < 0 ? "" : "+"}${offS}`);
   renameSync(`${file}.new`, file);
 }
 
-/** By the Date of its answers, to the minute. */
+/** Returns an agent's clock offset to the nearest minute, from the Date header of its response. */
 async function offS({ apiUrl }: AgentProcess): Promise<number> {
   const { headers } = await fetch(`${apiUrl}/livez`);
   return 60 * Math.round((Date.parse(headers.get("date")!) - Date.now()) / 60_000) + 0;
@@ -83,12 +85,12 @@ it("wall clocks that jump by five minutes move no arrival", { skip }, async (t) 
 
   assert.deepEqual(await Promise.all(agents.map(offS)), JUMPS_S, "the clocks have jumped");
   const came = nginx.log().map(({ at, uri }) => ({ k: Number(uri.slice(1)), atS: at - Date.parse(startsAt) / 1000 }));
-  assert.equal(new Set(came.map(({ k }) => k)).size, came.length, "none twice");
+  assert.equal(new Set(came.map(({ k }) => k)).size, came.length, "no arrival is sent twice");
   assert.deepEqual(
     came.filter(({ k, atS }) => Math.abs(atS - k / RATE) > 1),
     [],
-    "none in another second",
+    "every arrival is within a second of its time",
   );
-  // An agent that its clock had misled would leave out a fifth of all at least; a busy machine drops a few.
+  // An agent misled by its clock would skip at least a fifth of all arrivals, while a busy machine drops only a few.
   assert.ok(came.length >= 0.95 * RATE * SECONDS, `${came.length} of ${RATE * SECONDS}`);
 });

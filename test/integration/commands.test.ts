@@ -1,7 +1,7 @@
-// The commands that the README and the docs name, run as they stand there; and the exit code of a failed threshold.
+// Tests the exit code and the counts of `run`, `publish` and `scale` with a real agent and target.
 
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { parseOptions } from "../../examples/target/options.ts";
@@ -9,9 +9,6 @@ import { startTarget } from "../../examples/target/target.ts";
 import { type AgentProcess, AgentProcesses } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { loadswarm, shell, temporaryFolder } from "../support/cli.ts";
-
-const textOf = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
-const README = textOf("README.md");
 
 describe("a threshold that fails", () => {
   const processes = new AgentProcesses();
@@ -41,7 +38,7 @@ thresholds:
     await target.close();
   });
 
-  it("publish --json - exits 99 and shows it with its value", async () => {
+  it("makes publish --json - exit with 99 and show the threshold with its value", async () => {
     const { code, stdout, stderr } = await loadswarm("publish", plan, "--to", agent.apiUrl, "--json", "-");
     assert.equal(code, 99, stderr);
     const summary = JSON.parse(stdout) as Summary;
@@ -54,7 +51,7 @@ thresholds:
     assert.match(stderr, /✗ 'p\(95\)<0\.001'/);
   });
 
-  it("run exits 99 as well, and counts what the target counts", async () => {
+  it("makes run exit with 99 too, and run counts what the target counts", async () => {
     const before = ((await (await fetch(`${target.url}/stats`)).json()) as { total_hits: number }).total_hits;
     const { code, stdout } = await loadswarm("run", plan, "--json", "-", "--workers", "1");
     assert.equal(code, 99);
@@ -80,7 +77,7 @@ thresholds:
   });
 });
 
-it("run starts a plan that asks for more agents with those it has", async () => {
+it("run starts a plan with the agents that it has, whatever minAgents says", async () => {
   const file = join(temporaryFolder(), "waits.yaml");
   const scenario = "{ executor: constant-arrival-rate, rate: 10, duration: 200ms, flow: [{ get: / }] }";
   writeFileSync(
@@ -90,63 +87,4 @@ it("run starts a plan that asks for more agents with those it has", async () => 
   const { code, stdout, stderr } = await shell(`timeout 30 npm run -s loadswarm -- run ${file} --workers 1 --json -`);
   assert.equal(code, 0, stderr);
   assert.equal((JSON.parse(stdout) as Summary).iterations.scheduled, 2);
-});
-
-describe("the README's commands", () => {
-  const blocks = [...`${README}${textOf("docs/ci.md")}`.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, block]) => block!);
-  const lines = blocks.join("").split("\n");
-  const commands = lines.map((line) =>
-    line
-      .replace(/\s*#.*$/, "")
-      .replace(/\s*&$/, "")
-      .split(" | ")[0]!
-      .trim(),
-  );
-
-  it("are all commands that exist, with options that exist", async () => {
-    const used = commands.filter((line) => line.startsWith("npm run -s loadswarm --"));
-    assert.ok(used.length >= 9, "the README shows how to use it");
-    for (const line of used) {
-      const [name, ...rest] = line.slice("npm run -s loadswarm --".length).trim().split(/\s+/);
-      const { stdout, code } = await loadswarm(name!, "--help");
-      assert.equal(code, 0, line);
-      for (const flag of rest.filter((word) => word.startsWith("--")))
-        assert.ok(stdout.includes(`${flag} `), `${line}: ${flag}`);
-    }
-  });
-
-  it("validate, as it stands there", async () => {
-    const line = commands.find((each) => each.includes(" validate "))!;
-    const { code, stdout } = await shell(line ?? "false");
-    assert.equal(code, 0);
-    assert.match(stdout, /baseline/);
-  });
-
-  it("a plan may come from stdin", async () => {
-    const { code, stdout } = await shell(
-      "sed 's/^name: .*/name: piped/' examples/baseline.yaml | npm run -s loadswarm -- validate -",
-    );
-    assert.equal(code, 0);
-    assert.match(stdout, /^-: ok: piped against/);
-  });
-
-  it("every example is valid", async () => {
-    const files = readdirSync(new URL("../../examples", import.meta.url)).filter((file) => file.endsWith(".yaml"));
-    assert.ok(files.length >= 6);
-    for (const file of files) assert.equal((await loadswarm("validate", `examples/${file}`)).code, 0, file);
-  });
-
-  it("the plan it shows is valid", async () => {
-    const yaml = /```yaml\n([\s\S]*?)```/.exec(README)![1]!;
-    const file = join(temporaryFolder(), "readme.yaml");
-    writeFileSync(file, yaml);
-    const { code, stderr } = await loadswarm("validate", file);
-    assert.equal(code, 0, stderr);
-  });
-
-  it("files it links to exist", () => {
-    for (const [, link = ""] of README.matchAll(/\]\(([^)#]+)\)/g)) {
-      assert.ok(existsSync(new URL(`../../${link}`, import.meta.url)), link);
-    }
-  });
 });

@@ -1,5 +1,5 @@
-// The image, made without a Docker daemon, and real containers of it under the pod's own security settings: three find each
-// other by DNS, run the plan they were given, and one is stopped like a pod in the middle of it; nginx's log is the judge.
+// Builds the image without a Docker daemon and runs it under the pod's security settings. Three containers find each
+// other by DNS and run a plan, one is stopped during the run, and nginx's log shows what arrived.
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
@@ -11,32 +11,35 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { build, CONFIG } from "../../k8s/image/build.ts";
 import { type ImageConfig, unpackImage } from "../../k8s/image/oci.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { type Hit, Judge } from "../chaos/nginx-log.ts";
+import { type Hit, NginxTarget } from "../chaos/nginx-log.ts";
 import { Starvation } from "../chaos/starvation.ts";
 import { chaosMissing } from "../chaos/testbed.ts";
 import { Container, containersMissing, POD } from "../kubernetes/container.ts";
 import { loadswarm } from "../support/cli.ts";
 import { NameServer } from "../support/dns.ts";
 import { Netns } from "../support/netns.ts";
-import { Metronome } from "../support/stall-detector.ts";
+import { StallDetector } from "../support/stall-detector.ts";
 
 const MAX_BYTES = 250e6;
 const RATE = 200;
 const SECONDS = 12;
 const STOP_AT_S = 6;
-/** How long agents are kept as busy as they can be. */
+/** The agents are saturated for this long while their probes are checked. */
 const SATURATED_S = 4;
-/** Three that start at once on a busy machine. */
+/** Three containers that start at once on a busy machine may need this long. */
 const START_MS = 90_000;
-const PUBLISHED = "published the plan given at the start";
+const PUBLISHED = "published the plan given with --publish";
 /** An arrival that is later than this is dropped. */
 const LATE_MS = 50;
-/** Of a second: with less than this taken from them nothing can be LATE_MS late, and nothing is excused. */
+/**
+ * If the machine stalls the agents for less than this in a second, no arrival can be LATE_MS late and none may be
+ * missing.
+ */
 const CALM_MS = 25;
-/** Of a second: beyond this the machine is no place to judge, and nothing more is excused. */
+/** At most this much of a second is excused by stalls, however slow the machine is. */
 const MAX_EXCUSED_MS = 100;
 const FIND = { encoding: "utf8", maxBuffer: 64 << 20 } as const;
-/** Played again only where arrivals are missing. */
+/** The run is repeated up to this often, and only if arrivals are missing. */
 const ATTEMPTS = 3;
 
 const missing = chaosMissing() ?? containersMissing();
@@ -48,7 +51,7 @@ describe("the image", { skip }, () => {
   let image: ImageConfig;
 
   before(async () => {
-    assert.equal(missing, null, "CI must have runc, a seccomp profile, and what test/chaos wants");
+    assert.equal(missing, null, "CI must have runc, a seccomp profile, and the programs that test/chaos needs");
     await build(join(folder, "image.tar"), "loadswarm:test");
     image = unpackImage(join(folder, "image.tar"), join(folder, "layout"), rootfs);
   });
@@ -59,7 +62,7 @@ describe("the image", { skip }, () => {
     assert.ok(sizeBytes <= MAX_BYTES, `${sizeBytes}`);
   });
 
-  it("has what it runs, a list of it, and compiled code; no shell, no npm, no compiler, no tests", () => {
+  it("contains the program, its bill of materials and the compile cache, and no shell, npm, compiler or tests", () => {
     for (const file of ["app/node/main.ts", "app/sbom.cdx.json", "app/.cache", "usr/local/bin/node"]) {
       assert.ok(existsSync(join(rootfs, file)), file);
     }
@@ -80,7 +83,7 @@ describe("the image", { skip }, () => {
     assert.ok(!components.some(({ name }) => name === "oxlint"));
   });
 
-  it("has nothing of one kind of processor beside Node and its libraries: the agent's layer is the same for amd64 and arm64", () => {
+  it("has no native code in the agent's layer, so that the layer is the same for amd64 and arm64", () => {
     const files = execFileSync(
       "find",
       [join(rootfs, "app"), "-type", "f", "-not", "-path", "*/.cache/*", "-print0"],
@@ -94,21 +97,21 @@ describe("the image", { skip }, () => {
     );
   });
 
-  it("is set up as the Dockerfile sets up its own", () => {
+  it("has the same settings as the Dockerfile", () => {
     const dockerfile = readFileSync(new URL("../../Dockerfile", import.meta.url), "utf8")
       .split("\nFROM ")
       .at(-1)!;
-    const said = (word: string): string => new RegExp(`^${word} (.*)$`, "m").exec(dockerfile)![1]!;
-    assert.equal(said("USER"), CONFIG.User);
-    assert.deepEqual(JSON.parse(said("ENTRYPOINT")), CONFIG.Entrypoint);
-    assert.deepEqual(JSON.parse(said("CMD")), CONFIG.Cmd);
-    assert.equal(said("WORKDIR"), CONFIG.WorkingDir);
+    const instruction = (word: string): string => new RegExp(`^${word} (.*)$`, "m").exec(dockerfile)![1]!;
+    assert.equal(instruction("USER"), CONFIG.User);
+    assert.deepEqual(JSON.parse(instruction("ENTRYPOINT")), CONFIG.Entrypoint);
+    assert.deepEqual(JSON.parse(instruction("CMD")), CONFIG.Cmd);
+    assert.equal(instruction("WORKDIR"), CONFIG.WorkingDir);
     assert.deepEqual(
-      said("ENV").split(" "),
+      instruction("ENV").split(" "),
       CONFIG.Env.filter((each) => !each.startsWith("PATH=")),
     );
     assert.deepEqual(
-      said("EXPOSE")
+      instruction("EXPOSE")
         .split(" ")
         .map((port) => `${port}/tcp`),
       Object.keys(CONFIG.ExposedPorts),
@@ -116,9 +119,9 @@ describe("the image", { skip }, () => {
     assert.deepEqual(image, CONFIG);
   });
 
-  describe("three containers of it", () => {
+  describe("three containers of the image", () => {
     let net: Netns;
-    let judge: Judge;
+    let nginx: NginxTarget;
     let dns: NameServer;
     let containers: Container[] = [];
     let stopped: { code: number | null; tookMs: number };
@@ -126,11 +129,11 @@ describe("the image", { skip }, () => {
     let hits: readonly Hit[];
     let facts: string;
     let startMs: number;
-    let metronome: Metronome;
+    let stallDetector: StallDetector;
     let starvation: Starvation;
     let probes: readonly string[];
 
-    /** Arrivals that were due in each second of the run and did not come, and how many of them the machine is to blame for. */
+    /** Returns the missing arrivals of each second of the run, and how many of them a stall of the machine excuses. */
     function missed(): { due: number[]; excused: number }[] {
       const came = new Set(hits.map(({ k }) => k));
       return Array.from({ length: SECONDS }, (_, second) => {
@@ -139,16 +142,19 @@ describe("the image", { skip }, () => {
       });
     }
 
-    /** None, where neither a thread that only keeps time nor the kernel saw an agent held up for long enough. */
+    /**
+     * Returns how many arrivals of a second may be missing. That is none unless the stall detector or the kernel saw a
+     * long enough stall.
+     */
     function excusedIn(fromMs: number): number {
-      const stallMs = Math.max(...[-1, 0, 1].map((s) => metronome.worstMs(fromMs / 1000 + s)));
-      // The mean of the agents: one of them may have waited for all.
+      const stallMs = Math.max(...[-1, 0, 1].map((s) => stallDetector.worstMs(fromMs / 1000 + s)));
+      // This wait is the mean over the agents, so a single agent may have had all of it.
       const waitedMs = starvation.waitedMs(fromMs - LATE_MS, fromMs + 1000);
       const tookMs = Math.max(stallMs, containers.length * waitedMs) < CALM_MS ? 0 : Math.max(stallMs, waitedMs);
       return Math.ceil((RATE * Math.min(tookMs, MAX_EXCUSED_MS)) / 1000);
     }
 
-    /** What the target did not see and no machine took, in words. */
+    /** Describes each second in which more arrivals are missing than stalls excuse. */
     const errors = () =>
       missed().flatMap(({ due, excused }, second) =>
         due.length <= excused
@@ -158,38 +164,38 @@ describe("the image", { skip }, () => {
 
     before(async () => {
       net = new Netns(3);
-      judge = await Judge.start(net.outside);
-      metronome = new Metronome();
+      nginx = await NginxTarget.start(net.outside);
+      stallDetector = new StallDetector();
       dns = await NameServer.start("loadswarm.loadswarm.svc.cluster.local", net.outside, 53);
       dns.addresses = net.hosts.map(({ ip }) => ip);
       await loadswarm("keygen", "--out", join(folder, "swarm.key"));
       execFileSync("chmod", ["0444", join(folder, "swarm.key")]);
       writeFileSync(join(folder, "resolv.conf"), `nameserver ${net.outside}\n`);
       for (let attempt = 1; ; attempt++) {
-        await play(attempt);
+        await runTest(attempt);
         if (attempt === ATTEMPTS || errors().length === 0) break;
-        console.log(`# missing: ${errors().join("; ")}; SIGTERM at ${STOP_AT_S} s: played again`);
+        console.log(`# missing: ${errors().join("; ")}; SIGTERM at ${STOP_AT_S} s: repeating the run`);
       }
     });
 
     after(async () => {
       for (const container of containers) container.remove();
-      await Promise.all([judge?.stop(), dns?.stop(), metronome?.stop()]);
+      await Promise.all([nginx?.stop(), dns?.stop(), stallDetector?.stop()]);
       net?.close();
     });
 
-    async function play(attempt: number): Promise<void> {
+    async function runTest(attempt: number): Promise<void> {
       const plan = {
         name: `containers-${attempt}`,
-        target: judge.url,
-        // Load threads that a busy machine prepares side by side take longer than the usual two seconds.
+        target: nginx.url,
+        // On a busy machine, load threads that prepare at the same time need more than the default two seconds.
         start: { minAgents: 3, delay: "5s" },
         scenarios: {
           hits: {
             executor: "constant-arrival-rate",
             rate: RATE,
             duration: `${SECONDS}s`,
-            flow: [{ get: Judge.path, name: "hit" }],
+            flow: [{ get: NginxTarget.path, name: "hit" }],
           },
         },
       };
@@ -222,7 +228,7 @@ describe("the image", { skip }, () => {
         if (summary.state !== "running" && summary.agents.coverage === 1) break;
         await sleep(500);
       }
-      hits = judge.hits(run.run);
+      hits = nginx.hits(run.run);
       starvation.stop();
       facts = first.exec("node", "-e", FACTS);
       first.exec(...healthCheck());
@@ -232,7 +238,7 @@ describe("the image", { skip }, () => {
 
     async function untilPublished(): Promise<{ run: string; startsAt: string }> {
       const logs = () => containers.map(({ logFile }) => readFileSync(logFile, "utf8"));
-      // Asking takes a process in the container: too much to be done again and again while they start.
+      // The logs are polled first, because each API call starts a process in the container and would slow its start.
       for (const sinceMs = performance.now(); !logs().some((log) => log.includes(PUBLISHED)); await sleep(200)) {
         if (performance.now() - sinceMs > START_MS) throw new Error(logs()[0]!.slice(-4000));
       }
@@ -242,34 +248,34 @@ describe("the image", { skip }, () => {
       }
     }
 
-    /** Asks as a kubelet would while two agents make as many requests as they can. */
+    /** Calls the probes as a kubelet would, while two agents send as many requests as they can. */
     async function probesUnderLoad(agent: Container): Promise<string[]> {
       const all = { executor: "constant-vus", vus: 64, duration: `${SATURATED_S}s`, flow: [{ get: "/", name: "all" }] };
-      const plan = { name: "saturate", target: judge.url, scenarios: { all } };
+      const plan = { name: "saturate", target: nginx.url, scenarios: { all } };
       const { startsAt } = agent.ask<{ startsAt: string }>("/api/v1/runs", "POST", plan);
       await sleep(Date.parse(startsAt) - Date.now());
-      const answers: string[] = [];
+      const statuses: string[] = [];
       for (const path of ["livenessProbe", "readinessProbe", "livenessProbe", "readinessProbe"]) {
         const { httpGet, timeoutSeconds } = POD["containers"][0][path];
         const url = `http://${net.hosts[0]!.ip}:7481${httpGet.path}`;
-        const answer = await fetch(url, { signal: AbortSignal.timeout(1000 * timeoutSeconds) }).catch(String);
-        answers.push(typeof answer === "string" ? answer : String(answer.status));
+        const response = await fetch(url, { signal: AbortSignal.timeout(1000 * timeoutSeconds) }).catch(String);
+        statuses.push(typeof response === "string" ? response : String(response.status));
         await sleep((SATURATED_S * 1000) / 5);
       }
-      return answers;
+      return statuses;
     }
 
-    it("answer their probes while their load threads do all that they can", () => {
+    it("respond to their probes while their load threads are saturated", () => {
       assert.deepEqual(probes, ["200", "200", "200", "200"]);
     });
 
-    it("pass the Dockerfile's health check, which fails where no agent is", () => {
+    it("pass the Dockerfile's health check, which fails without an agent", () => {
       const [node, ...args] = healthCheck();
       assert.equal(node, "node");
       assert.equal(spawnSync(process.execPath, args, { env: { LOADSWARM_HEALTH: "127.0.0.1:9" } }).status, 1);
     });
 
-    it("are held as tightly as the pod asks", () => {
+    it("run with the restrictions that the pod specifies", () => {
       const { uid, status, root, tmp, workers, range } = JSON.parse(facts) as Record<string, string>;
       assert.equal(Number(uid), POD["securityContext"].runAsUser);
       assert.match(status!, /^CapEff:\s*0+$/m);
@@ -285,11 +291,11 @@ describe("the image", { skip }, () => {
       assert.equal(new Set(hits.map(({ from }) => from)).size, 3);
     });
 
-    it("one stopped by SIGTERM in the middle of it leaves within the grace period, with exit code 0", () => {
+    it("exit with code 0 within the grace period when SIGTERM comes during the run", () => {
       assert.equal(stopped.code, 0);
     });
 
-    it("while it leaves, and before and after, the target misses not one arrival", (t) => {
+    it("deliver every arrival before, during and after one of them leaves", (t) => {
       const all = missed();
       const count = all.reduce((sum, { due }) => sum + due.length, 0);
       const excuses = all.map(({ excused }) => excused).join(" ");
@@ -297,10 +303,10 @@ describe("the image", { skip }, () => {
       assert.deepEqual(errors(), []);
     });
 
-    it("none comes twice, none went with an agent, and the target counted what was reported", (t) => {
+    it("send no arrival twice, lose no agent, and report what the target counted", (t) => {
       assert.equal(new Set(hits.map(({ k }) => k)).size, hits.length);
       const { scheduled, started, dropped, lost } = summary.iterations;
-      // Whoever stood still for so long that its lease ran out has neither started nor dropped what was due then.
+      // An agent that stalled until its lease ended has neither started nor dropped the arrivals of that time.
       t.diagnostic(`dropped ${JSON.stringify(dropped)}, lost ${lost}`);
       assert.deepEqual([scheduled, started], [RATE * SECONDS, hits.length]);
       assert.equal(scheduled, started + Object.values(dropped).reduce((sum, count) => sum + count, 0) + lost);
@@ -309,13 +315,13 @@ describe("the image", { skip }, () => {
   });
 });
 
-/** Of the Dockerfile; in a container it throws if the agent does not answer. */
+/** Returns the command of the Dockerfile's health check, which fails if the agent does not respond. */
 function healthCheck(): string[] {
   const dockerfile = readFileSync(new URL("../../Dockerfile", import.meta.url), "utf8");
   return JSON.parse(/^HEALTHCHECK [^\n]*\n\s*CMD (.*)$/m.exec(dockerfile)![1]!) as string[];
 }
 
-/** What a process in the container can see of its own limits. */
+/** This script prints the restrictions that a process in the container can see. */
 const FACTS = `
   const { readFileSync, writeFileSync } = require("node:fs");
   const tryWrite = (file) => { try { writeFileSync(file, ""); return "ok"; } catch (error) { return error.code; } };

@@ -1,4 +1,4 @@
-// The six executors, each run by the command line against a server that counts what it gets.
+// Runs each of the six executors from the command line against a server that counts its requests.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -10,20 +10,20 @@ import type { Summary } from "../../node/core/summary-type.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 
 const folder = temporaryFolder();
-const ANSWERS_AFTER_MS = 20;
+const RESPONSE_DELAY_MS = 20;
 
-/** Requests by path, and the most of each path that were open at the same time. */
-const seen = new Map<string, { count: number; open: number; most: number }>();
+/** The server counts the requests of each path, and the most that were open at the same time. */
+const seen = new Map<string, { count: number; open: number; max: number }>();
 const server = createServer((request, response) => {
   const path = request.url!.split("/")[1]!;
-  const entry = seen.get(path) ?? { count: 0, open: 0, most: 0 };
+  const entry = seen.get(path) ?? { count: 0, open: 0, max: 0 };
   seen.set(path, entry);
   entry.count++;
-  entry.most = Math.max(entry.most, ++entry.open);
-  const answer = setTimeout(() => response.end("ok"), path === "hanging" ? 60_000 : ANSWERS_AFTER_MS);
+  entry.max = Math.max(entry.max, ++entry.open);
+  const timer = setTimeout(() => response.end("ok"), path === "hanging" ? 60_000 : RESPONSE_DELAY_MS);
   response.once("close", () => {
     entry.open--;
-    clearTimeout(answer);
+    clearTimeout(timer);
   });
 });
 
@@ -31,7 +31,7 @@ interface Outcome {
   readonly code: number | null;
   readonly summary: Summary;
   readonly hits: number;
-  readonly most: number;
+  readonly max: number;
 }
 
 async function runScenario(path: string, options: string): Promise<Outcome> {
@@ -47,11 +47,11 @@ scenarios:
   );
   const { code, stdout, stderr } = await loadswarm("run", file, "--json", "-", "--workers", "2");
   assert.match(stdout, /^\{/, stderr);
-  const { count = 0, most = 0 } = seen.get(path) ?? {};
-  return { code, summary: JSON.parse(stdout) as Summary, hits: count, most };
+  const { count = 0, max = 0 } = seen.get(path) ?? {};
+  return { code, summary: JSON.parse(stdout) as Summary, hits: count, max };
 }
 
-/** What the target counted is what is reported, and the ledger adds up. */
+/** Asserts that the summary reports what the target counted, and that the ledger adds up. */
 function assertHonest({ summary, hits }: Outcome): void {
   const { scheduled, started, dropped, lost } = summary.iterations;
   const droppedTotal = Object.values(dropped).reduce((sum, count) => sum + count, 0);
@@ -87,52 +87,52 @@ describe("executors", { concurrency: 2 }, () => {
       "executor: constant-arrival-rate, rate: 50, duration: 1s, maxVUs: 6, gracefulStop: 200ms",
     );
     assertHonest(outcome);
-    assert.deepEqual([outcome.hits, outcome.most], [6, 6]);
+    assert.deepEqual([outcome.hits, outcome.max], [6, 6]);
     assert.equal(outcome.summary.iterations.scheduled, 50);
     assert.equal(outcome.summary.iterations.completed, 0);
   });
 
-  it("constant-vus keeps so many users busy", async () => {
+  it("constant-vus keeps the given number of VUs busy", async () => {
     const outcome = await runScenario("constant-vus", "executor: constant-vus, vus: 5, duration: 2s");
     assertHonest(outcome);
-    assert.equal(outcome.most, 5);
-    assert.ok(outcome.hits >= 5 && outcome.hits <= (5 * 2_000) / ANSWERS_AFTER_MS, `${outcome.hits} requests`);
+    assert.equal(outcome.max, 5);
+    assert.ok(outcome.hits >= 5 && outcome.hits <= (5 * 2_000) / RESPONSE_DELAY_MS, `${outcome.hits} requests`);
   });
 
   it("ramping-vus follows its stages", async () => {
     const stages = "[{ duration: 1s, target: 6 }, { duration: 500ms, target: 6 }, { duration: 500ms, target: 0 }]";
     const outcome = await runScenario("ramping-vus", `executor: ramping-vus, startVUs: 1, stages: ${stages}`);
     assertHonest(outcome);
-    assert.equal(outcome.most, 6);
+    assert.equal(outcome.max, 6);
   });
 
   for (const [executor, due] of [
     ["shared-iterations", 101],
     ["per-vu-iterations", 101 * 7],
   ] as const) {
-    it(`${executor} starts each once, and the run is over when they have ended`, async () => {
+    it(`${executor} starts each iteration once, and the run ends with the last of them`, async () => {
       const outcome = await runScenario(executor, `executor: ${executor}, vus: 7, iterations: 101`);
       assertHonest(outcome);
       assert.equal(outcome.code, 0);
-      assert.deepEqual([outcome.hits, outcome.summary.iterations.completed, outcome.most], [due, due, 7]);
+      assert.deepEqual([outcome.hits, outcome.summary.iterations.completed, outcome.max], [due, due, 7]);
       assert.equal(outcome.summary.scenarios["one"]!.progress, 1);
       assert.ok(outcome.summary.durationSeconds < 60, `${outcome.summary.durationSeconds} s`);
     });
   }
 
-  it("a rate that the generator itself cannot reach exits 111, and the series tells why", async () => {
-    // 5 ns an arrival and thread: no machine so much as counts that fast, whatever it has compiled by then.
+  it("a rate that the generator cannot reach exits with 111, and the series shows why", async () => {
+    // This rate leaves each thread 5 ns per arrival, which no machine can even count.
     const options = "executor: constant-arrival-rate, rate: 400000000, duration: 50ms, maxVUs: 20";
     const outcome = await runScenario("too-fast", options);
     assertHonest(outcome);
     const { iterations, generator, series } = outcome.summary;
     assert.equal(iterations.scheduled, 20_000_000);
-    // From one in a thousand the exit code says so; the others found no virtual user.
+    // Exit code 111 needs one late arrival in a thousand. The remaining arrivals are dropped for lack of a VU.
     assert.ok(iterations.dropped["late"]! > 20_000, JSON.stringify(iterations.dropped));
     assert.deepEqual([outcome.code, generator.verdict, series[0]!.generator], [111, "bottleneck", "bottleneck"]);
   });
 
-  it("what maxDuration leaves is dropped by that name", async () => {
+  it("iterations that maxDuration cuts off are dropped with that reason", async () => {
     const outcome = await runScenario(
       "too-many",
       "executor: shared-iterations, vus: 2, iterations: 100000, maxDuration: 1s",

@@ -1,4 +1,5 @@
-// A fixed number of iterations over a swarm of real processes: exact, and never more when one of them is killed.
+// Tests that a swarm of real processes runs a fixed number of iterations exactly, and never more when an agent is
+// killed.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -13,7 +14,7 @@ import { loadswarm, temporaryFolder } from "../support/cli.ts";
 const folder = temporaryFolder();
 const USERS = 9;
 
-/** Numbers of the iterations that came, by path; `onHit` hears of each. */
+/** The server records the iteration numbers that arrive for each path, and calls `onHit` for each request. */
 const seen = new Map<string, number[]>();
 let onHit: (path: string, count: number) => void = () => {};
 const server = createServer((request, response) => {
@@ -45,7 +46,7 @@ scenarios:
   return { code, summary: JSON.parse(stdout) as Summary };
 }
 
-describe("iterations dealt over three agents", () => {
+describe("fixed iterations on three agents", () => {
   const processes = new AgentProcesses();
   const agents: AgentProcess[] = [];
 
@@ -64,7 +65,7 @@ describe("iterations dealt over three agents", () => {
     server.close();
   });
 
-  it("each comes once, and the run is over for all long before its planned end", async () => {
+  it("each arrive once, and the run ends long before its maximum duration", async () => {
     const { code, summary } = await publish("whole", 400, agents[1]!.apiUrl);
     const numbers = seen.get("whole")!.toSorted((a, b) => a - b);
     assert.deepEqual(
@@ -77,7 +78,7 @@ describe("iterations dealt over three agents", () => {
     assert.ok(summary.durationSeconds < 120, `${summary.durationSeconds} s`);
   });
 
-  it("one is killed in the middle: none comes twice, the others do theirs, and what went with it is lost", async () => {
+  it("never arrive twice when an agent is killed, and that agent's remaining iterations count as lost", async () => {
     onHit = (path, count) => {
       if (path === "killed" && count === 400) agents[2]!.kill();
     };
@@ -88,8 +89,8 @@ describe("iterations dealt over three agents", () => {
     assert.equal(scheduled, 3_000);
     assert.equal(started + lost + Object.values(dropped).reduce((sum, count) => sum + count, 0), 3_000);
     assert.ok(lost > 0 && numbers.length < 3_000, `${lost} lost, ${numbers.length} came`);
-    assert.ok(numbers.length >= started - USERS, "what was on its way when it was killed may not have come");
+    assert.ok(numbers.length >= started - USERS, "only the requests in flight at the kill may be missing");
     assert.deepEqual([summary.state, summary.agents.lost], ["finished", 1]);
-    assert.equal(code, 111, "a part of the plan was not done");
+    assert.equal(code, 111, "a part of the plan was not run");
   });
 });

@@ -1,4 +1,5 @@
-// HTTP/1.1 and HTTP/2 against nginx, whose access log is the judge: the same plan, the same counts, each arrival once.
+// Runs one plan over HTTP/1.1 and HTTP/2 against nginx, and checks in its access log that every arrival came exactly
+// once.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -12,7 +13,7 @@ import { type LogLine, Nginx, nginxMissing } from "../support/nginx.ts";
 const skip = process.env["CI"] === undefined && nginxMissing !== null ? nginxMissing : false;
 const RATE = 150;
 const SECONDS = 4;
-/** So few that every connection is left many times, with requests on their way. */
+/** The limit is so low that nginx closes connections many times while requests are in flight. */
 const REQUESTS_PER_CONNECTION = 20;
 
 type Way = readonly [name: string, origin: (nginx: Nginx) => string, http: object, protocol: string];
@@ -64,7 +65,7 @@ describe("HTTP/2 and nginx", { skip }, () => {
       assert.equal(lines.length, requests);
       assert.equal(new Set(lines.map(({ uri }) => uri)).size, lines.length);
       assert.deepEqual(new Set(lines.map((line) => `${line.protocol} ${line.status}`)), new Set([`${protocol} 200`]));
-      // What a busy machine would send late is dropped, and counted below.
+      // A busy machine may drop late arrivals, and the next test checks that they are counted.
       assert.ok(requests > RATE * SECONDS * 0.5, `${requests} requests`);
     });
   }

@@ -1,4 +1,5 @@
-// The whole product against nginx, whose access log is the judge: five agents, the one published to killed, a sixth joins.
+// Runs five agents against nginx, kills the one that got the plan and adds a sixth. nginx's access log shows what
+// arrived.
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
@@ -6,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { type LogLine, Nginx, nginxMissing } from "../support/nginx.ts";
-import { Metronome } from "../support/stall-detector.ts";
+import { StallDetector } from "../support/stall-detector.ts";
 
 const RATE = 600;
 const SECONDS = 30;
@@ -15,16 +16,18 @@ const JOIN_AT_S = 18;
 
 const skip = process.env["CI"] === undefined && nginxMissing !== null ? nginxMissing : false;
 
-/** Asks an agent; a test that needs another status says which. */
+/** Fetches JSON from an agent and expects status 200. */
 async function get<T>(url: string): Promise<T> {
   const response = await fetch(url);
   assert.equal(response.status, 200, `GET ${url}`);
   return (await response.json()) as T;
 }
 
-/** A stall of the whole machine of more than this shifts more than 1 % of a second's requests into the next one. */
+/**
+ * A stall of the whole machine that is longer than this shifts over 1 % of a second's requests into the next second.
+ */
 const STALL_MS = 8;
-/** How often the scenario is played at most: again only where an idle thread saw the machine stall. */
+/** The scenario runs at most this often. It is repeated only if the stall detector saw the machine stall. */
 const ATTEMPTS = 3;
 
 describe("five agents, one plan, nginx", { skip }, () => {
@@ -47,7 +50,7 @@ describe("five agents, one plan, nginx", { skip }, () => {
     await sleep((startS + second) * 1000 - Date.now());
   }
 
-  async function play(): Promise<void> {
+  async function runTest(): Promise<void> {
     agents = [];
     nginx = await Nginx.start();
     for (let i = 0; i < 5; i++) await join();
@@ -84,18 +87,18 @@ describe("five agents, one plan, nginx", { skip }, () => {
 
   before(async () => {
     assert.equal(nginxMissing, null, "CI must have nginx");
-    const metronome = new Metronome();
+    const stallDetector = new StallDetector();
     for (let attempt = 1; ; attempt++) {
-      await play();
-      const stalls = Array.from({ length: SECONDS + 1 }, (_, s) => metronome.worstMs(startS + s));
+      await runTest();
+      const stalls = Array.from({ length: SECONDS + 1 }, (_, s) => stallDetector.worstMs(startS + s));
       const worstMs = Math.max(...stalls);
       const failed = unmetByTime();
       if (attempt === ATTEMPTS || worstMs <= STALL_MS || failed === null) break;
-      console.log(`# ${failed}, but the machine itself stood still for ${worstMs} ms: played again`);
+      console.log(`# ${failed}, but the machine stalled for ${worstMs} ms: repeating the run`);
       await processes.killAll();
       await nginx.stop();
     }
-    await metronome.stop();
+    await stallDetector.stop();
   });
 
   after(async () => {
@@ -103,7 +106,10 @@ describe("five agents, one plan, nginx", { skip }, () => {
     await nginx?.stop();
   });
 
-  /** Arrivals whose time was within a second of the run, as nginx saw them: immune to the jitter of this machine. */
+  /**
+   * Counts the arrivals that nginx saw by the second for which they were scheduled, which the machine's jitter cannot
+   * change.
+   */
   function bySchedule(): number[] {
     const perSecond = new Array<number>(SECONDS).fill(0);
     for (const k of arrivals()) perSecond[Math.floor(k / RATE)]!++;
@@ -128,14 +134,16 @@ describe("five agents, one plan, nginx", { skip }, () => {
     assert.deepEqual(summary.agents, { planned: 6, reported: 6, lost: 1, coverage: 1 });
   });
 
-  it("P1: no arrival was sent twice", () => {
+  it("conservation: no arrival was sent twice", () => {
     const seen = arrivals();
     assert.equal(new Set(seen).size, seen.length);
   });
 
   const settled = (second: number) => second < KILL_AT_S || second >= KILL_AT_S + 3;
 
-  /** The first second whose requests, by the log's clock, are not as many as they must be; null if all are. */
+  /**
+   * Describes the first second of nginx's log that has too few or too many requests, or returns null if there is none.
+   */
   function unmetByTime(): string | null {
     for (const [second, logged] of byLogTime().slice(0, SECONDS).entries()) {
       const low = settled(second) ? 0.99 * RATE : 0;
@@ -145,18 +153,18 @@ describe("five agents, one plan, nginx", { skip }, () => {
     return null;
   }
 
-  it("P1, P3, P4: every arrival that was due reached nginx, but for three seconds after the kill", () => {
+  it("takeover and seamless scaling: every due arrival reached nginx, except in the three seconds after the kill", () => {
     bySchedule().forEach((due, second) => {
       assert.ok(due <= RATE, `second ${second}: ${due}`);
       if (settled(second)) assert.ok(due >= 0.99 * RATE, `second ${second}: ${due}`);
     });
   });
 
-  it("P2, P3, P4: nginx logs 600 +- 1 % in every second, but for three seconds after the kill", () => {
+  it("never more: nginx logs 600 +- 1 % in every second, except in the three seconds after the kill", () => {
     assert.equal(unmetByTime(), null);
   });
 
-  it("P6: the log's total is the summary's, but for at most a second of the killed agent's share", () => {
+  it("accounting: the log's total is the summary's, except for at most one second of the killed agent's share", () => {
     const { scheduled, started, dropped, lost } = summary.iterations;
     const droppedSum = Object.values(dropped).reduce((sum, count) => sum + count, 0);
     assert.equal(scheduled, RATE * SECONDS);
@@ -167,7 +175,7 @@ describe("five agents, one plan, nginx", { skip }, () => {
     assert.equal(summary.requests.failed, 0);
   });
 
-  it("P9: every survivor gives the same summary", async () => {
+  it("any peer: every survivor gives the same summary", async () => {
     for (const agent of agents.slice(1)) {
       assert.deepEqual(await get<Summary>(`${agent.apiUrl}/api/v1/runs/${summary.run}`), summary, agent.name);
     }

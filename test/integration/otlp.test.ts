@@ -1,4 +1,4 @@
-// The whole product into an OpenTelemetry collector: what it was sent in the end is what the summary says.
+// Tests that the metrics which a run exports to an OpenTelemetry collector match its summary.
 
 import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
@@ -25,8 +25,8 @@ after(() => {
   return new Promise((resolve) => target.close(resolve));
 });
 
-/** An export every second. */
-async function play(collector: Collector, seconds: number, ...more: string[]): Promise<Summary> {
+/** Runs a URL while exporting to the collector every second, and returns the summary. */
+async function runTest(collector: Collector, seconds: number, ...more: string[]): Promise<Summary> {
   const otlp = ["--otlp-url", new URL(collector.url).origin, "--otlp-interval", "1s"];
   const { stdout, stderr, code } = await loadswarm(
     "run",
@@ -40,7 +40,7 @@ async function play(collector: Collector, seconds: number, ...more: string[]): P
     ...otlp,
     ...more,
   );
-  // 111: the machine was so busy that arrivals were late. They are in no count then.
+  // Exit code 111 means that a busy machine made arrivals late, and those appear in neither count.
   assert.ok(code === 0 || code === 111, stderr);
   return JSON.parse(stdout);
 }
@@ -50,7 +50,7 @@ const pointsOf = (collector: Collector, name: string): readonly OtlpPoint[] =>
 
 it("a run with --otlp-url: totals are the summary's exactly, quantiles within 2 %", async () => {
   await using collector = await Collector.start();
-  const { requests, iterations, metrics } = await play(collector, 3);
+  const { requests, iterations, metrics } = await runTest(collector, 3);
   assert.ok(requests.total > 150);
   assert.equal(collector.exported.at(-1)!.url, "/v1/metrics");
   assert.equal(collector.total("loadswarm_requests_total"), requests.total);
@@ -72,10 +72,10 @@ it("a run with --otlp-url: totals are the summary's exactly, quantiles within 2 
   }
 });
 
-it("lean: no agent names requests, one tells them for all", async () => {
+it("in lean mode the agents' own series have no request names, and one agent exports the names for the swarm", async () => {
   await using collector = await Collector.start();
-  // What is told by name is up to 4.5 s old, and older on a busy machine.
-  const { requests, steps } = await play(collector, 12, "--metrics-detail", "lean");
+  // The counts by name are up to 4.5 s old, and older on a busy machine.
+  const { requests, steps } = await runTest(collector, 12, "--metrics-detail", "lean");
   assert.equal(collector.total("loadswarm_requests_total"), requests.total);
   for (const { attributes } of pointsOf(collector, "loadswarm_requests_total")) assert.ok(!("request" in attributes));
   const named = pointsOf(collector, "loadswarm_swarm_requests_total");

@@ -1,6 +1,6 @@
-// `npm run outage -- --seconds 60`: three agents under load push into a real Prometheus that is killed for so long and started
-// again. Prints what was promised and what came of it; exit code 1 if a promise was broken. Not part of `npm test`: it lasts a
-// minute longer than the outage.
+// Implements `npm run outage -- --seconds 60`. Three agents under load push to a real Prometheus, which is killed and
+// restarted after that time. The program prints each guarantee and exits with 1 if one was violated. It is not part of
+// `npm test`, because it lasts a minute longer than the outage.
 
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -14,13 +14,13 @@ import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 
 const AGENTS = 3;
 const RATE = 100;
-/** Seconds of the run before the outage and after it. */
+/** The run lasts this long before and after the outage. */
 const BEFORE_S = 20;
 const AFTER_S = 30;
-/** So long after the end all that waited must have arrived: the longest pause between two attempts, and the backlog. */
+/** All queued samples must arrive within this time after the run, which covers the longest backoff and the backlog. */
 const CATCH_UP_S = 90;
 
-/** Counts what arrives in each second. */
+/** This target counts the requests that arrive in each second. */
 class CountingTarget {
   readonly perSecond = new Map<number, number>();
   readonly #server: Server = createServer((_, response) => {
@@ -34,7 +34,7 @@ class CountingTarget {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Mean over whole seconds. */
+  /** Returns the mean rate over the whole seconds of an interval. */
   rate(fromS: number, toS: number): number {
     let sum = 0;
     for (let second = Math.ceil(fromS); second < Math.floor(toS); second++) sum += this.perSecond.get(second) ?? 0;
@@ -47,7 +47,7 @@ class CountingTarget {
   }
 }
 
-interface Played {
+interface Timeline {
   readonly summary: Summary;
   readonly startS: number;
   readonly downS: number;
@@ -55,19 +55,22 @@ interface Played {
   readonly endS: number;
 }
 
-async function play(
+async function runTest(
   agents: readonly AgentProcess[],
   prometheus: Prometheus,
   url: string,
   outageS: number,
-): Promise<Played> {
+): Promise<Timeline> {
   const duration = `${BEFORE_S + outageS + AFTER_S}s`;
   const scenarios = {
     load: { executor: "constant-arrival-rate", rate: RATE, duration, flow: [{ get: "/", name: "root" }] },
   };
   const api = `${agents[0]!.apiUrl}/api/v1/runs`;
-  const answer = await fetch(api, { method: "POST", body: JSON.stringify({ name: "outage", target: url, scenarios }) });
-  const { run, startsAt } = (await answer.json()) as { run: string; startsAt: string };
+  const response = await fetch(api, {
+    method: "POST",
+    body: JSON.stringify({ name: "outage", target: url, scenarios }),
+  });
+  const { run, startsAt } = (await response.json()) as { run: string; startsAt: string };
   const startS = Date.parse(startsAt) / 1000;
   const until = (second: number) => sleep(Math.max(0, second * 1000 - Date.now()));
   const [downS, upS] = [startS + BEFORE_S, startS + BEFORE_S + outageS];
@@ -89,7 +92,7 @@ async function play(
   return { summary, startS, downS, upS, endS: Date.now() / 1000 };
 }
 
-/** Real seconds until a killed agent is gone from what the dashboards ask for. */
+/** Kills an agent and measures how long it takes to disappear from the query that the dashboards use. */
 async function goneAfterS(agent: AgentProcess, prometheus: Prometheus): Promise<number> {
   const count = () => prometheus.number(`count(last_over_time(${SWARM_METERS.agentInfo.name}[15s]))`);
   agent.kill();
@@ -98,8 +101,13 @@ async function goneAfterS(agent: AgentProcess, prometheus: Prometheus): Promise<
   return (Date.now() - killedMs) / 1000;
 }
 
-async function judge(played: Played, prometheus: Prometheus, target: CountingTarget, goneS: number): Promise<boolean> {
-  const { summary, startS, downS, upS, endS } = played;
+async function check(
+  timeline: Timeline,
+  prometheus: Prometheus,
+  target: CountingTarget,
+  goneS: number,
+): Promise<boolean> {
+  const { summary, startS, downS, upS, endS } = timeline;
   const run = `run_id="${summary.run}"`;
   const total = await prometheus.number(`sum(max_over_time(${RUN_METERS.requests.name}{${run}}[1h]))`);
   const lost = await prometheus.number(
@@ -112,7 +120,7 @@ async function judge(played: Played, prometheus: Prometheus, target: CountingTar
   const before = target.rate(startS + 2, downS);
   const meanwhile = target.rate(downS, upS);
   const change = 100 * (meanwhile / before - 1);
-  const guarantees: readonly (readonly [promise: string, what: string, isKept: boolean])[] = [
+  const guarantees: readonly (readonly [guarantee: string, what: string, isKept: boolean])[] = [
     [
       "no gap in any counter",
       `${missing.length} pushes and ${gaps.length} samples missing in ${counters} counters; pushes of the outage: ${during.join(", ")}`,
@@ -131,7 +139,8 @@ async function judge(played: Played, prometheus: Prometheus, target: CountingTar
       goneS <= 15.5,
     ],
   ];
-  for (const [promise, what, isKept] of guarantees) console.log(`${isKept ? "kept  " : "BROKEN"}  ${promise}: ${what}`);
+  for (const [guarantee, what, isKept] of guarantees)
+    console.log(`${isKept ? "kept  " : "BROKEN"}  ${guarantee}: ${what}`);
   return guarantees.every(([, , isKept]) => isKept);
 }
 
@@ -150,10 +159,10 @@ try {
     processes.start({ env, name: `agent-${number}`, join: [first.listen], flags: ["--workers", "1"] });
   const agents = [first, ...(await Promise.all([2, 3].map(start)))];
   await untilMembers(first.apiUrl, AGENTS, 20_000);
-  console.log(`${AGENTS} agents, ${RATE} requests/s, a push every 5 s; Prometheus is away for ${outageS} s`);
-  const played = await play(agents, prometheus, url, outageS);
+  console.log(`${AGENTS} agents, ${RATE} requests/s, a push every 5 s; Prometheus is down for ${outageS} s`);
+  const timeline = await runTest(agents, prometheus, url, outageS);
   const goneS = await goneAfterS(agents[2]!, prometheus);
-  process.exitCode = (await judge(played, prometheus, target, goneS)) ? 0 : 1;
+  process.exitCode = (await check(timeline, prometheus, target, goneS)) ? 0 : 1;
 } finally {
   await processes.end();
   await target.close();

@@ -1,5 +1,5 @@
-// Three agents into a real Prometheus that dies for some seconds in the middle of the run: what it knows in the end is what
-// the swarm says itself, and every query of every panel has an answer.
+// Three agents push to a real Prometheus that is down for some seconds of the run. Its data must match the summary in
+// the end, and every dashboard query must return values.
 
 import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
@@ -17,16 +17,16 @@ import { Prometheus, prometheusMissing } from "../support/prometheus.ts";
 const AGENTS = 3;
 const RATE = 240;
 const SECONDS = 12;
-/** Seconds of the run between which there is no Prometheus. */
+/** Prometheus is down between these two seconds of the run. */
 const DOWN_AT = 4;
 const UP_AT = 7;
 const SCENARIO = "browse";
 const STEPS = ["search", "missing"];
-/** Of another scenario: connections that break, and virtual users who are too few for what is due. */
+/** A second scenario at this rate has broken connections and too few VUs, so that errors and drops are exported too. */
 const CROWDED_RATE = 15;
-/** Two of a hundred requests take so long: the 99th percentile lies among them. */
+/** Two in a hundred requests take this long, so the 99th percentile lies among them. */
 const BROKEN_AFTER_MS = 300;
-/** How often agents push. */
+/** The agents push at this interval. */
 const INTERVAL_S = 1;
 
 const skip = process.env["CI"] === undefined && prometheusMissing !== null ? prometheusMissing : false;
@@ -38,7 +38,7 @@ describe("three agents and Prometheus", { skip }, () => {
   let target: Server;
   let startS = 0;
   let summary: Summary;
-  /** Counters and gauges as they stood at the end of the run, seconds since the epoch. */
+  /** Queries for final values use this time after the run, in seconds since the epoch. */
   let endS = 0;
 
   const run = () => `run_id="${summary.run}"`;
@@ -50,7 +50,7 @@ describe("three agents and Prometheus", { skip }, () => {
     return (await response.json()) as T;
   }
 
-  async function play(): Promise<void> {
+  async function runTest(): Promise<void> {
     const flow = STEPS.map((name) => ({ get: `/${name}`, name, expect: { status: 200 } }));
     const common = { executor: "constant-arrival-rate", duration: `${SECONDS}s` };
     const scenarios = {
@@ -75,7 +75,7 @@ describe("three agents and Prometheus", { skip }, () => {
       if (summary.state !== "running") break;
       await sleep(200);
     }
-    // Until the last numbers have arrived; a sender that lost some would wait here in vain, and the tests say what is missing.
+    // The loop waits for the last push. If samples were lost it gives up, and the tests then show what is missing.
     for (let tries = 0; tries < 60; tries++) {
       if ((await total(RUN_METERS.requests.name)) >= summary.requests.total) break;
       await sleep(250);
@@ -86,7 +86,7 @@ describe("three agents and Prometheus", { skip }, () => {
   before(async () => {
     assert.equal(prometheusMissing, null, "CI must have prometheus");
     prometheus = await Prometheus.start();
-    // Answers after 20 to 120 ms, evenly: quantiles that do not hang on a single request.
+    // The target responds after 20 to 120 ms, evenly spread, so that no quantile depends on a single request.
     let k = 0;
     target = createServer((request, response) => {
       const waitMs = 20 + 100 * ((k++ * 0.6180339887498949) % 1);
@@ -100,7 +100,7 @@ describe("three agents and Prometheus", { skip }, () => {
     const rest = [2, 3].map((i) => processes.start({ env, name: `agent-${i}`, join: [first.listen], flags }));
     agents = [first, ...(await Promise.all(rest))];
     await untilMembers(agents[0]!.apiUrl, AGENTS, 10_000);
-    await play();
+    await runTest();
   });
 
   after(async () => {
@@ -110,7 +110,7 @@ describe("three agents and Prometheus", { skip }, () => {
     await prometheus?.stop();
   });
 
-  it("totals are the summary's, exactly", async () => {
+  it("the totals equal the summary's", async () => {
     const { iterations, requests, status } = summary;
     assert.ok(requests.total > RATE * SECONDS);
     assert.equal(await total(RUN_METERS.requests.name), requests.total);
@@ -133,7 +133,7 @@ describe("three agents and Prometheus", { skip }, () => {
     );
   });
 
-  it("the rate is the plan's within 2 %, also over the time when Prometheus was away", async () => {
+  it("the rate is the plan's within 2 %, including the time when Prometheus was down", async () => {
     const { iterations, iterationsDropped } = RUN_METERS;
     const over = (name: string) =>
       prometheus.number(`sum(rate(${name}{${run()},scenario="${SCENARIO}"}[8s]))`, startS + SECONDS - 2);
@@ -144,7 +144,7 @@ describe("three agents and Prometheus", { skip }, () => {
     assert.ok(Math.abs(wanted / (RATE + CROWDED_RATE) - 1) <= 0.001, `${wanted} per second wanted`);
   });
 
-  it("requests are in flight while the run is on, as many as rate and duration make, and none after it", async () => {
+  it("the requests in flight match rate times duration during the run, and are zero after it", async () => {
     const inFlight = (at: number) => prometheus.number(`sum(${SWARM_METERS.requestsInFlight.name})`, at);
     const during = await prometheus.range(
       `sum(${SWARM_METERS.requestsInFlight.name})`,
@@ -152,7 +152,8 @@ describe("three agents and Prometheus", { skip }, () => {
       startS + SECONDS - 1,
       1,
     );
-    // By Little's law, 240 times two requests of 70 ms: 34. An instant is not the mean.
+    // Little's law gives 240 × 2 requests × 70 ms = 34 in flight. The bounds are wide because samples vary around that
+    // mean.
     const mean = during[0]!.values!.reduce((sum, [, text]) => sum + Number(text), 0) / during[0]!.values!.length;
     assert.ok(mean > 10 && mean < 100, `${mean} requests`);
     assert.equal(await inFlight(endS), 0);
@@ -172,7 +173,7 @@ describe("three agents and Prometheus", { skip }, () => {
     }
   });
 
-  it("no counter has a gap where Prometheus was away, and nothing was dropped", async () => {
+  it("no counter has a gap from the outage, and no sample was dropped", async () => {
     const { pushes, missing, counters, gaps } = await pushedInto(prometheus, SECONDS, startS + SECONDS);
     assert.equal(pushes.size, AGENTS);
     for (const [agent, times] of pushes) {
@@ -188,7 +189,7 @@ describe("three agents and Prometheus", { skip }, () => {
     assert.equal(await prometheus.number(lost), 0);
   });
 
-  it("every meter is there under its name, and no other", async () => {
+  it("only metrics of the catalogue are stored, with the agents' labels", async () => {
     const names = await prometheus.query(
       `count by(__name__)(last_over_time({job="loadswarm"}[1m]) or ({job="loadswarm"}))`,
       endS,
@@ -208,7 +209,7 @@ describe("three agents and Prometheus", { skip }, () => {
     assert.ok((await frames("in")) > AGENTS * SECONDS && (await frames("out")) > AGENTS * SECONDS);
   });
 
-  it("news of the run reached the agents that did not publish it, and each heard the same", async () => {
+  it("the run reached the agents that did not publish it, and all have the same version of it", async () => {
     const { gossipDelivery, gossipPeers } = SWARM_METERS;
     assert.equal(await prometheus.number(`histogram_count(sum(${gossipDelivery.name}))`, endS), AGENTS - 1);
     assert.ok((await prometheus.number(`histogram_sum(sum(${gossipDelivery.name}))`, endS)) < 2 * (AGENTS - 1));
@@ -237,11 +238,11 @@ describe("three agents and Prometheus", { skip }, () => {
       for (const { panel, type, expr } of queriesOf(build())) {
         const query = resolve(expr, variables);
         const isNow = type === "stat" || type === "table";
-        // While the run was on, and Prometheus as well; numbers and tables are of the whole of it.
+        // Graphs are queried while both the run and Prometheus were up, and stats and tables over the whole run.
         const results = isNow
           ? await prometheus.query(query, startS + SECONDS)
           : await prometheus.range(query, startS + UP_AT + 2, startS + SECONDS, 1);
-        // Where no cgroup bounds the CPU, nothing can be denied.
+        // There is no throttling metric on a machine where no cgroup limits the CPU.
         if (!query.includes(HEALTH_METERS.cpuThrottled.name))
           assert.ok(results.length > 0, `${panel}: nothing for ${query}`);
         for (const { value, values = [], histograms = [] } of results) {
@@ -254,7 +255,7 @@ describe("three agents and Prometheus", { skip }, () => {
     });
   }
 
-  it("annotations: the run and the agents that came are marked, and nobody crashed", async () => {
+  it("annotations mark the run's events, and no crash or stop", async () => {
     const marks = annotationsOf(DASHBOARDS["run-overview"]!());
     const found = await Promise.all(
       marks.map(
@@ -266,19 +267,19 @@ describe("three agents and Prometheus", { skip }, () => {
     for (const name of ["Crashed", "Stopped"]) assert.ok(!happened.includes(name), happened.join(", "));
   });
 
-  it("one that leaves ends its series itself", async () => {
+  it("an agent that leaves marks its series as stale", async () => {
     const alive = () => prometheus.query(`{job="loadswarm",instance="agent-3"}`);
     assert.ok((await alive()).length > 20);
     await agents[2]!.leave();
     assert.deepEqual(await alive(), []);
   });
 
-  it("an agent that crashed is gone from every gauge 15 seconds later, as the dashboards ask for them", async () => {
+  it("a crashed agent is gone from every gauge after 15 seconds, in the form that the dashboards query", async () => {
     const gauges = METERS.filter(({ type }) => type === "gauge");
     const alive = async (name: string, at: number) =>
       (await prometheus.query(`last_over_time(${name}{instance="agent-2"}[15s])`, at)).length;
     agents[1]!.kill();
-    // What was on its way has arrived; from now on nothing more comes of it.
+    // The wait lets a push that was in flight arrive.
     await sleep(500);
     const killedS = Date.now() / 1000;
     const before = await Promise.all(gauges.map(({ name }) => alive(name, killedS)));
@@ -288,7 +289,7 @@ describe("three agents and Prometheus", { skip }, () => {
       gauges.filter((_, i) => after[i] !== 0).map(({ name }) => name),
       [],
     );
-    // Without the window it would be there for minutes.
+    // Without the 15 s window, Prometheus would return the series for minutes.
     const naive = await prometheus.query(`${SWARM_METERS.agentInfo.name}{instance="agent-2"}`, killedS + 15);
     assert.equal(naive.length, 1);
   });

@@ -1,4 +1,4 @@
-// A real agent that comes while another carries much takes its share in steps; nginx's log says that none of them sends anything twice.
+// Tests that a real agent which joins a fast run takes its share in steps, and that nginx's log has no arrival twice.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -9,12 +9,12 @@ import { Nginx, nginxMissing } from "../support/nginx.ts";
 
 const RATE = 2 * RAMP_IN.fromPerSecond;
 const TIMEOUT_MS = 40_000;
-/** Longer: the end of the run would give it all its weight, too. */
+/** The run outlasts the timeout, because the end of the run would also give the new agent its full weight. */
 const SECONDS = 120;
 
 const skip = process.env["CI"] === undefined && nginxMissing !== null ? nginxMissing : false;
 
-it("a newcomer begins with a quarter of its weight, and goes on to more than half", { skip }, async (t) => {
+it("a new agent begins with a quarter of its weight and rises to more than half", { skip }, async (t) => {
   assert.equal(nginxMissing, null, "CI must have nginx");
   const [processes, nginx] = [new AgentProcesses(), await Nginx.start()];
   t.after(() => Promise.all([processes.killAll(), nginx.stop()]));
@@ -31,10 +31,10 @@ it("a newcomer begins with a quarter of its weight, and goes on to more than hal
     method: "POST",
     body: JSON.stringify({ name: "much", target: nginx.url, scenarios: { hits } }),
   });
-  await first.said(/"state":"running"/);
+  await first.untilLogged(/"state":"running"/);
   await start("newcomer", [first.listen]);
 
-  // Not "all of it": on a busy machine it may find that it can carry less.
+  // The test does not wait for the full weight, because on a busy machine the agent may settle for less.
   const weights = new Set<number>();
   for (const endMs = performance.now() + TIMEOUT_MS; Math.max(...weights) <= 0.5; await sleep(100)) {
     assert.ok(performance.now() < endMs, `weights so far: ${[...weights].join(", ")}`);

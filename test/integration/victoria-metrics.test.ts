@@ -1,5 +1,5 @@
-// Two agents into a real VictoriaMetrics with classic histograms: it takes 2.0 for nothing and says so with a 204, so this is
-// the fallback as well; what it knows in the end is what the swarm says itself.
+// Two agents push classic histograms to a real VictoriaMetrics, whose data must match the summary. It accepts remote
+// write 2.0 with a 204 and stores nothing, so this also tests the fallback to 1.0.
 
 import assert from "node:assert/strict";
 import { createServer, type Server } from "node:http";
@@ -15,8 +15,10 @@ import { parse, queriesOf, resolve } from "../dashboards/queries.ts";
 import { VictoriaMetrics, victoriaMetricsMissing } from "../support/victoria-metrics.ts";
 
 const RATE = 100;
-/** Subqueries are evaluated at multiples of their step since the epoch. A step is no shorter than the 5 s at which the
- * dashboards sample within it, and the run holds two, so that a whole one lies in it whenever it begins. */
+/**
+ * Subqueries are evaluated at multiples of their step since the epoch. The step is at least the 5 s at which the
+ * dashboards sample, and the run lasts two steps so that it always contains a whole one.
+ */
 const STEP_S = 5;
 const SECONDS = 2 * STEP_S + 1;
 const HISTOGRAMS = new Set<string>(METERS.filter(({ type }) => type === "histogram").map(({ name }) => name));
@@ -34,7 +36,7 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
   const run = () => `run_id="${summary.run}"`;
   const total = (name: string, more = "") => victoria.number(`sum(max_over_time(${name}{${run()}${more}}[5m]))`);
 
-  async function play(): Promise<void> {
+  async function runTest(): Promise<void> {
     const flow = ["one", "two"].map((name) => ({ get: `/${name}`, name, expect: { status: 200 } }));
     const scenarios = { browse: { executor: "constant-arrival-rate", rate: RATE, duration: `${SECONDS}s`, flow } };
     const plan = { name: "victoria", target: `http://127.0.0.1:${(target.address() as AddressInfo).port}`, scenarios };
@@ -78,7 +80,7 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
     const first = await processes.start({ env, name: "agent-1", join: [], flags });
     agents = [first, await processes.start({ env, name: "agent-2", join: [first.listen], flags })];
     await untilMembers(first.apiUrl, 2, 10_000);
-    await play();
+    await runTest();
   });
 
   after(async () => {
@@ -88,7 +90,7 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
     await victoria?.stop();
   });
 
-  it("totals are the summary's, exactly", async () => {
+  it("the totals equal the summary's", async () => {
     assert.ok(summary.requests.total >= 2 * RATE * SECONDS * 0.9);
     assert.equal(await total(RUN_METERS.requests.name), summary.requests.total);
     assert.equal(await total(RUN_METERS.requests.name, `,outcome="fail"`), summary.requests.failed);
@@ -97,7 +99,7 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
     assert.equal(await total(RUN_METERS.receivedBytes.name), summary.requests.bytesReceived);
   });
 
-  it("histograms are classic ones: counts are exact, quantiles lie in the summary's bucket", async () => {
+  it("histograms are classic, with exact counts and quantiles in the same bucket as the summary's", async () => {
     const trend = summary.metrics["http_req_duration"]!;
     const name = RUN_METERS.requestDuration.name;
     assert.equal(await total(`${name}_count`), trend.count);
@@ -133,7 +135,7 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
   it("every query of every panel that asks for no histogram has finite values", async () => {
     const spans = { window: `${2 * STEP_S}s`, step: `${STEP_S}s`, __rate_interval: "4s", __range: "1m" };
     const variables = { run_id: summary.run, base: summary.run, shift: "1", ...spans };
-    // Nothing of these kinds happens here.
+    // This run has no throttling, thresholds, drops or errors, so those metrics are absent.
     const absent = /cpu_throttled|threshold_ok|iterations_dropped|errors_total/;
     for (const [name, build] of Object.entries(DASHBOARDS)) {
       for (const { panel, expr } of queriesOf(build())) {
@@ -147,7 +149,7 @@ describe("two agents and VictoriaMetrics", { skip }, () => {
     }
   });
 
-  it("one that leaves ends its series itself", async () => {
+  it("an agent that leaves marks its series as stale", async () => {
     const alive = () => victoria.query(`${HEALTH_METERS.residentMemory.name}{instance="agent-2"}`);
     assert.equal((await alive()).length, 1);
     await agents[1]!.leave();

@@ -1,4 +1,5 @@
-// The Helm chart: by default it renders what Kustomize renders, object by object; values change what they say they do.
+// Tests that the Helm chart renders the same objects as Kustomize by default, and that its values have the documented
+// effect.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -19,11 +20,11 @@ import {
   templated,
 } from "./manifest.ts";
 import { refusalsOf } from "./restricted.ts";
-import { faultsOf } from "./validate.ts";
+import { errorsOf } from "./validate.ts";
 
 const OPERATOR = newOperator().operator;
 
-/** Helm keeps its own records in the namespace, which has to be there before: k8s/base/namespace.yaml. */
+/** The chart has no Namespace, because Helm stores its own records there and needs it to exist already. */
 const isInRelease = (object: Manifest): boolean => object.kind !== "Namespace";
 
 function byName(objects: readonly Manifest[]): Fields {
@@ -75,9 +76,9 @@ describe("the Helm chart", { skip }, () => {
     }
   });
 
-  it("with every value set, renders objects that the API server and the restricted profile take", () => {
+  it("renders objects that the API server and the restricted profile accept, with every value set", () => {
     const objects = templated(everything);
-    assert.deepEqual(objects.flatMap(faultsOf), []);
+    assert.deepEqual(objects.flatMap(errorsOf), []);
     for (const { owner, spec } of podsOf(objects)) assert.deepEqual(refusalsOf(spec), [], owner);
     for (const name of [
       "PodMonitor/loadswarm",
@@ -116,7 +117,7 @@ describe("the Helm chart", { skip }, () => {
     assert.deepEqual(find(objects, "ConfigMap/loadswarm-plan")["data"], { "plan.yaml": "name: p\n" });
   });
 
-  it("uses a Redis that is there already instead of one of its own", () => {
+  it("uses an existing Redis instead of its own", () => {
     const objects = templated({ "demo.enabled": true, "demo.redisHost": "redis.example.com" });
     const { spec } = podsOf(objects).find(({ owner }) => owner === "Deployment/loadswarm-target")!;
     assert.deepEqual(spec["containers"][0].env, [{ name: "REDIS_HOST", value: "redis.example.com" }]);
@@ -133,7 +134,7 @@ describe("the Helm chart", { skip }, () => {
     });
   }
 
-  it("refuses every option that pods set themselves, as it would do nothing", () => {
+  it("refuses every option that the pods set themselves, since it would have no effect", () => {
     const { properties } = JSON.parse(readFileSync(join(K8S, "chart/values.schema.json"), "utf8"));
     const { env } = agentOf(templated());
     const own = env.map((each: Fields) => each["name"]).filter((name: string) => name.startsWith("LOADSWARM_"));
@@ -141,19 +142,19 @@ describe("the Helm chart", { skip }, () => {
     assert.throws(() => templated({ options: { [own[0]]: "" } }), /values don't meet the specifications of the schema/);
   });
 
-  it("a deployment of another size", () => {
+  it("sets the size of the Deployment", () => {
     const objects = templated({ agents: { mode: "deployment", replicas: 7 } });
     assert.equal(find(objects, "Deployment/loadswarm")["spec"].replicas, 7);
     assert.equal(agentOf(objects)["image"], "loadswarm:0.1.0");
   });
 
   for (const [what, values] of [
-    ["a value that there is not", { imagee: {} }],
-    ["a mode that there is not", { "agents.mode": "statefulset" }],
-    ["part of a core", { "resources.cpu": 1.5 }],
+    ["an unknown value", { imagee: {} }],
+    ["an unknown mode", { "agents.mode": "statefulset" }],
+    ["a fraction of a core", { "resources.cpu": 1.5 }],
     ["an empty list of targets", { allowTargets: [] }],
-    ["an operator who is none", { operators: ["ed25519:short"] }],
-    ["an option that is none of ours", { options: { PATH: "/" } }],
+    ["a malformed operator key", { operators: ["ed25519:short"] }],
+    ["an environment variable that is not an agent option", { options: { PATH: "/" } }],
   ] as const) {
     it(`refuses ${what}`, () =>
       assert.throws(() => templated(values), /values don't meet the specifications of the schema/));

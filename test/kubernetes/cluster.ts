@@ -1,5 +1,4 @@
-// A real Kubernetes control plane on loopback, without machines: etcd, API server, controllers, scheduler; KWOK plays the
-// nodes. The binaries are those that tools.sh builds.
+// Runs a real Kubernetes control plane on loopback from the binaries that tools.sh builds. KWOK simulates the nodes.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { generateKeyPairSync, randomBytes } from "node:crypto";
@@ -15,7 +14,7 @@ const PROGRAMS = ["etcd", "kube-apiserver", "kube-controller-manager", "kube-sch
 const READY_MS = 180_000;
 const COMMAND_MS = 300_000;
 
-/** Why there can be no cluster here; null if there can. */
+/** Returns the reason why no cluster can be started, or null if one can. */
 export function clusterMissing(): string | null {
   const missing = PROGRAMS.filter((program) => !existsSync(join(TOOLS, "bin", program)));
   return missing.length === 0
@@ -23,9 +22,9 @@ export function clusterMissing(): string | null {
     : `${missing.join(", ")} missing in ${TOOLS}/bin: test/kubernetes/tools.sh builds them`;
 }
 
-export interface Said {
+export interface CommandResult {
   readonly code: number;
-  /** stdout and stderr as a terminal would show them. */
+  /** This is the command's stdout and stderr, interleaved as in a terminal. */
   readonly text: string;
 }
 
@@ -34,7 +33,7 @@ export class Cluster {
   readonly #children: ChildProcess[] = [];
   readonly #kubeconfig = join(this.folder, "kubeconfig");
 
-  /** Resolves when the API server is ready and the nodes are played. @throws with the end of a log */
+  /** Starts the cluster and resolves when the API server is ready. On failure it throws the end of the relevant log. */
   static async start(): Promise<Cluster> {
     const cluster = new Cluster();
     process.once("exit", () => cluster.#kill("SIGKILL"));
@@ -47,15 +46,15 @@ export class Cluster {
     }
   }
 
-  kubectl(...args: string[]): Said {
+  kubectl(...args: string[]): CommandResult {
     return this.#run("kubectl", args);
   }
 
-  helm(...args: string[]): Said {
+  helm(...args: string[]): CommandResult {
     return this.#run("helm", args);
   }
 
-  /** What kubectl prints as JSON. @throws with what it says */
+  /** Returns the parsed JSON of `kubectl get`, and throws kubectl's output if it fails. */
   get(...args: string[]): any {
     const { code, text } = this.kubectl("get", ...args, "-o", "json");
     if (code !== 0) throw new Error(text);
@@ -126,7 +125,7 @@ export class Cluster {
       "--authorization-mode=RBAC",
       `--token-auth-file=${file("tokens.csv", `${token},admin,admin,system:masters\n`)}`,
       "--endpoint-reconciler-type=none",
-      // Beta, and so on by itself, from 1.35: copies the node's zone to its pods.
+      // This feature copies a node's zone to its pods, and it is on by default from Kubernetes 1.35.
       "--feature-gates=PodTopologyLabelsAdmission=true",
     );
     await this.#ready();
@@ -173,7 +172,7 @@ export class Cluster {
     for (const child of this.#children.toReversed()) child.kill(signal);
   }
 
-  #run(program: string, args: readonly string[]): Said {
+  #run(program: string, args: readonly string[]): CommandResult {
     const env = { ...process.env, KUBECONFIG: this.#kubeconfig, HOME: this.folder };
     const shell = ['exec "$0" "$@" 2>&1', join(TOOLS, "bin", program), ...args];
     try {

@@ -1,5 +1,5 @@
-// A container as a kubelet would have runc make it of k8s/components/pod/pod.yaml: the same user, environment, limits,
-// sysctls and mounts; on a host of a Netns in the place of a pod's network.
+// Runs a container with runc as a kubelet would from k8s/components/pod/pod.yaml, with the same user, environment,
+// limits, sysctls and mounts. A network namespace stands in for the pod's network.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -10,12 +10,12 @@ import type { ImageConfig } from "../../k8s/image/oci.ts";
 import { execute, type Host } from "../support/netns.ts";
 import { type Fields, K8S, objectsOf } from "./manifest.ts";
 
-/** Where Debian keeps runc. */
+/** Debian installs runc in /usr/sbin, which may not be in the PATH. */
 const PATH = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
-/** Docker's and containerd's default profile, as Debian packages it. */
+/** This is Debian's copy of the default seccomp profile of Docker and containerd. */
 const SECCOMP = "/usr/share/containers/seccomp.json";
 
-/** Why no containers can be run here; null if they can. */
+/** Returns the reason why containers cannot be run, or null if they can. */
 export function containersMissing(): string | null {
   try {
     execute("runc", ["--version"]);
@@ -33,11 +33,11 @@ export interface ContainerOptions {
   readonly rootfs: string;
   readonly image: ImageConfig;
   readonly host: Host;
-  /** A folder of its own: the bundle and the log. */
+  /** The container's bundle and log go into this folder. */
   readonly folder: string;
-  /** Files and folders of this machine to be seen in the container, read-only, by their path there. */
+  /** These files and folders are mounted read-only, keyed by their path in the container. */
   readonly mounts: Readonly<Record<string, string>>;
-  /** What the ConfigMap says. */
+  /** These variables stand in for the ConfigMap. */
   readonly config: Readonly<Record<string, string>>;
 }
 
@@ -60,31 +60,31 @@ export class Container {
     writeFileSync(join(folder, "config.json"), JSON.stringify(specOf(options)));
     const logFile = join(folder, "log");
     const log = openSync(logFile, "w");
-    // Not from within the host's namespace: runc sets sysctls only where it sees that they are not its own.
+    // runc is started outside the pod's network namespace, because it refuses to set sysctls in its own namespace.
     const guarded = ["--pdeathsig", "KILL", "runc", "run", "--bundle", folder, name];
     const child = spawn("setpriv", guarded, { stdio: ["ignore", log, log], env: { PATH } });
     closeSync(log);
     return new Container(name, logFile, child);
   }
 
-  /** What a command says in the container. @throws with its stderr */
+  /** Runs a command in the container and returns its stdout. It throws the command's stderr on failure. */
   exec(...args: string[]): string {
     return execute("runc", ["exec", this.name, ...args]);
   }
 
-  /** Of the agent, as this machine's kernel knows it. */
+  /** Returns the agent's process id as seen from outside the container. */
   pid(): number {
     return (JSON.parse(execute("runc", ["state", this.name])) as { pid: number }).pid;
   }
 
-  /** GET or POST at the agent's own loopback, as through a forwarded port. */
+  /** Calls the agent's API on the container's loopback, as a forwarded port would. */
   ask<T>(path: string, method = "GET", body?: object): T {
     const options = JSON.stringify({ method, ...(body === undefined ? {} : { body: JSON.stringify(body) }) });
     const script = `fetch("http://127.0.0.1:7480${path}", ${options}).then((r) => r.text()).then(console.log)`;
     return JSON.parse(this.exec("node", "-e", script)) as T;
   }
 
-  /** As a kubelet stops a pod. Resolves to the exit code and how long it took. @throws beyond the pod's grace period */
+  /** Stops the container as a kubelet stops a pod, and throws if it outlives the pod's grace period. */
   async stop(): Promise<{ code: number | null; tookMs: number }> {
     const sinceMs = performance.now();
     execute("runc", ["kill", this.name, "TERM"]);
@@ -98,12 +98,12 @@ export class Container {
     try {
       execFileSync("runc", ["delete", "--force", this.name], { stdio: "ignore", env: { PATH } });
     } catch {
-      // It has ended, and runc has removed it.
+      // The container has already exited, and runc has removed it.
     }
   }
 }
 
-/** The environment that the pod's template means for one pod. */
+/** Returns the environment that the pod template gives to one pod. */
 function environment({ name, host, image, config }: ContainerOptions): string[] {
   const fields: Readonly<Record<string, string>> = {
     "status.podIP": host.ip,
@@ -120,7 +120,7 @@ function environment({ name, host, image, config }: ContainerOptions): string[] 
   return [...image.Env, ...Object.entries({ ...config, ...own }).map(([key, value]) => `${key}=${value}`)];
 }
 
-/** The OCI runtime's config.json. */
+/** Returns the config.json for the OCI runtime. */
 function specOf(options: ContainerOptions): object {
   const { image, rootfs, host, mounts } = options;
   const security = { ...POD["securityContext"], ...POD["containers"][0].securityContext } as Fields;
@@ -179,7 +179,10 @@ function specOf(options: ContainerOptions): object {
   };
 }
 
-/** The default profile for a process without capabilities on this processor, in the runtime's words. */
+/**
+ * Converts the default seccomp profile to the runtime's format, for a process without capabilities on this
+ * architecture.
+ */
 function seccomp(): object {
   const { defaultAction, defaultErrnoRet, archMap, syscalls } = JSON.parse(readFileSync(SECCOMP, "utf8")) as Fields;
   const architecture = process.arch === "arm64" ? ["SCMP_ARCH_AARCH64", "arm64"] : ["SCMP_ARCH_X86_64", "amd64"];

@@ -1,4 +1,4 @@
-// What Kubernetes objects look like to the tests, and how the folder k8s/ becomes objects: by the tools that users have.
+// Renders the folder k8s/ into objects for the tests, with the same tools that users run.
 
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -7,11 +7,11 @@ import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
 
 export const K8S = fileURLToPath(new URL("../../k8s", import.meta.url));
-/** Where test/kubernetes/tools.sh puts what it builds (bin/), and .ci/run what it installs (conda/bin/). */
+/** test/kubernetes/tools.sh builds tools into bin/ of this folder, and .ci/run installs them into conda/bin/. */
 export const TOOLS =
   process.env["LOADSWARM_KUBERNETES_TOOLS"] ?? join(process.env["HOME"] ?? "/root", ".cache/loadswarm-kubernetes");
 
-// An object's fields are what the tests are about.
+// Fields are untyped because the tests validate them against the API server's schema.
 export type Fields = Record<string, any>;
 
 export interface Manifest extends Fields {
@@ -20,7 +20,7 @@ export interface Manifest extends Fields {
   readonly metadata: { readonly name: string; readonly namespace?: string } & Fields;
 }
 
-/** A tool's path; null if it is neither built nor installed. */
+/** Returns the path of a tool, or null if it is not installed. */
 export function tool(name: string): string | null {
   const folders = [join(TOOLS, "bin"), ...(process.env["PATH"] ?? "").split(delimiter), join(TOOLS, "conda/bin")];
   return folders.map((folder) => join(folder, name)).find((file) => existsSync(file)) ?? null;
@@ -32,13 +32,13 @@ function run(file: string, args: readonly string[]): string {
   return execFileSync(file, args, { timeout: TIMEOUT_MS, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 }
 
-/** Why nothing can be rendered; null if it can. */
+/** This is the reason why overlays cannot be rendered, or null if they can. */
 export const kustomizeMissing =
   (tool("kustomize") ?? tool("kubectl")) === null
     ? "there is no kustomize and no kubectl: test/kubernetes/tools.sh builds them"
     : null;
 
-/** The objects of a folder with a kustomization.yaml. @throws with what the tool said */
+/** Renders a folder that has a kustomization.yaml, and throws the tool's error output if that fails. */
 export function kustomized(folder: string): Manifest[] {
   if (kustomizeMissing !== null) throw new Error(kustomizeMissing);
   const kustomize = tool("kustomize");
@@ -47,7 +47,7 @@ export function kustomized(folder: string): Manifest[] {
   );
 }
 
-/** The reason why the chart cannot be rendered, or null if it can. */
+/** This is the reason why the chart cannot be rendered, or null if it can. */
 export const helmMissing =
   tool("helm") === null ? "Helm is not installed. Install it, or build it with test/kubernetes/tools.sh." : null;
 
@@ -58,19 +58,19 @@ export function helm(command: readonly string[], values: Fields = {}): string {
   return run(tool("helm")!, [...command, join(K8S, "chart"), "--namespace", "loadswarm", ...sets]);
 }
 
-/** The objects of our chart. @throws with what is wrong with the values */
+/** Renders the chart, and throws Helm's error output if the values are invalid. */
 export function templated(values: Fields = {}): Manifest[] {
   return objectsOf(helm(["template", "loadswarm"], values));
 }
 
-/** Of a stream of YAML documents, as Kubernetes reads them. */
+/** Parses a stream of YAML documents as Kubernetes does, which uses YAML 1.1. */
 export function objectsOf(text: string): Manifest[] {
   return parseAllDocuments(text, { version: "1.1" })
     .map((document) => document.toJS() as Manifest | null)
     .filter((object) => object !== null);
 }
 
-/** `kind/name`, by which an object is found. */
+/** Returns `kind/name`, by which the tests look an object up. */
 export function nameOf({ kind, metadata }: Manifest): string {
   return `${kind}/${metadata.name}`;
 }
@@ -81,7 +81,7 @@ export function find(objects: readonly Manifest[], name: string): Manifest {
   return found;
 }
 
-/** The pod templates among the objects, with the name of who makes them. */
+/** Returns the pod templates of the objects, each with the name of the object that owns it. */
 export function podsOf(
   objects: readonly Manifest[],
 ): { readonly owner: string; readonly metadata: Fields; readonly spec: Fields }[] {

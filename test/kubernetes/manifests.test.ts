@@ -1,5 +1,5 @@
-// What is in k8s/: every overlay renders, every object is what an API server takes, and every pod is what docs/kubernetes.md
-// says of it. Wants kustomize or kubectl; skipped, visibly, where there is neither, and in CI a failure.
+// Tests that every overlay in k8s/ renders valid objects, and that the pods match docs/kubernetes.md. Without kustomize
+// or kubectl the tests are skipped, and in CI they fail.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -7,18 +7,18 @@ import { join, relative } from "node:path";
 import { after, describe, it } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { checkPlanAtStart } from "../../node/agent/publish-at-start.ts";
-import { TABLES } from "../../node/cli/args/command-specs.ts";
+import { COMMAND_SPECS } from "../../node/cli/args/command-specs.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { type Fields, find, K8S, kustomized, kustomizeMissing, type Manifest, nameOf, podsOf } from "./manifest.ts";
 import { refusalsOf } from "./restricted.ts";
-import { faultsOf } from "./validate.ts";
+import { errorsOf } from "./validate.ts";
 
 const OVERLAYS = [".", "overlays/daemonset", "overlays/deployment", "overlays/dev"];
 const COMPONENTS = ["plan", "pod-monitor", "priority"];
-/** Environment that agents read beside the options of the command line. */
+/** Agents read these variables in addition to their options. */
 const ENVIRONMENT = ["LOADSWARM_CONFIG"];
 
-/** Secrets that users make: they are in no repository. */
+/** Users create these Secrets themselves, so the overlays do not contain them. */
 const USERS_OWN = ["loadswarm-swarm-key"];
 
 const skip = process.env["CI"] === undefined ? (kustomizeMissing ?? false) : false;
@@ -31,9 +31,9 @@ function objects(overlay: string): Manifest[] {
   return rendered.get(overlay)!;
 }
 
-/** An overlay of a user's own, in a folder from which k8s/ is reached by `pathTo`. */
+/** Renders an overlay as a user would write it, in a folder from which `pathTo` leads to k8s/. */
 function ownOverlay(kustomization: (pathTo: (part: string) => string) => string): Manifest[] {
-  // Beside k8s/, not in it: it must be reachable by a relative path, and others may be listing the folder.
+  // The folder must reach k8s/ by a relative path, and it stays outside k8s/ because other tests may be listing that.
   mkdirSync(join(K8S, "../node_modules/.cache"), { recursive: true });
   const folder = mkdtempSync(join(K8S, "../node_modules/.cache/overlay-"));
   folders.push(folder);
@@ -65,23 +65,23 @@ const containerOf = (spec: Fields): Fields => spec["containers"][0];
 
 describe("every overlay", { skip }, () => {
   for (const overlay of OVERLAYS) {
-    it(`${overlay}: every object is one that the API server takes, without unknown fields`, () => {
-      assert.deepEqual(objects(overlay).flatMap(faultsOf), []);
+    it(`${overlay}: every object is valid for the API server and has no unknown fields`, () => {
+      assert.deepEqual(objects(overlay).flatMap(errorsOf), []);
     });
 
-    it(`${overlay}: every pod is of the restricted profile`, () => {
+    it(`${overlay}: every pod meets the restricted profile`, () => {
       const pods = podsOf(objects(overlay));
       assert.ok(pods.length > 0);
       for (const { owner, spec } of pods) assert.deepEqual(refusalsOf(spec), [], owner);
     });
 
-    it(`${overlay}: everything is in the namespace, whose policy it is to refuse other pods`, () => {
+    it(`${overlay}: everything is in the namespace, which enforces the restricted profile`, () => {
       assert.deepEqual(homeless(objects(overlay)), []);
       const { labels } = find(objects(overlay), "Namespace/loadswarm").metadata;
       assert.equal(labels["pod-security.kubernetes.io/enforce"], "restricted");
     });
 
-    it(`${overlay}: what pods mount is there, optional, or the user's own`, () => {
+    it(`${overlay}: every mounted object exists, is optional or is created by the user`, () => {
       const there = new Set(
         objects(overlay)
           .filter(({ kind }) => kind === "ConfigMap")
@@ -99,7 +99,7 @@ describe("every overlay", { skip }, () => {
       }
     });
 
-    it(`${overlay}: selectors find the pods that they mean, and no others`, () => {
+    it(`${overlay}: selectors match the intended pods and no others`, () => {
       const pods = podsOf(objects(overlay));
       const owners = (selector: Fields) =>
         pods
@@ -125,7 +125,7 @@ describe("every overlay", { skip }, () => {
 describe("an agent's pod", { skip }, () => {
   const agents = () => OVERLAYS.flatMap((overlay) => agentsOf(objects(overlay)));
 
-  it("is the same from a DaemonSet and from a Deployment, but for where it goes", () => {
+  it("is the same in a DaemonSet and in a Deployment, except for its placement", () => {
     const places = ["nodeSelector", "tolerations", "topologySpreadConstraints"];
     const strip = (spec: Fields): Fields =>
       Object.fromEntries(Object.entries(spec).filter(([name]) => !places.includes(name)));
@@ -137,7 +137,7 @@ describe("an agent's pod", { skip }, () => {
     for (const other of others) assert.deepEqual(strip(other.spec), strip(first!.spec));
   });
 
-  it("asks for whole cores, no more than it may use, and has one load thread per core", () => {
+  it("requests whole cores equal to its limit, and has one load thread per core", () => {
     for (const { spec } of agents()) {
       const { resources, env } = containerOf(spec);
       assert.deepEqual(resources.requests, resources.limits);
@@ -147,15 +147,15 @@ describe("an agent's pod", { skip }, () => {
     }
   });
 
-  it("has no token, and no variables that Services would bring", () => {
+  it("has no token and no variables from Service links", () => {
     for (const { spec } of agents()) {
       assert.deepEqual([spec["automountServiceAccountToken"], spec["enableServiceLinks"]], [false, false]);
     }
   });
 
-  it("gets only options that an agent has", () => {
+  it("sets only options that the agent has", () => {
     const known = new Set(
-      TABLES.agent.options.map(({ name }) => `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`),
+      COMMAND_SPECS.agent.options.map(({ name }) => `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`),
     );
     for (const overlay of OVERLAYS) {
       const config = Object.keys(find(objects(overlay), "ConfigMap/loadswarm")["data"]);
@@ -170,7 +170,7 @@ describe("an agent's pod", { skip }, () => {
     }
   });
 
-  it("has all three probes on the port that takes no commands, and opens no other but the swarm's", () => {
+  it("has all three probes on the read-only port, and opens only that port and the swarm's", () => {
     for (const { spec } of agents()) {
       const agent = containerOf(spec);
       for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"])
@@ -182,11 +182,11 @@ describe("an agent's pod", { skip }, () => {
     }
   });
 
-  it("is given more time to leave than an agent takes", () => {
+  it("has a grace period longer than an agent needs to leave", () => {
     for (const { spec } of agents()) assert.ok(spec["terminationGracePeriodSeconds"] >= 30);
   });
 
-  it("mounts what is there, read-only but for /tmp", () => {
+  it("mounts only defined volumes, and all except /tmp read-only", () => {
     for (const { spec } of agents()) {
       const volumes = spec["volumes"].map((volume: Fields) => volume["name"]);
       for (const { name, readOnly, mountPath } of containerOf(spec)["volumeMounts"]) {
@@ -198,7 +198,7 @@ describe("an agent's pod", { skip }, () => {
 });
 
 describe("the network policy", { skip }, () => {
-  it("lets agents reach targets in pods also where no address block means pods, as with Cilium", () => {
+  it("lets agents reach pods by selector, since address blocks do not match pods with Cilium", () => {
     const { egress } = find(objects("."), "NetworkPolicy/loadswarm")["spec"];
     const anyPort = egress.filter((rule: Fields) => rule["ports"] === undefined).flatMap((rule: Fields) => rule["to"]);
     assert.ok(anyPort.some((peer: Fields) => isDeepStrictEqual(peer, { namespaceSelector: {} })));
@@ -206,20 +206,20 @@ describe("the network policy", { skip }, () => {
 });
 
 describe("scaling", { skip }, () => {
-  it("the DaemonSet has beside it a Deployment of the same swarm, with nobody in it", () => {
+  it("the DaemonSet has a Deployment of the same swarm beside it, with no replicas", () => {
     const all = objects("overlays/daemonset");
     assert.equal(find(all, "Deployment/loadswarm-extra")["spec"].replicas, 0);
     assert.deepEqual(find(all, "Service/loadswarm")["spec"].selector, { "app.kubernetes.io/name": "loadswarm" });
   });
 
-  it("agents that are not ready can be found: that is how they find each other", () => {
+  it("the Service includes agents that are not ready, so that they can find each other", () => {
     const { spec } = find(objects("."), "Service/loadswarm") as Fields;
     assert.deepEqual([spec.clusterIP, spec.publishNotReadyAddresses], ["None", true]);
   });
 });
 
 describe("overlays/dev", { skip }, () => {
-  it("has what docs/kubernetes.md forwards to on kind, and its agents may load what is published there", () => {
+  it("has the Deployment that docs/kubernetes.md names for kind, and allows the target of the plan named there", () => {
     const kind = readFileSync(join(K8S, "../docs/kubernetes.md"), "utf8")
       .split("\n")
       .find((line) => line.startsWith("| **kind**"))!;
@@ -236,12 +236,12 @@ describe("overlays/dev", { skip }, () => {
   });
 });
 
-describe("an overlay of one's own", { skip }, () => {
-  it("as docs/kubernetes.md shows it, does what is said there", () => {
+describe("a user's own overlay", { skip }, () => {
+  it("has the effect that docs/kubernetes.md describes", () => {
     const docs = readFileSync(join(K8S, "../docs/kubernetes.md"), "utf8");
     const shown = /```yaml\n(.*?)```/s.exec(docs)![1]!.replaceAll(/^ {3}/gm, "");
     const all = ownOverlay((pathTo) => shown.replace("../k8s/overlays", pathTo("overlays")));
-    assert.deepEqual(all.flatMap(faultsOf), []);
+    assert.deepEqual(all.flatMap(errorsOf), []);
     assert.match(find(all, "ConfigMap/loadswarm")["data"].LOADSWARM_ALLOW_TARGET, /shop\.example\.com/);
     for (const { spec } of agentsOf(all)) {
       assert.deepEqual(
@@ -254,14 +254,14 @@ describe("an overlay of one's own", { skip }, () => {
 
 describe("components", { skip }, () => {
   for (const component of COMPONENTS) {
-    it(`${component}: renders objects that the API server takes, where the others are`, () => {
+    it(`${component}: renders valid objects in the namespace`, () => {
       const all = withComponents([component]);
-      assert.deepEqual(all.flatMap(faultsOf), []);
+      assert.deepEqual(all.flatMap(errorsOf), []);
       assert.deepEqual(homeless(all), []);
     });
   }
 
-  it("plan: a plan that agents may publish at their start is where they look for it", () => {
+  it("plan: mounts a valid plan at the path that the agents publish", () => {
     const all = withComponents(["plan"]);
     const path = find(all, "ConfigMap/loadswarm")["data"].LOADSWARM_PUBLISH;
     const agent = containerOf(agentsOf(all)[0]!.spec);
@@ -280,7 +280,7 @@ describe("components", { skip }, () => {
     assert.ok(containerOf(spec)["ports"].some((port: Fields) => port["name"] === podMetricsEndpoints[0].port));
   });
 
-  it("priority: every agent has the class, which evicts nobody", () => {
+  it("priority: every agent has the class, which never evicts other pods", () => {
     const all = withComponents(["priority"]);
     assert.equal(find(all, "PriorityClass/loadswarm")["preemptionPolicy"], "Never");
     for (const { spec } of agentsOf(all)) assert.equal(spec["priorityClassName"], "loadswarm");

@@ -1,4 +1,4 @@
-// The archive that k8s/image/oci.ts writes, as a container runtime reads it.
+// Tests the archive that k8s/image/oci.ts writes, as a container runtime reads it.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -12,7 +12,7 @@ import { writeImage } from "../../k8s/image/oci.ts";
 const folder = mkdtempSync(join(tmpdir(), "loadswarm-oci-"));
 after(() => rmSync(folder, { recursive: true }));
 
-/** What the archive of an image of that name says of it. */
+/** Builds an image with the given name and returns the annotations in its archive. */
 function annotationsOf(name: string): Record<string, string> {
   const place = mkdtempSync(join(folder, "image-"));
   const [layer, archive] = [join(place, "layer"), join(place, "image.tar")];

@@ -1,5 +1,5 @@
-// Where a pod listens, by its template, whatever kind of address it has: agents there find each other by DNS, answer their
-// probes, and run a plan against a target of that kind.
+// Tests that agents with the pod template's addresses find each other by DNS, respond to probes and run a plan, over
+// both IPv4 and IPv6.
 
 import assert from "node:assert/strict";
 import { getServers, setServers } from "node:dns/promises";
@@ -18,7 +18,10 @@ import type { Fields } from "./manifest.ts";
 const NAME = "loadswarm.loadswarm.svc.cluster.local";
 const REQUESTS = 20;
 
-/** A variable of the template for a pod with this address, at another port: a machine has one of each. */
+/**
+ * Returns an address variable of the pod template for this IP, with another port because all test agents share one
+ * machine.
+ */
 function place(variable: string, ip: string, port: number): string {
   const { value } = POD["containers"][0].env.find(({ name }: Fields) => name === variable);
   return value.replace("$(POD_IP)", ip).replace(/\d+$/, String(port));
@@ -38,7 +41,7 @@ async function until<T>(look: () => Promise<T | null>): Promise<T> {
     const found = await look();
     if (found !== null) return found;
   }
-  throw new Error("it never came to that");
+  throw new Error("the condition was never met");
 }
 
 const ask = async <T>(agent: ServedAgent, path: string, init: RequestInit = {}): Promise<T> =>
@@ -46,13 +49,13 @@ const ask = async <T>(agent: ServedAgent, path: string, init: RequestInit = {}):
 
 for (const ip of ["127.0.0.1", "::1"]) {
   describe(`a pod with the address ${ip}`, () => {
-    it("listens there, is found by DNS, answers its probes and does its part of a run", async () => {
+    it("listens there, is found by DNS, responds to its probes and sends its share of a run", async () => {
       const resolvers = getServers();
       const dns = await NameServer.start(NAME, "127.0.0.1");
       dns.addresses = [ip];
       setServers([`127.0.0.1:${dns.port}`]);
       let hits = 0;
-      const target = createHttpServer((_, answer) => answer.end(String(hits++))).listen(0, ip);
+      const target = createHttpServer((_, response) => response.end(String(hits++))).listen(0, ip);
       await once(target, "listening");
       const port = await freePort(ip);
       const agents: ServedAgent[] = [];

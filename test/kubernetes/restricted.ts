@@ -1,5 +1,5 @@
-// What the Pod Security Standard "restricted" asks of a pod, as kubernetes.io/docs/concepts/security/pod-security-standards
-// lists it (1.34). The API server's own judgement is asked in walk-through.ts.
+// Checks a pod against the "restricted" Pod Security Standard of Kubernetes 1.34
+// (kubernetes.io/docs/concepts/security/pod-security-standards). walk-through.ts asks a real API server.
 
 import type { Fields } from "./manifest.ts";
 
@@ -27,7 +27,7 @@ const SYSCTLS = [
 ];
 const SECCOMP = ["RuntimeDefault", "Localhost"];
 
-/** Everything for which the pod would be refused. */
+/** Returns every reason for which the pod would be refused. */
 export function refusalsOf(spec: Fields): string[] {
   const pod: Fields = spec["securityContext"] ?? {};
   const refusals: string[] = [];

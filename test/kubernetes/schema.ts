@@ -1,9 +1,9 @@
-// Makes schema.json: what the API server of Kubernetes takes for the kinds that k8s/ uses, strictly, out of its OpenAPI.
+// Generates schema.json from the Kubernetes OpenAPI document, for the kinds that k8s/ uses:
 // node test/kubernetes/schema.ts k8s.io/kubernetes@v1.34.4/api/openapi-spec/swagger.json > test/kubernetes/schema.json
 
 import { readFileSync } from "node:fs";
 
-/** A definition of the OpenAPI document, as far as it is used here. */
+/** This is the part of an OpenAPI definition that the validator uses. */
 export interface Schema {
   readonly $ref?: string;
   readonly type?: string;
@@ -16,7 +16,7 @@ export interface Schema {
 
 export interface Schemas {
   readonly source: string;
-  /** Kind as `apiVersion/kind` to its definition. */
+  /** This maps `apiVersion/kind` to the name of its definition. */
   readonly kinds: Readonly<Record<string, string>>;
   readonly definitions: Readonly<Record<string, Schema>>;
 }
@@ -35,7 +35,7 @@ const KINDS = [
 ];
 
 const POINTER = "#/definitions/";
-/** What the server fills in; nobody writes it into a file. */
+/** The API server fills in these fields, so a manifest never has them. */
 const SERVERS_OWN = new Set(["status", "managedFields"]);
 
 function strip(schema: Schema, needed: (name: string) => void): Schema {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds a real Kubernetes 1.34 without machines: API server, controllers, scheduler, kubectl, etcd, KWOK for the nodes,
-# and helm; all from Go modules, into a folder outside the repository. About 25 minutes of CPU the first time.
-# What is there already is not built again.
+# Builds the control plane of Kubernetes 1.34, kubectl, etcd, Helm and KWOK (which simulates nodes) from Go modules,
+# into a folder outside the repository. The first build takes about 25 minutes of CPU, and programs that are already
+# there are not built again.
 set -euo pipefail
 kubernetes=1.34.4 etcd=3.6.5 kwok=0.7.0 helm=4.3.1
 
@@ -10,7 +10,7 @@ mkdir -p "$tools/bin"
 export GOFLAGS="-buildvcs=false -trimpath -mod=mod ${GOFLAGS:-}" CGO_ENABLED=0
 command -v go >/dev/null || { echo "tools.sh: Go is missing" >&2; exit 1; }
 
-# A module that wants nothing but $2 at version $3, so that what it replaces in its own go.mod can be replaced here.
+# Creates a Go module that requires only $2 at version $3, so that its replace directives can be repeated here.
 module() {
   mkdir -p "$tools/$1" && cd "$tools/$1"
   [ -f go.mod ] || go mod init "example.invalid/$1"
@@ -33,7 +33,7 @@ module kwok sigs.k8s.io/kwok $kwok
 build kwok sigs.k8s.io/kwok/cmd/kwok
 
 module kubernetes k8s.io/kubernetes $kubernetes
-# Kubernetes keeps its libraries beside itself; they are published as v0 of the same minor and patch.
+# Kubernetes has its libraries in its own repository, and publishes them as v0 with the same minor and patch version.
 own=$(go mod download -json "k8s.io/kubernetes@v$kubernetes" | sed -n 's/.*"GoMod": "\(.*\)".*/\1/p')
 sed -n 's/^[[:space:]]*\(k8s.io\/[a-z-]*\) => .\/staging.*/\1/p' "$own" | while read -r library; do
   go mod edit -replace "$library=$library@v0.${kubernetes#1.}"

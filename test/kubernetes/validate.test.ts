@@ -1,10 +1,11 @@
-// The judges of manifests.test.ts, judged: typos, wrong types and every breach of the profile are seen.
+// Tests that the validators used by manifests.test.ts catch typos, wrong types and every breach of the restricted
+// profile.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Fields, Manifest } from "./manifest.ts";
 import { refusalsOf } from "./restricted.ts";
-import { faultsOf } from "./validate.ts";
+import { errorsOf } from "./validate.ts";
 
 const pod = (): Fields => ({
   securityContext: { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } },
@@ -22,50 +23,46 @@ function deployment(change: (object: Fields) => void = () => {}): Manifest {
 }
 
 describe("an object", () => {
-  it("that is right has no faults", () => assert.deepEqual(faultsOf(deployment()), []));
+  it("that is valid has no errors", () => assert.deepEqual(errorsOf(deployment()), []));
 
   const cases: readonly [string, (object: Fields) => void, RegExp][] = [
     ["an unknown kind", (o) => (o["kind"] = "Deploymnet"), /there is no apps\/v1\/Deploymnet/],
     ["another version's kind", (o) => (o["apiVersion"] = "apps/v1beta1"), /there is no apps\/v1beta1\/Deployment/],
     ["a typo at the top", (o) => (o["sepc"] = {}), /\.sepc: there is no such field/],
     [
-      "a typo deep down",
+      "a deeply nested typo",
       (o) => (o["spec"].template.spec.containers[0].imagePullPolcy = "Always"),
       /containers\[0\]\.imagePullPolcy/,
     ],
-    ["a text for a number", (o) => (o["spec"].replicas = "3"), /replicas: "3" is no integer/],
-    ["half a number", (o) => (o["spec"].replicas = 1.5), /replicas: 1\.5 is no integer/],
-    ["a number for a text", (o) => (o["metadata"].labels = { tier: 1 }), /labels\.tier: 1 is no string/],
+    ["a string for a number", (o) => (o["spec"].replicas = "3"), /replicas: "3" is no integer/],
+    ["a fraction for an integer", (o) => (o["spec"].replicas = 1.5), /replicas: 1\.5 is no integer/],
+    ["a number for a string", (o) => (o["metadata"].labels = { tier: 1 }), /labels\.tier: 1 is no string/],
     ["a list for an object", (o) => (o["spec"].selector = []), /selector: \[\] is no object/],
     ["an object for a list", (o) => (o["spec"].template.spec.containers = {}), /containers: \{\} is no array/],
-    ["nothing where something must be", (o) => delete o["spec"].selector, /spec\.selector: is missing/],
+    ["a missing required field", (o) => delete o["spec"].selector, /spec\.selector: is missing/],
     ["an empty value", (o) => (o["spec"].template.spec.nodeSelector = null), /nodeSelector: null is no object/],
     [
-      "a quantity that is none",
+      "a malformed quantity",
       (o) => (o["spec"].template.spec.containers[0].resources = { limits: { memory: "1 GB" } }),
       /memory: "1 GB" is no quantity/,
     ],
   ];
-  for (const [name, change, fault] of cases) {
-    it(`${name} is a fault, with its path`, () => {
-      const faults = faultsOf(deployment(change));
-      assert.equal(faults.length, 1, faults.join("\n"));
-      assert.match(faults[0]!, fault);
+  for (const [name, change, error] of cases) {
+    it(`${name} is an error, with its path`, () => {
+      const errors = errorsOf(deployment(change));
+      assert.equal(errors.length, 1, errors.join("\n"));
+      assert.match(errors[0]!, error);
     });
   }
 });
 
 describe("the restricted profile", () => {
-  it("takes what it is meant to take", () => assert.deepEqual(refusalsOf(pod()), []));
+  it("accepts a compliant pod", () => assert.deepEqual(refusalsOf(pod()), []));
 
   const cases: readonly [string, (spec: Fields) => void, string][] = [
     ["the host's network", (s) => (s["hostNetwork"] = true), "hostNetwork"],
     ["the host's processes", (s) => (s["hostPID"] = true), "hostPID"],
-    [
-      "a folder of the host",
-      (s) => (s["volumes"] = [{ name: "v", hostPath: { path: "/" } }]),
-      "volume v is a hostPath",
-    ],
+    ["a hostPath volume", (s) => (s["volumes"] = [{ name: "v", hostPath: { path: "/" } }]), "volume v is a hostPath"],
     [
       "an unsafe sysctl",
       (s) => (s["securityContext"].sysctls = [{ name: "net.core.somaxconn" }]),
@@ -102,7 +99,7 @@ describe("the restricted profile", () => {
     ["a privileged container", (s) => (s["containers"][0].securityContext.privileged = true), "a: privileged"],
     ["a port of the host", (s) => (s["containers"][0].ports = [{ hostPort: 80 }]), "a: hostPort"],
     [
-      "a container that begins so",
+      "an init container that allows escalation",
       (s) => (s["initContainers"] = [{ ...s["containers"][0], name: "b", securityContext: {} }]),
       "b: allowPrivilegeEscalation is not false",
     ],

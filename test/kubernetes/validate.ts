@@ -1,4 +1,4 @@
-// Whether an object is what the API server takes, strictly: unknown fields are faults, as with fieldValidation=Strict.
+// Validates an object against the API server's schema. Unknown fields are errors, as with fieldValidation=Strict.
 
 import { readFileSync } from "node:fs";
 import { type Fields, type Manifest, nameOf } from "./manifest.ts";
@@ -9,7 +9,10 @@ const SCHEMAS = JSON.parse(readFileSync(new URL("schema.json", import.meta.url),
 const QUANTITY = "io.k8s.apimachinery.pkg.api.resource.Quantity";
 const QUANTITY_TEXT = /^[+-]?(\d+(\.\d*)?|\.\d+)(m|[kMGTPE]i?|[eE][+-]?\d+)?$/;
 
-/** Kinds that come with CustomResourceDefinitions; after github.com/prometheus-operator, as far as it is used here. */
+/**
+ * These kinds come from CustomResourceDefinitions. Their schemas follow github.com/prometheus-operator, for the fields
+ * that we use.
+ */
 const CUSTOM: Readonly<Record<string, Schema>> = {
   "monitoring.coreos.com/v1/PodMonitor": {
     type: "object",
@@ -36,39 +39,39 @@ const CUSTOM: Readonly<Record<string, Schema>> = {
   },
 };
 
-/** Everything wrong with it, each with its path; none if it is right. */
-export function faultsOf(object: Manifest): string[] {
+/** Returns every error of an object, each with its path. */
+export function errorsOf(object: Manifest): string[] {
   const kind = `${object.apiVersion}/${object.kind}`;
   const definition = SCHEMAS.kinds[kind];
   const schema = definition === undefined ? CUSTOM[kind] : { $ref: definition };
   if (schema === undefined) return [`${nameOf(object)}: there is no ${kind}`];
-  const faults: string[] = [];
-  check(object, schema, nameOf(object), faults);
-  return faults;
+  const errors: string[] = [];
+  check(object, schema, nameOf(object), errors);
+  return errors;
 }
 
-function check(value: unknown, schema: Schema, path: string, faults: string[]): void {
+function check(value: unknown, schema: Schema, path: string, errors: string[]): void {
   if (schema.$ref === QUANTITY) {
-    if (!QUANTITY_TEXT.test(String(value))) faults.push(`${path}: ${JSON.stringify(value)} is no quantity`);
+    if (!QUANTITY_TEXT.test(String(value))) errors.push(`${path}: ${JSON.stringify(value)} is no quantity`);
     return;
   }
-  if (schema.$ref !== undefined) return check(value, SCHEMAS.definitions[schema.$ref]!, path, faults);
+  if (schema.$ref !== undefined) return check(value, SCHEMAS.definitions[schema.$ref]!, path, errors);
   const wanted = schema.format === "int-or-string" ? "int-or-string" : (schema.type ?? "object");
   if (!isOf(wanted, value)) {
-    faults.push(`${path}: ${JSON.stringify(value)} is no ${wanted}`);
+    errors.push(`${path}: ${JSON.stringify(value)} is no ${wanted}`);
     return;
   }
   if (Array.isArray(value)) {
-    for (const [i, item] of value.entries()) check(item, schema.items!, `${path}[${i}]`, faults);
-  } else if (typeof value === "object") checkObject(value as Fields, schema, path, faults);
+    for (const [i, item] of value.entries()) check(item, schema.items!, `${path}[${i}]`, errors);
+  } else if (typeof value === "object") checkObject(value as Fields, schema, path, errors);
 }
 
-function checkObject(value: Fields, schema: Schema, path: string, faults: string[]): void {
-  for (const name of schema.required ?? []) if (!(name in value)) faults.push(`${path}.${name}: is missing`);
+function checkObject(value: Fields, schema: Schema, path: string, errors: string[]): void {
+  for (const name of schema.required ?? []) if (!(name in value)) errors.push(`${path}.${name}: is missing`);
   for (const [name, each] of Object.entries(value)) {
     const of = schema.properties?.[name] ?? schema.additionalProperties;
-    if (of === undefined) faults.push(`${path}.${name}: there is no such field`);
-    else check(each, of, `${path}.${name}`, faults);
+    if (of === undefined) errors.push(`${path}.${name}: there is no such field`);
+    else check(each, of, `${path}.${name}`, errors);
   }
 }
 

@@ -1,5 +1,5 @@
-// docs/kubernetes.md on a real API server. Takes minutes, so only where it is asked for: LOADSWARM_KUBERNETES_TOOLS names the
-// folder into which tools.sh has built what it takes.
+// Runs the steps of docs/kubernetes.md on a real API server. That takes minutes, so the test runs only if
+// LOADSWARM_KUBERNETES_TOOLS names the folder into which tools.sh has built the programs.
 
 import { describe, it } from "node:test";
 import { Cluster, clusterMissing } from "./cluster.ts";

@@ -1,11 +1,11 @@
-// docs/kubernetes.md walked through on a real API server with 200 nodes that KWOK plays.
+// Follows docs/kubernetes.md on a real API server with 200 nodes that KWOK simulates.
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { loadswarm } from "../support/cli.ts";
-import { Cluster, type Said } from "./cluster.ts";
+import { Cluster, type CommandResult } from "./cluster.ts";
 import { type Fields, K8S } from "./manifest.ts";
 
 const NODES = 200;
@@ -30,11 +30,11 @@ export class WalkThrough {
   }
 
   /** Runs a command and expects it to succeed or to be refused. */
-  #type(line: string, expected: "done" | "refused" = "done"): Said {
+  #type(line: string, expected: "done" | "refused" = "done"): CommandResult {
     const [program, ...args] = line.split(" ") as ["kubectl" | "helm", ...string[]];
-    const said = this.#cluster[program](...args);
-    assert.equal(said.code === 0 ? "done" : "refused", expected, `${line}: ${said.text}`);
-    return said;
+    const result = this.#cluster[program](...args);
+    assert.equal(result.code === 0 ? "done" : "refused", expected, `${line}: ${result.text}`);
+    return result;
   }
 
   async #until(what: string, look: () => boolean): Promise<void> {
@@ -56,7 +56,7 @@ export class WalkThrough {
     return this.#pods(selector, namespace).filter(isReady).length;
   }
 
-  /** The pool has nodes of 16 cores in three zones. Three more nodes are outside the pool. */
+  /** Creates a pool of 16-core nodes in three zones, and three more nodes outside the pool. */
   async #nodes(): Promise<void> {
     const nodes = Array.from({ length: NODES + 3 }, (_, i) => ({
       apiVersion: "v1",
@@ -85,20 +85,20 @@ export class WalkThrough {
     });
   }
 
-  /** The key, and everything else. */
+  /** Creates the swarm key and applies the default overlay. */
   async #install(): Promise<void> {
     const key = join(this.#cluster.folder, "swarm.key");
     await loadswarm("keygen", "--out", key);
     this.#type(`kubectl apply --server-side --validate=strict -f ${K8S}/base/namespace.yaml`);
     this.#type(`kubectl -n loadswarm create secret generic loadswarm-swarm-key --from-file=swarm.key=${key}`);
-    const said = this.#type(`kubectl apply --server-side --validate=strict -k ${K8S}`);
-    assert.doesNotMatch(said.text, /warn/i);
+    const result = this.#type(`kubectl apply --server-side --validate=strict -k ${K8S}`);
+    assert.doesNotMatch(result.text, /warn/i);
     for (const overlay of ["deployment", "dev"]) {
       this.#type(`kubectl apply --server-side --validate=strict --dry-run=server -k ${K8S}/overlays/${overlay}`);
     }
   }
 
-  /** One agent per node of the pool. */
+  /** Checks that every node of the pool has one agent. */
   async #placement(): Promise<void> {
     await this.#until(`${NODES} agents are ready`, () => this.#ready() === NODES);
     this.#type("kubectl -n loadswarm get daemonset,deployment,poddisruptionbudget");
@@ -121,7 +121,7 @@ export class WalkThrough {
     return items.flatMap((slice) => slice["endpoints"] as Fields[]).length;
   }
 
-  /** More agents, in both ways. */
+  /** Adds agents by scaling the Deployment and by labelling a node. */
   async #scaling(): Promise<void> {
     this.#type("kubectl -n loadswarm scale deployment/loadswarm-extra --replicas=50");
     await this.#until("50 more agents are ready", () => this.#ready("app.kubernetes.io/component=extra") === 50);
@@ -136,7 +136,7 @@ export class WalkThrough {
     await this.#until(`${NODES} again`, () => this.#pods("app.kubernetes.io/component=agent").length === NODES);
   }
 
-  /** What is refused. */
+  /** Checks that the API server refuses a privileged pod, a misspelt field and access by the agents' account. */
   #refusals(): void {
     const pod = {
       apiVersion: "v1",
@@ -167,7 +167,7 @@ export class WalkThrough {
     writeFileSync(join(this.#cluster.folder, name), JSON.stringify(object));
   }
 
-  /** A node is drained: the DaemonSet's pod stays, the extra one moves. */
+  /** Drains a node and checks that the extra agent on it moves elsewhere. */
   async #draining(): Promise<void> {
     const { spec } = this.#pods("app.kubernetes.io/component=extra")[0] as Fields;
     const node = spec["nodeName"] as string;
@@ -181,7 +181,7 @@ export class WalkThrough {
     this.#type(`kubectl uncordon ${node}`);
   }
 
-  /** Helm: the same in a namespace of its own, as a Deployment. */
+  /** Installs, upgrades and removes the chart as a Deployment in a second namespace. */
   async #helm(): Promise<void> {
     const namespace = {
       apiVersion: "v1",
@@ -202,7 +202,7 @@ export class WalkThrough {
     this.#type("kubectl delete namespace second --timeout=120s");
   }
 
-  /** Clean-up, and the overlay without a DaemonSet. */
+  /** Removes the default overlay, then installs, scales and upgrades the overlay without a DaemonSet. */
   async #deployment(): Promise<void> {
     this.#type(`kubectl delete -k ${K8S} --timeout=240s`);
     this.#type(`kubectl apply --server-side --validate=strict -k ${K8S}/overlays/deployment`);
@@ -216,7 +216,7 @@ export class WalkThrough {
     this.#type("kubectl get all --all-namespaces -l app.kubernetes.io/part-of=loadswarm");
   }
 
-  /** A rolling upgrade: a tenth of the agents at a time. */
+  /** Checks that a rolling upgrade replaces at most a tenth of the agents at a time. */
   async #upgrade(): Promise<void> {
     this.#type("kubectl -n loadswarm set image deployment/loadswarm agent=loadswarm:0.1.1");
     const isNew = ({ spec }: Fields) => spec.containers[0].image === "loadswarm:0.1.1";

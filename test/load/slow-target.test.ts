@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { Capacity } from "../../node/core/control/capacity.ts";
 import { ArrivalRateLoad } from "../../node/load/executors/arrival-rate.ts";
 import type { InFlight } from "../../node/load/executors/scenario.ts";
-import { IN_FLIGHT_PER_WORKER } from "../../node/load/limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../node/load/recording/arena.ts";
 import { RunDiagnosis } from "../../node/load/recording/diagnosis.ts";
 import { shapeOf } from "../../node/load/recording/shape.ts";
@@ -79,7 +79,7 @@ test("reaching maxVUs because of a slow target changes neither the agent's weigh
 test("reaching the worker's in-flight limit makes the agent the bottleneck, but does not lower its weight", () => {
   const { weights: found, reasons, verdicts } = weights(null, 1);
   assert.deepEqual([found, reasons], [[], ["no_connection"]]);
-  assert.ok(RATE * SECONDS > IN_FLIGHT_PER_WORKER && verdicts.has("bottleneck"));
+  assert.ok(RATE * SECONDS > MAX_IN_FLIGHT_PER_WORKER && verdicts.has("bottleneck"));
 });
 
 test("a thread that is late for its arrivals lowers the agent's weight, whatever the target does", () => {

@@ -17,7 +17,7 @@ const engine = new LoadEngine({
   clockBaseMs: CLOCK_BASE_MS,
   guard: { loopbackOnly: true },
   onSnapshot: ({ totals }) => report({ late: totals.scenarios[0]!.dropped[0]! }),
-  onFault: (error) => {
+  onError: (error) => {
     throw error;
   },
 });

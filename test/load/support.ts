@@ -125,7 +125,7 @@ export function startEngine(more: Partial<EngineOptions> = {}, spawn?: SpawnWork
         snapshots.push(snapshot);
         if (snapshot.done) resolve(snapshot);
       },
-      onFault: (error) => engineErrors.push(error),
+      onError: (error) => engineErrors.push(error),
       ...more,
     },
     spawn,

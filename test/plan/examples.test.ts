@@ -9,7 +9,7 @@ import { parsePlan } from "../../node/plan/parse.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
 import { csvReferences } from "../../node/plan/schema/data.ts";
 import { protoPaths } from "../../node/plan/schema/protos.ts";
-import { formatFaults } from "../../node/plan/syntax/diagnostics.ts";
+import { formatDiagnostics } from "../../node/plan/syntax/diagnostics.ts";
 import { render as planJsonSchema } from "../docs/plan-schema-page.ts";
 
 const EXAMPLES = new URL("../../examples/", import.meta.url);
@@ -26,7 +26,7 @@ for (const file of FILES) {
 
   test(`${file} is valid and the files it refers to exist`, () => {
     const result = parsePlan(text);
-    assert.ok(result.ok, result.ok ? "" : formatFaults(file, result.faults));
+    assert.ok(result.ok, result.ok ? "" : formatDiagnostics(file, result.faults));
     const references = csvReferences(result.document);
     for (const { csv } of references) assert.ok(existsSync(new URL(csv, EXAMPLES)), csv);
     const protos = protoPaths(result.document);

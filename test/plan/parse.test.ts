@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
-import { formatFaults } from "../../node/plan/syntax/diagnostics.ts";
+import { formatDiagnostics } from "../../node/plan/syntax/diagnostics.ts";
 import type { RequestStep, Plan } from "../../node/plan/types.ts";
 import { HEAD, errorsOf, flow, plan } from "./plan-text.ts";
 
 function parsed(text: string, options?: ParseOptions): Plan {
   const result = parsePlan(text, options);
-  assert.ok(result.ok, result.ok ? "" : formatFaults("plan", result.faults));
+  assert.ok(result.ok, result.ok ? "" : formatDiagnostics("plan", result.faults));
   return result.plan;
 }
 

@@ -95,7 +95,7 @@ export class Naive implements Machine {
       case "publish":
         this.#run = { spec: specOf(input, this.#self, localMs), control: controlOf(this.#self, localMs + 2000) };
         return [
-          { kind: "answer", token: input.token, reply: published(this.#run) },
+          { kind: "reply", token: input.token, reply: published(this.#run) },
           ...this.#broadcastRun(),
           ...this.#assign(),
         ];

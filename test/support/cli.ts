@@ -1,4 +1,4 @@
-// The command line as a user runs it: a process of its own, its output and its exit code.
+// Runs the command line as a user does, in a separate process, and returns its output and exit code.
 
 import { spawn } from "node:child_process";
 import { mkdtempSync } from "node:fs";
@@ -15,14 +15,14 @@ export interface Finished {
   readonly stderr: string;
 }
 
-/** As `npm run -s loadswarm -- ARGS` in the repository's root. */
+/** Runs the equivalent of `npm run -s loadswarm -- ARGS` in the repository's root. */
 export function loadswarm(...args: string[]): Promise<Finished> {
   return finished(
     spawn(process.execPath, [MAIN, ...args], { cwd: ROOT, env: environment(), stdio: ["ignore", "pipe", "pipe"] }),
   );
 }
 
-/** A line of shell in the repository's root. */
+/** Runs a shell command in the repository's root. */
 export function shell(line: string): Promise<Finished> {
   return finished(spawn("bash", ["-c", line], { cwd: ROOT, env: environment(), stdio: ["ignore", "pipe", "pipe"] }));
 }

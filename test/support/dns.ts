@@ -1,27 +1,29 @@
-// A name server on one address: one name with as many addresses as you like, as a cluster's DNS has for a headless Service.
+// Implements a DNS server for one name with any number of addresses, as a cluster has for a headless Service.
 
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { type AddressInfo, createServer, isIPv6, type Server, type Socket as Connection } from "node:net";
 
-/** What a client without EDNS takes in a datagram; more, and it asks again by TCP (RFC 1035, 4.2.1). */
+/**
+ * A client without EDNS accepts this many bytes in a datagram, and repeats the query by TCP for more (RFC 1035, 4.2.1).
+ */
 const DATAGRAM_BYTES = 512;
 const HEADER_BYTES = 12;
-/** A port that is free for connections may be somebody's for datagrams. */
+/** Binding is retried because a free TCP port may be in use for UDP. */
 const TRIES = 10;
 const TYPE_A = 1;
 const TYPE_AAAA = 28;
 const TTL_S = 5;
-/** Of a record, without its address. */
+/** A resource record has this many bytes before its address. */
 const RECORD_BYTES = 12;
 
 export class NameServer {
   readonly port: number;
-  /** Questions that came, by how they came. */
+  /** The server counts the queries that it received, by transport. */
   readonly asked = { udp: 0, tcp: 0 };
-  /** What the name resolves to now. */
+  /** The name currently resolves to these addresses. */
   addresses: readonly string[] = [];
-  /** Not to answer at all. */
+  /** While this is true, the server does not respond. */
   silent = false;
   readonly #name: string;
   readonly #udp: Socket;
@@ -34,12 +36,12 @@ export class NameServer {
     this.#tcp = tcp;
     udp.on("message", (question, from) => {
       this.asked.udp++;
-      if (!this.silent) udp.send(this.#answer(question, DATAGRAM_BYTES), from.port, from.address);
+      if (!this.silent) udp.send(this.#respond(question, DATAGRAM_BYTES), from.port, from.address);
     });
     tcp.on("connection", (connection) => this.#serve(connection));
   }
 
-  /** Port 0 is any that is free, for datagrams and connections alike. @throws EADDRINUSE, EACCES */
+  /** Starts the server. With port 0 it picks a port that is free for both UDP and TCP. */
   static async start(name: string, ip: string, port = 0): Promise<NameServer> {
     for (let tries = 1; ; tries++) {
       const tcp = createServer();
@@ -52,7 +54,7 @@ export class NameServer {
         await once(udp, "listening");
         return new NameServer(name, bound, udp, tcp);
       } catch (error) {
-        // A socket that is left open would keep the process of the test for good.
+        // A socket that stayed open would keep the test process from exiting.
         tcp.close();
         udp.close();
         const isTaken = (error as NodeJS.ErrnoException).code === "EADDRINUSE";
@@ -74,45 +76,48 @@ export class NameServer {
       received = Buffer.concat([received, chunk]);
       while (received.length >= 2 && received.length >= 2 + received.readUInt16BE(0)) {
         const end = 2 + received.readUInt16BE(0);
-        const answer = this.#answer(received.subarray(2, end), 65_535);
+        const response = this.#respond(received.subarray(2, end), 65_535);
         received = received.subarray(end);
         this.asked.tcp++;
         const length = Buffer.alloc(2);
-        length.writeUInt16BE(answer.length);
-        if (!this.silent) connection.write(Buffer.concat([length, answer]));
+        length.writeUInt16BE(response.length);
+        if (!this.silent) connection.write(Buffer.concat([length, response]));
       }
     });
   }
 
-  /** RFC 1035, 4.1: the question once more, then every address that it asks for, or as the flags say none. */
-  #answer(question: Buffer, limitBytes: number): Buffer {
+  /**
+   * Builds a response that repeats the question and lists the matching addresses, or is marked as truncated (RFC 1035,
+   * 4.1).
+   */
+  #respond(question: Buffer, limitBytes: number): Buffer {
     const { name, type, end } = questionOf(question);
     const known = name === this.#name;
     const records = known
       ? this.addresses.filter((address) => type === (isIPv6(address) ? TYPE_AAAA : TYPE_A)).map(bytesOf)
       : [];
     const sizeBytes = records.reduce((sum, { length }) => sum + RECORD_BYTES + length, end);
-    const isCut = sizeBytes > limitBytes;
-    const answer = Buffer.alloc(isCut ? end : sizeBytes);
-    question.copy(answer, 0, 0, end);
-    const [authoritative, cut, noSuchName] = [0x0400, isCut ? 0x0200 : 0, known ? 0 : 3];
-    answer.writeUInt16BE(0x8000 | (question.readUInt16BE(2) & 0x0100) | authoritative | cut | noSuchName, 2);
-    answer.writeUInt16BE(1, 4);
-    answer.writeUInt16BE(isCut ? 0 : records.length, 6);
-    answer.writeUInt32BE(0, 8);
-    if (isCut) return answer;
+    const isTruncated = sizeBytes > limitBytes;
+    const response = Buffer.alloc(isTruncated ? end : sizeBytes);
+    question.copy(response, 0, 0, end);
+    const [authoritative, truncated, noSuchName] = [0x0400, isTruncated ? 0x0200 : 0, known ? 0 : 3];
+    response.writeUInt16BE(0x8000 | (question.readUInt16BE(2) & 0x0100) | authoritative | truncated | noSuchName, 2);
+    response.writeUInt16BE(1, 4);
+    response.writeUInt16BE(isTruncated ? 0 : records.length, 6);
+    response.writeUInt32BE(0, 8);
+    if (isTruncated) return response;
     let at = end;
     for (const address of records) {
-      // A pointer to the name in the question, the type, IN, TTL, the address.
-      answer.writeUInt16BE(0xc00c, at);
-      answer.writeUInt16BE(type, at + 2);
-      answer.writeUInt16BE(1, at + 4);
-      answer.writeUInt32BE(TTL_S, at + 6);
-      answer.writeUInt16BE(address.length, at + 10);
-      answer.set(address, at + RECORD_BYTES);
+      // A record has a pointer to the question's name, the type, the class IN, the TTL and the address.
+      response.writeUInt16BE(0xc00c, at);
+      response.writeUInt16BE(type, at + 2);
+      response.writeUInt16BE(1, at + 4);
+      response.writeUInt32BE(TTL_S, at + 6);
+      response.writeUInt16BE(address.length, at + 10);
+      response.set(address, at + RECORD_BYTES);
       at += RECORD_BYTES + address.length;
     }
-    return answer;
+    return response;
   }
 }
 
@@ -126,7 +131,7 @@ function questionOf(message: Buffer): { name: string; type: number; end: number 
   return { name: labels.join("."), type: message.readUInt16BE(at + 1), end: at + 5 };
 }
 
-/** RFC 4291, 2.2: of IPv6 in hexadecimal, with one `::` at most. */
+/** Converts an IPv4 address, or a hexadecimal IPv6 address with at most one `::` (RFC 4291, 2.2), to bytes. */
 function bytesOf(address: string): Uint8Array {
   if (!isIPv6(address)) return Uint8Array.from(address.split("."), Number);
   const [head, tail] = address.split("::").map((part) => (part === "" ? [] : part.split(":"))) as [string[], string[]?];

@@ -1,23 +1,23 @@
-// Whether a Prometheus has every sample that agents pushed.
+// Checks whether a Prometheus has every sample that the agents pushed.
 
 import { HEALTH_METERS } from "../../node/metrics/catalogue/meters.ts";
 import type { Prometheus, Result } from "./prometheus.ts";
 
 export interface Pushed {
-  /** When each agent pushed, seconds since the epoch, by instance. */
+  /** This maps each instance to the times of its pushes, in seconds since the epoch. */
   readonly pushes: ReadonlyMap<string, readonly number[]>;
-  /** Pushes that are not there at all, by instance and number. */
+  /** These pushes are missing entirely, and each is named by its instance and number. */
   readonly missing: readonly string[];
   readonly counters: number;
-  /** Samples that are not there although their push is. */
+  /** These samples are missing although their push arrived. */
   readonly gaps: readonly { readonly metric: Result["metric"]; readonly atS: number }[];
 }
 
 const timesOf = ({ values = [] }: Result): number[] => values.map(([at]) => at);
 
 /**
- * In the `windowS` seconds before `endS`. Every push has every counter, so each of them has to have a sample of every push
- * since its first one. (A counter that begins has a zero before its first value, which is no push of its own.)
+ * Looks for gaps in the `windowS` seconds before `endS`. Every push carries every counter, so a counter must have a
+ * sample for each push since its first. The zero before a new counter's first value is not a push.
  */
 export async function pushedInto(prometheus: Prometheus, windowS: number, endS: number): Promise<Pushed> {
   const over = (selector: string) => prometheus.query(`${selector}[${Math.ceil(windowS)}s]`, endS);
@@ -26,7 +26,7 @@ export async function pushedInto(prometheus: Prometheus, windowS: number, endS: 
   for (const series of await over(HEALTH_METERS.remoteWritePushes.name)) {
     const instance = series.metric["instance"]!;
     pushes.set(instance, timesOf(series));
-    // Pushes are numbered one by one.
+    // Pushes are numbered consecutively, so a skipped number is a missing push.
     let last = Number.NaN;
     for (const [, number] of series.values ?? []) {
       if (Number(number) > last + 1) missing.push(`${instance}: between ${last} and ${number}`);

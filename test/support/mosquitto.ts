@@ -1,4 +1,4 @@
-// A real MQTT broker, and somebody who listens to it.
+// Runs a real MQTT broker, and a subscriber that records what the broker receives.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -10,10 +10,10 @@ import { freePort } from "./nginx.ts";
 
 const BINARY = ["/usr/sbin/mosquitto", "/usr/local/sbin/mosquitto"].find((path) => existsSync(path));
 
-/** Why it cannot be used; null if it can. In CI that is a failure, elsewhere a visible skip. */
+/** This is the reason why Mosquitto cannot be used, or null if it can. Tests then skip, and in CI they fail. */
 export const mosquittoMissing = BINARY === undefined ? "mosquitto is not installed (apt-get install mosquitto)" : null;
 
-export interface Heard {
+export interface Received {
   readonly topic: string;
   readonly text: string;
   readonly qos: number;
@@ -31,7 +31,7 @@ export class Mosquitto implements AsyncDisposable {
     this.#process = process;
   }
 
-  /** Only this user may come in. */
+  /** Starts a broker that accepts only the given user. */
   static async start(username: string, password: string): Promise<Mosquitto> {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-mosquitto-"));
     const [port, passwords, configuration] = [
@@ -45,13 +45,13 @@ export class Mosquitto implements AsyncDisposable {
       `listener ${port} 127.0.0.1\nallow_anonymous false\npassword_file ${passwords}\nuser root\n`,
     );
     const broker = new Mosquitto(port, folder, spawn(BINARY!, ["-c", configuration], { stdio: "ignore" }));
-    while (!(await answers(port))) await new Promise((resolve) => setTimeout(resolve, 20));
+    while (!(await isListening(port))) await new Promise((resolve) => setTimeout(resolve, 20));
     return broker;
   }
 
-  /** Subscribes to everything; what is heard is added to the list that is given back. */
-  async listen(username: string, password: string): Promise<Heard[]> {
-    const heard: Heard[] = [];
+  /** Subscribes to all topics and returns a list that grows with every message. */
+  async listen(username: string, password: string): Promise<Received[]> {
+    const received: Received[] = [];
     const { promise, resolve } = Promise.withResolvers<void>();
     const socket = connect(this.port, "127.0.0.1");
     const parser = newParser();
@@ -60,7 +60,7 @@ export class Mosquitto implements AsyncDisposable {
         socket.write(generate({ cmd: "subscribe", messageId: 1, subscriptions: [{ topic: "#", qos: 0 }] }));
       if (packet.cmd === "suback") resolve();
       if (packet.cmd === "publish")
-        heard.push({ topic: packet.topic, text: String(packet.payload), qos: packet.qos, retain: packet.retain });
+        received.push({ topic: packet.topic, text: String(packet.payload), qos: packet.qos, retain: packet.retain });
     });
     socket.on("data", (bytes: Buffer) => void parser.parse(bytes));
     socket.on("error", () => {});
@@ -77,7 +77,7 @@ export class Mosquitto implements AsyncDisposable {
       }),
     );
     await promise;
-    return heard;
+    return received;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -88,7 +88,7 @@ export class Mosquitto implements AsyncDisposable {
   }
 }
 
-function answers(port: number): Promise<boolean> {
+function isListening(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1", () => {
       socket.destroy();

@@ -1,16 +1,19 @@
-// Hosts made of network namespaces: each agent gets an address of its own, and a router between them that can be told
-// to lose what it should carry. Linux, root, iproute2 and util-linux; nothing of it outlives the process for long.
+// Builds test hosts from network namespaces, each with its own address, around a router that can drop packets. It needs
+// Linux, root, iproute2 and util-linux.
 
 import { type ChildProcess, execFileSync, spawn, type SpawnOptions } from "node:child_process";
 import { existsSync } from "node:fs";
 
-/** The least time after which TCP sends again, as Linux has it by default. */
+/** This is Linux's default minimum retransmission timeout for TCP. */
 const RTO_MIN_MS = 200;
-/** Of one command that makes or removes something. */
+/** A command that creates or removes a namespace or a link may take this long. */
 const COMMAND_MS = 20_000;
-/** Names begin so, followed by the process that made them: whose process is gone, whoever comes next removes. */
+/**
+ * Namespace names have this prefix and their creator's process id, so that a later test can remove those of a dead
+ * process.
+ */
 const PREFIX = "lsw";
-/** 10.100.0.0/16 to 10.199.0.0/16: the first that this machine does not use. */
+/** The hosts get the first /16 between 10.100.0.0 and 10.199.0.0 that this machine does not use. */
 const FIRST_NETWORK = 100;
 const NETWORKS = 100;
 
@@ -19,19 +22,19 @@ export interface Host {
   readonly ip: string;
 }
 
-/** Where Debian keeps what only root uses, and not every root's PATH leads to. */
+/** Debian installs administrative programs in /usr/sbin, which may not be in the PATH. */
 const PATH = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
 
-/** Runs a command to its end. @throws with what it said on stderr */
+/** Runs a command and returns its stdout. It throws the command's stderr on failure. */
 export function execute(file: string, args: readonly string[], input = ""): string {
   const options = { input, env: { ...process.env, PATH }, timeout: COMMAND_MS };
   return execFileSync(file, args, { ...options, encoding: "utf8", stdio: ["pipe", "pipe", "pipe"] });
 }
 
-/** Why no namespaces can be made here; null if they can. */
+/** Returns the reason why network namespaces cannot be created, or null if they can. */
 export function netnsMissing(): string | null {
-  if (process.platform !== "linux") return "network namespaces are Linux's";
-  if (process.getuid?.() !== 0) return "network namespaces want root";
+  if (process.platform !== "linux") return "network namespaces need Linux";
+  if (process.getuid?.() !== 0) return "network namespaces need root";
   const name = `${PREFIX}${process.pid}-probe`;
   try {
     execute("nsenter", ["--version"]);
@@ -44,10 +47,10 @@ export function netnsMissing(): string | null {
   }
 }
 
-/** One network of hosts around a router, all of it in namespaces; this process stands outside, at `outside`. */
+/** This is one network of hosts around a router, all in namespaces. The test process stays outside it. */
 export class Netns {
   readonly hosts: readonly Host[];
-  /** The address of this process's own namespace on that network: where a target that everybody reaches listens. */
+  /** The hosts reach the test process at this address, so a target listens here. */
   readonly outside: string;
   readonly #prefix = `${PREFIX}${process.pid}`;
   readonly #rtoMin: string;
@@ -55,7 +58,7 @@ export class Netns {
   readonly #onExit = (): void => this.close();
   readonly #onSignal = (): never => process.exit(1);
 
-  /** `slower`: that much longer does TCP wait before it sends again, for processes whose time passes so much more slowly. */
+  /** `slower` multiplies TCP's minimum retransmission timeout, for processes that run in slowed time. */
   constructor(hosts: number, slower = 1) {
     this.#rtoMin = `${Math.round(RTO_MIN_MS * slower)}ms`;
     removeLeftovers();
@@ -66,17 +69,17 @@ export class Netns {
     this.hosts = Array.from({ length: hosts }, (_, i) => this.#makeHost(network, i + 1));
   }
 
-  /** Runs a command on the router, to its end. */
+  /** Runs a command on the router and waits for it. */
   onRouter(file: string, args: readonly string[], input?: string): string {
     return execute("nsenter", [`--net=/run/netns/${this.#prefix}-router`, file, ...args], input);
   }
 
-  /** Runs a command on a host, to its end. */
+  /** Runs a command on a host and waits for it. */
   on(host: Host, file: string, args: readonly string[], input?: string): string {
     return execute("nsenter", [`--net=/run/netns/${host.name}`, file, ...args], input);
   }
 
-  /** Starts a process on a host; it is killed with this process, however that ends, and even if it is stopped. */
+  /** Starts a process on a host. The kernel kills it when the test process ends, even if it is stopped. */
   spawn(host: Host, file: string, args: readonly string[], options: SpawnOptions): ChildProcess {
     const guarded = ["setpriv", "--pdeathsig", "KILL", file, ...args];
     const child = spawn("nsenter", [`--net=/run/netns/${host.name}`, ...guarded], options);
@@ -85,7 +88,7 @@ export class Netns {
     return child;
   }
 
-  /** Kills what runs on the hosts, and removes them. */
+  /** Kills the processes on the hosts and removes the namespaces. */
   close(): void {
     process.off("exit", this.#onExit).off("SIGINT", this.#onSignal).off("SIGTERM", this.#onSignal);
     for (const child of this.#children) child.kill("SIGKILL");
@@ -95,7 +98,7 @@ export class Netns {
     );
   }
 
-  /** @returns the second number of the network's addresses */
+  /** Creates the router and returns the second byte of the network's addresses. */
   #makeRouter(): number {
     const router = `${this.#prefix}-router`;
     batch(null, [
@@ -112,7 +115,8 @@ export class Netns {
       execute("ip", ["addr", "add", ours, "dev", this.#prefix]);
       batch(router, [`addr add ${routers}/30 dev outside`]);
       try {
-        // Fails if another process took the same network since we looked: then the next one.
+        // Adding the route fails if another process took the same network meanwhile, and the loop then tries the next
+        // one.
         execute("ip", ["route", "add", `10.${network}.0.0/16`, "via", routers, "rto_min", this.#rtoMin]);
         return network;
       } catch {
@@ -154,7 +158,7 @@ function namespaces(): string[] {
     .filter((name) => name.startsWith(PREFIX));
 }
 
-/** What an earlier process left that could not clean up: it was killed. */
+/** Removes the namespaces of earlier test processes that were killed before they could clean up. */
 function removeLeftovers(): void {
   const byPrefix = Map.groupBy(namespaces(), (name) => name.split("-")[0]!);
   for (const [prefix, names] of byPrefix) {
@@ -168,7 +172,7 @@ function remove(prefix: string, names: readonly string[]): void {
       if (pid !== "") killed(Number(pid));
     }
   }
-  // The route goes with the link at once; with the namespace alone it would go some time later.
+  // Deleting the link removes its route at once, whereas deleting only the namespace would remove it later.
   if (existsSync(`/sys/class/net/${prefix}`)) execute("ip", ["link", "del", prefix]);
   batch(
     null,
@@ -180,6 +184,6 @@ function killed(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch {
-    // It was gone already.
+    // The process has already exited.
   }
 }

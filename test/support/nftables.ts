@@ -1,8 +1,8 @@
-// Faults of the network, as rules on the router of a Netns: partitions, loss, and the way into the hosts' loopback.
+// Injects partitions and packet loss as nftables rules on the router of a Netns, and forwards ports into its hosts.
 
 import { execute, type Host, type Netns } from "./netns.ts";
 
-/** Why nftables cannot be used; null if it can. */
+/** Returns the reason why nftables cannot be used, or null if it can. */
 export function nftMissing(): string | null {
   try {
     execute("nft", ["list", "tables"]);
@@ -13,17 +13,17 @@ export function nftMissing(): string | null {
 }
 
 export interface PartitionOptions {
-  /** Only what earlier groups send to later ones is lost. */
+  /** With this, only the packets from earlier groups to later groups are lost. */
   readonly oneWay?: boolean;
-  /** `drop`: packets vanish, as behind a broken switch. `reject`: connections are reset, as by a firewall. */
+  /** With `drop`, packets vanish as behind a broken switch. With `reject`, connections are reset as by a firewall. */
   readonly style?: "drop" | "reject";
 }
 
 const TABLE = "inet chaos";
-/** Replaces whatever was there before, in one transaction. */
+/** Starting a script with these commands replaces the earlier rules in the same transaction. */
 const CLEAR = `add table ${TABLE}\ndelete table ${TABLE}\n`;
 
-/** What the router does to packets between hosts. What goes to and comes from outside is never touched. */
+/** The firewall filters packets between hosts. It never touches traffic to or from the test process. */
 export class Firewall {
   readonly #net: Netns;
 
@@ -31,7 +31,7 @@ export class Firewall {
     this.#net = net;
   }
 
-  /** Hosts in different groups do not hear each other any more. */
+  /** Partitions the network, so that hosts in different groups cannot reach each other. */
   partition(groups: readonly (readonly Host[])[], { oneWay = false, style = "drop" }: PartitionOptions = {}): void {
     const verdict = style === "drop" ? "drop" : "meta l4proto tcp reject with tcp reset";
     const rules = groups.flatMap((from, i) =>
@@ -42,7 +42,7 @@ export class Firewall {
     this.#apply(rules);
   }
 
-  /** Of every hundred packets between hosts, so many are lost, by chance. */
+  /** Drops the given percentage of the packets between hosts at random. */
   loss(percent: number): void {
     const all = setOf(this.#net.hosts);
     this.#apply([`ip saddr ${all} ip daddr ${all} numgen random mod 100 < ${percent} counter drop`]);
@@ -52,7 +52,7 @@ export class Firewall {
     this.#net.onRouter("nft", ["-f", "-"], CLEAR);
   }
 
-  /** Packets lost since the last change: none means that nothing was cut. */
+  /** Returns the number of packets lost since the rules last changed. Zero means that the rules had no effect. */
   lost(): number {
     const listed = this.#net.onRouter("nft", ["list", "table", ...TABLE.split(" ")]);
     return [...listed.matchAll(/counter packets (\d+)/g)].reduce((sum, [, packets]) => sum + Number(packets), 0);

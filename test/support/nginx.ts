@@ -1,4 +1,4 @@
-// nginx as the target that nobody here wrote: its access log is the judge.
+// Runs nginx as an independent target, whose access log shows what really arrived.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -8,21 +8,23 @@ import { join } from "node:path";
 
 const BINARY = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].find((path) => existsSync(path));
 
-/** Why nginx cannot be used; null if it can. In CI that is a failure, elsewhere a visible skip. */
+/** This is the reason why nginx cannot be used, or null if it can. Tests then skip, and in CI they fail. */
 export const nginxMissing = BINARY === undefined ? "nginx is not installed (apt-get install nginx)" : null;
 
 export interface LogLine {
-  /** Seconds since the epoch, when the answer was complete. */
+  /** The response was complete at this time, in seconds since the epoch. */
   readonly at: number;
   readonly uri: string;
   readonly status: number;
-  /** As "HTTP/1.1", "HTTP/2.0". */
+  /** The protocol is "HTTP/1.1" or "HTTP/2.0". */
   readonly protocol: string;
 }
 
-/** What else it listens on, for tests of HTTP/2. All of it asks for another connection after so many requests. */
+/**
+ * These options add TLS and HTTP/2 ports, on which nginx closes a connection after `requestsPerConnection` requests.
+ */
 export interface SecureOptions {
-  /** PEM. */
+  /** The key and the certificate are in PEM format. */
   readonly key: string;
   readonly certificate: string;
   readonly requestsPerConnection: number;
@@ -30,7 +32,10 @@ export interface SecureOptions {
 
 export class Nginx {
   readonly url: string;
-  /** HTTP/2 without TLS, HTTP/2 or 1.1 with TLS, HTTP/1.1 only with TLS; nothing listens there unless it was asked for. */
+  /**
+   * These URLs serve HTTP/2 without TLS, both versions with TLS, and only HTTP/1.1 with TLS. They work only with
+   * `SecureOptions`.
+   */
   readonly h2c: string;
   readonly h2: string;
   readonly https: string;
@@ -56,7 +61,7 @@ export class Nginx {
       stdio: "ignore",
     });
     const nginx = new Nginx(folder, ports, child);
-    await nginx.#answers();
+    await nginx.#waitUntilReady();
     return nginx;
   }
 
@@ -77,7 +82,7 @@ export class Nginx {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  async #answers(): Promise<void> {
+  async #waitUntilReady(): Promise<void> {
     for (let tries = 0; ; tries++) {
       try {
         await fetch(`${this.url}/ready`);
@@ -90,7 +95,7 @@ export class Nginx {
   }
 }
 
-/** One worker, every request logged at once, connections kept for as long as the test lasts. */
+/** Configures one worker that logs every request at once and keeps connections open for the whole test. */
 function configuration(folder: string, port: number, more: string): string {
   return `
     worker_processes 1;
@@ -98,8 +103,8 @@ function configuration(folder: string, port: number, more: string): string {
     error_log ${folder}/error.log;
     events { worker_connections 4096; }
     http {
-      log_format judge '$msec $request_uri $status $server_protocol';
-      access_log ${folder}/access.log judge;
+      log_format timed '$msec $request_uri $status $server_protocol';
+      access_log ${folder}/access.log timed;
       client_body_temp_path ${folder}/body;
       proxy_temp_path ${folder}/proxy;
       fastcgi_temp_path ${folder}/fastcgi;
@@ -126,7 +131,7 @@ function secureServers(folder: string, [, h2c, h2, https]: readonly number[], se
       server { listen 127.0.0.1:${https} ssl backlog=4096; ${common} }`;
 }
 
-/** A port that was free a moment ago. */
+/** Returns a port that was free a moment ago. */
 export async function freePort(): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

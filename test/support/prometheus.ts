@@ -1,4 +1,4 @@
-// A real Prometheus as the receiver that nobody here wrote.
+// Runs a real Prometheus as a remote write receiver.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -6,20 +6,23 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "./nginx.ts";
 
-/** Debian's is 2.42, which speaks remote write 1.0 only; `PROMETHEUS=/path/to/prometheus` chooses another one. */
+/**
+ * Debian's Prometheus 2.42 speaks only remote write 1.0. Set `PROMETHEUS` to the path of another binary to test that
+ * one.
+ */
 const PLACES = [process.env["PROMETHEUS"] ?? "", "/usr/bin/prometheus", "/usr/local/bin/prometheus"];
 const BINARY = PLACES.find((path) => existsSync(path));
 
-/** Why Prometheus cannot be used; null if it can. In CI that is a failure, elsewhere a visible skip. */
+/** This is the reason why Prometheus cannot be used, or null if it can. Tests then skip, and in CI they fail. */
 export const prometheusMissing =
   BINARY === undefined ? "Prometheus is not installed (apt-get install prometheus)" : null;
 
 export interface Result {
   readonly metric: Readonly<Record<string, string>>;
-  /** [seconds since the epoch, value]; a native histogram has none. */
+  /** A sample is a time in seconds since the epoch and a value. A native histogram has no such sample. */
   readonly value?: readonly [number, string];
   readonly values?: readonly (readonly [number, string])[];
-  /** Of native histograms over time. */
+  /** A range query returns native histograms in this field. */
   readonly histograms?: readonly unknown[];
 }
 
@@ -43,7 +46,7 @@ export class Prometheus {
     return prometheus;
   }
 
-  /** On the same port, with the same data. */
+  /** Starts Prometheus again on the same port and with the same data. */
   async restart(): Promise<void> {
     const flags = [
       `--config.file=${this.#folder}/prometheus.yml`,
@@ -56,16 +59,16 @@ export class Prometheus {
     this.#process = spawn(BINARY!, flags, { stdio: "ignore" });
     for (let tries = 0; ; tries++) {
       const ready = await fetch(`${this.url}/-/ready`).then(
-        (answer) => answer.ok,
+        (response) => response.ok,
         () => false,
       );
       if (ready) return;
-      if (tries === 200 || this.#process.exitCode !== null) throw new Error("Prometheus does not come up");
+      if (tries === 200 || this.#process.exitCode !== null) throw new Error("Prometheus did not start");
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   }
 
-  /** SIGKILL: connections break, nothing is flushed but the write-ahead log. */
+  /** Kills Prometheus with SIGKILL, so that connections break and only the write-ahead log survives. */
   async kill(): Promise<void> {
     await this.#end("SIGKILL");
   }
@@ -75,24 +78,29 @@ export class Prometheus {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  /** The value now, or at `at` (seconds since the epoch), of each series of the result. Throws what Prometheus says. */
+  /**
+   * Runs an instant query at `at` in seconds since the epoch, or now. It throws Prometheus's error message on failure.
+   */
   async query(query: string, at: number | null = null): Promise<Result[]> {
-    return this.#ask("query", { query, ...(at === null ? {} : { time: String(at) }) });
+    return this.#request("query", { query, ...(at === null ? {} : { time: String(at) }) });
   }
 
   async range(query: string, start: number, end: number, step: number): Promise<Result[]> {
-    return this.#ask("query_range", { query, start: String(start), end: String(end), step: String(step) });
+    return this.#request("query_range", { query, start: String(start), end: String(end), step: String(step) });
   }
 
-  /** A query whose result is one number; NaN if there is none. */
+  /** Runs a query whose result is one number, and returns NaN if the result is empty. */
   async number(query: string, at: number | null = null): Promise<number> {
     const [first] = await this.query(query, at);
     return Number(first?.value?.[1] ?? Number.NaN);
   }
 
-  async #ask(path: string, parameters: Record<string, string>): Promise<Result[]> {
-    const answer = await fetch(`${this.url}/api/v1/${path}`, { method: "POST", body: new URLSearchParams(parameters) });
-    const body = (await answer.json()) as { status: string; error?: string; data: { result: Result[] } };
+  async #request(path: string, parameters: Record<string, string>): Promise<Result[]> {
+    const response = await fetch(`${this.url}/api/v1/${path}`, {
+      method: "POST",
+      body: new URLSearchParams(parameters),
+    });
+    const body = (await response.json()) as { status: string; error?: string; data: { result: Result[] } };
     if (body.status !== "success") throw new Error(`${body.error} in ${parameters["query"]}`);
     return body.data.result;
   }

@@ -1,10 +1,10 @@
-// What a plan carries of .proto files that only a test knows.
+// Builds the protobuf descriptor that a plan carries, from .proto files that exist only in a test.
 
 import { descriptorOf } from "../../node/cli/plan-loading/proto-descriptor.ts";
 import { type Files, readProtos } from "../../node/cli/plan-loading/proto-files.ts";
 import type { Descriptor } from "../../node/plan/types.ts";
 
-/** A disk of these files, by path below /plans. */
+/** Returns an in-memory file system that has these files below /plans. */
 export function diskOf(texts: Readonly<Record<string, string>>): Files {
   const byPath = new Map(Object.entries(texts).map(([path, text]) => [`/plans/${path}`, text]));
   return { read: (file) => byPath.get(file)!, find: (file) => (byPath.has(file) ? file : null) };

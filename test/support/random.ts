@@ -1,6 +1,6 @@
-// Seeded randomness for property tests: the same seed, the same test, on every machine.
+// Provides seeded randomness, so that a property test gives the same result on every machine.
 
-/** Marsaglia's xorshift32 (2003), started away from its fixed point 0. */
+/** This is Marsaglia's xorshift32 generator (2003), seeded away from its fixed point 0. */
 export class Random {
   #state: number;
 
@@ -9,7 +9,7 @@ export class Random {
     for (let i = 0; i < 8; i++) this.next();
   }
 
-  /** 0 <= x < 1. */
+  /** Returns a number that is at least 0 and below 1. */
   next(): number {
     let x = this.#state;
     x ^= x << 13;
@@ -19,9 +19,9 @@ export class Random {
     return this.#state / 2 ** 32;
   }
 
-  /** Whole number, least <= n <= most. */
-  integer(least: number, most: number): number {
-    return least + Math.floor(this.next() * (most - least + 1));
+  /** Returns an integer between the two bounds, including both. */
+  integer(min: number, max: number): number {
+    return min + Math.floor(this.next() * (max - min + 1));
   }
 
   pick<T>(items: readonly T[]): T {
@@ -29,7 +29,7 @@ export class Random {
   }
 }
 
-/** Runs a property for seeds 1, 2 … `runs`; the error of one that fails names its seed. */
+/** Checks a property for the seeds 1 to `runs`. The error of a failure names its seed. */
 export function forSeeds(runs: number, property: (random: Random, seed: number) => void): void {
   for (let seed = 1; seed <= runs; seed++) {
     try {

@@ -1,4 +1,4 @@
-// A thread that does nothing but keep time: what it misses, the machine took from everybody.
+// Detects stalls of the whole machine with a thread that does nothing but run a timer.
 
 import { Worker } from "node:worker_threads";
 
@@ -16,14 +16,14 @@ const SOURCE = `
   }, ${TICK_MS});
 `;
 
-/** Seconds remembered. */
+/** The detector remembers the stalls of this many seconds. */
 const SECONDS = 3600;
 
-export class Metronome {
+export class StallDetector {
   readonly #memory = new SharedArrayBuffer(8 * SECONDS);
   readonly #worker = new Worker(SOURCE, { eval: true, workerData: { memory: this.#memory } });
 
-  /** The longest stall that began in this second of the Unix epoch, milliseconds. */
+  /** Returns the longest stall that began in the given second since the epoch. */
   worstMs(epochSecond: number): number {
     return new Float64Array(this.#memory)[Math.floor(epochSecond) % SECONDS]!;
   }

@@ -1,4 +1,4 @@
-// A real VictoriaMetrics as a receiver that knows neither native histograms nor remote write 2.0.
+// Runs a real VictoriaMetrics as a receiver that supports neither native histograms nor remote write 2.0.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
@@ -9,7 +9,7 @@ import type { Result } from "./prometheus.ts";
 
 const BINARY = ["/usr/bin/victoria-metrics", "/usr/local/bin/victoria-metrics"].find((path) => existsSync(path));
 
-/** Why it cannot be used; null if it can. In CI that is a failure, elsewhere a visible skip. */
+/** This is the reason why VictoriaMetrics cannot be used, or null if it can. Tests then skip, and in CI they fail. */
 export const victoriaMetricsMissing =
   BINARY === undefined ? "VictoriaMetrics is not installed (apt-get install victoria-metrics)" : null;
 
@@ -28,17 +28,17 @@ export class VictoriaMetrics {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-victoria-metrics-"));
     const port = await freePort();
     const listen = [`-httpListenAddr=127.0.0.1:${port}`, `-storageDataPath=${folder}`, "-loggerLevel=ERROR"];
-    // By default it answers as of half a minute ago, and rounds times.
+    // By default VictoriaMetrics hides the last half minute from queries and rounds their times.
     const fresh = ["-search.latencyOffset=0s", "-search.disableCache", "-memory.allowedBytes=64MiB"];
     const child = spawn(BINARY!, [...listen, ...fresh], { stdio: "ignore" });
     const victoria = new VictoriaMetrics(folder, port, child);
     for (let tries = 0; ; tries++) {
       const ready = await fetch(`${victoria.url}/health`).then(
-        (answer) => answer.ok,
+        (response) => response.ok,
         () => false,
       );
       if (ready) return victoria;
-      if (tries === 200 || child.exitCode !== null) throw new Error("VictoriaMetrics does not come up");
+      if (tries === 200 || child.exitCode !== null) throw new Error("VictoriaMetrics did not start");
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   }
@@ -49,18 +49,18 @@ export class VictoriaMetrics {
     rmSync(this.#folder, { recursive: true, force: true });
   }
 
-  /** The value at `at` (seconds since the epoch; now) of each series of the result. */
+  /** Runs an instant query at `at` in seconds since the epoch, or now. */
   async query(query: string, at: number | null = null): Promise<Result[]> {
-    // What has come within the last second is not searched until it is flushed.
+    // Queries do not see the samples of the last second until they are flushed.
     await fetch(`${this.url}/internal/force_flush`);
     const parameters = new URLSearchParams({ query, nocache: "1", ...(at === null ? {} : { time: String(at) }) });
-    const answer = await fetch(`${this.url}/api/v1/query`, { method: "POST", body: parameters });
-    const body = (await answer.json()) as { status: string; error?: string; data: { result: Result[] } };
+    const response = await fetch(`${this.url}/api/v1/query`, { method: "POST", body: parameters });
+    const body = (await response.json()) as { status: string; error?: string; data: { result: Result[] } };
     if (body.status !== "success") throw new Error(`${body.error} in ${query}`);
     return body.data.result;
   }
 
-  /** A query whose result is one number; NaN if there is none. */
+  /** Runs a query whose result is one number, and returns NaN if the result is empty. */
   async number(query: string, at: number | null = null): Promise<number> {
     const [first] = await this.query(query, at);
     return Number(first?.value?.[1] ?? Number.NaN);

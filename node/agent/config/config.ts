@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
-import { faultyAllowEntry, type GuardPolicy } from "../../load/base/guard.ts";
+import { allowEntryError, type GuardPolicy } from "../../load/base/guard.ts";
 import { type HostPort, parseHostPort } from "../../mesh/discovery.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { isOperator } from "../../wire/permit.ts";
@@ -186,7 +186,7 @@ function checkOperators(operators: readonly string[]): readonly string[] {
 
 /** Rejects an allow-list entry that can never match, so that the mistake shows at startup and not as a blocked run. */
 function checkAllowEntry(entry: string): void {
-  const problem = faultyAllowEntry(entry);
+  const problem = allowEntryError(entry);
   if (problem === null) return;
   throw new LoadswarmError(
     "CONFIG_INVALID",

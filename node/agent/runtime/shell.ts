@@ -160,7 +160,7 @@ export class Shell implements NetworkEvents {
         return this.#options.lease(effect.untilMs);
       case "assign":
         return this.#options.assign(effect.assignment);
-      case "answer": {
+      case "reply": {
         const pending = this.#pending.get(effect.token);
         this.#pending.delete(effect.token);
         return pending?.resolve(effect.reply);

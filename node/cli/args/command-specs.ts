@@ -9,7 +9,7 @@ import { PUSH } from "./push-options.ts";
 /** Agents listen for peers on loopback by default, because any other address requires a swarm key. */
 const LISTEN_DEFAULT = "127.0.0.1:7400";
 
-export const TABLES = {
+export const COMMAND_SPECS = {
   agent: {
     summary: "run one agent of a swarm until it is stopped",
     positionals: [],
@@ -424,4 +424,4 @@ export const TABLES = {
   },
 } as const satisfies Record<string, CommandSpec>;
 
-export type CommandName = keyof typeof TABLES;
+export type CommandName = keyof typeof COMMAND_SPECS;

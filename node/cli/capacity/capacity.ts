@@ -1,6 +1,6 @@
 // Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
-import { IN_FLIGHT_PER_WORKER } from "../../load/limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../load/limits.ts";
 import type { Demand } from "./demand.ts";
 
 export interface Machines {
@@ -136,7 +136,7 @@ function limitsOf(demand: Demand, machines: Machines, workers: number, agents: n
     limit(
       "iterations in flight of the load threads",
       share(demand.iterationsInFlight),
-      workers * IN_FLIGHT_PER_WORKER,
+      workers * MAX_IN_FLIGHT_PER_WORKER,
       "set: node/load/limits.ts",
     ),
     limit(

@@ -2,7 +2,7 @@
 
 import { type ErrorCode, LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import type { Fault } from "../../plan/types.ts";
+import type { Diagnostic } from "../../plan/types.ts";
 import { printable } from "../../summary/format.ts";
 import { whileAlive } from "./liveness-timeout.ts";
 
@@ -65,9 +65,9 @@ const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
 /** An agent rejected the request with a 4xx status. If the request was a plan, `faults` lists the plan's errors. */
 export class RefusedError extends LoadswarmError {
   readonly status: number;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly Diagnostic[];
 
-  constructor(base: string, status: number, message: string, hint: unknown, faults: readonly Fault[]) {
+  constructor(base: string, status: number, message: string, hint: unknown, faults: readonly Diagnostic[]) {
     const detail =
       typeof hint === "string" && hint !== "" ? printable(hint) : `This error came from the agent at ${base}.`;
     super(CODE_OF_STATUS[status] ?? "USAGE", printable(message), detail);
@@ -211,7 +211,7 @@ function parseObject(text: string): Record<string, unknown> | null {
   }
 }
 
-function diagnosticsOf(value: unknown): Fault[] {
+function diagnosticsOf(value: unknown): Diagnostic[] {
   if (!Array.isArray(value)) return [];
   return value.slice(0, 100).map((each) => ({
     path: printable(String(each?.path ?? "")),

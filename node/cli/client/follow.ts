@@ -2,7 +2,7 @@
 
 import { EXIT } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { exitCode, isOver, rateFault } from "../../summary/exit-code.ts";
+import { exitCode, hasEnded, whyRateNotMet } from "../../summary/exit-code.ts";
 import type { Io } from "../io.ts";
 import { checkOutputs, type OutputOptions, textStream, writeOutputs } from "../output/outputs.ts";
 import { type Progress, startProgress } from "../output/progress.ts";
@@ -48,7 +48,7 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     const end = await untilEnded(source, options, io, progress).finally(() => progress.stop());
     if (end === null) return EXIT.interrupted;
     await writeOutputs(end, options, io);
-    const shortfall = rateFault(end);
+    const shortfall = whyRateNotMet(end);
     if (shortfall !== null) text.write(`rate not met: ${shortfall}\n`);
     return exitCode(end);
   };
@@ -75,7 +75,7 @@ async function untilEnded(
       const summary = await interrupts.unlessExiting(source.summary());
       if (summary === null) break;
       progress.update(summary);
-      if (isOver(summary)) return summary;
+      if (hasEnded(summary)) return summary;
       const usualMs = options.pollMs ?? POLL_MS;
       // Each poll takes a few milliseconds of CPU from the load. A local run signals its end, so it is polled only when
       // the progress display needs an update.

@@ -6,7 +6,7 @@ import { stringify } from "yaml";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
-import { formatFaults } from "../../plan/syntax/diagnostics.ts";
+import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
 import { readYaml } from "../../plan/syntax/source.ts";
 import { convertArtillery, isArtillery } from "../artillery/plan.ts";
 import type { Invocation } from "../invocation.ts";
@@ -38,7 +38,7 @@ export async function command({ values, positionals, io }: Invocation<"convert">
   for (const note of notes) io.stderr.write(`${file}: ${note}\n`);
   const parsed = parsePlan(text);
   if (parsed.ok) return EXIT.pass;
-  io.stderr.write(`the plan needs to be corrected:\n${formatFaults("plan", parsed.faults)}\n`);
+  io.stderr.write(`the plan needs to be corrected:\n${formatDiagnostics("plan", parsed.faults)}\n`);
   return EXIT.invalid;
 }
 

@@ -5,7 +5,7 @@ import { DEFAULT_OPTIONS } from "../../../examples/target/options.ts";
 import { type RunningTarget, startTarget } from "../../../examples/target/target.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { isOver } from "../../summary/exit-code.ts";
+import { hasEnded } from "../../summary/exit-code.ts";
 import { call, fetchSummary } from "../client/client.ts";
 import type { Invocation } from "../invocation.ts";
 import type { Io } from "../io.ts";
@@ -128,7 +128,7 @@ async function settled(agent: AgentProcess, run: string): Promise<Summary> {
   const sinceMs = performance.now();
   for (;;) {
     const summary = await fetchSummary((request) => call(agent.apiUrl, request), run);
-    if (isOver(summary)) return summary;
+    if (hasEnded(summary)) return summary;
     if (performance.now() - sinceMs > SETTLE_MS) {
       throw new LoadswarmError("INTERNAL", `run ${run} is still ${summary.state} long after its end`, "");
     }

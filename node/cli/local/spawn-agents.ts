@@ -53,7 +53,7 @@ export class AgentProcess {
   }
 
   /** Resolves when the agent's log matches the pattern. @throws LoadswarmError INTERNAL after 20 s */
-  async said(pattern: RegExp): Promise<void> {
+  async untilLogged(pattern: RegExp): Promise<void> {
     for (const sinceMs = performance.now(); !pattern.test(this.#log.text); await sleep(50)) {
       if (performance.now() - sinceMs < READY_MS) continue;
       throw new LoadswarmError("INTERNAL", `${this.name} never logged ${pattern}`, this.#log.text);

@@ -9,7 +9,7 @@ import { parsePlan } from "../../plan/parse.ts";
 import { csvReferences, withTables } from "../../plan/schema/data.ts";
 import { methodsCalled, protoPaths, withProtos } from "../../plan/schema/protos.ts";
 import { readYaml } from "../../plan/syntax/source.ts";
-import type { DataTable, Fault, Plan } from "../../plan/types.ts";
+import type { DataTable, Diagnostic, Plan } from "../../plan/types.ts";
 import { PlanError } from "../plan-error.ts";
 import { readBounded } from "./bounded-file.ts";
 import { parseCsv } from "./csv.ts";
@@ -68,7 +68,7 @@ function withFiles(document: string, file: string): string {
 }
 
 /** Maps the diagnostics of the inlined document back to positions in the user's text, and sorts them by position. */
-function placedIn(text: string, faults: readonly Fault[]): Fault[] {
+function placedIn(text: string, faults: readonly Diagnostic[]): Diagnostic[] {
   const source = readYaml(text);
   const placed = faults.map((diagnostic) => ({
     ...diagnostic,

@@ -99,13 +99,13 @@ export class Agreement {
    * Returns true if the next frame is urgent: updates other than heartbeats are waiting, the lease is in short-lease
    * mode, or the swarm has just left idle mode.
    */
-  isUnquiet(nowMs: number): boolean {
+  hasUrgentUpdates(nowMs: number): boolean {
     const hasUpdates = this.#commits.length > 0 || this.#ballots.hasUpdates() || this.#suspicions.hasUpdates();
     return hasUpdates || this.#lease.isShort(windowOf(nowMs)) || this.idleMode.isActivating(nowMs);
   }
 
   /** Records activity, which keeps the whole swarm out of idle mode for the next `IDLE_AFTER_WINDOWS` windows. */
-  disturb(nowMs: number): void {
+  markActive(nowMs: number): void {
     if (this.idleMode.markActive(nowMs)) this.#becomeActive(nowMs);
   }
 
@@ -122,7 +122,7 @@ export class Agreement {
    * rounds to cross the swarm.
    */
   seesMajority(nowMs: number): boolean {
-    return this.hasLease(nowMs) || (this.idleMode.isResting(nowMs) && this.hearsMajority(nowMs));
+    return this.hasLease(nowMs) || (this.idleMode.isIdle(nowMs) && this.hearsMajority(nowMs));
   }
 
   /** Returns true if a majority of the members sent heartbeats recently, whether or not this agent is a member. */
@@ -176,7 +176,7 @@ export class Agreement {
   }
 
   /** Records that the link to `peer` closed without a goodbye. If the peer is a member, short-lease mode begins. */
-  cut(peer: MemberId, nowMs: number): void {
+  linkClosed(peer: MemberId, nowMs: number): void {
     if (this.view.positionOf(peer) >= 0) this.#lease.shorten(windowOf(nowMs));
   }
 
@@ -203,13 +203,13 @@ export class Agreement {
   /**
    * Records that an agent has asked to join, to leave or to change its weight, so the desired view must be recomputed.
    */
-  wishesChanged(): void {
+  requestsChanged(): void {
     this.#proposer.review();
     this.#isStale = true;
   }
 
   /** Records that an agent has reported, in its own member record, that it adopted the view with this number. */
-  told(id: MemberId, view: number, nowMs: number): void {
+  noteAdoption(id: MemberId, view: number, nowMs: number): void {
     // The reporting agent's clock may be ahead, so one more window is allowed for.
     if (this.#acks.noteReported(id, view, windowOf(nowMs) + 1)) this.#isStale = true;
   }
@@ -228,7 +228,7 @@ export class Agreement {
     for (const id of this.#failureDetector.silent(nowMs, this.#lease.majorityWindow >= window - 1))
       this.#takeSuspicion(this.#localSuspicions.suspect(id, "silent"), nowMs);
     if (this.#suspicions.refute(() => this.#liveness.recentSenders(window))) this.#proposer.review();
-    if (this.#mustStayActive(window, nowMs)) this.disturb(nowMs);
+    if (this.#mustStayActive(window, nowMs)) this.markActive(nowMs);
     if (window > this.#window) this.#beginWindow(window);
     if (nowMs >= this.#heartbeatDebounce.dueMs()) this.#sendHeartbeat();
     this.#isStale = false;
@@ -254,7 +254,7 @@ export class Agreement {
 
   // The following methods produce output for peers and for the rest of the core.
 
-  hasNews(): boolean {
+  hasUpdates(): boolean {
     return (
       this.#commits.length > 0 ||
       this.#heartbeats.hasUpdates() ||
@@ -269,7 +269,7 @@ export class Agreement {
   }
 
   /** Returns the updates to gossip that have accumulated since the last call. Empty lists are omitted. */
-  takeNews(): Frame {
+  takeUpdates(): Frame {
     const commits = this.#commits;
     this.#commits = [];
     return frameOf({
@@ -381,7 +381,7 @@ export class Agreement {
     this.#updatePresence();
     this.#watchNeighbours(nowMs);
     for (const { id } of commit.change.added) this.#failureDetector.reset(id, nowMs);
-    this.wishesChanged();
+    this.requestsChanged();
     // The new view may shrink this agent's share immediately, so the next turn is due now.
     this.#nextTurnMs = Number.NEGATIVE_INFINITY;
     // A heartbeat for a past window would claim that the view was adopted earlier than it was. If the window has

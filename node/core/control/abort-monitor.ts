@@ -2,9 +2,9 @@
 // iterations have completed. The first members in hash order are the run's monitors. Each checks every two seconds, and
 // any one of them can end the run.
 
-import { isDealt } from "../../plan/schedule/iteration-shares.ts";
+import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
 import type { Plan } from "../../plan/types.ts";
-import { JUDGE_EVERY_MS, JUDGES } from "../limits.ts";
+import { ABORT_CHECK_EVERY_MS, ABORT_MONITORS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { endAtMs } from "../runs/run-record.ts";
@@ -33,9 +33,9 @@ export class AbortMonitor {
     const due: RunRecord[] = [];
     for (const run of this.#monitored(nowMs)) {
       const startAtMs = run.control.startAtMs!;
-      const next = this.#nextCheckMs.get(run.spec.id) ?? startAtMs + JUDGE_EVERY_MS;
+      const next = this.#nextCheckMs.get(run.spec.id) ?? startAtMs + ABORT_CHECK_EVERY_MS;
       if (nowMs < next) continue;
-      this.#nextCheckMs.set(run.spec.id, nowMs + JUDGE_EVERY_MS);
+      this.#nextCheckMs.set(run.spec.id, nowMs + ABORT_CHECK_EVERY_MS);
       if (this.isMonitor(run.spec.id)) due.push(run);
     }
     return due;
@@ -44,7 +44,7 @@ export class AbortMonitor {
   nextDueMs(nowMs: number): number {
     let next = Number.POSITIVE_INFINITY;
     for (const run of this.#monitored(nowMs)) {
-      next = Math.min(next, this.#nextCheckMs.get(run.spec.id) ?? run.control.startAtMs! + JUDGE_EVERY_MS);
+      next = Math.min(next, this.#nextCheckMs.get(run.spec.id) ?? run.control.startAtMs! + ABORT_CHECK_EVERY_MS);
     }
     return next;
   }
@@ -80,10 +80,12 @@ export class AbortMonitor {
   isMonitor(run: RunId): boolean {
     const { agreement } = this.#membership;
     const ids = agreement.view.members.map(({ id }) => id).filter((id) => !agreement.isExcluded(id));
-    return firstInHashOrder(run, ids, JUDGES).includes(this.#self);
+    return firstInHashOrder(run, ids, ABORT_MONITORS).includes(this.#self);
   }
 }
 
 function mayEndEarly({ thresholds, scenarios }: Plan): boolean {
-  return thresholds.some(({ abortOnFail }) => abortOnFail) || scenarios.some(({ executor }) => isDealt(executor));
+  return (
+    thresholds.some(({ abortOnFail }) => abortOnFail) || scenarios.some(({ executor }) => hasFixedIterations(executor))
+  );
 }

@@ -86,7 +86,7 @@ export class Publisher {
     which: RunId,
     factor: number,
     nowMs: number,
-  ): Extract<Reply, { kind: "scaled" | "notScaled" | "cutOff" | "unknownRun" }> {
+  ): Extract<Reply, { kind: "scaled" | "notScaled" | "noQuorum" | "unknownRun" }> {
     const run = this.#runs.get(which);
     if (run === undefined || !this.#runs.isOurs(run)) return { kind: "unknownRun" };
     const { scaling, startAtMs } = run.control;
@@ -94,7 +94,7 @@ export class Publisher {
     const fromMs = startAtMs === null ? null : Math.max(startAtMs, nowMs + this.#startLeadMs / 2);
     if (endAtMs(run) <= (fromMs ?? nowMs)) return { kind: "notScaled", because: "over" };
     // Without a majority, the members that generate the load would receive the change long after it was due.
-    if (!this.#membership.agreement.seesMajority(nowMs)) return { kind: "cutOff" };
+    if (!this.#membership.agreement.seesMajority(nowMs)) return { kind: "noQuorum" };
     const sinceMs = (atMs: number | null) => (startAtMs === null || atMs === null ? 0 : Math.ceil(atMs - startAtMs));
     // Factors that take effect before the change has reached about half of the members must be kept.
     const factors = changedFrom(

@@ -133,7 +133,7 @@ export class Gossip {
       peer.failedPulls = 0;
     peer.peerStatus = peerStatus;
     if (!this.#isSameLineage(peerStatus)) {
-      this.#membership.agreement.disturb(this.#time.swarmMs(localMs));
+      this.#membership.agreement.markActive(this.#time.swarmMs(localMs));
       return false;
     }
     if (isFirst && this.#isSpare(peer)) peer.leftOutIn = peerStatus.view;
@@ -246,9 +246,9 @@ export class Gossip {
     const { agreement } = this.#membership;
     const nowMs = this.#time.swarmMs(localMs);
     const isUrgent = this.#isUrgent(nowMs);
-    if (isUrgent) agreement.disturb(nowMs);
+    if (isUrgent) agreement.markActive(nowMs);
     const wasIdle = this.#isIdle;
-    this.#isIdle = agreement.idleMode.isResting(nowMs);
+    this.#isIdle = agreement.idleMode.isIdle(nowMs);
     if (this.#isIdle) this.#flushWhenIdle(nowMs, localMs);
     else this.#flushWhenActive(wasIdle, isUrgent, localMs);
     if (localMs >= this.#linksCheckedMs + WINDOW_MS) this.#closeUnusedLinks(localMs);
@@ -295,7 +295,7 @@ export class Gossip {
    */
   #flushWhenIdle(nowMs: number, localMs: number): void {
     this.#flushAtMs = Number.POSITIVE_INFINITY;
-    const heartbeatMs = this.#membership.agreement.idleMode.lastBeatMs(nowMs);
+    const heartbeatMs = this.#membership.agreement.idleMode.lastIdleHeartbeatMs(nowMs);
     if (this.#time.swarmMs(this.#flushedMs) < heartbeatMs) this.#flush(localMs);
   }
 
@@ -308,12 +308,12 @@ export class Gossip {
   }
 
   #hasUpdates(): boolean {
-    return this.#membership.agreement.hasNews() || this.#membership.hasUpdates();
+    return this.#membership.agreement.hasUpdates() || this.#membership.hasUpdates();
   }
 
   /** Returns whether there is anything to send besides routine heartbeats, which no peer is waiting for. */
   #isUrgent(nowMs: number): boolean {
-    return this.#membership.hasUpdates() || this.#membership.agreement.isUnquiet(nowMs);
+    return this.#membership.hasUpdates() || this.#membership.agreement.hasUrgentUpdates(nowMs);
   }
 
   /**
@@ -328,7 +328,7 @@ export class Gossip {
     const members = this.#membership.takeUpdates();
     if (members.length > 0) this.#memberUpdateMs = localMs;
     const peerStatus = this.peerStatus(localMs);
-    const updates = this.#membership.agreement.takeNews();
+    const updates = this.#membership.agreement.takeUpdates();
     const frame: Frame = members.length === 0 ? { peerStatus, ...updates } : { peerStatus, ...updates, members };
     for (const peer of this.#peers.values()) {
       const echo = this.#time.echo(peer.clock, localMs);

@@ -16,7 +16,7 @@ import {
   SAMPLES_KEPT,
   SLEW_MS,
   STAMPS_KEPT,
-  SURE_MS,
+  MAX_CLOCK_UNCERTAINTY_MS,
 } from "../limits.ts";
 
 /**
@@ -125,7 +125,11 @@ export class TimeSync {
     const aheadMs = sentAtMs - this.swarmMs(localMs);
     if (aheadMs <= (isKnown ? CAUGHT_UP_MS : BEHIND_MS)) return 0;
     // A difference within the uncertainty of the offset is not a clock pause.
-    if (!isKnown && sentAtMs - localMs <= (this.#agreedInterval(localMs)?.high ?? this.#offsetMs + SURE_MS) + BEHIND_MS)
+    if (
+      !isKnown &&
+      sentAtMs - localMs <=
+        (this.#agreedInterval(localMs)?.high ?? this.#offsetMs + MAX_CLOCK_UNCERTAINTY_MS) + BEHIND_MS
+    )
       return 0;
     if (isKnown && aheadMs > BEHIND_MS) this.#caughtUpMs = localMs + CATCH_UP_MS;
     neighbour.minOffsetMs = sentAtMs - localMs;
@@ -192,8 +196,8 @@ export class TimeSync {
     if (interval === null) return false;
     const widthMs = interval.high - interval.low;
     // Most clocks in the swarm were paused, so the earlier error bound no longer holds.
-    if (this.#distanceMs(interval) > SURE_MS) this.#uncertaintyMs = Number.POSITIVE_INFINITY;
-    const isBetter = mayStep && widthMs <= Math.min(SURE_MS, this.#uncertaintyMs);
+    if (this.#distanceMs(interval) > MAX_CLOCK_UNCERTAINTY_MS) this.#uncertaintyMs = Number.POSITIVE_INFINITY;
+    const isBetter = mayStep && widthMs <= Math.min(MAX_CLOCK_UNCERTAINTY_MS, this.#uncertaintyMs);
     const target = isBetter
       ? (interval.low + interval.high) / 2
       : Math.max(interval.low, Math.min(interval.high, this.#offsetMs));
@@ -210,13 +214,13 @@ export class TimeSync {
    */
   isFarOff(localMs: number): boolean {
     const interval = this.#agreedInterval(localMs);
-    return interval !== null && this.#distanceMs(interval) > SURE_MS;
+    return interval !== null && this.#distanceMs(interval) > MAX_CLOCK_UNCERTAINTY_MS;
   }
 
   /** Returns whether swarm time is known accurately enough to join and generate load. */
   isSynchronised(localMs: number): boolean {
     const interval = this.#agreedInterval(localMs);
-    return interval !== null && interval.high - interval.low <= SURE_MS;
+    return interval !== null && interval.high - interval.low <= MAX_CLOCK_UNCERTAINTY_MS;
   }
 
   /** Returns the median round trip to the neighbours, or 0 if none has echoed a timestamp yet. */

@@ -252,7 +252,7 @@ export function wasLostElsewhere(received: MemberRecord, view: number): boolean 
  * Returns a placeholder for a member whose own record has not arrived yet. Any real record overrides it. As in
  * `revised`, all agents that learn of the member from the same view share one object.
  */
-export function unknown(member: ViewMember): MemberRecord {
+export function placeholder(member: ViewMember): MemberRecord {
   const known = placeholders.get(member);
   if (known !== undefined) return known;
   const nothing = { name: "", zone: "", addresses: [], api: "" };

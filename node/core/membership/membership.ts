@@ -11,7 +11,7 @@ import { Chain } from "../view/chain.ts";
 import { type Adopted, AgreedView } from "../view/view.ts";
 import { FlapDamping } from "./flap-damping.ts";
 import { comesFirst, FormerLineages, newLineage } from "./lineage.ts";
-import { asAgreed, type Ids, Members, PLAIN_TABLES, revised, unknown, wasLostElsewhere } from "./members.ts";
+import { asAgreed, type Ids, Members, PLAIN_TABLES, revised, placeholder, wasLostElsewhere } from "./members.ts";
 import { Neighbours } from "./neighbours.ts";
 import { PendingChanges, weightOf } from "./pending-changes.ts";
 
@@ -112,8 +112,8 @@ export class Membership {
       this.#updates.add(record.id);
       this.#pendingChanges.review(known);
       this.#neighbours.recordChanged(record.id);
-      if (known.view > 0) this.#agreement.told(known.id, known.view, nowMs);
-      this.#agreement.wishesChanged();
+      if (known.view > 0) this.#agreement.noteAdoption(known.id, known.view, nowMs);
+      this.#agreement.requestsChanged();
     }
   }
 
@@ -186,7 +186,7 @@ export class Membership {
     this.take(state.members ?? [], nowMs);
     this.#agreement.take(state, nowMs);
     // The members of that lineage already know this state, so it is not gossiped back.
-    this.#agreement.takeNews();
+    this.#agreement.takeUpdates();
     this.#updates.clear();
     this.#renew({ view: chain.current.number, fromMs: NEVER, untilMs: NEVER });
     this.#neighbours.choose(this.#agreement.view);
@@ -202,7 +202,7 @@ export class Membership {
     const former = this.#formerLineages.find(lineage);
     if (former?.chain.remembers(from) !== true) return false;
     this.#switchLineage(former, nowMs);
-    former.cut(from, nowMs);
+    former.linkClosed(from, nowMs);
     former.turn(former.nextMs(), nowMs);
     this.take(records, nowMs);
     this.#renew({
@@ -363,7 +363,7 @@ export class Membership {
     const atMs = startOf(view.fromWindow);
     for (const member of view.members) {
       if (before.positionOf(member.id) >= 0) continue;
-      const record = this.members.get(member.id) ?? unknown(member);
+      const record = this.members.get(member.id) ?? placeholder(member);
       this.#out.emit({ type: "joined", member: member.id, name: record.name, atMs: nowMs });
       // A member's new record may arrive after the view that admits it. Its start time is then kept until the record
       // arrives.
@@ -385,7 +385,7 @@ export class Membership {
       this.#out.emit({ type, member: id, name: record.name, atMs: nowMs });
     }
     this.#pendingChanges.reviewAll();
-    this.#agreement.wishesChanged();
+    this.#agreement.requestsChanged();
     this.#neighbours.choose(this.#agreement.view);
   }
 
@@ -412,6 +412,6 @@ export class Membership {
     if (this.hasRequestedJoin) this.#updates.add(this.#self);
     if (this.#agreement === undefined) return;
     this.#pendingChanges.review(record);
-    this.#agreement.wishesChanged();
+    this.#agreement.requestsChanged();
   }
 }

@@ -4,8 +4,8 @@
 import type { Agreement } from "../agreement/agreement.ts";
 import type { Bitset } from "../frame.ts";
 import {
-  ASK_AGAIN_TIMEOUT_MS,
-  ASK_AGAIN_ROUND_TRIPS,
+  RETRY_TIMEOUT_MS,
+  RETRY_ROUND_TRIPS,
   DIAL_ROUND_TRIPS,
   FAN_OUT,
   FAN_OUT_PER_MS,
@@ -64,7 +64,7 @@ export interface Gather extends Retries {
   /** The tokens of the summary requests that are waiting for this gather. */
   readonly tokens: number[];
   /** True if the abort monitor is waiting for this gather, to check whether a threshold aborts the run. */
-  forJudge: boolean;
+  forAbortMonitor: boolean;
 }
 
 /** The membership state that is needed to gather results. */
@@ -119,7 +119,7 @@ export class Coordinator {
         deadlineMs: nowMs + GATHER_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS),
         ...noRetries(view.size),
         tokens: [],
-        forJudge: false,
+        forAbortMonitor: false,
       },
       lost,
     );
@@ -128,10 +128,7 @@ export class Coordinator {
   /** Sends a new query to the members that responded to the gather `before`, extending its deadline if necessary. */
   again(before: Gather, params: QueryParams, nowMs: number): void {
     const { heard } = before.pendingQuery.collected;
-    const deadlineMs = Math.max(
-      before.deadlineMs,
-      nowMs + ASK_AGAIN_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS),
-    );
+    const deadlineMs = Math.max(before.deadlineMs, nowMs + RETRY_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS));
     const { view } = before.pendingQuery;
     const pendingQuery = new PendingQuery(view, params);
     const unsure = complement(fullyResponded(before.pendingQuery.collected), view.size);
@@ -196,7 +193,7 @@ export class Coordinator {
   #begin(gather: Gather, avoid: Bitset): Gather {
     const { pendingQuery, lineage, wanted, askedAtMs, deadlineMs } = gather;
     this.#open.add(gather);
-    gather.retryFromMs = askedAtMs + QUERY_TIMEOUT_MS + this.#roundTripsMs(ASK_AGAIN_ROUND_TRIPS);
+    gather.retryFromMs = askedAtMs + QUERY_TIMEOUT_MS + this.#roundTripsMs(RETRY_ROUND_TRIPS);
     const timeoutMs = Math.min(QUERY_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS), deadlineMs - askedAtMs);
     this.#fanOut.overLinks(pendingQuery, lineage, { ask: wanted, avoid, silent: EMPTY_BITSET, timeoutMs }, askedAtMs);
     return gather;
@@ -216,7 +213,7 @@ export class Coordinator {
     removeAll(missing, collected.heard);
     const silent = copyOf(missing, view.size);
     if (isEmpty(dialled)) removeAll(silent, complement(collected.failed, view.size));
-    const timeoutMs = Math.min(ASK_AGAIN_TIMEOUT_MS + this.#roundTripsMs(DIAL_ROUND_TRIPS), gather.deadlineMs - nowMs);
+    const timeoutMs = Math.min(RETRY_TIMEOUT_MS + this.#roundTripsMs(DIAL_ROUND_TRIPS), gather.deadlineMs - nowMs);
     gather.retryFromMs = nowMs + timeoutMs;
     const others = copyOf(collected.heard, view.size);
     // A member that was already queried about all the silent members has nothing new to report.

@@ -3,7 +3,7 @@
 
 import type { Snapshot } from "../../metrics/results.ts";
 import type { Report } from "../frame.ts";
-import { ACTIVE_RUNS, HANDED_AT_ONCE, HANDED_PER_SECOND, REPLICAS } from "../limits.ts";
+import { MAX_ACTIVE_RUNS, MAX_HANDOVER_NUMBERS, MAX_REPLICATED_PER_SECOND, REPLICAS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId } from "../records.ts";
 import { firstInHashOrder } from "../view/rings.ts";
@@ -77,7 +77,7 @@ export class Replication {
     } of gone)
       lastMs.set(run, Math.max(atMs, lastMs.get(run) ?? 0));
     gone.sort((a, b) => lastMs.get(b.snapshot.run)! - lastMs.get(a.snapshot.run)!);
-    let budget = HANDED_AT_ONCE;
+    let budget = MAX_HANDOVER_NUMBERS;
     const reports = gone.filter(({ snapshot }) => (budget -= numbersIn(snapshot)) >= 0);
     this.#out.dropped.reports += gone.length - reports.length;
     for (const peer of this.#replicas()) for (const report of reports) this.#out.send(peer, { reports: [report] });
@@ -130,7 +130,7 @@ export class Replication {
   #miss(run: RunId, from: MemberId): void {
     const peers = this.#missed.get(run) ?? new Set();
     // A miss that is not recorded here is repaired later, when the peer's next report reveals the gap.
-    if (!this.#out.links.has(from) || (peers.size === 0 && this.#missed.size >= ACTIVE_RUNS)) {
+    if (!this.#out.links.has(from) || (peers.size === 0 && this.#missed.size >= MAX_ACTIVE_RUNS)) {
       this.#out.dropped.reports++;
       return;
     }
@@ -163,7 +163,9 @@ export class Replication {
  * Limits the replication rate by size: the larger a report, the less often it is sent. A final report is never delayed.
  */
 function isTooSoon(snapshot: Snapshot, last: Replicated): boolean {
-  return !snapshot.done && Math.abs(snapshot.atMs - last.atMs) < (1000 * numbersIn(snapshot)) / HANDED_PER_SECOND;
+  return (
+    !snapshot.done && Math.abs(snapshot.atMs - last.atMs) < (1000 * numbersIn(snapshot)) / MAX_REPLICATED_PER_SECOND
+  );
 }
 
 /** Estimates how many numbers a report contains. Nearly all of them are in sketches, which have two per bucket. */

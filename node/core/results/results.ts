@@ -66,7 +66,7 @@ export class Results {
   }
 
   /** Called before this agent leaves, so that its own reports and those that only it holds are not lost. */
-  handOver(): void {
+  flushReplicas(): void {
     this.#replication.replicateAll();
   }
 
@@ -129,7 +129,7 @@ export class Results {
    * Returns true if a quorum responded to the gather, which is required before its result may end a run for all
    * members.
    */
-  isOfMajority(gather: Gather): boolean {
+  hasQuorum(gather: Gather): boolean {
     return this.#coordinator.hasQuorum(gather);
   }
 

@@ -3,7 +3,7 @@
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
-import { MAX_WALL_CLOCK_ERROR_MS, NOT_AFTER_GRACE_MS, SURE_MS } from "../limits.ts";
+import { MAX_WALL_CLOCK_ERROR_MS, NOT_AFTER_GRACE_MS, MAX_CLOCK_UNCERTAINTY_MS } from "../limits.ts";
 import type { LineageId, MemberId, RunControl, RunRecord, RunSpec } from "../records.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
 
@@ -130,7 +130,7 @@ export function withdrawn({ spec, control }: RunRecord): RunRecord {
  */
 export function stoppedByNow(run: RunRecord, nowMs: number): RunRecord {
   const { stopAtMs } = run.control;
-  return stopAtMs === null || stopAtMs <= nowMs + SURE_MS
+  return stopAtMs === null || stopAtMs <= nowMs + MAX_CLOCK_UNCERTAINTY_MS
     ? run
     : { ...run, control: { ...run.control, stopAtMs: nowMs } };
 }

@@ -3,12 +3,12 @@
 import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { ForgottenRun, PeerStatus } from "../frame.ts";
 import {
-  ACTIVE_RUNS,
-  ENDED_RUNS,
+  MAX_ACTIVE_RUNS,
+  MAX_ENDED_RUNS,
   FORGET_AFTER_MS,
   FORGOTTEN_KEPT,
   MAX_PLAN_CHARACTERS,
-  ROOM_FOR_OTHERS,
+  PEER_RUNS_FACTOR,
   RUNS_KEPT,
 } from "../limits.ts";
 import type { LineageId, RunId, RunRecord } from "../records.ts";
@@ -151,7 +151,9 @@ export class Runs {
   hasRoomFor(document: string, nowMs: number, times = 1): boolean {
     // Runs of other lineages count too, because they take the same memory.
     const active = this.all().filter((run) => isActive(run, nowMs));
-    return active.length < times * ACTIVE_RUNS && characters(active) + document.length <= times * MAX_PLAN_CHARACTERS;
+    return (
+      active.length < times * MAX_ACTIVE_RUNS && characters(active) + document.length <= times * MAX_PLAN_CHARACTERS
+    );
   }
 
   /** Returns whether a run with this id existed but its record has been discarded. */
@@ -204,7 +206,7 @@ export class Runs {
   #take(received: RunRecord, nowMs: number): RunRecord | null {
     // No agent would publish this many runs or a run with such times, so a peer is flooding the swarm.
     const hasRoom = isActive(received, nowMs)
-      ? this.hasRoomFor(received.spec.document, nowMs, ROOM_FOR_OTHERS)
+      ? this.hasRoomFor(received.spec.document, nowMs, PEER_RUNS_FACTOR)
       : this.#isWorthKeeping(received, nowMs);
     if (!hasRoom || isFarAhead(received, nowMs)) return this.#refuse();
     this.#digests = null;
@@ -285,8 +287,8 @@ export class Runs {
   #isWorthKeeping(received: RunRecord, nowMs: number): boolean {
     const ended = this.#ended(nowMs);
     return (
-      ended.length < ENDED_RUNS &&
-      characters(ended) + received.spec.document.length <= ROOM_FOR_OTHERS * MAX_PLAN_CHARACTERS
+      ended.length < MAX_ENDED_RUNS &&
+      characters(ended) + received.spec.document.length <= PEER_RUNS_FACTOR * MAX_PLAN_CHARACTERS
     );
   }
 

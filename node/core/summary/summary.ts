@@ -13,8 +13,8 @@ import { type GeneratorVerdict, isTooMuch, worstVerdict } from "../../metrics/se
 import { quantile } from "../../metrics/sketch.ts";
 import { unmetOf } from "../../metrics/unmet-rate.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
-import { durationMs, executorDurationMs, leastDurationMs } from "../../plan/schedule/duration.ts";
-import { isDealt, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
+import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
+import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import type { Scenario } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
@@ -175,7 +175,7 @@ function clockOf(
   );
   const isAllReported = state === "finished" && !isWaiting && reportedAtMs > 0;
   const doneAtMs = isAllReported
-    ? Math.max(reportedAtMs, startAtMs + leastDurationMs(run.spec.plan))
+    ? Math.max(reportedAtMs, startAtMs + minDurationMs(run.spec.plan))
     : Number.POSITIVE_INFINITY;
   const end = Math.min(doneAtMs, endAtMs(run));
   const elapsedMs = Math.max(0, Math.min(nowMs, end) - startAtMs);
@@ -199,7 +199,7 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
   const ended = control.stopReason ?? "finished";
   if (control.startAtMs === null || nowMs < control.startAtMs || end <= control.startAtMs)
     return nowMs < end ? "scheduled" : ended;
-  const mayBeOver = isTaken && nowMs >= control.startAtMs + leastDurationMs(spec.plan);
+  const mayBeOver = isTaken && nowMs >= control.startAtMs + minDurationMs(spec.plan);
   if (nowMs < end) return mayBeOver && !isWaiting ? "finished" : "running";
   return isWaiting && nowMs < closedAtMs(run) ? "running" : ended;
 }
@@ -265,7 +265,8 @@ function countsOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): Ite
 
 /** Returns how many iterations the plan scheduled before the run's end, or 0 for executors whose VUs loop freely. */
 function dueBy(scenario: Scenario, clock: Clock): number {
-  if (isDealt(scenario.executor)) return clock.elapsedMs > scenario.startTimeMs ? iterationsDue(scenario.executor) : 0;
+  if (hasFixedIterations(scenario.executor))
+    return clock.elapsedMs > scenario.startTimeMs ? iterationsDue(scenario.executor) : 0;
   if (!("curve" in scenario.executor)) return 0;
   return curveOf(scenario.executor).firstAtOrAfter(clock.elapsedMs - scenario.startTimeMs);
 }
@@ -288,7 +289,7 @@ function addCounts(a: IterationCounts, b: IterationCounts): IterationCounts {
 
 /** Returns a scenario's progress from 0 to 1: by iterations if their number is fixed, and otherwise by elapsed time. */
 function progressOf(scenario: Scenario, totals: ScenarioTotals, clock: Clock): number {
-  if (isDealt(scenario.executor)) {
+  if (hasFixedIterations(scenario.executor)) {
     return round(Math.min(1, (totals.completed + totals.interrupted) / iterationsDue(scenario.executor)));
   }
   const lasts = executorDurationMs(scenario.executor);

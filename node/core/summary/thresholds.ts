@@ -2,7 +2,7 @@
 
 import { PHASES, type SketchData } from "../../metrics/results.ts";
 import { quantile } from "../../metrics/sketch.ts";
-import { OF_PROTOCOL } from "../../plan/syntax/thresholds.ts";
+import { PROTOCOL_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { RequestStep, Threshold } from "../../plan/types.ts";
 import type { ThresholdResult } from "../summary-type.ts";
 import { type Merged, mergeAll, sum } from "./merge-reports.ts";
@@ -22,7 +22,7 @@ export interface ThresholdInput {
 export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
   const { metric, expression } = threshold;
   const part = restrict(input.merged, threshold);
-  const resolved = { ...threshold, metric: OF_PROTOCOL[metric]?.as ?? metric };
+  const resolved = { ...threshold, metric: PROTOCOL_METRICS[metric]?.as ?? metric };
   const value = valueOf(resolved, part, input.seconds);
   return { metric: metricName(threshold), expression, ok: holds(resolved, value, part, input.reportedFraction), value };
 }
@@ -90,7 +90,7 @@ function valueOf(threshold: Threshold, part: Merged, seconds: number): number | 
 function restrict(merged: Merged, { metric, tags }: Threshold): Merged {
   const inScenario = (name: string) => tags["scenario"] === undefined || tags["scenario"] === name;
   const isStep = (name: string) => tags["name"] === undefined || tags["name"] === name;
-  const isMeant = (step: RequestStep) => isStep(step.name) && OF_PROTOCOL[metric]?.has(step) !== false;
+  const isMeant = (step: RequestStep) => isStep(step.name) && PROTOCOL_METRICS[metric]?.has(step) !== false;
   return {
     ...merged,
     scenarios: merged.scenarios.filter(({ scenario }) => inScenario(scenario.name)),

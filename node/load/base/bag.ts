@@ -6,7 +6,7 @@
 
 /** An item stores its own index in the bag, or -1 outside one, so it can be in at most one bag. */
 export interface Bagged {
-  place: number;
+  bagIndex: number;
 }
 
 export class Bag<T extends Bagged> {
@@ -17,19 +17,19 @@ export class Bag<T extends Bagged> {
   }
 
   add(item: T): void {
-    item.place = this.#items.length;
+    item.bagIndex = this.#items.length;
     this.#items.push(item);
   }
 
   /** Removes the item. Returns false if the item was not in a bag. */
   delete(item: T): boolean {
-    const { place } = item;
-    if (place < 0) return false;
-    item.place = -1;
+    const { bagIndex } = item;
+    if (bagIndex < 0) return false;
+    item.bagIndex = -1;
     const last = this.#items.pop()!;
     if (last !== item) {
-      this.#items[place] = last;
-      last.place = place;
+      this.#items[bagIndex] = last;
+      last.bagIndex = bagIndex;
     }
     return true;
   }

@@ -22,7 +22,7 @@ export interface HttpOptions {
    */
   readonly close?: "keep" | "close" | "rst";
   /** At most `max` redirects are followed, and only to `origins`. The last response is the one that is recorded. */
-  readonly redirects?: { readonly most: number; readonly origins: ReadonlySet<string> };
+  readonly redirects?: { readonly max: number; readonly origins: ReadonlySet<string> };
 }
 
 /** A cookie store for the sender of the requests. The URL arguments are the URLs that were requested. */
@@ -48,7 +48,7 @@ export interface PreparedRequest {
   /** If true, the response body is kept for the sink. Otherwise its bytes are counted and discarded. */
   readonly keepBody: boolean;
   /** If false, the response headers will not be read, so the driver need not keep them. */
-  readonly keepHead?: boolean;
+  readonly keepHeaders?: boolean;
   /** All requests of one step pass the same object, which drivers use as a cache key for what the requests share. */
   readonly step?: object;
   readonly http?: HttpOptions;
@@ -56,9 +56,9 @@ export interface PreparedRequest {
   /** The method of a gRPC call. `body` then holds the request message as JSON. */
   readonly rpc?: Rpc;
   /** These bytes are sent instead of `body`. Only the HTTP/2 client supports this. */
-  readonly octets?: Buffer;
+  readonly binaryBody?: Buffer;
   /** The settings of a TCP, UDP or MQTT message, with all templates rendered. */
-  readonly message?: { readonly isAnswered: boolean; readonly mqtt?: MqttSettings };
+  readonly message?: { readonly awaitsReply: boolean; readonly mqtt?: MqttSettings };
 }
 
 /** The durations of the phases of opening a connection. */

@@ -77,7 +77,7 @@ const HOST_LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/i;
  * Validates an entry of `--allow-target`. Returns null for an address, a CIDR block or a host name, and otherwise the
  * rest of an error sentence that starts with the entry. In the guard itself, an invalid entry allows nothing.
  */
-export function faultyAllowEntry(entry: string): string | null {
+export function allowEntryError(entry: string): string | null {
   if (entry === "") return "is empty";
   if (addEntry(new BlockList(), entry)) return null;
   if (entry.includes("://")) return "is a URL; give only its host";

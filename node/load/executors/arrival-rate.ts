@@ -3,14 +3,14 @@
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import type { Lease } from "../../plan/schedule/lease.ts";
-import { TurnWalk } from "../../plan/schedule/round-robin.ts";
+import { RoundRobinWalk } from "../../plan/schedule/round-robin.ts";
 import { type Factor, scaled } from "../../plan/schedule/scaling.ts";
 import { OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import type { Iteration } from "../flow/iteration.ts";
-import { IN_FLIGHT_PER_WORKER, LATE_LIMIT_MS, OVERDUE_MS } from "../limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER, LATE_LIMIT_MS, OVERDUE_MS } from "../limits.ts";
 import { type ArrivalSink, Pacer } from "./pacer.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
 import { VuNumbers } from "./vu-numbers.ts";
@@ -54,7 +54,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
         : new VuRoundRobin(connections, (vus) => options.inFlight.forget(vus));
     this.#segments = segments;
     this.#endMs = span.endMs;
-    const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new TurnWalk(stripe, connections);
+    const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new RoundRobinWalk(stripe, connections);
     const arrivals = new OwnArrivals(curveOf(scaled(executor, factors)), span.startMs, segments, fromMs, walkOf);
     this.#pacer = new Pacer(arrivals, span.endMs);
     this.advanced(this.#pacer.nextAtMs());
@@ -107,7 +107,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     if (clock.swarmOf(startMs) - atMs > LATE_LIMIT_MS || !gate.isOpen(startMs)) return this.drop("late", atMs);
     if (this.#vus instanceof VuNumbers && this.#nowMs >= this.#stripeUntilMs) this.#followStripe();
     if (inFlight.size >= this.#slots) return this.drop("max_vus", atMs);
-    if (worker.inFlight >= IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);
+    if (worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);
     const vu = this.#vus.take(k);
     if (vu === null) return this.drop("max_vus", atMs);
     inFlight.start(k, vu, clock.monotonicOf(atMs), this.#ended, startMs);

@@ -1,12 +1,12 @@
 // The shared-iterations and per-vu-iterations executors: VUs loop until all iterations are taken or time runs out.
 
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
-import { iterationsDealt, Pool } from "../../plan/schedule/iteration-shares.ts";
+import { assignedIterations, IterationPool } from "../../plan/schedule/iteration-shares.ts";
 import { covers, type Lease } from "../../plan/schedule/lease.ts";
 import { type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
-import { FULL_TICK_MS, IN_FLIGHT_PER_WORKER } from "../limits.ts";
+import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
 import type { ScenarioLoad, ScenarioOptions, Span } from "./scenario.ts";
 
 const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
@@ -48,7 +48,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
   readonly #progress: Float64Array;
   #span: Span;
   #assigned: Stripe;
-  #pool: Pool | null = null;
+  #pool: IterationPool | null = null;
   /** The number of iterations assigned to this worker, or null until the scenario has started. */
   #total: number | null = null;
   /** The VUs that will start an iteration in the next turn. */
@@ -82,7 +82,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
         continue;
       }
       if (starts++ >= limit) return true;
-      this.#isFull = this.#options.worker.inFlight >= IN_FLIGHT_PER_WORKER;
+      this.#isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
       // VUs stay ready and are retried until the gate opens and the worker is below its in-flight limit.
       const startMs = monotonicMs();
       if (this.#isFull || !this.#options.gate.isOpen(startMs)) return false;
@@ -123,9 +123,9 @@ export class FixedIterationsLoad implements ScenarioLoad {
     const { vus, kind } = executor;
     if (this.#progress[BEGUN] === 0 && !covers(lease, this.#span.startMs)) this.#assigned = EMPTY_STRIPE;
     this.#progress[BEGUN] = 1;
-    this.#total = iterationsDealt(executor, this.#assigned);
+    this.#total = assignedIterations(executor, this.#assigned);
     const isShared = kind === "shared-iterations";
-    if (isShared && this.#total > 0) this.#pool = new Pool(this.#assigned, vus, this.#progress[TAKEN]!);
+    if (isShared && this.#total > 0) this.#pool = new IterationPool(this.#assigned, vus, this.#progress[TAKEN]!);
     const walk = new StripeWalk(this.#assigned);
     for (let vu = walk.seek(0), i = 0; vu < vus; vu = walk.next(), i++) {
       this.#ready.add({ vu, field: isShared ? TAKEN : TAKEN + i });

@@ -88,7 +88,7 @@ export class Pacer {
       sink.drop("late", atMs);
     }
     while (this.#backlog.length > 0 && this.#backlog[0]!.atMs < toMs) this.#backlog.shift();
-    this.#arrivals.passOver(toMs);
+    this.#arrivals.skipUntil(toMs);
     sink.advanced(this.nextAtMs());
   }
 

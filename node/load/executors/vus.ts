@@ -8,7 +8,7 @@ import { owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 import type { ConstantVusExecutor, RampingVusExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import type { Iteration } from "../flow/iteration.ts";
-import { FULL_TICK_MS, IN_FLIGHT_PER_WORKER } from "../limits.ts";
+import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 
 /** The number of VUs is adjusted to a ramp at this interval. */
@@ -104,7 +104,7 @@ export class VusLoad implements ScenarioLoad {
     while (taken < readyCount) {
       if (taken >= limit) break;
       const startMs = monotonicMs();
-      isFull = this.#options.worker.inFlight >= IN_FLIGHT_PER_WORKER;
+      isFull = this.#options.worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER;
       // VUs stay ready and are retried until the gate opens and the worker is below its in-flight limit.
       if (isFull || !this.#options.gate.isOpen(startMs)) break;
       const user = this.#ready[taken++]!;

@@ -3,7 +3,7 @@
 import { parseJsonPath } from "../../plan/syntax/json-path.ts";
 import type { Capture, Check, RequestStep } from "../../plan/types.ts";
 import type { Exchange } from "../base/driver.ts";
-import { unpacked } from "../protocols/http/content-coding.ts";
+import { decompressed } from "../protocols/http/content-coding.ts";
 import type { Scope } from "./variables.ts";
 
 /** A capture fails if its value is longer than this, because captures are meant for identifiers and tokens. */
@@ -40,7 +40,7 @@ class ParsedResponse {
   }
 
   get body(): Buffer {
-    return (this.#body ??= unpacked(this.exchange.body, this.exchange.header("content-encoding")));
+    return (this.#body ??= decompressed(this.exchange.body, this.exchange.header("content-encoding")));
   }
 
   get text(): string {

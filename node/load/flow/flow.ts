@@ -79,7 +79,7 @@ export function compileFlows(plan: Plan): Flow[] {
 function httpOptionsOf(settings: HttpSettings | undefined, targets: readonly string[]): HttpOptions | null {
   if (settings === undefined) return null;
   const { cookies: _, redirects: max = 0, ...options } = settings;
-  return max === 0 ? options : { ...options, redirects: { most: max, origins: originsOf(targets) } };
+  return max === 0 ? options : { ...options, redirects: { max, origins: originsOf(targets) } };
 }
 
 /** Compiles the settings of a gRPC call or a message. Returns null for plain HTTP. */
@@ -165,7 +165,7 @@ function constantOf(
 ): PreparedRequest | null {
   if (destination === "blocked" || headers === "unsendable") return null;
   const { method, timeoutMs, evaluation } = request;
-  const { needsBody: keepBody, needsHeaders: keepHead } = evaluation;
+  const { needsBody: keepBody, needsHeaders: keepHeaders } = evaluation;
   const body = request.body?.constant ?? null;
   const prepared: PreparedRequest = {
     method,
@@ -174,7 +174,7 @@ function constantOf(
     body,
     timeoutMs,
     keepBody,
-    keepHead,
+    keepHeaders: keepHeaders,
     step: request,
   };
   return settings === null ? prepared : { ...prepared, ...settings };

@@ -46,7 +46,7 @@ export function scenarioKeyOf({ run, scenario }: IterationContext): string {
  * URL leads outside the plan's targets, and "other" if a header value contains a forbidden character.
  */
 export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
-  place = -1;
+  bagIndex = -1;
   /**
    * The executor's callback, which receives the monotonic end time once the iteration no longer counts as in flight.
    */
@@ -215,7 +215,7 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
     }
     const { method, timeoutMs } = request;
     const { origin, path } = destination;
-    const { needsBody: keepBody, needsHeaders: keepHead } = request.evaluation;
+    const { needsBody: keepBody, needsHeaders: keepHeaders } = request.evaluation;
     const prepared: PreparedRequest = {
       method,
       origin,
@@ -224,7 +224,7 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
       body,
       timeoutMs,
       keepBody,
-      keepHead,
+      keepHeaders: keepHeaders,
       step: request,
     };
     return settings === null ? prepared : { ...prepared, ...settings };

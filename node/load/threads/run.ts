@@ -59,7 +59,7 @@ export class RunLoad {
     for (const step of flows.flatMap(({ steps }) => steps)) {
       const rpc = step.kind === "http" ? step.protocol?.constant?.rpc : undefined;
       rpc?.request.prepare();
-      rpc?.answer.prepare();
+      rpc?.response.prepare();
     }
     this.#parts = flows.map((flow, scenario) => this.#part(scenario, flow));
   }

@@ -59,7 +59,7 @@ export function message(step: MessageOptions, name: string, path: Path, context:
       method: "PUBLISH",
       body,
       captures: [],
-      message: { isAnswered: qos > 0, mqtt: { topic, qos, retain, ...mqtt } },
+      message: { awaitsReply: qos > 0, mqtt: { topic, qos, retain, ...mqtt } },
     };
   }
   const awaitsReply = step.expect !== undefined || step.capture !== undefined;
@@ -68,7 +68,7 @@ export function message(step: MessageOptions, name: string, path: Path, context:
     method: "SEND",
     body: step.send,
     captures: capturesOf(step.capture ?? {}),
-    message: { isAnswered: awaitsReply },
+    message: { awaitsReply },
   };
 }
 

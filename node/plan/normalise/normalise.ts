@@ -9,7 +9,7 @@ import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
-import { OF_PROTOCOL, type Selector, readExpression, readSelector } from "../syntax/thresholds.ts";
+import { PROTOCOL_METRICS, type Selector, readExpression, readSelector } from "../syntax/thresholds.ts";
 import { formatDuration } from "../syntax/units.ts";
 import { readOrigin } from "../syntax/url.ts";
 import type { DataTable, Descriptor, HttpSettings, OnMinority, Plan, Scenario, Step, Threshold } from "../types.ts";
@@ -232,7 +232,7 @@ function tagError({ metric, tags }: Selector, known: KnownSteps): string | null 
   }
   if (!known.complete) return null;
   const flows = scenario === undefined ? [...known.flows.values()].flat() : (known.flows.get(scenario) ?? []);
-  const protocol = OF_PROTOCOL[metric];
+  const protocol = PROTOCOL_METRICS[metric];
   const requests = flows.flatMap((step) => (step.kind === "http" && protocol?.has(step) !== false ? [step] : []));
   const where = scenario === undefined ? "the plan" : `scenario ${scenario}`;
   if (protocol !== undefined && requests.length === 0) return `measures ${protocol.what}, but ${where} has none`;

@@ -1,7 +1,7 @@
 // Computes how long a plan lasts from its executors.
 
 import type { Executor, Plan } from "../types.ts";
-import { isDealt } from "./iteration-shares.ts";
+import { hasFixedIterations } from "./iteration-shares.ts";
 
 /** Returns the length of the period in which an executor starts iterations. */
 export function executorDurationMs(executor: Executor): number {
@@ -38,8 +38,8 @@ const durations = new WeakMap<Plan, number>();
  * Returns the shortest time that a run can last. Executors with a fixed number of iterations are ignored, because they
  * may finish at any time.
  */
-export function leastDurationMs(plan: Plan): number {
-  const timed = plan.scenarios.filter(({ executor }) => !isDealt(executor));
+export function minDurationMs(plan: Plan): number {
+  const timed = plan.scenarios.filter(({ executor }) => !hasFixedIterations(executor));
   return Math.max(0, ...timed.map((scenario) => scenario.startTimeMs + executorDurationMs(scenario.executor)));
 }
 

@@ -9,7 +9,7 @@ import type { Executor, IterationsExecutor } from "../types.ts";
 import { ownedBelow, type Stripe, StripeWalk } from "./stripe.ts";
 
 /** Returns true if the executor runs a fixed number of iterations and ends when they have finished. */
-export function isDealt(executor: Executor): executor is IterationsExecutor {
+export function hasFixedIterations(executor: Executor): executor is IterationsExecutor {
   return executor.kind === "shared-iterations" || executor.kind === "per-vu-iterations";
 }
 
@@ -22,14 +22,14 @@ export function iterationsDue({ kind, vus, iterations }: IterationsExecutor): nu
  * Returns the number of iterations assigned to the owner of a stripe. The counts of stripes that tile the circle add up
  * to `iterationsDue`. The cost is linear in the number of owned VUs.
  */
-export function iterationsDealt({ kind, vus, iterations }: IterationsExecutor, stripe: Stripe): number {
+export function assignedIterations({ kind, vus, iterations }: IterationsExecutor, stripe: Stripe): number {
   const users = ownedBelow(stripe, vus);
   if (kind === "per-vu-iterations") return users * iterations;
   return users * Math.floor(iterations / vus) + ownedBelow(stripe, iterations % vus);
 }
 
 /** Produces the numbers of the shared iterations assigned to a stripe, in the order in which its VUs take them. */
-export class Pool {
+export class IterationPool {
   readonly #vus: number;
   readonly #walk: StripeWalk;
   #round: number;

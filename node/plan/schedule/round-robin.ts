@@ -11,7 +11,7 @@ export function usersOf(stripe: Stripe, users: number): number[] {
 }
 
 /** Iterates in order over the arrivals of the VUs that a stripe owns. */
-export class TurnWalk implements Walk {
+export class RoundRobinWalk implements Walk {
   readonly #users: number;
   readonly #own: readonly number[];
   #round = 0;

@@ -38,7 +38,7 @@ export function stripeAt(segments: readonly Segment[], nowMs: number): Stripe {
 }
 
 /** Merges an update into the known segments. An update omits old segments, so those before its first one are kept. */
-export function remembered(known: readonly Segment[], update: readonly Segment[]): Segment[] {
+export function mergeSegments(known: readonly Segment[], update: readonly Segment[]): Segment[] {
   const firstMs = update[0]?.fromMs ?? Number.POSITIVE_INFINITY;
   return [...known.filter(({ fromMs }) => fromMs < firstMs), ...update];
 }
@@ -116,7 +116,7 @@ export class OwnArrivals {
   }
 
   /** Permanently skips all unconsumed arrivals that are due before swarm time `swarmMs`. */
-  passOver(swarmMs: number): void {
+  skipUntil(swarmMs: number): void {
     const firstK = this.#firstAtOrAfter(swarmMs);
     if (firstK <= this.#passedK) return;
     this.#passedK = firstK;

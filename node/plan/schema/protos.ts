@@ -17,7 +17,7 @@ const SUGGESTIONS = 20;
 
 export interface Rpc {
   readonly request: MessageType;
-  readonly answer: MessageType;
+  readonly response: MessageType;
 }
 
 /** Returns the paths of the .proto files that a canonical document names but does not embed yet. */
@@ -81,7 +81,7 @@ export class Protos {
     }
     return good({
       request: messageType(method.resolvedRequestType!),
-      answer: messageType(method.resolvedResponseType!),
+      response: messageType(method.resolvedResponseType!),
     });
   }
 

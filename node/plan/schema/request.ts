@@ -1,7 +1,7 @@
 // Defines the schema of an HTTP request step, and the parts that steps of other protocols reuse.
 
 import { LIMITS } from "../defaults.ts";
-import { IS_VALUE, REFUSED_HEADERS } from "../syntax/headers.ts";
+import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../syntax/headers.ts";
 import { type Read, bad, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
@@ -50,7 +50,7 @@ function readHeaderValue(input: unknown): Read<unknown> {
   const read = readScalarTemplate(input);
   if (!read.ok) return read;
   const literal = read.value.filter((part) => typeof part === "string").join("");
-  const forbidden = [...literal].find((character) => !IS_VALUE.test(character));
+  const forbidden = [...literal].find((character) => !HEADER_VALUE_PATTERN.test(character));
   if (forbidden === undefined) return read;
   return bad(
     `has the character ${shown(forbidden)}, which is not allowed in a header; encode it as the target expects`,

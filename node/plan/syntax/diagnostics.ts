@@ -1,7 +1,7 @@
 // Gives the errors in a plan their positions, sorts them, and formats them like compiler diagnostics.
 
 import { LIMITS } from "../defaults.ts";
-import type { Fault } from "../types.ts";
+import type { Diagnostic } from "../types.ts";
 
 export type Path = readonly (string | number)[];
 
@@ -29,8 +29,8 @@ export function pathText(path: Path): string {
 }
 
 /** Returns the diagnostics in source order. Problems beyond the limit are only counted, in one final diagnostic. */
-export function toDiagnostics(problems: readonly Problem[], locate: (problem: Problem) => Position): Fault[] {
-  const diagnostics = problems.slice(0, LIMITS.faults).map((problem) => {
+export function toDiagnostics(problems: readonly Problem[], locate: (problem: Problem) => Position): Diagnostic[] {
+  const diagnostics = problems.slice(0, LIMITS.diagnostics).map((problem) => {
     const { line, column } = locate(problem);
     return { path: pathText(problem.path), line, column, message: problem.message };
   });
@@ -43,7 +43,7 @@ export function toDiagnostics(problems: readonly Problem[], locate: (problem: Pr
 }
 
 /** Formats each diagnostic as one line: `file:line:column path: message`. */
-export function formatFaults(file: string, diagnostics: readonly Fault[]): string {
+export function formatDiagnostics(file: string, diagnostics: readonly Diagnostic[]): string {
   return diagnostics
     .map(({ path, line, column, message }) => `${file}:${line}:${column} ${path === "" ? "" : `${path}: `}${message}`)
     .join("\n");

@@ -11,4 +11,4 @@ export const REFUSED_HEADERS: ReadonlySet<string> = new Set([
 ]);
 
 /** A header value has only single-byte characters, and no control characters except tab (RFC 9110, 5.5). */
-export const IS_VALUE = /^[\t\x20-\x7e\x80-\xff]*$/;
+export const HEADER_VALUE_PATTERN = /^[\t\x20-\x7e\x80-\xff]*$/;

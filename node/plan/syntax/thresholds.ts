@@ -58,7 +58,7 @@ interface ProtocolMetric {
 }
 
 /** gRPC calls and messages count as ordinary requests. These metrics select only the steps of one such protocol. */
-export const OF_PROTOCOL: Readonly<Record<string, ProtocolMetric | undefined>> = {
+export const PROTOCOL_METRICS: Readonly<Record<string, ProtocolMetric | undefined>> = {
   grpc_req_duration: { what: "gRPC calls", as: "http_req_duration", has: ({ grpc }) => grpc !== undefined },
   messages: { what: "messages", as: "http_reqs", has: ({ message }) => message !== undefined },
 };

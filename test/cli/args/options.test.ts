@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { TABLES } from "../../../node/cli/args/command-specs.ts";
+import { COMMAND_SPECS } from "../../../node/cli/args/command-specs.ts";
 import { COMMON } from "../../../node/cli/args/common-options.ts";
 import { type CommandSpec, resolveOptions } from "../../../node/cli/args/options.ts";
 import { LoadswarmError } from "../../../node/common/errors.ts";
@@ -59,7 +59,8 @@ test("a flag set to false overrides an environment variable set to true", async 
 test("a json file name in the config file or environment does not affect commands whose --json is a boolean", async () => {
   const config = configFile("json: out.json\n");
   const json = async (command: "run" | "validate", argv: string[], env: Record<string, string>) =>
-    (await resolveOptions(command, TABLES[command], COMMON, new Set(["json"]), ["PLAN", ...argv], env)).values.json;
+    (await resolveOptions(command, COMMAND_SPECS[command], COMMON, new Set(["json"]), ["PLAN", ...argv], env)).values
+      .json;
   assert.equal(await json("run", ["--config", config], {}), "out.json");
   assert.equal(await json("validate", ["--config", config], {}), false);
   assert.equal(await json("validate", [], { LOADSWARM_JSON: "out.json" }), false);

@@ -44,7 +44,7 @@ test("errors found after inlining a CSV file have their positions in the plan fi
 });
 
 test("the count of unlisted errors comes last", () => {
-  const { faults } = planErrorOf("      - get: /{{ txt }}/{{ txet }}\n".repeat(LIMITS.faults / 2 + 1));
+  const { faults } = planErrorOf("      - get: /{{ txt }}/{{ txet }}\n".repeat(LIMITS.diagnostics / 2 + 1));
   assert.match(faults.at(-1)!.message, /^and \d+ more errors/);
 });
 

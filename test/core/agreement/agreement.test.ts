@@ -13,7 +13,7 @@ import {
   STABLE_MS,
   STALL_MS,
   startOf,
-  UNEASY_MS,
+  DEGRADED_MS,
   windowOf,
 } from "../../../node/core/limits.ts";
 import { listed } from "../../../node/core/view/bitset.ts";
@@ -142,8 +142,8 @@ describe("losing members", () => {
 describe("short-lease mode", () => {
   const view = viewOf("abc", { fromWindow: 0 });
   const signs: readonly [string, (a: Agreement, nowMs: number) => void, boolean][] = [
-    ["a closed link to a member", (a, nowMs) => a.cut("b", nowMs), true],
-    ["a closed link to a non-member", (a, nowMs) => a.cut("x", nowMs), false],
+    ["a closed link to a member", (a, nowMs) => a.linkClosed("b", nowMs), true],
+    ["a closed link to a non-member", (a, nowMs) => a.linkClosed("x", nowMs), false],
     [
       "a peer's suspicion that a link closed",
       (a, nowMs) => a.take({ suspicions: [suspicionOf("closed")] }, nowMs),
@@ -154,8 +154,8 @@ describe("short-lease mode", () => {
       (a, nowMs) => a.take({ suspicions: [suspicionOf("silent")] }, nowMs),
       false,
     ],
-    ["a neighbour's prolonged silence", (a, nowMs) => a.turn(nowMs + UNEASY_MS, nowMs + UNEASY_MS), true],
-    ["a neighbour's brief silence", (a, nowMs) => a.turn(nowMs + UNEASY_MS - 1, nowMs + UNEASY_MS - 1), false],
+    ["a neighbour's prolonged silence", (a, nowMs) => a.turn(nowMs + DEGRADED_MS, nowMs + DEGRADED_MS), true],
+    ["a neighbour's brief silence", (a, nowMs) => a.turn(nowMs + DEGRADED_MS - 1, nowMs + DEGRADED_MS - 1), false],
     ["a stall of the agent itself", (a, nowMs) => a.turn(nowMs + 1, nowMs + 1 + STALL_MS), true],
   ];
   function suspicionOf(kind: Suspicion["kind"]): Suspicion {
@@ -215,9 +215,9 @@ describe("adopting a view", () => {
 
   it("the commit is forwarded and acknowledged at once", () => {
     const a = agreementOf("a", view, nowMs);
-    a.takeNews();
+    a.takeUpdates();
     a.take({ commits: [commit] }, nowMs);
-    const sent = a.takeNews();
+    const sent = a.takeUpdates();
     assert.deepEqual(sent.commits, [commit]);
     assert.deepEqual(
       sent.heartbeats!.map((heartbeat) => [heartbeat.view, heartbeat.window, listed(heartbeat.present)]),
@@ -265,11 +265,11 @@ describe("adopting a view", () => {
   it("late ballots for an adopted view are ignored and not forwarded", () => {
     const a = agreementOf("a", view, nowMs);
     a.take({ commits: [commit] }, nowMs);
-    a.takeNews();
+    a.takeUpdates();
     const all = set(view, "ab");
     a.take({ ballots: [{ view: 1, ballot: W, change: change(view, "", "x"), votes: all, locks: all }] }, nowMs);
     a.turn(nowMs, nowMs);
-    assert.deepEqual([a.view.number, a.hasNews()], [2, false]);
+    assert.deepEqual([a.view.number, a.hasUpdates()], [2, false]);
   });
 });
 
@@ -326,11 +326,11 @@ describe("a suspicion", () => {
   it("is not raised by an agent that was stalled itself", () => {
     const a = agreementOf("a", viewOf("abc", { fromWindow: 0 }), startOf(W) + 1);
     const laterMs = startOf(W + 10);
-    a.takeNews();
+    a.takeUpdates();
     a.turn(startOf(W) + 50, laterMs);
-    assert.equal(a.takeNews().suspicions, undefined);
+    assert.equal(a.takeUpdates().suspicions, undefined);
     a.turn(laterMs, laterMs + SILENT_MS - 1);
-    assert.equal(a.takeNews().suspicions, undefined);
+    assert.equal(a.takeUpdates().suspicions, undefined);
   });
 });
 

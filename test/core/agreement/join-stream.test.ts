@@ -47,14 +47,14 @@ function agreedAfterMs(seed: number): number {
       const { requests, agreement } = one;
       const learn = (): void => {
         requests.joining = [...requests.joining, newcomer].sort().join("");
-        agreement.wishesChanged();
+        agreement.requestsChanged();
       };
       if (ms % NEWCOMER_EVERY_MS === 0) one.hears.push({ atMs: ms + random.integer(0, MAX_DELAY_MS), hear: learn });
       if (ms % SEND_EVERY_MS !== one.phaseMs) continue;
       for (const { atMs, hear } of one.hears) if (atMs <= ms) hear();
       one.hears = one.hears.filter(({ atMs }) => atMs > ms);
       agreement.turn(nowMs, nowMs);
-      const frame = agreement.takeNews();
+      const frame = agreement.takeUpdates();
       for (const other of all) {
         if (other === one) continue;
         const hear = () => (other.agreement.heard(one.id, nowMs, Infinity), other.agreement.take(frame, nowMs));

@@ -60,9 +60,9 @@ export class LocalSwarm {
       isQuiet = true;
       for (const [from, one] of connected) {
         one.turn(this.nowMs, this.nowMs);
-        if (!one.hasNews()) continue;
+        if (!one.hasUpdates()) continue;
         isQuiet = false;
-        const frame = one.takeNews();
+        const frame = one.takeUpdates();
         for (const [id, to] of connected) if (id !== from) to.take(frame, this.nowMs);
       }
     }
@@ -77,7 +77,7 @@ export class LocalSwarm {
 
   request(requests: Partial<Requests>): void {
     Object.assign(this.requests, requests);
-    for (const one of this.all.values()) one.wishesChanged();
+    for (const one of this.all.values()) one.requestsChanged();
     this.exchange();
   }
 

@@ -5,7 +5,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { AbortMonitor } from "../../../node/core/control/abort-monitor.ts";
 import type { Frame } from "../../../node/core/frame.ts";
-import { QUERY_TIMEOUT_MS, GATHER_TIMEOUT_MS, JUDGE_EVERY_MS, JUDGES } from "../../../node/core/limits.ts";
+import {
+  QUERY_TIMEOUT_MS,
+  GATHER_TIMEOUT_MS,
+  ABORT_CHECK_EVERY_MS,
+  ABORT_MONITORS,
+} from "../../../node/core/limits.ts";
 import { Membership } from "../../../node/core/membership/membership.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
 import { Runs } from "../../../node/core/runs/runs.ts";
@@ -49,15 +54,15 @@ describe("an abort monitor", () => {
     for (let ms = 0; ms <= 70_000; ms += 100) if (one.due(NOW + ms).length > 0) checks.push(ms);
     assert.deepEqual(
       checks,
-      Array.from({ length: 29 }, (_, i) => (i + 1) * JUDGE_EVERY_MS),
+      Array.from({ length: 29 }, (_, i) => (i + 1) * ABORT_CHECK_EVERY_MS),
     );
   });
 
   it("reports when its next check is due", () => {
     const { abortMonitor: one } = abortMonitor();
-    assert.equal(one.nextDueMs(NOW), NOW + JUDGE_EVERY_MS);
-    one.due(NOW + JUDGE_EVERY_MS + 30);
-    assert.equal(one.nextDueMs(NOW + JUDGE_EVERY_MS + 30), NOW + 2 * JUDGE_EVERY_MS + 30);
+    assert.equal(one.nextDueMs(NOW), NOW + ABORT_CHECK_EVERY_MS);
+    one.due(NOW + ABORT_CHECK_EVERY_MS + 30);
+    assert.equal(one.nextDueMs(NOW + ABORT_CHECK_EVERY_MS + 30), NOW + 2 * ABORT_CHECK_EVERY_MS + 30);
   });
 
   const idle: readonly [string, ReturnType<typeof plan>, number | null][] = [
@@ -129,13 +134,13 @@ describe("the monitors of a run", () => {
     const of = plan(10, 60, { thresholds: [FEWER()] });
     // This picks a run id for which agent a is not a monitor.
     const id = Array.from({ length: 99 }, (_, i) => `r${i}`).find(
-      (one) => !firstInHashOrder(one, view.ids, JUDGES).includes("a"),
+      (one) => !firstInHashOrder(one, view.ids, ABORT_MONITORS).includes("a"),
     )!;
     const runs = new Runs();
     runs.merge(runOf(of, NOW, id), NOW);
     const one = new AbortMonitor("a", runs, membership);
-    assert.deepEqual(one.due(NOW + JUDGE_EVERY_MS), []);
-    const monitors = firstInHashOrder(id, view.ids, JUDGES).map((monitor) => view.positionOf(monitor));
+    assert.deepEqual(one.due(NOW + ABORT_CHECK_EVERY_MS), []);
+    const monitors = firstInHashOrder(id, view.ids, ABORT_MONITORS).map((monitor) => view.positionOf(monitor));
     const suspicions = monitors.flatMap((target) =>
       view.neighboursOf(target).map((observer) => ({ view: 2, target, observer, version: 1, kind: "silent" as const })),
     );
@@ -144,7 +149,7 @@ describe("the monitors of a run", () => {
       monitors.map((position) => agreement.isExcluded(view.ids[position]!)),
       [true, true, true],
     );
-    assert.equal(one.due(NOW + 2 * JUDGE_EVERY_MS).length, 1);
+    assert.equal(one.due(NOW + 2 * ABORT_CHECK_EVERY_MS).length, 1);
   });
 });
 
@@ -160,7 +165,7 @@ describe("a swarm", () => {
   it("aborts a run on all members when their combined results fail a threshold", () => {
     const { swarm, run } = withRun("abcde");
     for (const id of "abcde") swarm.input(id, { kind: "report", snapshot: counted(id, 2, run) });
-    swarm.pass(JUDGE_EVERY_MS + 500);
+    swarm.pass(ABORT_CHECK_EVERY_MS + 500);
     const controls = [..."abcde"].map((id) => swarm.of(id).machine.runs.get(run)!.control);
     assert.deepEqual(
       controls.map(({ stopReason }) => stopReason),
@@ -173,15 +178,20 @@ describe("a swarm", () => {
   // An unresponsive member costs the remaining monitors one gather timeout. If all three are gone, their loss must be
   // detected first.
   const losses: readonly [string, number, (swarm: Swarm, id: string) => void, number][] = [
-    ["one monitor has crashed", 1, (swarm, id) => swarm.crash(id), JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
-    ["two monitors have crashed", 2, (swarm, id) => swarm.crash(id), JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
-    ["two monitors are silent", 2, () => {}, JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
-    ["all three monitors have crashed", 3, (swarm, id) => swarm.crash(id), 2 * JUDGE_EVERY_MS + GATHER_TIMEOUT_MS],
+    ["one monitor has crashed", 1, (swarm, id) => swarm.crash(id), ABORT_CHECK_EVERY_MS + GATHER_TIMEOUT_MS],
+    ["two monitors have crashed", 2, (swarm, id) => swarm.crash(id), ABORT_CHECK_EVERY_MS + GATHER_TIMEOUT_MS],
+    ["two monitors are silent", 2, () => {}, ABORT_CHECK_EVERY_MS + GATHER_TIMEOUT_MS],
+    [
+      "all three monitors have crashed",
+      3,
+      (swarm, id) => swarm.crash(id),
+      2 * ABORT_CHECK_EVERY_MS + GATHER_TIMEOUT_MS,
+    ],
   ];
   for (const [name, count, lose, withinMs] of losses) {
     it(`aborts a run at the same instant on all remaining members when ${name}`, () => {
       const { swarm, run } = withRun("abcdefghi");
-      const gone = firstInHashOrder(run, [..."abcdefghi"], JUDGES).slice(0, count);
+      const gone = firstInHashOrder(run, [..."abcdefghi"], ABORT_MONITORS).slice(0, count);
       const left = [..."abcdefghi"].filter((id) => !gone.includes(id));
       swarm.partition(gone.join(""));
       for (const id of gone) lose(swarm, id);
@@ -198,13 +208,13 @@ describe("a swarm", () => {
 
   it("continues a run when only a partitioned monitor sees a threshold fail", () => {
     const { swarm, run } = withRun("abcde", threshold("avg<50", "iteration_duration", { abortOnFail: true }));
-    const [monitor] = firstInHashOrder(run, [..."abcde"], JUDGES);
+    const [monitor] = firstInHashOrder(run, [..."abcde"], ABORT_MONITORS);
     swarm.partition(monitor!);
     for (const id of "abcde") {
       const scenarios = [scenarioTotals({ iterationDuration: sketch(id === monitor ? 100 : 1) })];
       swarm.input(id, { kind: "report", snapshot: snapshot(id, 1, { run, totals: totals({ scenarios }) }) });
     }
-    swarm.pass(JUDGE_EVERY_MS + GATHER_TIMEOUT_MS + 100);
+    swarm.pass(ABORT_CHECK_EVERY_MS + GATHER_TIMEOUT_MS + 100);
     swarm.heal();
     swarm.pass(1000);
     const controls = [..."abcde"].map((id) => swarm.of(id).machine.runs.get(run)!.control);
@@ -219,12 +229,12 @@ describe("a swarm", () => {
     // A forwarded query has a shorter timeout, so the full timeout identifies the monitor that started it.
     const gathers = (frame: Frame) => (frame.query?.scope?.timeoutMs ?? 0) >= QUERY_TIMEOUT_MS;
     const monitors = () => [...swarm.agents.values()].filter((agent) => agent.sent().some(gathers));
-    swarm.pass(JUDGE_EVERY_MS + 100);
+    swarm.pass(ABORT_CHECK_EVERY_MS + 100);
     const first = monitors().map(({ id }) => id);
-    assert.equal(first.length, JUDGES);
+    assert.equal(first.length, ABORT_MONITORS);
     for (const id of first.slice(0, 2)) swarm.crash(id);
     for (const agent of swarm.agents.values()) agent.effects.length = 0;
     swarm.pass(10_000);
-    assert.equal(monitors().filter(({ isUp }) => isUp).length, JUDGES);
+    assert.equal(monitors().filter(({ isUp }) => isUp).length, ABORT_MONITORS);
   });
 });

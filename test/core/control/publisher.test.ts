@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import { Publisher } from "../../../node/core/control/publisher.ts";
 import type { Reply, Effect } from "../../../node/core/events.ts";
 import {
-  ACTIVE_RUNS,
+  MAX_ACTIVE_RUNS,
   FORGET_AFTER_MS,
   NOT_AFTER_GRACE_MS,
   PULL_EVERY_MS,
@@ -21,7 +21,7 @@ import { assignments, machine, member, NOW, plan, publish, runOf } from "../supp
 import { Swarm } from "../swarm.ts";
 
 function replyOf(effects: readonly Effect[]): Reply {
-  const found = effects.find((effect) => effect.kind === "answer");
+  const found = effects.find((effect) => effect.kind === "reply");
   assert.ok(found !== undefined);
   return found.reply;
 }
@@ -194,10 +194,10 @@ describe("the limit on active runs", () => {
   it("refuses new runs until one ends, but still returns an existing run", () => {
     const a = machine("a");
     const named = (i: number) => plan(10, 10, { name: `p${i}` });
-    for (let i = 0; i < ACTIVE_RUNS; i++) assert.equal(replyOf(publish(a, named(i))).kind, "published");
-    assert.deepEqual(replyOf(publish(a, named(ACTIVE_RUNS))), { kind: "tooManyRuns" });
+    for (let i = 0; i < MAX_ACTIVE_RUNS; i++) assert.equal(replyOf(publish(a, named(i))).kind, "published");
+    assert.deepEqual(replyOf(publish(a, named(MAX_ACTIVE_RUNS))), { kind: "tooManyRuns" });
     assert.equal(published(publish(a, named(0))).created, false);
-    assert.equal(replyOf(publish(a, named(ACTIVE_RUNS), NOW + 60_000)).kind, "published");
+    assert.equal(replyOf(publish(a, named(MAX_ACTIVE_RUNS), NOW + 60_000)).kind, "published");
   });
 });
 

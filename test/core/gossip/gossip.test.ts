@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Frame, PeerStatus } from "../../../node/core/frame.ts";
 import {
-  AWAKE_WINDOWS,
+  IDLE_AFTER_WINDOWS,
   ECHO_EVERY_MS,
   FIRST_ECHO_EVERY_MS,
   FLUSH_LATE_FACTOR,
@@ -35,7 +35,7 @@ describe("a new link", () => {
     a.time.adopt(NOW + 5000, NOW);
     const { id, bornMs } = a.membership.agreement.lineage;
     const digest = a.membership.members.digest;
-    const idleFrom = windowOf(NOW) + AWAKE_WINDOWS;
+    const idleFrom = windowOf(NOW) + IDLE_AFTER_WINDOWS;
     assert.deepEqual(a.peerStatus(), {
       lineage: id,
       bornMs,
@@ -258,7 +258,7 @@ describe("an update", () => {
     a.turn(WINDOW_MS);
     const { agreement } = a.membership;
     agreement.turn(a.nowMs, a.nowMs);
-    assert.deepEqual([agreement.hasNews(), agreement.isUnquiet(a.nowMs)], [true, false]);
+    assert.deepEqual([agreement.hasUpdates(), agreement.hasUrgentUpdates(a.nowMs)], [true, false]);
     assert.equal(waits(a), QUIET_FLUSH_MS);
   });
 
@@ -293,7 +293,7 @@ describe("an update", () => {
     a.turn(2 * FLUSH_MS);
     const { agreement } = a.membership;
     const nextCheckMs = (): number => {
-      agreement.wishesChanged();
+      agreement.requestsChanged();
       for (let ms = 0; ; ms++) {
         assert.deepEqual(a.turn(ms === 0 ? 0 : 1), [], "there is nothing to send");
         if (!a.gossip.isDue(a.nowMs + 1)) continue;
@@ -304,7 +304,7 @@ describe("an update", () => {
       }
     };
     agreement.turn(a.nowMs, a.nowMs);
-    agreement.takeNews();
+    agreement.takeUpdates();
     assert.deepEqual([nextCheckMs(), nextCheckMs()], [FLUSH_SOON_MS, FLUSH_MS]);
   });
 

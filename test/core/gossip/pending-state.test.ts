@@ -22,7 +22,7 @@ function undecided(others: string): GossipFixture {
     votes: set(agreement.view, first!),
   };
   agreement.take({ ballots: [{ ...ballot, locks: set(agreement.view, "") }] }, NOW);
-  agreement.takeNews();
+  agreement.takeUpdates();
   return a;
 }
 
@@ -68,7 +68,7 @@ describe("an undecided ballot", () => {
         [...ids].filter((id) => !gone.includes(id)),
       )[0]!;
       const ballotsSent = () => {
-        a.membership.agreement.takeNews();
+        a.membership.agreement.takeUpdates();
         a.gossip.flushNow(NOW);
         return ballotsTo(a, standIn).length;
       };

@@ -41,7 +41,7 @@ export class GossipFixture {
     });
     this.membership.turn(NOW, NOW, true);
     this.membership.takeUpdates();
-    agreement.takeNews();
+    agreement.takeUpdates();
     this.out.take();
   }
 

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { PULL_EVERY_MS, QUIET_FLUSH_MS, REST_WINDOWS, WINDOW_MS } from "../../../node/core/limits.ts";
+import { PULL_EVERY_MS, QUIET_FLUSH_MS, IDLE_HEARTBEAT_WINDOWS, WINDOW_MS } from "../../../node/core/limits.ts";
 import { GossipFixture, pulls } from "./single-agent.ts";
 
 describe("neighbours with differing digests", () => {
   for (const [when, everyMs] of [
     ["in active mode", QUIET_FLUSH_MS],
-    ["in idle mode", REST_WINDOWS * WINDOW_MS],
+    ["in idle mode", IDLE_HEARTBEAT_WINDOWS * WINDOW_MS],
   ] as const) {
     it(`are pulled from in turn ${when}, even if their frames always arrive in the same order`, () => {
       const a = new GossipFixture("bcde").link("b", "c", "d", "e");

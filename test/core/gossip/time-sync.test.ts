@@ -15,7 +15,7 @@ import {
   SAMPLES_KEPT,
   SLEW_MS,
   STAMPS_KEPT,
-  SURE_MS,
+  MAX_CLOCK_UNCERTAINTY_MS,
 } from "../../../node/core/limits.ts";
 import { NOW } from "../support.ts";
 
@@ -183,7 +183,11 @@ describe("the adopted time", () => {
       130,
     ],
     ["follows a single neighbour", [[-70, 10]], -70],
-    ["moves only to the nearest edge of a wide interval", [[2000, SURE_MS + 100]], 2000 - (SURE_MS + 100) / 2],
+    [
+      "moves only to the nearest edge of a wide interval",
+      [[2000, MAX_CLOCK_UNCERTAINTY_MS + 100]],
+      2000 - (MAX_CLOCK_UNCERTAINTY_MS + 100) / 2,
+    ],
   ];
   for (const [name, neighbours, expected] of rows) {
     it(name, () => {
@@ -271,13 +275,13 @@ describe("an agent with a share", () => {
 describe("swarm time", () => {
   const rows: readonly [string, (readonly [number, number])[], boolean][] = [
     ["is not known without samples", [], false],
-    ["is known from one neighbour with a short enough round trip", [[100, SURE_MS]], true],
-    ["is not known from one neighbour with too long a round trip", [[100, SURE_MS + 1]], false],
+    ["is known from one neighbour with a short enough round trip", [[100, MAX_CLOCK_UNCERTAINTY_MS]], true],
+    ["is not known from one neighbour with too long a round trip", [[100, MAX_CLOCK_UNCERTAINTY_MS + 1]], false],
     [
       "is known from two distant neighbours whose intervals overlap narrowly",
       [
-        [0, SURE_MS + 100],
-        [500, SURE_MS + 100],
+        [0, MAX_CLOCK_UNCERTAINTY_MS + 100],
+        [500, MAX_CLOCK_UNCERTAINTY_MS + 100],
       ],
       true,
     ],
@@ -287,7 +291,7 @@ describe("swarm time", () => {
   }
 
   it("is no longer known when the samples are too old", () => {
-    const time = timeWith([100, SURE_MS - 1]);
+    const time = timeWith([100, MAX_CLOCK_UNCERTAINTY_MS - 1]);
     assert.deepEqual([time.isSynchronised(NOW), time.isSynchronised(NOW + 2 / DRIFT)], [true, false]);
   });
 });
@@ -333,7 +337,11 @@ describe("a clock that was paused", () => {
     ["does not follow one wrong clock among three", [3000, 0, 0], 0],
     ["does not follow one wrong clock among two", [3000, 0], 0],
     ["does not follow two wrong clocks among four", [3000, 3000, 0, 0], 0],
-    ["does not step for a difference within the allowed uncertainty", [SURE_MS, SURE_MS, SURE_MS], 0],
+    [
+      "does not step for a difference within the allowed uncertainty",
+      [MAX_CLOCK_UNCERTAINTY_MS, MAX_CLOCK_UNCERTAINTY_MS, MAX_CLOCK_UNCERTAINTY_MS],
+      0,
+    ],
     ["never steps back", [-3000, -3000, -3000], 0],
   ];
   for (const [name, aheadMs, expected] of rows) {
@@ -347,8 +355,10 @@ describe("a clock that was paused", () => {
   it("catches up gradually from queued frames, and later steps only for a clear difference again", () => {
     const time = new TimeSync();
     const neighbours = linked(time, 1);
-    const results = [SURE_MS + 100, SURE_MS + 100 + CAUGHT_UP_MS, 3000].map((ms) => hears(time, neighbours, [ms])[0]);
-    assert.deepEqual(results, [SURE_MS + 100, 0, 3000 - SURE_MS - 100]);
+    const results = [MAX_CLOCK_UNCERTAINTY_MS + 100, MAX_CLOCK_UNCERTAINTY_MS + 100 + CAUGHT_UP_MS, 3000].map(
+      (ms) => hears(time, neighbours, [ms])[0],
+    );
+    assert.deepEqual(results, [MAX_CLOCK_UNCERTAINTY_MS + 100, 0, 3000 - MAX_CLOCK_UNCERTAINTY_MS - 100]);
     const laterMs = NOW + ECHO_EVERY_MS;
     assert.deepEqual(hears(time, neighbours, [3000 + BEHIND_MS], laterMs - 1), [BEHIND_MS]);
     assert.deepEqual(hears(time, neighbours, [3000 + 2 * BEHIND_MS], laterMs), [0]);
@@ -380,7 +390,7 @@ describe("a clock that was paused", () => {
     hears(time, neighbours, [3000, 3000, 3000]);
     const laterMs = NOW + 3_600_000;
     assert.deepEqual(
-      hears(time, neighbours, [3000 + SURE_MS + 2 * BEHIND_MS], laterMs),
+      hears(time, neighbours, [3000 + MAX_CLOCK_UNCERTAINTY_MS + 2 * BEHIND_MS], laterMs),
       [0],
       "one neighbour of three is not enough",
     );

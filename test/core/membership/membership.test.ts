@@ -149,7 +149,7 @@ describe("following another lineage", () => {
       true,
     );
     assert.deepEqual(x.membership.agreement.state().adoptions, adoptions);
-    assert.equal(x.membership.agreement.hasNews(), false);
+    assert.equal(x.membership.agreement.hasUpdates(), false);
   });
 
   const refused: readonly [string, () => ChainData][] = [

@@ -3,7 +3,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Frame, Query, Report } from "../../../node/core/frame.ts";
-import { ACTIVE_RUNS, HANDED_AT_ONCE, HANDED_PER_SECOND, REPLICAS } from "../../../node/core/limits.ts";
+import {
+  MAX_ACTIVE_RUNS,
+  MAX_HANDOVER_NUMBERS,
+  MAX_REPLICATED_PER_SECOND,
+  REPLICAS,
+} from "../../../node/core/limits.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
 import { Replication } from "../../../node/core/results/replication.ts";
 import { Reports } from "../../../node/core/results/reports.ts";
@@ -113,7 +118,7 @@ describe("an agent's own report", () => {
       one.replication.replicate("r");
       if (one.sent().length === REPLICAS) sentAtSeconds.push(second);
     }
-    assert.equal((2 * 100 * 1000) / HANDED_PER_SECOND, 2, "seconds between two reports");
+    assert.equal((2 * 100 * 1000) / MAX_REPLICATED_PER_SECOND, 2, "seconds between two reports");
     assert.deepEqual(sentAtSeconds, [1, 3, 5, 7, 9, 10]);
   });
 
@@ -180,7 +185,7 @@ describe("an agent's own report", () => {
       min: 0,
       max: 0,
     };
-    const steps = new Array(Math.floor(HANDED_AT_ONCE / 3 / (3 * 2 * 2000))).fill(
+    const steps = new Array(Math.floor(MAX_HANDOVER_NUMBERS / 3 / (3 * 2 * 2000))).fill(
       stepTotals({ duration, latency: duration, waiting: duration }),
     );
     one.members.merge(member("g", { incarnation: 2, state: "lost" }));
@@ -243,13 +248,13 @@ describe("a replica", () => {
 
   it("stores no reports on unknown runs, and remembers misses for a limited number of runs", () => {
     const one = agent(new Set());
-    for (let i = 0; i <= ACTIVE_RUNS; i++) one.replication.take([delta("b", 0, 1, `r${i}`)], "b");
+    for (let i = 0; i <= MAX_ACTIVE_RUNS; i++) one.replication.take([delta("b", 0, 1, `r${i}`)], "b");
     assert.deepEqual(one.reports.all(), []);
-    for (let i = 0; i <= ACTIVE_RUNS; i++) {
+    for (let i = 0; i <= MAX_ACTIVE_RUNS; i++) {
       one.known.add(`r${i}`);
       one.replication.onRunKnown(`r${i}`);
     }
-    assert.equal(asked(one.sent()).length, ACTIVE_RUNS);
+    assert.equal(asked(one.sent()).length, MAX_ACTIVE_RUNS);
   });
 
   it("ignores reports about itself from other agents", () => {

@@ -12,7 +12,7 @@ const LONG = plan(10, 300);
 
 function publish(swarm: Swarm, id: string, keyHash: string | null = null, of = LONG, document = "{}"): RunRecord {
   const input: In = { kind: "publish", token: 1, plan: of, document, planHash: JSON.stringify(of), keyHash };
-  const reply = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []))[0];
+  const reply = swarm.input(id, input).flatMap((effect) => (effect.kind === "reply" ? [effect.reply] : []))[0];
   assert.ok(reply?.kind === "published");
   return reply.run;
 }

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import {
-  ACTIVE_RUNS,
+  MAX_ACTIVE_RUNS,
   MAX_WALL_CLOCK_ERROR_MS,
-  ENDED_RUNS,
+  MAX_ENDED_RUNS,
   FORGET_AFTER_MS,
   FORGOTTEN_KEPT,
   NOT_AFTER_GRACE_MS,
   MAX_PLAN_CHARACTERS,
-  ROOM_FOR_OTHERS,
+  PEER_RUNS_FACTOR,
   RUNS_KEPT,
 } from "../../../node/core/limits.ts";
 import type { RunControl, RunRecord } from "../../../node/core/records.ts";
@@ -66,11 +66,11 @@ describe("the run store", () => {
   it("forgets and reports the oldest ended run when too many have ended, regardless of active runs", () => {
     const forgotten: string[] = [];
     const runs = new Runs((id) => forgotten.push(id));
-    for (let i = 0; i < ACTIVE_RUNS; i++) runs.merge(runOf(RATE, NOW, `active-${i}`), NOW);
+    for (let i = 0; i < MAX_ACTIVE_RUNS; i++) runs.merge(runOf(RATE, NOW, `active-${i}`), NOW);
     // The run that arrives first ends last, which shows that the end time decides.
     for (let i = 0; i <= RUNS_KEPT; i++) runs.merge(runOf(RATE, NOW - 600_000 - i * 1000, `ended-${i}`), NOW);
     assert.deepEqual(forgotten, [`ended-${RUNS_KEPT}`]);
-    assert.equal(runs.all().length, ACTIVE_RUNS + RUNS_KEPT);
+    assert.equal(runs.all().length, MAX_ACTIVE_RUNS + RUNS_KEPT);
   });
 
   it("forgets all excess ended runs even if no new run has arrived", () => {
@@ -154,11 +154,11 @@ describe("runs from a peer", () => {
 
   it("are refused beyond the limits on the number and size of active runs, in any lineage", () => {
     for (const [text, room] of [
-      ["{}", ACTIVE_RUNS],
+      ["{}", MAX_ACTIVE_RUNS],
       ["x".repeat(MAX_PLAN_CHARACTERS / 4), 4],
     ] as const) {
       const runs = new Runs();
-      const max = ROOM_FOR_OTHERS * room;
+      const max = PEER_RUNS_FACTOR * room;
       for (let i = 0; i < max + 3; i++) {
         const run = runOf(RATE, null, `r${i}`);
         assert.equal(runs.hasRoomFor(text, NOW), i < room);
@@ -173,8 +173,8 @@ describe("runs from a peer", () => {
 
   it("that have just ended are refused beyond the limits on number and size", () => {
     for (const [text, max] of [
-      ["{}", ENDED_RUNS],
-      ["x".repeat(MAX_PLAN_CHARACTERS / 4), 4 * ROOM_FOR_OTHERS],
+      ["{}", MAX_ENDED_RUNS],
+      ["x".repeat(MAX_PLAN_CHARACTERS / 4), 4 * PEER_RUNS_FACTOR],
     ] as const) {
       const runs = new Runs();
       for (let i = 0; i < max + 3; i++) {

@@ -13,7 +13,7 @@ import { Swarm } from "../swarm.ts";
 
 describe("a rate change", () => {
   const replyOf = (swarm: Swarm, id: string, input: Parameters<Swarm["input"]>[1]): Reply => {
-    const [reply] = swarm.input(id, input).flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []));
+    const [reply] = swarm.input(id, input).flatMap((effect) => (effect.kind === "reply" ? [effect.reply] : []));
     return reply!;
   };
   const scale = (swarm: Swarm, id: string, run: string, factor: number) =>
@@ -102,7 +102,7 @@ describe("a rate change", () => {
     assert.equal(scale(swarm, "a", "nope", 2).kind, "unknownRun");
     swarm.partition("e");
     swarm.pass(8000);
-    for (const factor of [1, 2]) assert.deepEqual(scale(swarm, "e", run, factor), { kind: "cutOff" });
+    for (const factor of [1, 2]) assert.deepEqual(scale(swarm, "e", run, factor), { kind: "noQuorum" });
     swarm.pass(48_500);
     assert.deepEqual(
       scale(swarm, "a", run, 2),

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { JUDGE_EVERY_MS, JUDGES } from "../../../node/core/limits.ts";
+import { ABORT_CHECK_EVERY_MS, ABORT_MONITORS } from "../../../node/core/limits.ts";
 import type { MemberRecord } from "../../../node/core/records.ts";
 import { summarise } from "../../../node/core/summary/summary.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
@@ -136,10 +136,10 @@ describe("a run with fixed iterations in a swarm", () => {
     const { swarm, run, states } = withRun("abcde");
     for (const id of "abcd") swarm.input(id, { kind: "report", snapshot: counted(id, 20, true, run) });
     swarm.input("e", { kind: "report", snapshot: counted("e", 19, false, run) });
-    swarm.pass(JUDGE_EVERY_MS + 500);
+    swarm.pass(ABORT_CHECK_EVERY_MS + 500);
     assert.deepEqual(states(), Array(5).fill(null), "one agent is still busy");
     swarm.input("e", { kind: "report", snapshot: { ...counted("e", 20, true, run), sequence: 2 } });
-    swarm.pass(JUDGE_EVERY_MS + 500);
+    swarm.pass(ABORT_CHECK_EVERY_MS + 500);
     assert.deepEqual(states(), Array(5).fill("finished"));
     const ends = [..."abcde"].map((id) => swarm.of(id).machine.runs.get(run)!.control.stopAtMs);
     assert.equal(new Set(ends).size, 1);
@@ -169,7 +169,7 @@ describe("a run with fixed iterations in a swarm", () => {
 
   it("has ended once a summary says so, and publishing its plan again starts a new run", () => {
     const { swarm, run } = withRun("abcde");
-    const monitors = firstInHashOrder(run, [..."abcde"], JUDGES);
+    const monitors = firstInHashOrder(run, [..."abcde"], ABORT_MONITORS);
     const others = [..."abcde"].filter((id) => !monitors.includes(id));
     // The abort monitors finish first, so the check that each makes on finishing finds other agents still busy.
     for (const id of [...monitors, ...others]) {
@@ -181,7 +181,7 @@ describe("a run with fixed iterations in a swarm", () => {
     swarm.input(asked.id, { kind: "summarise", token: 2, run });
     swarm.pass(20);
     swarm.input(asked.id, publish);
-    const [summary, again] = asked.effects.flatMap((effect) => (effect.kind === "answer" ? [effect.reply] : []));
+    const [summary, again] = asked.effects.flatMap((effect) => (effect.kind === "reply" ? [effect.reply] : []));
     assert.ok(summary?.kind === "summary" && again?.kind === "published");
     assert.deepEqual([summary.summary.state, again.created], ["finished", true]);
   });

@@ -139,7 +139,11 @@ describe("values", () => {
     ["messages", "rate", 0.7],
     ["http_reqs", "count", 10],
   ];
-  const flow = [step("get"), step("call", { grpc: "shop.Till/Pay" }), step("tell", { message: { isAnswered: false } })];
+  const flow = [
+    step("get"),
+    step("call", { grpc: "shop.Till/Pay" }),
+    step("tell", { message: { awaitsReply: false } }),
+  ];
   const steps = [
     [1, 20],
     [2, 30],

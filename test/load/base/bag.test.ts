@@ -7,7 +7,7 @@ import { forSeeds } from "../../support/random.ts";
 
 test("a bag holds the same items as a Set, and each item's index shows whether it is in the bag", () => {
   forSeeds(200, (random) => {
-    const items: Bagged[] = Array.from({ length: 20 }, () => ({ place: -1 }));
+    const items: Bagged[] = Array.from({ length: 20 }, () => ({ bagIndex: -1 }));
     const bag = new Bag<Bagged>();
     const set = new Set<Bagged>();
     for (let i = 0; i < 200; i++) {
@@ -19,14 +19,14 @@ test("a bag holds the same items as a Set, and each item's index shows whether i
       }
       assert.equal(bag.size, set.size);
       assert.deepEqual(new Set(bag.all()), set);
-      assert.ok(items.every((each) => each.place >= 0 === set.has(each)));
+      assert.ok(items.every((each) => each.bagIndex >= 0 === set.has(each)));
     }
   });
 });
 
 test("items can be removed while iterating over the bag", () => {
   const bag = new Bag<Bagged>();
-  for (let i = 0; i < 5; i++) bag.add({ place: -1 });
+  for (let i = 0; i < 5; i++) bag.add({ bagIndex: -1 });
   let seen = 0;
   for (const item of bag.all()) {
     seen++;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { faultyAllowEntry, type GuardPolicy, type Resolve, TargetGuard } from "../../../node/load/base/guard.ts";
+import { allowEntryError, type GuardPolicy, type Resolve, TargetGuard } from "../../../node/load/base/guard.ts";
 import { RequestError } from "../../../node/load/base/outcome.ts";
 
 const LOOPBACK: GuardPolicy = { loopbackOnly: true };
@@ -174,7 +174,7 @@ for (const entry of [
   "1password.example",
   "a".repeat(63),
 ]) {
-  test(`${entry} is a valid allow-list entry`, () => assert.equal(faultyAllowEntry(entry), null));
+  test(`${entry} is a valid allow-list entry`, () => assert.equal(allowEntryError(entry), null));
 }
 
 const INVALID: readonly (readonly [string, RegExp])[] = [
@@ -212,5 +212,5 @@ const INVALID: readonly (readonly [string, RegExp])[] = [
 
 for (const [entry, reason] of INVALID) {
   test(`${JSON.stringify(entry)} is rejected as an allow-list entry`, () =>
-    assert.match(faultyAllowEntry(entry) ?? "", reason));
+    assert.match(allowEntryError(entry) ?? "", reason));
 }

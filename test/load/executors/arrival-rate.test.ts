@@ -6,7 +6,7 @@ import { Gate } from "../../../node/load/base/gate.ts";
 import { ArrivalRateLoad } from "../../../node/load/executors/arrival-rate.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
 import type { Iteration } from "../../../node/load/flow/iteration.ts";
-import { IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
@@ -25,8 +25,8 @@ const WHOLE = [{ fromMs: 0, stripe: ALL }];
 const ROWS = [
   ["below all limits", 5, 4, 4, null],
   ["at the plan's maxVUs", 5, 5, 5, "max_vus"],
-  ["at the worker's in-flight limit with no maxVUs", null, 7, IN_FLIGHT_PER_WORKER, "no_connection"],
-  ["at both maxVUs and the worker's in-flight limit", 5, 5, IN_FLIGHT_PER_WORKER, "max_vus"],
+  ["at the worker's in-flight limit with no maxVUs", null, 7, MAX_IN_FLIGHT_PER_WORKER, "no_connection"],
+  ["at both maxVUs and the worker's in-flight limit", 5, 5, MAX_IN_FLIGHT_PER_WORKER, "max_vus"],
 ] as const;
 
 type Ended = Parameters<InFlight["start"]>[3];

@@ -7,7 +7,7 @@ import type { Gate } from "../../../node/load/base/gate.ts";
 import { allocateProgress, FixedIterationsLoad } from "../../../node/load/executors/fixed-iterations.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
 import type { Iteration } from "../../../node/load/flow/iteration.ts";
-import { IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
 import { DROP_REASONS, type Snapshot } from "../../../node/metrics/results.ts";
@@ -192,7 +192,7 @@ test("no iteration starts while the gate is closed, and all start after it opens
 
 test("a worker at its in-flight limit starts the remaining VUs once it is below the limit", () => {
   const { load, turn, started, worker } = setUp(perVu(3, 1));
-  worker.inFlight = IN_FLIGHT_PER_WORKER;
+  worker.inFlight = MAX_IN_FLIGHT_PER_WORKER;
   turn(1);
   assert.deepEqual([started, load.isOver(2)], [[], false]);
   assert.ok(load.nextAtMs(1) > 1 && load.nextAtMs(1) < 1_000);
@@ -202,18 +202,18 @@ test("a worker at its in-flight limit starts the remaining VUs once it is below 
 });
 
 test("VUs beyond the worker's in-flight limit start when other VUs have finished", () => {
-  const vus = IN_FLIGHT_PER_WORKER + 5;
+  const vus = MAX_IN_FLIGHT_PER_WORKER + 5;
   const { load, turn, end, open, started, worker, drops } = setUp(perVu(vus, 2));
-  turn(1, IN_FLIGHT_PER_WORKER);
+  turn(1, MAX_IN_FLIGHT_PER_WORKER);
   worker.inFlight = open.size;
   turn(2);
-  assert.equal(started.length, IN_FLIGHT_PER_WORKER);
+  assert.equal(started.length, MAX_IN_FLIGHT_PER_WORKER);
   for (const vu of [0, 0, 1, 1]) end(vu);
   worker.inFlight = open.size;
   turn(3, 2);
   assert.deepEqual(
     started.slice(-2).map(({ vu }) => vu),
-    [IN_FLIGHT_PER_WORKER, IN_FLIGHT_PER_WORKER + 1],
+    [MAX_IN_FLIGHT_PER_WORKER, MAX_IN_FLIGHT_PER_WORKER + 1],
   );
   worker.inFlight = 0;
   for (let nowMs = 4; !load.isOver(nowMs) && nowMs < 100; nowMs++) {
@@ -230,7 +230,7 @@ for (const [executor, expected] of [
   test(`${executor.kind}: iterations of VUs blocked by the in-flight limit are dropped as no_connection`, () => {
     const { load, turn, end, worker, drops } = setUp(executor);
     turn(1, 3);
-    worker.inFlight = IN_FLIGHT_PER_WORKER;
+    worker.inFlight = MAX_IN_FLIGHT_PER_WORKER;
     turn(2);
     turn(executor.maxDurationMs);
     for (const vu of [0, 1, 2]) end(vu);
@@ -240,7 +240,7 @@ for (const [executor, expected] of [
 
 test("if the in-flight limit blocks every VU throughout, all iterations are dropped as no_connection", () => {
   const { turn, worker, drops } = setUp(shared(1, 5_000));
-  worker.inFlight = IN_FLIGHT_PER_WORKER;
+  worker.inFlight = MAX_IN_FLIGHT_PER_WORKER;
   turn(1);
   turn(shared(1, 5_000).maxDurationMs);
   assert.deepEqual(drops(), { no_connection: 5_000 });

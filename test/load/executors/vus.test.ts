@@ -6,7 +6,7 @@ import type { Gate } from "../../../node/load/base/gate.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
 import { VusLoad, vusAt } from "../../../node/load/executors/vus.ts";
 import type { Iteration } from "../../../node/load/flow/iteration.ts";
-import { IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
@@ -174,7 +174,7 @@ test("no VU starts an iteration while the gate is closed, and each idle VU start
 test("VUs blocked by the in-flight limit miss as many iterations as running VUs start, and start once unblocked", () => {
   const { load, turn, end, started, worker, missed } = setUp(constant(6, 10_000), gateOf());
   turn(10, 4);
-  worker.inFlight = IN_FLIGHT_PER_WORKER;
+  worker.inFlight = MAX_IN_FLIGHT_PER_WORKER;
   turn(20);
   turn(30);
   assert.deepEqual([started, missed()], [[0, 1, 2, 3], 2]);
@@ -192,9 +192,9 @@ test("VUs blocked by the in-flight limit miss as many iterations as running VUs 
 
 test("VUs blocked by another scenario's iterations miss iterations at that scenario's pace", () => {
   const { turn, started, worker, missed } = setUp(constant(5, 10_000), gateOf());
-  worker.inFlight = IN_FLIGHT_PER_WORKER;
+  worker.inFlight = MAX_IN_FLIGHT_PER_WORKER;
   turn(10);
-  worker.starts = 20 * IN_FLIGHT_PER_WORKER;
+  worker.starts = 20 * MAX_IN_FLIGHT_PER_WORKER;
   turn(20);
   assert.deepEqual([started, missed()], [[], 5 + 20 * 5]);
 });
@@ -202,12 +202,12 @@ test("VUs blocked by another scenario's iterations miss iterations at that scena
 test("VUs that are still blocked after others have started are not counted as missed again", () => {
   const { turn, worker, missed } = setUp(constant(200, 10_000), gateOf());
   turn(5, 100);
-  worker.inFlight = IN_FLIGHT_PER_WORKER;
+  worker.inFlight = MAX_IN_FLIGHT_PER_WORKER;
   turn(10);
   for (let nowMs = 20; nowMs < 100; nowMs += 20) {
     worker.inFlight = 0;
     turn(nowMs, 5);
-    worker.inFlight = IN_FLIGHT_PER_WORKER;
+    worker.inFlight = MAX_IN_FLIGHT_PER_WORKER;
     turn(nowMs + 10);
   }
   assert.ok(missed()! >= 100 && missed()! < 200, String(missed()));

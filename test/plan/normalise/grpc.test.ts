@@ -183,7 +183,7 @@ describe("the protobuf descriptor in a plan", () => {
       'syntax = "proto3"; enum State { UNKNOWN = 0; ACTIVE = 1; } message M { State state = 1; } service S { rpc Echo (M) returns (M); }';
     const parsed = parsePlan(planOf({ grpc: "S/Echo" }, { protos: descriptorIn({ text }, "S/Echo") }));
     assert.ok(parsed.ok);
-    const { request, answer: response } = valid(valid(Protos.read(parsed.plan.protos!)).find("S/Echo"));
+    const { request, response } = valid(valid(Protos.read(parsed.plan.protos!)).find("S/Echo"));
     assert.deepEqual(
       [[...request.encode('{"state":"ACTIVE"}')], response.decode(new Uint8Array())],
       [[8, 1], '{"state":"UNKNOWN"}'],

@@ -30,7 +30,7 @@ describe("a message step", () => {
   });
 
   it("waits for a reply only if it has checks, captures or a QoS above 0", () => {
-    const waits = (step: object) => stepOf(step).message!.isAnswered;
+    const waits = (step: object) => stepOf(step).message!.awaitsReply;
     const some = [{}, { expect: { body: "ok" } }, { capture: { id: { json: "$.id" } } }].map((more) => ({
       send: "x\n",
       ...more,
@@ -48,7 +48,7 @@ describe("a message step", () => {
     const mqtt = { clientId: "device-{{ vu }}", username: "u" };
     const { name, body, message } = stepOf({ publish: "d/{{ vu }}", message: "21", qos: 2, retain: true }, { mqtt });
     assert.deepEqual([name, body], ["PUBLISH d/{{ vu }}", "21"]);
-    assert.deepEqual(message, { isAnswered: true, mqtt: { topic: "d/{{ vu }}", qos: 2, retain: true, ...mqtt } });
+    assert.deepEqual(message, { awaitsReply: true, mqtt: { topic: "d/{{ vu }}", qos: 2, retain: true, ...mqtt } });
   });
 
   it("may use a fixed number of connections, which also sets maxVUs", () => {

@@ -2,7 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { isDealt, iterationsDealt, iterationsDue, Pool } from "../../../node/plan/schedule/iteration-shares.ts";
+import {
+  hasFixedIterations,
+  assignedIterations,
+  iterationsDue,
+  IterationPool,
+} from "../../../node/plan/schedule/iteration-shares.ts";
 import { CIRCLE, cut } from "../../../node/plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../../node/plan/types.ts";
 
@@ -39,9 +44,9 @@ for (const [vus, iterations] of [
     for (const weights of WEIGHTS) {
       const taken: number[] = [];
       for (const stripe of cut(weights)) {
-        const assigned = iterationsDealt(shared(vus, iterations), stripe);
+        const assigned = assignedIterations(shared(vus, iterations), stripe);
         if (assigned === 0) continue;
-        const pool = new Pool(stripe, vus, 0);
+        const pool = new IterationPool(stripe, vus, 0);
         for (let i = 0; i < assigned; i++) taken.push(pool.take());
       }
       assert.deepEqual(
@@ -53,7 +58,10 @@ for (const [vus, iterations] of [
 
   test(`with ${vus} VUs of ${iterations} iterations each, the owners' counts add up to the total`, () => {
     for (const weights of WEIGHTS) {
-      const assigned = cut(weights).reduce((sum, stripe) => sum + iterationsDealt(perVu(vus, iterations), stripe), 0);
+      const assigned = cut(weights).reduce(
+        (sum, stripe) => sum + assignedIterations(perVu(vus, iterations), stripe),
+        0,
+      );
       assert.equal(assigned, iterationsDue(perVu(vus, iterations)));
     }
   });
@@ -61,17 +69,18 @@ for (const [vus, iterations] of [
 
 test("a pool that is resumed partway continues with the next iteration", () => {
   const [, stripe] = cut([2, 3, 1]);
-  const whole = new Pool(stripe!, 20, 0);
+  const whole = new IterationPool(stripe!, 20, 0);
   const numbers = Array.from({ length: 60 }, () => whole.take());
-  for (const taken of [0, 1, 7, 8, 9, 31, 59]) assert.equal(new Pool(stripe!, 20, taken).take(), numbers[taken]);
+  for (const taken of [0, 1, 7, 8, 9, 31, 59])
+    assert.equal(new IterationPool(stripe!, 20, taken).take(), numbers[taken]);
 });
 
 test("an empty stripe is assigned no iterations, and the full circle all of them", () => {
-  assert.equal(iterationsDealt(shared(10, 100), { low: 0, width: 0 }), 0);
-  assert.equal(iterationsDealt(shared(10, 100), { low: 0, width: CIRCLE }), 100);
+  assert.equal(assignedIterations(shared(10, 100), { low: 0, width: 0 }), 0);
+  assert.equal(assignedIterations(shared(10, 100), { low: 0, width: CIRCLE }), 100);
 });
 
 test("only shared-iterations and per-vu-iterations have fixed iterations", () => {
-  assert.ok(isDealt(shared(1, 1)) && isDealt(perVu(1, 1)));
-  assert.ok(!isDealt({ kind: "constant-vus", vus: 1, durationMs: 1 }));
+  assert.ok(hasFixedIterations(shared(1, 1)) && hasFixedIterations(perVu(1, 1)));
+  assert.ok(!hasFixedIterations({ kind: "constant-vus", vus: 1, durationMs: 1 }));
 });

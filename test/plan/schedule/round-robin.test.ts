@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TurnWalk, usersOf } from "../../../node/plan/schedule/round-robin.ts";
+import { RoundRobinWalk, usersOf } from "../../../node/plan/schedule/round-robin.ts";
 import { cut, owns } from "../../../node/plan/schedule/stripe.ts";
 import { forSeeds } from "../../support/random.ts";
 
@@ -12,7 +12,7 @@ test("each arrival belongs to the owner of its VU and to no other, whatever the 
     const stripes = cut([random.next(), random.integer(0, 1), random.next(), 0.001]);
     const from = random.integer(0, 1000);
     const found = stripes.flatMap((stripe) => {
-      const walk = new TurnWalk(stripe, users);
+      const walk = new RoundRobinWalk(stripe, users);
       const own: number[] = [];
       for (let k = walk.seek(from); k < from + 3 * users; k = walk.next()) own.push(k);
       assert.deepEqual(
@@ -31,7 +31,7 @@ test("each arrival belongs to the owner of its VU and to no other, whatever the 
 });
 
 test("a stripe without VUs has no arrivals", () => {
-  const walk = new TurnWalk({ low: 1, width: 1 }, 5);
+  const walk = new RoundRobinWalk({ low: 1, width: 1 }, 5);
   assert.deepEqual(
     [walk.seek(0), walk.next(), walk.seek(7)],
     [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY],

@@ -117,8 +117,8 @@ test("skipping to an instant skips exactly the arrivals due before it, whatever 
     for (const own of segmentsOf(random, 3, changesOf(random, curve))) {
       const arrivals = new OwnArrivals(curve, START_MS, own, START_MS);
       drain(arrivals, count, fromMs);
-      arrivals.passOver(toMs);
-      arrivals.passOver(toMs);
+      arrivals.skipUntil(toMs);
+      arrivals.skipUntil(toMs);
       drain(arrivals, count);
     }
     const isSkipped = (k: number) => START_MS + curve.timeOfMs(k) >= fromMs && START_MS + curve.timeOfMs(k) < toMs;

@@ -15,7 +15,7 @@ message All { string text = 1; int64 big = 2; uint32 small = 3; double real = 4;
 service S { rpc Echo (All) returns (All); }`;
 
 function typesOf(text: string) {
-  const { request, answer: response } = valid(valid(Protos.read(descriptorIn({ text }, "S/Echo"))).find("S/Echo"));
+  const { request, response } = valid(valid(Protos.read(descriptorIn({ text }, "S/Echo"))).find("S/Echo"));
   return {
     request,
     response,

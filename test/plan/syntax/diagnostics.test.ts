@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
-import { formatFaults, pathText } from "../../../node/plan/syntax/diagnostics.ts";
+import { formatDiagnostics, pathText } from "../../../node/plan/syntax/diagnostics.ts";
 
 function lines(text: string): string[] {
   const result = parsePlan(text);
-  return result.ok ? [] : formatFaults("p.yaml", result.faults).split("\n");
+  return result.ok ? [] : formatDiagnostics("p.yaml", result.faults).split("\n");
 }
 
 test("all errors are reported together, at their key or value and in source order", () => {

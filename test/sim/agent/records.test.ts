@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { unknown } from "../../../node/core/membership/members.ts";
+import { placeholder } from "../../../node/core/membership/members.ts";
 import type { MemberId, MemberRecord } from "../../../node/core/records.ts";
 import { CompactIds, CompactRecords, SharedIds } from "../../../sim/agent/records.ts";
 import { forSeeds } from "../../support/random.ts";
 
-const recordOf = (id: MemberId) => unknown({ id, incarnation: 1, weight: 1, fromWindow: 0 });
+const recordOf = (id: MemberId) => placeholder({ id, incarnation: 1, weight: 1, fromWindow: 0 });
 const byId = (a: MemberRecord, b: MemberRecord) => (a.id < b.id ? -1 : 1);
 
 describe("compact records", () => {

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { JUDGES } from "../../../node/core/limits.ts";
+import { ABORT_MONITORS } from "../../../node/core/limits.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import type { Plan } from "../../../node/plan/types.ts";
@@ -265,7 +265,7 @@ describe("a threshold that aborts", () => {
 
   it("aborts the run even if two of the three monitoring agents have crashed", () => {
     const crash = (world: World) =>
-      firstInHashOrder(RUN, world.living(), JUDGES)
+      firstInHashOrder(RUN, world.living(), ABORT_MONITORS)
         .slice(0, 2)
         .forEach((id) => world.crash(id));
     const { world } = run(2, { 1: crash }, aborting(4000));

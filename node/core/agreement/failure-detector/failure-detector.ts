@@ -3,15 +3,15 @@
 
 import type { Suspicion } from "../../frame.ts";
 import {
-  DEAF_BELOW,
-  HEARD_LATELY_MS,
+  ISOLATED_BELOW,
+  RECENTLY_HEARD_MS,
   LAG_FACTOR,
   SILENT_ALONE_MS,
   SILENT_MS,
   SILENT_ROUND_TRIPS,
   STALL_MS,
-  UNEASY_ALONE_MS,
-  UNEASY_MS,
+  DEGRADED_ALONE_MS,
+  DEGRADED_MS,
   WINDOW_MS,
 } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
@@ -163,8 +163,8 @@ export class FailureDetector {
     const { size } = this.#watched;
     if (size < 2) return false;
     let heard = 0;
-    for (const { heardMs } of this.#watched.values()) if (heardMs > nowMs - HEARD_LATELY_MS) heard++;
-    return heard < DEAF_BELOW * size;
+    for (const { heardMs } of this.#watched.values()) if (heardMs > nowMs - RECENTLY_HEARD_MS) heard++;
+    return heard < ISOLATED_BELOW * size;
   }
 
   /**
@@ -176,7 +176,7 @@ export class FailureDetector {
     const isAlone = this.#watched.size === 1;
     // In a view of two the other member takes over without a spare window, so the whole lag is subtracted.
     const lateMs = Math.max(0, Math.min(this.#lagMs, STALL_MS) - (isAlone ? 0 : WINDOW_MS));
-    return (isAlone ? UNEASY_ALONE_MS : UNEASY_MS) - lateMs;
+    return (isAlone ? DEGRADED_ALONE_MS : DEGRADED_MS) - lateMs;
   }
 
   /** Returns the silence timeout. It is longer in a view of two, where no second observer can confirm a suspicion. */

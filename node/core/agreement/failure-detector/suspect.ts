@@ -1,7 +1,7 @@
 // This file defines the record of one suspected member: the latest message of each observer, and cached results.
 
 import type { Suspicion, ViewMember } from "../../frame.ts";
-import { WITHDRAWAL_TOLD_MS } from "../../limits.ts";
+import { WITHDRAWAL_GOSSIP_MS } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import type { Tally } from "./tally.ts";
 
@@ -52,7 +52,7 @@ export function isSuspectedClosed({ entries }: Suspect, member: ViewMember): boo
 
 /** Returns the time until which the entry is sent to new neighbours. Only withdrawals expire. */
 export function backlogUntilMs({ suspicion, heardMs }: Entry): number {
-  return suspicion.kind === "none" ? heardMs + WITHDRAWAL_TOLD_MS : Number.POSITIVE_INFINITY;
+  return suspicion.kind === "none" ? heardMs + WITHDRAWAL_GOSSIP_MS : Number.POSITIVE_INFINITY;
 }
 
 export function backlogOf({ entries }: Suspect, nowMs: number): Backlog {

@@ -2,7 +2,7 @@
 // acknowledged the new view or has certainly lost its lease.
 
 import { CIRCLE } from "../../../plan/schedule/stripe.ts";
-import { EXCESS, LEASE_WINDOWS, LONELY_WINDOWS, SHORT_LEASE_WINDOWS } from "../../limits.ts";
+import { EXCESS, LEASE_WINDOWS, PAIR_EXTRA_WINDOWS, SHORT_LEASE_WINDOWS } from "../../limits.ts";
 import type { MemberId } from "../../records.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { AgreedView } from "../../view/view.ts";
@@ -40,7 +40,7 @@ export class HandoffBarrier {
         continue;
       const held = this.#held(id, this.#chain.all());
       const isPair = held.some((view) => view.size === 2);
-      const since = window - SHORT_LEASE_WINDOWS - (isPair ? LONELY_WINDOWS : 0);
+      const since = window - SHORT_LEASE_WINDOWS - (isPair ? PAIR_EXTRA_WINDOWS : 0);
       if (this.#areRuledOut(id, held, since, window)) this.#ended.set(id, window);
     }
     if (this.#acks.changes === this.#seenAcks) return;

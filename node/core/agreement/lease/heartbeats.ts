@@ -3,7 +3,7 @@
 
 import { type Dropped, nothingDropped } from "../../dropped.ts";
 import type { Bitset, Heartbeat } from "../../frame.ts";
-import { FRAME_LISTS, LABELS_PER_WINDOW, HEARTBEATS_KEPT } from "../../limits.ts";
+import { FRAME_LISTS, MAX_GROUPS_PER_WINDOW, HEARTBEATS_KEPT } from "../../limits.ts";
 import {
   count,
   emptyBitset,
@@ -176,7 +176,7 @@ export class Heartbeats {
 
   /** Creates a group, or returns null if the window already has the maximum number of groups. */
   #add(view: AgreedView, window: number, excluded: Bitset): HeartbeatGroup | null {
-    if (this.in(window).length >= LABELS_PER_WINDOW) {
+    if (this.in(window).length >= MAX_GROUPS_PER_WINDOW) {
       this.#dropped.roll_calls++;
       return null;
     }

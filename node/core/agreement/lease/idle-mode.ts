@@ -4,12 +4,20 @@
 // Each frame carries the window from which its sender would be idle, and the latest such window applies to all members.
 // Activity at any agent therefore makes the whole swarm active as fast as gossip spreads.
 
-import { AWAKE_WINDOWS, REST_WINDOWS, startOf, SURE_MS, WAKING_WINDOWS, WINDOW_MS, windowOf } from "../../limits.ts";
+import {
+  IDLE_AFTER_WINDOWS,
+  IDLE_HEARTBEAT_WINDOWS,
+  startOf,
+  MAX_CLOCK_UNCERTAINTY_MS,
+  ACTIVATING_WINDOWS,
+  WINDOW_MS,
+  windowOf,
+} from "../../limits.ts";
 
 /** The next frame of an idle agent may arrive this much later than that of an active one. */
-const IDLE_SLACK_MS = (REST_WINDOWS - 1) * WINDOW_MS;
+const IDLE_SLACK_MS = (IDLE_HEARTBEAT_WINDOWS - 1) * WINDOW_MS;
 /** A peer may enter idle mode this much earlier than announced, which covers the clock difference plus a margin. */
-const EARLY_MS = SURE_MS + WINDOW_MS;
+const EARLY_MS = MAX_CLOCK_UNCERTAINTY_MS + WINDOW_MS;
 
 /** Tracks whether a lineage is idle. All times are in that lineage's swarm time. */
 export class IdleMode {
@@ -17,7 +25,7 @@ export class IdleMode {
   #activatedWindow = Number.NEGATIVE_INFINITY;
 
   constructor(nowMs: number) {
-    this.#idleFrom = windowOf(nowMs) + AWAKE_WINDOWS;
+    this.#idleFrom = windowOf(nowMs) + IDLE_AFTER_WINDOWS;
   }
 
   /** Returns the first window of idle mode, assuming that there is no further activity. */
@@ -30,13 +38,13 @@ export class IdleMode {
     return this.#activatedWindow;
   }
 
-  isResting(nowMs: number): boolean {
+  isIdle(nowMs: number): boolean {
     return windowOf(nowMs) >= this.#idleFrom;
   }
 
   /** Returns true just after idle mode has ended, while the members are waiting for a fresh majority. */
   isActivating(nowMs: number): boolean {
-    return windowOf(nowMs) < this.#activatedWindow + WAKING_WINDOWS;
+    return windowOf(nowMs) < this.#activatedWindow + ACTIVATING_WINDOWS;
   }
 
   /** Records local activity. Returns true if this agent leaves idle mode as a result. */
@@ -47,9 +55,9 @@ export class IdleMode {
   /** Merges the `idleFrom` window that a peer announced. Returns true if this agent leaves idle mode as a result. */
   hear(idleFrom: number, nowMs: number): boolean {
     const window = windowOf(nowMs);
-    const until = Math.min(idleFrom, window + AWAKE_WINDOWS);
+    const until = Math.min(idleFrom, window + IDLE_AFTER_WINDOWS);
     if (until <= this.#idleFrom) return false;
-    const activates = this.isResting(nowMs) && until > window;
+    const activates = this.isIdle(nowMs) && until > window;
     this.#idleFrom = until;
     if (activates) this.#activatedWindow = window;
     return activates;
@@ -57,19 +65,19 @@ export class IdleMode {
 
   /** Returns true if members send a heartbeat in this window. */
   isHeartbeatWindow(window: number): boolean {
-    return window < this.#idleFrom || window % REST_WINDOWS === 0;
+    return window < this.#idleFrom || window % IDLE_HEARTBEAT_WINDOWS === 0;
   }
 
   /** Returns the start of the latest window that has a heartbeat even in idle mode. */
-  lastBeatMs(nowMs: number): number {
+  lastIdleHeartbeatMs(nowMs: number): number {
     const window = windowOf(nowMs);
-    return startOf(window - (window % REST_WINDOWS));
+    return startOf(window - (window % IDLE_HEARTBEAT_WINDOWS));
   }
 
   /** Returns the start of the next window in which a heartbeat is due. */
   nextHeartbeatMs(nowMs: number): number {
     const next = windowOf(nowMs) + 1;
-    return next < this.#idleFrom ? startOf(next) : this.lastBeatMs(nowMs) + REST_WINDOWS * WINDOW_MS;
+    return next < this.#idleFrom ? startOf(next) : this.lastIdleHeartbeatMs(nowMs) + IDLE_HEARTBEAT_WINDOWS * WINDOW_MS;
   }
 }
 

@@ -3,10 +3,10 @@
 import {
   LEASE_RENEWAL_MS,
   LEASE_WINDOWS,
-  RESTING_MAJORITY_WINDOWS,
+  IDLE_MAJORITY_WINDOWS,
   SHORT_LEASE_WINDOWS,
   startOf,
-  TROUBLE_WINDOWS,
+  SHORT_LEASE_MODE_WINDOWS,
 } from "../../limits.ts";
 
 export class Lease {
@@ -27,7 +27,7 @@ export class Lease {
 
   /** Returns true if the newest majority is recent enough for idle mode, in which heartbeats travel slowly. */
   hasRecentMajority(window: number): boolean {
-    return window <= this.#majorityWindow + RESTING_MAJORITY_WINDOWS;
+    return window <= this.#majorityWindow + IDLE_MAJORITY_WINDOWS;
   }
 
   /**
@@ -35,7 +35,7 @@ export class Lease {
    * lease.
    */
   shorten(window: number): void {
-    this.#shortUntilWindow = window + TROUBLE_WINDOWS;
+    this.#shortUntilWindow = window + SHORT_LEASE_MODE_WINDOWS;
   }
 
   isShort(window: number): boolean {

@@ -34,11 +34,11 @@ export class GrpcDriver implements Driver {
     // With its variables filled in, the body is not a valid message of the request type.
     if (bytes === null || rpc === undefined) return new Unsent("other", sink);
     const grpcSink: Sink = {
-      onSettled: (exchange) => sink.onSettled(new GrpcExchange(exchange, keepBody ? rpc.answer : null)),
+      onSettled: (exchange) => sink.onSettled(new GrpcExchange(exchange, keepBody ? rpc.response : null)),
       mayBegin: () => sink.mayBegin(),
       onDeferred: () => sink.onDeferred(),
     };
-    return this.#http2.send({ ...request, octets: bytes, keepBody: true }, grpcSink, nowMs);
+    return this.#http2.send({ ...request, binaryBody: bytes, keepBody: true }, grpcSink, nowMs);
   }
 
   close(): void {}

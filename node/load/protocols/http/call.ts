@@ -5,7 +5,7 @@ import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../base/deadlines.ts";
 import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
-import { KEPT_BODY_BYTES, RESPONSE_BYTES } from "../../limits.ts";
+import { MAX_KEPT_BODY_BYTES, MAX_RESPONSE_BYTES } from "../../limits.ts";
 import { KeptBody } from "./body.ts";
 
 const NO_BODY = Buffer.alloc(0);
@@ -86,12 +86,12 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
       this.#body ??= new KeptBody();
       if (!this.#body.append(bytes, from, to)) return false;
     }
-    return this.bytesReceived <= RESPONSE_BYTES;
+    return this.bytesReceived <= MAX_RESPONSE_BYTES;
   }
 
   /** The largest response body that this request accepts, in bytes. */
   protected get maxBodyBytes(): number {
-    return this.request.keepBody ? KEPT_BODY_BYTES : RESPONSE_BYTES;
+    return this.request.keepBody ? MAX_KEPT_BODY_BYTES : MAX_RESPONSE_BYTES;
   }
 
   /** Ends the call without notifying the sink. Returns false if the call had already ended. */

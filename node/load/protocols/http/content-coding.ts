@@ -8,9 +8,9 @@ import {
   inflateSync,
   zstdDecompressSync,
 } from "node:zlib";
-import { KEPT_BODY_BYTES } from "../../limits.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../limits.ts";
 
-const LIMIT = { maxOutputLength: KEPT_BODY_BYTES };
+const LIMIT = { maxOutputLength: MAX_KEPT_BODY_BYTES };
 
 /** HTTP limits the zstd window to 8 MiB (RFC 9659, 3). Without the limit, a few bytes could demand far more memory. */
 const ZSTD = { ...LIMIT, params: { [constants.ZSTD_d_windowLogMax]: 23 } };
@@ -31,9 +31,9 @@ const MAX_CODINGS = 3;
 /**
  * Decodes a body. `coding` is the value of `content-encoding`, which lists the codings in the order applied. The body
  * is returned unchanged if there is no coding or an unknown one (storage services send those), if the body is corrupt,
- * or if it would decompress to more than KEPT_BODY_BYTES.
+ * or if it would decompress to more than MAX_KEPT_BODY_BYTES.
  */
-export function unpacked(body: Buffer, coding: string | null): Buffer {
+export function decompressed(body: Buffer, coding: string | null): Buffer {
   if (coding === null || body.length === 0) return body;
   const applied = coding
     .toLowerCase()

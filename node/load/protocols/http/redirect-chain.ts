@@ -22,7 +22,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     super();
     this.#driver = driver;
     this.#sink = sink;
-    this.#request = { ...request, keepHead: true };
+    this.#request = { ...request, keepHeaders: true };
     this.#send();
   }
 
@@ -108,7 +108,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
 
   #next(exchange: Exchange): PreparedRequest | "blocked" | null {
     const redirects = this.#request.http?.redirects;
-    if (redirects === undefined || this.#followed >= redirects.most) return null;
+    if (redirects === undefined || this.#followed >= redirects.max) return null;
     return redirected(this.#request, exchange, redirects.origins);
   }
 

@@ -11,7 +11,7 @@ import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../base/d
 import type { TargetGuard } from "../../base/guard.ts";
 import { classify, RequestError } from "../../base/outcome.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
-import { RESPONSE_BYTES } from "../../limits.ts";
+import { MAX_RESPONSE_BYTES } from "../../limits.ts";
 import { KeptBody } from "./body.ts";
 import { type ReapableConnection, type Pool, IdleReaper } from "./idle-reaper.ts";
 import { IDLE_SCAN_MS } from "./limits.ts";
@@ -74,7 +74,7 @@ export class UndiciDriver implements Driver, Pool {
 
   /** Returns the connection to the pool for the next request. */
   release(connection: Connection): void {
-    if (connection.place < 0) return;
+    if (connection.bagIndex < 0) return;
     connection.load = 0;
     connection.origin.idle.push(connection);
   }
@@ -89,12 +89,12 @@ export class UndiciDriver implements Driver, Pool {
   }
 
   prune(): void {
-    for (const origin of this.#origins.values()) origin.idle = origin.idle.filter(({ place }) => place >= 0);
+    for (const origin of this.#origins.values()) origin.idle = origin.idle.filter(({ bagIndex }) => bagIndex >= 0);
   }
 
   #take({ idle }: Origin): Connection | null {
     for (let connection = idle.pop(); connection !== undefined; connection = idle.pop()) {
-      if (connection.place >= 0) return connection;
+      if (connection.bagIndex >= 0) return connection;
     }
     return null;
   }
@@ -131,7 +131,7 @@ export class UndiciDriver implements Driver, Pool {
       },
     });
     const close = () => this.discard(connection);
-    const connection: Connection = { client, origin, socket: null, load: 0, wasIdle: false, place: -1, close };
+    const connection: Connection = { client, origin, socket: null, load: 0, wasIdle: false, bagIndex: -1, close };
     this.#open.add(connection);
     this.#idleReaper.watch();
     return connection;
@@ -237,7 +237,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
     if (this.#settled) return;
     this.#bodyBytes += chunk.length;
     const isTaken = this.#body === null || this.#body.append(chunk, 0, chunk.length);
-    if (!isTaken || this.#bodyBytes > RESPONSE_BYTES) this.fail("too_large");
+    if (!isTaken || this.#bodyBytes > MAX_RESPONSE_BYTES) this.fail("too_large");
   }
 
   onResponseEnd(): void {

@@ -122,7 +122,7 @@ export class Channel implements Carrier, TransportEvents {
       if (call.isSettled || this.#call !== call) return;
       if (error !== undefined && error !== null) return this.onLost(classify(error));
       call.writtenMs = monotonicMs();
-      if (call.request.message?.isAnswered !== true) this.onReply();
+      if (call.request.message?.awaitsReply !== true) this.onReply();
     });
   }
 }

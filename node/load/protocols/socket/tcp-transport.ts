@@ -64,7 +64,7 @@ export class TcpTransport implements Transport {
   #read(bytes: Buffer, events: TransportEvents): void {
     events.onBytes(bytes.length);
     const call = events.inFlight;
-    if (call?.request.message?.isAnswered !== true) return;
+    if (call?.request.message?.awaitsReply !== true) return;
     const end = bytes.indexOf(LINE_FEED);
     if (!call.receive(bytes, 0, end < 0 ? bytes.length : end)) events.onLost("too_large");
     else if (end >= 0) events.onReply();

@@ -42,7 +42,7 @@ export class UdpTransport implements Transport {
     socket.on("message", (bytes) => {
       events.onBytes(bytes.length);
       const call = events.inFlight;
-      if (call?.request.message?.isAnswered !== true) return;
+      if (call?.request.message?.awaitsReply !== true) return;
       if (call.receive(bytes)) events.onReply();
       else events.onLost("too_large");
     });

@@ -92,7 +92,7 @@ function toWarmupStep(
   if (grpc !== undefined || message?.mqtt !== undefined)
     return { ...step, method: "GET", url: "/", headers: {}, body: null };
   if (message === undefined) return { ...step, url: toStubUrl(step, targets, origin) };
-  return { ...step, url: origin.replace("http:", "tcp:"), message: { isAnswered: false } };
+  return { ...step, url: origin.replace("http:", "tcp:"), message: { awaitsReply: false } };
 }
 
 function initialIterationRate({ executor }: Scenario): number {

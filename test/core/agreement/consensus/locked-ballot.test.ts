@@ -56,7 +56,7 @@ describe("an agent that is bound by its lock", () => {
     for (let nowMs = startOf(W); nowMs < startOf(commitWindow + 3); nowMs += 50) {
       if (nowMs === startOf(commitWindow)) a.take({ commits: [commitOf(VIEW, WITHOUT_E)] }, nowMs);
       a.turn(nowMs, nowMs);
-      for (const { view, window } of a.takeNews().heartbeats ?? []) sentWindows[view - 1]!.push(window);
+      for (const { view, window } of a.takeUpdates().heartbeats ?? []) sentWindows[view - 1]!.push(window);
     }
     const all = Array.from({ length: LOCKED_WINDOWS }, (_, i) => W + i);
     assert.deepEqual(sentWindows, [all, [commitWindow, commitWindow + 1, commitWindow + 2]]);

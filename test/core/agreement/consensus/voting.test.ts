@@ -21,7 +21,7 @@ describe("an agent votes for another member's change", () => {
     a.turn(nowMs, nowMs);
     a.take({ ballots: [{ view: 1, ballot: W, change: open, votes: set(view, "b"), locks: set(view, "") }] }, nowMs);
     a.turn(nowMs + STABLE_MS, nowMs + STABLE_MS);
-    const sent = a.takeNews().ballots!.find((ballot) => ballot.change === open)!;
+    const sent = a.takeUpdates().ballots!.find((ballot) => ballot.change === open)!;
     return has(sent.votes, 0);
   }
   const suspect = (target: string, observers: string) => (a: Agreement) => {
@@ -69,13 +69,13 @@ describe("new input", () => {
   it("is evaluated only when the agent is about to send a frame", () => {
     const a = agreementOf("a", view, nowMs);
     a.take({ suspicions }, nowMs);
-    a.takeNews();
+    a.takeUpdates();
     assert.equal(a.turn(nowMs, nowMs, 0, false), false);
     assert.equal(a.isUndecided(), true);
     a.turn(nowMs, nowMs);
     assert.equal(a.isUndecided(), false);
     a.turn(later, later);
-    assert.equal(a.takeNews().ballots?.length, 1);
+    assert.equal(a.takeUpdates().ballots?.length, 1);
   });
 
   it("changes the shares at once if it is a commit", () => {

@@ -10,8 +10,8 @@ import {
   SILENT_MS,
   SILENT_ROUND_TRIPS,
   STALL_MS,
-  UNEASY_ALONE_MS,
-  UNEASY_MS,
+  DEGRADED_ALONE_MS,
+  DEGRADED_MS,
   WINDOW_MS,
 } from "../../../../node/core/limits.ts";
 import { NOW } from "../../support.ts";
@@ -57,8 +57,8 @@ describe("silence", () => {
       one.heard("x", NOW + 1000);
       if (becomesActive) one.becomeActive(NOW + 100);
       const [degradedMs, reportedMs] = becomesActive
-        ? [NOW + 100 + UNEASY_MS, NOW + 100 + SILENT_MS]
-        : [NOW + 1000 + UNEASY_MS, NOW + 1000 + SILENT_MS];
+        ? [NOW + 100 + DEGRADED_MS, NOW + 100 + SILENT_MS]
+        : [NOW + 1000 + DEGRADED_MS, NOW + 1000 + SILENT_MS];
       assert.deepEqual(
         [degradedMs - 1, degradedMs].map((ms) => isDegraded(one, ms)),
         [false, true],
@@ -89,17 +89,17 @@ describe("silence", () => {
   it("starts short-lease mode before it is reported, and later if there is no second observer", () => {
     const alone = detectorOf("a");
     assert.deepEqual(
-      [NOW + UNEASY_ALONE_MS - 1, NOW + UNEASY_ALONE_MS].map((ms) => isDegraded(alone, ms)),
+      [NOW + DEGRADED_ALONE_MS - 1, NOW + DEGRADED_ALONE_MS].map((ms) => isDegraded(alone, ms)),
       [false, true],
     );
     const one = detectorOf("ab");
-    one.heard("b", NOW + UNEASY_MS);
+    one.heard("b", NOW + DEGRADED_MS);
     assert.deepEqual(
-      [NOW + UNEASY_MS - 1, NOW + UNEASY_MS].map((ms) => isDegraded(one, ms)),
+      [NOW + DEGRADED_MS - 1, NOW + DEGRADED_MS].map((ms) => isDegraded(one, ms)),
       [false, true],
     );
-    one.heard("a", NOW + UNEASY_MS);
-    assert.equal(isDegraded(one, NOW + UNEASY_MS), false);
+    one.heard("a", NOW + DEGRADED_MS);
+    assert.equal(isDegraded(one, NOW + DEGRADED_MS), false);
   });
 
   it("never starts short-lease mode if no member is observed", () =>
@@ -189,7 +189,7 @@ describe("an agent that hears few of its neighbours", () => {
     isHeard(one, "abcd", againMs);
     assert.deepEqual(one.silent(againMs), []);
     const dueMs = againMs - 250 + SILENT_MS;
-    assert.deepEqual([one.nextMs(againMs), one.nextMs(againMs + UNEASY_MS)], [againMs + UNEASY_MS, dueMs]);
+    assert.deepEqual([one.nextMs(againMs), one.nextMs(againMs + DEGRADED_MS)], [againMs + DEGRADED_MS, dueMs]);
     isHeard(one, "abcd", dueMs);
     assert.deepEqual(one.silent(dueMs), [..."efghi"]);
   });
@@ -228,7 +228,7 @@ describe("a slow agent", () => {
     one.turn(NOW, NOW + 200);
     one.heard("a", NOW + 200);
     const dueMs = NOW + 200 + SILENT_ALONE_MS + LAG_FACTOR * 200;
-    assert.equal(one.nextMs(NOW + 200 + UNEASY_ALONE_MS), dueMs);
+    assert.equal(one.nextMs(NOW + 200 + DEGRADED_ALONE_MS), dueMs);
     assert.deepEqual(one.silent(dueMs - 1), []);
     assert.deepEqual(one.silent(dueMs), ["a"]);
     one.heard("a", dueMs);
@@ -239,11 +239,11 @@ describe("a slow agent", () => {
 
 describe("the frames that a slow agent processes", () => {
   const rows: readonly [string, number, number, number][] = [
-    ["of many", UNEASY_MS, WINDOW_MS, 0],
-    ["of many", UNEASY_MS, WINDOW_MS + 300, 300],
-    ["of many", UNEASY_MS, STALL_MS + 500, STALL_MS - WINDOW_MS],
-    ["of two", UNEASY_ALONE_MS, 300, 300],
-    ["of two", UNEASY_ALONE_MS, STALL_MS + 500, STALL_MS],
+    ["of many", DEGRADED_MS, WINDOW_MS, 0],
+    ["of many", DEGRADED_MS, WINDOW_MS + 300, 300],
+    ["of many", DEGRADED_MS, STALL_MS + 500, STALL_MS - WINDOW_MS],
+    ["of two", DEGRADED_ALONE_MS, 300, 300],
+    ["of two", DEGRADED_ALONE_MS, STALL_MS + 500, STALL_MS],
   ];
   for (const [which, usualMs, lateMs, soonerMs] of rows) {
     it(`may be old, so one member ${which} that lags ${lateMs} ms is degraded ${soonerMs} ms sooner`, () => {
@@ -260,8 +260,8 @@ describe("the frames that a slow agent processes", () => {
 describe("the next turn", () => {
   it("is due at the start of short-lease mode, then at the silence timeout, then never", () => {
     const one = detectorOf("a");
-    assert.equal(one.nextMs(NOW), NOW + UNEASY_ALONE_MS);
-    assert.equal(one.nextMs(NOW + UNEASY_ALONE_MS), NOW + SILENT_ALONE_MS);
+    assert.equal(one.nextMs(NOW), NOW + DEGRADED_ALONE_MS);
+    assert.equal(one.nextMs(NOW + DEGRADED_ALONE_MS), NOW + SILENT_ALONE_MS);
     one.silent(NOW + SILENT_ALONE_MS);
     assert.equal(one.nextMs(NOW + SILENT_ALONE_MS), Infinity);
     assert.equal(detectorOf("").nextMs(NOW), Infinity);
@@ -270,8 +270,8 @@ describe("the next turn", () => {
   it("is due at the earliest deadline of all neighbours", () => {
     const one = detectorOf("ab");
     one.heard("a", NOW + 300);
-    assert.equal(one.nextMs(NOW + 300), NOW + UNEASY_MS);
+    assert.equal(one.nextMs(NOW + 300), NOW + DEGRADED_MS);
     one.heard("b", NOW + 600);
-    assert.equal(one.nextMs(NOW + 600), NOW + 300 + UNEASY_MS);
+    assert.equal(one.nextMs(NOW + 600), NOW + 300 + DEGRADED_MS);
   });
 });

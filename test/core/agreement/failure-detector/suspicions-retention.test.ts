@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Suspicions } from "../../../../node/core/agreement/failure-detector/suspicions.ts";
-import { CHAIN_KEPT, CLOSED_HINT_MS, FRAME_LISTS, WITHDRAWAL_TOLD_MS } from "../../../../node/core/limits.ts";
+import { CHAIN_KEPT, CLOSED_HINT_MS, FRAME_LISTS, WITHDRAWAL_GOSSIP_MS } from "../../../../node/core/limits.ts";
 import type { Chain } from "../../../../node/core/view/chain.ts";
 import { NOW } from "../../support.ts";
 import {
@@ -95,7 +95,7 @@ describe("retention of suspicions", () => {
 });
 
 describe("a withdrawal", () => {
-  const later = NOW + WITHDRAWAL_TOLD_MS;
+  const later = NOW + WITHDRAWAL_GOSSIP_MS;
 
   it("is sent to new neighbours for a limited time, unlike a suspicion, and stays in the complete state", () => {
     const chain = chainOf(viewOf("abcd"));
@@ -142,7 +142,7 @@ describe("a withdrawal", () => {
       assert.deepEqual(reminded(later), [false, [withdrawal], false]);
       assert.deepEqual(suspicions.open(later), [withdrawal]);
       assert.deepEqual(reminded(later + 1), [false, [], false], "the withdrawal is repeated only once");
-      assert.deepEqual(reminded(later + WITHDRAWAL_TOLD_MS), [false, [withdrawal], false]);
+      assert.deepEqual(reminded(later + WITHDRAWAL_GOSSIP_MS), [false, [withdrawal], false]);
     });
   }
 });

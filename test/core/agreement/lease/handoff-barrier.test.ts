@@ -18,7 +18,7 @@ import {
   CLOSED_HINT_MS,
   EXCESS,
   LEASE_WINDOWS,
-  LONELY_WINDOWS,
+  PAIR_EXTRA_WINDOWS,
   SHORT_LEASE_WINDOWS,
   startOf,
 } from "../../../../node/core/limits.ts";
@@ -98,7 +98,7 @@ describe("after a member is lost", () => {
 
   it("growth waits longer in a view of two, where the other member may notice the failure late", () => {
     const known = lost("ab").suspect("b", "a", "closed", startOf(101)).heard(2, "a", 100);
-    assert.equal(known.first(101), 101 + SHORT_LEASE_WINDOWS + LONELY_WINDOWS);
+    assert.equal(known.first(101), 101 + SHORT_LEASE_WINDOWS + PAIR_EXTRA_WINDOWS);
   });
 
   it("growth is not allowed in the last window of the short lease", () => {

@@ -45,7 +45,7 @@ describe("a member that receives a suspicion", () => {
     const view = viewOf("abcdef", { fromWindow: W - 100 });
     const a = agreementOf("a", view, AT - 10);
     const sentExclusions = () =>
-      (a.takeNews().heartbeats ?? [])
+      (a.takeUpdates().heartbeats ?? [])
         .filter(({ window }) => window === W)
         .map(({ excluded }) => idsOf(view, listed(excluded)));
     const hear = (ids: string, atMs: number) =>

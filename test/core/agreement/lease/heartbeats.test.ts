@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { Heartbeats } from "../../../../node/core/agreement/lease/heartbeats.ts";
 import { nothingDropped } from "../../../../node/core/dropped.ts";
 import type { Heartbeat } from "../../../../node/core/frame.ts";
-import { FRAME_LISTS, LABELS_PER_WINDOW, HEARTBEATS_KEPT } from "../../../../node/core/limits.ts";
+import { FRAME_LISTS, MAX_GROUPS_PER_WINDOW, HEARTBEATS_KEPT } from "../../../../node/core/limits.ts";
 import { emptyBitset, listed, EMPTY_BITSET, positionsOf } from "../../../../node/core/view/bitset.ts";
 import { idsOf, letters, set, viewOf } from "../support.ts";
 
@@ -203,14 +203,15 @@ describe("heartbeats", () => {
       excluded: Uint32Array.of(bits),
       present: set(view, "a"),
     });
-    for (let bits = 0; bits < LABELS_PER_WINDOW; bits++) assert.notEqual(heartbeats.merge(excluding(bits), view), null);
+    for (let bits = 0; bits < MAX_GROUPS_PER_WINDOW; bits++)
+      assert.notEqual(heartbeats.merge(excluding(bits), view), null);
     assert.equal(dropped.roll_calls, 0);
-    assert.equal(heartbeats.merge(excluding(LABELS_PER_WINDOW), view), null);
-    assert.equal(heartbeats.set(view, WINDOW, Uint32Array.of(LABELS_PER_WINDOW), 1), null);
+    assert.equal(heartbeats.merge(excluding(MAX_GROUPS_PER_WINDOW), view), null);
+    assert.equal(heartbeats.set(view, WINDOW, Uint32Array.of(MAX_GROUPS_PER_WINDOW), 1), null);
     assert.notEqual(heartbeats.set(view, WINDOW, emptyBitset(26), 1), null);
     assert.equal(dropped.roll_calls, 2);
     assert.notEqual(
-      heartbeats.set(view, WINDOW + 1, Uint32Array.of(LABELS_PER_WINDOW), 1),
+      heartbeats.set(view, WINDOW + 1, Uint32Array.of(MAX_GROUPS_PER_WINDOW), 1),
       null,
       "the next window has room",
     );

@@ -4,11 +4,17 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { IdleMode, slackOf } from "../../../../node/core/agreement/lease/idle-mode.ts";
-import { AWAKE_WINDOWS, REST_WINDOWS, startOf, WAKING_WINDOWS, WINDOW_MS } from "../../../../node/core/limits.ts";
+import {
+  IDLE_AFTER_WINDOWS,
+  IDLE_HEARTBEAT_WINDOWS,
+  startOf,
+  ACTIVATING_WINDOWS,
+  WINDOW_MS,
+} from "../../../../node/core/limits.ts";
 
 /** W is a window that has a heartbeat even in idle mode. */
-const W = 100 * REST_WINDOWS;
-const LATER = W + AWAKE_WINDOWS;
+const W = 100 * IDLE_HEARTBEAT_WINDOWS;
+const LATER = W + IDLE_AFTER_WINDOWS;
 const at = (window: number) => startOf(window) + 1;
 
 describe("an agent enters idle mode", () => {
@@ -16,7 +22,7 @@ describe("an agent enters idle mode", () => {
     const one = new IdleMode(at(W));
     assert.equal(one.idleFrom, LATER);
     assert.deepEqual(
-      [LATER - 1, LATER].map((window) => one.isResting(at(window))),
+      [LATER - 1, LATER].map((window) => one.isIdle(at(window))),
       [false, true],
     );
   });
@@ -55,7 +61,7 @@ describe("an idle agent", () => {
       [LATER, LATER + 2].map((announced) => one.hear(announced, at(LATER + 2))),
       [false, false],
     );
-    assert.equal(one.isResting(at(LATER + 2)), true);
+    assert.equal(one.isIdle(at(LATER + 2)), true);
   });
 
   it("reports for a few windows that it has just become active", () => {
@@ -63,22 +69,24 @@ describe("an idle agent", () => {
     assert.equal(one.isActivating(at(W)), false);
     one.markActive(at(LATER));
     assert.deepEqual(
-      [LATER, LATER + WAKING_WINDOWS - 1, LATER + WAKING_WINDOWS].map((window) => one.isActivating(at(window))),
+      [LATER, LATER + ACTIVATING_WINDOWS - 1, LATER + ACTIVATING_WINDOWS].map((window) => one.isActivating(at(window))),
       [true, true, false],
     );
     assert.equal(one.activatedWindow, LATER);
   });
 
   it("sends heartbeats only in windows that are the same for all agents", () => {
-    const heartbeatWindows = Array.from({ length: 3 * REST_WINDOWS }, (_, i) => LATER + i).filter((window) =>
+    const heartbeatWindows = Array.from({ length: 3 * IDLE_HEARTBEAT_WINDOWS }, (_, i) => LATER + i).filter((window) =>
       idleAgent().isHeartbeatWindow(window),
     );
     assert.deepEqual(
-      heartbeatWindows.map((window) => window % REST_WINDOWS),
+      heartbeatWindows.map((window) => window % IDLE_HEARTBEAT_WINDOWS),
       [0, 0, 0],
     );
     assert.equal(
-      Array.from({ length: AWAKE_WINDOWS }, (_, i) => W + i).every((window) => idleAgent().isHeartbeatWindow(window)),
+      Array.from({ length: IDLE_AFTER_WINDOWS }, (_, i) => W + i).every((window) =>
+        idleAgent().isHeartbeatWindow(window),
+      ),
       true,
       "an active agent sends a heartbeat in every window",
     );
@@ -87,10 +95,10 @@ describe("an idle agent", () => {
   it("schedules its next turn for the next heartbeat window", () => {
     const one = idleAgent();
     assert.equal(one.nextHeartbeatMs(at(W)), startOf(W + 1), "awake");
-    const idleWindow = LATER - (LATER % REST_WINDOWS) + REST_WINDOWS;
-    for (const window of [idleWindow, idleWindow + REST_WINDOWS - 1]) {
-      assert.equal(one.lastBeatMs(at(window)), startOf(idleWindow));
-      assert.equal(one.nextHeartbeatMs(at(window)), startOf(idleWindow + REST_WINDOWS));
+    const idleWindow = LATER - (LATER % IDLE_HEARTBEAT_WINDOWS) + IDLE_HEARTBEAT_WINDOWS;
+    for (const window of [idleWindow, idleWindow + IDLE_HEARTBEAT_WINDOWS - 1]) {
+      assert.equal(one.lastIdleHeartbeatMs(at(window)), startOf(idleWindow));
+      assert.equal(one.nextHeartbeatMs(at(window)), startOf(idleWindow + IDLE_HEARTBEAT_WINDOWS));
     }
   });
 });
@@ -98,8 +106,12 @@ describe("an idle agent", () => {
 describe("a peer's next frame", () => {
   const rows: readonly [string, number, number][] = [
     ["is expected on time if the peer is active", W + 4, 0],
-    ["may be late if the peer is about to go idle, because clocks differ", W + 3, (REST_WINDOWS - 1) * WINDOW_MS],
-    ["may be late if the peer is idle", W - 10, (REST_WINDOWS - 1) * WINDOW_MS],
+    [
+      "may be late if the peer is about to go idle, because clocks differ",
+      W + 3,
+      (IDLE_HEARTBEAT_WINDOWS - 1) * WINDOW_MS,
+    ],
+    ["may be late if the peer is idle", W - 10, (IDLE_HEARTBEAT_WINDOWS - 1) * WINDOW_MS],
   ];
   for (const [name, announced, slackMs] of rows) it(name, () => assert.equal(slackOf(announced, at(W)), slackMs));
 });

@@ -9,7 +9,7 @@ import {
   LEASE_WINDOWS,
   SHORT_LEASE_WINDOWS,
   startOf,
-  TROUBLE_WINDOWS,
+  SHORT_LEASE_MODE_WINDOWS,
 } from "../../../../node/core/limits.ts";
 
 const W = 1000;
@@ -59,7 +59,7 @@ describe("a lease", () => {
 
   it("that expired in short-lease mode stays expired after that mode ends", () => {
     const lease = seen();
-    lease.shorten(W - TROUBLE_WINDOWS + SHORT_LEASE_WINDOWS + 2);
+    lease.shorten(W - SHORT_LEASE_MODE_WINDOWS + SHORT_LEASE_WINDOWS + 2);
     const last = W + SHORT_LEASE_WINDOWS + 1;
     assert.deepEqual([lease.isShort(last), lease.untilMs(last)], [true, NONE]);
     assert.deepEqual(
@@ -85,15 +85,15 @@ describe("short-lease mode", () => {
     assert.equal(lease.isShort(W), false);
     lease.shorten(W);
     assert.deepEqual(
-      [W, W + TROUBLE_WINDOWS - 1, W + TROUBLE_WINDOWS].map((window) => lease.isShort(window)),
+      [W, W + SHORT_LEASE_MODE_WINDOWS - 1, W + SHORT_LEASE_MODE_WINDOWS].map((window) => lease.isShort(window)),
       [true, true, false],
     );
     lease.shorten(W + 5);
-    assert.equal(lease.isShort(W + 5 + TROUBLE_WINDOWS - 1), true);
+    assert.equal(lease.isShort(W + 5 + SHORT_LEASE_MODE_WINDOWS - 1), true);
   });
 
   it("lasts longer than the other members assume the short lease", () => {
-    assert.ok(TROUBLE_WINDOWS >= LEASE_WINDOWS + 2);
+    assert.ok(SHORT_LEASE_MODE_WINDOWS >= LEASE_WINDOWS + 2);
   });
 });
 

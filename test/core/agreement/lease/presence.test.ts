@@ -8,7 +8,7 @@ import { Acks } from "../../../../node/core/agreement/lease/acks.ts";
 import { Heartbeats } from "../../../../node/core/agreement/lease/heartbeats.ts";
 import { Lease } from "../../../../node/core/agreement/lease/lease.ts";
 import { Liveness, presenceWindows } from "../../../../node/core/agreement/lease/liveness.ts";
-import { AWAKE_WINDOWS, MUTE_WINDOWS, startOf } from "../../../../node/core/limits.ts";
+import { IDLE_AFTER_WINDOWS, MUTE_WINDOWS, startOf } from "../../../../node/core/limits.ts";
 import { listed } from "../../../../node/core/view/bitset.ts";
 import { Chain } from "../../../../node/core/view/chain.ts";
 import type { AgreedView } from "../../../../node/core/view/view.ts";
@@ -130,8 +130,8 @@ describe("a member that is absent together with all its neighbours", () => {
 
     it(`is not excluded while a swarm of ${size} is idle`, () => {
       const one = agent();
-      hears(one, view, view.ids, W, W + AWAKE_WINDOWS);
-      hears(one, view, heard, W + AWAKE_WINDOWS, W + 2 * AWAKE_WINDOWS);
+      hears(one, view, view.ids, W, W + IDLE_AFTER_WINDOWS);
+      hears(one, view, heard, W + IDLE_AFTER_WINDOWS, W + 2 * IDLE_AFTER_WINDOWS);
       assert.equal(one.isExcluded(far), false);
     });
   }
@@ -149,7 +149,7 @@ describe("a member that sends no heartbeats over healthy links", () => {
   for (const [name, ids, windows, expected] of rows) {
     it(name, () => {
       const one = agreementOf(self!, view, startOf(W));
-      const idleFrom = W + 2 * AWAKE_WINDOWS;
+      const idleFrom = W + 2 * IDLE_AFTER_WINDOWS;
       hears(one, view, ids, W, W + windows, idleFrom);
       assert.equal(one.isExcluded(last), expected);
       // A new heartbeat from the member ends its exclusion.
@@ -160,7 +160,7 @@ describe("a member that sends no heartbeats over healthy links", () => {
 
   it("gets `MUTE_WINDOWS` windows from the time at which it joined", () => {
     const one = agreementOf(self!, view, startOf(W));
-    const [inWindow, idleFrom] = [W + 4, W + 4 * AWAKE_WINDOWS];
+    const [inWindow, idleFrom] = [W + 4, W + 4 * IDLE_AFTER_WINDOWS];
     one.take({ commits: [commitOf(view, change(view, "", "Z", { fromWindow: inWindow + 4 }))] }, startOf(inWindow));
     hears(one, one.view, others, inWindow, inWindow + 4 + MUTE_WINDOWS, idleFrom);
     assert.equal(one.isExcluded("Z"), false);
@@ -176,7 +176,7 @@ function hears(
   ids: readonly string[],
   from: number,
   before: number,
-  idleFrom = W + AWAKE_WINDOWS,
+  idleFrom = W + IDLE_AFTER_WINDOWS,
 ): void {
   const present = set(view, ids.join(""));
   for (let window = from; window < before; window++) {

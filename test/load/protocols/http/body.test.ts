@@ -5,7 +5,7 @@ import type { Server } from "node:net";
 import { describe, it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import type { Call, HttpOptions } from "../../../../node/load/base/driver.ts";
-import { KEPT_BODIES_BYTES, KEPT_BODY_BYTES } from "../../../../node/load/limits.ts";
+import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../../../node/load/limits.ts";
 import { KeptBody, keptBytes } from "../../../../node/load/protocols/http/body.ts";
 import type { ErrorKind } from "../../../../node/metrics/results.ts";
 import { responding, type Client, clientOf, listen, OK, onRequest, requestTo } from "./h1/servers.ts";
@@ -96,8 +96,8 @@ for (const [name, http, begin, ends, respond] of CLIENTS) {
     it("is refused as too_large while other bodies use the whole budget, and is available again afterwards", async () => {
       await using target = await listen(respond());
       using client = clientOf();
-      const longest = Buffer.alloc(KEPT_BODY_BYTES);
-      const others = Array.from({ length: KEPT_BODIES_BYTES / KEPT_BODY_BYTES }, () => new KeptBody());
+      const longest = Buffer.alloc(MAX_KEPT_BODY_BYTES);
+      const others = Array.from({ length: MAX_KEPT_BODIES_BYTES / MAX_KEPT_BODY_BYTES }, () => new KeptBody());
       for (const other of others) assert.ok(other.append(longest, 0, longest.length));
       assert.equal((await client.settle(requestTo(target.origin, { http }))).error, "too_large");
       for (const other of others) other.release();

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
-import { KEPT_BODY_BYTES } from "../../../../node/load/limits.ts";
-import { unpacked } from "../../../../node/load/protocols/http/content-coding.ts";
+import { MAX_KEPT_BODY_BYTES } from "../../../../node/load/limits.ts";
+import { decompressed } from "../../../../node/load/protocols/http/content-coding.ts";
 import { planOf, rate, run, scenario, startTarget, step } from "../../support.ts";
 
 const PLAIN = Buffer.from('{"id": "größer"}');
@@ -19,9 +19,9 @@ const CASES: readonly (readonly [string, Buffer, string | null, Buffer])[] = [
   ["zstd", zstdCompressSync(PLAIN), "zstd", PLAIN],
   [
     "a body that decompresses to exactly the limit",
-    gzipSync(Buffer.alloc(KEPT_BODY_BYTES)),
+    gzipSync(Buffer.alloc(MAX_KEPT_BODY_BYTES)),
     "gzip",
-    Buffer.alloc(KEPT_BODY_BYTES),
+    Buffer.alloc(MAX_KEPT_BODY_BYTES),
   ],
   ["two stacked codings", zstdCompressSync(ZIPPED), "gzip, ZSTD", PLAIN],
   // The following bodies are returned unchanged.
@@ -36,7 +36,7 @@ const CASES: readonly (readonly [string, Buffer, string | null, Buffer])[] = [
 ];
 
 for (const [name, body, coding, expected] of CASES) {
-  test(`content decoding handles ${name}`, () => assert.ok(unpacked(body, coding).equals(expected)));
+  test(`content decoding handles ${name}`, () => assert.ok(decompressed(body, coding).equals(expected)));
 }
 
 for (const [coding, compress] of [
@@ -46,8 +46,8 @@ for (const [coding, compress] of [
   ["zstd", zstdCompressSync],
 ] as const) {
   test(`a small ${coding} body that would decompress to more than the limit stays compressed`, () => {
-    const bomb = compress(Buffer.alloc(KEPT_BODY_BYTES + 1));
-    assert.equal(unpacked(bomb, coding), bomb);
+    const bomb = compress(Buffer.alloc(MAX_KEPT_BODY_BYTES + 1));
+    assert.equal(decompressed(bomb, coding), bomb);
   });
 }
 

@@ -175,7 +175,7 @@ describe("with very many idle connections, the reaper", () => {
       const connection: ReapableConnection = {
         load: 0,
         wasIdle: false,
-        place: -1,
+        bagIndex: -1,
         close: () => void open.delete(connection),
       };
       open.add(connection);

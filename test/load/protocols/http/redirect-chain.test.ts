@@ -35,7 +35,7 @@ async function redirecting(seen: Seen[] = []) {
 }
 
 const following = (max: number, ...origins: string[]): HttpOptions => ({
-  redirects: { most: max, origins: new Set(origins) },
+  redirects: { max, origins: new Set(origins) },
 });
 
 describe("a redirect", () => {

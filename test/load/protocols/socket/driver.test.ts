@@ -14,8 +14,8 @@ import { freePort } from "../../../support/nginx.ts";
 import { CERTIFICATE, KEY } from "../../certificate.ts";
 import { listen, READY } from "../http/h1/servers.ts";
 
-const AWAITS_REPLY = { isAnswered: true };
-const NO_REPLY = { isAnswered: false };
+const AWAITS_REPLY = { awaitsReply: true };
+const NO_REPLY = { awaitsReply: false };
 
 function setUp(t: TestContext) {
   const count = new OpenCount();

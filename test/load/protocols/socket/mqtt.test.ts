@@ -20,7 +20,7 @@ function setUp(t: TestContext) {
   t.after(() => driver.close());
   return (origin: string, body: string, settings: Partial<MqttSettings>, vu = 0, timeoutMs = 5_000) => {
     const message = {
-      isAnswered: (settings.qos ?? 0) > 0,
+      awaitsReply: (settings.qos ?? 0) > 0,
       mqtt: { topic: "a/b", qos: 0 as const, retain: false, ...settings },
     };
     const request = { method: "PUBLISH", origin, path: "", headers: [], body, timeoutMs, keepBody: false, message };

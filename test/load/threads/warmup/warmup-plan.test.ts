@@ -71,9 +71,9 @@ it("the warm-up plan keeps the requests, and drops think steps, real targets and
 });
 
 it("the warm-up sends messages to the stub server, replaces gRPC calls with GETs and skips MQTT-only scenarios", () => {
-  const tcpStep = step("tcp://h:1", { method: "SEND", body: "x", message: { isAnswered: true } });
+  const tcpStep = step("tcp://h:1", { method: "SEND", body: "x", message: { awaitsReply: true } });
   const captures = [{ variable: "id", source: { kind: "json", path: "$.id" } }] as const;
-  const mqttStep = step("mqtt://h:1", { message: { isAnswered: false, mqtt: { topic: "a", qos: 0, retain: false } } });
+  const mqttStep = step("mqtt://h:1", { message: { awaitsReply: false, mqtt: { topic: "a", qos: 0, retain: false } } });
   const grpcStep = step("/S/M", { method: "POST", grpc: "S/M", captures });
   const executor = { ...rate(9_000, 9_000, 1_000), connections: 7 };
   const plan = planOf(TARGET, scenario(executor, [tcpStep, grpcStep, step("/{{ id }}")]), {
@@ -83,7 +83,7 @@ it("the warm-up sends messages to the stub server, replaces gRPC calls with GETs
   const { scenarios } = warmupOf(plan, 1, STUB);
   const { grpc: _, ...plainCall } = grpcStep;
   const moved = [
-    { ...tcpStep, url: STUB.replace("http:", "tcp:"), message: { isAnswered: false } },
+    { ...tcpStep, url: STUB.replace("http:", "tcp:"), message: { awaitsReply: false } },
     { ...plainCall, method: "GET", url: "/" },
     step("/{{ id }}"),
   ];

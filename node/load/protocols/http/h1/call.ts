@@ -32,7 +32,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
   }
 
   get keepsHead(): boolean {
-    return this.request.keepHead !== false;
+    return this.request.keepHeaders !== false;
   }
 
   override values(name: string): string[] {

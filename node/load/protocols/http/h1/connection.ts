@@ -40,7 +40,7 @@ export class Connection implements Carrier, ReapableConnection {
   /** True if no request may be pipelined behind the one that the connection currently carries. */
   isExclusive = false;
   wasIdle = false;
-  place = -1;
+  bagIndex = -1;
   readonly #owner: ConnectionOwner;
   readonly #isTls: boolean;
   readonly #socket: Socket;

@@ -1,6 +1,6 @@
 // Encodes HTTP/1.1 requests. The part that all requests of a step share is built only once.
 
-import { IS_VALUE, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
+import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
 import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
@@ -75,7 +75,7 @@ export class RequestEncoder {
     for (let i = 0; i + 1 < headers.length; i += 2) {
       const name = headers[i]!;
       const value = headers[i + 1]!;
-      if (!IS_TOKEN.test(name) || !IS_VALUE.test(value)) return null;
+      if (!IS_TOKEN.test(name) || !HEADER_VALUE_PATTERN.test(value)) return null;
       const key = name.toLowerCase();
       if (REFUSED_HEADERS.has(key)) return null;
       if (key === "host") host = value;

@@ -50,7 +50,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
   /** True while the connection is in its pool's free list. */
   isFree = false;
   wasIdle = false;
-  place = -1;
+  bagIndex = -1;
   readonly #owner: ConnectionOwner;
   readonly #isTls: boolean;
   readonly #socket: Socket;

@@ -1,6 +1,6 @@
 // Validates and interprets HTTP/2 response headers and trailers (RFC 9113, 8.1 to 8.3).
 
-import { IS_VALUE } from "../../../../plan/syntax/headers.ts";
+import { HEADER_VALUE_PATTERN } from "../../../../plan/syntax/headers.ts";
 import { listOf } from "../grammar.ts";
 
 export interface ResponseHeaders {
@@ -42,7 +42,7 @@ export function areRegular(fields: readonly string[]): boolean {
   for (let i = 0; i < fields.length; i += 2) {
     const name = fields[i]!;
     const value = fields[i + 1]!;
-    if (!IS_NAME.test(name) || !IS_VALUE.test(value) || CONNECTION_HEADERS.has(name)) return false;
+    if (!IS_NAME.test(name) || !HEADER_VALUE_PATTERN.test(value) || CONNECTION_HEADERS.has(name)) return false;
   }
   return true;
 }

@@ -3,7 +3,7 @@
 // The encoder uses neither Huffman coding nor the dynamic table, so the same bytes are valid on every connection and
 // the target's table stays empty. Browsers send somewhat fewer bytes.
 
-import { IS_VALUE, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
+import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
 import { IS_PATH, IS_TOKEN, listOf, trimmed, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
@@ -56,7 +56,7 @@ export class RequestEncoder {
   /** Returns null if the request is invalid in HTTP or sets a header that is reserved for the client. */
   encode(request: PreparedRequest): Message | null {
     const { path } = request;
-    const body = request.octets ?? request.body;
+    const body = request.binaryBody ?? request.body;
     const common = this.#steps.of(request);
     if (common === null) return null;
     if (common.message !== null && common.path === path && common.body === body) return common.message;
@@ -80,7 +80,7 @@ export class RequestEncoder {
     for (let i = 0; i + 1 < headers.length; i += 2) {
       const name = headers[i]!.toLowerCase();
       const value = headers[i + 1]!;
-      if (!IS_TOKEN.test(name) || !IS_VALUE.test(value) || REFUSED_HEADERS.has(name)) return null;
+      if (!IS_TOKEN.test(name) || !HEADER_VALUE_PATTERN.test(value) || REFUSED_HEADERS.has(name)) return null;
       if (name === "te" && value.toLowerCase() !== "trailers") return null;
       if (name === "host") authority = value;
       else if (name === "connection") {

@@ -33,7 +33,7 @@ it("redirects are followed with their cookies on the same connection and count a
   });
   await using target = await listen(server);
   using client = clientOf();
-  const redirects = { most: 5, origins: new Set([target.origin]) };
+  const redirects = { max: 5, origins: new Set([target.origin]) };
   const request = request2(target.origin, { method: "POST", body: "x", http: { version: 2, redirects } });
   const exchange = await client.settle({ ...request, cookies: new CookieJar() });
   assert.deepEqual([exchange.status, exchange.error, exchange.body.toString()], [200, null, "ok"]);
@@ -49,7 +49,7 @@ it("a redirect to an origin that is not a target of the plan causes an error of 
     }),
   );
   using client = clientOf();
-  const redirects = { most: 5, origins: new Set([target.origin]) };
+  const redirects = { max: 5, origins: new Set([target.origin]) };
   assert.equal((await client.settle(request2(target.origin, { http: { version: 2, redirects } }))).error, "blocked");
 });
 
