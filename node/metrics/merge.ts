@@ -1,4 +1,4 @@
-// Adding up what several workers or agents counted. Counts and sketches are added; a percentile is never averaged.
+// Merges the results of several workers or agents. Counts and sketches are added, and percentiles are never averaged.
 
 import {
   type CheckTotals,
@@ -14,10 +14,10 @@ import {
 } from "./results.ts";
 import { EMPTY_SKETCH, mergeSketch } from "./sketch.ts";
 
-/** How many of each a plan has. */
+/** Holds the number of scenarios, request steps and checks in a plan. */
 export interface PlanShape {
   readonly scenarios: number;
-  /** HTTP steps. */
+  /** The number of request steps. Pauses are not counted. */
   readonly steps: number;
   readonly checks: number;
 }
@@ -48,7 +48,7 @@ const NO_DETAIL: StepDetail = { outcomes: [], errors: [], failedDuration: EMPTY_
 
 const NO_CHECK: CheckTotals = { passed: 0, failed: 0 };
 
-/** Totals of somebody who has done nothing yet. */
+/** Returns all-zero totals for a plan of the given shape. */
 export function emptyTotals(shape: PlanShape): Totals {
   return {
     scenarios: Array.from({ length: shape.scenarios }, () => NO_SCENARIO),
@@ -59,10 +59,10 @@ export function emptyTotals(shape: PlanShape): Totals {
   };
 }
 
-/** Totals of nobody. */
+/** These totals have no entries, so merging them with other totals changes nothing. */
 export const NO_TOTALS: Totals = { scenarios: [], steps: [], checks: [], status: [], errors: [] };
 
-/** Both together. Where one of them has fewer entries, the missing ones count as zero. */
+/** Returns the sum of two totals. If one has fewer entries, the missing entries count as zero. */
 export function mergeTotals(a: Totals, b: Totals): Totals {
   return {
     scenarios: pairwise(a.scenarios, b.scenarios, NO_SCENARIO, mergeScenario),
@@ -73,7 +73,7 @@ export function mergeTotals(a: Totals, b: Totals): Totals {
   };
 }
 
-/** Details of the steps of one plan, counted by two workers. */
+/** Sums the step details that two workers counted for the same plan. */
 export function mergeDetails(a: readonly StepDetail[], b: readonly StepDetail[]): StepDetail[] {
   return pairwise(a, b, NO_DETAIL, (left, right) => ({
     outcomes: addAll(left.outcomes, right.outcomes),
@@ -82,12 +82,12 @@ export function mergeDetails(a: readonly StepDetail[], b: readonly StepDetail[])
   }));
 }
 
-/** The series of one agent as one of several. */
+/** Converts one agent's time series into intervals that can be merged with those of other agents. */
 export function intervalsOf(points: readonly Point[]): Interval[] {
   return points.map((point) => ({ ...point, agents: point.started > 0 ? 1 : 0 }));
 }
 
-/** Both series together, interval by interval, ascending. */
+/** Sums two time series interval by interval and returns the result in ascending order. */
 export function mergeIntervals(a: readonly Interval[], b: readonly Interval[]): Interval[] {
   const byIndex = new Map(a.map((interval) => [interval.index, interval]));
   for (const interval of b) {

@@ -1,23 +1,24 @@
-// What an agent counted in a run: cumulative, additive, indexed by the plan's order so that no name travels.
+// Defines the results that an agent counts during a run. They are cumulative and additive, and they are indexed in the
+// plan's order so that no names need to be sent.
 
 /**
- * Sparse latency sketch in milliseconds: exact exponential buckets of schema 6 (see sketch.ts). `index` ascends;
- * `count[i]` observations fell into bucket `index[i]`.
+ * A sparse latency sketch in milliseconds, with exponential buckets of schema 6 (see sketch.ts). `index` is ascending,
+ * and `count[i]` observations fell into bucket `index[i]`.
  */
 export interface SketchData {
   readonly index: readonly number[];
   readonly count: readonly number[];
-  /** A multiple of 2^-10, so that adding is exact. */
+  /** The sum is a multiple of 2^-10, so that adding sums is exact. */
   readonly sum: number;
   readonly min: number;
   readonly max: number;
 }
 
-/** Why an arrival that was due did not start. */
+/** Lists the reasons for which an arrival that was due may not start. */
 export const DROP_REASONS = ["late", "max_vus", "no_connection", "stopped", "max_duration"] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 
-/** What kinds of error a request can end with. */
+/** Lists the kinds of error with which a request can end. */
 export const ERROR_KINDS = [
   "timeout",
   "refused",
@@ -29,68 +30,71 @@ export const ERROR_KINDS = [
   "blocked",
   "generator",
   "other",
-  // The target does not speak the version of HTTP that the plan demands. Kinds are told by their place: new ones come last.
+  // The target does not support the HTTP version that the plan requires. Error kinds are sent by index, so new ones
+  // must be appended.
   "version",
-  // It needed a value that no answer before it had, and was not sent.
+  // The request was not sent because it needed a value that no earlier response had provided.
   "capture",
 ] as const;
 export type ErrorKind = (typeof ERROR_KINDS)[number];
 
 /**
- * The parts of a request beside waiting, by k6's names: before its connection could be opened, opening it, TLS, writing,
- * and reading the answer. Those a request did without took no time, and count as 0.
+ * Lists the request phases other than waiting, by k6's names: the delay before connecting, connecting, the TLS
+ * handshake, writing the request and reading the response. A phase that a request skips counts as 0.
  */
 export const PHASES = ["blocked", "connecting", "tls_handshaking", "sending", "receiving"] as const;
 
-/** scheduled = started + dropped; started = completed + interrupted + still in flight. */
+/**
+ * The counts of a scenario satisfy scheduled = started + dropped, and started = completed + interrupted + in flight.
+ */
 export interface ScenarioTotals {
   readonly scheduled: number;
   readonly started: number;
   readonly completed: number;
   readonly interrupted: number;
-  /** By index in DROP_REASONS. */
+  /** The number of dropped iterations for each reason, indexed like DROP_REASONS. */
   readonly dropped: readonly number[];
   readonly iterationDuration: SketchData;
-  /** Intended start -> actual start. */
+  /** The time from the intended start of each iteration to its actual start. */
   readonly pacing: SketchData;
-  /** By index in PHASES, of all requests that were written. */
+  /** The phase durations of all requests that were written, indexed like PHASES. */
   readonly phases: readonly SketchData[];
 }
 
 export interface StepTotals {
-  /** Those that ended, with an answer or an error. */
+  /** The number of requests that ended with a response or an error. */
   readonly requests: number;
   readonly failed: number;
-  /** Those whose iteration was interrupted first: nobody knows what would have become of them. */
+  /** The number of requests whose iteration was interrupted before they ended, so that their outcome is unknown. */
   readonly unanswered: number;
   readonly bytesSent: number;
   readonly bytesReceived: number;
-  /** Actual start -> last byte. */
+  /** The time from the actual start of a request to the last byte of its response. */
   readonly duration: SketchData;
-  /** Intended start -> last byte: free of coordinated omission. */
+  /** The time from the intended start to the last byte of the response, which is free of coordinated omission. */
   readonly latency: SketchData;
-  /** Request written -> first byte of the answer. */
+  /** The time from the end of writing the request to the first byte of the response. */
   readonly waiting: SketchData;
 }
 
-/** Status classes of answers: by `floor(status / 100)`, the first for requests without one. */
+/** The status classes are indexed by `floor(status / 100)`. The first is for requests without a response status. */
 export const STATUS_CLASSES = ["none", "1xx", "2xx", "3xx", "4xx", "5xx"] as const;
-/** How many places `StepDetail.outcomes` has: succeeded and failed for every status class. */
+/** `StepDetail.outcomes` has two entries for every status class, one for successes and one for failures. */
 export const OUTCOMES = STATUS_CLASSES.length * 2;
 
-/** Place of a request in `StepDetail.outcomes`. */
+/** Returns the index in `StepDetail.outcomes` for a request with this status and outcome. */
 export function outcomeIndex(status: number, failed: boolean): number {
   const index = Math.floor(status / 100);
   return (index >= 1 && index < STATUS_CLASSES.length ? index : 0) * 2 + (failed ? 1 : 0);
 }
 
-/** What an agent exports of its own steps, but does not report to others. */
+/** Holds the per-step counts that an agent exports as metrics but does not send to other agents. */
 export interface StepDetail {
-  /** Requests by `outcomeIndex`. */
+  /** The number of requests for each `outcomeIndex`. */
   readonly outcomes: readonly number[];
-  /** By index in ERROR_KINDS. */
+  /** The number of errors of each kind, indexed like ERROR_KINDS. */
   readonly errors: readonly number[];
-  /** The part of `StepTotals.duration` that requests which failed took. */
+  /** The durations of the failed requests, which are a subset of `StepTotals.duration`. */
   readonly failedDuration: SketchData;
 }
 
@@ -99,56 +103,62 @@ export interface CheckTotals {
   readonly failed: number;
 }
 
-/** One interval of the time series. */
+/** A point holds one agent's counts for one interval of the time series. */
 export interface Point {
-  /** Number of the interval since the start of the run. */
+  /** The number of the interval, counted from the start of the run. */
   readonly index: number;
   readonly started: number;
   readonly dropped: number;
   readonly requests: number;
   readonly failed: number;
   readonly duration: SketchData;
-  /** Seconds in which the agent judged itself, and those in which it was strained, or what limited the test (self-diagnosis.ts). */
+  /**
+   * `judged` counts the seconds for which the agent diagnosed itself. `strained` and `bottleneck` count the seconds
+   * with those verdicts (see self-diagnosis.ts).
+   */
   readonly judged: number;
   readonly strained: number;
   readonly bottleneck: number;
 }
 
-/** The same of several agents together. */
+/** An interval is the sum of several agents' points with the same index. */
 export interface Interval extends Point {
-  /** Those of them that started something in it. */
+  /** The number of agents that started at least one iteration in this interval. */
   readonly agents: number;
 }
 
-/** All an agent counted in a run since its start, but for the time series. */
+/** Holds everything that an agent has counted since the start of a run, except the time series. */
 export interface Totals {
-  /** By index of the plan's scenarios. */
+  /** There is one entry for each scenario, in the plan's order. */
   readonly scenarios: readonly ScenarioTotals[];
-  /** By index over all HTTP steps of the plan, in order. */
+  /** There is one entry for each request step, in the plan's order across all scenarios. */
   readonly steps: readonly StepTotals[];
-  /** By index over all checks of the plan, in order. */
+  /** There is one entry for each check, in the plan's order across all scenarios. */
   readonly checks: readonly CheckTotals[];
-  /** [status code, count], ascending. */
+  /** Holds pairs of status code and count, in ascending order of the code. */
   readonly status: readonly (readonly [number, number])[];
-  /** By index in ERROR_KINDS. */
+  /** The number of errors of each kind, indexed like ERROR_KINDS. */
   readonly errors: readonly number[];
 }
 
-/** A cumulative report of one agent on one run. The one with the highest `sequence` replaces all before it. */
+/** A snapshot is one agent's cumulative report on one run. It replaces all snapshots with a lower `sequence`. */
 export interface Snapshot {
   readonly run: string;
   readonly member: string;
   readonly sequence: number;
-  /** Swarm time of the report, milliseconds. */
+  /** The swarm time at which the snapshot was taken, in milliseconds. */
   readonly atMs: number;
-  /** Nothing is in flight and nothing more will start. */
+  /** True if no iteration is in flight and no more will start. */
   readonly done: boolean;
   readonly totals: Totals;
-  /** Only the intervals that changed since the sequence before, or all of them where the receiver needs all. */
+  /** Holds only the intervals that changed since the previous snapshot, or all intervals if the receiver needs them. */
   readonly points: readonly Point[];
 }
 
-/** Width of a series interval for a run of this length: at most 600 intervals, so that memory is bounded. */
+/**
+ * Returns the width of a time series interval for a run of this length. A run has at most 600 intervals, which bounds
+ * memory.
+ */
 export function intervalMs(runDurationMs: number): number {
   return Math.max(1, Math.ceil(runDurationMs / 600_000)) * 1000;
 }

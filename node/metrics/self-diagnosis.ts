@@ -1,54 +1,65 @@
-// Whether a generator is itself what limits a test: judged by its own signs, never by how the target answers.
+// Decides whether the load generator itself limits a test. The verdict uses only the generator's own measurements,
+// never the target's responses.
 
-/** From good to bad. */
+/** The verdicts are ordered from best to worst. */
 export const GENERATOR_VERDICTS = ["ok", "strained", "bottleneck"] as const;
 export type GeneratorVerdict = (typeof GENERATOR_VERDICTS)[number];
 
-/** What a load thread shows of itself in a second of a run. */
+/** Holds a load thread's measurements of itself for one second of a run. */
 export interface Signs {
-  /** Part of the time in which its event loop was busy, 0 to 1. */
+  /** The fraction of the time in which the thread's event loop was busy, from 0 to 1. */
   readonly utilization: number;
-  /** Iterations started, and the 99th percentile of how late; milliseconds. */
+  /** `started` counts the iterations that started, and `pacingP99Ms` is the 99th percentile of their start delay. */
   readonly started: number;
   readonly pacingP99Ms: number;
-  /** Arrivals that were due, and those of them that it could not start for its own limits. */
+  /**
+   * `scheduled` counts the arrivals that were due, and `missed` those that the thread's own limits kept from starting.
+   */
   readonly scheduled: number;
   readonly missed: number;
-  /** How often the process had used up its CPU quota. */
+  /** The number of times that the process exhausted its CPU quota. */
   readonly throttled: number;
 }
 
-/** Beyond it there is no room for what a second brings at once (Locust warns at 0.9, k6 asks for 20 % idle). */
+/**
+ * Above this utilisation a thread has no headroom for bursts. Locust warns at 0.9, and k6 recommends 20 % idle time.
+ */
 const STRAINED_UTILIZATION = 0.8;
-/** Beyond it what comes waits for what is there: durations are the generator's own. */
+/** Above this utilisation events queue up in the thread, so measured durations include the generator's own delay. */
 const BOTTLENECK_UTILIZATION = 0.95;
-/** Two ticks of the 1 ms pacer. */
+/** A thread is strained if its p99 start delay exceeds two ticks of the 1 ms pacer. */
 const STRAINED_PACING_MS = 2;
-/** A percentile of fewer starts is that of a single hiccup. */
+/** With fewer starts than this the p99 start delay is ignored, because a single stall would determine it. */
 const MIN_STARTS = 20;
-/** Part of the arrivals. Below it a pause of the garbage collector would do. */
+/**
+ * A thread that misses more than this fraction of its arrivals is the bottleneck. A garbage collection pause could
+ * explain less.
+ */
 const BOTTLENECK_MISSED = 0.001;
 
-export function verdictOf(signs: Signs): GeneratorVerdict {
-  const { utilization, started, pacingP99Ms, scheduled, missed, throttled } = signs;
+export function verdictOf(load: Signs): GeneratorVerdict {
+  const { utilization, started, pacingP99Ms, scheduled, missed, throttled } = load;
   if (utilization > BOTTLENECK_UTILIZATION || throttled > 0 || missed > BOTTLENECK_MISSED * scheduled)
     return "bottleneck";
   const isLate = started >= MIN_STARTS && pacingP99Ms > STRAINED_PACING_MS;
   return isLate || utilization > STRAINED_UTILIZATION ? "strained" : "ok";
 }
 
-/** So few misses of a run may be a single hiccup of its machine … */
-const HICCUP = 4;
-/** … unless they are a larger part of it. */
-const HICCUP_PART = 0.2;
+/** Up to this many missed arrivals in a run are tolerated, because one brief stall of the machine can cause them. */
+const MAX_STALL_MISSES = 4;
+/** A few missed arrivals are tolerated only if they are at most this fraction of the run. */
+const MAX_STALL_FRACTION = 0.2;
 
-/** Whether of all that was due in a run more was missed than is tolerated; a handful is not, as far as it is but a part. */
+/**
+ * Returns true if a run missed more than the `tolerated` fraction of its arrivals. A few misses are always tolerated if
+ * they are a small part of the run.
+ */
 export function isTooMuch(missed: number, scheduled: number, tolerated: number): boolean {
-  if (missed <= HICCUP && missed <= HICCUP_PART * scheduled) return false;
+  if (missed <= MAX_STALL_MISSES && missed <= MAX_STALL_FRACTION * scheduled) return false;
   return missed > 0 && missed > tolerated * scheduled;
 }
 
-/** The worst of them; ok if there are none. */
+/** Returns the worst of the verdicts, or "ok" if there are none. */
 export function worstVerdict(verdicts: Iterable<GeneratorVerdict>): GeneratorVerdict {
   let worst = 0;
   for (const verdict of verdicts) worst = Math.max(worst, GENERATOR_VERDICTS.indexOf(verdict));

@@ -1,41 +1,46 @@
-// Latency sketch: exact exponential buckets of schema 6, the resolution of a Prometheus native histogram.
+// Implements the latency sketch, a histogram with the exponential buckets of a Prometheus native histogram at schema 6.
 //
-// Bucket i holds the values in (bound(i - 1), bound(i)], bound(i) = 2^(LOWEST_EXPONENT + (i + 1) / 64) milliseconds.
-// Neighbouring bounds differ by 2^(1/64), so a value read back from its bucket is at most 0.54 % off; merging is
-// addition and loses nothing. In Prometheus' numbering bucket i is index i + PROMETHEUS_OFFSET.
+// Bucket i holds the values in (bound(i - 1), bound(i)], where bound(i) = 2^(LOWEST_EXPONENT + (i + 1) / 64)
+// milliseconds. Adjacent bounds differ by a factor of 2^(1/64), so a value read back from its bucket is at most 0.54 %
+// off. Merging adds the counts and loses nothing. Bucket i has the index i + PROMETHEUS_OFFSET in Prometheus.
 
 import type { SketchData } from "./results.ts";
 
-/** Buckets per doubling: 2^schema. */
+/** Each doubling of the value is divided into 2^schema buckets. */
 const PER_OCTAVE = 64;
-/** The first bucket also takes everything below 2^-10 ms (1 us). */
+/** The first bucket also holds all values below 2^-10 ms (1 us). */
 const LOWEST_EXPONENT = -10;
-/** The last bucket also takes everything above 2^26 ms (18.6 hours). */
+/** The last bucket also holds all values above 2^26 ms (18.6 hours). */
 const OCTAVES = 36;
 
-/** Number of buckets: every index in a SketchData is below it. */
+/** The number of buckets in a sketch. Every index in a SketchData is less than this. */
 export const BUCKETS = PER_OCTAVE * OCTAVES;
-/** Added to a bucket's number it gives the index in a Prometheus native histogram of schema 6 over milliseconds. */
+/**
+ * Adding this offset to a bucket number gives its index in a Prometheus native histogram of schema 6 in milliseconds.
+ */
 export const PROMETHEUS_OFFSET = LOWEST_EXPONENT * PER_OCTAVE + 1;
 
-/** Nothing observed. */
+/** This sketch has no observations. */
 export const EMPTY_SKETCH: SketchData = { index: [], count: [], sum: 0, min: 0, max: 0 };
 
-/** Upper bound of each bucket, inclusive, milliseconds. */
+/** Holds the inclusive upper bound of each bucket, in milliseconds. */
 export const BOUNDS = Float64Array.from({ length: BUCKETS }, (_, i) => 2 ** (LOWEST_EXPONENT + (i + 1) / PER_OCTAVE));
 
-/** Cells per doubling: each is narrower (1/128) than the narrowest bucket (1.09 %), so it holds one bound at most. */
+/**
+ * The lookup table has 2^7 cells per doubling. A cell (1/128) is narrower than the narrowest bucket (1.09 %), so it
+ * contains at most one bucket bound.
+ */
 const CELL_BITS = 7;
-/** Sign, exponent and the top mantissa bits of a double: all that is left of its upper half after this shift. */
+/** Shifting the upper 32 bits of a double by this amount leaves the sign, the exponent and the top mantissa bits. */
 const CELL_SHIFT = 20 - CELL_BITS;
 const FIRST_CELL = (1023 + LOWEST_EXPONENT) << CELL_BITS;
 
 const float = new Float64Array(1);
 const halves = new Uint32Array(float.buffer);
-/** Which of the two halves of a double holds its exponent: depends on the byte order of the machine. */
+/** The index of the 32-bit half of a double that holds the exponent depends on the machine's byte order. */
 const HIGH = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1 ? 1 : 0;
 
-/** For each cell the bucket of its lowest value; the one compare in `bucketOf` decides for the rest of the cell. */
+/** Maps each cell to the bucket of its lowest value. One comparison in `bucketOf` handles the rest of the cell. */
 const CELLS = Uint16Array.from({ length: OCTAVES << CELL_BITS }, (_, cell) => {
   const octave = cell >> CELL_BITS;
   const fraction = (cell & ((1 << CELL_BITS) - 1)) / (1 << CELL_BITS);
@@ -45,7 +50,9 @@ const CELLS = Uint16Array.from({ length: OCTAVES << CELL_BITS }, (_, cell) => {
   return bucket;
 });
 
-/** Bucket of a value in milliseconds; what does not fit, and NaN, goes into the end buckets. */
+/**
+ * Returns the bucket for a value in milliseconds. Out-of-range values go into the end buckets, and NaN into the first.
+ */
 export function bucketOf(valueMs: number): number {
   if (!(valueMs > BOUNDS[0]!)) return 0;
   if (valueMs > BOUNDS[BUCKETS - 1]!) return BUCKETS - 1;
@@ -57,42 +64,45 @@ export function bucketOf(valueMs: number): number {
 }
 
 /**
- * A sum on a grid of 2^-10 ms, about a microsecond. Sums of such sums are exact up to 2^43 ms (278 years of latency), so
- * that they are the same whoever adds them, in whatever order.
+ * Rounds a sum to a multiple of 2^-10 ms (about a microsecond). Such sums add exactly up to 2^43 ms (278 years of
+ * latency), so every agent gets the same total in any order of addition.
  */
 export function onGrid(sumMs: number): number {
   return Math.round(sumMs * 1024) / 1024;
 }
 
-/** Float64 values that stand beside the counts of a sketch: sum, min, max, number of observations. */
+/**
+ * A sketch stores four Float64 values beside its counts: the sum, the minimum, the maximum and the number of
+ * observations.
+ */
 export const STATS = 4;
 
 /**
- * A sketch in memory that somebody else may read meanwhile: a view of a SharedArrayBuffer with a single writer and
- * plain stores. A count wraps after 2^32 observations of one bucket, which takes a worker at 60,000/s twenty hours.
+ * A mutable sketch that another thread may read at any time. It is a view of a SharedArrayBuffer with a single writer
+ * and no atomics. A bucket's count wraps after 2^32 observations, which takes twenty hours at 60,000 per second.
  */
 export class Sketch {
   readonly #counts: Uint32Array;
   readonly #stats: Float64Array;
 
-  /** `counts` has BUCKETS elements and `stats` STATS; both zero when new. */
+  /** `counts` must have BUCKETS elements and `stats` must have STATS elements. Both are all zero for a new sketch. */
   constructor(counts: Uint32Array, stats: Float64Array) {
     this.#counts = counts;
     this.#stats = stats;
   }
 
-  /** In memory of its own. */
+  /** Creates a sketch in newly allocated, unshared memory. */
   static create(): Sketch {
     return new Sketch(new Uint32Array(BUCKETS), new Float64Array(STATS));
   }
 
-  /** Counts a duration in milliseconds; below zero (a clock's last bits) counts as zero. */
+  /** Records a duration in milliseconds. A negative value, which clock rounding can produce, counts as zero. */
   record(valueMs: number): void {
     const value = valueMs > 0 ? valueMs : 0;
     this.recordIn(bucketOf(value), value);
   }
 
-  /** The same where its bucket is known; `value` is not below zero. */
+  /** Records a non-negative value whose bucket the caller has already computed. */
   recordIn(bucket: number, value: number): void {
     const stats = this.#stats;
     stats[0]! += value;
@@ -101,7 +111,7 @@ export class Sketch {
     this.#counts[bucket]!++;
   }
 
-  /** Only the buckets that are not empty: all of them lie between those of the least and the greatest value. */
+  /** Returns a sparse copy of the sketch. Only the buckets between the minimum and the maximum need to be scanned. */
   extract(): SketchData {
     const counts = this.#counts;
     const stats = this.#stats;
@@ -120,20 +130,20 @@ export class Sketch {
   }
 }
 
-/** Number of observations. */
+/** Returns the number of observations in a sketch. */
 export function sketchCount(data: SketchData): number {
   let count = 0;
   for (const n of data.count) count += n;
   return count;
 }
 
-/** Both together: exact, and the same in whatever order many are merged. */
+/** Merges two sketches. The result is exact and does not depend on the order in which sketches are merged. */
 export function mergeSketch(a: SketchData, b: SketchData): SketchData {
   if (a.index.length === 0) return b;
   if (b.index.length === 0) return a;
-  const most = a.index.length + b.index.length;
-  const index = new Array<number>(most);
-  const count = new Array<number>(most);
+  const maxLength = a.index.length + b.index.length;
+  const index = new Array<number>(maxLength);
+  const count = new Array<number>(maxLength);
   let n = 0;
   let i = 0;
   let j = 0;
@@ -157,8 +167,8 @@ export function mergeSketch(a: SketchData, b: SketchData): SketchData {
 }
 
 /**
- * What was observed after `earlier` and up to `later`, two states of the same sketch. Its own extremes were not kept:
- * min and max are the bounds of its outer buckets, within the extremes of `later`.
+ * Returns the observations made between two states of the same sketch. Their exact extremes are unknown, so min and max
+ * are the bounds of the outer buckets, clamped to the extremes of `later`.
  */
 export function differenceOf(later: SketchData, earlier: SketchData): SketchData {
   const index: number[] = [];
@@ -179,28 +189,28 @@ export function differenceOf(later: SketchData, earlier: SketchData): SketchData
 }
 
 /**
- * The q-quantile in milliseconds, 0 <= q <= 1, by nearest rank: at most 0.54 % off for values between 1 us and
- * 18.6 hours. 0 if nothing was observed.
+ * Returns the q-quantile (0 <= q <= 1) in milliseconds by nearest rank, or 0 for an empty sketch. The error is at most
+ * 0.54 % for values between 1 us and 18.6 hours.
  */
 export function quantile(data: SketchData, q: number): number {
   const total = sketchCount(data);
   if (total === 0) return 0;
   if (q <= 0) return data.min;
-  // A hair less: 99.9 / 100 is a little more than 0.999, which would be one further.
+  // The product is reduced slightly because 99.9 / 100 is a little more than 0.999, which would give the next rank.
   const rank = Math.max(1, Math.ceil(q * total * (1 - 1e-12)));
   if (rank >= total) return data.max;
   let seen = 0;
   for (let i = 0; i < data.index.length; i++) {
     seen += data.count[i]!;
     if (seen < rank) continue;
-    // Of the first bucket, which reaches down to 0, the least is as good as any, and right for what took no time.
+    // The first bucket extends down to 0, so the minimum represents it. This is exact for phases that took no time.
     if (data.index[i] === 0) return data.min;
     return Math.min(data.max, Math.max(data.min, middle(data.index[i]!)));
   }
   return data.max;
 }
 
-/** The value with the same relative distance to both bounds of a bucket (DDSketch, Masson et al. 2019). */
+/** Returns the value with the same relative distance to both bounds of a bucket (DDSketch, Masson et al. 2019). */
 function middle(bucket: number): number {
   const low = BOUNDS[bucket]! / 2 ** (1 / PER_OCTAVE);
   return (2 * low * BOUNDS[bucket]!) / (low + BOUNDS[bucket]!);

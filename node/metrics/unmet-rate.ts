@@ -1,16 +1,18 @@
-// The part of the rate that is not met: arrivals that were due at agents which could not send them in time.
+// Computes the unmet rate: the arrivals per second that were due but that an agent could not send in time.
 
 import { DROP_REASONS, type ScenarioTotals, type Snapshot } from "./results.ts";
 
-/** The generator's own limits. A slow target keeps virtual users busy (max_vus); the plan or a person ends the rest. */
+/**
+ * These drop reasons are the generator's own limits. The others come from a slow target (max_vus), the plan or a stop.
+ */
 const OWN_LIMITS = (["late", "no_connection"] as const).map((reason) => DROP_REASONS.indexOf(reason));
 
-/** From the start of a run to its first report, and between two: about a second. */
+/** Reports are about one second apart, and the first comes about one second after the start of a run. */
 const REPORT_EVERY_MS = 1000;
-/** Nothing is unmet any more when so long nothing was reported. */
+/** A run no longer counts towards the unmet rate once its latest report is this old. */
 const STALE_MS = 3000;
 
-/** Arrivals that were due and not sent because agents had reached their own limits. */
+/** Returns the number of arrivals that were due but not sent because agents had reached their own limits. */
 export function unmetOf(scenarios: readonly Pick<ScenarioTotals, "dropped">[]): number {
   let unmet = 0;
   for (const { dropped } of scenarios) for (const index of OWN_LIMITS) unmet += dropped[index] ?? 0;
@@ -25,8 +27,8 @@ interface Counted {
 }
 
 /**
- * What one agent's latest reports leave unmet. While others have room its share moves to them within seconds; what stays,
- * added up over the agents, is the rate that nobody could carry.
+ * Tracks one agent's unmet rate from its latest reports. If other agents have spare capacity, its share moves to them
+ * within seconds. The remainder, summed over all agents, is the rate that the swarm cannot send.
  */
 export class Unmet {
   readonly #runs = new Map<string, Counted>();
@@ -38,7 +40,7 @@ export class Unmet {
     this.#runs.set(run, { unmet, perSecond: (1000 * (unmet - before.unmet)) / (atMs - before.atMs), atMs, done });
   }
 
-  /** Arrivals per second, in swarm time. */
+  /** Returns the unmet arrivals per second at the swarm time `nowMs`. */
   perSecond(nowMs: number): number {
     let sum = 0;
     for (const [run, { perSecond, atMs, done }] of this.#runs) {

@@ -1,4 +1,4 @@
-// Merging is addition.
+// Tests that merging totals and time series adds them field by field.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -61,7 +61,7 @@ test("totals are added field by field", () => {
   });
 });
 
-test("empty totals are neutral, whichever side they stand on", () => {
+test("merging with empty totals changes nothing, in either order", () => {
   const some = totals(3, sketchOf(9));
   const empty = emptyTotals({ scenarios: 1, steps: 1, checks: 1 });
   assert.deepEqual(mergeTotals(some, empty), some);
@@ -80,7 +80,7 @@ test("a merged percentile is that of all observations, not the mean of two perce
   assert.ok(Math.abs(p50 - 1) < 0.01, `p50 ${p50}`);
 });
 
-test("points are added where their intervals agree, and kept where not", () => {
+test("points with the same index are summed, and all other points are kept", () => {
   const point = (index: number, n: number): Point => ({
     index,
     started: n,

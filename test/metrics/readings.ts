@@ -1,4 +1,4 @@
-// Readings and batches for tests: a counter, a gauge and a histogram of one run.
+// Builds readings and batches for tests: a counter, gauges and a histogram of one run.
 
 import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS } from "../../node/metrics/catalogue/meters.ts";
 import type { Reading } from "../../node/metrics/catalogue/reading.ts";
@@ -30,7 +30,7 @@ export function sketchOf(values: Iterable<number>): SketchData {
 
 export const SKETCH = sketchOf([0.0005, 1, 1, 1.5, 20, 300]);
 
-/** The first batch of these readings, half a minute into the run. */
+/** Returns the first batch for these readings, taken half a minute into the run. */
 export function batchOf(readings: readonly Reading[], mode: HistogramMode = "native", common = COMMON): Batch {
   return new SeriesTable(common, mode).step(readings, START + 30_000);
 }

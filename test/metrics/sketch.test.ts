@@ -1,4 +1,4 @@
-// The sketch against the logarithm and against exact quantiles.
+// Compares the sketch's buckets with the logarithm, and its quantiles with exact ones.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ import {
   sketchCount,
 } from "../../node/metrics/sketch.ts";
 
-/** Deterministic uniform numbers in [0, 1) (mulberry32). */
+/** Returns a deterministic generator of uniform numbers in [0, 1) (mulberry32). */
 function uniform(seed: number): () => number {
   let state = seed;
   return () => {
@@ -33,7 +33,7 @@ function sketchOf(values: Iterable<number>): SketchData {
   return sketch.extract();
 }
 
-/** The next double after (or before) a positive one. */
+/** Returns the double that immediately follows or precedes a positive value. */
 function neighbour(value: number, step: 1n | -1n): number {
   const float = new Float64Array([value]);
   const bits = new BigInt64Array(float.buffer);
@@ -41,12 +41,12 @@ function neighbour(value: number, step: 1n | -1n): number {
   return float[0]!;
 }
 
-test("the table gives the bucket that the logarithm gives", () => {
+test("the lookup table gives the same bucket as the logarithm", () => {
   const random = uniform(1);
   for (let n = 0; n < 300_000; n++) {
     const exact = -10 + random() * 36;
     const position = exact * 64;
-    // Within rounding of a bound the logarithm itself is not exact; the test below covers those.
+    // The logarithm is not exact within rounding distance of a bound. The next test covers those values.
     if (Math.abs(position - Math.round(position)) < 1e-9) continue;
     assert.equal(bucketOf(2 ** exact), Math.ceil(position) - PROMETHEUS_OFFSET, `2^${exact}`);
   }
@@ -67,7 +67,7 @@ test("powers of two have Prometheus' indices", () => {
   }
 });
 
-test("what does not fit goes into the end buckets", () => {
+test("out-of-range values go into the end buckets", () => {
   for (const value of [0, -1, Number.NaN, Number.MIN_VALUE, 1e-9, 2 ** -10]) assert.equal(bucketOf(value), 0);
   for (const value of [2 ** 26, neighbour(2 ** 26, 1n), 1e300, Number.POSITIVE_INFINITY]) {
     assert.equal(bucketOf(value), BUCKETS - 1);
@@ -80,7 +80,7 @@ test("a microsecond and the longest timeout have buckets of their own", () => {
   assert.notEqual(bucketOf(60_000), bucketOf(61_000));
 });
 
-test("whatever is observed is in the extract, the end buckets and one value only included", () => {
+test("an extract contains every observation, including single values and those in the end buckets", () => {
   for (const values of [[0], [1e300], [0, 1e300], [5], [1e-9, 2 ** 26, 2 ** 27], [3, 3, 2]]) {
     assert.equal(sketchCount(sketchOf(values)), values.length, values.join(" "));
   }
@@ -96,7 +96,7 @@ test("merging is the same as observing everything in one sketch", () => {
   assert.deepEqual(merged, mergeSketch(sketchOf(right), sketchOf(left)));
 });
 
-test("merging many gives the same to the last bit in whatever order, by whatever tree", () => {
+test("merging many sketches gives a bit-identical result in any order and grouping", () => {
   const random = uniform(4);
   const sketches = Array.from({ length: 64 }, () => sketchOf(Array.from({ length: 50 }, () => random() ** 9 * 1e6)));
   const inOrder = sketches.reduce(mergeSketch);
@@ -107,7 +107,7 @@ test("merging many gives the same to the last bit in whatever order, by whatever
   assert.deepEqual(level[0], inOrder);
 });
 
-test("the empty sketch is neutral", () => {
+test("merging with the empty sketch changes nothing", () => {
   const data = sketchOf([5, 7]);
   assert.deepEqual(mergeSketch(data, EMPTY_SKETCH), data);
   assert.deepEqual(mergeSketch(EMPTY_SKETCH, data), data);
@@ -115,7 +115,7 @@ test("the empty sketch is neutral", () => {
   assert.equal(quantile(EMPTY_SKETCH, 0.5), 0);
 });
 
-test("a difference gives back what was observed in between", () => {
+test("the difference of two states contains the observations made in between", () => {
   const sketch = Sketch.create();
   for (const value of [1, 2, 3, 400]) sketch.record(value);
   const earlier = sketch.extract();
@@ -137,7 +137,7 @@ const DISTRIBUTIONS: Record<string, (random: () => number) => number> = {
   constant: () => 12.345,
 };
 
-test("what mostly took no time has a median of 0, as exact as its least", () => {
+test("a sketch of mostly zeros has a median of exactly 0", () => {
   const sketch = Sketch.create();
   for (let i = 0; i < 9; i++) sketch.record(0);
   sketch.record(5);
@@ -146,7 +146,7 @@ test("what mostly took no time has a median of 0, as exact as its least", () => 
   assert.deepEqual([quantile(data, 0.5), quantile(data, 0.9), quantile(data, 1)], [0, 0, 5]);
 });
 
-test("a percentile is the value of its rank, though a hundredth of it is not exact", () => {
+test("a percentile has the correct rank although dividing it by 100 is inexact", () => {
   for (const percentile of [50, 90, 95, 99, 99.5, 99.9]) {
     for (const count of [1000, 20_000]) {
       const rank = Math.round(percentile * 10) * (count / 1000);

@@ -1,4 +1,4 @@
-// What is unmet: only what agents themselves could not send, while it lasts.
+// Tests that the unmet rate counts only arrivals dropped at an agent's own limits, and only while reports are recent.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -12,7 +12,7 @@ const report = (seconds: number, late: number, more: { readonly run?: string; re
   snapshot("a", seconds, { atMs: NOW + 1000 * seconds, totals: totals({ scenarios: [dropped({ late })] }), ...more });
 const at = (seconds: number): number => NOW + 1000 * seconds;
 
-describe("an arrival is unmet", () => {
+describe("an arrival", () => {
   const reasons: readonly [DropReason, boolean][] = [
     ["late", true],
     ["no_connection", true],
@@ -20,16 +20,16 @@ describe("an arrival is unmet", () => {
     ["stopped", false],
   ];
   for (const [reason, counts] of reasons) {
-    it(`${counts ? "if" : "not if"} it was dropped as ${reason}`, () => {
+    it(`${counts ? "is" : "is not"} unmet if it was dropped as ${reason}`, () => {
       assert.equal(unmetOf([dropped({ [reason]: 3 }), dropped({ [reason]: 4 })]), counts ? 7 : 0);
     });
   }
 
-  it("only if there was one: totals of nobody have none", () => assert.equal(unmetOf([{ dropped: [] }]), 0));
+  it("is never unmet in empty totals", () => assert.equal(unmetOf([{ dropped: [] }]), 0));
 });
 
 describe("the unmet rate", () => {
-  it("is what was new in the latest report, per second of the time since the one before", () => {
+  it("is the increase in the latest report divided by the time since the previous one", () => {
     const unmet = new Unmet();
     const rates = [
       [1, 30],
@@ -43,14 +43,14 @@ describe("the unmet rate", () => {
     assert.deepEqual(rates, [30, 0, 10, 5]);
   });
 
-  it("is that of all runs together", () => {
+  it("is summed over all runs", () => {
     const unmet = new Unmet();
     unmet.take(report(1, 30, { run: "one" }));
     unmet.take(report(1, 5, { run: "other" }));
     assert.equal(unmet.perSecond(at(1)), 35);
   });
 
-  it("is nothing when nothing is reported any more", () => {
+  it("falls to zero when reports stop", () => {
     const unmet = new Unmet();
     assert.equal(unmet.perSecond(at(0)), 0);
     unmet.take(report(1, 30, { done: true }));
@@ -58,7 +58,7 @@ describe("the unmet rate", () => {
     assert.equal(unmet.perSecond(at(4)), 0);
   });
 
-  it("counts nothing twice, though reports come late, again, or after a silence", () => {
+  it("counts nothing twice when reports are late, repeated, or follow a gap", () => {
     const unmet = new Unmet();
     unmet.take(report(2, 30));
     for (const seconds of [2, 1]) unmet.take(report(seconds, 90));

@@ -1,56 +1,63 @@
-// The bound on how many series an agent makes: names beyond it are counted together as `__other__`.
+// Limits the number of series that an agent exports. Names beyond the limit are counted together as `__other__`.
 
 import { type Meter, METERS } from "./meters.ts";
 import { addUp, type Reading, readingKey } from "./reading.ts";
 
-/** What stands for names that there is no room for. */
+/** This label value replaces the names that do not fit within the series limit. */
 export const OTHER = "__other__";
 
 /**
- * Most series of one agent. A plan of 20 requests makes about 210, so this is reached by plans of a hundred requests.
- * Receivers are sized by series (200 agents at this bound: 200,000), so raise it together with them.
+ * The maximum number of series per agent. A plan with 20 requests produces about 210, so it takes about a hundred
+ * requests to reach the limit. Receivers are sized by series (200 agents at this limit produce 200,000), so raise it
+ * only together with their capacity.
  */
 export const MAX_SERIES = 1000;
-/** Kept free for the series with `__other__` and for all that have no name of the plan's choosing. */
+/** This many series are reserved for `__other__` and for the metrics whose labels do not come from the plan. */
 const RESERVED = 200;
 
-/** Labels whose values a plan chooses freely. */
+/** A plan chooses the values of these labels freely, so their cardinality is unbounded. */
 const OPEN_LABELS: readonly string[] = ["request", "check", "scenario"];
-/** Meters that have one of them. */
+/** These meters have at least one label whose values come from the plan. */
 const OPEN_METERS: ReadonlySet<Meter> = new Set(
   METERS.filter(({ labels }) => labels.some((name) => OPEN_LABELS.includes(name))),
 );
 
-/** Decides once for every series and keeps to it, so that counters never go back. */
+/** Admits or refuses each series once and keeps that decision, so that counters never decrease. */
 export class Cardinality {
-  readonly #most: number;
-  readonly #room: number;
-  /** Series with a name of the plan's choosing that were let in. */
+  readonly #maxSeries: number;
+  readonly #maxNamedSeries: number;
+  /** The keys of the admitted series that carry a name from the plan. */
   readonly #admitted = new Set<string>();
-  /** Those that found no room. */
+  /** The keys of the series that did not fit within the limit. */
   readonly #refused = new Set<string>();
-  /** Gauges that were left out of the last readings. */
-  #leftOut = 0;
+  /** The number of gauges that the last call to `admit` omitted. */
+  #omittedGauges = 0;
   /**
-   * Names without room are counted together over all runs, and stay so until there are none: told now by run and now for
-   * all, counters would go back.
+   * True while the `__other__` series are summed across all runs. This mode lasts until no series is refused, because
+   * switching between per-run and combined series would make counters decrease.
    */
-  #areRunsTogether = false;
-  /** While they are: what is counted for all runs, each reading by its own run, and what those had counted that are over. */
+  #areRunsCombined = false;
+  /**
+   * While runs are combined, `#counted` holds each run's contribution to the combined series, and `#ended` holds the
+   * final counts of the runs that have ended.
+   */
   #counted = new Map<string, Reading>();
-  #over: Reading[] = [];
+  #ended: Reading[] = [];
 
   constructor(maxSeries = MAX_SERIES) {
-    this.#most = maxSeries;
-    this.#room = maxSeries - RESERVED;
+    this.#maxSeries = maxSeries;
+    this.#maxNamedSeries = maxSeries - RESERVED;
   }
 
-  /** Readings that are counted under `__other__` now, and gauges that are left out. */
+  /** Returns the number of readings that are currently counted under `__other__`, plus the omitted gauges. */
   get refused(): number {
-    return this.#refused.size + this.#leftOut;
+    return this.#refused.size + this.#omittedGauges;
   }
 
-  /** `weightOf` tells how many series a reading makes. */
+  /**
+   * Returns the readings to export, with the overflow folded into `__other__`. `weightOf` returns the number of series
+   * that a reading produces.
+   */
   admit(readings: readonly Reading[], weightOf: (reading: Reading) => number): Reading[] {
     const present = new Set<string>();
     let used = 0;
@@ -72,61 +79,66 @@ export class Cardinality {
     }
     for (const [key, reading] of open) {
       const weight = weightOf(reading);
-      const fits = !this.#refused.has(key) && used + weight <= this.#room;
+      const fits = !this.#refused.has(key) && used + weight <= this.#maxNamedSeries;
       if (fits) used += weight;
       (fits ? this.#admitted : this.#refused).add(key);
       if (fits) admitted.push(reading);
-      else if (!reading.meter.labels.includes("quantile")) admitted.push({ ...reading, labels: othered(reading) });
+      else if (!reading.meter.labels.includes("quantile"))
+        admitted.push({ ...reading, labels: withOtherNames(reading) });
     }
-    // Series of runs that are over make room again.
+    // The series of runs that have ended free their slots.
     for (const known of [this.#admitted, this.#refused])
       for (const key of known) if (!present.has(key)) known.delete(key);
     return this.#bound(this.#refused.size === 0 ? admitted : addUp(admitted), weightOf);
   }
 
-  /** With dozens of runs at once even what is the same for every plan is too much. */
+  /** Enforces the overall limit. With dozens of concurrent runs, even the series that every run has would exceed it. */
   #bound(readings: Reading[], weightOf: (reading: Reading) => number): Reading[] {
     const weight = (some: readonly Reading[]) => some.reduce((sum, one) => sum + weightOf(one), 0);
-    this.#leftOut = 0;
-    if (this.#refused.size === 0) this.#areRunsTogether = false;
-    if (weight(readings) > this.#most) this.#areRunsTogether = true;
-    if (!this.#areRunsTogether) {
+    this.#omittedGauges = 0;
+    if (this.#refused.size === 0) this.#areRunsCombined = false;
+    if (weight(readings) > this.#maxSeries) this.#areRunsCombined = true;
+    if (!this.#areRunsCombined) {
       this.#counted.clear();
-      this.#over = [];
+      this.#ended = [];
       return readings;
     }
-    const together = this.#together(readings);
-    let excess = weight(together) - this.#most;
-    // Gauges of a run are not missed in any total. Those of the latest runs go first: the others keep what they have.
-    return together
+    const combined = this.#combineRuns(readings);
+    let excess = weight(combined) - this.#maxSeries;
+    // A run's gauges can be omitted without affecting any total. Those of the newest runs are omitted first, so that
+    // older runs keep their series.
+    return combined
       .reverse()
       .filter((one) => {
-        const goes = excess > 0 && one.meter.type === "gauge" && one.meter.labels.includes("run_id");
-        if (!goes) return true;
+        const isOmitted = excess > 0 && one.meter.type === "gauge" && one.meter.labels.includes("run_id");
+        if (!isOmitted) return true;
         excess -= weightOf(one);
-        this.#leftOut++;
+        this.#omittedGauges++;
         return false;
       })
       .reverse();
   }
 
-  /** What is counted for all runs goes on counting those that are over: counters must not go back. */
-  #together(readings: readonly Reading[]): Reading[] {
+  /**
+   * Sums the `__other__` series across runs. The sums include the runs that have ended, because counters must not
+   * decrease.
+   */
+  #combineRuns(readings: readonly Reading[]): Reading[] {
     const counted = new Map<string, Reading>();
     const all = readings.map((one) => {
       if (!one.labels.includes(OTHER)) return one;
-      const forAll = { ...one, labels: withoutRun(one) };
-      if (one.meter.type !== "gauge") counted.set(readingKey(one.meter, one.labels), forAll);
-      return forAll;
+      const acrossRuns = { ...one, labels: withoutRun(one) };
+      if (one.meter.type !== "gauge") counted.set(readingKey(one.meter, one.labels), acrossRuns);
+      return acrossRuns;
     });
     const gone = [...this.#counted].filter(([key]) => !counted.has(key)).map(([, one]) => one);
-    if (gone.length > 0) this.#over = addUp([...this.#over, ...gone]);
+    if (gone.length > 0) this.#ended = addUp([...this.#ended, ...gone]);
     this.#counted = counted;
-    return addUp([...all, ...this.#over]);
+    return addUp([...all, ...this.#ended]);
   }
 }
 
-function othered({ meter, labels }: Reading): string[] {
+function withOtherNames({ meter, labels }: Reading): string[] {
   return labels.map((value, i) => (value !== "" && OPEN_LABELS.includes(meter.labels[i]!) ? OTHER : value));
 }
 

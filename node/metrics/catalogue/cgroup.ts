@@ -1,19 +1,19 @@
-// What the kernel grants a container of CPU time, and how often it has held it back: cgroup v2 and v1.
+// Reads the container's CPU quota and its throttling counters from cgroup v2 or v1.
 
 import { readFileSync } from "node:fs";
 
-/** Text of a file; "" if it cannot be read. */
+/** Returns the contents of a file, or "" if the file cannot be read. */
 export type ReadText = (path: string) => string;
 
 export interface CpuQuota {
-  /** Cores, perhaps a part of one; Infinity without a quota. */
+  /** The quota in cores, which may be fractional. It is Infinity if there is no quota. */
   readonly cores: number;
-  /** File that tells how often this quota was used up; null without one. */
+  /** The path of the file that counts how often the quota was exhausted, or null if there is no quota. */
   readonly stat: string | null;
 }
 
 export interface Throttling {
-  /** Periods (100 ms as a rule) in which the quota was used up. */
+  /** The number of scheduler periods (usually 100 ms) in which the CPU quota was exhausted. */
   readonly periods: number;
   readonly seconds: number;
 }
@@ -21,18 +21,18 @@ export interface Throttling {
 const NO_QUOTA: CpuQuota = { cores: Number.POSITIVE_INFINITY, stat: null };
 
 const V2_ROOT = "/sys/fs/cgroup";
-/** Where the cpu controller of v1 is mounted, by the conventions of the distributions. */
+/** Linux distributions mount the cpu controller of cgroup v1 at one of these paths. */
 const V1_ROOTS = ["/sys/fs/cgroup/cpu", "/sys/fs/cgroup/cpu,cpuacct"];
 
-/** Quota and period in cores; Infinity if they are no quota ("max", -1, nothing at all). */
+/** Converts a quota and a period to cores. Returns Infinity if the quota is unlimited ("max", -1 or empty). */
 export function quotaCores(quota: string, period: string): number {
   const cores = Number(quota) / Number(period);
   return Number.isFinite(cores) && cores > 0 ? cores : Number.POSITIVE_INFINITY;
 }
 
 /**
- * The smallest quota of this process' cgroup and all those around it. Where a container sees its own cgroup as the root,
- * whatever /proc says, the root is what counts.
+ * Returns the smallest CPU quota among this process's cgroup and its ancestors. If a container sees its own cgroup as
+ * the root, the root's quota applies, whatever path /proc reports.
  */
 export function cpuQuota(read: ReadText = readText): CpuQuota {
   const lines = read("/proc/self/cgroup")
@@ -52,10 +52,10 @@ export function cpuQuota(read: ReadText = readText): CpuQuota {
     ...foldersOf(V2_ROOT, v2).map((folder) => quotaOfV2(folder, read)),
     ...V1_ROOTS.flatMap((root) => foldersOf(root, v1)).map((folder) => quotaOfV1(folder, read)),
   ];
-  return quotas.reduce((least, one) => (one.cores < least.cores ? one : least), NO_QUOTA);
+  return quotas.reduce((min, one) => (one.cores < min.cores ? one : min), NO_QUOTA);
 }
 
-/** How often a quota was used up; null if that is not told. */
+/** Returns how often and for how long the process was throttled, or null if the kernel does not report it. */
 export function throttling({ stat }: CpuQuota, read: ReadText = readText): Throttling | null {
   if (stat === null) return null;
   const text = read(stat);
@@ -67,7 +67,9 @@ export function throttling({ stat }: CpuQuota, read: ReadText = readText): Throt
   return { periods: Number(periods[1]), seconds };
 }
 
-/** The cgroup's folder and those of all around it. A path that leads outside of what is mounted here is not followed. */
+/**
+ * Returns the folders of a cgroup and all its ancestors. A path that leads outside the mounted tree is not followed.
+ */
 function foldersOf(root: string, path: string): string[] {
   const names = path
     .trim()

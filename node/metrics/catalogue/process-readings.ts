@@ -1,4 +1,4 @@
-// How the process is: about ten series, not seventy.
+// Reads the metrics of the agent's process. There are about ten series, where client libraries export about seventy.
 
 import { type EventLoopUtilization, performance } from "node:perf_hooks";
 import { Sketch } from "../sketch.ts";
@@ -6,18 +6,21 @@ import { cpuQuota, throttling } from "./cgroup.ts";
 import { HEALTH_METERS as M } from "./meters.ts";
 import type { Reading } from "./reading.ts";
 
-/** How often the event loop is asked. Every wake-up costs 0.1 ms of CPU: at 20 ms that was half of what an idle agent needed. */
+/**
+ * The event loop delay is sampled at this interval. Each wake-up costs 0.1 ms of CPU, so an interval of 20 ms would
+ * account for half of an idle agent's CPU time.
+ */
 const DELAY_TICK_MS = 100;
-/** The same while no run is on, when it is most of the wake-ups that are left. */
+/** The sampling interval is longer while no run is active, because sampling then causes most of the wake-ups. */
 const IDLE_TICK_MS = 1000;
-/** Utilisation over less time than this is noise. */
+/** Event loop utilisation is measured over at least this long, because shorter periods are too noisy. */
 const UTILIZATION_MS = 1000;
 
 export class ProcessReadings {
   readonly #startMs = performance.timeOrigin;
   readonly #quota = cpuQuota();
   readonly #delay = Sketch.create();
-  /** Whether there is load to be punctual for. */
+  /** Returns true while the agent is generating load, which is when timer delays matter. */
   readonly #isBusy: () => boolean;
   #ticker: NodeJS.Timeout;
   #utilization: { readonly atMs: number; readonly since: EventLoopUtilization; readonly value: number } = {

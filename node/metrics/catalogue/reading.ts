@@ -1,4 +1,4 @@
-// A value of a meter at an instant, and how several become one.
+// Defines a reading, which is the value of a meter at one instant, and the functions that sum readings.
 
 import type { SketchData } from "../results.ts";
 import { mergeSketch } from "../sketch.ts";
@@ -6,18 +6,20 @@ import type { Meter } from "./meters.ts";
 
 export interface Reading {
   readonly meter: Meter;
-  /** In the order of the meter's labels; "" = without this label. */
+  /** The label values, in the order of the meter's label names. An empty string omits that label. */
   readonly labels: readonly string[];
-  /** A sketch (milliseconds) for histograms, a number for all else. */
+  /** The value is a sketch in milliseconds for a histogram, and a number for a counter or gauge. */
   readonly value: number | SketchData;
-  /** Counters and histograms: when they began to count, milliseconds since the Unix epoch. */
+  /** The time at which a counter or histogram started counting, in milliseconds since the Unix epoch. */
   readonly startMs: number;
 }
 
-/** Receivers refuse longer ones (Mimir: 2048 bytes), and with them, by remote write 1.0, the whole push. */
+/**
+ * Receivers refuse long label values (Mimir allows 2048 bytes), and with remote write 1.0 the whole push then fails.
+ */
 const MAX_LABEL_LENGTH = 256;
 
-/** A text of the plan's choosing as the value of a label: bounded, and UTF-8 whatever it holds. */
+/** Converts a name from the plan to a label value by truncating it and making it valid Unicode. */
 export function labelValue(text: string): string {
   return text.length <= MAX_LABEL_LENGTH ? text.toWellFormed() : `${text.slice(0, MAX_LABEL_LENGTH).toWellFormed()}…`;
 }
@@ -26,7 +28,7 @@ export function readingKey(meter: Meter, labels: readonly string[]): string {
   return `${meter.name}\u0000${labels.join("\u0000")}`;
 }
 
-/** One reading for each meter and labels: those that have the same are added up. */
+/** Sums the readings that have the same meter and labels, and returns one reading for each combination. */
 export function addUp(readings: Iterable<Reading>): Reading[] {
   const byKey = new Map<string, Reading>();
   for (const reading of readings) {
@@ -37,7 +39,9 @@ export function addUp(readings: Iterable<Reading>): Reading[] {
   return [...byKey.values()];
 }
 
-/** The readings without some labels, added up. */
+/**
+ * Removes the named labels from the readings (only from meters of `type`, if given) and sums those that become equal.
+ */
 export function without(
   readings: readonly Reading[],
   names: readonly string[],

@@ -1,4 +1,4 @@
-// What an agent counted of a run, as readings of the catalogue.
+// Converts an agent's totals for a run into readings of the metric catalogue.
 
 import {
   DROP_REASONS,
@@ -14,20 +14,20 @@ import { differenceOf, EMPTY_SKETCH } from "../sketch.ts";
 import { type Meter, RUN_METERS as M } from "./meters.ts";
 import { addUp, labelValue, type Reading } from "./reading.ts";
 
-/** What a plan calls things, by their index in the totals. */
+/** Holds the names of a plan's scenarios, steps and checks, indexed in the same way as the totals. */
 export interface RunNames {
   readonly run: string;
   readonly plan: string;
   readonly scenarios: readonly string[];
-  /** `scenario` is an index. */
+  /** The `scenario` of a step is an index into `scenarios`. */
   readonly steps: readonly { readonly scenario: number; readonly name: string }[];
   readonly checks: readonly { readonly scenario: number; readonly name: string }[];
 }
 
-/** Lean: without the names of requests and checks, and phases of all scenarios together, for large swarms. */
+/** The "lean" level is for large swarms. It omits request and check names and combines the phases of all scenarios. */
 export type Detail = "full" | "lean";
 
-/** `startMs` is when the run started, milliseconds since the Unix epoch. */
+/** Returns the readings of one run. `startMs` is the start of the run in milliseconds since the Unix epoch. */
 export function runReadings(
   names: RunNames,
   totals: Totals,
@@ -38,9 +38,10 @@ export function runReadings(
   const { run } = names;
   const readings: Reading[] = [];
   const add = (meter: Meter, labels: readonly string[], value: number | SketchData) => {
-    // What has not happened has no series; its first value will be preceded by a zero.
-    const isNothing = typeof value === "number" ? meter.type === "counter" && value === 0 : value.index.length === 0;
-    if (!isNothing) readings.push({ meter, labels: [run, ...labels.map(labelValue)], value, startMs });
+    // A counter or histogram has no series until it counts something. The export then puts a zero before its first
+    // value.
+    const isEmpty = typeof value === "number" ? meter.type === "counter" && value === 0 : value.index.length === 0;
+    if (!isEmpty) readings.push({ meter, labels: [run, ...labels.map(labelValue)], value, startMs });
   };
   add(M.runInfo, [names.plan], 1);
   totals.scenarios.forEach((scenario, i) => {

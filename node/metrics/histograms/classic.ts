@@ -1,15 +1,16 @@
-// Sketches as classic histograms, for receivers without native ones and for /metrics: few buckets, cumulative.
+// Converts sketches to classic histograms with a few cumulative buckets. These are used on /metrics and for receivers
+// that do not support native histograms.
 
 import type { SketchData } from "../results.ts";
 import { BOUNDS, sketchCount } from "../sketch.ts";
 
-/** Upper bounds in seconds; one more bucket holds everything. From a fast cache to a request given up. */
+/** The upper bounds of the buckets in seconds range from a fast cache hit to a timeout. A +Inf bucket follows them. */
 export const CLASSIC_BOUNDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5] as const;
 
-/** Series of one classic histogram: buckets, the one that holds everything, sum and count. */
+/** A classic histogram has one series per bound, plus the +Inf bucket, the sum and the count. */
 export const CLASSIC_SERIES = CLASSIC_BOUNDS.length + 3;
 
-/** Series of a histogram by suffix of its name and, of buckets, label `le`. Sum in seconds. */
+/** Returns the series of a classic histogram, each with its name suffix and its `le` label. The sum is in seconds. */
 export function classicHistogram(
   sketch: SketchData,
 ): { suffix: "_bucket" | "_sum" | "_count"; le: string | null; value: number }[] {
@@ -17,7 +18,7 @@ export function classicHistogram(
   let next = 0;
   let below = 0;
   const buckets = CLASSIC_BOUNDS.map((bound) => {
-    // A bucket of the sketch that a bound cuts through counts as above it: at most 1.1 % of the bound away.
+    // A sketch bucket that straddles a bound counts as above it, which shifts the bound by at most 1.1 %.
     while (next < sketch.index.length && BOUNDS[sketch.index[next]!]! <= bound * 1000) below += sketch.count[next++]!;
     return { suffix: "_bucket" as const, le: Number.isInteger(bound) ? `${bound}.0` : String(bound), value: below };
   });

@@ -1,20 +1,21 @@
-// Sketches as exponential histograms of OpenTelemetry: the buckets of a native histogram, but side by side without gaps, so that
-// it is their span that is bounded. https://opentelemetry.io/docs/specs/otel/metrics/data-model/#exponentialhistogram
+// Converts sketches to OpenTelemetry exponential histograms. These have the buckets of a native histogram but store
+// them densely, so the limit applies to the span from the first bucket to the last.
+// https://opentelemetry.io/docs/specs/otel/metrics/data-model/#exponentialhistogram
 
 import type { SketchData } from "../results.ts";
 import { sketchCount } from "../sketch.ts";
 import { finestIndex, FINEST } from "./native.ts";
 
-/** As many as the SDK's own instruments have at most. */
+/** The maximum number of buckets matches the default of the OpenTelemetry SDK's own instruments. */
 export const MAX_SPAN = 160;
 
 export interface ExponentialHistogram {
-  /** Buckets per doubling: 2^scale. */
+  /** Each doubling of the value is divided into 2^scale buckets. */
   readonly scale: number;
-  /** Below a microsecond. */
+  /** The number of observations below one microsecond. */
   readonly zeroCount: number;
   readonly count: number;
-  /** Seconds, as min and max. */
+  /** The sum, the minimum and the maximum are in seconds. */
   readonly sum: number;
   readonly min: number;
   readonly max: number;
@@ -25,7 +26,7 @@ export interface ExponentialHistogram {
 
 export function exponentialHistogram(sketch: SketchData): ExponentialHistogram {
   const first = sketch.index[0] === 0 ? 1 : 0;
-  // Prometheus names a bucket by its upper bound, OpenTelemetry by its lower one.
+  // Prometheus indexes a bucket by its upper bound, and OpenTelemetry by its lower bound.
   const at = (i: number): number => finestIndex(sketch.index[i]!) - 1;
   const last = sketch.index.length - 1;
   let steps = 0;

@@ -1,44 +1,52 @@
-// Sketches as Prometheus native histograms: exponential buckets, resolution lowered until there are few enough.
+// Converts sketches to Prometheus native histograms, lowering the resolution until the buckets fit within the limit.
 
 import type { SketchData } from "../results.ts";
 import { PROMETHEUS_OFFSET, sketchCount } from "../sketch.ts";
 
 export interface NativeHistogram {
-  /** Buckets per doubling: 2^schema. */
+  /** Each doubling of the value is divided into 2^schema buckets. */
   readonly schema: number;
-  /** Seconds. */
+  /** This value is in seconds. */
   readonly zeroThreshold: number;
   readonly zeroCount: number;
   readonly count: number;
-  /** Seconds. */
+  /** This value is in seconds. */
   readonly sum: number;
-  /** Runs of neighbouring buckets; `offset` is the gap to the run before, of the first one the bucket's index. */
+  /**
+   * Each span is a sequence of adjacent buckets. `offset` is the gap after the previous span, or the index of the first
+   * bucket in the case of the first span.
+   */
   readonly spans: readonly { readonly offset: number; readonly length: number }[];
-  /** Count of each bucket less that of the one before. */
+  /** Each delta is the count of a bucket minus the count of the previous bucket. */
   readonly deltas: readonly number[];
 }
 
-/** Receivers bound them (Mimir and Grafana Cloud: 160), and so do native histograms of Prometheus' own clients. */
+/** Receivers limit the number of buckets (160 in Mimir and Grafana Cloud), as do Prometheus' own client libraries. */
 export const MAX_BUCKETS = 160;
 
-/** Schema of a sketch. */
+/** Sketches use this schema, so it is the finest resolution that can be exported. */
 export const FINEST = 6;
-/** Lowest schema that receivers know. */
+/** This is the lowest schema that receivers support. */
 const COARSEST = -4;
 /**
- * A sketch counts milliseconds and a metric seconds, and a factor of 1000 is 637.81 buckets of schema 6: every bucket moves
- * by a fifth of its width, 0.2 % of its values.
+ * Sketches count milliseconds and metrics count seconds. A factor of 1000 is 637.81 buckets at schema 6, so rounding to
+ * 638 shifts every bucket by a fifth of its width, which is 0.2 % of its values.
  */
 const TO_SECONDS = -638;
-/** Index of a sketch's bucket among native buckets of schema 6 over seconds. */
+/** Converts the index of a sketch bucket to the index of a native bucket at schema 6 in seconds. */
 export const finestIndex = (bucket: number): number => bucket + PROMETHEUS_OFFSET + TO_SECONDS;
 
-/** Below the first bucket but one of every sketch, and a bound of all schemas that are not negative. */
+/**
+ * The zero threshold lies below the second bucket of every sketch and is a bucket bound in all non-negative schemas.
+ */
 const ZERO_THRESHOLD = 2 ** -20;
 
-/** `maxBuckets`: at most so many that are not empty. Counts of one bucket never shrink as the sketch grows. */
+/**
+ * Converts a sketch to a native histogram with at most `maxBuckets` non-empty buckets. The count of a bucket never
+ * decreases as the sketch grows.
+ */
 export function nativeHistogram(sketch: SketchData, maxBuckets = MAX_BUCKETS): NativeHistogram {
-  // The lowest bucket of a sketch holds whatever is below a microsecond.
+  // The lowest bucket of a sketch holds all values below one microsecond.
   const hasZero = sketch.index[0] === 0;
   const zeroCount = hasZero ? sketch.count[0]! : 0;
   const first = hasZero ? 1 : 0;
@@ -58,7 +66,7 @@ export function nativeHistogram(sketch: SketchData, maxBuckets = MAX_BUCKETS): N
   };
 }
 
-/** Index of a bucket after `steps` halvings of the resolution: two neighbours become one. */
+/** Returns the index of a bucket after the resolution is halved `steps` times. Each halving merges pairs of buckets. */
 function coarser(index: number, steps: number): number {
   return ((index - 1) >> steps) + 1;
 }

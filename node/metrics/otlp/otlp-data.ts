@@ -1,4 +1,5 @@
-// Readings as the data that OpenTelemetry's exporters take: the same names, units, labels and counts as everywhere else.
+// Converts readings to the data model of the OpenTelemetry exporter. Names, units, labels and counts stay the same as
+// in the other exports.
 
 import { type Attributes, type HrTime, ValueType } from "@opentelemetry/api";
 import { AggregationTemporality, type DataPoint, DataPointType, type MetricData } from "@opentelemetry/sdk-metrics";
@@ -7,10 +8,13 @@ import type { Reading } from "../catalogue/reading.ts";
 import { exponentialHistogram } from "../histograms/exponential.ts";
 import type { SketchData } from "../results.ts";
 
-/** By UCUM, as OpenTelemetry asks for. None where there is none: of a gauge with the unit 1 Prometheus makes a ratio by name. */
+/**
+ * OpenTelemetry requires UCUM units. Metrics without a unit get "" rather than "1", because Prometheus appends `_ratio`
+ * to the name of a gauge with the unit 1.
+ */
 const UNITS: Readonly<Record<Meter["unit"], string>> = { "": "", seconds: "s", bytes: "By", ratio: "1" };
 
-/** `atMs` is when they were read, milliseconds since the Unix epoch. */
+/** Groups readings into OpenTelemetry metrics. `atMs` is the time of reading in milliseconds since the Unix epoch. */
 export function otlpData(readings: readonly Reading[], atMs: number): MetricData[] {
   const byMeter = new Map<Meter, Reading[]>();
   for (const reading of readings) {
@@ -29,7 +33,7 @@ function metricOf(meter: Meter, readings: readonly Reading[], atMs: number): Met
   };
   const points = <T>(valueOf: (reading: Reading) => T): DataPoint<T>[] =>
     readings.map((reading) => {
-      // A clock may have stepped back since.
+      // The start time is clamped because the clock may have stepped back since the series started.
       const startTime = timeOf(Math.min(reading.startMs, atMs));
       return { startTime, endTime: timeOf(atMs), attributes: attributesOf(reading), value: valueOf(reading) };
     });
@@ -52,7 +56,7 @@ function attributesOf({ meter, labels }: Reading): Attributes {
   return attributes;
 }
 
-/** [seconds, nanoseconds]. */
+/** Converts milliseconds to a pair of seconds and nanoseconds. */
 function timeOf(ms: number): HrTime {
   const seconds = Math.floor(ms / 1000);
   return [seconds, Math.round((ms - seconds * 1000) * 1e6)];

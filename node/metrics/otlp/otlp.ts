@@ -1,5 +1,5 @@
-// The export by OTLP over HTTP: reads the meters every few seconds and hands them to OpenTelemetry's own exporter. Counts are
-// cumulative, so what is not taken costs resolution, and no count: there is no queue.
+// Exports metrics by OTLP over HTTP: it reads the meters every few seconds and passes them to the official exporter.
+// There is no queue, because counts are cumulative and a failed export loses only time resolution.
 
 import { OTLPMetricExporter } from "@opentelemetry/exporter-metrics-otlp-proto";
 import { resourceFromAttributes } from "@opentelemetry/resources";
@@ -10,27 +10,33 @@ import { untilPush } from "../push-schedule.ts";
 import { otlpData } from "./otlp-data.ts";
 
 export interface OtlpOptions {
-  /** Of the collector's metrics, path included. Headers, certificates and compression: OTEL_EXPORTER_OTLP_*. */
+  /**
+   * The collector's metrics URL, including the path. The OTEL_EXPORTER_OTLP_* variables set headers, certificates and
+   * compression.
+   */
   readonly url: string;
   readonly intervalMs: number;
-  /** What is exported as, by OpenTelemetry's names; empty ones are left out. The instance also says when it exports. */
+  /**
+   * The OpenTelemetry resource attributes, of which empty ones are omitted. The instance id also determines when in
+   * each interval this agent exports.
+   */
   readonly resource: Readonly<Record<string, string>>;
   collect(): Reading[];
-  /** Milliseconds since the Unix epoch. */
+  /** Returns the current time in milliseconds since the Unix epoch. */
   now(): number;
-  onNews(news: OtlpNews): void;
-  /** Reading or encoding failed: a fault of this program. The load does not suffer. */
+  onNews(event: OtlpNews): void;
+  /** Called when reading or encoding the metrics throws, which indicates a bug. The load is not affected. */
   onFault(error: unknown): void;
 }
 
 export type OtlpNews = { readonly kind: "failing"; readonly reason: string } | { readonly kind: "recovered" };
 
-/** A leaving agent waits no longer for the collector. */
+/** An agent that is leaving waits at most this long for the collector. */
 const DRAIN_MS = 3000;
-/** An export with all its retries. */
+/** This timeout covers one export including all its retries. */
 const TIMEOUT_MS = 10_000;
-/** A collector that has not taken these will not take a third; it is given up at once instead of waiting in memory. */
-const MAX_AT_ONCE = 2;
+/** If this many exports are pending, the next one fails immediately instead of accumulating in memory. */
+const MAX_CONCURRENT_EXPORTS = 2;
 const REASON_LENGTH = 300;
 
 export class OtlpExport {
@@ -49,26 +55,26 @@ export class OtlpExport {
     this.#exporter = new OTLPMetricExporter({
       url: options.url,
       timeoutMillis: TIMEOUT_MS,
-      concurrencyLimit: MAX_AT_ONCE,
+      concurrencyLimit: MAX_CONCURRENT_EXPORTS,
     });
     const named = Object.entries(options.resource).filter(([, value]) => value !== "");
     this.#resource = resourceFromAttributes(Object.fromEntries(named));
     this.#schedule();
   }
 
-  /** What the export counts of itself. */
+  /** Returns the exporter's own metrics. */
   readings(): Reading[] {
     return (["taken", "failed"] as const).map((result) => {
       return { meter: M.otlpExports, labels: [result], value: this.#counts[result], startMs: this.#startMs };
     });
   }
 
-  /** The last values; waits a little until the collector has them. */
+  /** Exports the final values and waits briefly for the collector to accept them. */
   async leave(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     const isLate = new Promise<true>((resolve) => setTimeout(resolve, DRAIN_MS, true).unref());
     if (await Promise.race([this.#export(), isLate]))
-      this.#ended(`the collector has not answered within ${DRAIN_MS} ms`);
+      this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
     void this.#exporter.shutdown().catch(() => {});
   }
 
@@ -80,7 +86,7 @@ export class OtlpExport {
       const scopeMetrics = [{ scope: { name: "loadswarm" }, metrics }];
       await new Promise<void>((resolve) => {
         this.#exporter.export({ resource: this.#resource, scopeMetrics }, ({ error, code }) => {
-          // 0 is success; the enumeration itself is in a package of which nothing else is needed.
+          // Code 0 means success. The enum is not imported because nothing else in its package is needed.
           this.#ended(code === 0 ? null : reasonOf(error));
           resolve();
         });
@@ -110,10 +116,14 @@ export class OtlpExport {
   }
 }
 
-/** The exporter's own words for exports that wait for an answer say nothing of the collector. */
+/**
+ * Describes why an export failed. The exporter's concurrency error is reworded because it does not mention the
+ * collector.
+ */
 function reasonOf(error: Error | undefined): string {
-  if (error === undefined) return "the collector did not take it";
-  if (error.message.startsWith("Concurrent export limit")) return "the collector has not answered earlier exports yet";
+  if (error === undefined) return "the collector did not accept the export";
+  if (error.message.startsWith("Concurrent export limit"))
+    return "the collector has not responded to earlier exports yet";
   const status = (error as { readonly code?: unknown }).code;
   return typeof status === "number" ? `${status} ${error.message}` : error.message;
 }

@@ -1,31 +1,39 @@
-// How long to wait before a push is tried again: exponential with full jitter, never sooner than the receiver asked for.
+// Computes the delay before a push is retried: exponential backoff with full jitter, and never less than Retry-After.
 
 export interface BackoffLimits {
-  /** Upper bound of the first wait; doubles with every attempt … */
+  /** The upper bound of the first delay. The bound doubles with every attempt. */
   readonly firstMs: number;
-  /** … up to this one. */
-  readonly mostMs: number;
+  /** The upper bound of the delay stops doubling at this value. */
+  readonly maxMs: number;
 }
 
-/** 30 s at most, so that a receiver that is back is found within half a minute; 200 agents then ask 13 times a second. */
-export const BACKOFF: BackoffLimits = { firstMs: 500, mostMs: 30_000 };
+/**
+ * The delay is capped at 30 s, so a receiver that recovers is noticed within half a minute. At that cap, 200 agents
+ * retry 13 times per second in total.
+ */
+export const BACKOFF: BackoffLimits = { firstMs: 500, maxMs: 30_000 };
 
-/** Jitter may come out near 0; a receiver in trouble is not asked again at once. */
+/**
+ * The jittered delay can be close to 0, so this minimum keeps an overloaded receiver from being retried immediately.
+ */
 const MIN_MS = 50;
-/** A longer Retry-After is a mistake, or as good as a refusal. */
+/** Retry-After is capped at this value, because a longer one is either a mistake or effectively a refusal. */
 const MAX_RETRY_AFTER_MS = 300_000;
 
 /**
- * Full jitter (Brooker, "Exponential Backoff And Jitter"): anything between nothing and the bound, so that agents who failed
- * together do not come back together. `attempt` counts from 0, `random` is in [0, 1), `retryAfterMs` is null if not said.
+ * Returns a random delay between zero and the bound, so that agents that failed together do not retry together (full
+ * jitter; Brooker, "Exponential Backoff And Jitter"). `attempt` counts from 0, `random` is in [0, 1), and
+ * `retryAfterMs` is null if the receiver sent no Retry-After.
  */
 export function backoffMs(attempt: number, random: number, retryAfterMs: number | null, limits = BACKOFF): number {
-  const bound = Math.min(limits.mostMs, limits.firstMs * 2 ** Math.min(attempt, 30));
+  const bound = Math.min(limits.maxMs, limits.firstMs * 2 ** Math.min(attempt, 30));
   const jitterMs = Math.max(Math.min(MIN_MS, limits.firstMs), random * bound);
   return retryAfterMs === null ? jitterMs : Math.min(retryAfterMs, MAX_RETRY_AFTER_MS) + jitterMs;
 }
 
-/** Milliseconds of a Retry-After header, in seconds or as a date; null if there is none or it means nothing. */
+/**
+ * Converts a Retry-After header (seconds or a date) to milliseconds. Returns null if the header is missing or invalid.
+ */
 export function retryAfterMs(header: string | null, nowMs: number): number | null {
   if (header === null) return null;
   const text = header.trim();

@@ -1,30 +1,33 @@
-// Points in protobuf as both versions of remote write have them: samples, native histograms, and the end of a series.
+// Encodes samples, native histograms and stale markers as protobuf. Both versions of remote write share this code.
 
 import { Writer } from "protobufjs/minimal.js";
 import type { NativeHistogram } from "../histograms/native.ts";
 import { type Entry, type Point, STALE } from "./series-table.ts";
 
-/** Wire types: the low bits of a field's tag. */
+/** These are the protobuf wire types, which form the low three bits of a field's tag. */
 export const VARINT = 0;
 export const FIXED64 = 1;
 export const BYTES = 2;
 
 export const tag = (field: number, wireType: number): number => (field << 3) | wireType;
 
-/** The NaN 0x7ff0000000000002. Written as bits: as a number, JavaScript may turn it into another NaN. */
+/**
+ * Prometheus' stale marker is the NaN 0x7ff0000000000002. It is written as raw bits because JavaScript may replace one
+ * NaN with another.
+ */
 const STALE_BITS = { low: 2, high: 0x7ff00000, unsigned: true };
 
-/** What both versions number differently. */
+/** Holds the protobuf field numbers that differ between remote write 1.0 and 2.0. */
 export interface PointFields {
-  /** Fields of TimeSeries. */
+  /** The field numbers of samples and histograms in the TimeSeries message. */
   readonly samples: number;
   readonly histograms: number;
-  /** Fields of Sample and Histogram for when the series began to count; null: none. */
+  /** The field numbers of the start timestamp in Sample and Histogram, or null if the version has no such field. */
   readonly sampleStart: number | null;
   readonly histogramStart: number | null;
 }
 
-/** The points of a series as fields of the TimeSeries being written. */
+/** Writes the points of a series as fields of the TimeSeries message that the writer has open. */
 export function writePoints(writer: Writer, { series, points }: Entry, fields: PointFields): void {
   for (const point of points) {
     if (series.isHistogram) {
@@ -47,15 +50,15 @@ function writeNumber(writer: Writer, field: number, value: number | typeof STALE
   else writer.double(value);
 }
 
-/** A start after its own sample would be refused: a clock has stepped back since. */
+/** Writes the start timestamp, unless a clock step has put it after its sample, which receivers would refuse. */
 function writeStart(writer: Writer, field: number | null, startMs: number, atMs: number): void {
   if (field !== null && startMs > 0 && startMs <= atMs) writer.uint32(tag(field, VARINT)).int64(startMs);
 }
 
-/** Message Histogram: the same fields in both versions. */
+/** Writes the fields of a Histogram message, which have the same numbers in both versions. */
 function writeHistogram(writer: Writer, { value, atMs }: Point): void {
   if (value === STALE) {
-    // A count of 0 must be said: count and zero count are choices between integers and floats.
+    // The zeros must be written explicitly, because count and zero count are oneofs of an integer and a float.
     writer.uint32(tag(1, VARINT)).uint32(0);
     writeNumber(writer, 3, STALE);
     writer.uint32(tag(6, VARINT)).uint32(0);

@@ -1,4 +1,5 @@
-// Remote write 1.0: a batch as prometheus.WriteRequest. https://prometheus.io/docs/specs/prw/remote_write_spec/
+// Encodes a batch as a prometheus.WriteRequest for remote write 1.0.
+// https://prometheus.io/docs/specs/prw/remote_write_spec/
 
 import { Writer } from "protobufjs/minimal.js";
 import { BYTES, type PointFields, tag, writePoints } from "./encode-point.ts";
@@ -6,7 +7,7 @@ import type { Batch, Series } from "./series-table.ts";
 
 const FIELDS: PointFields = { samples: 2, histograms: 4, sampleStart: null, histogramStart: null };
 
-/** Labels are most of the bytes and never change: each series' are encoded once. */
+/** Caches the encoded labels of each series, because they make up most of the bytes and never change. */
 const labels = new WeakMap<Series, Uint8Array>();
 
 export function encodeV1(batch: Batch): Uint8Array {

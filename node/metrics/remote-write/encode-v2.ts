@@ -1,4 +1,5 @@
-// Remote write 2.0 (rc.4): a batch as io.prometheus.write.v2.Request. https://prometheus.io/docs/specs/prw/remote_write_spec_2_0/
+// Encodes a batch as an io.prometheus.write.v2.Request for remote write 2.0 (rc.4).
+// https://prometheus.io/docs/specs/prw/remote_write_spec_2_0/
 
 import { Writer } from "protobufjs/minimal.js";
 import type { Meter, MeterType } from "../catalogue/meters.ts";
@@ -7,11 +8,11 @@ import type { Batch } from "./series-table.ts";
 
 const FIELDS: PointFields = { samples: 2, histograms: 3, sampleStart: 3, histogramStart: 17 };
 
-/** Metadata.MetricType. */
+/** These are the values of the protobuf enum Metadata.MetricType. */
 const TYPES: Readonly<Record<MeterType, number>> = { counter: 1, gauge: 2, histogram: 3 };
 
 export function encodeV2(batch: Batch): Uint8Array {
-  // The empty text is always the first: it stands for "no unit".
+  // The first symbol is always the empty string, which also stands for "no unit".
   const symbols = new Map([["", 0]]);
   const symbol = (text: string): number => {
     const known = symbols.get(text);
@@ -19,7 +20,7 @@ export function encodeV2(batch: Batch): Uint8Array {
     symbols.set(text, symbols.size);
     return symbols.size - 1;
   };
-  // The same for all series of a meter.
+  // All series of a meter have the same metadata, so it is encoded once.
   const metadata = new Map<Meter, Uint8Array>();
   const series = Writer.create();
   for (const entry of batch.entries) {

@@ -1,13 +1,13 @@
-// Remote write over HTTP: headers, authorization, TLS, time limits. Nothing here knows what is in a body.
+// Sends remote write requests over HTTP and handles headers, authorization, TLS and timeouts. Bodies are opaque here.
 
 import { Pool } from "undici";
-import type { Protocol, Reply } from "./receiver-response.ts";
+import type { Protocol, ReceiverResponse } from "./receiver-response.ts";
 import type { ReceiverSettings } from "./receiver-settings.ts";
 import type { Post } from "./sender.ts";
 
-/** From the request until the answer is complete. */
+/** The timeout runs from the start of the request until the response is complete. */
 const TIMEOUT_MS = 10_000;
-/** As much of an error as is logged; the rest is not read. */
+/** At most this many bytes of a response body are read for the log. */
 const BODY_BYTES = 1024;
 
 const CONTENT_TYPES: Readonly<Record<Protocol, string>> = {
@@ -29,7 +29,7 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
   const pool = new Pool(origin, { connections: 1, pipelining: 1, allowH2: false, connect });
   const post: Post = async (body, protocol, signal) => {
     const authorization = settings.authorization === null ? {} : { authorization: await settings.authorization() };
-    const answer = await pool.request({
+    const response = await pool.request({
       path: pathname + search,
       method: "POST",
       headers: {
@@ -43,16 +43,16 @@ export function createHttpPost(settings: ReceiverSettings, timeoutMs = TIMEOUT_M
       body,
       signal: AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]),
     });
-    return replyOf(answer.statusCode, answer.headers, await beginningOf(answer.body));
+    return toResponse(response.statusCode, response.headers, await beginningOf(response.body));
   };
   return { post, close: () => pool.destroy() };
 }
 
-function replyOf(
+function toResponse(
   status: number,
   headers: Readonly<Record<string, string | string[] | undefined>>,
   body: string,
-): Reply {
+): ReceiverResponse {
   return {
     status,
     body,
@@ -63,7 +63,10 @@ function replyOf(
   };
 }
 
-/** Leaving the loop closes what is left of the body, and its connection with it if that is much. */
+/**
+ * Returns the start of a response body. Leaving the loop early discards the rest, and closes the connection if much is
+ * left.
+ */
 async function beginningOf(body: AsyncIterable<Buffer>): Promise<string> {
   const chunks: Buffer[] = [];
   let length = 0;

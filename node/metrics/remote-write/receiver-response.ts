@@ -1,62 +1,69 @@
-// What a receiver's answer means for the push it answers. Pure.
+// Classifies a receiver's response to a push as accepted, rejected, to be retried, or unsupported. It does no I/O.
 
 import { retryAfterMs } from "./backoff.ts";
 
 export type Protocol = "1.0" | "2.0";
 
-export interface Reply {
+export interface ReceiverResponse {
   readonly status: number;
-  /** By lower-case name; null if it is not there. */
+  /** Returns the header with the given lower-case name, or null if it is absent. */
   header(name: string): string | null;
-  /** The beginning of the body. */
+  /** The first bytes of the response body. */
   readonly body: string;
 }
 
-export type Meaning =
-  /** Everything was taken, as far as the receiver says. `missing` samples and histograms were not, or it miscounts. */
+export type PushOutcome =
+  /**
+   * The receiver reported success. `missing` counts the points that it did not confirm, because it dropped or
+   * miscounted them.
+   */
   | { readonly kind: "accepted"; readonly missing: number; readonly missingHistograms: number }
-  /** It will never be taken: drop it. `rejected` is how many points were not taken. */
+  /** The push will never be accepted and must be dropped. `rejected` is the number of points that were not written. */
   | { readonly kind: "rejected"; readonly rejected: number }
   | { readonly kind: "retry"; readonly afterMs: number | null }
-  /** Nor will any other push be taken that has native histograms: they are switched off there. */
+  /** The receiver has native histograms disabled, so it will refuse every push that contains them. */
   | { readonly kind: "histogramsOff" }
-  /** The receiver does not speak 2.0. */
+  /** The receiver does not support remote write 2.0. */
   | { readonly kind: "fallback" };
 
 const SAMPLES = "x-prometheus-remote-write-samples-written";
 const HISTOGRAMS = "x-prometheus-remote-write-histograms-written";
 const EXEMPLARS = "x-prometheus-remote-write-exemplars-written";
-/** Prometheus says so with 500, as if it might pass (prometheus/prometheus #17181), and takes nothing of the push. */
+/**
+ * Prometheus sends this message with status 500, as if the error were temporary (prometheus/prometheus #17181), and
+ * stores nothing from the push.
+ */
 const HISTOGRAMS_OFF = /native histograms are disabled/;
 
-/** `samples` and `histograms` are what was sent. */
-export function meaningOf(
-  reply: Reply,
+/** Classifies a response. `samples` and `histograms` are the numbers of points in the push. */
+export function classifyResponse(
+  response: ReceiverResponse,
   protocol: Protocol,
   samples: number,
   histograms: number,
   nowMs: number,
-): Meaning {
-  const { status } = reply;
-  if (status >= 400 && HISTOGRAMS_OFF.test(reply.body)) return { kind: "histogramsOff" };
+): PushOutcome {
+  const { status } = response;
+  if (status >= 400 && HISTOGRAMS_OFF.test(response.body)) return { kind: "histogramsOff" };
   if (status === 429 || status >= 500)
-    return { kind: "retry", afterMs: retryAfterMs(reply.header("retry-after"), nowMs) };
+    return { kind: "retry", afterMs: retryAfterMs(response.header("retry-after"), nowMs) };
   if (status === 415 && protocol === "2.0") return { kind: "fallback" };
-  const says = [SAMPLES, HISTOGRAMS, EXEMPLARS].some((name) => reply.header(name) !== null);
-  const written = { samples: countOf(reply, SAMPLES), histograms: countOf(reply, HISTOGRAMS) };
+  const hasWrittenHeaders = [SAMPLES, HISTOGRAMS, EXEMPLARS].some((name) => response.header(name) !== null);
+  const written = { samples: countOf(response, SAMPLES), histograms: countOf(response, HISTOGRAMS) };
   if (status >= 200 && status < 300) {
-    // Receivers of 1.0 take 2.0 for an empty message and say 204: Prometheus before 2.54, VictoriaMetrics.
-    if (protocol === "2.0" && !says) return { kind: "fallback" };
+    // Receivers that only support 1.0 (Prometheus before 2.54, VictoriaMetrics) decode 2.0 as an empty message and
+    // return 204.
+    if (protocol === "2.0" && !hasWrittenHeaders) return { kind: "fallback" };
     if (protocol === "1.0") return { kind: "accepted", missing: 0, missingHistograms: 0 };
     const missingHistograms = Math.max(0, histograms - written.histograms);
     return { kind: "accepted", missing: Math.max(0, samples - written.samples) + missingHistograms, missingHistograms };
   }
-  // With 2.0 the good part of a push may have been taken; with 1.0 it was all or nothing.
+  // Remote write 2.0 allows partial writes, whereas a 1.0 push is treated as all or nothing.
   const taken = protocol === "2.0" ? Math.min(samples, written.samples) + Math.min(histograms, written.histograms) : 0;
   return { kind: "rejected", rejected: samples + histograms - taken };
 }
 
-function countOf(reply: Reply, name: string): number {
-  const text = reply.header(name) ?? "";
+function countOf(response: ReceiverResponse, name: string): number {
+  const text = response.header(name) ?? "";
   return /^\d+$/.test(text) ? Number(text) : 0;
 }

@@ -1,22 +1,25 @@
-// Where metrics are pushed to, and as whom.
+// Defines the address, credentials and TLS settings of a remote write receiver.
 
-/** Checked before (agent/config/remote-write-config.ts). */
+/** These settings have already been validated by agent/config/remote-write-config.ts. */
 export interface ReceiverSettings {
   readonly url: string;
   readonly userAgent: string;
-  /** Names and values; none of those that the protocol sets. */
+  /** Custom request headers by name. They must not include any of OWN_HEADERS. */
   readonly headers: Readonly<Record<string, string>>;
-  /** The Authorization header, asked for before every push because tokens change; null = none. */
+  /**
+   * Returns the Authorization header and is called before every push, because tokens rotate. It is null if no
+   * authorization is configured.
+   */
   readonly authorization: (() => Promise<string>) | null;
-  /** PEM; null = as Node trusts. */
+  /** The CA certificates in PEM format, or null to use Node's default trust store. */
   readonly ca: string | null;
   readonly cert: string | null;
   readonly key: string | null;
-  /** Whoever answers is believed. */
+  /** If true, the receiver's TLS certificate is not verified. */
   readonly insecure: boolean;
 }
 
-/** Names no custom header may have. */
+/** The sender sets these headers itself, so custom headers may not use their names. */
 export const OWN_HEADERS: readonly string[] = [
   "authorization",
   "connection",

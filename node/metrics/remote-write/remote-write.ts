@@ -1,4 +1,5 @@
-// The export as an agent sees it: reads its meters every few seconds and hands them to the sender; says goodbye when it leaves.
+// Runs an agent's remote write export. It reads the meters every few seconds and passes them to the sender, and it
+// marks all series as stale when the agent leaves.
 
 import { Cardinality } from "../catalogue/cardinality.ts";
 import { HEALTH_METERS as M } from "../catalogue/meters.ts";
@@ -16,19 +17,21 @@ export interface RemoteWriteOptions {
   readonly protocol: Protocol | "auto";
   readonly histograms: HistogramMode;
   readonly intervalMs: number;
-  /** How long what the receiver does not take is kept. */
+  /** A push that the receiver has not accepted is kept for at most this long. */
   readonly maxAgeMs: number;
-  /** Values of COMMON_LABELS; the second one, the instance, also says when in an interval this agent pushes. */
+  /**
+   * The values of COMMON_LABELS. The second one, the instance, also determines when in each interval this agent pushes.
+   */
   readonly common: readonly string[];
   collect(): Reading[];
-  /** Milliseconds since the Unix epoch, on the clock that stands in the samples. */
+  /** Returns the time for sample timestamps, in milliseconds since the Unix epoch. */
   now(): number;
-  onNews(news: SenderNews): void;
-  /** Reading or encoding failed: a fault of this program. The load does not suffer. */
+  onNews(event: SenderNews): void;
+  /** Called when reading or encoding the metrics throws, which indicates a bug. The load is not affected. */
   onFault(error: unknown): void;
 }
 
-/** A leaving agent waits no longer for the receiver. */
+/** An agent that is leaving waits at most this long for the receiver. */
 const DRAIN_MS = 3000;
 
 export class RemoteWrite {
@@ -50,7 +53,7 @@ export class RemoteWrite {
     this.#sender = new RemoteWriteSender({
       post: this.#http.post,
       protocol,
-      onNews: (news) => this.#heard(news),
+      onNews: (event) => this.#onSenderEvent(event),
       now,
       queue: { ...QUEUE, maxAgeMs },
     });
@@ -59,7 +62,7 @@ export class RemoteWrite {
     this.#schedule();
   }
 
-  /** What the export counts of itself. */
+  /** Returns the exporter's own metrics. */
   readings(): Reading[] {
     const counts = this.#sender.counts();
     const reading = (meter: Reading["meter"], labels: readonly string[], value: number): Reading => {
@@ -77,7 +80,7 @@ export class RemoteWrite {
     ];
   }
 
-  /** The last values, then the end of every series; waits a little until the receiver has them. */
+  /** Pushes the final values and a stale marker for every series, and waits briefly for the receiver to accept them. */
   async leave(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#push();
@@ -86,16 +89,19 @@ export class RemoteWrite {
     await this.#http.close();
   }
 
-  /** Once it is known that native histograms are switched off there; pushes with them that still wait are refused too. */
-  #heard(news: SenderNews): void {
-    if (news.kind === "histogramsOff") {
+  /**
+   * Forwards a sender event, and switches to classic histograms if the receiver has native ones disabled. Queued pushes
+   * with native histograms are refused too, but only the first refusal is reported.
+   */
+  #onSenderEvent(event: SenderNews): void {
+    if (event.kind === "histogramsOff") {
       if (this.#histograms === "classic") return;
       this.#histograms = "classic";
-      // Nothing of what was pushed has been taken: every series has yet to begin.
+      // The receiver has stored nothing so far, so every series starts again.
       this.#table = new SeriesTable(this.#options.common, "classic", this.#startMs);
       this.#cardinality = new Cardinality();
     }
-    this.#options.onNews(news);
+    this.#options.onNews(event);
   }
 
   #push(): void {
@@ -104,7 +110,7 @@ export class RemoteWrite {
       const histograms = this.#histograms;
       this.#pushes++;
       const all = collect();
-      // A classic histogram is 14 series: one for each scenario, not for each request.
+      // A classic histogram takes 14 series, so there is one per scenario instead of one per request.
       const readings = histograms === "native" ? all : without(all, ["request"], "histogram");
       const admitted = this.#cardinality.admit(readings, (reading) => seriesOf(reading, histograms));
       this.#sender.enqueue(this.#table.step(admitted, now()));
@@ -119,7 +125,7 @@ export class RemoteWrite {
     }
   }
 
-  /** Agents push at different moments of an interval, each always at the same one. */
+  /** Schedules the next push at this agent's fixed offset within the interval. */
   #schedule(): void {
     const { intervalMs, common } = this.#options;
     const waitMs = untilPush(Date.now(), intervalMs, common[1] ?? "");

@@ -1,11 +1,14 @@
-// Encoded pushes that wait for the receiver: one queue, oldest first, bounded by age and by bytes. Pure.
+// Queues encoded pushes for the receiver, oldest first. The queue is bounded by age and by size, and does no I/O.
 
 import type { Protocol } from "./receiver-response.ts";
 
 export interface Push {
-  /** When its values were read, milliseconds since the Unix epoch. */
+  /** The time at which the values were read, in milliseconds since the Unix epoch. */
   readonly atMs: number;
-  /** Compressed, by version; while it is not known which one the receiver speaks, both. Sent as they are, however often. */
+  /**
+   * The compressed body for each protocol version. Both are kept until the receiver's version is known, and retries
+   * send the same bytes.
+   */
   readonly bodies: Readonly<Partial<Record<Protocol, Uint8Array>>>;
   readonly samples: number;
   readonly histograms: number;
@@ -17,9 +20,9 @@ export interface QueueLimits {
 }
 
 /**
- * Ten minutes of receiver outage without a gap, with the longest wait between two attempts and the time that a receiver takes to
- * start: 144 pushes of 9 KB are 1.3 MB. Older samples would be refused by most
- * receivers sooner or later (Prometheus: after an hour), and answered with errors that never end if a push is itself the cause.
+ * These limits cover a ten-minute outage of the receiver, plus the longest backoff and the receiver's start-up time
+ * (144 pushes of 9 KB are 1.3 MB). Pushes are not kept longer because most receivers eventually refuse old samples
+ * (Prometheus after an hour), and a push that itself causes the error would be retried forever.
  */
 export const QUEUE: QueueLimits = { maxAgeMs: 720_000, maxBytes: 16 * 1024 * 1024 };
 
@@ -40,7 +43,7 @@ export class SendQueue {
     return this.#bytes;
   }
 
-  /** Samples and histograms that wait. */
+  /** Returns the number of samples and histograms in the queue. */
   get points(): number {
     return this.#pushes.reduce((sum, push) => sum + push.samples + push.histograms, 0);
   }
@@ -49,7 +52,9 @@ export class SendQueue {
     return this.#pushes[0] ?? null;
   }
 
-  /** Appends; returns what had to go for it, oldest first. The newest push stays, however large it is. */
+  /**
+   * Appends a push and returns the pushes that it evicted, oldest first. The newest push is kept however large it is.
+   */
   add(push: Push): Push[] {
     this.#pushes.push(push);
     this.#bytes += sizeBytes(push);
@@ -65,14 +70,14 @@ export class SendQueue {
     return push;
   }
 
-  /** Takes out what is too old at `nowMs`. */
+  /** Removes and returns the pushes that are too old at `nowMs`. */
   expire(nowMs: number): Push[] {
     const kept = this.#pushes.findIndex((push) => nowMs - push.atMs <= this.#limits.maxAgeMs);
     const count = kept === -1 ? this.#pushes.length : kept;
     return Array.from({ length: count }, () => this.shift()!);
   }
 
-  /** Only bodies of this version are needed from now on. */
+  /** Discards the bodies for the other protocol version once the receiver's version is known. */
   settle(protocol: Protocol): void {
     this.#pushes = this.#pushes.map((push) => {
       const body = push.bodies[protocol];

@@ -1,17 +1,17 @@
-// Sends queued pushes in order, one at a time, for as long as they are worth it. Whatever fails, nobody waits for it.
+// Sends queued pushes in order, one at a time, and retries them until they expire. A failure never blocks the caller.
 
 import { BACKOFF, type BackoffLimits, backoffMs } from "./backoff.ts";
 import { encodeV1 } from "./encode-v1.ts";
 import { encodeV2 } from "./encode-v2.ts";
-import { type Meaning, meaningOf, type Protocol, type Reply } from "./receiver-response.ts";
+import { type PushOutcome, classifyResponse, type Protocol, type ReceiverResponse } from "./receiver-response.ts";
 import { QUEUE, type Push, type QueueLimits, SendQueue } from "./send-queue.ts";
 import type { Batch } from "./series-table.ts";
 import { compress } from "./snappy.ts";
 
-/** Sends one body; rejects when no answer came. Gives up when `signal` says so. */
-export type Post = (body: Uint8Array, protocol: Protocol, signal: AbortSignal) => Promise<Reply>;
+/** Sends one body. The promise rejects if no response arrives or if `signal` aborts the request. */
+export type Post = (body: Uint8Array, protocol: Protocol, signal: AbortSignal) => Promise<ReceiverResponse>;
 
-/** What somebody who runs the agent may want to know. */
+/** The sender reports these events so that the agent can log them. */
 export type SenderNews =
   | { readonly kind: "failing"; readonly reason: string; readonly keepsMs: number }
   | { readonly kind: "recovered"; readonly afterMs: number; readonly queued: number }
@@ -30,23 +30,28 @@ export type SenderNews =
 export interface SenderOptions {
   readonly post: Post;
   readonly protocol: Protocol | "auto";
-  onNews(news: SenderNews): void;
+  onNews(event: SenderNews): void;
   readonly queue?: QueueLimits;
   readonly backoff?: BackoffLimits;
-  /** Longest pause between two pushes that had to wait. */
+  /** The maximum pause between two pushes while a backlog is being sent. */
   readonly drainPauseMs?: number;
   readonly now?: () => number;
   readonly random?: () => number;
 }
 
-/** What was told to give up has so long to do so: a client that heeds no signal must not keep an agent that wants to go. */
+/**
+ * An aborted request has this long to end, so that a client that ignores the signal cannot block the agent's shutdown.
+ */
 const ABORTED_MS = 500;
-/** After an outage the receiver gets what it missed at this pace from each agent, not all at once. */
+/**
+ * After an outage each agent pauses for up to this long between pushes, so that the backlog does not flood the
+ * receiver.
+ */
 const DRAIN_PAUSE_MS = 200;
-/** The same complaint is not repeated sooner. */
-const NEWS_INTERVAL_MS = 60_000;
+/** A warning of the same kind is reported at most once in this interval. */
+const WARNING_INTERVAL_MS = 60_000;
 
-/** Points by what became of them, answers by status, since the start. */
+/** Counts points by result and responses by HTTP status since the sender was created. */
 export interface SenderCounts {
   readonly sent: number;
   readonly rejected: number;
@@ -63,21 +68,24 @@ export class RemoteWriteSender {
   readonly #random: () => number;
   readonly #points = { sent: 0, rejected: 0, expired: 0 };
   readonly #requests = new Map<string, number>();
-  readonly #told = new Map<SenderNews["kind"], { atMs: number; untold: number }>();
+  readonly #lastWarnings = new Map<SenderNews["kind"], { atMs: number; suppressed: number }>();
   readonly #abort = new AbortController();
   #highestSentMs = 0;
-  /** null: not known yet; `#candidate` is tried. */
+  /** The receiver's protocol version. While it is null (unknown), the sender tries `#candidate`. */
   #protocol: Protocol | null;
   #candidate: Protocol = "2.0";
-  /** What people were told last: a receiver that takes neither version is asked for them again and again. */
-  #saidToSpeak: Protocol | null = null;
+  /**
+   * The version that was last reported. It prevents repeated log lines when a receiver refuses both versions and the
+   * sender keeps alternating.
+   */
+  #reportedProtocol: Protocol | null = null;
   #attempt = 0;
   #failingSinceMs: number | null = null;
   #running: Promise<void> | null = null;
-  /** Ends the present pause, if there is one. */
+  /** Ends the current pause early. It is null while the sender is not pausing. */
   #wake: (() => void) | null = null;
-  /** The next pause is left out. */
-  #isHurried = false;
+  /** If true, the sender skips its next pause. */
+  #skipsNextPause = false;
 
   constructor(options: SenderOptions) {
     this.#options = options;
@@ -96,7 +104,7 @@ export class RemoteWriteSender {
     };
   }
 
-  /** Encodes a batch and sends it when its turn comes. */
+  /** Encodes a batch and queues it for sending. */
   enqueue(batch: Batch): void {
     if (batch.entries.length === 0) return;
     const bodies: Partial<Record<Protocol, Uint8Array>> = {};
@@ -109,7 +117,7 @@ export class RemoteWriteSender {
     });
   }
 
-  /** Resolves when everything was sent, or dropped, or `withinMs` have passed; what waits then is counted as expired. */
+  /** Resolves when the queue is empty or `withinMs` has passed. Pushes that are still queued then count as expired. */
   async drain(withinMs: number): Promise<void> {
     const over = Promise.withResolvers<void>();
     let timer = setTimeout(() => {
@@ -117,8 +125,8 @@ export class RemoteWriteSender {
       this.#wake?.();
       timer = setTimeout(over.resolve, ABORTED_MS);
     }, withinMs);
-    // What waits to be tried again is tried now: there may be no later.
-    if (this.#wake === null) this.#isHurried = true;
+    // A push that is waiting for its retry is sent immediately, because the agent is about to exit.
+    if (this.#wake === null) this.#skipsNextPause = true;
     else this.#wake();
     await Promise.race([this.#running, over.promise]);
     clearTimeout(timer);
@@ -135,56 +143,57 @@ export class RemoteWriteSender {
     }
   }
 
-  /** One attempt; returns how long to wait before the next one. */
+  /** Makes one attempt to send a push and returns the delay in milliseconds before the next attempt. */
   async #send(push: Push): Promise<number> {
     const wanted = this.#protocol ?? this.#candidate;
-    // What was encoded while another version was settled has no other body.
+    // A push that was encoded while the other version was in use has a body for that version only.
     const protocol = push.bodies[wanted] === undefined ? otherThan(wanted) : wanted;
-    let reply: Reply;
+    let response: ReceiverResponse;
     try {
-      reply = await this.#options.post(push.bodies[protocol]!, protocol, this.#abort.signal);
+      response = await this.#options.post(push.bodies[protocol]!, protocol, this.#abort.signal);
     } catch (error) {
       this.#count("none");
       return this.#failed(error instanceof Error ? error.message : String(error), null);
     }
-    this.#count(String(reply.status));
-    const meaning = meaningOf(reply, protocol, push.samples, push.histograms, this.#now());
-    if (meaning.kind === "retry") return this.#failed(`${reply.status} ${reply.body}`.trim(), meaning.afterMs);
-    if (meaning.kind === "fallback" && this.#protocol === null && push.bodies["1.0"] !== undefined) {
+    this.#count(String(response.status));
+    const outcome = classifyResponse(response, protocol, push.samples, push.histograms, this.#now());
+    if (outcome.kind === "retry") return this.#failed(`${response.status} ${response.body}`.trim(), outcome.afterMs);
+    if (outcome.kind === "fallback" && this.#protocol === null && push.bodies["1.0"] !== undefined) {
       this.#settle("1.0", true);
       return 0;
     }
     this.#recovered();
-    // It may have been pushed out of the queue while it was on its way.
+    // The push may have been evicted from the queue while its request was in flight.
     if (this.#queue.head === push) this.#queue.shift();
-    this.#taken(push, meaning, protocol, reply);
+    this.#recordOutcome(push, outcome, protocol, response);
     return this.#random() * (this.#options.drainPauseMs ?? DRAIN_PAUSE_MS);
   }
 
-  #taken(push: Push, meaning: Meaning, protocol: Protocol, reply: Reply): void {
+  #recordOutcome(push: Push, outcome: PushOutcome, protocol: Protocol, response: ReceiverResponse): void {
     const points = push.samples + push.histograms;
-    if (meaning.kind === "histogramsOff") {
+    if (outcome.kind === "histogramsOff") {
       this.#points.rejected += points;
       this.#options.onNews({ kind: "histogramsOff", samples: points });
       return;
     }
-    if (meaning.kind !== "accepted") {
-      const rejected = meaning.kind === "rejected" ? meaning.rejected : points;
+    if (outcome.kind !== "accepted") {
+      const rejected = outcome.kind === "rejected" ? outcome.rejected : points;
       this.#points.rejected += rejected;
       this.#points.sent += points - rejected;
-      // Perhaps it is the version that it does not like, or no longer: the next push is tried in the other one.
-      const isOfVersion = meaning.kind === "fallback" || reply.status === 415;
+      // The receiver may not support this version, or may have been replaced, so the next push uses the other version.
+      const isOfVersion = outcome.kind === "fallback" || response.status === 415;
       if (this.#protocol === null || (this.#options.protocol === "auto" && isOfVersion)) {
         this.#protocol = null;
         this.#candidate = otherThan(protocol);
       }
-      const body = meaning.kind === "fallback" ? "the receiver does not speak remote write 2.0" : reply.body;
-      this.#tell({ kind: "rejected", status: reply.status, body, samples: rejected, since: 0 }, rejected);
+      const body = outcome.kind === "fallback" ? "the receiver does not support remote write 2.0" : response.body;
+      this.#warn({ kind: "rejected", status: response.status, body, samples: rejected, since: 0 }, rejected);
       return;
     }
-    // Receivers that miscount (Mimir 2.17) have taken them all the same; said once, counted as sent.
-    if (meaning.missingHistograms > 0)
-      this.#tell({ kind: "histogramsMissing", histograms: meaning.missingHistograms }, 0);
+    // Some receivers (Mimir 2.17) store histograms but miscount them, so the points count as sent and a warning is
+    // reported.
+    if (outcome.missingHistograms > 0)
+      this.#warn({ kind: "histogramsMissing", histograms: outcome.missingHistograms }, 0);
     this.#points.sent += points;
     this.#highestSentMs = Math.max(this.#highestSentMs, push.atMs);
     if (this.#protocol === null) this.#settle(protocol, false);
@@ -193,8 +202,8 @@ export class RemoteWriteSender {
   #settle(protocol: Protocol, isFallback: boolean): void {
     this.#protocol = protocol;
     this.#queue.settle(protocol);
-    if (this.#saidToSpeak === protocol) return;
-    this.#saidToSpeak = protocol;
+    if (this.#reportedProtocol === protocol) return;
+    this.#reportedProtocol = protocol;
     this.#options.onNews({ kind: "protocol", protocol, isFallback });
   }
 
@@ -218,28 +227,31 @@ export class RemoteWriteSender {
     const samples = pushes.reduce((sum, push) => sum + push.samples + push.histograms, 0);
     if (samples === 0) return;
     this.#points.expired += samples;
-    this.#tell({ kind: "expired", samples, since: 0 }, samples);
+    this.#warn({ kind: "expired", samples, since: 0 }, samples);
   }
 
-  /** At once if it has not been said for a while; `since` then tells how many points were passed over in silence. */
-  #tell(news: SenderNews, points: number): void {
-    const told = this.#told.get(news.kind);
-    if (told !== undefined && this.#now() - told.atMs < NEWS_INTERVAL_MS) {
-      told.untold += points;
+  /**
+   * Reports an event unless one of its kind was reported recently. `since` carries the number of points in the events
+   * that were suppressed.
+   */
+  #warn(event: SenderNews, points: number): void {
+    const last = this.#lastWarnings.get(event.kind);
+    if (last !== undefined && this.#now() - last.atMs < WARNING_INTERVAL_MS) {
+      last.suppressed += points;
       return;
     }
-    this.#told.set(news.kind, { atMs: this.#now(), untold: 0 });
-    this.#options.onNews("since" in news ? { ...news, since: told?.untold ?? 0 } : news);
+    this.#lastWarnings.set(event.kind, { atMs: this.#now(), suppressed: 0 });
+    this.#options.onNews("since" in event ? { ...event, since: last?.suppressed ?? 0 } : event);
   }
 
   #count(code: string): void {
     this.#requests.set(code, (this.#requests.get(code) ?? 0) + 1);
   }
 
-  /** Does not keep the process alive; `drain` ends it early when there is no time left. */
+  /** Pauses without keeping the process alive. `drain` can end the pause early. */
   #sleep(waitMs: number): Promise<void> {
-    if (this.#abort.signal.aborted || this.#isHurried) {
-      this.#isHurried = false;
+    if (this.#abort.signal.aborted || this.#skipsNextPause) {
+      this.#skipsNextPause = false;
       return Promise.resolve();
     }
     return new Promise((resolve) => {

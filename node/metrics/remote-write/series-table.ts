@@ -1,4 +1,4 @@
-// What is pushed as a sequence of batches: which series are new, which have a value, which are gone.
+// Turns successive readings into batches and tracks which series are new, which continue and which have ended.
 
 import { COMMON_LABELS, type Meter } from "../catalogue/meters.ts";
 import { type Reading, readingKey } from "../catalogue/reading.ts";
@@ -6,26 +6,29 @@ import { CLASSIC_SERIES, classicHistogram } from "../histograms/classic.ts";
 import { type NativeHistogram, nativeHistogram } from "../histograms/native.ts";
 import { EMPTY_SKETCH } from "../sketch.ts";
 
-/** The series ends here: written as Prometheus' own NaN, which no number in JavaScript can be trusted to hold. */
+/**
+ * This value marks the end of a series. It is encoded as Prometheus' stale NaN, which a JavaScript number cannot hold
+ * reliably.
+ */
 export const STALE = "stale";
 
 export interface Point {
-  /** Milliseconds since the Unix epoch. */
+  /** The timestamp of the point, in milliseconds since the Unix epoch. */
   readonly atMs: number;
   readonly value: number | NativeHistogram | typeof STALE;
 }
 
 export interface Series {
   readonly meter: Meter;
-  /** Sorted by name in code units, `__name__` among them; no name twice and no value empty. */
+  /** The labels include `__name__` and are sorted by name in code units. Names are unique, and no value is empty. */
   readonly labels: readonly (readonly [name: string, value: string])[];
-  /** The points are native histograms. */
+  /** True if the points of this series are native histograms. */
   readonly isHistogram: boolean;
-  /** When it began to count, milliseconds since the Unix epoch; 0 for gauges. */
+  /** The time at which the series started counting, in milliseconds since the Unix epoch. It is 0 for gauges. */
   readonly startMs: number;
 }
 
-/** Points ascend in time. */
+/** An entry holds one series and its points in ascending order of time. */
 export interface Entry {
   readonly series: Series;
   readonly points: readonly Point[];
@@ -34,19 +37,19 @@ export interface Entry {
 export interface Batch {
   readonly atMs: number;
   readonly entries: readonly Entry[];
-  /** Points that are numbers, and those that are histograms. */
+  /** `samples` counts the numeric points in the batch, and `histograms` counts the native histogram points. */
   readonly samples: number;
   readonly histograms: number;
 }
 
 export type HistogramMode = "native" | "classic";
 
-/** How many series a reading makes. */
+/** Returns the number of series that a reading produces. */
 export function seriesOf(reading: Reading, mode: HistogramMode): number {
   return typeof reading.value === "number" || mode === "native" ? 1 : CLASSIC_SERIES;
 }
 
-/** What is pushed, and in which batch it last was. */
+/** Holds an active series and the time of the last batch that contained it. */
 interface Known {
   readonly series: Series;
   atMs: number;
@@ -61,8 +64,8 @@ export class SeriesTable {
   #lastMs: number;
 
   /**
-   * `common` are values of COMMON_LABELS, in that order; empty ones are left out. Nothing is told of the time before `sinceMs`: it may be
-   * too long ago for receivers, or that of a process of the same name.
+   * `common` holds the values of COMMON_LABELS in order, and empty ones are omitted. No point is dated before
+   * `sinceMs`, because it might be too old for the receiver or overlap with an earlier process of the same name.
    */
   constructor(common: readonly string[], mode: HistogramMode, sinceMs = Number.NEGATIVE_INFINITY) {
     this.#lastMs = Math.floor(sinceMs) - 1;
@@ -75,10 +78,10 @@ export class SeriesTable {
   }
 
   /**
-   * The next batch, as of `nowMs`; after a step back of the clock a hair after the one before, as receivers take nothing
-   * older. Counters and histograms that are new also get a zero at their start, so that what they counted before their
-   * first push is an increase. Series without a reading end. Of two readings of one series the first one counts: receivers
-   * would refuse the whole push.
+   * Returns the batch for `nowMs`. If the clock has stepped back, the batch is dated 1 ms after the previous one,
+   * because receivers refuse out-of-order samples. A new counter or histogram also gets a zero at its start, so that
+   * its first value counts as an increase. A series without a reading is marked stale. If a series has two readings,
+   * only the first is used, because a duplicate would make receivers refuse the whole push.
    */
   step(readings: readonly Reading[], nowMs: number): Batch {
     const atMs = Math.max(Math.floor(nowMs), this.#lastMs + 1);
@@ -133,8 +136,9 @@ export class SeriesTable {
   }
 
   /**
-   * Where a zero stands that no earlier push can have passed; null if there is no room for it. After the last push, not at
-   * it: the series may have ended there, and receivers refuse two samples of one time, and the whole push with them.
+   * Returns the timestamp for a new series' initial zero, or null if none fits before `atMs`. It is strictly after the
+   * last push, because the series may have ended in that push, and two samples with the same timestamp make receivers
+   * refuse the whole push.
    */
   #zeroMs(startMs: number, atMs: number): number | null {
     const zeroMs = Math.max(Math.floor(startMs), this.#lastMs + 1);

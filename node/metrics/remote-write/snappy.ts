@@ -1,8 +1,9 @@
-// Snappy in its block format, which remote write asks for.
+// Compresses bodies in Snappy's block format, which remote write requires.
 
 import snappy from "snappyjs";
 
 export function compress(bytes: Uint8Array): Uint8Array {
-  // Plain memory in, plain memory out: a Buffer would come back as one of the shared pool.
+  // The input is passed as a plain Uint8Array, because for a Buffer the result would be allocated from Node's shared
+  // pool.
   return snappy.compress(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
 }

@@ -1,4 +1,4 @@
-// The bound on series: budget of an ordinary plan, overflow, and that nothing is lost in it.
+// Tests the series limit: the budget of an ordinary plan, the overflow into `__other__`, and that no count is lost.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -12,7 +12,9 @@ import { type HistogramMode, seriesOf } from "../../../node/metrics/remote-write
 import { ERROR_KINDS, OUTCOMES, type StepDetail, type Totals } from "../../../node/metrics/results.ts";
 import { reading, share, SKETCH, START } from "../readings.ts";
 
-/** A run in which everything has happened: every request succeeded and failed, in two status classes, with two errors. */
+/**
+ * Builds a run in which every request has both succeeded and failed, with two status classes and two kinds of error.
+ */
 function busyRun(
   scenarios: number,
   requests: number,
@@ -68,18 +70,18 @@ const admit = (cardinality: Cardinality, readings: readonly Reading[]) =>
 const totalOf = (readings: readonly Reading[], name: string) =>
   readings.reduce((sum, { meter, value }) => sum + (meter.name === name ? (value as number) : 0), 0);
 
-describe("series of an agent", () => {
-  it("a plan of 20 requests and 3 scenarios makes 210 at most, all of whose requests have succeeded and failed", () => {
+describe("the series of an agent", () => {
+  it("a plan with 20 requests and 3 scenarios produces at most 210 series, even if every request both succeeds and fails", () => {
     assert.ok(countOf(read(busyRun(3, 20, 20))) <= 210, `${countOf(read(busyRun(3, 20, 20)))} series`);
   });
 
-  it("lean: the same few series, whatever the number of requests", () => {
+  it("lean detail produces the same few series for any number of requests", () => {
     const few = countOf(read(busyRun(3, 3, 3), "lean"));
     assert.equal(countOf(read(busyRun(3, 60, 60), "lean")), few);
     assert.ok(few <= 60, `${few} series`);
   });
 
-  it("classic histograms are by scenario, so that 20 requests take no more than two", () => {
+  it("classic histograms are per scenario, so 20 requests produce no more series than two", () => {
     const classic = (requests: number) =>
       without(read(busyRun(2, requests, 2)), ["request"], "histogram").filter(
         ({ meter }) => meter.type === "histogram",
@@ -89,7 +91,7 @@ describe("series of an agent", () => {
   });
 });
 
-it("names too long for receivers are cut, and what is no text becomes text; what is the same then is added up", () => {
+it("long names are truncated, invalid Unicode is replaced, and names that become equal are summed", () => {
   const run = busyRun(1, 3, 0);
   const long = "x".repeat(3000);
   const [one, two, three] = [`${long}1`, `${long}2`, "half a \ud83d pair"];
@@ -106,10 +108,10 @@ it("names too long for receivers are cut, and what is no text becomes text; what
   );
 });
 
-describe("a plan of 500 requests", () => {
+describe("a plan with 500 requests", () => {
   const run = busyRun(3, 500, 500);
 
-  it("makes no more series than the bound, and what does not fit is counted as __other__", () => {
+  it("stays within the series limit and counts the overflow as __other__", () => {
     const cardinality = new Cardinality();
     const admitted = admit(cardinality, [...read(run), share(1)]);
     assert.ok(countOf(admitted) <= MAX_SERIES, `${countOf(admitted)} series`);
@@ -121,7 +123,7 @@ describe("a plan of 500 requests", () => {
     assert.equal(admitted.filter(({ meter }) => meter.name === "loadswarm_swarm_share_ratio").length, 1);
   });
 
-  it("keeps to its choice, whoever comes later", () => {
+  it("keeps the same series when the readings arrive in another order", () => {
     const cardinality = new Cardinality(400);
     const keys = (readings: readonly Reading[]) =>
       readings.map(({ meter, labels }) => readingKey(meter, labels)).sort();
@@ -129,7 +131,7 @@ describe("a plan of 500 requests", () => {
     assert.deepEqual(keys(admit(cardinality, read(run).reverse())), first);
   });
 
-  it("makes room again when it is over", () => {
+  it("frees its series when the run ends", () => {
     const cardinality = new Cardinality(400);
     admit(cardinality, read(run));
     admit(cardinality, []);
@@ -139,7 +141,7 @@ describe("a plan of 500 requests", () => {
   });
 });
 
-describe("forty runs at once, each with 100 requests and 64 threads", () => {
+describe("forty concurrent runs, each with 100 requests and 64 threads", () => {
   const runs = Array.from({ length: 40 }, (_, i) => {
     const run = busyRun(3, 100, 50);
     const threads = Array.from({ length: 64 }, () => ({ verdict: "ok", utilization: 0.5 }) as const);
@@ -148,7 +150,7 @@ describe("forty runs at once, each with 100 requests and 64 threads", () => {
   });
   const readings = [...runs.flat(), share(1)];
 
-  it("are bounded like one, and no count is lost", () => {
+  it("stay within the series limit and lose no count", () => {
     const cardinality = new Cardinality();
     for (let push = 0; push < 3; push++) {
       const admitted = admit(cardinality, readings);
@@ -163,7 +165,7 @@ describe("forty runs at once, each with 100 requests and 64 threads", () => {
     assert.ok(cardinality.refused > 1000);
   });
 
-  it("and what is counted together stays so when most of them are over, so that it does not begin anew", () => {
+  it("keep their combined series after most runs have ended, so that the series do not restart", () => {
     const cardinality = new Cardinality();
     const others = (some: readonly Reading[]) =>
       new Set(
@@ -172,12 +174,12 @@ describe("forty runs at once, each with 100 requests and 64 threads", () => {
           .map(({ labels }) => labels[0]),
       );
     assert.deepEqual(others(readings), new Set([OTHER]));
-    // One of those that found no room.
+    // The last run is one of those whose series were refused.
     assert.deepEqual(others(runs[39]!), new Set([OTHER]));
     assert.deepEqual(others([share(1)]), new Set());
   });
 
-  it("and what was counted together never falls, though runs end", () => {
+  it("have combined counters that never decrease when runs end", () => {
     const cardinality = new Cardinality();
     const sums = (some: readonly Reading[]) =>
       admit(cardinality, some)
@@ -192,7 +194,7 @@ describe("forty runs at once, each with 100 requests and 64 threads", () => {
     }
   });
 
-  it("and those that stay keep what they had", () => {
+  it("do not displace the counters of a run that was admitted earlier", () => {
     const cardinality = new Cardinality();
     const keys = (some: readonly Reading[]) =>
       new Set(admit(cardinality, some).map(({ meter, labels }) => readingKey(meter, labels)));
@@ -207,7 +209,7 @@ describe("forty runs at once, each with 100 requests and 64 threads", () => {
   });
 });
 
-it("quantiles without room are left out: they cannot be added up", () => {
+it("quantiles over the series limit are omitted, because they cannot be summed", () => {
   const readings = Array.from({ length: 1200 }, (_, i) =>
     reading(RUN_METERS.swarmRequestDuration, 0.1, "r-1", `request-${i}`, "0.5"),
   );

@@ -1,4 +1,5 @@
-// Quotas and throttling as kernels tell them: v2 and v1, nested, in containers with and without a namespace of their own.
+// Tests the reading of CPU quotas and throttling for cgroup v2 and v1, nested groups, and containers with and without
+// their own cgroup namespace.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -21,7 +22,7 @@ describe("quotaCores", () => {
     ["1e999", "100000", Infinity],
   ];
   for (const [quota, period, cores] of cases) {
-    it(`${JSON.stringify(quota)} of ${JSON.stringify(period)} is ${cores}`, () =>
+    it(`a quota of ${JSON.stringify(quota)} per period of ${JSON.stringify(period)} is ${cores} cores`, () =>
       assert.equal(quotaCores(quota, period), cores));
   }
 });
@@ -35,18 +36,23 @@ const v1 = (root: string, folder: string, quota: string): Files => ({
 const CPU = "/sys/fs/cgroup/cpu";
 
 const QUOTAS: readonly (readonly [name: string, files: Files, cores: number, stat: string | null])[] = [
-  ["no cgroup at all", {}, Infinity, null],
+  ["there is no quota without a cgroup", {}, Infinity, null],
   [
-    "v2, own namespace",
+    "v2: the root's quota applies in a cgroup namespace",
     { "/proc/self/cgroup": "0::/\n", "/sys/fs/cgroup/cpu.max": "250000 100000\n" },
     2.5,
     "/sys/fs/cgroup/cpu.stat",
   ],
-  ["v2, no limit", { "/proc/self/cgroup": "0::/\n", "/sys/fs/cgroup/cpu.max": "max 100000\n" }, Infinity, null],
-  ["v2, only the quota", { "/sys/fs/cgroup/cpu.max": "100000\n" }, Infinity, null],
-  ["v2, a period of its own", { "/sys/fs/cgroup/cpu.max": "30000 20000\n" }, 1.5, "/sys/fs/cgroup/cpu.stat"],
   [
-    "v2, nested: the pod's limit, not the slice's",
+    "v2: max means no quota",
+    { "/proc/self/cgroup": "0::/\n", "/sys/fs/cgroup/cpu.max": "max 100000\n" },
+    Infinity,
+    null,
+  ],
+  ["v2: a quota without a period is ignored", { "/sys/fs/cgroup/cpu.max": "100000\n" }, Infinity, null],
+  ["v2: a custom period is used", { "/sys/fs/cgroup/cpu.max": "30000 20000\n" }, 1.5, "/sys/fs/cgroup/cpu.stat"],
+  [
+    "v2: the pod's limit applies if it is smaller than the slice's",
     {
       "/proc/self/cgroup": "0::/kubepods.slice/pod1.slice\n",
       [`${SLICE}/cpu.max`]: "400000 100000",
@@ -56,7 +62,7 @@ const QUOTAS: readonly (readonly [name: string, files: Files, cores: number, sta
     `${POD}/cpu.stat`,
   ],
   [
-    "v2, nested: the slice's limit is the smaller one",
+    "v2: the slice's limit applies if it is smaller than the pod's",
     {
       "/proc/self/cgroup": "0::/kubepods.slice/pod1.slice\n",
       [`${SLICE}/cpu.max`]: "100000 100000",
@@ -66,7 +72,7 @@ const QUOTAS: readonly (readonly [name: string, files: Files, cores: number, sta
     `${SLICE}/cpu.stat`,
   ],
   [
-    "v2, a path outside of the namespace",
+    "v2: a path outside the namespace is not followed",
     {
       "/proc/self/cgroup": "0::/../../other\n",
       "/sys/fs/cgroup/cpu.max": "100000 100000",
@@ -76,15 +82,15 @@ const QUOTAS: readonly (readonly [name: string, files: Files, cores: number, sta
     "/sys/fs/cgroup/cpu.stat",
   ],
   [
-    "v2, a name with a colon",
+    "v2: a cgroup name may contain a colon",
     { "/proc/self/cgroup": "0::/a:b\n", "/sys/fs/cgroup/a:b/cpu.max": "100000 100000" },
     1,
     "/sys/fs/cgroup/a:b/cpu.stat",
   ],
-  ["v1, no limit", v1(CPU, "", "-1"), Infinity, null],
-  ["v1, own namespace", v1(CPU, "", "150000"), 1.5, `${CPU}/cpu.stat`],
+  ["v1: -1 means no quota", v1(CPU, "", "-1"), Infinity, null],
+  ["v1: the root's quota applies in a cgroup namespace", v1(CPU, "", "150000"), 1.5, `${CPU}/cpu.stat`],
   [
-    "v1, nested, with cpuacct",
+    "v1: a nested cgroup is found under cpu,cpuacct",
     {
       "/proc/self/cgroup": "5:memory:/docker/x\n4:cpu,cpuacct:/docker/x\n",
       ...v1(`${CPU},cpuacct`, "/docker/x", "300000"),
@@ -93,18 +99,23 @@ const QUOTAS: readonly (readonly [name: string, files: Files, cores: number, sta
     `${CPU},cpuacct/docker/x/cpu.stat`,
   ],
   [
-    "v1, the host's path in a container that sees itself as the root",
+    "v1: the root's quota applies if /proc shows the host's path",
     { "/proc/self/cgroup": "4:cpuacct,cpu:/docker/x\n", ...v1(CPU, "", "200000") },
     2,
     `${CPU}/cpu.stat`,
   ],
   [
-    "v1, the path of another controller is not its own",
+    "v1: the path of another controller is ignored",
     { "/proc/self/cgroup": "3:cpuset:/small\n1:cpu:/\n", ...v1(CPU, "", "200000"), ...v1(CPU, "/small", "100000") },
     2,
     `${CPU}/cpu.stat`,
   ],
-  ["v1 and v2 at once", { "/proc/self/cgroup": "1:cpu:/\n0::/\n", ...v1(CPU, "", "200000") }, 2, `${CPU}/cpu.stat`],
+  [
+    "the v1 quota is found on a host with both v1 and v2",
+    { "/proc/self/cgroup": "1:cpu:/\n0::/\n", ...v1(CPU, "", "200000") },
+    2,
+    `${CPU}/cpu.stat`,
+  ],
   ["garbage", { "/proc/self/cgroup": "\0\n::::\n", "/sys/fs/cgroup/cpu.max": "lots of it" }, Infinity, null],
 ];
 
@@ -113,7 +124,7 @@ describe("cpuQuota", () => {
     it(name, () => assert.deepEqual(cpuQuota(reader(files)), { cores, stat }));
   }
 
-  it("asks the kernel itself unless told otherwise", () => assert.ok(cpuQuota().cores > 0));
+  it("reads the real cgroup files by default", () => assert.ok(cpuQuota().cores > 0));
 });
 
 describe("throttling", () => {
@@ -121,14 +132,14 @@ describe("throttling", () => {
   for (const [name, text, expected] of [
     ["v2", "usage_usec 5\nnr_periods 9\nnr_throttled 3\nthrottled_usec 1500000\n", { periods: 3, seconds: 1.5 }],
     ["v1", "nr_periods 9\nnr_throttled 4\nthrottled_time 2500000000\n", { periods: 4, seconds: 2.5 }],
-    ["without the time", "nr_throttled 4\n", { periods: 4, seconds: 0 }],
-    ["not told", "usage_usec 5\n", null],
-    ["no file", "", null],
+    ["a missing throttled time counts as 0", "nr_throttled 4\n", { periods: 4, seconds: 0 }],
+    ["a file without throttling counters gives null", "usage_usec 5\n", null],
+    ["a missing file gives null", "", null],
   ] as const) {
     it(name, () => assert.deepEqual(throttling(quota, reader({ "/stat": text })), expected));
   }
 
-  it("nothing is throttled without a quota", () => {
+  it("there is no throttling without a quota", () => {
     assert.equal(throttling({ cores: Infinity, stat: null }, reader({ "/stat": "nr_throttled 4\n" })), null);
   });
 });

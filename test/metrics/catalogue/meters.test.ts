@@ -1,10 +1,10 @@
-// The catalogue keeps to Prometheus' conventions, and its documentation to it.
+// Tests that the metric catalogue follows Prometheus' naming conventions.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { COMMON_LABELS, METERS } from "../../../node/metrics/catalogue/meters.ts";
 
-it("every name is there once, says its unit, and ends in _total just where it counts", () => {
+it("every metric name is unique, includes its unit, and ends in _total exactly if it is a counter", () => {
   assert.equal(new Set(METERS.map(({ name }) => name)).size, METERS.length);
   for (const { name, type, unit, help } of METERS) {
     assert.match(name, /^(loadswarm|process|nodejs)_[a-z_]+$/);
@@ -14,7 +14,7 @@ it("every name is there once, says its unit, and ends in _total just where it co
   }
 });
 
-it("no label has two meanings: none is there twice, none is one of those that every series has", () => {
+it("a metric's labels are unique and do not clash with the common labels or with le", () => {
   for (const { name, labels } of METERS) {
     assert.equal(new Set(labels).size, labels.length, name);
     for (const label of labels)

@@ -1,4 +1,4 @@
-// How late timers fire is looked at often while there is load, and seldom while there is none.
+// Tests that the event loop delay is sampled often during a run and rarely while the agent is idle.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
@@ -9,22 +9,22 @@ import { sketchCount } from "../../../node/metrics/sketch.ts";
 beforeEach(() => void mock.timers.enable({ apis: ["setTimeout"] }));
 afterEach(() => mock.timers.reset());
 
-const looks = (readings: ProcessReadings): number => {
+const sampleCount = (readings: ProcessReadings): number => {
   return sketchCount(
     readings.read().find(({ meter }) => meter.name.endsWith("event_loop_delay_seconds"))!.value as SketchData,
   );
 };
 
 for (const [what, isBusy, expected] of [
-  ["a run is on", true, 100],
-  ["no run is on", false, 10],
+  ["a run is active", true, 100],
+  ["no run is active", false, 10],
 ] as const) {
-  it(`ten seconds in which ${what} are looked at ${expected} times`, () => {
+  it(`the event loop delay is sampled ${expected} times in ten seconds while ${what}`, () => {
     const readings = new ProcessReadings(() => isBusy);
     for (let i = 0; i < 100; i++) mock.timers.tick(100);
     readings.stop();
-    assert.equal(looks(readings), expected);
+    assert.equal(sampleCount(readings), expected);
     mock.timers.tick(10_000);
-    assert.equal(looks(readings), expected, "stopped");
+    assert.equal(sampleCount(readings), expected, "stopped");
   });
 }

@@ -1,4 +1,4 @@
-// Native histograms against the sketches they are made of: counts, resolution, and how far a bucket may be off.
+// Compares native histograms with their source sketches for counts, resolution and bucket error.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -7,7 +7,7 @@ import type { SketchData } from "../../../node/metrics/results.ts";
 import { mergeSketch } from "../../../node/metrics/sketch.ts";
 import { sketchOf } from "../readings.ts";
 
-/** [upper bound in seconds, count] of the buckets, as a receiver reads them. */
+/** Decodes the buckets as a receiver would, into pairs of upper bound in seconds and count. */
 function bucketsOf({ schema, spans, deltas }: NativeHistogram): [number, number][] {
   const buckets: [number, number][] = [];
   let index = 0;
@@ -23,11 +23,11 @@ function bucketsOf({ schema, spans, deltas }: NativeHistogram): [number, number]
   return buckets;
 }
 
-/** `octaves` doublings from 10 us on, evenly on a logarithmic scale. */
+/** Returns a sketch whose values are spread logarithmically over `octaves` doublings, starting at 10 us. */
 const spread = (octaves: number, values: number): SketchData =>
   sketchOf(Array.from({ length: values }, (_, i) => 0.01 * 2 ** ((octaves * (i + 0.5)) / values)));
 
-it("few buckets keep the sketch's own resolution", () => {
+it("a sketch with few buckets keeps its full resolution", () => {
   const histogram = nativeHistogram(sketchOf([10, 11, 12, 12]));
   assert.equal(histogram.schema, 6);
   assert.deepEqual([histogram.count, histogram.sum, histogram.zeroCount], [4, 0.045, 0]);
@@ -51,7 +51,7 @@ for (const [octaves, schema] of [
   });
 }
 
-it("a value is in the bucket that holds it in seconds, or a fifth of the finest bucket beside it", () => {
+it("a value lands in the correct bucket in seconds, to within a fifth of the finest bucket", () => {
   for (let valueMs = 0.002; valueMs < 1e7; valueMs *= 1.37) {
     const histogram = nativeHistogram(sketchOf([valueMs]));
     const [[upper]] = bucketsOf(histogram) as [[number, number]];
@@ -61,7 +61,7 @@ it("a value is in the bucket that holds it in seconds, or a fifth of the finest 
   }
 });
 
-it("halving the resolution moves no count over a bound", () => {
+it("halving the resolution moves no count across a bucket bound", () => {
   const sketch = spread(12, 5000);
   const coarse = bucketsOf(nativeHistogram(sketch, 60));
   const fine = bucketsOf(nativeHistogram(sketch, 10_000));
@@ -72,14 +72,14 @@ it("halving the resolution moves no count over a bound", () => {
   }
 });
 
-it("no bucket ever shrinks as more is observed, at one resolution", () => {
+it("at a fixed resolution, no bucket count decreases as observations are added", () => {
   const early = spread(2, 100);
   const later = mergeSketch(early, spread(2, 777));
   const after = new Map(bucketsOf(nativeHistogram(later)));
   for (const [upper, count] of bucketsOf(nativeHistogram(early))) assert.ok(after.get(upper)! >= count);
 });
 
-it("below a microsecond is the zero bucket; nothing at all is a histogram too", () => {
+it("values below a microsecond go into the zero bucket, and an empty sketch gives an empty histogram", () => {
   const histogram = nativeHistogram(sketchOf([0, 0.0005, 5]));
   assert.deepEqual([histogram.zeroCount, histogram.count, histogram.deltas.length], [2, 3, 1]);
   const empty = nativeHistogram(sketchOf([]));

@@ -1,4 +1,5 @@
-// An OpenTelemetry collector that remembers all it was sent and answers as it is told; reads it without the exporter's code.
+// Implements a fake OpenTelemetry collector that records every export and sends configurable responses. It decodes
+// exports without using the exporter's code.
 
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingHttpHeaders, type Server, type ServerResponse } from "node:http";
@@ -31,7 +32,7 @@ export interface OtlpMetric {
   readonly unit: string;
   readonly description: string;
   readonly kind: "gauge" | "sum" | "exponentialHistogram";
-  /** 2: cumulative. */
+  /** The aggregation temporality, where 2 means cumulative. */
   readonly temporality: number | null;
   readonly isMonotonic: boolean;
   readonly points: readonly OtlpPoint[];
@@ -65,8 +66,8 @@ function read(body: Buffer): Pick<Exported, "resource" | "metrics"> {
 export class Collector {
   readonly url: string;
   readonly exported: Exported[] = [];
-  /** Answers to the next request. */
-  answer: (response: ServerResponse) => void = (response) => response.writeHead(200).end();
+  /** Writes the response to each request. Tests replace this function. */
+  respond: (response: ServerResponse) => void = (response) => response.writeHead(200).end();
   readonly #server: Server;
 
   private constructor(server: Server) {
@@ -77,7 +78,7 @@ export class Collector {
       request.on("data", (chunk: Buffer) => chunks.push(chunk));
       request.on("end", () => {
         this.exported.push({ url: request.url!, headers: request.headers, ...read(Buffer.concat(chunks)) });
-        this.answer(response);
+        this.respond(response);
       });
     });
   }
@@ -88,7 +89,7 @@ export class Collector {
     return new Collector(server);
   }
 
-  /** The latest value of a metric added up over its points. */
+  /** Returns the sum of a metric's points in the latest export. */
   total(name: string): number {
     const points = this.exported.at(-1)?.metrics.find((metric) => metric.name === name)?.points ?? [];
     return points.reduce((sum, point) => sum + (point.asDouble ?? point.count), 0);
@@ -100,7 +101,7 @@ export class Collector {
   }
 }
 
-/** By the definition in OpenTelemetry's data model, in the middle of a bucket by ratio. */
+/** Returns a quantile as the geometric middle of its bucket, following OpenTelemetry's data model. */
 export function quantileOf(
   { scale, zeroCount, count, positive: { offset, bucketCounts } }: OtlpPoint,
   q: number,

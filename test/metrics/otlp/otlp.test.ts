@@ -1,5 +1,5 @@
-// The export by OTLP against a collector that reads what it is sent by the published definition: the same counts and quantiles
-// as everywhere else, and what becomes of it when the collector misbehaves.
+// Tests the OTLP export against a collector that decodes it by the published schema. Counts and quantiles must match
+// the sketch, and failures of the collector must be reported.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -13,19 +13,19 @@ import { quantile, sketchCount } from "../../../node/metrics/sketch.ts";
 import { durations, gauge, requests, share, sketchOf, START } from "../readings.ts";
 import { Collector, quantileOf, type OtlpPoint } from "./collector.ts";
 
-const ANSWERS = sketchOf(Array.from({ length: 3000 }, (_, i) => 3 + 200 * ((i * 0.6180339887498949) % 1) ** 3));
+const LATENCIES = sketchOf(Array.from({ length: 3000 }, (_, i) => 3 + 200 * ((i * 0.6180339887498949) % 1) ** 3));
 
 let collector: Collector;
-let news: OtlpNews[];
-let faults: unknown[];
+let events: OtlpNews[];
+let errors: unknown[];
 
 beforeEach(async () => {
   collector = await Collector.start();
-  [news, faults] = [[], []];
+  [events, errors] = [[], []];
 });
 afterEach(() => collector[Symbol.asyncDispose]());
 
-/** One whose interval never comes in a test: what it sends is what it sends when it leaves. */
+/** Starts an exporter whose interval is longer than any test, so that it exports only when `leave` is called. */
 function start(readings: () => Reading[], url = collector.url): OtlpExport {
   return new OtlpExport({
     url,
@@ -33,16 +33,16 @@ function start(readings: () => Reading[], url = collector.url): OtlpExport {
     resource: { "service.name": "loadswarm", "service.instance.id": "pod-1", "host.name": "" },
     collect: readings,
     now: () => START + 30_000,
-    onNews: (one) => news.push(one),
-    onFault: (error) => faults.push(error),
+    onNews: (one) => events.push(one),
+    onFault: (error) => errors.push(error),
   });
 }
 
 const leave = (readings: Reading[]) => start(() => readings).leave();
 
-describe("what a collector gets", () => {
-  it("names, units, kinds and labels of the catalogue, by HTTP and protobuf", async () => {
-    await leave([requests(7), requests(5, "other"), gauge(1234), share(0.25), durations(ANSWERS)]);
+describe("an export", () => {
+  it("carries the catalogue's names, units, kinds and labels as protobuf over HTTP", async () => {
+    await leave([requests(7), requests(5, "other"), gauge(1234), share(0.25), durations(LATENCIES)]);
     const [{ url, headers, resource, metrics }] = collector.exported as [(typeof collector.exported)[0]];
     assert.deepEqual([url, headers["content-type"]], ["/v1/metrics", "application/x-protobuf"]);
     assert.deepEqual(resource, { "service.name": "loadswarm", "service.instance.id": "pod-1" });
@@ -63,21 +63,21 @@ describe("what a collector gets", () => {
       Math.abs(search!.startTimeUnixNano / 1e6 - START) < 1 &&
         Math.abs(search!.timeUnixNano / 1e6 - START - 30_000) < 1,
     );
-    assert.deepEqual(faults, []);
+    assert.deepEqual(errors, []);
   });
 
-  it("histograms with exact counts, and quantiles within 2 % of the sketch's", async () => {
-    await leave([durations(ANSWERS)]);
+  it("carries histograms with exact counts and with quantiles within 2 % of the sketch's", async () => {
+    await leave([durations(LATENCIES)]);
     const [point] = collector.exported[0]!.metrics[0]!.points as [OtlpPoint];
     assert.equal(point.count, 3000);
     assert.equal(
       point.positive.bucketCounts.reduce((sum, n) => sum + n, point.zeroCount),
       3000,
     );
-    assert.ok(Math.abs(point.sum * 1000 - ANSWERS.sum) < 1e-6);
-    assert.ok(Math.abs(point.min * 1000 - ANSWERS.min) < 1e-9 && Math.abs(point.max * 1000 - ANSWERS.max) < 1e-9);
+    assert.ok(Math.abs(point.sum * 1000 - LATENCIES.sum) < 1e-6);
+    assert.ok(Math.abs(point.min * 1000 - LATENCIES.min) < 1e-9 && Math.abs(point.max * 1000 - LATENCIES.max) < 1e-9);
     for (const q of [0.1, 0.5, 0.9, 0.95, 0.99, 0.999]) {
-      const error = (1000 * quantileOf(point, q)) / quantile(ANSWERS, q) - 1;
+      const error = (1000 * quantileOf(point, q)) / quantile(LATENCIES, q) - 1;
       assert.ok(Math.abs(error) < 0.02, `q ${q}: ${100 * error} %`);
     }
   });
@@ -85,13 +85,13 @@ describe("what a collector gets", () => {
 
 describe("a histogram", () => {
   for (const [what, values] of [
-    ["of nothing", []],
+    ["without values", []],
     ["of one value", [12.3]],
-    ["of what is below a microsecond", [0, 0.0001]],
-    ["of microseconds to hours", Array.from({ length: 400 }, (_, i) => 0.002 * 1.06 ** i)],
+    ["of values below a microsecond", [0, 0.0001]],
+    ["of values from microseconds to hours", Array.from({ length: 400 }, (_, i) => 0.002 * 1.06 ** i)],
     ["of zeros and hours", [0, 0, 7_200_000]],
   ] as const) {
-    it(`${what} keeps every observation, in at most ${MAX_SPAN} buckets that hold it`, () => {
+    it(`${what} keeps every observation in at most ${MAX_SPAN} buckets that cover its range`, () => {
       const sketch: SketchData = sketchOf(values);
       const { scale, offset, counts, zeroCount, count } = exponentialHistogram(sketch);
       assert.ok(counts.length <= MAX_SPAN);
@@ -113,19 +113,22 @@ describe("a histogram", () => {
   }
 });
 
-describe("a collector that misbehaves", () => {
-  for (const [what, answer] of [
+describe("a failing export", () => {
+  for (const [what, reply] of [
     ["refuses", (response: ServerResponse) => response.writeHead(400).end("no")],
-    ["is not who one thinks", (response: ServerResponse) => response.writeHead(404).end("not found")],
-    ["answers many megabytes", (response: ServerResponse) => response.writeHead(200).end(Buffer.alloc(20e6, "x"))],
+    ["responds with 404", (response: ServerResponse) => response.writeHead(404).end("not found")],
     [
-      "breaks the connection in its answer",
+      "responds with many megabytes",
+      (response: ServerResponse) => response.writeHead(200).end(Buffer.alloc(20e6, "x")),
+    ],
+    [
+      "closes the connection mid-response",
       (response: ServerResponse) =>
         response.writeHead(400, { "content-length": "9" }).write("a", () => response.destroy()),
     ],
   ] as const) {
-    it(`${what}: counted and said once; the load does not hear of it`, async () => {
-      collector.answer = answer;
+    it(`is counted and reported once, without throwing, if the collector ${what}`, async () => {
+      collector.respond = reply;
       const one = start(() => [requests(1), ...one.readings()]);
       await one.leave();
       await one.leave();
@@ -136,59 +139,59 @@ describe("a collector that misbehaves", () => {
           ["failed", 2],
         ],
       );
-      assert.deepEqual([news.map(({ kind }) => kind), faults], [["failing"], []]);
+      assert.deepEqual([events.map(({ kind }) => kind), errors], [["failing"], []]);
     });
   }
 
-  it("and then does not: said, and nothing is missing, for counts are cumulative", async () => {
+  it("is followed by a recovery event, and loses nothing because counts are cumulative", async () => {
     let count = 0;
     const one = start(() => [requests(++count)]);
-    collector.answer = (response) => response.writeHead(400).end();
+    collector.respond = (response) => response.writeHead(400).end();
     await one.leave();
-    collector.answer = (response) => response.writeHead(200).end();
+    collector.respond = (response) => response.writeHead(200).end();
     await one.leave();
     assert.deepEqual(
-      news.map(({ kind }) => kind),
+      events.map(({ kind }) => kind),
       ["failing", "recovered"],
     );
     assert.equal(collector.total("loadswarm_requests_total"), 2);
   });
 
-  it("is told of by the status of its answer", async () => {
-    collector.answer = (response) => response.writeHead(401).end();
+  it("is reported with the status of the response", async () => {
+    collector.respond = (response) => response.writeHead(401).end();
     await start(() => [requests(1)]).leave();
-    assert.deepEqual(news, [{ kind: "failing", reason: "401 Unauthorized" }]);
+    assert.deepEqual(events, [{ kind: "failing", reason: "401 Unauthorized" }]);
   });
 
-  it("does not answer: said so, not that the exporter has enough to do", async () => {
+  it("is reported as an unresponsive collector, not as the exporter's concurrency limit", async () => {
     const open: ServerResponse[] = [];
-    collector.answer = (response) => open.push(response);
+    collector.respond = (response) => open.push(response);
     const one = start(() => [requests(1)]);
     const ends = [one.leave(), one.leave()];
     while (open.length < 2) await new Promise((resolve) => setImmediate(resolve));
     await one.leave();
-    assert.deepEqual(news, [{ kind: "failing", reason: "the collector has not answered earlier exports yet" }]);
+    assert.deepEqual(events, [{ kind: "failing", reason: "the collector has not responded to earlier exports yet" }]);
     for (const response of open) response.writeHead(200).end();
     await Promise.all(ends);
   });
 
-  it("does not answer before we leave: said so, for it may be all there was to tell", async () => {
-    collector.answer = () => {};
+  it("is reported if the collector does not respond before the agent leaves", async () => {
+    collector.respond = () => {};
     await start(() => [requests(1)]).leave();
-    assert.deepEqual(news, [{ kind: "failing", reason: "the collector has not answered within 3000 ms" }]);
+    assert.deepEqual(events, [{ kind: "failing", reason: "the collector did not respond within 3000 ms" }]);
   });
 
-  it("a fault of our own is told, and no export is counted", async () => {
+  it("is reported as an internal error, and nothing is sent, if reading the metrics throws", async () => {
     const fault = new Error("no");
     const one = start(() => {
       throw fault;
     });
     await one.leave();
-    assert.deepEqual([faults, collector.exported.length], [[fault], 0]);
+    assert.deepEqual([errors, collector.exported.length], [[fault], 0]);
   });
 });
 
-it("an agent that exports nothing does not load what OpenTelemetry needs", () => {
+it("an agent without an OTLP export does not load the OpenTelemetry packages", () => {
   const folders = ["metrics", "agent", "api", "cli"];
   const importers = folders.flatMap((folder) =>
     readdirSync(new URL(`../../../node/${folder}/`, import.meta.url), { recursive: true, encoding: "utf8" })

@@ -1,4 +1,4 @@
-// Waits before the next attempt: bounds, jitter, and what receivers ask for.
+// Tests the delay before a retry: its bounds, its jitter and the Retry-After header.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -6,21 +6,21 @@ import { BACKOFF, backoffMs, retryAfterMs } from "../../../node/metrics/remote-w
 
 describe("backoff", () => {
   it("the upper bound doubles from half a second to half a minute", () => {
-    const most = [0, 1, 2, 3, 4, 5, 6, 7, 1000].map((attempt) => backoffMs(attempt, 1, null));
-    assert.deepEqual(most, [500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000, 30_000]);
+    const max = [0, 1, 2, 3, 4, 5, 6, 7, 1000].map((attempt) => backoffMs(attempt, 1, null));
+    assert.deepEqual(max, [500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000, 30_000]);
   });
 
-  it("anything below is as likely, but not nothing", () => {
+  it("the delay is uniform below the bound, but never zero", () => {
     assert.equal(backoffMs(5, 0.25, null), 4000);
     assert.equal(backoffMs(5, 0, null), 50);
-    assert.equal(backoffMs(0, 0, null, { firstMs: 2, mostMs: 4 }), 2);
+    assert.equal(backoffMs(0, 0, null, { firstMs: 2, maxMs: 4 }), 2);
   });
 
-  it("never sooner than the receiver asked for, unless it asks for more than five minutes", () => {
+  it("the delay is at least Retry-After, which is capped at five minutes", () => {
     assert.equal(backoffMs(0, 0.5, 7000), 7250);
     assert.equal(backoffMs(0, 0.5, 86_400_000), 300_250);
     assert.ok(backoffMs(0, 0, 0) >= 50);
-    assert.equal(BACKOFF.mostMs, 30_000);
+    assert.equal(BACKOFF.maxMs, 30_000);
   });
 
   const NOW = Date.parse("2026-11-21T10:00:00Z");

@@ -1,5 +1,5 @@
-// What is sent, read by the schemas of the specification: the sender checks of prometheus/compliance on symbols, labels,
-// samples, histograms, metadata and timestamps, for both versions.
+// Decodes pushes of both versions with the specification's schemas. The cases follow the sender checks of
+// prometheus/compliance for symbols, labels, samples, histograms, metadata and timestamps.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -29,7 +29,7 @@ const STALE_BYTES = Buffer.from([0x02, 0, 0, 0, 0, 0, 0xf0, 0x7f]);
 for (const [version, encode, read] of VERSIONS) {
   describe(`remote write ${version}`, () => {
     const write = (readings: readonly Reading[]) => read(encode(batchOf(readings))).series;
-    /** The latest sample of a lone gauge. */
+    /** Encodes a single gauge and returns the value that a receiver would decode. */
     const valueOf = (value: number) => write([gauge(value)])[0]!.samples[0]!.value;
 
     it("labels are sorted, unique, without empty names or values, and one of them is the metric's name", () => {
@@ -47,7 +47,7 @@ for (const [version, encode, read] of VERSIONS) {
       }
     });
 
-    it("every series says which job and instance it is of; empty common labels are left out", () => {
+    it("every series has job and instance labels, and empty common labels are omitted", () => {
       const labels = Object.fromEntries(write([requests(1)])[0]!.labels);
       assert.deepEqual(labels, {
         __name__: "loadswarm_requests_total",
@@ -69,7 +69,7 @@ for (const [version, encode, read] of VERSIONS) {
     });
 
     for (const name of ["søk 検索 🔍", 'quote " back \\ slash', "new\nline\ttab", "x".repeat(10_000)]) {
-      it(`a label value survives: ${JSON.stringify(name.slice(0, 30))}`, () => {
+      it(`the label value ${JSON.stringify(name.slice(0, 30))} survives encoding`, () => {
         assert.equal(Object.fromEntries(write([requests(1, name)])[0]!.labels)["request"], name);
       });
     }
@@ -87,7 +87,7 @@ for (const [version, encode, read] of VERSIONS) {
       -Infinity,
       Number.NaN,
     ]) {
-      it(`a sample's value survives: ${value}`, () => assert.ok(Object.is(valueOf(value), value)));
+      it(`the sample value ${value} survives encoding`, () => assert.ok(Object.is(valueOf(value), value)));
     }
 
     it("timestamps are milliseconds since the epoch, ascending in every series", () => {
@@ -122,7 +122,7 @@ for (const [version, encode, read] of VERSIONS) {
       assert.equal(zeroCountInt + counts.reduce((total, each) => total + each, 0), countInt);
     });
 
-    it("a histogram without observations is sent as such", () => {
+    it("a histogram without observations is sent as an empty histogram", () => {
       const { histograms } = write([durations(EMPTY_SKETCH)])[0]!;
       assert.deepEqual(
         [histograms.at(-1)!.countInt, histograms.at(-1)!.sum, histograms.at(-1)!.positiveSpans.length],
@@ -130,7 +130,7 @@ for (const [version, encode, read] of VERSIONS) {
       );
     });
 
-    it("counts beyond 32 bits survive", () => {
+    it("counts beyond 32 bits survive encoding", () => {
       const { histograms } = write([
         durations({ index: [640, 700], count: [2 ** 40, 3], sum: 2 ** 41, min: 1, max: 2 }),
       ])[0]!;
@@ -140,7 +140,7 @@ for (const [version, encode, read] of VERSIONS) {
       );
     });
 
-    it("a classic histogram is cumulative, in order, and ends with everything", () => {
+    it("a classic histogram is cumulative, ordered, and ends with the +Inf bucket", () => {
       const series = read(encode(batchOf([durations(sketchOf([0.5, 2, 3, 20_000]))], "classic"))).series;
       const named = (suffix: string) =>
         series.filter(({ labels }) => labels[0]![1] === `loadswarm_request_duration_seconds${suffix}`);
@@ -161,7 +161,7 @@ for (const [version, encode, read] of VERSIONS) {
       );
     });
 
-    it("a series that ends is told with the very bits of a stale marker, as a sample and as a histogram", () => {
+    it("an ended series gets the exact bits of a stale marker, both as a sample and as a histogram", () => {
       const table = new SeriesTable(COMMON, "native");
       table.step([gauge(1), durations(SKETCH)], START);
       const bytes = encode(table.step([], START + 1));
@@ -177,10 +177,10 @@ for (const [version, encode, read] of VERSIONS) {
   });
 }
 
-describe("remote write 2.0 alone", () => {
+describe("features of remote write 2.0", () => {
   const written = readV2(encodeV2(batchOf(EVERYTHING)));
 
-  it("symbols: the first is empty, none is there twice, references are in range and come in pairs", () => {
+  it("the first symbol is empty, symbols are unique, and references are in range and come in pairs", () => {
     const { symbols, refs } = written;
     assert.equal(symbols[0], "");
     assert.equal(new Set(symbols).size, symbols.length);
@@ -190,7 +190,7 @@ describe("remote write 2.0 alone", () => {
     }
   });
 
-  it("metadata: type, help and unit as in the catalogue", () => {
+  it("the metadata has the type, help text and unit from the catalogue", () => {
     const types = { counter: 1, gauge: 2, histogram: 3 };
     written.series.forEach(({ metadata }, i) => {
       const { type, help, unit } = METERS[i]!;
@@ -198,7 +198,7 @@ describe("remote write 2.0 alone", () => {
     });
   });
 
-  it("start timestamps: of counters and histograms, not after their samples; gauges have none", () => {
+  it("counters and histograms have start timestamps no later than their samples, and gauges have none", () => {
     written.series.forEach(({ samples, histograms }, i) => {
       for (const { startTimestamp, timestamp } of [...samples, ...histograms]) {
         assert.equal(startTimestamp, METERS[i]!.type === "gauge" ? 0 : START);
@@ -207,7 +207,7 @@ describe("remote write 2.0 alone", () => {
     });
   });
 
-  it("read as 1.0 it is an empty message, not nonsense", () => {
+  it("a 2.0 message decodes as an empty 1.0 message", () => {
     assert.deepEqual(readV1(encodeV2(batchOf(EVERYTHING))).series, []);
   });
 });

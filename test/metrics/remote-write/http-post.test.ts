@@ -1,4 +1,4 @@
-// One push over HTTP: what it carries, and over TLS whom it believes.
+// Tests a single push over HTTP: its headers, TLS verification, and receivers that misbehave.
 
 import assert from "node:assert/strict";
 import { createServer } from "node:https";
@@ -13,7 +13,7 @@ import { PLAIN_SETTINGS, Receiver } from "./receiver.ts";
 
 const SETTINGS = { ...PLAIN_SETTINGS, userAgent: "test" };
 
-it("a push carries custom headers, and an authorization that is asked for anew each time", async () => {
+it("a push carries the custom headers and a freshly read authorization", async () => {
   await using receiver = await Receiver.start();
   let token = "one";
   const settings = { headers: { "X-Scope-OrgID": "team-a" }, authorization: async () => `Bearer ${token}` };
@@ -33,12 +33,12 @@ it("a push carries custom headers, and an authorization that is asked for anew e
   );
 });
 
-for (const [what, settings, isBelieved] of [
-  ["a certificate from the given authority", { ca: CERTIFICATE }, true],
-  ["a certificate of nobody", {}, false],
-  ["a certificate of nobody, where that is allowed", { insecure: true }, true],
+for (const [what, settings, isTrusted] of [
+  ["a certificate from the configured CA", { ca: CERTIFICATE }, true],
+  ["an untrusted certificate", {}, false],
+  ["an untrusted certificate and verification turned off", { insecure: true }, true],
 ] as const) {
-  it(`${what}: ${isBelieved ? "sent" : "not sent"}`, async () => {
+  it(`with ${what}, the push is ${isTrusted ? "sent" : "not sent"}`, async () => {
     const server = createServer({ key: KEY, cert: CERTIFICATE }, (request, response) => {
       request.resume().on("end", () => response.writeHead(204).end());
     });
@@ -46,7 +46,7 @@ for (const [what, settings, isBelieved] of [
     const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/`;
     const { post, close } = createHttpPost({ ...SETTINGS, ...settings, url });
     const sent = post(new Uint8Array(3), "1.0", new AbortController().signal);
-    if (isBelieved) assert.equal((await sent).status, 204);
+    if (isTrusted) assert.equal((await sent).status, 204);
     else await assert.rejects(sent, { code: "DEPTH_ZERO_SELF_SIGNED_CERT" });
     await close();
     server.closeAllConnections();
@@ -54,7 +54,7 @@ for (const [what, settings, isBelieved] of [
   });
 }
 
-/** Until the sender has had enough. */
+/** Writes `text` repeatedly until the sender closes the socket. */
 function drip(socket: Socket, text: string, everyMs: number): void {
   const timer = setInterval(() => socket.write(text), everyMs);
   socket.once("close", () => clearInterval(timer));
@@ -70,9 +70,9 @@ function flood(socket: Socket): void {
 }
 
 for (const [what, misbehave, outcome] of [
-  ["never answers", () => {}, /timeout/],
+  ["never responds", () => {}, /timeout/],
   [
-    "hands its answer out byte by byte",
+    "sends its response byte by byte",
     (socket: Socket) => {
       socket.write("HTTP/1.1 200 OK\r\ncontent-length: 900\r\n\r\n");
       drip(socket, "x", 20);
@@ -80,7 +80,7 @@ for (const [what, misbehave, outcome] of [
     /timeout/,
   ],
   [
-    "hands out headers without end",
+    "sends endless headers",
     (socket: Socket) => {
       socket.write("HTTP/1.1 200 OK\r\n");
       drip(socket, "x: y\r\n", 20);
@@ -88,25 +88,25 @@ for (const [what, misbehave, outcome] of [
     /timeout/,
   ],
   [
-    "announces answers and gives none",
+    "sends only informational responses",
     (socket: Socket) => drip(socket, "HTTP/1.1 103 Early Hints\r\n\r\n", 5),
     /timeout/,
   ],
   [
-    "has a header of a megabyte",
+    "sends a header of a megabyte",
     (socket: Socket) => void socket.write(`HTTP/1.1 200 OK\r\nx: ${"y".repeat(1e6)}\r\n\r\n`),
     /Overflow/,
   ],
-  ["speaks something else", (socket: Socket) => void socket.end("220 mail.example.com ESMTP\r\n"), /HTTP/],
+  ["does not use HTTP", (socket: Socket) => void socket.end("220 mail.example.com ESMTP\r\n"), /HTTP/],
   [
-    "changes to another protocol",
+    "switches to another protocol",
     (socket: Socket) => {
       socket.write("HTTP/1.1 101 Switching Protocols\r\nupgrade: h2c\r\nconnection: upgrade\r\n\r\n");
     },
     /upgrade/,
   ],
   [
-    "refuses with a gigabyte",
+    "sends an error body of a gigabyte",
     (socket: Socket) => {
       socket.write("HTTP/1.1 400 Bad Request\r\ncontent-length: 1000000000\r\n\r\n");
       flood(socket);
@@ -114,7 +114,7 @@ for (const [what, misbehave, outcome] of [
     400,
   ],
 ] as const) {
-  it(`a receiver that ${what} is given up, and asked again over another connection`, async () => {
+  it(`a request to a receiver that ${what} is abandoned, and the next one uses a new connection`, async () => {
     const sockets: Socket[] = [];
     const server = createTcpServer((socket) => {
       sockets.push(socket);
@@ -124,10 +124,10 @@ for (const [what, misbehave, outcome] of [
     const { port } = server.address() as AddressInfo;
     const { post, close } = createHttpPost({ ...SETTINGS, url: `http://127.0.0.1:${port}/` }, 150);
     for (let tries = 0; tries < 2; tries++) {
-      const answer = post(new Uint8Array(3), "1.0", new AbortController().signal);
+      const reply = post(new Uint8Array(3), "1.0", new AbortController().signal);
       if (typeof outcome === "number")
-        assert.deepEqual([(await answer).status, (await answer).body.length], [outcome, 1024]);
-      else await assert.rejects(answer, outcome);
+        assert.deepEqual([(await reply).status, (await reply).body.length], [outcome, 1024]);
+      else await assert.rejects(reply, outcome);
     }
     await close();
     for (const socket of sockets) socket.destroy();

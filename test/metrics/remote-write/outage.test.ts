@@ -1,5 +1,5 @@
-// Ten minutes without a receiver, in virtual time: nothing is lost up to the bounds of the queue, and what is lost beyond them
-// is counted to the last sample.
+// Simulates a ten-minute outage of the receiver in virtual time. Nothing is lost within the queue's limits, and every
+// sample lost beyond them is counted.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -14,20 +14,20 @@ import { readV2, type TimeSeries, writtenHeaders } from "./receiver.ts";
 
 const INTERVAL_MS = 5000;
 const OUTAGE_MS = 600_000;
-/** A fifth of them, as in a plan of twenty requests. */
+/** A fifth of the series are histograms, as in a plan with twenty requests. */
 const HISTOGRAM_PART = 0.2;
-/** Wider than what most targets answer with: about 150 buckets. */
+/** This sketch has about 150 buckets, which is a wider spread of latencies than most targets have. */
 const SKETCH = sketchOf(Array.from({ length: 5000 }, (_, i) => 2 * 1.0015 ** i));
 
 interface Outcome {
-  /** Of the first counter, as the receiver got them. */
+  /** The values of the first counter, in the order in which the receiver got them. */
   readonly values: readonly number[];
   readonly series: readonly TimeSeries[];
   readonly counts: ReturnType<RemoteWriteSender["counts"]>;
   readonly enqueued: number;
 }
 
-/** Pushes for as long as the receiver is away, and once more when it is back. */
+/** Pushes throughout an outage of the receiver, and once more after it has recovered. */
 async function survive(seriesCount: number, outageMs: number): Promise<Outcome> {
   let nowMs = START;
   let isUp = false;
@@ -38,7 +38,7 @@ async function survive(seriesCount: number, outageMs: number): Promise<Outcome> 
     protocol: "auto",
     now: () => nowMs,
     onNews() {},
-    backoff: { firstMs: 1, mostMs: 2 },
+    backoff: { firstMs: 1, maxMs: 2 },
     drainPauseMs: 0,
     async post(body, protocol) {
       if (!isUp) throw new Error("refused");
@@ -67,13 +67,13 @@ async function survive(seriesCount: number, outageMs: number): Promise<Outcome> 
   return { values, series, counts: sender.counts(), enqueued };
 }
 
-describe("a receiver that is away", () => {
-  // Ten minutes at least, and then until somebody looks again and the receiver has started.
+describe("a receiver outage", () => {
+  // The outage lasts ten minutes plus the longest backoff. The first case also allows time for the receiver to start.
   for (const [count, outageMs] of [
-    [250, OUTAGE_MS + BACKOFF.mostMs + 30_000],
-    [MAX_SERIES, OUTAGE_MS + BACKOFF.mostMs],
+    [250, OUTAGE_MS + BACKOFF.maxMs + 30_000],
+    [MAX_SERIES, OUTAGE_MS + BACKOFF.maxMs],
   ] as const) {
-    it(`for ten minutes, with ${count} series: every push arrives, once and in order`, async () => {
+    it(`of ten minutes loses nothing with ${count} series: every push arrives once and in order`, async () => {
       const { values, series, counts, enqueued } = await survive(count, outageMs);
       assert.deepEqual(
         values,
@@ -84,7 +84,7 @@ describe("a receiver that is away", () => {
     });
   }
 
-  it("for longer than pushes are kept: the oldest are dropped, and every sample is accounted for", async () => {
+  it("longer than the queue's maximum age drops the oldest pushes and accounts for every sample", async () => {
     const { values, counts, enqueued } = await survive(20, QUEUE.maxAgeMs + 60_000);
     const kept = QUEUE.maxAgeMs / INTERVAL_MS + 1;
     const pushes = (QUEUE.maxAgeMs + 60_000) / INTERVAL_MS + 1;

@@ -1,5 +1,5 @@
-// A remote write receiver that remembers all it was sent, and answers as it is told; and a reader of what was sent that
-// shares no code with the sender.
+// Implements a fake remote write receiver that records every push and sends configurable responses. Its decoder shares
+// no code with the sender.
 
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingHttpHeaders, type Server, type ServerResponse } from "node:http";
@@ -10,7 +10,7 @@ import snappy from "snappyjs";
 protobuf.util.Long = null!;
 protobuf.configure();
 
-/** Of a sender to a receiver that asks for nothing special, but for its name and the address. */
+/** These sender settings have no custom headers, authorization or TLS options. Tests add the URL and the user agent. */
 export const PLAIN_SETTINGS = { headers: {}, authorization: null, ca: null, cert: null, key: null, insecure: false };
 
 export interface Histogram {
@@ -28,24 +28,24 @@ export interface Histogram {
 export interface Sample {
   readonly value: number;
   readonly timestamp: number;
-  /** 2.0 only. */
+  /** Only remote write 2.0 has this field. */
   readonly startTimestamp: number;
 }
 
 export interface TimeSeries {
-  /** In the order in which they were sent. */
+  /** The labels are in the order in which they were sent. */
   readonly labels: readonly (readonly [string, string])[];
   readonly samples: readonly Sample[];
   readonly histograms: readonly Histogram[];
-  /** 2.0 only. */
+  /** Only remote write 2.0 has this field. */
   readonly metadata: { readonly type: number; readonly help: string; readonly unit: string } | null;
 }
 
 export interface Written {
   readonly version: "1.0" | "2.0";
-  /** 2.0 only. */
+  /** Only remote write 2.0 has this field. */
   readonly symbols: readonly string[];
-  /** 2.0 only: of every series. */
+  /** Holds the label references of every series. Only remote write 2.0 has them. */
   readonly refs: readonly (readonly number[])[];
   readonly series: readonly TimeSeries[];
 }
@@ -58,7 +58,7 @@ const V2 = load("remote-write-2.proto", "io.prometheus.write.v2.Request");
 const object = (type: protobuf.Type, bytes: Uint8Array) =>
   type.toObject(type.decode(bytes), { arrays: true, defaults: true });
 
-/** Reads an uncompressed message. */
+/** Decodes an uncompressed remote write message. */
 export function readV1(bytes: Uint8Array): Written {
   const { timeseries } = object(V1, bytes);
   const series = timeseries.map(({ labels, samples, histograms }: any) => ({
@@ -70,7 +70,7 @@ export function readV1(bytes: Uint8Array): Written {
   return { version: "1.0", symbols: [], refs: [], series };
 }
 
-/** Reads an uncompressed message. */
+/** Decodes an uncompressed remote write message. */
 export function readV2(bytes: Uint8Array): Written {
   const { symbols, timeseries } = object(V2, bytes);
   const series = timeseries.map(({ labelsRefs, samples, histograms, metadata }: any) => ({
@@ -89,26 +89,26 @@ export interface Received {
   readonly method: string;
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
-  /** As it came, compressed. */
+  /** The request body as it was received, still compressed. */
   readonly body: Buffer;
   readonly written: Written;
 }
 
-export interface Answer {
+export interface FakeResponse {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string | Buffer;
 }
 
-/** Instead of an answer: the connection breaks, or nothing comes. */
+/** Instead of responding, the receiver can close the connection ("break") or send nothing ("silence"). */
 export type Misbehaviour = "break" | "silence";
 
 export class Receiver {
   readonly url: string;
   readonly received: Received[] = [];
   readonly #server: Server;
-  /** What it answers to the next request; 204 with what a receiver of that version says. */
-  answer: (request: Received, index: number) => Answer | Misbehaviour = ok;
+  /** Returns the response to a request. The default is 204 with the headers that the request's version requires. */
+  respond: (request: Received, index: number) => FakeResponse | Misbehaviour = ok;
   #waiting: { readonly count: number; resolve(): void }[] = [];
 
   private constructor(server: Server) {
@@ -129,7 +129,7 @@ export class Receiver {
     return new Receiver(server);
   }
 
-  /** Resolves when so many requests have come. */
+  /** Resolves once `count` requests have arrived. */
   async until(count: number): Promise<readonly Received[]> {
     if (this.received.length < count) await new Promise<void>((resolve) => this.#waiting.push({ count, resolve }));
     return this.received;
@@ -150,9 +150,9 @@ export class Receiver {
       written: read(snappy.uncompress(new Uint8Array(body))),
     };
     this.received.push(request);
-    const answer = this.answer(request, this.received.length - 1);
-    if (answer === "break") response.destroy();
-    else if (answer !== "silence") response.writeHead(answer.status, answer.headers).end(answer.body);
+    const reply = this.respond(request, this.received.length - 1);
+    if (reply === "break") response.destroy();
+    else if (reply !== "silence") response.writeHead(reply.status, reply.headers).end(reply.body);
     this.#waiting = this.#waiting.filter(({ count, resolve }) => {
       if (this.received.length >= count) resolve();
       return this.received.length < count;
@@ -160,8 +160,8 @@ export class Receiver {
   }
 }
 
-/** As a receiver that speaks both versions. */
-export function ok({ written }: Received): Answer {
+/** Returns the success response of a receiver that supports both versions. */
+export function ok({ written }: Received): FakeResponse {
   return { status: 204, headers: written.version === "1.0" ? {} : writtenHeaders(written) };
 }
 

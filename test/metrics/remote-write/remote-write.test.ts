@@ -1,4 +1,5 @@
-// The push as the agent sees it: its rhythm, its last words, and that its own faults stay its own.
+// Tests an agent's remote write export: the push schedule, the final pushes on leaving, and the handling of internal
+// errors.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -11,17 +12,17 @@ import { ok, PLAIN_SETTINGS, type Received, Receiver } from "./receiver.ts";
 
 const INTERVAL_MS = 5000;
 
-describe("the rhythm", () => {
+describe("the push schedule", () => {
   const names = Array.from({ length: 1000 }, (_, i) => `loadswarm-${i.toString(36)}`);
 
-  it("agents push spread over the interval: in each tenth of it about a tenth of them", () => {
+  it("about a tenth of the agents push in each tenth of the interval", () => {
     const tenths = new Array<number>(10).fill(0);
     for (const name of names)
       tenths[Math.floor(((START + untilPush(START, INTERVAL_MS, name)) % INTERVAL_MS) / 500)]!++;
     for (const count of tenths) assert.ok(count > 60 && count < 140, tenths.join(" "));
   });
 
-  it("each at the same moment of every interval, never twice within half of one", () => {
+  it("each agent pushes at the same offset in every interval, and never twice within half an interval", () => {
     for (const name of names.slice(0, 50)) {
       const moment = (START + untilPush(START, INTERVAL_MS, name)) % INTERVAL_MS;
       for (let sinceMs = 0; sinceMs < 12_000; sinceMs += 313) {
@@ -42,34 +43,34 @@ function settingsFor({ url }: Receiver) {
   } as const;
 }
 
-it("a receiver whose native histograms are switched off gets classic ones, and all else with them", async () => {
+it("a receiver with native histograms disabled gets classic histograms along with all other series", async () => {
   await using receiver = await Receiver.start();
   const taken = Promise.withResolvers<Received>();
-  receiver.answer = (request) => {
+  receiver.respond = (request) => {
     const isRefused = request.written.series.some(({ histograms }) => histograms.length > 0);
     if (isRefused) return { status: 500, body: "native histograms are disabled\n" };
     taken.resolve(request);
     return ok(request);
   };
-  const news: SenderNews[] = [];
+  const events: SenderNews[] = [];
   const push = new RemoteWrite({
     ...settingsFor(receiver),
     protocol: "auto",
     intervalMs: 20,
     collect: () => [requests(7), gauge(1), durations(SKETCH)],
     now: () => Date.now(),
-    onNews: (one) => news.push(one),
+    onNews: (one) => events.push(one),
     onFault: assert.fail,
   });
   const { series } = (await taken.promise).written;
   await push.leave();
-  // The gauge; the counter and what the histogram is made of begin with a zero.
+  // The gauge has one sample. The counter and the 14 series of the histogram each start with an extra zero.
   assert.deepEqual(
     series.map(({ samples }) => samples.length),
     [1, ...new Array<number>(15).fill(2)],
   );
   assert.deepEqual(
-    news.map(({ kind }) => kind),
+    events.map(({ kind }) => kind),
     ["histogramsOff", "protocol"],
   );
 });
@@ -79,7 +80,7 @@ describe("an agent that leaves", () => {
     more: Partial<RemoteWriteOptions>,
   ): Promise<{ receiver: Receiver; faults: unknown[]; push: RemoteWrite }> {
     const receiver = await Receiver.start();
-    const faults: unknown[] = [];
+    const errors: unknown[] = [];
     let nowMs = START + 20_000;
     const push = new RemoteWrite({
       ...settingsFor(receiver),
@@ -94,15 +95,15 @@ describe("an agent that leaves", () => {
       ],
       now: () => (nowMs += 1),
       onNews: () => {},
-      onFault: (error) => faults.push(error),
+      onFault: (error) => errors.push(error),
       ...more,
     });
     await push.leave();
     await receiver[Symbol.asyncDispose]();
-    return { receiver, faults, push };
+    return { receiver, faults: errors, push };
   }
 
-  it("pushes its last values and then the end of each of its series", async () => {
+  it("pushes its final values and then a stale marker for each series", async () => {
     const { receiver, faults, push } = await leave({});
     const [last, end] = receiver.received.map(({ written }) => written.series);
     assert.deepEqual([receiver.received.length, faults.length], [2, 0]);
@@ -118,7 +119,7 @@ describe("an agent that leaves", () => {
     assert.equal(pushes.value, 1);
   });
 
-  it("has classic histograms by scenario where there are no native ones", async () => {
+  it("pushes one classic histogram per scenario in classic mode", async () => {
     const { receiver } = await leave({ histograms: "classic", protocol: "1.0" });
     const series = receiver.received[0]!.written.series.filter(({ labels }) =>
       labels[0]![1].startsWith("loadswarm_request_duration"),
@@ -129,7 +130,7 @@ describe("an agent that leaves", () => {
     assert.ok(count.labels.every(([name]) => name !== "request"));
   });
 
-  it("leaves all the same when its values cannot be read", async () => {
+  it("still leaves if reading its metrics throws", async () => {
     const fault = new Error("no");
     const { receiver, faults } = await leave({
       collect: () => {

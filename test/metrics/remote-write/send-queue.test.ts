@@ -1,4 +1,4 @@
-// The queue's bounds: age, bytes, order.
+// Tests the order of the send queue and its limits on age and size.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -12,7 +12,7 @@ const push = (atMs: number, bytes = 10, samples = 1): Push => ({
 });
 const times = (pushes: readonly Push[]) => pushes.map(({ atMs }) => atMs);
 
-it("oldest first", () => {
+it("pushes leave the queue oldest first", () => {
   const queue = new SendQueue();
   for (const atMs of [1, 2, 3]) assert.deepEqual(queue.add(push(atMs)), []);
   assert.deepEqual([queue.head!.atMs, queue.length, queue.bytes, queue.points], [1, 3, 30, 6]);
@@ -20,7 +20,7 @@ it("oldest first", () => {
   assert.deepEqual([queue.head, queue.bytes, queue.points], [null, 0, 0]);
 });
 
-it("what is too large goes, oldest first; the newest stays, however large", () => {
+it("the oldest pushes are evicted at the size limit, and the newest is kept however large it is", () => {
   const queue = new SendQueue({ maxAgeMs: 1000, maxBytes: 25 });
   queue.add(push(1));
   queue.add(push(2));
@@ -29,7 +29,7 @@ it("what is too large goes, oldest first; the newest stays, however large", () =
   assert.deepEqual([queue.head!.atMs, queue.bytes], [4, 1000]);
 });
 
-it("what is too old goes, to the millisecond", () => {
+it("a push expires exactly when it exceeds the maximum age", () => {
   const queue = new SendQueue({ maxAgeMs: 100, maxBytes: 1000 });
   for (const atMs of [0, 50, 101]) queue.add(push(atMs));
   assert.deepEqual(times(queue.expire(100)), []);
@@ -38,7 +38,7 @@ it("what is too old goes, to the millisecond", () => {
   assert.deepEqual([queue.length, queue.bytes], [0, 0]);
 });
 
-it("once the version is settled only its bodies take room, and they are the same bytes", () => {
+it("once the version is known, only its bodies are kept, and they are not copied", () => {
   const queue = new SendQueue();
   const [one, two] = [new Uint8Array(5), new Uint8Array(7)];
   queue.add({ atMs: 1, bodies: { "1.0": one, "2.0": two }, samples: 1, histograms: 0 });

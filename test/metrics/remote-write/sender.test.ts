@@ -1,5 +1,5 @@
-// The sender against a receiver that misbehaves in every way: the checks of prometheus/compliance on protocol, retries,
-// backoff, fallback, responses and errors, and those on ordering and resending of its older suite for 1.0.
+// Tests the sender against a misbehaving receiver. The cases follow the checks of prometheus/compliance for protocol,
+// retries, backoff, fallback, responses and errors, and its 1.0 suite for ordering and resending.
 
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
@@ -8,7 +8,7 @@ import { RemoteWriteSender, type SenderNews, type SenderOptions } from "../../..
 import { SeriesTable } from "../../../node/metrics/remote-write/series-table.ts";
 import { COMMON, durations, gauge, requests, SKETCH, START } from "../readings.ts";
 import {
-  type Answer,
+  type FakeResponse,
   type Misbehaviour,
   ok,
   PLAIN_SETTINGS,
@@ -21,15 +21,15 @@ let receiver: Receiver;
 let http: HttpPost;
 let sender: RemoteWriteSender;
 let table: SeriesTable;
-let news: SenderNews[];
-/** The sender's clock. */
+let events: SenderNews[];
+/** The sender reads its time from this variable. */
 let nowMs: number;
-/** Batches so far. */
+/** The number of batches that the test has pushed so far. */
 let pushed: number;
 
 const SETTINGS = { ...PLAIN_SETTINGS, userAgent: "loadswarm/1.2.3" };
-const BACKOFF = { firstMs: 2, mostMs: 8 };
-/** Shorter than any test waits. */
+const BACKOFF = { firstMs: 2, maxMs: 8 };
+/** The request timeout is shorter than the time for which any test waits. */
 const TIMEOUT_MS = 150;
 
 beforeEach(async () => {
@@ -44,7 +44,7 @@ afterEach(async () => {
 });
 
 function setUp(options: Partial<SenderOptions> = {}): void {
-  news = [];
+  events = [];
   pushed = 0;
   nowMs = START;
   table = new SeriesTable(COMMON, "native");
@@ -52,7 +52,7 @@ function setUp(options: Partial<SenderOptions> = {}): void {
   sender = new RemoteWriteSender({
     post: http.post,
     protocol: "auto",
-    onNews: (one) => news.push(one),
+    onNews: (one) => events.push(one),
     backoff: BACKOFF,
     drainPauseMs: 1,
     now: () => nowMs,
@@ -60,27 +60,29 @@ function setUp(options: Partial<SenderOptions> = {}): void {
   });
 }
 
-/** Three points: a counter, a gauge, a histogram; nine with the zeros of the first push. */
+/**
+ * Pushes three points: a counter, a gauge and a histogram. The first push has five, because it adds two initial zeros.
+ */
 function push(): void {
   nowMs += 5000;
   sender.enqueue(table.step([requests(++pushed), gauge(pushed), durations(SKETCH)], nowMs));
 }
 
-const kinds = () => news.map(({ kind }) => kind);
+const kinds = () => events.map(({ kind }) => kind);
 const versions = () => receiver.received.map(({ written }) => written.version);
 const counterOf = ({ written }: Received) => written.series[0]!.samples.at(-1)!.value;
-/** This answer `times` times, then well. */
-const first = (times: number, answer: Answer | Misbehaviour) => {
-  receiver.answer = (request, index) => (index < times ? answer : ok(request));
+/** Makes the receiver send this response to the first `times` requests and accept all later ones. */
+const first = (times: number, reply: FakeResponse | Misbehaviour) => {
+  receiver.respond = (request, index) => (index < times ? reply : ok(request));
 };
 const drained = () => sender.drain(5000);
 
-it("what never answers, whatever it is told, does not keep an agent that goes; what waited is counted", async () => {
+it("a request that ignores the abort signal does not block shutdown, and queued pushes count as expired", async () => {
   setUp({ post: () => new Promise(() => {}) });
   push();
   await sender.drain(10);
   assert.deepEqual(
-    news.map(({ kind }) => kind),
+    events.map(({ kind }) => kind),
     ["expired"],
   );
 });
@@ -90,7 +92,7 @@ describe("a push", () => {
     ["1.0", "application/x-protobuf", "0.1.0"],
     ["2.0", "application/x-protobuf;proto=io.prometheus.write.v2.Request", "2.0.0"],
   ] as const) {
-    it(`${protocol}: POST with the protocol's headers, snappy in block format`, async () => {
+    it(`is a POST with the headers of version ${protocol} and a body in Snappy's block format`, async () => {
       setUp({ protocol });
       push();
       await drained();
@@ -100,20 +102,24 @@ describe("a push", () => {
       assert.equal(headers["content-encoding"], "snappy");
       assert.equal(headers["x-prometheus-remote-write-version"], version);
       assert.equal(headers["user-agent"], "loadswarm/1.2.3");
-      assert.notDeepEqual([...body.subarray(0, 4)], [0xff, 0x06, 0x00, 0x00], "the framed format begins so");
+      assert.notDeepEqual(
+        [...body.subarray(0, 4)],
+        [0xff, 0x06, 0x00, 0x00],
+        "these bytes start Snappy's framed format",
+      );
     });
   }
 
-  it("of nothing is not sent", async () => {
+  it("without series is not sent", async () => {
     sender.enqueue(table.step([], START));
     await drained();
     assert.equal(receiver.received.length, 0);
   });
 });
 
-describe("an answer that may pass", () => {
+describe("a temporary failure", () => {
   for (const status of [429, 500, 502, 503, 504]) {
-    it(`${status}: the very same bytes are sent again until they are taken`, async () => {
+    it(`after status ${status}, the same bytes are sent again until they are accepted`, async () => {
       first(3, { status, body: "later" });
       push();
       await drained();
@@ -126,7 +132,7 @@ describe("an answer that may pass", () => {
   }
 
   for (const what of ["break", "silence"] as const) {
-    it(`none (${what}): sent again, with the same timestamps`, async () => {
+    it(`without a response (${what}), the push is sent again with the same timestamps`, async () => {
       first(2, what);
       push();
       await drained();
@@ -137,7 +143,7 @@ describe("an answer that may pass", () => {
     });
   }
 
-  it("nobody listens, then somebody does: nothing is lost", async () => {
+  it("nothing is lost if the receiver starts listening late", async () => {
     const { port } = new URL(receiver.url);
     await receiver[Symbol.asyncDispose]();
     push();
@@ -149,26 +155,26 @@ describe("an answer that may pass", () => {
     assert.equal(sender.counts().expired, 0);
   });
 
-  it("waits grow with every attempt, up to a bound, by the jitter's leave", async () => {
+  it("the delay grows with every attempt, up to its bound", async () => {
     const waits: number[] = [];
-    let answeredMs = Number.NaN;
+    let respondedMs = Number.NaN;
     const post: SenderOptions["post"] = async (body, protocol, signal) => {
-      waits.push(performance.now() - answeredMs);
+      waits.push(performance.now() - respondedMs);
       const reply = await http.post(body, protocol, signal);
-      answeredMs = performance.now();
+      respondedMs = performance.now();
       return reply;
     };
-    setUp({ post, random: () => 0.999, backoff: { firstMs: 4, mostMs: 16 } });
+    setUp({ post, random: () => 0.999, backoff: { firstMs: 4, maxMs: 16 } });
     first(6, { status: 503 });
     push();
     await receiver.until(7);
-    // Lower bounds only, which load on the machine cannot break; timers round to milliseconds.
-    for (const [i, least] of [3, 7, 14, 14, 14, 14].entries()) {
-      assert.ok(waits[i + 1]! >= least - 1, `wait ${i}: ${waits[i + 1]} ms`);
+    // Only lower bounds are asserted, because a busy machine cannot violate them. Timers round to milliseconds.
+    for (const [i, minMs] of [3, 7, 14, 14, 14, 14].entries()) {
+      assert.ok(waits[i + 1]! >= minMs - 1, `wait ${i}: ${waits[i + 1]} ms`);
     }
   });
 
-  it("what was pushed meanwhile follows in order", async () => {
+  it("pushes queued during the failure follow in order", async () => {
     first(3, { status: 500 });
     for (let i = 0; i < 5; i++) push();
     await drained();
@@ -179,25 +185,25 @@ describe("an answer that may pass", () => {
     assert.equal(sender.counts().queued, 0);
   });
 
-  it("but not for ever: what is too old is dropped, counted and said", async () => {
+  it("pushes that become too old are dropped, counted and reported", async () => {
     setUp({ queue: { maxAgeMs: 20_000, maxBytes: 1e6 } });
-    receiver.answer = () => ({ status: 500, body: "duplicate label" });
+    receiver.respond = () => ({ status: 500, body: "duplicate label" });
     for (let i = 0; i < 4; i++) push();
     await receiver.until(1);
     nowMs += 12_000;
     const count = receiver.received.length;
     await receiver.until(count + 3);
-    receiver.answer = ok;
+    receiver.respond = ok;
     await drained();
-    // The first two pushes, with the zeros of the first, are more than 20 s old.
+    // The first two pushes, including the initial zeros of the first, are more than 20 s old.
     assert.deepEqual([sender.counts().expired, sender.counts().sent], [8, 6]);
     assert.ok(kinds().includes("expired"));
   });
 });
 
-describe("an answer that is final", () => {
+describe("a final response", () => {
   for (const status of [301, 400, 401, 403, 404, 409, 413, 422]) {
-    it(`${status}: not sent again; counted, said with the receiver's own words, and the next push goes out`, async () => {
+    it(`after status ${status}, the push is dropped, counted and reported with the response body, and the next one is sent`, async () => {
       setUp({ protocol: "1.0" });
       first(1, { status, body: "out of order sample <verbatim>" });
       push();
@@ -205,13 +211,13 @@ describe("an answer that is final", () => {
       await drained();
       assert.deepEqual(receiver.received.map(counterOf), [1, 2]);
       assert.deepEqual([sender.counts().rejected, sender.counts().sent], [5, 3]);
-      assert.deepEqual(news, [
+      assert.deepEqual(events, [
         { kind: "rejected", status, body: "out of order sample <verbatim>", samples: 5, since: 0 },
       ]);
     });
   }
 
-  it("2.0 with partial writes: what was taken counts as sent", async () => {
+  it("after a partial write in 2.0, the written points count as sent", async () => {
     setUp({ protocol: "2.0" });
     first(1, { status: 400, headers: { "x-prometheus-remote-write-samples-written": "2" }, body: "one is too old" });
     push();
@@ -219,16 +225,16 @@ describe("an answer that is final", () => {
     assert.deepEqual([sender.counts().rejected, sender.counts().sent], [3, 2]);
   });
 
-  it("complaints are said once a minute, and how much was passed over in between", async () => {
+  it("rejections are reported once a minute, with the number of points rejected in between", async () => {
     setUp({ protocol: "1.0" });
-    receiver.answer = () => ({ status: 400 });
+    receiver.respond = () => ({ status: 400 });
     for (let i = 0; i < 3; i++) push();
     await drained();
     nowMs += 61_000;
     push();
     await drained();
     assert.deepEqual(
-      news.map((one) => "since" in one && [one.samples, one.since]),
+      events.map((one) => "since" in one && [one.samples, one.since]),
       [
         [5, 0],
         [3, 6],
@@ -244,18 +250,21 @@ describe("an answer that is final", () => {
     push();
     await drained();
     assert.equal(receiver.received.length, 3);
-    assert.ok(news[0]!.kind === "rejected" && news[0]!.body.length === 1024);
+    assert.ok(events[0]!.kind === "rejected" && events[0]!.body.length === 1024);
   });
 
-  for (const [what, answer] of [
-    ["200 with a body", { status: 200, body: "fine".repeat(1e6) }],
-    ["200 without", { status: 200 }],
-    ["204", { status: 204 }],
-    ["garbage in headers", { status: 200, headers: { "x-prometheus-remote-write-samples-written": "NaN, -1" } }],
+  for (const [what, reply] of [
+    ["a 200 with a body", { status: 200, body: "fine".repeat(1e6) }],
+    ["a 200 without a body", { status: 200 }],
+    ["a 204", { status: 204 }],
+    [
+      "a 200 with invalid headers",
+      { status: 200, headers: { "x-prometheus-remote-write-samples-written": "NaN, -1" } },
+    ],
   ] as const) {
-    it(`${what}: taken`, async () => {
+    it(`${what} counts as accepted`, async () => {
       setUp({ protocol: "1.0" });
-      receiver.answer = () => answer;
+      receiver.respond = () => reply;
       push();
       await drained();
       assert.deepEqual([sender.counts().sent, sender.counts().rejected, receiver.received.length], [5, 0, 1]);
@@ -264,21 +273,21 @@ describe("an answer that is final", () => {
   }
 });
 
-describe("the version", () => {
-  it("auto: 2.0 where it is spoken, and never another one then", async () => {
+describe("the protocol version", () => {
+  it("auto uses only 2.0 if the receiver supports it", async () => {
     for (let i = 0; i < 3; i++) push();
     await drained();
     assert.deepEqual(versions(), ["2.0", "2.0", "2.0"]);
-    assert.deepEqual(news, [{ kind: "protocol", protocol: "2.0", isFallback: false }]);
+    assert.deepEqual(events, [{ kind: "protocol", protocol: "2.0", isFallback: false }]);
   });
 
-  for (const [what, answer] of [
+  for (const [what, reply] of [
     ["415", { status: 415 }],
     ["a 204 without Written headers", { status: 204 }],
     ["a 200 without Written headers", { status: 200, body: "ok" }],
   ] as const) {
-    it(`auto: after ${what} everything goes out as 1.0, the same values first`, async () => {
-      receiver.answer = (request) => (request.written.version === "2.0" ? answer : ok(request));
+    it(`auto falls back to 1.0 after ${what}, and resends the same values first`, async () => {
+      receiver.respond = (request) => (request.written.version === "2.0" ? reply : ok(request));
       for (let i = 0; i < 3; i++) push();
       await drained();
       push();
@@ -286,19 +295,19 @@ describe("the version", () => {
       assert.deepEqual(versions(), ["2.0", "1.0", "1.0", "1.0", "1.0"]);
       assert.deepEqual(receiver.received.map(counterOf), [1, 1, 2, 3, 4]);
       assert.equal(receiver.received[1]!.headers["content-type"], "application/x-protobuf");
-      assert.deepEqual(news, [{ kind: "protocol", protocol: "1.0", isFallback: true }]);
+      assert.deepEqual(events, [{ kind: "protocol", protocol: "1.0", isFallback: true }]);
     });
   }
 
-  it("auto: a receiver that is broken at first is not taken for an old one", async () => {
+  it("auto does not fall back if the receiver is temporarily failing", async () => {
     first(2, { status: 500 });
     push();
     await drained();
     assert.deepEqual(versions(), ["2.0", "2.0", "2.0"]);
   });
 
-  it("auto: one that refuses 2.0 with another error gets the next push as 1.0", async () => {
-    receiver.answer = (request) =>
+  it("auto sends the next push as 1.0 if the receiver rejects 2.0 with another error", async () => {
+    receiver.respond = (request) =>
       request.written.version === "2.0" ? { status: 400, body: "cannot decode" } : ok(request);
     push();
     push();
@@ -307,9 +316,9 @@ describe("the version", () => {
     assert.deepEqual(versions(), ["2.0", "1.0", "1.0"]);
   });
 
-  it("2.0 by order: no fallback, the samples are counted as rejected", async () => {
+  it("a configured 2.0 does not fall back, and the samples count as rejected", async () => {
     setUp({ protocol: "2.0" });
-    receiver.answer = () => ({ status: 415 });
+    receiver.respond = () => ({ status: 415 });
     push();
     push();
     await drained();
@@ -317,8 +326,8 @@ describe("the version", () => {
     assert.equal(sender.counts().rejected, 8);
   });
 
-  it("a receiver that leaves native histograms out is told of once", async () => {
-    receiver.answer = ({ written }) => ({
+  it("a receiver that drops native histograms is reported once", async () => {
+    receiver.respond = ({ written }) => ({
       status: 204,
       headers: { ...writtenHeaders(written), "x-prometheus-remote-write-histograms-written": "0" },
     });
@@ -329,20 +338,20 @@ describe("the version", () => {
   });
 });
 
-describe("the end", () => {
-  it("waits for the receiver only as long as it may, and counts what was left", async () => {
-    receiver.answer = () => "silence";
+describe("draining", () => {
+  it("waits for the receiver only until the deadline, and counts the remaining points as expired", async () => {
+    receiver.respond = () => "silence";
     push();
     push();
     await sender.drain(20);
     assert.deepEqual([sender.counts().expired, sender.counts().queued], [8, 0]);
   });
 
-  it("does not wait for the end of a long pause, but tries at once", async () => {
-    setUp({ backoff: { firstMs: 60_000, mostMs: 60_000 }, random: () => 1 });
+  it("retries immediately instead of waiting for a long backoff", async () => {
+    setUp({ backoff: { firstMs: 60_000, maxMs: 60_000 }, random: () => 1 });
     first(1, { status: 503, headers: { "retry-after": "60" } });
     push();
-    while (news.length === 0) await new Promise(setImmediate);
+    while (events.length === 0) await new Promise(setImmediate);
     await drained();
     assert.deepEqual([sender.counts().sent, receiver.received.length], [5, 2]);
   });

@@ -1,4 +1,4 @@
-// What a sequence of pushes looks like to a receiver: beginnings, ends, and clocks that step.
+// Tests how successive batches start and end series, and how they handle a clock that steps back.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -13,7 +13,7 @@ const points = (batch: ReturnType<SeriesTable["step"]>) =>
 
 const setUp = () => new SeriesTable(COMMON, "native");
 
-it("a new counter or histogram begins with a zero where it began to count; a gauge does not", () => {
+it("a new counter or histogram starts with a zero at its start time, and a gauge does not", () => {
   const batch = setUp().step([requests(7), gauge(3), durations(SKETCH)], START + 2000);
   assert.deepEqual(points(batch), [
     [
@@ -29,7 +29,7 @@ it("a new counter or histogram begins with a zero where it began to count; a gau
   assert.deepEqual([batch.samples, batch.histograms], [3, 2]);
 });
 
-it("one that appears later begins just after the push before, which is where it was still zero", () => {
+it("a counter that appears later gets its zero just after the previous push", () => {
   const table = setUp();
   table.step([requests(1)], START + 5000);
   const batch = table.step(
@@ -45,7 +45,7 @@ it("one that appears later begins just after the push before, which is where it 
   ]);
 });
 
-it("one that comes back has its new zero after its end, not at the same time: the whole push would be refused", () => {
+it("a series that reappears gets its new zero after its stale marker, because equal timestamps would fail the push", () => {
   const table = setUp();
   const sent = [[requests(7), durations(SKETCH)], [], [requests(1), durations(SKETCH)]].flatMap(
     (readings, i) => table.step(readings, START + 5000 * (i + 1)).entries,
@@ -55,11 +55,11 @@ it("one that comes back has its new zero after its end, not at the same time: th
   assert.equal(new Set(times).size, times.length, times.join("\n"));
 });
 
-it("a counter of a run that has not begun has no zero in the future", () => {
+it("a counter of a run that has not started gets no zero in the future", () => {
   assert.deepEqual(points(setUp().step([requests(0)], START - 1000)), [[[-1000, 0]]]);
 });
 
-it("what is not read any more ends, once", () => {
+it("a series without a reading is marked stale exactly once", () => {
   const table = setUp();
   table.step([requests(1), gauge(3)], START + 5000);
   assert.deepEqual(points(table.step([gauge(3)], START + 10_000)), [[[10_000, 3]], [[10_000, STALE]]]);
@@ -68,7 +68,7 @@ it("what is not read any more ends, once", () => {
   assert.equal(table.size, 0);
 });
 
-it("a clock that steps back does not make samples out of order", () => {
+it("a clock that steps back does not produce out-of-order samples", () => {
   const table = setUp();
   table.step([gauge(1)], START + 5000);
   assert.deepEqual(points(table.step([gauge(2)], START - 60_000)), [[[5001, 2]]]);
@@ -81,13 +81,13 @@ it("a series keeps its identity, so that its labels are encoded once", () => {
   assert.equal(table.step([requests(2)], START + 10_000).entries[0]!.series, first);
 });
 
-it("a classic histogram is 14 series, each with its zero", () => {
+it("a classic histogram has 14 series, each with an initial zero", () => {
   const batch = new SeriesTable(COMMON, "classic").step([durations(SKETCH)], START + 5000);
   assert.equal(batch.entries.length, 14);
   assert.deepEqual([batch.samples, batch.histograms], [28, 0]);
 });
 
-it("two readings of one series are one point: a receiver would refuse both, and all else with them", () => {
+it("two readings of one series produce one point, because a duplicate would fail the push", () => {
   const table = new SeriesTable(COMMON, "native");
   const { entries, samples } = table.step([requests(7), requests(9), gauge(1)], START + 1000);
   assert.equal(entries.length, 2);
@@ -95,7 +95,7 @@ it("two readings of one series are one point: a receiver would refuse both, and 
   assert.equal(table.step([requests(8), requests(9)], START + 2000).entries[0]!.points[0]!.value, 8);
 });
 
-it("tells nothing of the time before the export: an older process may have, or receivers take nothing so old", () => {
+it("no point is dated before the start of the export", () => {
   const table = new SeriesTable(COMMON, "native", START + 9000.5);
   const { entries } = table.step([requests(7)], START + 10_000);
   assert.deepEqual(

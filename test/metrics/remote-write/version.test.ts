@@ -1,4 +1,4 @@
-// A receiver that is replaced by another one in the middle of a run, which speaks another version of remote write.
+// Tests the sender when the receiver is replaced during a run by one that supports another version of remote write.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -7,19 +7,19 @@ import { RemoteWriteSender } from "../../../node/metrics/remote-write/sender.ts"
 import { SeriesTable } from "../../../node/metrics/remote-write/series-table.ts";
 import { COMMON, gauge, START } from "../readings.ts";
 
-/** What a receiver answers to a push of one sample in a version that it speaks, and in one that it does not. */
+/** These are the response headers with which a receiver accepts a push of one sample, for each version. */
 const TAKEN: Readonly<Record<Protocol, Readonly<Record<string, string>>>> = {
   "1.0": {},
   "2.0": { "x-prometheus-remote-write-samples-written": "1" },
 };
 
 for (const [what, before, after, refusal] of [
-  ["an older one that says 415", "2.0", "1.0", 415],
-  ["an older one that takes 2.0 for nothing", "2.0", "1.0", 204],
-  ["one that speaks 2.0 only", "1.0", "2.0", 415],
+  ["an older one that responds with 415", "2.0", "1.0", 415],
+  ["an older one that reads 2.0 as empty", "2.0", "1.0", 204],
+  ["one that supports only 2.0", "1.0", "2.0", 415],
 ] as const) {
-  it(`a receiver that is replaced by ${what}: it costs what was encoded for the other, and no more`, async () => {
-    let speaks: Protocol = before;
+  it(`if the receiver is replaced by ${what}, only the push encoded in the previous version is lost`, async () => {
+    let supported: Protocol = before;
     const versions: Protocol[] = [];
     let nowMs = START;
     const sender = new RemoteWriteSender({
@@ -29,8 +29,8 @@ for (const [what, before, after, refusal] of [
       now: () => nowMs,
       async post(_, protocol) {
         versions.push(protocol);
-        const headers = protocol === speaks ? TAKEN[protocol] : {};
-        return { status: protocol === speaks ? 204 : refusal, body: "", header: (name) => headers[name] ?? null };
+        const headers = protocol === supported ? TAKEN[protocol] : {};
+        return { status: protocol === supported ? 204 : refusal, body: "", header: (name) => headers[name] ?? null };
       },
     });
     const table = new SeriesTable(COMMON, "native");
@@ -40,7 +40,7 @@ for (const [what, before, after, refusal] of [
     }
     await push(1);
     await push(2);
-    speaks = after;
+    supported = after;
     await push(1);
     assert.deepEqual([sender.counts().sent, sender.counts().rejected], [3, 1]);
     await push(3);
@@ -49,11 +49,11 @@ for (const [what, before, after, refusal] of [
   });
 }
 
-it("a receiver that takes neither version is said to speak the older one once, not with every push", async () => {
-  const news: string[] = [];
+it("the fallback to 1.0 is reported only once if the receiver refuses both versions", async () => {
+  const events: string[] = [];
   const sender = new RemoteWriteSender({
     protocol: "auto",
-    onNews: ({ kind }) => news.push(kind),
+    onNews: ({ kind }) => events.push(kind),
     drainPauseMs: 0,
     now: () => START,
     post: async () => ({ status: 415, body: "", header: () => null }),
@@ -63,6 +63,6 @@ it("a receiver that takes neither version is said to speak the older one once, n
     sender.enqueue(table.step([gauge(i)], START + i));
     await sender.drain(1000);
   }
-  assert.deepEqual(news, ["protocol", "rejected"]);
+  assert.deepEqual(events, ["protocol", "rejected"]);
   assert.equal(sender.counts().rejected, 5);
 });
