@@ -1,4 +1,4 @@
-// What is around the panels: variables, annotations, and the last touches that Grafana wants.
+// Builds a dashboard around its panels: variables, annotations, rows and panel ids.
 
 import type { Builder } from "@grafana/grafana-foundation-sdk/cog";
 import {
@@ -23,7 +23,7 @@ export interface Row {
 }
 
 export interface Description {
-  /** Fixed: links to the dashboard survive an update. */
+  /** The uid never changes, so that links to the dashboard survive an update. */
   readonly uid: string;
   readonly title: string;
   readonly description: string;
@@ -34,7 +34,7 @@ export interface Description {
 
 type Variable = QueryVariableBuilder | TextBoxVariableBuilder;
 
-/** A run, chosen by its id; the latest ones of the time that is shown. */
+/** Returns a variable for choosing a run by id from the runs in the selected time range. */
 export function runVariable(name: string, label: string): QueryVariableBuilder {
   return new QueryVariableBuilder(name)
     .label(label)
@@ -48,28 +48,30 @@ export function textVariable(name: string, label: string, value: string): TextBo
   return new TextBoxVariableBuilder(name).label(label).defaultValue(value);
 }
 
-/** Each agent counts what it hears of, so the most that one of them heard is what happened … */
-const ANYBODY = (event: string): string => `max by(event) (${event}) > 0`;
-/** … but of a run an agent that joins hears late: what half of them hear of happens now. */
-const HALF = (event: string): string => `quantile by(event) (0.5, ${event}) >= 1`;
+/** Each agent counts the membership events that it sees, so an event is marked if any agent saw it. */
+const SEEN_BY_ANY = (event: string): string => `max by(event) (${event}) > 0`;
+/**
+ * A joining agent learns about existing runs late, so a run event is marked only if half of the agents see it at once.
+ */
+const SEEN_BY_HALF = (event: string): string => `quantile by(event) (0.5, ${event}) >= 1`;
 
-/** Marks on every graph. */
+/** These annotations mark swarm events on every graph. */
 const ANNOTATIONS: readonly (readonly [
   name: string,
   colour: string,
   events: string,
   heard: (event: string) => string,
 ])[] = [
-  ["Published", "blue", "run_scheduled", HALF],
-  ["Started and ended", "purple", "run_running|run_finished", HALF],
-  ["Stopped", "red", "run_stopped|run_aborted", HALF],
-  ["Joined", "green", "joined", ANYBODY],
-  ["Left", "yellow", "left", ANYBODY],
-  ["Crashed", "dark-red", "lost", ANYBODY],
-  ["Shares changed", "semi-dark-blue", "resplit", ANYBODY],
+  ["Published", "blue", "run_scheduled", SEEN_BY_HALF],
+  ["Started and ended", "purple", "run_running|run_finished", SEEN_BY_HALF],
+  ["Stopped", "red", "run_stopped|run_aborted", SEEN_BY_HALF],
+  ["Joined", "green", "joined", SEEN_BY_ANY],
+  ["Left", "yellow", "left", SEEN_BY_ANY],
+  ["Crashed", "dark-red", "lost", SEEN_BY_ANY],
+  ["Shares changed", "semi-dark-blue", "resplit", SEEN_BY_ANY],
 ];
 
-/** Rebuilt from TypeScript, so Grafana's own changes to it would be lost: read only. */
+/** Builds a dashboard. It is read-only because edits made in Grafana would be lost when the JSON is regenerated. */
 export function dashboardOf(description: Description): Dashboard {
   const { uid, title, from, variables, rows } = description;
   const builder = new DashboardBuilder(title)
@@ -83,8 +85,8 @@ export function dashboardOf(description: Description): Dashboard {
     .refresh("5s")
     .withVariable(new DatasourceVariableBuilder("datasource").label("Data source").type("prometheus"));
   for (const variable of variables) builder.withVariable(variable);
-  for (const [name, colour, events, heard] of ANNOTATIONS) {
-    const expr = heard(`increase(loadswarm_swarm_events_total{event=~"${events}"}[15s])`);
+  for (const [name, colour, events, aggregate] of ANNOTATIONS) {
+    const expr = aggregate(`increase(loadswarm_swarm_events_total{event=~"${events}"}[15s])`);
     const target = new DataqueryBuilder().expr(expr).refId("events").range();
     builder.annotation(
       new AnnotationQueryBuilder()
@@ -105,7 +107,7 @@ export function dashboardOf(description: Description): Dashboard {
   return numbered(builder.build());
 }
 
-/** The SDK leaves out the ids of panels, which links and annotations refer to. */
+/** Assigns panel ids, which the SDK omits but links and annotations need. */
 function numbered(dashboard: Dashboard): Dashboard {
   return { ...dashboard, panels: (dashboard.panels ?? []).map((panel, i) => ({ ...panel, id: i + 1 })) };
 }

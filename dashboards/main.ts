@@ -1,4 +1,4 @@
-// Writes the dashboards as Grafana reads them: npm run dashboards.
+// Writes the dashboards as Grafana JSON to dashboards/json. Run it with `npm run dashboards`.
 
 import { writeFileSync } from "node:fs";
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";

@@ -1,4 +1,4 @@
-// Panels as all dashboards draw them: one place for intervals, legends, thresholds and the look of lines.
+// Provides the panel builders that all dashboards share, so that intervals, legends, thresholds and line styles match.
 
 import type { Builder, Dataquery } from "@grafana/grafana-foundation-sdk/cog";
 import * as common from "@grafana/grafana-foundation-sdk/common";
@@ -9,51 +9,57 @@ import * as stat from "@grafana/grafana-foundation-sdk/stat";
 import * as table from "@grafana/grafana-foundation-sdk/table";
 import * as timeseries from "@grafana/grafana-foundation-sdk/timeseries";
 
-/** The Prometheus that is chosen at the top of the dashboard. */
+/** Refers to the Prometheus data source that the user selects at the top of the dashboard. */
 export const DATASOURCE = { type: "prometheus", uid: "${datasource}" };
 
-/** As often as agents push: with Grafana's own default, rates would be of a minute and hide the seconds that were bad. */
+/**
+ * The query interval equals the push interval. With Grafana's default, rates would span a minute and hide short
+ * problems.
+ */
 const INTERVAL = "5s";
 
-/** The window of a rate, as wide as the zoom needs. */
+/** Grafana widens this rate window to suit the zoom level. */
 export const W = "[$__rate_interval]";
 
-/** Gauges: those of an agent that crashed are gone after 15 s instead of five minutes. */
+/** Queries a gauge so that a crashed agent's value disappears after 15 s instead of five minutes. */
 export const latest = (selector: string): string => `last_over_time(${selector}[15s])`;
 
 /**
- * What the plan wants of the agents of a run together. Each tells its own part: that of
- * an agent that crashed is told for 15 s more, while others have taken it over; dividing by all shares takes it out again.
+ * Queries the planned rate of a run, summed over its agents. A crashed agent's part stays visible for 15 s after other
+ * agents have taken it over, and dividing by the sum of all shares cancels that double count.
  */
-export const wanted = (run: string): string =>
+export const plannedRate = (run: string): string =>
   `sum(${latest(`loadswarm_target_rate{${run}}`)}) / (sum(${latest("loadswarm_swarm_share_ratio")} and on(instance) ${latest(`loadswarm_run_info{${run}}`)}) > 0)`;
 
 export interface Query {
   readonly expr: string;
-  /** What the line is called; `{{label}}` is its value. */
+  /** The name of the line in the legend. `{{label}}` is replaced by the value of that label. */
   readonly legend: string;
 }
 
-export interface Look {
+export interface PanelOptions {
   readonly title: string;
-  /** For somebody who has never seen it: what it shows, and what a bad one means. */
+  /** The description tells a new user what the panel shows and what a bad value means. */
   readonly description: string;
-  /** Grafana's id of the unit: "s", "reqps", "percentunit". */
+  /** Grafana's id for the unit, such as "s", "reqps" or "percentunit". */
   readonly unit: string;
-  /** Of 24. */
+  /** The width in grid columns, out of 24. */
   readonly width?: number;
   readonly height?: number;
-  /** [from this value on, colour]: dashed lines in graphs, colours of numbers. */
+  /**
+   * Each limit is a value and the colour that applies from it upwards. Graphs draw limits as dashed lines, and stat
+   * panels colour their number.
+   */
   readonly limits?: readonly (readonly [number, string])[];
   readonly decimals?: number;
   readonly max?: number;
-  /** Values may be below 0. */
+  /** If true, the axis may extend below 0. */
   readonly isSigned?: boolean;
 }
 
-/** Lines over time. */
-export function line(look: Look, ...queries: readonly Query[]): timeseries.PanelBuilder {
-  const panel = setUp(new timeseries.PanelBuilder(), look, queries, false)
+/** Builds a time series panel with one line per series. */
+export function line(options: PanelOptions, ...queries: readonly Query[]): timeseries.PanelBuilder {
+  const panel = setUp(new timeseries.PanelBuilder(), options, queries, false)
     .drawStyle(common.GraphDrawStyle.Line)
     .lineWidth(1)
     .fillOpacity(8)
@@ -65,34 +71,34 @@ export function line(look: Look, ...queries: readonly Query[]): timeseries.Panel
         .calcs(["mean", "max"]),
     )
     .tooltip(new common.VizTooltipOptionsBuilder().mode(common.TooltipDisplayMode.Multi));
-  if (look.isSigned !== true) panel.min(0);
-  if (look.limits === undefined) return panel;
+  if (options.isSigned !== true) panel.min(0);
+  if (options.limits === undefined) return panel;
   return panel.thresholdsStyle(
     new common.GraphThresholdsStyleConfigBuilder().mode(common.GraphThresholdsStyleMode.Dashed),
   );
 }
 
-/** Parts of a whole, one upon the other. */
-export function stacked(look: Look, ...queries: readonly Query[]): timeseries.PanelBuilder {
-  return line(look, ...queries)
+/** Builds a time series panel in which the series are stacked to show parts of a whole. */
+export function stacked(options: PanelOptions, ...queries: readonly Query[]): timeseries.PanelBuilder {
+  return line(options, ...queries)
     .stacking(new common.StackingConfigBuilder().mode(common.StackingMode.Normal))
     .fillOpacity(40);
 }
 
-/** One number, of the whole time that is shown. */
-export function number(look: Look, expr: string, legend = ""): stat.PanelBuilder {
-  const panel = setUp(new stat.PanelBuilder(), { width: 4, height: 4, ...look }, [{ expr, legend }], true);
+/** Builds a stat panel that shows a single number from an instant query. */
+export function number(options: PanelOptions, expr: string, legend = ""): stat.PanelBuilder {
+  const panel = setUp(new stat.PanelBuilder(), { width: 4, height: 4, ...options }, [{ expr, legend }], true);
   return panel
     .reduceOptions(new common.ReduceDataOptionsBuilder().calcs(["lastNotNull"]).values(false))
     .graphMode(common.BigValueGraphMode.None);
 }
 
-/** Native histograms over time. */
-export function heat(look: Look, expr: string): heatmap.PanelBuilder {
-  return setUp(new heatmap.PanelBuilder(), look, [{ expr, legend: "" }], false)
+/** Builds a heatmap panel that shows a native histogram over time. */
+export function heat(options: PanelOptions, expr: string): heatmap.PanelBuilder {
+  return setUp(new heatmap.PanelBuilder(), options, [{ expr, legend: "" }], false)
     .calculate(false)
     .color(new heatmap.HeatmapColorOptionsBuilder().mode(heatmap.HeatmapColorMode.Scheme).scheme("Oranges").steps(64))
-    .yAxis(new heatmap.YAxisConfigBuilder().unit(look.unit));
+    .yAxis(new heatmap.YAxisConfigBuilder().unit(options.unit));
 }
 
 export interface Column {
@@ -101,18 +107,18 @@ export interface Column {
   readonly expr: string;
 }
 
-/** A row for each combination of labels, a column for each query. */
-export function rows(look: Omit<Look, "unit">, ...columns: readonly Column[]): table.PanelBuilder {
+/** Builds a table panel with a row for each combination of labels and a column for each query. */
+export function rows(options: Omit<PanelOptions, "unit">, ...columns: readonly Column[]): table.PanelBuilder {
   const queries = columns.map(({ expr, name }) => ({ expr, legend: name }));
   const renameByName = Object.fromEntries(columns.map(({ name }, i) => [`Value #${refId(i)}`, name]));
-  const panel = setUp(new table.PanelBuilder(), { width: 24, unit: "short", ...look }, queries, true)
+  const panel = setUp(new table.PanelBuilder(), { width: 24, unit: "short", ...options }, queries, true)
     .withTransformation({ id: "merge", options: {} })
     .withTransformation({ id: "organize", options: { excludeByName: { Time: true }, renameByName } });
   for (const { name, unit } of columns) panel.overrideByName(name, [{ id: "unit", value: unit }]);
   return panel;
 }
 
-/** What the builders of all kinds of panels can do. */
+/** Lists the methods that the builders of all panel types have in common. */
 interface AnyPanelBuilder extends Builder<Panel> {
   title(title: string): this;
   description(description: string): this;
@@ -127,8 +133,13 @@ interface AnyPanelBuilder extends Builder<Panel> {
   withTarget(target: Builder<Dataquery>): this;
 }
 
-function setUp<P extends AnyPanelBuilder>(panel: P, look: Look, queries: readonly Query[], isInstant: boolean): P {
-  const { title, description, unit, width = 12, height = 8, limits, decimals, max } = look;
+function setUp<P extends AnyPanelBuilder>(
+  panel: P,
+  options: PanelOptions,
+  queries: readonly Query[],
+  isInstant: boolean,
+): P {
+  const { title, description, unit, width = 12, height = 8, limits, decimals, max } = options;
   panel
     .title(title)
     .description(description)

@@ -1,4 +1,4 @@
-// Two runs of one plan: what has become better or worse?
+// Defines the run comparison dashboard, which overlays two runs of the same plan.
 
 import { dashboardOf, runVariable, textVariable } from "./frame.ts";
 import { line, rows, W } from "./panels.ts";
@@ -6,10 +6,10 @@ import { line, rows, W } from "./panels.ts";
 const NOW = `run_id="$run_id"`;
 const THEN = `run_id="$base"`;
 const BOTH = `run_id=~"$base|$run_id"`;
-/** The base run is drawn as if it had begun with the other one. */
+/** This offset draws the base run as if it had started at the same time as the selected run. */
 const SHIFT = "offset ${shift}s";
 
-/** Each query of the run, and of the base run moved over it. */
+/** Returns a query twice: once for the selected run, and once for the time-shifted base run. */
 const pair = (of: (selector: string, offset: string) => string) => [
   { expr: of(NOW, ""), legend: "run" },
   { expr: of(THEN, SHIFT), legend: "base" },
@@ -32,7 +32,7 @@ export const runComparison = () =>
     uid: "loadswarm-compare",
     title: "Loadswarm / Run comparison",
     description:
-      "Two runs over each other. Choose a time that shows both, and as shift the seconds from the start of the base run to that of the other.",
+      "Overlays two runs. Select a time range that covers both, and set the shift to the seconds between their starts.",
     from: "now-6h",
     variables: [
       runVariable("base", "Base"),
@@ -41,14 +41,14 @@ export const runComparison = () =>
     ],
     rows: [
       {
-        title: "Over each other",
+        title: "Overlay",
         panels: [
           line({ title: "Median", description: "Half of the requests were faster.", unit: "s" }, ...quantile(0.5)),
           line({ title: "p99", description: "99 of 100 requests were faster.", unit: "s" }, ...quantile(0.99)),
           line(
             {
               title: "Requests per second",
-              description: "Different lines: compare latencies with care.",
+              description: "If the two lines differ, compare the latencies with care.",
               unit: "reqps",
             },
             ...pair(rate("loadswarm_requests_total")),
@@ -56,7 +56,7 @@ export const runComparison = () =>
           line(
             {
               title: "Failed requests per second",
-              description: "Zero is not drawn: nothing has failed then.",
+              description: "No line is drawn for a run without failures.",
               unit: "reqps",
             },
             ...pair(rate("loadswarm_requests_total", `,outcome="fail"`)),
@@ -69,7 +69,7 @@ export const runComparison = () =>
           rows(
             {
               title: "Both runs",
-              description: "Of the whole time that is shown, a row for each run and request.",
+              description: "One row for each run and request, over the selected time range.",
               height: 12,
             },
             { name: "requests", unit: "short", expr: byRequest("") },

@@ -1,7 +1,7 @@
-// One run: did it offer what the plan wanted, and how did the target bear it?
+// Defines the run overview dashboard, which shows whether one run sent the planned load and how the target responded.
 
 import { dashboardOf, type Row, runVariable } from "./frame.ts";
-import { heat, latest, line, number, rows, stacked, W, wanted } from "./panels.ts";
+import { heat, latest, line, number, rows, stacked, W, plannedRate } from "./panels.ts";
 
 const F = `run_id="$run_id"`;
 const duration = (more = "") => `rate(loadswarm_request_duration_seconds{${F}${more}}${W})`;
@@ -9,17 +9,21 @@ const quantile = (q: number) => ({ expr: `histogram_quantile(${q}, sum(${duratio
 const total = (name: string, more = "") => `sum(max_over_time(${name}{${F}${more}}[$__range]))`;
 const FAILED = `,outcome="fail"`;
 
-const IN_SHORT: Row = {
-  title: "In short",
+const SUMMARY: Row = {
+  title: "Summary",
   panels: [
     number(
-      { title: "Requests", description: "Requests that ended so far: the summary's number, exactly.", unit: "short" },
+      {
+        title: "Requests",
+        description: "Requests that have ended so far. This matches the run summary exactly.",
+        unit: "short",
+      },
       total("loadswarm_requests_total"),
     ),
     number(
       {
         title: "Failed",
-        description: "Part of the requests that failed: no answer, or a status the plan did not expect.",
+        description: "Fraction of requests that got no response, or a status that the plan did not expect.",
         unit: "percentunit",
         decimals: 2,
         limits: [
@@ -30,14 +34,18 @@ const IN_SHORT: Row = {
       `(${total("loadswarm_requests_total", FAILED)} or vector(0)) / ${total("loadswarm_requests_total")}`,
     ),
     number(
-      { title: "p95", description: "95 of 100 requests were faster, over the time that is shown.", unit: "s" },
+      {
+        title: "p95",
+        description: "95 % of the requests in the selected time range were faster than this.",
+        unit: "s",
+      },
       `histogram_quantile(0.95, sum(rate(loadswarm_request_duration_seconds{${F}}[$__range])))`,
     ),
     number(
       {
         title: "Dropped",
         description:
-          "Part of the iterations that were due and did not start. If they are late, the generator was too slow and the run proves less than it seems.",
+          "Fraction of due iterations that did not start. If the reason is late, the generator was too slow and the target got less load than planned.",
         unit: "percentunit",
         decimals: 2,
         limits: [
@@ -63,27 +71,27 @@ const LOAD: Row = {
   panels: [
     line(
       {
-        title: "Iterations per second: wanted and offered",
+        title: "Iterations per second: planned and started",
         description:
-          "Both lines should lie on each other. Offered below wanted: look at what was dropped, and at Swarm health.",
+          "The two lines should coincide. If fewer iterations started than planned, see Dropped iterations and Swarm health.",
         unit: "reqps",
       },
-      { expr: wanted(F), legend: "wanted" },
-      { expr: `sum(rate(loadswarm_iterations_total{${F}}${W}))`, legend: "offered" },
+      { expr: plannedRate(F), legend: "planned" },
+      { expr: `sum(rate(loadswarm_iterations_total{${F}}${W}))`, legend: "started" },
     ),
     stacked(
       {
         title: "Dropped iterations",
         description:
-          "late: the generator was too slow. max_vus: the target was so slow that the plan's virtual users were used up. stopped: the run ended.",
+          "late: the generator was too slow. max_vus: the target was so slow that all virtual users were busy. stopped: the run ended.",
         unit: "reqps",
       },
       { expr: `sum by(reason) (rate(loadswarm_iterations_dropped_total{${F}}${W}))`, legend: "{{reason}}" },
     ),
     stacked(
       {
-        title: "Answers by status",
-        description: "Requests per second by class of status; none: no answer came.",
+        title: "Responses by status",
+        description: "Requests per second by status class. none means that no response arrived.",
         unit: "reqps",
       },
       { expr: `sum by(status_class) (rate(loadswarm_requests_total{${F}}${W}))`, legend: "{{status_class}}" },
@@ -91,7 +99,7 @@ const LOAD: Row = {
     line(
       {
         title: "Failed requests",
-        description: "Part of the requests that failed.",
+        description: "Fraction of the requests that failed.",
         unit: "percentunit",
         limits: [[0.01, "red"]],
       },
@@ -104,16 +112,16 @@ const LOAD: Row = {
       {
         title: "Errors",
         description:
-          "The ten most frequent reasons for which no whole answer came. generator is this swarm's own fault: ports, descriptors, memory.",
+          "The ten most frequent reasons for a missing or incomplete response. generator means that an agent ran out of ports, file descriptors or memory.",
         unit: "reqps",
       },
       { expr: `topk(10, sum by(kind) (rate(loadswarm_errors_total{${F}}${W})))`, legend: "{{kind}}" },
     ),
     line(
       {
-        title: "The generator's own verdict",
+        title: "Generator verdict",
         description:
-          "0: well. 1: strained. 2: the generator limits the test, and what you see is its speed, not the target's.",
+          "0: ok. 1: strained. 2: the generator is the bottleneck, so the results show its speed, not the target's.",
         unit: "short",
         max: 2,
         limits: [
@@ -126,7 +134,8 @@ const LOAD: Row = {
     line(
       {
         title: "Load threads busy",
-        description: "Part of the last second, of the ten busiest agents. Near 1: more agents or workers are needed.",
+        description:
+          "Utilisation in the last second for the ten busiest agents. Values near 1 call for more agents or workers.",
         unit: "percentunit",
         max: 1,
         limits: [[0.9, "red"]],
@@ -140,7 +149,7 @@ const LOAD: Row = {
       {
         title: "Connections",
         description:
-          "Open ones, requests that wait on them, and new ones per second. As many new ones as requests: the target closes each after one answer.",
+          "Open connections, requests in flight, and new connections per second. One new connection per request means that the target closes each after one response.",
         unit: "short",
       },
       { expr: `sum(${latest("loadswarm_connections_open")})`, legend: "open" },
@@ -149,9 +158,9 @@ const LOAD: Row = {
     ),
     line(
       {
-        title: "Under way",
+        title: "Iterations in flight",
         description:
-          "Iterations that have started and not ended. A rising line means that the target answers slower than it is asked.",
+          "Iterations that have started and not ended. A rising line means that the target is falling behind.",
         unit: "short",
       },
       { expr: `sum by(scenario) (${latest(`loadswarm_iterations_in_flight{${F}}`)})`, legend: "{{scenario}}" },
@@ -164,30 +173,31 @@ const LATENCY: Row = {
   panels: [
     line(
       {
-        title: "Duration of requests",
+        title: "Request duration",
         description:
-          "From the actual start to the last byte; of all agents' histograms together, never an average of percentiles.",
+          "Time from the actual start to the last byte. Percentiles come from the merged histograms of all agents and are never averaged.",
         unit: "s",
       },
       ...[0.5, 0.95, 0.99, 0.999].map(quantile),
     ),
     heat(
       {
-        title: "Duration of requests, all of them",
-        description: "Darker: more requests took so long. Two bands: two kinds of answers, like cached and not.",
+        title: "Request duration heatmap",
+        description:
+          "Darker cells hold more requests. Two bands indicate two kinds of response, such as cached and uncached.",
         unit: "s",
       },
       `sum(${duration()})`,
     ),
     line(
-      { title: "Duration by scenario (p95)", description: "Which part of the plan is slow.", unit: "s" },
+      { title: "Duration by scenario (p95)", description: "Shows which part of the plan is slow.", unit: "s" },
       { expr: `histogram_quantile(0.95, sum by(scenario) (${duration()}))`, legend: "{{scenario}}" },
     ),
     line(
       {
-        title: "Where the time goes (p95 of each part)",
+        title: "Duration by phase (p95)",
         description:
-          "waiting: the target's own time. blocked, connecting, tls_handshaking: before anything is sent, 0 on a connection that is kept. sending, receiving: the network.",
+          "waiting: the target's processing time. blocked, connecting, tls_handshaking: connection setup, 0 on a reused connection. sending, receiving: the network.",
         unit: "s",
       },
       {
@@ -199,7 +209,7 @@ const LATENCY: Row = {
       {
         title: "Late starts (p99)",
         description:
-          "From the intended start of an iteration to its actual one. Above 2 ms the generator is strained; what is 50 ms late is dropped.",
+          "Delay from the intended to the actual start of an iteration. Above 2 ms the generator is strained, and iterations over 50 ms late are dropped.",
         unit: "s",
         limits: [
           [0.002, "orange"],
@@ -211,7 +221,7 @@ const LATENCY: Row = {
     line(
       {
         title: "Slower than half a second",
-        description: "Part of the requests: the complement of a service level of 500 ms.",
+        description: "Fraction of requests that miss a service level of 500 ms.",
         unit: "percentunit",
         limits: [[0.01, "red"]],
       },
@@ -225,7 +235,7 @@ const LATENCY: Row = {
     line(
       {
         title: "Thresholds",
-        description: "1 while a threshold of the plan holds, 0 when it fails.",
+        description: "1 while a threshold of the plan passes, and 0 while it fails.",
         unit: "short",
         max: 1,
       },
@@ -236,7 +246,10 @@ const LATENCY: Row = {
 
 const counted = (more: string) =>
   `sum by(scenario, request) (max_over_time(loadswarm_requests_total{${F}${more}}[$__range]))`;
-/** By the agent that tells it for all, or by those that have in turn. */
+/**
+ * In large swarms one agent reports the counts for all. That agent can change during a run, so the query takes the
+ * maximum.
+ */
 const countedForAll = (more: string) =>
   `sum by(request) (max by(request, outcome) (max_over_time(loadswarm_swarm_requests_total{${F}${more}}[$__range])))`;
 
@@ -247,7 +260,7 @@ const BY_REQUEST: Row = {
       {
         title: "Requests",
         description:
-          "Of the whole time that is shown. In swarms of more than 500 agents one of them tells requests by name, since the start of the run.",
+          "Covers the selected time range. In swarms of more than 500 agents, one agent reports the figures per request, and they cover the whole run.",
       },
       {
         name: "requests",
@@ -266,7 +279,7 @@ const BY_REQUEST: Row = {
       })),
     ),
     rows(
-      { title: "Checks", description: "How often each check of the plan held and failed." },
+      { title: "Checks", description: "How often each check of the plan passed and failed." },
       {
         name: "passed",
         unit: "short",
@@ -285,8 +298,8 @@ export const runOverview = () =>
   dashboardOf({
     uid: "loadswarm-run",
     title: "Loadswarm / Run overview",
-    description: "One run: what the plan wanted, what was offered, and how the target answered.",
+    description: "One run: the planned load, the load that was sent, and how the target responded.",
     from: "now-15m",
     variables: [runVariable("run_id", "Run")],
-    rows: [IN_SHORT, LOAD, LATENCY, BY_REQUEST],
+    rows: [SUMMARY, LOAD, LATENCY, BY_REQUEST],
   });

@@ -1,22 +1,23 @@
-// The swarm itself: is it one, does everybody carry their share, and is the generator the bottleneck?
+// Defines the swarm health dashboard, which shows whether the agents agree on membership, whether each sends its share,
+// and whether the generator is the bottleneck.
 
 import { dashboardOf, type Row } from "./frame.ts";
 import { latest, line, number, rows, stacked, W } from "./panels.ts";
 
 const rateBy = (label: string) => `sum by(${label}) (rate(loadswarm_requests_total${W}))`;
 
-const ONE_SWARM: Row = {
-  title: "One swarm",
+const MEMBERSHIP: Row = {
+  title: "Membership",
   panels: [
     number(
-      { title: "Agents", description: "Agents that pushed something in the last 15 seconds.", unit: "short" },
+      { title: "Agents", description: "Agents that pushed metrics in the last 15 seconds.", unit: "short" },
       `count(${latest("loadswarm_agent_info")})`,
     ),
     number(
       {
         title: "Views",
         description:
-          "1: all agents agree who is in the swarm. More for longer than some seconds: the network is split.",
+          "1 means that all agents agree on the members. A higher value for more than a few seconds indicates a network partition.",
         unit: "short",
         limits: [[2, "red"]],
       },
@@ -24,9 +25,9 @@ const ONE_SWARM: Row = {
     ),
     number(
       {
-        title: "Shares together",
+        title: "Sum of shares",
         description:
-          "1: the swarm offers the plan's rate. Below: shares are moving, or part of the swarm is quiet because it sees no majority.",
+          "At 100 % the swarm sends the planned rate. Less means that shares are moving, or that some agents have paused because they cannot reach a majority.",
         unit: "percentunit",
         decimals: 1,
       },
@@ -36,7 +37,7 @@ const ONE_SWARM: Row = {
       {
         title: "Unmet rate",
         description:
-          "Iterations per second that agents could not send in time. Above 0 for long: the swarm needs more agents.",
+          "Iterations per second that agents could not start in time. If this stays above 0, the swarm needs more agents.",
         unit: "reqps",
         limits: [[1, "red"]],
       },
@@ -45,7 +46,7 @@ const ONE_SWARM: Row = {
     number(
       {
         title: "Clock offset",
-        description: "The largest correction of an agent's clock to the swarm's time.",
+        description: "The largest difference between an agent's clock and swarm time.",
         unit: "s",
       },
       `max(abs(${latest("loadswarm_clock_offset_seconds")}))`,
@@ -53,7 +54,7 @@ const ONE_SWARM: Row = {
     number(
       {
         title: "Push lag",
-        description: "Age of the oldest agent's latest sample: how old what you see may be.",
+        description: "Age of the newest sample from the agent that lags most. The dashboards may be this far behind.",
         unit: "s",
         limits: [[15, "red"]],
       },
@@ -62,7 +63,7 @@ const ONE_SWARM: Row = {
     line(
       {
         title: "Members as agents see them",
-        description: "Both lines lie on each other while the agents agree.",
+        description: "The two lines coincide while the agents agree.",
         unit: "short",
       },
       { expr: `min(sum by(instance) (${latest("loadswarm_swarm_members")}))`, legend: "fewest" },
@@ -70,8 +71,8 @@ const ONE_SWARM: Row = {
     ),
     line(
       {
-        title: "What happened",
-        description: "Events per ten seconds, by the agent that heard of most of them.",
+        title: "Swarm events",
+        description: "Events per ten seconds, as counted by the agent that saw the most.",
         unit: "short",
       },
       { expr: `max by(event) (increase(loadswarm_swarm_events_total[10s]))`, legend: "{{event}}" },
@@ -80,36 +81,36 @@ const ONE_SWARM: Row = {
     line(
       {
         title: "Links",
-        description: "Links to other agents; each agent holds about ten, fewer in a small swarm.",
+        description: "Links to other agents. Each agent has about ten, or fewer in a small swarm.",
         unit: "short",
       },
       { expr: `min(${latest("loadswarm_links")})`, legend: "fewest" },
       { expr: `max(${latest("loadswarm_links")})`, legend: "most" },
-      { expr: `min(${latest(`loadswarm_gossip_peers{kind="mesh"}`)})`, legend: "for gossip, fewest" },
+      { expr: `min(${latest(`loadswarm_gossip_peers{kind="mesh"}`)})`, legend: "gossip mesh, fewest" },
     ),
     line(
       {
-        title: "What agents say to each other",
-        description: "Bytes per second, before encryption: frames to neighbours, and runs by gossip.",
+        title: "Traffic between agents",
+        description: "Bytes per second before encryption: frames to neighbours, and run records by gossip.",
         unit: "Bps",
       },
       { expr: `sum by(topic, direction) (rate(loadswarm_gossip_bytes_total${W}))`, legend: "{{topic}} {{direction}}" },
     ),
     line(
       {
-        title: "News of runs",
+        title: "Run gossip",
         description:
-          "Gossip messages per second: those that were new, and those that came again by another way, which is what makes gossip safe.",
+          "Gossip messages per second. Duplicates arrive over redundant paths, which is what makes gossip reliable.",
         unit: "mps",
       },
       { expr: `sum(rate(loadswarm_gossip_messages_total{topic="runs",direction="in"}${W}))`, legend: "new" },
-      { expr: `sum(rate(loadswarm_gossip_duplicates_total${W}))`, legend: "again" },
+      { expr: `sum(rate(loadswarm_gossip_duplicates_total${W}))`, legend: "duplicate" },
     ),
     line(
       {
-        title: "How long news of runs took (p99)",
+        title: "Run gossip delivery time (p99)",
         description:
-          "From the publishing of a run until an agent heard of it, over the last five minutes; nothing is drawn where no run was published.",
+          "Time from the publication of a run until an agent received it, over the last five minutes. The graph is empty if no run was published.",
         unit: "s",
         limits: [[1, "red"]],
       },
@@ -117,9 +118,9 @@ const ONE_SWARM: Row = {
     ),
     line(
       {
-        title: "Different words on one run",
+        title: "Versions of a run in use",
         description:
-          "1: all agents have heard the latest word on each run. More for longer than a second or two: a start or a stop has not reached everybody.",
+          "1 means that all agents have the latest update to each run. A higher value for more than a second or two means that a start or stop has not reached every agent.",
         unit: "short",
         limits: [[2, "orange"]],
       },
@@ -132,7 +133,7 @@ const ONE_SWARM: Row = {
       {
         title: "Refused and dropped in the mesh",
         description:
-          "Frames, records and connections that came to nothing. A few when members come and go; many: an agent too slow, or somebody who does not belong.",
+          "Discarded frames, records and connections. A few are normal when members join or leave. Many indicate an overloaded agent or an unauthorised peer.",
         unit: "short",
       },
       ...[
@@ -157,9 +158,8 @@ const SHARES: Row = {
   panels: [
     line(
       {
-        title: "Furthest from their share",
-        description:
-          "The ten agents whose iterations per second are furthest from what the plan asks of them; 0 is perfect.",
+        title: "Deviation from share",
+        description: "The ten agents whose iteration rate deviates most from their share of the plan. 0 is ideal.",
         unit: "percentunit",
         limits: [[0.05, "orange"]],
       },
@@ -171,7 +171,7 @@ const SHARES: Row = {
     line(
       {
         title: "Unmet rate by agent",
-        description: "Which agents cannot send what is due; their shares move to the others.",
+        description: "Agents that cannot start their iterations in time. Their shares move to other agents.",
         unit: "reqps",
       },
       { expr: `topk(10, ${latest("loadswarm_unmet_rate")})`, legend: "{{instance}}" },
@@ -181,7 +181,7 @@ const SHARES: Row = {
       { expr: rateBy("zone"), legend: "{{zone}}" },
     ),
     line(
-      { title: "Requests by machine", description: "The ten machines that send most.", unit: "reqps" },
+      { title: "Requests by machine", description: "The ten machines that send the most requests.", unit: "reqps" },
       { expr: `topk(10, ${rateBy("node")})`, legend: "{{node}}" },
     ),
   ],
@@ -191,14 +191,14 @@ const GENERATOR: Row = {
   title: "The generator",
   panels: [
     line(
-      { title: "CPU", description: "Cores in use, of the ten busiest agents.", unit: "short" },
+      { title: "CPU", description: "Cores in use by each of the ten busiest agents.", unit: "short" },
       { expr: `topk(10, rate(process_cpu_seconds_total{job="loadswarm"}${W}))`, legend: "{{instance}}" },
     ),
     line(
       {
-        title: "CPU denied",
+        title: "CPU throttling",
         description:
-          "Time for which a container had used up its CPU limit. Anything above 0 makes starts late: raise the limit. Nothing is drawn where there is none.",
+          "Fraction of time for which a container was throttled. Any value above 0 delays starts, so raise the CPU limit. The graph is empty without a limit.",
         unit: "percentunit",
         limits: [[0.01, "red"]],
       },
@@ -207,7 +207,7 @@ const GENERATOR: Row = {
     line(
       {
         title: "Main thread busy",
-        description: "Results, links and metrics; the load has threads of its own.",
+        description: "The main thread handles results, links and metrics. Load runs on separate threads.",
         unit: "percentunit",
         max: 1,
         limits: [[0.8, "red"]],
@@ -216,8 +216,9 @@ const GENERATOR: Row = {
     ),
     line(
       {
-        title: "Main thread late (p99)",
-        description: "How late its timers fire. Beyond a second others think the agent is gone.",
+        title: "Event loop delay (p99)",
+        description:
+          "Delay of timers on the main thread. Above one second, other agents suspect that this agent has crashed.",
         unit: "s",
         limits: [[1, "red"]],
       },
@@ -234,36 +235,36 @@ const GENERATOR: Row = {
 };
 
 const PUSH: Row = {
-  title: "The push of metrics",
+  title: "Remote write",
   panels: [
     line(
       {
         title: "Samples",
-        description: "What became of samples. rejected and expired ones are missing on these dashboards.",
+        description: "Samples by result. Rejected and expired samples are missing from these dashboards.",
         unit: "wps",
       },
       { expr: `sum by(result) (rate(loadswarm_remote_write_samples_total${W}))`, legend: "{{result}}" },
     ),
     line(
       {
-        title: "Answers of the receiver",
-        description: "Pushes per second by HTTP status; none: no answer.",
+        title: "Receiver responses",
+        description: "Pushes per second by HTTP status. none means that no response arrived.",
         unit: "reqps",
       },
       { expr: `sum by(code) (rate(loadswarm_remote_write_requests_total${W}))`, legend: "{{code}}" },
     ),
     line(
       {
-        title: "What waits, and what has no room",
+        title: "Queued samples and series over the limit",
         description:
-          "Samples are kept for twelve minutes while the receiver is away. Series beyond 1,000 of an agent are counted together as __other__.",
+          "Samples are queued for twelve minutes while the receiver is down. An agent's series beyond 1,000 are counted together as __other__.",
         unit: "short",
       },
-      { expr: `sum(${latest("loadswarm_remote_write_queue_samples")})`, legend: "samples that wait" },
-      { expr: `sum(${latest("loadswarm_remote_write_series_refused")})`, legend: "series without room" },
+      { expr: `sum(${latest("loadswarm_remote_write_queue_samples")})`, legend: "queued samples" },
+      { expr: `sum(${latest("loadswarm_remote_write_series_refused")})`, legend: "series over the limit" },
     ),
     rows(
-      { title: "Agents", description: "Who is there, with which version.", width: 12 },
+      { title: "Agents", description: "The running agents and their versions.", width: 12 },
       { name: "up", unit: "short", expr: `max by(instance, node, zone, version) (${latest("loadswarm_agent_info")})` },
     ),
   ],
@@ -273,8 +274,9 @@ export const swarmHealth = () =>
   dashboardOf({
     uid: "loadswarm-swarm",
     title: "Loadswarm / Swarm health",
-    description: "The agents and how they hang together: if these are well, the numbers of a run are the target's.",
+    description:
+      "The health of the agents and their links. If all is well here, a run's results reflect the target and not the generator.",
     from: "now-15m",
     variables: [],
-    rows: [ONE_SWARM, SHARES, GENERATOR, PUSH],
+    rows: [MEMBERSHIP, SHARES, GENERATOR, PUSH],
   });

@@ -1,4 +1,4 @@
-// The dashboards as Grafana would read them: current, well formed, and asking only for what agents push.
+// Tests that the dashboards' JSON is up to date and well formed, and that it queries only metrics that agents push.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import { DASHBOARDS, fileOf, textOf } from "../../dashboards/main.ts";
 import { COMMON_LABELS, METERS, type Meter } from "../../node/metrics/catalogue/meters.ts";
 import { annotationsOf, panelsOf, parse, queriesOf, resolve } from "./queries.ts";
 
-/** As far as the grammar minds. */
+/** These values of the dashboard variables only need to make the queries syntactically valid. */
 const VARIABLES = {
   run_id: "r",
   base: "b",
@@ -22,7 +22,7 @@ const VARIABLES = {
 const METER = new Map<string, Meter>(METERS.map((meter) => [meter.name, meter]));
 const dashboards = Object.entries(DASHBOARDS).map(([name, build]) => [name, build()] as const);
 
-it("the reader of queries sees what is wrong with one", () => {
+it("the query parser reports syntax errors and extracts selectors", () => {
   assert.notDeepEqual(parse(`sum(a{b="1"`).errors, []);
   assert.deepEqual(parse(`sum by(x, y) (rate(a{b="1"}[5m])) / last_over_time(c[15s])`), {
     errors: [],
@@ -44,7 +44,7 @@ for (const [name, dashboard] of dashboards) {
       assert.equal(readFileSync(fileOf(name), "utf8"), textOf(dashboard));
     });
 
-    it("every query is PromQL, with every variable known", () => {
+    it("every query is valid PromQL and uses only known variables", () => {
       for (const { panel, expr } of queries) {
         const resolved = resolve(expr, VARIABLES);
         assert.doesNotMatch(resolved, /\$/, panel);
@@ -52,7 +52,7 @@ for (const [name, dashboard] of dashboards) {
       }
     });
 
-    it("every query names metrics of the catalogue and labels they have", () => {
+    it("every query uses only metrics and labels from the catalogue", () => {
       for (const { panel, expr } of queries) {
         const { selectors, grouping } = parse(resolve(expr, VARIABLES));
         const meters = selectors.map(({ metric }) => METER.get(metric));
@@ -67,14 +67,14 @@ for (const [name, dashboard] of dashboards) {
       }
     });
 
-    it("every gauge is asked for as it was in the last 15 seconds: that of an agent that crashed is not drawn for longer", () => {
+    it("every gauge is queried over 15 seconds, so that a crashed agent disappears after that time", () => {
       for (const { panel, expr } of queriesOf(dashboard)) {
         for (const { metric, window } of parse(resolve(expr, VARIABLES)).selectors)
           if (METER.get(metric)!.type === "gauge") assert.equal(window, "15s", `${panel}: ${metric}`);
       }
     });
 
-    it("what belongs to a run is asked for of one, but where the swarm is the subject", () => {
+    it("run metrics are filtered by run_id, except on the swarm health dashboard", () => {
       if (name === "swarm-health") return;
       for (const { panel, expr } of queries) {
         for (const { metric, labels } of parse(resolve(expr, VARIABLES)).selectors) {
@@ -83,7 +83,7 @@ for (const [name, dashboard] of dashboards) {
       }
     });
 
-    it("every panel says what it is: title, description, unit, legend; and takes the data source that is chosen", () => {
+    it("every panel has a title, description, unit and legend, and uses the selected data source", () => {
       for (const { title, description = "", fieldConfig, datasource, targets = [], interval, type } of drawn) {
         assert.ok(title.length > 1 && description.length > 20, title);
         assert.notEqual(fieldConfig?.defaults.unit ?? "", "", title);
@@ -97,7 +97,7 @@ for (const [name, dashboard] of dashboards) {
       }
     });
 
-    it("no two panels have one id or lie on each other", () => {
+    it("no two panels share an id or overlap", () => {
       assert.equal(new Set(panels.map(({ id }) => id)).size, panels.length);
       const cells = new Set<string>();
       for (const {
@@ -107,7 +107,7 @@ for (const [name, dashboard] of dashboards) {
         assert.ok(x >= 0 && x + w <= 24, title);
         for (let column = x; column < x + w; column++) {
           for (let row = y; row < y + h; row++) {
-            assert.ok(!cells.has(`${column},${row}`), `${title} lies on another panel`);
+            assert.ok(!cells.has(`${column},${row}`), `${title} overlaps another panel`);
             cells.add(`${column},${row}`);
           }
         }
@@ -127,6 +127,6 @@ it("every dashboard becomes a ConfigMap that Grafana finds", () => {
   );
 });
 
-it("every dashboard has an address of its own", () => {
+it("every dashboard has a unique uid", () => {
   assert.equal(new Set(dashboards.map(([, { uid }]) => uid)).size, dashboards.length);
 });

@@ -1,4 +1,4 @@
-// What the dashboard of long runs says of a run whose every second is known.
+// Evaluates a query of the endurance dashboard with promtool against synthetic runs.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -16,15 +16,15 @@ const folder = mkdtempSync(join(tmpdir(), "loadswarm-endurance-"));
 after(() => rmSync(folder, { recursive: true }));
 
 const VARIABLES = { run_id: "r", step: "1m", window: "1h", __range: "20m" };
-/** How often an agent pushes. */
+/** The interval between an agent's pushes, in seconds. */
 const PUSH_S = 5;
 const RATE = 100;
 
-/** A run from one second to another, of which so many iterations were not offered at 400 s. */
+/** Returns the series of a run from `fromS` to `toS` that misses `missed` iterations at 400 s. */
 function series(fromS: number, toS: number, missed: number): object[] {
   const values = (valueAt: (atS: number) => number | null) => {
     const texts = Array.from({ length: 1200 / PUSH_S }, (_, i) => valueAt(i * PUSH_S));
-    // A series that has ended says so once.
+    // A series that has ended gets a single stale marker.
     return texts.map((value, i) => value ?? (i > 0 && texts[i - 1] !== null ? "stale" : "_")).join(" ");
   };
   const offered = (atS: number) => RATE * (Math.min(atS, toS) - fromS) - (atS >= 400 ? missed : 0);
@@ -38,13 +38,13 @@ function series(fromS: number, toS: number, missed: number): object[] {
   ];
 }
 
-describe("short steps", { skip }, () => {
-  const { expr } = queriesOf(endurance()).find(({ panel }) => panel === "Short steps")!;
+describe("the count of steps below the planned rate", { skip }, () => {
+  const { expr } = queriesOf(endurance()).find(({ panel }) => panel === "Steps below the planned rate")!;
   for (const [name, fromS, toS, missed, expected] of [
-    ["none in a run that offered everything, though it began and ended within steps", 85, 700, 0, 0],
-    ["nor where it ended just before one did", 85, 715, 0, 0],
-    ["nor just after", 85, 725, 0, 0],
-    ["one where a second was missed", 85, 700, 2 * RATE, 1],
+    ["is 0 for a run that missed nothing but started and ended mid-step", 85, 700, 0, 0],
+    ["is 0 for a run that ended just before the end of a step", 85, 715, 0, 0],
+    ["is 0 for a run that ended just after the end of a step", 85, 725, 0, 0],
+    ["is 1 for a run that missed two seconds of iterations", 85, 700, 2 * RATE, 1],
   ] as const) {
     it(name, () => {
       const file = join(folder, "test.yaml");

@@ -1,17 +1,17 @@
-// The pictures of the dashboards: what draws them reads values, stacks and marks right, and those that are committed are small.
+// Tests the formatting, stacking and annotation code of the dashboard previews, and the size of the committed pictures.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { DASHBOARDS } from "../../dashboards/main.ts";
-import { beginnings } from "./preview/answers.ts";
 // @ts-expect-error It runs in a page and has no types.
 import { stack, text } from "./preview/format.mjs";
 import { pageOf } from "./preview/page.ts";
+import { beginnings } from "./preview/query-dashboard.ts";
 
 const MAX_BYTES = 250_000;
 
-describe("a value as text", () => {
+describe("formatting a value", () => {
   for (const [unit, value, expected] of [
     ["s", 0.0123, "12.3 ms"],
     ["s", 0, "0 s"],
@@ -32,10 +32,11 @@ describe("a value as text", () => {
     it(`${value} ${unit} is ${expected}`, () => assert.equal(text(unit, value), expected));
   }
 
-  it("has as many decimals as the panel says", () => assert.equal(text("percentunit", 0.123456, 1), "12.3 %"));
+  it("uses the number of decimals that the panel specifies", () =>
+    assert.equal(text("percentunit", 0.123456, 1), "12.3 %"));
 });
 
-it("what is stacked stands on what is below it; nothing stands on nothing", () => {
+it("stacked lines add the lines below them, and gaps stay gaps", () => {
   assert.deepEqual(
     stack([
       [1, 2, null],
@@ -50,13 +51,13 @@ it("what is stacked stands on what is below it; nothing stands on nothing", () =
   );
 });
 
-it("marks that follow each other are one", () => {
+it("consecutive annotation points become one mark", () => {
   const series = (...times: number[]) => ({ metric: {}, values: times.map((time) => [time, "1"] as const) });
   assert.deepEqual(beginnings([series(5, 10, 15, 40), series(10, 60)]), [5, 10, 40, 60]);
   assert.deepEqual(beginnings([]), []);
 });
 
-it("a page cannot be left by what somebody is called", () => {
+it("a name cannot break out of the page's script element", () => {
   const page = pageOf({
     title: "</script><script>alert(1)",
     description: "",
@@ -69,7 +70,7 @@ it("a page cannot be left by what somebody is called", () => {
 });
 
 for (const name of Object.keys(DASHBOARDS)) {
-  it(`the picture of ${name} is committed, and light`, () => {
+  it(`the picture of ${name} is committed and small`, () => {
     const bytes = readFileSync(new URL(`../../docs/img/${name}.png`, import.meta.url));
     assert.equal(bytes.subarray(1, 4).toString("latin1"), "PNG");
     assert.ok(bytes.length > 10_000 && bytes.length < MAX_BYTES, `${bytes.length} bytes`);

@@ -1,4 +1,4 @@
-// What a dashboard asks Prometheus, and the same with its variables filled in as Grafana does.
+// Extracts a dashboard's queries, substitutes its variables as Grafana does, and parses the PromQL.
 
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import { parser } from "@prometheus-io/lezer-promql";
@@ -9,7 +9,7 @@ export interface PanelQuery {
   readonly expr: string;
 }
 
-/** As much of a panel as the tests look at. */
+/** Describes the fields of a panel that the tests inspect. */
 export interface PanelJson {
   readonly id: number;
   readonly type: string;
@@ -35,7 +35,7 @@ export function queriesOf(dashboard: Dashboard): PanelQuery[] {
   );
 }
 
-/** Marks on graphs are empty where nothing happened. */
+/** Returns the annotation queries. Unlike panel queries, they return nothing if no event happened. */
 export function annotationsOf(dashboard: Dashboard): PanelQuery[] {
   return (dashboard.annotations.list ?? []).flatMap(({ name, expr }) =>
     expr === undefined ? [] : [{ panel: name, type: "annotation", expr }],
@@ -49,16 +49,16 @@ export function resolve(expr: string, variables: Readonly<Record<string, string>
 export interface Selector {
   readonly metric: string;
   readonly labels: readonly string[];
-  /** Of which time values are taken, like "15s"; "" = the latest one. */
+  /** The range of the selector, such as "15s", or "" for an instant selector. */
   readonly window: string;
 }
 
 export interface Parsed {
-  /** Positions at which the grammar was lost. */
+  /** The positions of syntax errors in the query. */
   readonly errors: readonly number[];
-  /** Vector selectors with the labels they match by. */
+  /** The vector selectors of the query, with the labels that they match on. */
   readonly selectors: readonly Selector[];
-  /** Labels of by(…). */
+  /** The labels that the query's by(…) clauses name. */
   readonly grouping: readonly string[];
 }
 

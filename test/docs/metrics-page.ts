@@ -1,4 +1,4 @@
-// docs/metrics.md, made of the catalogue.
+// Generates docs/metrics.md from the metric catalogue.
 
 import {
   COMMON_LABELS,
@@ -10,41 +10,76 @@ import {
 
 export const FILE = "docs/metrics.md";
 
+const COMMON_LABEL_LIST = COMMON_LABELS.map((name) => `\`${name}\``).join(", ");
+
 const INTRODUCTION = `# Metrics
 
-Made of \`node/metrics/catalogue/meters.ts\` by \`npm run docs\`; a test keeps both the same.
+This page is generated from \`node/metrics/catalogue/meters.ts\` by \`npm run docs\`.
 
-Every agent pushes these by Prometheus remote write where \`--remote-write-url\` says, and serves them on \`/metrics\`
-(OpenMetrics). Pushed series also have the labels ${COMMON_LABELS.map((name) => `\`${name}\``).join(", ")}; a scraper adds its own.
+Every agent exports the same metrics in up to three ways. Four Grafana [dashboards](dashboards.md) display them.
 
-- **Whole-run totals are exact**: \`run_id\` is a label and every counter of a run starts at 0, so
-  \`sum(max_over_time(loadswarm_requests_total{run_id="…"}[1h]))\` is the summary's number, without \`increase()\`. Only
-  where an agent restarts under its old name, like a container in its pod, does the smaller part of its counts go missing.
-- **Histograms** are native ones of at most 160 buckets, cut from the same sketches as the summary: read them with
-  \`histogram_quantile(0.99, sum(rate(loadswarm_request_duration_seconds[1m])))\`. With \`--remote-write-histograms classic\`, where the
-  receiver says that native ones are switched off, and on \`/metrics\`, they are classic ones, by scenario.
-- **Gauges** are best read as \`last_over_time(x[15s])\`: an agent that crashed is gone after 15 seconds, not after five minutes.
-  One that leaves ends its series itself.
-- **Push or scrape**, not both into one Prometheus: sums would count everything twice. The dashboards are made for the push, whose
-  \`job\` is \`loadswarm\`. \`instance\` is the agent's \`--name\`: two agents of one name would spoil each other's series.
-- **Series**: about 250 an agent for a plan of 20 requests, never more than 1,000: names beyond that are counted together as
-  \`__other__\`. Above 500 agents the names of requests and checks are left out (\`--metrics-detail\`).
-- **OpenTelemetry**: \`--otlp-url http://collector:4318\` exports the same by OTLP over HTTP with the official exporter: histograms as
-  exponential ones of at most 160 buckets, counts cumulative from the start of the run. What a collector does not take is in the
-  next export; gauges of an agent that is gone end as the collector sees fit. Prometheus 3 (tried: 3.9.1, whose
-  \`--otlp-url\` is \`http://prometheus:9090/api/v1/otlp/v1/metrics\`) stores all of it under the names below. Headers, certificates and compression are set by
-  \`OTEL_EXPORTER_OTLP_HEADERS\` and its like.
-- **Cost**: a push of 250 series, 50 of them native histograms, takes less than 2 ms of CPU, 0.04 % of a core every five seconds, with
-  HTTP 0.08 %, and with adding up what four load threads have counted less than 0.2 %. 200 agents (50,000 series) took 22 % of a core and 404 MB of a Prometheus 2.42 (\`npm run bench -- figures\`,
-  \`npm run bench -- receiver\`).
-- A receiver that is away for ten minutes leaves no gap: what it missed is kept (\`--remote-write-max-age\`, 12 minutes) and sent when
-  it is back.
+| export | enabled by | histograms |
+|---|---|---|
+| Prometheus remote write | \`--remote-write-url\` | native, at most 160 buckets |
+| \`/metrics\` (OpenMetrics) | always on | classic, per scenario |
+| OTLP over HTTP | \`--otlp-url\` | exponential, at most 160 buckets |
+
+## Remote write
+
+\`\`\`sh
+npm run -s loadswarm -- agent --remote-write-url http://127.0.0.1:9090/api/v1/write
+\`\`\`
+
+- **Labels.** Pushed series also have the labels ${COMMON_LABEL_LIST}. \`job\` is \`loadswarm\`, and
+  \`instance\` is the agent's \`--name\`. Names must be unique, or two agents write to the same series.
+- **Either push or scrape.** If one Prometheus does both, sums count everything twice. The dashboards expect the push.
+- **Classic histograms**, one per scenario, are pushed with \`--remote-write-histograms classic\`, or if the receiver
+  reports that native histograms are disabled.
+- **Outages.** An agent queues its pushes for 12 minutes (\`--remote-write-max-age\`) and sends them when the receiver is
+  back, so an outage of ten minutes leaves no gap.
+
+## OpenTelemetry
+
+\`--otlp-url http://collector:4318\` exports through the official OpenTelemetry exporter. Set headers, certificates and
+compression with \`OTEL_EXPORTER_OTLP_HEADERS\` and the related variables.
+
+Counts are cumulative from the start of the run, so the next export makes up for a failed one. The collector decides
+when the gauges of a departed agent expire. Prometheus 3 (tested with 3.9.1) accepts the export at
+\`http://prometheus:9090/api/v1/otlp/v1/metrics\` and stores it under the names below.
+
+## Queries
+
+| to get | query |
+|---|---|
+| a run's total | \`sum(max_over_time(loadswarm_requests_total{run_id="…"}[1h]))\` |
+| a percentile over all agents | \`histogram_quantile(0.99, sum(rate(loadswarm_request_duration_seconds[1m])))\` |
+| the current value of a gauge | \`last_over_time(loadswarm_swarm_share_ratio[15s])\` |
+
+- **Totals match the summary exactly**, without \`increase()\`, because \`run_id\` is a label and a run's counters start
+  at 0. The exception is an agent that restarts under the same name, such as a container in its pod: the smaller of its
+  counts before and after the restart is missing.
+- **Histograms** come from the same sketches as the summary, and can be summed over agents.
+- **Gauges** of a crashed agent disappear after 15 seconds with the query above, instead of five minutes. An agent that
+  leaves gracefully marks its series as stale.
+
+## Series and cost
+
+An agent has about 250 series for a plan with 20 requests, and never more than 1,000. Names beyond that limit are
+counted together as \`__other__\`. Above 500 agents, request and check names are omitted (\`--metrics-detail\`).
+
+| measurement | result | command |
+|---|---|---|
+| one push of 250 series, 50 of them native histograms | under 2 ms of CPU | \`npm run bench -- figures\` |
+| one such push every 5 s | 0.04 % of a core | same |
+| including HTTP | 0.08 % of a core | same |
+| including merging the results of four load threads | under 0.2 % of a core | same |
+| Prometheus 2.42 with 200 agents (50,000 series) | 22 % of a core, 404 MB | \`npm run bench -- receiver\` |
 `;
 
 const GROUPS: readonly (readonly [string, Readonly<Record<string, Meter>>])[] = [
-  ["Of a run", RUN_METERS],
-  ["Of the swarm, as the agent sees it", SWARM_METERS],
-  ["Of the process and the push", HEALTH_METERS],
+  ["Run metrics", RUN_METERS],
+  ["Swarm metrics, as each agent sees them", SWARM_METERS],
+  ["Process and export metrics", HEALTH_METERS],
 ];
 
 export function render(): string {
@@ -52,7 +87,7 @@ export function render(): string {
     const rows = Object.values(meters).map(({ name, type, unit, labels, help }) => {
       return `| \`${name}\` | ${type} | ${unit} | ${labels.map((label) => `\`${label}\``).join(" ")} | ${help} |`;
     });
-    return `\n## ${title}\n\n| name | type | unit | labels | what |\n|---|---|---|---|---|\n${rows.join("\n")}\n`;
+    return `\n## ${title}\n\n| name | type | unit | labels | description |\n|---|---|---|---|---|\n${rows.join("\n")}\n`;
   });
   return INTRODUCTION + tables.join("");
 }

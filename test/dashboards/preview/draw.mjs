@@ -1,8 +1,8 @@
-// Draws an answered dashboard: a grid of panels as Grafana lays them out, graphs by uPlot. Runs in the page.
+// Draws a dashboard's query results in the browser, with Grafana's grid layout and with graphs by uPlot.
 
 import { stack, text } from "./format.mjs";
 
-const { uPlot, ANSWERED } = globalThis;
+const { uPlot, DASHBOARD } = globalThis;
 const COLUMN_PX = 58;
 const ROW_PX = 33;
 const GAP_PX = 6;
@@ -19,7 +19,7 @@ const PALETTE = [
   "#6d7278",
   "#1f60c4",
 ];
-/** Grafana's names of colours. */
+/** Maps Grafana's colour names to RGB values. */
 const COLOURS = {
   green: "#37872d",
   orange: "#fa6400",
@@ -30,7 +30,7 @@ const COLOURS = {
   "dark-red": "#a3000f",
   "semi-dark-blue": "#6b90c9",
 };
-/** A letter for each kind of mark, so that they can be told apart without colours. */
+/** Each kind of annotation has a letter, so that the marks can be distinguished without colour. */
 const LETTERS = {
   Published: "P",
   "Started and ended": "R",
@@ -59,7 +59,7 @@ function element(parent, tag, className, content = "") {
 }
 
 function header() {
-  const { title, description, variables, marks } = ANSWERED;
+  const { title, description, variables, marks } = DASHBOARD;
   const top = element(document.body, "header", "");
   element(top, "h1", "", title);
   element(top, "p", "", description);
@@ -73,7 +73,7 @@ function header() {
   }
 }
 
-/** Dashed lines of thresholds, and marks of what happened. */
+/** Returns a uPlot hook that draws the threshold lines and the annotation marks. */
 function overlays(limits) {
   return (u) => {
     const { ctx, bbox } = u;
@@ -83,7 +83,7 @@ function overlays(limits) {
     ctx.clip();
     ctx.lineWidth = 1;
     ctx.font = "bold 9px DejaVu Sans";
-    for (const { name, colour, times } of ANSWERED.marks) {
+    for (const { name, colour, times } of DASHBOARD.marks) {
       ctx.strokeStyle = ctx.fillStyle = colourOf(colour);
       for (const time of times) {
         const x = Math.round(u.valToPos(time, "x", true)) + 0.5;
@@ -121,7 +121,7 @@ const xAxis = () => ({
   gap: 2,
   values: (_, ticks) => ticks.map(clock),
 });
-/** Bytes come in powers of two. */
+/** Axis ticks for bytes are powers of two. */
 const BINARY = Array.from({ length: 24 }, (_, i) => 2 ** (i + 10));
 const yAxis = (unit) => ({
   ...AXIS,
@@ -130,7 +130,7 @@ const yAxis = (unit) => ({
   gap: 3,
   values: (_, ticks) => ticks.map((tick) => text(unit, tick)),
 });
-const timeRange = () => [ANSWERED.times[0], ANSWERED.times.at(-1)];
+const timeRange = () => [DASHBOARD.times[0], DASHBOARD.times.at(-1)];
 const common = (width, height) => ({
   width,
   height,
@@ -139,16 +139,19 @@ const common = (width, height) => ({
   cursor: { show: false },
 });
 
-/** Half as dark. */
+/** Returns a colour mixed half and half with white. */
 function paler(colour) {
   return `#${[1, 3, 5].map((at) => (128 + (Number.parseInt(colour.slice(at, at + 2), 16) >> 1)).toString(16).padStart(2, "0")).join("")}`;
 }
 
-/** Limits far above all values would flatten the lines: they are drawn only if at most twice as high. */
+/**
+ * Returns the top of the y axis. A limit is included only if it is at most twice the largest value, because a higher
+ * one would flatten the lines.
+ */
 function highest(values, limits, max) {
-  const most = Math.max(0, ...values.filter((value) => value !== null));
-  const drawn = limits.map(({ value }) => value).filter((value) => value !== null && value <= 2 * most);
-  return max ?? (Math.max(most, ...drawn) * 1.08 || 1);
+  const peak = Math.max(0, ...values.filter((value) => value !== null));
+  const drawn = limits.map(({ value }) => value).filter((value) => value !== null && value <= 2 * peak);
+  return max ?? (Math.max(peak, ...drawn) * 1.08 || 1);
 }
 
 function graph(box, { panel, lines }, width, height) {
@@ -160,10 +163,10 @@ function graph(box, { panel, lines }, width, height) {
   const order = isStacked ? drawn.map((_, i) => drawn.length - 1 - i) : drawn.map((_, i) => i);
   const series = order.map((i) => {
     const stroke = PALETTE[i % PALETTE.length];
-    // What is stacked covers what is below it, so it must not be seen through.
+    // Stacked areas are painted over each other, so their fill must be opaque.
     return { stroke, width: 1.6, fill: isStacked ? paler(stroke) : `${stroke}14`, points: { show: false } };
   });
-  // A point between two gaps is no line: shown as a point.
+  // A value between two gaps cannot form a line, so it is drawn as a point.
   series.forEach((one, s) => {
     const alone = drawn[order[s]].flatMap((v, i, all) =>
       v !== null && (all[i - 1] ?? null) === null && (all[i + 1] ?? null) === null ? [i] : [],
@@ -181,7 +184,7 @@ function graph(box, { panel, lines }, width, height) {
       series: [{}, ...series],
       hooks: { draw: [overlays(limits)] },
     },
-    [ANSWERED.times, ...order.map((i) => drawn[i])],
+    [DASHBOARD.times, ...order.map((i) => drawn[i])],
     box,
   );
   legend(box, unit, lines);
@@ -205,16 +208,16 @@ function legend(box, unit, lines) {
     element(element(table, "tr", ""), "td", "more", `and ${lines.length - LEGEND_ROWS} more`);
 }
 
-/** Darker where more requests fell into a bucket, from the palest at one request to the darkest at the most. */
+/** Draws a heatmap in which buckets with more requests are darker. */
 function heatmap(box, { panel, cells }, width, height) {
   const filled = cells.filter(({ low, count }) => low > 0 && count > 0);
-  const most = Math.max(...filled.map(({ count }) => count));
-  const step = ANSWERED.times[1] - ANSWERED.times[0];
+  const peak = Math.max(...filled.map(({ count }) => count));
+  const step = DASHBOARD.times[1] - DASHBOARD.times[0];
   const range = [Math.min(...filled.map(({ low }) => low)), Math.max(...filled.map(({ high }) => high))];
   const draw = (u) => {
     for (const { time, low, high, count } of filled) {
       const [x, y] = [u.valToPos(time - step, "x", true), u.valToPos(high, "y", true)];
-      u.ctx.fillStyle = `hsl(${38 - 24 * (count / most)}, 95%, ${88 - 58 * Math.sqrt(count / most)}%)`;
+      u.ctx.fillStyle = `hsl(${38 - 24 * (count / peak)}, 95%, ${88 - 58 * Math.sqrt(count / peak)}%)`;
       u.ctx.fillRect(
         Math.ceil(x),
         Math.ceil(y),
@@ -239,10 +242,10 @@ function heatmap(box, { panel, cells }, width, height) {
       series: [{}, { show: false }],
       hooks: { drawAxes: [draw], draw: [overlays([])] },
     },
-    [ANSWERED.times, ANSWERED.times.map(() => null)],
+    [DASHBOARD.times, DASHBOARD.times.map(() => null)],
     box,
   );
-  element(box, "p", "scale", `darkest: ${text("reqps", most)} in one bucket`);
+  element(box, "p", "scale", `darkest: ${text("reqps", peak)} in one bucket`);
 }
 
 function number(box, { panel, number: value }) {
@@ -272,8 +275,8 @@ const DRAW = { timeseries: graph, heatmap, stat: number, table };
 function panels() {
   const grid = element(document.body, "main", "");
   let bottom = 0;
-  for (const answered of ANSWERED.panels) {
-    const { type, title, description = "", gridPos } = answered.panel;
+  for (const data of DASHBOARD.panels) {
+    const { type, title, description = "", gridPos } = data.panel;
     const box = element(grid, "section", type);
     const [width, height] = [gridPos.w * COLUMN_PX - GAP_PX, gridPos.h * ROW_PX - GAP_PX];
     Object.assign(box.style, {
@@ -286,14 +289,12 @@ function panels() {
     element(box, "h2", "", title);
     if (type !== "row" && type !== "stat") element(box, "p", "description", description);
     const isEmpty =
-      type !== "row" &&
-      answered.lines.length + answered.cells.length + answered.rows.length === 0 &&
-      answered.number === null;
+      type !== "row" && data.lines.length + data.cells.length + data.rows.length === 0 && data.number === null;
     if (isEmpty) element(box, "p", "empty", "No data");
     else if (type !== "row") {
-      const legendPx = type === "timeseries" ? 15 * (Math.min(answered.lines.length, LEGEND_ROWS + 1) + 1) : 16;
+      const legendPx = type === "timeseries" ? 15 * (Math.min(data.lines.length, LEGEND_ROWS + 1) + 1) : 16;
       const used = box.lastChild.offsetTop + box.lastChild.offsetHeight;
-      DRAW[type](box, answered, width - 12, Math.max(90, height - used - legendPx - 8));
+      DRAW[type](box, data, width - 12, Math.max(90, height - used - legendPx - 8));
     }
   }
   grid.style.height = `${bottom}px`;

@@ -1,4 +1,4 @@
-// Values as people read them, by Grafana's names of units. Runs in the page.
+// Formats values according to Grafana's unit ids. This module runs in the browser.
 
 const STEPS = {
   si: [
@@ -23,13 +23,13 @@ const STEPS = {
 };
 const SUFFIX = { reqps: "req/s", wps: "/s", mps: "msg/s", Bps: "B/s", bps: "b/s", bytes: "B" };
 
-/** At least three digits that mean something, and no zeros that mean nothing. */
+/** Formats a number with about three significant digits, or with `decimals` decimals, and without trailing zeros. */
 function digits(value, decimals) {
   const size = Math.abs(value);
   return String(Number(value.toFixed(decimals ?? (size >= 100 ? 0 : size >= 10 ? 1 : 2))));
 }
 
-/** `unit` is one of those of dashboards/; null and undefined are a dash. */
+/** Formats a value in one of the units that dashboards/ uses. Null and undefined become a dash. */
 export function text(unit, value, decimals) {
   if (value === null || value === undefined) return "–";
   if (unit === "percentunit") return `${digits(100 * value, decimals)} %`;
@@ -45,7 +45,7 @@ function scaled(steps, value, decimals) {
   return digits(value / factor, decimals) + name;
 }
 
-/** Each line with all those below it added: what Grafana draws for stacks. Where there is nothing, nothing is added. */
+/** Adds to each line all the lines below it, as Grafana does for stacked graphs. Gaps add nothing. */
 export function stack(lines) {
   const sums = new Array(lines[0]?.length ?? 0).fill(0);
   return lines.map((values) => values.map((value, i) => (value === null ? null : (sums[i] += value))));

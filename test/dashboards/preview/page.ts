@@ -1,4 +1,4 @@
-// An answered dashboard as one file that needs nothing else, and its picture.
+// Renders a dashboard's query results as a self-contained HTML page and takes a screenshot of it.
 
 import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import type { AnsweredDashboard } from "./answers.ts";
+import type { DashboardData } from "./query-dashboard.ts";
 
 const PLACES = [
   process.env["CHROMIUM"] ?? "",
@@ -18,7 +18,7 @@ const PLACES = [
 export const CHROMIUM = PLACES.find((path) => existsSync(path)) ?? null;
 
 const WIDTH_PX = 1408;
-/** Header of the page, and the height of a row of the grid, as draw.mjs has them. */
+/** The heights of the page header and of a grid row must match the layout in draw.mjs. */
 const HEADER_PX = 112;
 const ROW_PX = 33;
 const TIMEOUT_MS = 60_000;
@@ -48,26 +48,26 @@ th { text-align: left; } .number { text-align: right; } .legend th { text-align:
 .rows th.number { text-align: right; } .scale { color: #6a6d75; font-size: 11px; margin-left: 74px; }
 `;
 
-export function pageOf(answered: AnsweredDashboard): string {
-  // What agents call themselves and what plans call things stands in it: no text may end the script.
-  const data = JSON.stringify(answered).replaceAll("<", "\\u003c");
+export function pageOf(dashboard: DashboardData): string {
+  // The data contains names from agents and plans, so "<" is escaped to keep them from closing the script element.
+  const data = JSON.stringify(dashboard).replaceAll("<", "\\u003c");
   const format = `data:text/javascript;base64,${Buffer.from(own("format.mjs")).toString("base64")}`;
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><title>Loadswarm</title>
 <style>${readFileSync(`${UPLOT}uPlot.min.css`, "utf8")}${STYLE}</style>
 <script type="importmap">${JSON.stringify({ imports: { "./format.mjs": format } })}</script>
 <script>${readFileSync(`${UPLOT}uPlot.iife.min.js`, "utf8")}
-globalThis.uPlot = uPlot; globalThis.ANSWERED = ${data};</script></head>
+globalThis.uPlot = uPlot; globalThis.DASHBOARD = ${data};</script></head>
 <body><script type="module">${own("draw.mjs")}</script></body></html>
 `;
 }
 
-/** Height of the page, from the grid of its panels. */
-export function heightPx({ panels }: AnsweredDashboard): number {
+/** Returns the height of the page in pixels, computed from the grid positions of its panels. */
+export function heightPx({ panels }: DashboardData): number {
   return HEADER_PX + ROW_PX * Math.max(...panels.map(({ panel: { gridPos } }) => gridPos.y + gridPos.h)) + 8;
 }
 
-/** Takes a picture of a page, in 128 colours. The browser has a home of its own, which goes with it. */
+/** Saves a screenshot of a page in 128 colours. The browser uses a temporary profile that is deleted afterwards. */
 export async function takePicture(page: string, file: string, heightPx: number): Promise<void> {
   if (CHROMIUM === null) throw new Error("Chromium is not installed (apt-get install chromium)");
   const home = mkdtempSync(join(tmpdir(), "loadswarm-chromium-"));

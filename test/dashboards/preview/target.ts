@@ -1,32 +1,35 @@
-// A target with a life of its own, so that the pictures of the dashboards show something: answers that are cached or not, a
-// search that a release can make slower, and a time in which it is ill.
+// Implements a target with varied behaviour for the dashboard pictures. It has cached and uncached responses, a search
+// that can be slowed down, and a degraded mode.
 
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 
-/** Of a hundred answers so many come from the cache. */
+/** This percentage of the responses is served as if from a cache. */
 const CACHED_PERCENT = 70;
 const CACHED_MS = 6;
 const COMPUTED_MS = 45;
-/** Of a hundred answers of an ill target so many are errors, a third of them none at all; the others take so many times as long. */
-const ILL_PERCENT = 6;
-const ILL_FACTOR = 3;
+/**
+ * A degraded target fails this percentage of requests, a third of them without a response. All requests also take
+ * DEGRADED_FACTOR times as long.
+ */
+const DEGRADED_PERCENT = 6;
+const DEGRADED_FACTOR = 3;
 
-export class LivelyTarget {
+export class PreviewTarget {
   readonly #server: Server;
-  /** As after a release that went wrong. */
+  /** Multiplies the latency of searches, to imitate a bad release. */
   searchFactor = 1;
-  isIll = false;
-  #answers = 0;
+  isDegraded = false;
+  #responses = 0;
 
   private constructor() {
     this.#server = createServer((request, response) => {
       request.resume();
-      const k = this.#answers++;
+      const k = this.#responses++;
       const isSearch = request.url!.startsWith("/search");
       const meanMs = spread(k, 0.6180339887498949) * 100 < CACHED_PERCENT && !isSearch ? CACHED_MS : COMPUTED_MS;
-      const factor = (this.isIll ? ILL_FACTOR : 1) * (isSearch ? this.searchFactor : 1);
-      const failed = this.isIll && spread(k, 0.7548776662466927) * 100 < ILL_PERCENT;
+      const factor = (this.isDegraded ? DEGRADED_FACTOR : 1) * (isSearch ? this.searchFactor : 1);
+      const failed = this.isDegraded && spread(k, 0.7548776662466927) * 100 < DEGRADED_PERCENT;
       const waitMs = meanMs * factor * Math.exp(1.2 * (spread(k, 0.5698402909980532) - 0.5) + (k % 97 === 0 ? 1.2 : 0));
       setTimeout(() => {
         if (failed && k % 3 === 0) return response.destroy();
@@ -36,8 +39,8 @@ export class LivelyTarget {
     });
   }
 
-  static async start(): Promise<LivelyTarget> {
-    const target = new LivelyTarget();
+  static async start(): Promise<PreviewTarget> {
+    const target = new PreviewTarget();
     await new Promise<void>((resolve) => target.#server.listen(0, "127.0.0.1", resolve));
     return target;
   }
@@ -52,7 +55,10 @@ export class LivelyTarget {
   }
 }
 
-/** Evenly in [0, 1), different for each irrational step: a run looks the same every time. */
+/**
+ * Returns evenly spread values in [0, 1), with a different sequence for each irrational step. It is deterministic, so
+ * every run looks the same.
+ */
 function spread(k: number, step: number): number {
   return (k * step) % 1;
 }

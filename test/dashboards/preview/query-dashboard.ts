@@ -1,19 +1,19 @@
-// What a committed dashboard asks, answered by Prometheus as Grafana would ask it: steps, windows, variables, marks.
+// Runs a dashboard's queries against Prometheus with the steps, windows and variables that Grafana would use.
 
 import type { Dashboard } from "@grafana/grafana-foundation-sdk/dashboard";
 import type { Prometheus, Result } from "../../support/prometheus.ts";
 import { annotationsOf, panelsOf, resolve } from "../queries.ts";
 
-/** As panels say: every five seconds. */
+/** The query step matches the five-second interval of the panels. */
 const STEP_S = 5;
-/** Grafana's `$__rate_interval`: four times the interval of a panel that is zoomed in. */
+/** Grafana's `$__rate_interval` is four times the panel's interval when the panel is zoomed in. */
 const RATE_INTERVAL = "20s";
-/** Legends of the committed pictures name what is there, not how Prometheus orders it. */
+/** Lines are sorted by legend, so that the pictures do not depend on the order of Prometheus' results. */
 const byLegend = (a: { legend: string }, b: { legend: string }): number => (a.legend < b.legend ? -1 : 1);
 
 export interface Line {
   readonly legend: string;
-  /** One for each of `times`; null where there is none. */
+  /** Holds one value for each of the dashboard's `times`, or null where there is no data. */
   readonly values: readonly (number | null)[];
 }
 
@@ -24,7 +24,7 @@ export interface Cell {
   readonly count: number;
 }
 
-export interface AnsweredPanel {
+export interface PanelData {
   readonly panel: ReturnType<typeof panelsOf>[number];
   readonly lines: readonly Line[];
   readonly cells: readonly Cell[];
@@ -39,23 +39,23 @@ export interface Mark {
   readonly times: readonly number[];
 }
 
-export interface AnsweredDashboard {
+export interface DashboardData {
   readonly title: string;
   readonly description: string;
   readonly variables: readonly (readonly [string, string])[];
   readonly times: readonly number[];
   readonly marks: readonly Mark[];
-  readonly panels: readonly AnsweredPanel[];
+  readonly panels: readonly PanelData[];
 }
 
-/** `from` and `to` in seconds since the epoch. */
-export async function answer(
+/** Runs all queries of a dashboard. `from` and `to` are in seconds since the epoch. */
+export async function queryDashboard(
   dashboard: Dashboard,
   prometheus: Prometheus,
   variables: Readonly<Record<string, string>>,
   from: number,
   to: number,
-): Promise<AnsweredDashboard> {
+): Promise<DashboardData> {
   const start = Math.ceil(from / STEP_S) * STEP_S;
   const times = Array.from({ length: Math.floor((to - start) / STEP_S) + 1 }, (_, i) => start + i * STEP_S);
   const values = { ...variables, __rate_interval: RATE_INTERVAL, __range: `${Math.ceil(to - from)}s` };
@@ -65,7 +65,7 @@ export async function answer(
   for (const { panel: name, expr } of annotationsOf(dashboard)) {
     marks.push({ name, colour: colours.get(name) ?? "gray", times: beginnings(await range(expr)) });
   }
-  const panels: AnsweredPanel[] = [];
+  const panels: PanelData[] = [];
   for (const panel of panelsOf(dashboard)) {
     const now = (expr: string) => prometheus.query(resolve(expr, values), to);
     panels.push({
@@ -75,7 +75,7 @@ export async function answer(
       number: null,
       rows: [],
       columns: [],
-      ...(await answerPanel(panel, range, now, times)),
+      ...(await queryPanel(panel, range, now, times)),
     });
   }
   const shown = Object.entries(variables).map(([name, value]) => [name, value] as const);
@@ -89,27 +89,29 @@ export async function answer(
   };
 }
 
-type Ask = (expr: string) => Promise<Result[]>;
+type RunQuery = (expr: string) => Promise<Result[]>;
 
-async function answerPanel(
-  { type, targets = [] }: AnsweredPanel["panel"],
-  range: Ask,
-  now: Ask,
+async function queryPanel(
+  { type, targets = [] }: PanelData["panel"],
+  range: RunQuery,
+  now: RunQuery,
   times: readonly number[],
-): Promise<Partial<AnsweredPanel>> {
-  const answers: (readonly [legend: string, results: readonly Result[]])[] = [];
-  const ask = type === "stat" || type === "table" ? now : range;
-  for (const { expr, legendFormat = "" } of targets) answers.push([legendFormat, await ask(expr)]);
-  const results = answers.flatMap(([, results]) => results);
+): Promise<Partial<PanelData>> {
+  const responses: (readonly [legend: string, results: readonly Result[]])[] = [];
+  const runQuery = type === "stat" || type === "table" ? now : range;
+  for (const { expr, legendFormat = "" } of targets) responses.push([legendFormat, await runQuery(expr)]);
+  const results = responses.flatMap(([, results]) => results);
   switch (type) {
     case "timeseries":
       return {
-        lines: answers.flatMap(([legend, results]) => results.map((one) => lineOf(one, legend, times)).sort(byLegend)),
+        lines: responses.flatMap(([legend, results]) =>
+          results.map((one) => lineOf(one, legend, times)).sort(byLegend),
+        ),
       };
     case "heatmap":
       return { cells: results.flatMap(cellsOf) };
     case "table":
-      return tableOf(answers);
+      return tableOf(responses);
     default:
       return { number: finite(Number(results[0]?.value?.[1])) };
   }
@@ -129,25 +131,27 @@ function cellsOf({ histograms = [] }: Result): Cell[] {
   );
 }
 
-/** A row for every set of labels, a column for every label and query: Grafana's transformation "merge". */
-function tableOf(answers: readonly (readonly [string, readonly Result[]])[]): Pick<AnsweredPanel, "rows" | "columns"> {
+/**
+ * Imitates Grafana's "merge" transformation, with a row for each set of labels and a column for each label and query.
+ */
+function tableOf(responses: readonly (readonly [string, readonly Result[]])[]): Pick<PanelData, "rows" | "columns"> {
   const labels = [
-    ...new Set(answers.flatMap(([, results]) => results.flatMap(({ metric }) => Object.keys(metric)))),
+    ...new Set(responses.flatMap(([, results]) => results.flatMap(({ metric }) => Object.keys(metric)))),
   ].sort();
   const byLabels = new Map<string, (string | number | null)[]>();
-  answers.forEach(([, results], column) => {
+  responses.forEach(([, results], column) => {
     for (const { metric, value } of results) {
       const key = JSON.stringify(labels.map((label) => metric[label] ?? ""));
-      const row = byLabels.get(key) ?? [...labels.map((label) => metric[label] ?? ""), ...answers.map(() => null)];
+      const row = byLabels.get(key) ?? [...labels.map((label) => metric[label] ?? ""), ...responses.map(() => null)];
       row[labels.length + column] = finite(Number(value![1]));
       byLabels.set(key, row);
     }
   });
   const rows = [...byLabels].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, row]) => row);
-  return { rows, columns: [...labels, ...answers.map(([name]) => name)] };
+  return { rows, columns: [...labels, ...responses.map(([name]) => name)] };
 }
 
-/** Points that follow each other are one mark, where the first of them is. */
+/** Returns the times of annotation marks. Consecutive points become a single mark at the first of them. */
 export function beginnings(results: readonly Result[]): number[] {
   const times = new Set<number>();
   for (const { values = [] } of results) {

@@ -1,39 +1,40 @@
-// Four agents, two runs and what befalls them, pushed into a real Prometheus: what the pictures of the dashboards show.
+// Runs the scenario for the dashboard pictures: four agents push two runs into a real Prometheus while faults are
+// injected.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../../../node/cli/local/spawn-agents.ts";
 import { Prometheus } from "../../support/prometheus.ts";
-import { LivelyTarget } from "./target.ts";
+import { PreviewTarget } from "./target.ts";
 
 const AGENTS = 4;
 const BASE_SECONDS = 75;
 const RUN_SECONDS = 180;
-/** Seconds of the second run at which something happens. */
+/** These are the times of the scenario's events, in seconds from the start of the second run. */
 const CRASH_AT = 55;
 const JOIN_AT = 85;
-const ILL_AT = 110;
-const WELL_AT = 130;
+const DEGRADE_AT = 110;
+const RECOVER_AT = 130;
 const LEAVE_AT = 150;
-/** Two pushes after the last request. */
+/** The scenario waits for two more pushes after the last request. */
 const TAIL_SECONDS = 11;
 
-/** Times in seconds since the epoch. */
-export interface Played {
+/** Identifies a run and gives its start and end in seconds since the epoch. */
+export interface TimedRun {
   readonly run: string;
   readonly startS: number;
   readonly endS: number;
 }
 
-export interface Show {
+export interface PreviewScenario {
   readonly prometheus: Prometheus;
-  readonly base: Played;
-  readonly run: Played;
+  readonly base: TimedRun;
+  readonly run: TimedRun;
   stop(): Promise<void>;
 }
 
-export async function play(say: (line: string) => void): Promise<Show> {
+export async function runScenario(log: (line: string) => void): Promise<PreviewScenario> {
   const prometheus = await Prometheus.start();
-  const target = await LivelyTarget.start();
+  const target = await PreviewTarget.start();
   const processes = new AgentProcesses();
   const stop = async (): Promise<void> => {
     await processes.end();
@@ -49,20 +50,20 @@ export async function play(say: (line: string) => void): Promise<Show> {
     const first = await start(1, []);
     const others = await Promise.all(Array.from({ length: AGENTS - 1 }, (_, i) => start(i + 2, [first.listen])));
     await untilMembers(first.apiUrl, AGENTS, 20_000);
-    say(`${AGENTS} agents push into Prometheus; the base run takes ${BASE_SECONDS} s`);
+    log(`${AGENTS} agents push into Prometheus; the base run takes ${BASE_SECONDS} s`);
     const base = await publish(first, target.url, BASE_SECONDS);
     await until(base.endS + TAIL_SECONDS);
     target.searchFactor = 1.6;
     const run = await publish(first, target.url, RUN_SECONDS);
-    say(`the second run takes ${RUN_SECONDS} s: a crash, an agent more, an ill target, one that leaves`);
+    log(`the second run takes ${RUN_SECONDS} s: an agent crashes, one joins, the target degrades, and one leaves`);
     await until(run.startS + CRASH_AT);
     others[1]!.kill();
     await until(run.startS + JOIN_AT);
     await start(AGENTS + 1, [first.listen]);
-    await until(run.startS + ILL_AT);
-    target.isIll = true;
-    await until(run.startS + WELL_AT);
-    target.isIll = false;
+    await until(run.startS + DEGRADE_AT);
+    target.isDegraded = true;
+    await until(run.startS + RECOVER_AT);
+    target.isDegraded = false;
     await until(run.startS + LEAVE_AT);
     await others[2]!.leave();
     await until(run.endS + TAIL_SECONDS);
@@ -73,10 +74,10 @@ export async function play(say: (line: string) => void): Promise<Show> {
   }
 }
 
-async function publish(agent: AgentProcess, target: string, seconds: number): Promise<Played> {
-  const answer = await fetch(`${agent.apiUrl}/api/v1/runs`, { method: "POST", body: planOf(target, seconds) });
-  if (answer.status !== 201) throw new Error(`the plan was refused: ${await answer.text()}`);
-  const { run, startsAt } = (await answer.json()) as { run: string; startsAt: string };
+async function publish(agent: AgentProcess, target: string, seconds: number): Promise<TimedRun> {
+  const response = await fetch(`${agent.apiUrl}/api/v1/runs`, { method: "POST", body: planOf(target, seconds) });
+  if (response.status !== 201) throw new Error(`the plan was refused: ${await response.text()}`);
+  const { run, startsAt } = (await response.json()) as { run: string; startsAt: string };
   const startS = Date.parse(startsAt) / 1000;
   return { run, startS, endS: startS + seconds };
 }
