@@ -75,7 +75,7 @@ class SimulatedAgent {
       userAgent: "loadswarm/bench",
     };
     this.#http = createHttpPost({ ...settings, url: `${url}/api/v1/write` });
-    this.sender = new RemoteWriteSender({ post: this.#http.post, protocol: "auto", onNews() {} });
+    this.sender = new RemoteWriteSender({ post: this.#http.post, protocol: "auto", onEvent() {} });
     this.#table = new SeriesTable(
       ["loadswarm", `loadswarm-${number}`, `node-${number % 50}`, `zone-${number % 3}`],
       "native",

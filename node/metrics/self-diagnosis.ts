@@ -6,7 +6,7 @@ export const GENERATOR_VERDICTS = ["ok", "strained", "bottleneck"] as const;
 export type GeneratorVerdict = (typeof GENERATOR_VERDICTS)[number];
 
 /** Holds a load thread's measurements of itself for one second of a run. */
-export interface Signs {
+export interface ThreadLoad {
   /** The fraction of the time in which the thread's event loop was busy, from 0 to 1. */
   readonly utilization: number;
   /** `started` counts the iterations that started, and `pacingP99Ms` is the 99th percentile of their start delay. */
@@ -37,7 +37,7 @@ const MIN_STARTS = 20;
  */
 const BOTTLENECK_MISSED = 0.001;
 
-export function verdictOf(load: Signs): GeneratorVerdict {
+export function verdictOf(load: ThreadLoad): GeneratorVerdict {
   const { utilization, started, pacingP99Ms, scheduled, missed, throttled } = load;
   if (utilization > BOTTLENECK_UTILIZATION || throttled > 0 || missed > BOTTLENECK_MISSED * scheduled)
     return "bottleneck";

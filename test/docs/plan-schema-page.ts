@@ -10,7 +10,7 @@ export const FILE = "docs/plan.schema.json";
 export function render(): string {
   const schema = toJsonSchema(PLAN as v.GenericSchema, {
     target: "draft-2020-12",
-    // What only code can judge; the leaves carry its JSON Schema as metadata.
+    // Raw checks cannot be converted, so each leaf carries its JSON Schema as metadata instead.
     ignoreActions: ["raw_check"],
   });
   const titled = { $schema: schema.$schema, title: "loadswarm plan", ...schema };

@@ -2,11 +2,18 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type GeneratorVerdict, type Signs, verdictOf, worstVerdict } from "../../node/metrics/self-diagnosis.ts";
+import { type GeneratorVerdict, type ThreadLoad, verdictOf, worstVerdict } from "../../node/metrics/self-diagnosis.ts";
 
-const HEALTHY: Signs = { utilization: 0.3, started: 1000, pacingP99Ms: 1.2, scheduled: 1000, missed: 0, throttled: 0 };
+const HEALTHY: ThreadLoad = {
+  utilization: 0.3,
+  started: 1000,
+  pacingP99Ms: 1.2,
+  scheduled: 1000,
+  missed: 0,
+  throttled: 0,
+};
 
-const CASES: readonly (readonly [name: string, change: Partial<Signs>, verdict: GeneratorVerdict])[] = [
+const CASES: readonly (readonly [name: string, change: Partial<ThreadLoad>, verdict: GeneratorVerdict])[] = [
   ["a healthy thread", {}, "ok"],
   ["an idle thread", { utilization: 0, started: 0, pacingP99Ms: 0, scheduled: 0 }, "ok"],
   ["a thread at 80 % utilisation", { utilization: 0.8 }, "ok"],

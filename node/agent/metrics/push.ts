@@ -1,7 +1,7 @@
 // Starts an agent's metrics exporters (remote write and OTLP) and logs their status changes.
 
-import type { OtlpNews } from "../../metrics/otlp/otlp.ts";
-import type { SenderNews } from "../../metrics/remote-write/sender.ts";
+import type { OtlpEvent } from "../../metrics/otlp/otlp.ts";
+import type { SenderEvent } from "../../metrics/remote-write/sender.ts";
 import type { CheckedOtlp } from "../config/otlp-config.ts";
 import type { CheckedRemoteWrite } from "../config/remote-write-config.ts";
 import type { Logger } from "../log.ts";
@@ -54,8 +54,8 @@ async function startOtlp(
     },
     collect: () => metrics.read(),
     now,
-    onNews: (status) => logOtlpStatus(status, log),
-    onFault: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
+    onEvent: (status) => logOtlpStatus(status, log),
+    onError: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
   });
   metrics.exporterReadings.push(() => push.readings());
   return push;
@@ -78,14 +78,14 @@ async function startRemoteWrite(
     common: ["loadswarm", identity.name, identity.node, identity.zone],
     collect: () => metrics.read(),
     now,
-    onNews: (status) => logRemoteWriteStatus(status, log),
-    onFault: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
+    onEvent: (status) => logRemoteWriteStatus(status, log),
+    onError: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
   });
   metrics.exporterReadings.push(() => push.readings());
   return push;
 }
 
-function logRemoteWriteStatus(status: SenderNews, log: Logger): void {
+function logRemoteWriteStatus(status: SenderEvent, log: Logger): void {
   switch (status.kind) {
     case "failing":
       return log.warn(status, "remote write is failing; samples are buffered and will be retried");
@@ -110,7 +110,7 @@ function logRemoteWriteStatus(status: SenderNews, log: Logger): void {
   }
 }
 
-function logOtlpStatus(status: OtlpNews, log: Logger): void {
+function logOtlpStatus(status: OtlpEvent, log: Logger): void {
   if (status.kind === "failing")
     log.warn(
       status,

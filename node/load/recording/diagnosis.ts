@@ -3,7 +3,7 @@
 import type { EventLoopUtilization } from "node:perf_hooks";
 import { type CpuQuota, cpuQuota, throttling } from "../../metrics/catalogue/cgroup.ts";
 import type { SketchData } from "../../metrics/results.ts";
-import { type GeneratorVerdict, type Signs, verdictOf } from "../../metrics/self-diagnosis.ts";
+import { type GeneratorVerdict, type ThreadLoad, verdictOf } from "../../metrics/self-diagnosis.ts";
 import { differenceOf, EMPTY_SKETCH, quantile, sketchCount } from "../../metrics/sketch.ts";
 import type { Arena, Ledger } from "./arena.ts";
 
@@ -15,7 +15,7 @@ export interface MonitoredThread {
 }
 
 /** The measurements of one load thread over the last second, and the verdict on them. */
-export interface ThreadDiagnosis extends Signs {
+export interface ThreadDiagnosis extends ThreadLoad {
   readonly verdict: GeneratorVerdict;
 }
 
@@ -60,7 +60,7 @@ export class RunDiagnosis {
   }
 }
 
-function signsOf(now: Sample, before: Sample | undefined, throttled: number): Signs {
+function signsOf(now: Sample, before: Sample | undefined, throttled: number): ThreadLoad {
   const { scheduled, started, missed } = before?.ledger ?? EMPTY_LEDGER;
   const pacing = differenceOf(now.pacing, before?.pacing ?? EMPTY_SKETCH);
   return {

@@ -24,12 +24,12 @@ export interface OtlpOptions {
   collect(): Reading[];
   /** Returns the current time in milliseconds since the Unix epoch. */
   now(): number;
-  onNews(event: OtlpNews): void;
+  onEvent(event: OtlpEvent): void;
   /** Called when reading or encoding the metrics throws, which indicates a bug. The load is not affected. */
-  onFault(error: unknown): void;
+  onError(error: unknown): void;
 }
 
-export type OtlpNews = { readonly kind: "failing"; readonly reason: string } | { readonly kind: "recovered" };
+export type OtlpEvent = { readonly kind: "failing"; readonly reason: string } | { readonly kind: "recovered" };
 
 /** An agent that is leaving waits at most this long for the collector. */
 const DRAIN_MS = 3000;
@@ -92,7 +92,7 @@ export class OtlpExport {
         });
       });
     } catch (error) {
-      this.#options.onFault(error);
+      this.#options.onError(error);
     }
   }
 
@@ -101,7 +101,7 @@ export class OtlpExport {
     this.#counts[hasFailed ? "failed" : "taken"]++;
     if (hasFailed === this.#isFailing) return;
     this.#isFailing = hasFailed;
-    this.#options.onNews(
+    this.#options.onEvent(
       hasFailed ? { kind: "failing", reason: reason.slice(0, REASON_LENGTH) } : { kind: "recovered" },
     );
   }

@@ -9,7 +9,7 @@ import { createHttpPost, type HttpPost } from "./http-post.ts";
 import type { Protocol } from "./receiver-response.ts";
 import type { ReceiverSettings } from "./receiver-settings.ts";
 import { QUEUE } from "./send-queue.ts";
-import { RemoteWriteSender, type SenderNews } from "./sender.ts";
+import { RemoteWriteSender, type SenderEvent } from "./sender.ts";
 import { type HistogramMode, SeriesTable, seriesOf } from "./series-table.ts";
 
 export interface RemoteWriteOptions {
@@ -26,9 +26,9 @@ export interface RemoteWriteOptions {
   collect(): Reading[];
   /** Returns the time for sample timestamps, in milliseconds since the Unix epoch. */
   now(): number;
-  onNews(event: SenderNews): void;
+  onEvent(event: SenderEvent): void;
   /** Called when reading or encoding the metrics throws, which indicates a bug. The load is not affected. */
-  onFault(error: unknown): void;
+  onError(error: unknown): void;
 }
 
 /** An agent that is leaving waits at most this long for the receiver. */
@@ -53,7 +53,7 @@ export class RemoteWrite {
     this.#sender = new RemoteWriteSender({
       post: this.#http.post,
       protocol,
-      onNews: (event) => this.#onSenderEvent(event),
+      onEvent: (event) => this.#onSenderEvent(event),
       now,
       queue: { ...QUEUE, maxAgeMs },
     });
@@ -93,7 +93,7 @@ export class RemoteWrite {
    * Forwards a sender event, and switches to classic histograms if the receiver has native ones disabled. Queued pushes
    * with native histograms are refused too, but only the first refusal is reported.
    */
-  #onSenderEvent(event: SenderNews): void {
+  #onSenderEvent(event: SenderEvent): void {
     if (event.kind === "histogramsOff") {
       if (this.#histograms === "classic") return;
       this.#histograms = "classic";
@@ -101,7 +101,7 @@ export class RemoteWrite {
       this.#table = new SeriesTable(this.#options.common, "classic", this.#startMs);
       this.#cardinality = new Cardinality();
     }
-    this.#options.onNews(event);
+    this.#options.onEvent(event);
   }
 
   #push(): void {
@@ -121,7 +121,7 @@ export class RemoteWrite {
     try {
       work();
     } catch (error) {
-      this.#options.onFault(error);
+      this.#options.onError(error);
     }
   }
 

@@ -12,7 +12,7 @@ import { compress } from "./snappy.ts";
 export type Post = (body: Uint8Array, protocol: Protocol, signal: AbortSignal) => Promise<ReceiverResponse>;
 
 /** The sender reports these events so that the agent can log them. */
-export type SenderNews =
+export type SenderEvent =
   | { readonly kind: "failing"; readonly reason: string; readonly keepsMs: number }
   | { readonly kind: "recovered"; readonly afterMs: number; readonly queued: number }
   | {
@@ -30,7 +30,7 @@ export type SenderNews =
 export interface SenderOptions {
   readonly post: Post;
   readonly protocol: Protocol | "auto";
-  onNews(event: SenderNews): void;
+  onEvent(event: SenderEvent): void;
   readonly queue?: QueueLimits;
   readonly backoff?: BackoffLimits;
   /** The maximum pause between two pushes while a backlog is being sent. */
@@ -68,7 +68,7 @@ export class RemoteWriteSender {
   readonly #random: () => number;
   readonly #points = { sent: 0, rejected: 0, expired: 0 };
   readonly #requests = new Map<string, number>();
-  readonly #lastWarnings = new Map<SenderNews["kind"], { atMs: number; suppressed: number }>();
+  readonly #lastWarnings = new Map<SenderEvent["kind"], { atMs: number; suppressed: number }>();
   readonly #abort = new AbortController();
   #highestSentMs = 0;
   /** The receiver's protocol version. While it is null (unknown), the sender tries `#candidate`. */
@@ -173,7 +173,7 @@ export class RemoteWriteSender {
     const points = push.samples + push.histograms;
     if (outcome.kind === "histogramsOff") {
       this.#points.rejected += points;
-      this.#options.onNews({ kind: "histogramsOff", samples: points });
+      this.#options.onEvent({ kind: "histogramsOff", samples: points });
       return;
     }
     if (outcome.kind !== "accepted") {
@@ -204,13 +204,13 @@ export class RemoteWriteSender {
     this.#queue.settle(protocol);
     if (this.#reportedProtocol === protocol) return;
     this.#reportedProtocol = protocol;
-    this.#options.onNews({ kind: "protocol", protocol, isFallback });
+    this.#options.onEvent({ kind: "protocol", protocol, isFallback });
   }
 
   #failed(reason: string, retryAfterMs: number | null): number {
     if (this.#failingSinceMs === null) {
       this.#failingSinceMs = this.#now();
-      this.#options.onNews({ kind: "failing", reason, keepsMs: (this.#options.queue ?? QUEUE).maxAgeMs });
+      this.#options.onEvent({ kind: "failing", reason, keepsMs: (this.#options.queue ?? QUEUE).maxAgeMs });
     }
     return backoffMs(this.#attempt++, this.#random(), retryAfterMs, this.#options.backoff ?? BACKOFF);
   }
@@ -220,7 +220,7 @@ export class RemoteWriteSender {
     if (this.#failingSinceMs === null) return;
     const afterMs = this.#now() - this.#failingSinceMs;
     this.#failingSinceMs = null;
-    this.#options.onNews({ kind: "recovered", afterMs, queued: this.#queue.length });
+    this.#options.onEvent({ kind: "recovered", afterMs, queued: this.#queue.length });
   }
 
   #expired(pushes: readonly Push[]): void {
@@ -234,14 +234,14 @@ export class RemoteWriteSender {
    * Reports an event unless one of its kind was reported recently. `since` carries the number of points in the events
    * that were suppressed.
    */
-  #warn(event: SenderNews, points: number): void {
+  #warn(event: SenderEvent, points: number): void {
     const last = this.#lastWarnings.get(event.kind);
     if (last !== undefined && this.#now() - last.atMs < WARNING_INTERVAL_MS) {
       last.suppressed += points;
       return;
     }
     this.#lastWarnings.set(event.kind, { atMs: this.#now(), suppressed: 0 });
-    this.#options.onNews("since" in event ? { ...event, since: last?.suppressed ?? 0 } : event);
+    this.#options.onEvent("since" in event ? { ...event, since: last?.suppressed ?? 0 } : event);
   }
 
   #count(code: string): void {

@@ -7,7 +7,7 @@ import type { ServerResponse } from "node:http";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
 import { exponentialHistogram, MAX_SPAN } from "../../../node/metrics/histograms/exponential.ts";
-import { OtlpExport, type OtlpNews } from "../../../node/metrics/otlp/otlp.ts";
+import { OtlpExport, type OtlpEvent } from "../../../node/metrics/otlp/otlp.ts";
 import type { SketchData } from "../../../node/metrics/results.ts";
 import { quantile, sketchCount } from "../../../node/metrics/sketch.ts";
 import { durations, gauge, requests, share, sketchOf, START } from "../readings.ts";
@@ -16,7 +16,7 @@ import { Collector, quantileOf, type OtlpPoint } from "./collector.ts";
 const LATENCIES = sketchOf(Array.from({ length: 3000 }, (_, i) => 3 + 200 * ((i * 0.6180339887498949) % 1) ** 3));
 
 let collector: Collector;
-let events: OtlpNews[];
+let events: OtlpEvent[];
 let errors: unknown[];
 
 beforeEach(async () => {
@@ -33,8 +33,8 @@ function start(readings: () => Reading[], url = collector.url): OtlpExport {
     resource: { "service.name": "loadswarm", "service.instance.id": "pod-1", "host.name": "" },
     collect: readings,
     now: () => START + 30_000,
-    onNews: (one) => events.push(one),
-    onFault: (error) => errors.push(error),
+    onEvent: (one) => events.push(one),
+    onError: (error) => errors.push(error),
   });
 }
 

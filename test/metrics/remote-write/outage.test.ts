@@ -37,7 +37,7 @@ async function survive(seriesCount: number, outageMs: number): Promise<Outcome> 
   const sender = new RemoteWriteSender({
     protocol: "auto",
     now: () => nowMs,
-    onNews() {},
+    onEvent() {},
     backoff: { firstMs: 1, maxMs: 2 },
     drainPauseMs: 0,
     async post(body, protocol) {

@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
 import { untilPush } from "../../../node/metrics/push-schedule.ts";
 import { RemoteWrite, type RemoteWriteOptions } from "../../../node/metrics/remote-write/remote-write.ts";
-import type { SenderNews } from "../../../node/metrics/remote-write/sender.ts";
+import type { SenderEvent } from "../../../node/metrics/remote-write/sender.ts";
 import { COMMON, durations, gauge, requests, SKETCH, START } from "../readings.ts";
 import { ok, PLAIN_SETTINGS, type Received, Receiver } from "./receiver.ts";
 
@@ -52,15 +52,15 @@ it("a receiver with native histograms disabled gets classic histograms along wit
     taken.resolve(request);
     return ok(request);
   };
-  const events: SenderNews[] = [];
+  const events: SenderEvent[] = [];
   const push = new RemoteWrite({
     ...settingsFor(receiver),
     protocol: "auto",
     intervalMs: 20,
     collect: () => [requests(7), gauge(1), durations(SKETCH)],
     now: () => Date.now(),
-    onNews: (one) => events.push(one),
-    onFault: assert.fail,
+    onEvent: (one) => events.push(one),
+    onError: assert.fail,
   });
   const { series } = (await taken.promise).written;
   await push.leave();
@@ -94,8 +94,8 @@ describe("an agent that leaves", () => {
         durations(SKETCH, "other"),
       ],
       now: () => (nowMs += 1),
-      onNews: () => {},
-      onFault: (error) => errors.push(error),
+      onEvent: () => {},
+      onError: (error) => errors.push(error),
       ...more,
     });
     await push.leave();

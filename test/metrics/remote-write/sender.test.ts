@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { createHttpPost, type HttpPost } from "../../../node/metrics/remote-write/http-post.ts";
-import { RemoteWriteSender, type SenderNews, type SenderOptions } from "../../../node/metrics/remote-write/sender.ts";
+import { RemoteWriteSender, type SenderEvent, type SenderOptions } from "../../../node/metrics/remote-write/sender.ts";
 import { SeriesTable } from "../../../node/metrics/remote-write/series-table.ts";
 import { COMMON, durations, gauge, requests, SKETCH, START } from "../readings.ts";
 import {
@@ -21,7 +21,7 @@ let receiver: Receiver;
 let http: HttpPost;
 let sender: RemoteWriteSender;
 let table: SeriesTable;
-let events: SenderNews[];
+let events: SenderEvent[];
 /** The sender reads its time from this variable. */
 let nowMs: number;
 /** The number of batches that the test has pushed so far. */
@@ -52,7 +52,7 @@ function setUp(options: Partial<SenderOptions> = {}): void {
   sender = new RemoteWriteSender({
     post: http.post,
     protocol: "auto",
-    onNews: (one) => events.push(one),
+    onEvent: (one) => events.push(one),
     backoff: BACKOFF,
     drainPauseMs: 1,
     now: () => nowMs,

@@ -24,7 +24,7 @@ for (const [what, before, after, refusal] of [
     let nowMs = START;
     const sender = new RemoteWriteSender({
       protocol: "auto",
-      onNews() {},
+      onEvent() {},
       drainPauseMs: 0,
       now: () => nowMs,
       async post(_, protocol) {
@@ -53,7 +53,7 @@ it("the fallback to 1.0 is reported only once if the receiver refuses both versi
   const events: string[] = [];
   const sender = new RemoteWriteSender({
     protocol: "auto",
-    onNews: ({ kind }) => events.push(kind),
+    onEvent: ({ kind }) => events.push(kind),
     drainPauseMs: 0,
     now: () => START,
     post: async () => ({ status: 415, body: "", header: () => null }),
