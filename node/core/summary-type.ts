@@ -52,6 +52,8 @@ export interface SeriesPoint {
   agents: number;
   /** This is the worst verdict that any agent gave its own load generator in the interval. */
   generator?: GeneratorVerdict;
+  /** This is the mean number of VUs that were planned in the interval and that no agent ran. It is absent if 0. */
+  lostVUs?: number;
 }
 
 export interface Summary {
@@ -65,6 +67,19 @@ export interface Summary {
   durationSeconds: number;
   agents: { planned: number; reported: number; lost: number; coverage: number };
   iterations: IterationCounts;
+  /**
+   * This is the ledger of `constant-vus` and `ramping-vus` scenarios, in VU-seconds. Lost time was planned, but its
+   * agent had crashed, had no lease or refused the target. The field is absent if the plan has no such scenario.
+   */
+  vuTime?: { plannedSeconds: number; lostSeconds: number };
+  /** Each entry is a change of the load to `factor` times the plan's. A factor of 0 is a pause. */
+  changes?: { atSeconds: number; factor: number }[];
+  /** These agents refused a target of the plan because of their allow-list. At most ten are listed. */
+  refusals?: { agent: string; target: string }[];
+  /** This is present while the run has not ended and the agent that made the summary has no quorum. */
+  noQuorum?: true;
+  /** This is present if the client lost all agents before the run ended, and wrote the last summary that it had. */
+  partial?: true;
   /**
    * `unanswered` requests are not included in `total`, because their iterations were interrupted before a response
    * arrived.
@@ -84,6 +99,8 @@ export interface Summary {
   >;
   steps: Record<string, { requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }>;
   checks: Record<string, { passes: number; fails: number }>;
+  /** This counts the captures that found nothing, by the name `STEP: VARIABLE`. It is absent if none failed. */
+  failedCaptures?: Record<string, number>;
   status: Record<string, number>;
   errors: { kind: string; count: number }[];
   thresholds: ThresholdResult[];

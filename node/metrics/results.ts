@@ -35,6 +35,8 @@ export const ERROR_KINDS = [
   "version",
   // The request was not sent because it needed a value that no earlier response had provided.
   "capture",
+  // The target closed an idle connection just as the request was written to it, so it never read the request.
+  "idle_close",
 ] as const;
 export type ErrorKind = (typeof ERROR_KINDS)[number];
 
@@ -139,6 +141,15 @@ export interface Totals {
   readonly status: readonly (readonly [number, number])[];
   /** The number of errors of each kind, indexed like ERROR_KINDS. */
   readonly errors: readonly number[];
+  /** This lists some of the agents whose allow-list refused a target of the plan. It is absent if none did. */
+  readonly refusals?: readonly Refusal[];
+}
+
+/** An agent's allow-list refused a target of the plan, so the agent could not send its share to that target. */
+export interface Refusal {
+  readonly member: string;
+  /** This is the position of the target in the plan's list of targets. */
+  readonly target: number;
 }
 
 /** A snapshot is one agent's cumulative report on one run. It replaces all snapshots with a lower `sequence`. */

@@ -59,6 +59,8 @@ export interface HttpSettings {
   readonly redirects?: number;
   /** If true, each iteration stores the cookies that it receives and sends them back. */
   readonly cookies?: boolean;
+  /** A connection that has been idle for this duration, as written in the plan, is not used again. */
+  readonly idleTimeout?: string | number;
 }
 
 export type Executor = ArrivalRateExecutor | ConstantVusExecutor | RampingVusExecutor | IterationsExecutor;

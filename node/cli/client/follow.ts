@@ -25,6 +25,8 @@ export interface RunSource {
 export interface FollowOptions extends OutputOptions {
   /** The first Ctrl-C either stops the run or detaches from it. A second Ctrl-C always exits immediately. */
   readonly onInterrupt: "stop" | "detach";
+  /** The command reads these files, so no output may overwrite them. */
+  readonly inputs?: readonly string[];
   /** Tests shorten the polling interval with this option. */
   readonly pollMs?: number;
 }

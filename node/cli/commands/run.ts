@@ -17,7 +17,7 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   const [source] = invocation.positionals as [string];
   const document = documentOf(source, invocation);
   const { note, finish } = await follower(
-    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop" },
+    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop", inputs: [source] },
     io,
   );
   const others = values.agents === 1 ? null : new (await import("../local/spawn-agents.ts")).AgentProcesses();

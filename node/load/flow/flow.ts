@@ -4,10 +4,11 @@ import { LoadswarmError } from "../../common/errors.ts";
 import { Protos } from "../../plan/schema/protos.ts";
 import { valid } from "../../plan/syntax/read-result.ts";
 import { isHttpTarget } from "../../plan/syntax/url.ts";
-import type { HttpSettings, MessageSettings, Plan, RequestStep, Scenario } from "../../plan/types.ts";
+import type { MessageSettings, Plan, RequestStep, Scenario } from "../../plan/types.ts";
 import type { HttpOptions, PreparedRequest } from "../base/driver.ts";
 import { compileEvaluation, type Evaluation } from "./checks.ts";
 import { verbatim, inBody, inUrl } from "./escape.ts";
+import { callOptionsOf, httpOptionsOf } from "./http-options.ts";
 import { compileTemplate, type Template } from "./template.ts";
 import { Scope, type Variables } from "./variables.ts";
 
@@ -63,7 +64,7 @@ export function compileFlows(plan: Plan): Flow[] {
   const protos = plan.protos === undefined ? null : valid(Protos.read(plan.protos));
   return plan.scenarios.map((scenario) => {
     const scope = new Scope(plan, scenario);
-    const http = httpOptionsOf(scenario.http, plan.targets);
+    const http = httpOptionsOf(scenario.http, originsOf(plan.targets));
     const steps = scenario.flow.map((each) => {
       if (each.kind === "think") return each;
       const protocol = protocolOf(each, scenario, scope, protos);
@@ -76,12 +77,6 @@ export function compileFlows(plan: Plan): Flow[] {
   });
 }
 
-function httpOptionsOf(settings: HttpSettings | undefined, targets: readonly string[]): HttpOptions | null {
-  if (settings === undefined) return null;
-  const { cookies: _, redirects: max = 0, ...options } = settings;
-  return max === 0 ? options : { ...options, redirects: { max, origins: originsOf(targets) } };
-}
-
 /** Compiles the settings of a gRPC call or a message. Returns null for plain HTTP. */
 function protocolOf(
   { grpc, message }: RequestStep,
@@ -91,11 +86,6 @@ function protocolOf(
 ): Rendering<ProtocolSettings> | null {
   if (grpc !== undefined) return always({ rpc: valid(protos!.find(grpc)), http: callOptionsOf(http) });
   return message === undefined ? null : compileMessage(message, scope);
-}
-
-/** gRPC calls always use HTTP/2 and the built-in client. Only `streams` and `close` come from the scenario. */
-function callOptionsOf({ streams, close }: HttpSettings = {}): HttpOptions {
-  return { version: 2, ...(streams === undefined ? {} : { streams }), ...(close === undefined ? {} : { close }) };
 }
 
 function compileMessage(message: MessageSettings, scope: Scope): Rendering<ProtocolSettings> {
