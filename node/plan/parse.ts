@@ -16,11 +16,13 @@ export interface ParseOptions {
   readonly file?: string;
   /** The target to use if the plan names none. The target becomes part of the canonical document. */
   readonly defaultTarget?: string;
+  /** The target to use instead of the plan's own. */
+  readonly target?: string;
 }
 
 export type ParsedPlan =
   /** `document` is the canonical JSON. Every agent parses it to the same plan and the same document. */
-  | { readonly ok: true; readonly plan: Plan; readonly document: string }
+  | { readonly ok: true; readonly plan: Plan; readonly document: string; readonly warnings: Diagnostic[] }
   | { readonly ok: false; readonly faults: Diagnostic[] };
 
 /** Parses a plan written in YAML 1.2 or JSON. This function never throws: it returns all errors in `faults`. */
@@ -73,7 +75,7 @@ interface Validated {
 function accepted({ plan, values }: Validated): ParsedPlan {
   const document = JSON.stringify(values);
   const bytes = Buffer.byteLength(document);
-  if (bytes <= LIMITS.textBytes) return { ok: true, plan: plan!, document };
+  if (bytes <= LIMITS.textBytes) return { ok: true, plan: plan!, document, warnings: [] };
   return rejected(`must have at most ${LIMITS.textBytes} bytes with its aliases expanded, but has ${bytes}`);
 }
 
@@ -84,7 +86,11 @@ function validate(value: unknown, options: ParseOptions): Validated {
   }
   const target =
     Object.hasOwn(value, "target") || options.defaultTarget === undefined ? {} : { target: options.defaultTarget };
-  const values = canonical({ ...value, ...target });
+  const values = canonical({
+    ...value,
+    ...target,
+    ...(options.target === undefined ? {} : { target: options.target }),
+  });
   const found = v.safeParse(PLAN, values).issues?.map(toProblem) ?? [];
   // The `$schema` key is only for editors, so it must not affect the canonical document or the identity of the run.
   delete values["$schema"];

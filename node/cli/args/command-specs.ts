@@ -2,7 +2,7 @@
 // table.
 
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
-import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, TARGET_URL, TO } from "./common-options.ts";
+import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, TARGET, TARGET_URL, TO } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
 
@@ -71,6 +71,7 @@ export const COMMAND_SPECS = {
         value: "PLAN",
         help: "publish this plan once per swarm, as soon as its start.minAgents agents have joined",
       },
+      { ...TARGET, help: "send the load of the --publish plan here instead of to its target" },
       { ...TARGET_URL, help: "target for POST /tests, and for a --publish plan that does not set one" },
       ...ENGINE,
       {
@@ -122,6 +123,7 @@ export const COMMAND_SPECS = {
         value: "N",
         help: "number of agents to start, each in its own process",
       },
+      TARGET,
       TARGET_URL,
       ...ENGINE,
       ...PUSH,
@@ -154,6 +156,7 @@ export const COMMAND_SPECS = {
         value: "FILE",
         help: "sign the plan with this key from keygen --operator, for agents that use --operators",
       },
+      TARGET,
       TARGET_URL,
       ...OUTPUTS,
     ],
@@ -213,7 +216,7 @@ export const COMMAND_SPECS = {
   validate: {
     summary: "check a plan and describe the load it will generate",
     positionals: [{ name: "PLAN", required: true }],
-    options: [TARGET_URL, JSON_FLAG],
+    options: [TARGET, TARGET_URL, JSON_FLAG],
   },
   convert: {
     summary: "convert an Artillery script to a plan and print it",
@@ -297,6 +300,7 @@ export const COMMAND_SPECS = {
         value: "N",
         help: "size of a node's connection tracking table",
       },
+      TARGET,
       TARGET_URL,
       JSON_FLAG,
     ],

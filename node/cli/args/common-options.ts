@@ -12,6 +12,13 @@ export const TO = {
   value: "URL",
   help: "API URL of any agent; several comma-separated URLs are tried in order",
 } as const satisfies OptionSpec;
+export const TARGET = {
+  name: "target",
+  type: "string",
+  default: null,
+  value: "URL",
+  help: "send the load here instead of to the plan's target; a path is put before the steps' paths",
+} as const satisfies OptionSpec;
 export const TARGET_URL = {
   name: "target-url",
   type: "string",

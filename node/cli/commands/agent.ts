@@ -5,7 +5,7 @@ import { EXIT } from "../../common/errors.ts";
 import { pushConfig } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
 import { startAgent } from "../local/start-agent.ts";
-import { loadPlan } from "../plan-loading/plan-file.ts";
+import { loadPlanFor } from "../plan-loading/plan-file.ts";
 
 /**
  * After an uncaught exception, the agent leaves gracefully so that its share is taken over at once. It exits anyway
@@ -21,7 +21,7 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   const undo = io.onInterrupt(() => (++count === 1 ? first : second).resolve());
   const leaving = new AbortController();
   try {
-    const plan = values.publish === null ? null : loadPlan(values.publish, values["target-url"]);
+    const plan = values.publish === null ? null : loadPlanFor(values.publish, values, io);
     if (plan !== null) checkPlanAtStart(plan);
     const config = {
       listen: values.listen,

@@ -6,11 +6,11 @@ import { bytes } from "../../summary/format.ts";
 import { type Capacity, capacityFor, type Limit } from "../capacity/capacity.ts";
 import { type Demand, peakDemand } from "../capacity/demand.ts";
 import type { Invocation } from "../invocation.ts";
-import { loadPlan } from "../plan-loading/plan-file.ts";
+import { loadPlanFor } from "../plan-loading/plan-file.ts";
 
 export async function command({ values, positionals, io }: Invocation<"plan-capacity">): Promise<number> {
   const [file] = positionals as [string];
-  const demand = peakDemand(loadPlan(file, values["target-url"]).plan, values.latency);
+  const demand = peakDemand(loadPlanFor(file, values, io).plan, values.latency);
   const capacity = capacityFor(demand, {
     nodeCores: values["node-cores"],
     nodes: values.nodes,

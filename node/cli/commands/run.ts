@@ -6,7 +6,7 @@ import { follower } from "../client/follow.ts";
 import type { Invocation } from "../invocation.ts";
 import type { AgentProcesses } from "../local/spawn-agents.ts";
 import { type RunningAgent, startAgent } from "../local/start-agent.ts";
-import { loadPlan, parseOrThrow } from "../plan-loading/plan-file.ts";
+import { type LoadedPlan, loadPlanFor, parseOrThrow } from "../plan-loading/plan-file.ts";
 import { planOfUrl, startingWith, withOverrides } from "../plan-loading/plan-from-flags.ts";
 
 /** The agents have this long to agree on a view before the plan is published. */
@@ -15,9 +15,10 @@ const JOIN_TIMEOUT_MS = 20_000;
 export async function command(invocation: Invocation<"run">): Promise<number> {
   const { values, io } = invocation;
   const [source] = invocation.positionals as [string];
-  const document = documentOf(source, invocation);
+  const { document, files } = planOf(source, invocation);
+  const inputs = [...files, values["swarm-key"]].filter((file) => file !== null);
   const { note, finish } = await follower(
-    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop", inputs: [source] },
+    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop", inputs },
     io,
   );
   const others = values.agents === 1 ? null : new (await import("../local/spawn-agents.ts")).AgentProcesses();
@@ -44,13 +45,14 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   }
 }
 
-/** Builds the plan document from the arguments. Any error in them is thrown here, before an agent is started. */
-function documentOf(source: string, { values }: Invocation<"run">): string {
+/** Builds the plan from the arguments. Any error in them is thrown here, before an agent is started. */
+function planOf(source: string, { values, io }: Invocation<"run">): LoadedPlan {
   const overrides = { rate: values.rate, durationMs: values.duration, vus: values.vus };
   const url = /^https?:\/\//.test(source) ? URL.parse(source) : null;
-  if (url !== null) return parseOrThrow(planOfUrl(url, overrides), source, null).document;
-  const text = withOverrides(loadPlan(source, values["target-url"]), source, overrides);
-  return startingWith(values.agents, parseOrThrow(text, source, null));
+  if (url !== null) return parseOrThrow(planOfUrl(url, overrides), source, null);
+  const loaded = loadPlanFor(source, values, io);
+  const changed = parseOrThrow(withOverrides(loaded, source, overrides), source, null);
+  return { ...loaded, plan: changed.plan, document: startingWith(values.agents, changed) };
 }
 
 async function start({ values, io }: Invocation<"run">, others: AgentProcesses | null): Promise<RunningAgent> {

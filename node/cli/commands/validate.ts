@@ -4,12 +4,12 @@ import { EXIT } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
 import { describePlan, descriptionText } from "../output/describe-plan.ts";
 import { PlanError } from "../plan-error.ts";
-import { loadPlan } from "../plan-loading/plan-file.ts";
+import { loadPlanFor } from "../plan-loading/plan-file.ts";
 
 export async function command({ values, positionals, io }: Invocation<"validate">): Promise<number> {
   const [file] = positionals as [string];
   try {
-    const description = describePlan(loadPlan(file, values["target-url"]).plan);
+    const description = describePlan(loadPlanFor(file, values, io).plan);
     const json = JSON.stringify({ ok: true, faults: [], ...description });
     io.stdout.write(values.json ? `${json}\n` : descriptionText(file, description));
     return EXIT.pass;

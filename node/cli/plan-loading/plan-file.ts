@@ -8,13 +8,16 @@ import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { csvReferences, withTables } from "../../plan/schema/data.ts";
 import { methodsCalled, protoPaths, withProtos } from "../../plan/schema/protos.ts";
+import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
 import { readYaml } from "../../plan/syntax/source.ts";
 import type { DataTable, Diagnostic, Plan } from "../../plan/types.ts";
+import type { Io } from "../io.ts";
 import { PlanError } from "../plan-error.ts";
 import { readBounded } from "./bounded-file.ts";
 import { parseCsv } from "./csv.ts";
 import { descriptorOf } from "./proto-descriptor.ts";
 import { readProtos } from "./proto-files.ts";
+import { vuLimitWarning } from "./vu-limit.ts";
 
 /** A referenced file above this size could not fit into a plan. */
 const MAX_FILE_BYTES = 4 * LIMITS.textBytes;
@@ -23,43 +26,75 @@ export interface LoadedPlan {
   readonly plan: Plan;
   /** The document is the canonical JSON that gets published, with all data tables inlined. */
   readonly document: string;
+  /** The paths of the plan and of every file that was read for it. Stdin is not listed. */
+  readonly files: readonly string[];
+  /** The warnings name what is valid but probably not meant. */
+  readonly warnings: readonly Diagnostic[];
+}
+
+/** The values of `--target`, which replaces a plan's target, and of `--target-url`, which supplies a missing one. */
+export interface TargetValues {
+  readonly target: string | null;
+  readonly "target-url": string | null;
+}
+
+/** Loads a plan like `loadPlan` with the target options of a command, and prints its warnings. */
+export function loadPlanFor(file: string, values: TargetValues, io: Pick<Io, "stderr">): LoadedPlan {
+  const loaded = loadPlan(file, values["target-url"], values.target);
+  printWarnings(file, loaded.warnings, io);
+  return loaded;
+}
+
+export function printWarnings(file: string, warnings: readonly Diagnostic[], io: Pick<Io, "stderr">): void {
+  for (const warning of warnings) io.stderr.write(`warning: ${formatDiagnostics(file, [warning])}\n`);
+}
+
+/** Prints a warning if the plan needs more VUs at once than `loadThreads`, the total of all agents, can hold. */
+export function warnAboutVus(plan: Plan, loadThreads: number, io: Pick<Io, "stderr">): void {
+  const warning = vuLimitWarning(plan, loadThreads);
+  if (warning !== null) io.stderr.write(`warning: ${warning}\n`);
 }
 
 /**
- * Reads and validates a plan file, or stdin for `-`. `defaultTarget` applies if the plan sets no target.
+ * Reads and validates a plan file, or stdin for `-`. `defaultTarget` applies if the plan sets no target, and
+ * `target` replaces the one that it sets.
  * @throws PlanError with all diagnostics; LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
-export function loadPlan(file: string, defaultTarget: string | null): LoadedPlan {
+export function loadPlan(file: string, defaultTarget: string | null, target: string | null = null): LoadedPlan {
   const text = readText(
     file,
     LIMITS.textBytes,
     "Give the path of a plan file in YAML or JSON, or - for stdin.",
     `plan ${file}`,
   );
-  const loaded = parseOrThrow(text, file, defaultTarget);
-  const document = withFiles(loaded.document, file);
-  if (document === loaded.document) return loaded;
+  const loaded = parseOrThrow(text, file, defaultTarget, target);
+  const files = file === "-" ? [] : [file];
+  const document = withFiles(loaded.document, file, files);
+  if (document === loaded.document) return { ...loaded, files };
   const sizeBytes = Buffer.byteLength(document);
   if (sizeBytes > LIMITS.textBytes) {
     throw tooLarge(`${file} is ${sizeBytes} bytes including the files it refers to; the limit is ${LIMITS.textBytes}`);
   }
   const parsed = parsePlan(document);
   if (!parsed.ok) throw new PlanError(file, placedIn(text, parsed.faults));
-  return parsed;
+  return { ...parsed, files, warnings: loaded.warnings };
 }
 
-/** Returns the document with the contents of its CSV and .proto files inlined. */
-function withFiles(document: string, file: string): string {
+/** Returns the document with the contents of its CSV and .proto files inlined, and adds their paths to `files`. */
+function withFiles(document: string, file: string, files: string[]): string {
   const folder = dirname(file);
   const references = csvReferences(document);
   const tables = references.map(
     ({ table, csv }) => [table, readCsv(resolve(folder, csv), `${file}: data.${table}`)] as const,
   );
+  files.push(...references.map(({ csv }) => resolve(folder, csv)));
   const withRows = references.length === 0 ? document : withTables(document, Object.fromEntries(tables));
   const paths = protoPaths(document);
   if (paths.length === 0) return withRows;
-  const read = (path: string): string =>
-    readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`);
+  const read = (path: string): string => {
+    files.push(path);
+    return readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`);
+  };
   const find = (path: string): string | null => (existsSync(path) ? realpathSync(path) : null);
   return withProtos(
     withRows,
@@ -86,13 +121,21 @@ function partsOf(path: string): (string | number)[] {
 }
 
 /** Parses the text of a plan. @throws PlanError if the plan is invalid */
-export function parseOrThrow(text: string, file: string, defaultTarget: string | null): LoadedPlan {
+export function parseOrThrow(
+  text: string,
+  file: string,
+  defaultTarget: string | null,
+  override: string | null = null,
+): LoadedPlan {
   // LOADSWARM_TARGET_URL may have a path for POST /tests, but a plan's target must not. Credentials are kept, so that
   // validation rejects them.
   const target = defaultTarget === null ? null : (URL.parse("/", defaultTarget)?.href ?? defaultTarget);
-  const parsed = parsePlan(text, target === null ? {} : { defaultTarget: target });
+  const parsed = parsePlan(text, {
+    ...(target === null ? {} : { defaultTarget: target }),
+    ...(override === null ? {} : { target: override }),
+  });
   if (!parsed.ok) throw new PlanError(file, parsed.faults);
-  return parsed;
+  return { ...parsed, files: [] };
 }
 
 function readCsv(file: string, from: string): DataTable {
