@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { exitCode } from "../../node/summary/exit-code.ts";
+import { asPartial, exitCode, whyRateNotMet } from "../../node/summary/exit-code.ts";
 import { fullSummary } from "./summaries.ts";
 
 const BROKEN = [{ metric: "http_req_duration", expression: "p(95)<1", ok: false, value: 2 }];
@@ -15,6 +15,11 @@ const dropped = (reasons: Record<string, number>): Summary["iterations"] => ({
   lost: 0,
 });
 const GOOD: Partial<Summary> = { thresholds: [], iterations: dropped({ late: 0 }), generator: { verdict: "ok" } };
+const REFUSALS = [{ agent: "agent-2", target: "http://shop.test" }];
+const failing = (kind: string, count: number, bytesSent: number): Partial<Summary> => ({
+  errors: [{ kind, count }],
+  requests: { ...fullSummary().requests, total: 1000, failed: count, bytesSent },
+});
 
 const CASES: [name: string, change: Partial<Summary>, code: number][] = [
   ["nothing went wrong", {}, 0],
@@ -74,8 +79,39 @@ const CASES: [name: string, change: Partial<Summary>, code: number][] = [
     111,
   ],
   ["nothing was scheduled", { iterations: { ...dropped({}), scheduled: 0 } }, 0],
+  ["no iteration started", { iterations: { ...dropped({}), scheduled: 0, started: 0, completed: 0 } }, 111],
+  ["losing 1 % of the VU time is tolerated", { vuTime: { plannedSeconds: 1000, lostSeconds: 10 } }, 0],
+  [
+    "losing more than 1 % of the VU time is not tolerated",
+    { vuTime: { plannedSeconds: 1000, lostSeconds: 10.5 } },
+    111,
+  ],
+  ["a very short run lost half a VU-second", { vuTime: { plannedSeconds: 4, lostSeconds: 0.5 } }, 0],
+  ["a very short run lost half of its VU time", { vuTime: { plannedSeconds: 4, lostSeconds: 2 } }, 111],
+  ["an agent refused the target, although nothing is missing", { refusals: REFUSALS }, 111],
+  ["a refusal takes precedence over a failed threshold", { refusals: REFUSALS, thresholds: BROKEN }, 111],
+  ["a scaled run met its changed rate", { changes: [{ atSeconds: 1, factor: 0.1 }] }, 0],
+  ["the summary is partial", { state: "running", partial: true }, 112],
+  ["a partial summary has a failed threshold", { state: "running", partial: true, thresholds: BROKEN }, 112],
+  ["an agent had no ports for 1 % of the requests", failing("generator", 10, 1), 0],
+  ["an agent had no ports for more than 1 % of the requests", failing("generator", 11, 1), 111],
+  ["every request was blocked before it was sent", failing("blocked", 1000, 0), 111],
+  ["every request was sent, and its redirect was blocked", failing("blocked", 1000, 50_000), 0],
+  ["the target refused every connection, which no threshold forbids", failing("refused", 1000, 0), 0],
 ];
 
 for (const [name, change, code] of CASES) {
   test(`${code}: ${name}`, () => assert.equal(exitCode(fullSummary({ ...GOOD, ...change })), code));
 }
+
+test("the reason names the causes of lost load, and the agent that refused a target", () => {
+  const why = (change: Partial<Summary>) => whyRateNotMet(fullSummary({ ...GOOD, ...change }))!;
+  assert.match(why({ vuTime: { plannedSeconds: 250, lostSeconds: 180 } }), /^180 of 250 VU-seconds .* no quorum/);
+  assert.match(why({ iterations: { ...dropped({}), lost: 100 } }), /^100 of 1000 iterations .* no quorum/);
+  assert.match(why({ refusals: REFUSALS }), /^agent agent-2 refused the target http:..shop.test: .*--allow-target$/);
+});
+
+test("a partial summary never has the verdict pass", () => {
+  const verdicts = (["pass", "fail", "none"] as const).map((verdict) => asPartial(fullSummary({ verdict })).verdict);
+  assert.deepEqual(verdicts, ["none", "fail", "none"]);
+});

@@ -1,0 +1,19 @@
+// Makes untrusted text safe to show, by writing the characters that a terminal or browser would obey as escapes.
+// The escapes are those of JSON and YAML, so a quoted string keeps its value.
+
+/** These are the C0 and C1 controls, the bidirectional controls, and the line and paragraph separators. */
+const CONTROLS = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu;
+
+/** Returns a name or a message as a single line without control characters. */
+export function printable(text: string): string {
+  return text.replace(CONTROLS, escapeOf);
+}
+
+/** Works like `printable`, but keeps line feeds. It suits whole documents, such as the output of `JSON.stringify`. */
+export function printableLines(text: string): string {
+  return text.replace(CONTROLS, (control) => (control === "\n" ? control : escapeOf(control)));
+}
+
+function escapeOf(control: string): string {
+  return `\\u${control.charCodeAt(0).toString(16).padStart(4, "0")}`;
+}

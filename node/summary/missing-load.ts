@@ -1,0 +1,81 @@
+// Finds the planned load that the generator failed to send, and explains it.
+
+import type { Summary } from "../core/summary-type.ts";
+import { isTooMuch } from "../metrics/self-diagnosis.ts";
+import { percent, trim } from "./format.ts";
+
+/** The generator may miss this fraction of the iterations, VU time or requests before the rate counts as not met. */
+export const MAX_MISSED_FRACTION = 0.01;
+/**
+ * The generator may drop only this fraction if its verdict is `bottleneck`. The verdict uses the same limit
+ * (node/metrics/self-diagnosis.ts).
+ */
+const MAX_BOTTLENECK_DROPPED_FRACTION = 0.001;
+/**
+ * These drop reasons come from limits in the plan. Every other reason counts against the generator, including any that
+ * a later version adds.
+ */
+export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_duration"]);
+
+const LOST_CAUSES = "agents that crashed or had no quorum (could not reach a majority of the swarm)";
+
+/** Returns one explanation for each way in which the generator missed more load than is tolerated. */
+export function missingLoad(summary: Summary): string[] {
+  const isFinished = summary.state === "finished";
+  if (isFinished && summary.startedAt === null) return ["the run never started: too few agents joined"];
+  const reasons = [
+    ...refusals(summary),
+    ...missedIterations(summary),
+    ...lostVuTime(summary),
+    ...unsentRequests(summary),
+  ];
+  const isEmpty = isFinished && summary.iterations.started === 0;
+  return reasons.length === 0 && isEmpty ? ["the run sent no load: it did not start a single iteration"] : reasons;
+}
+
+function refusals({ refusals = [] }: Summary): string[] {
+  return [...Map.groupBy(refusals, ({ target }) => target)].map(([target, all]) => {
+    const agents = `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}`;
+    return `${agents} refused the target ${target}: allow it on every agent with --allow-target`;
+  });
+}
+
+function missedIterations({ iterations, generator, state, refusals }: Summary): string[] {
+  const { scheduled, lost } = iterations;
+  // A run that was ended early drops its remaining iterations on purpose.
+  const isExcused = (reason: string): boolean =>
+    PLAN_LIMIT_REASONS.has(reason) || (reason === "stopped" && state !== "finished");
+  const dropped = Object.entries(iterations.dropped).reduce(
+    (sum, [reason, count]) => (isExcused(reason) ? sum : sum + count),
+    0,
+  );
+  const missed = dropped + lost;
+  const isBottleneck =
+    generator.verdict === "bottleneck" && isTooMuch(dropped, scheduled, MAX_BOTTLENECK_DROPPED_FRACTION);
+  if (!isBottleneck && !isTooMuch(missed, scheduled, MAX_MISSED_FRACTION)) return [];
+  const reason = `${missed} of ${scheduled} iterations (${percent(missed / scheduled)}) were dropped or lost by the generator`;
+  if (lost <= dropped || refusals?.length) return [reason];
+  return [`${reason}; lost iterations belonged to ${LOST_CAUSES}: see the agents' logs`];
+}
+
+function lostVuTime({ vuTime, refusals }: Summary): string[] {
+  if (vuTime === undefined) return [];
+  const { lostSeconds, plannedSeconds } = vuTime;
+  if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
+  const reason = `${trim(lostSeconds)} of ${trim(plannedSeconds)} VU-seconds (${percent(lostSeconds / plannedSeconds)}) were lost by the generator`;
+  return [refusals?.length ? reason : `${reason}; lost VU time belonged to ${LOST_CAUSES}: see the agents' logs`];
+}
+
+/** Finds iterations that started, and so look complete in the ledger, but whose requests never left the agent. */
+function unsentRequests({ errors, requests }: Summary): string[] {
+  const countOf = (kind: string): number => errors.find((error) => error.kind === kind)?.count ?? 0;
+  const { total, bytesSent } = requests;
+  const exhausted = countOf("generator");
+  if (isTooMuch(exhausted, total, MAX_MISSED_FRACTION)) {
+    const share = `${exhausted} of ${total} requests (${percent(exhausted / total)})`;
+    return [`${share} were not sent, because an agent ran out of ports, file descriptors or memory`];
+  }
+  // A request also counts as blocked if the target received it and redirected it elsewhere, but then bytes were sent.
+  if (countOf("blocked") === 0 || countOf("blocked") + countOf("capture") < total || bytesSent > 0) return [];
+  return ["the run sent no load: its requests were blocked by the plan's targets or by the agents' --allow-target"];
+}
