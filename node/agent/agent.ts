@@ -47,6 +47,7 @@ export interface MemberView {
   readonly id: MemberId;
   readonly name: string;
   readonly zone: string;
+  /** The state is "alive", "left" while the member leaves, or "unreachable" if this agent has not heard it lately. */
   readonly state: string;
   readonly weight: number;
   readonly share: number;
@@ -223,7 +224,10 @@ export class Agent {
     const reply = await this.#shell.request({ kind: "summarise", run });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
     if (reply.kind !== "summary") throw unexpected(reply);
-    return reply.summary;
+    const { summary } = reply;
+    // The summary of a run that has ended must be the same on every agent, so it says nothing about this one.
+    const isLive = summary.state === "scheduled" || summary.state === "running";
+    return isLive && !this.hasQuorum() ? { ...summary, noQuorum: true } : summary;
   }
 
   /**
@@ -262,7 +266,7 @@ export class Agent {
   /** Returns the members of the agreed view, each with its current share of the load. */
   members(): MemberView[] {
     const { machine } = this.#shell;
-    return machine.memberShares().map(({ member: { id, name, zone, state, weight, api }, share }) => ({
+    return machine.memberShares().map(({ member: { id, name, zone, weight, api }, share, state }) => ({
       id,
       name,
       zone,
@@ -271,6 +275,11 @@ export class Agent {
       share,
       api,
     }));
+  }
+
+  /** Returns false while this agent does not hear a quorum of its swarm. An agent that is alone or joining has one. */
+  hasQuorum(): boolean {
+    return this.#shell.machine.hasQuorum();
   }
 
   /** Returns the runs that this agent knows, newest first. */
@@ -330,6 +339,7 @@ export class Agent {
       clockOffsetMs: () => this.#clock.nowMs() - this.#clock.localMs(),
       viewNumber: () => this.#shell.machine.view().number,
       memberShares: () => this.#shell.machine.memberShares(),
+      hasQuorum: () => this.hasQuorum(),
       measure: () => this.#engine.measure(),
       network: () => this.#network.counters(),
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),

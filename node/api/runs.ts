@@ -64,10 +64,10 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
 
   server.get(
     "/api/v1/members",
-    { schema: { summary: "List the swarm's members and their shares of the load" } },
+    { schema: { summary: "List the swarm's members and their shares of the load, and say whether there is a quorum" } },
     async () => {
       const members = agent().members();
-      return { self: agent().member, view: { members: members.length }, members };
+      return { self: agent().member, quorum: agent().hasQuorum(), view: { members: members.length }, members };
     },
   );
 
@@ -129,12 +129,13 @@ function factorIn(body: string): number {
   );
 }
 
-function publishedBody(agent: Agent, { run }: Extract<Published, { ok: true }>): object {
+function publishedBody(agent: Agent, { run, created }: Extract<Published, { ok: true }>): object {
   return {
     run: run.spec.id,
     plan: run.spec.plan.name,
     startsAt: timeText(run.control.startAtMs),
     members: agent.members().length,
     acceptedBy: agent.member,
+    created,
   };
 }

@@ -30,6 +30,8 @@ export interface SelfDescription {
 export interface MemberShare {
   readonly member: MemberRecord;
   readonly share: number;
+  /** The state is that of the member's record, or "unreachable" if this agent has not heard the member lately. */
+  readonly state: MemberRecord["state"] | "unreachable";
 }
 
 export type In =

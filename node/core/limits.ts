@@ -132,6 +132,11 @@ export const LAG_FACTOR = 3;
  */
 export const PRESENCE_WINDOWS = 2;
 /**
+ * Users are told that a member is unreachable, or that there is no quorum, this many windows after the heartbeats were
+ * due. The protocol does not depend on the value. A smaller one reports members that are merely late.
+ */
+export const UNREACHABLE_EXTRA_WINDOWS = 2;
+/**
  * A member that sends no heartbeat for this many windows is excluded even if its links work, because its share could
  * otherwise be missing indefinitely. For the same time after a new view, the absence of a member's former observers
  * counts against it. The value must not exceed `HEARTBEATS_KEPT`. A smaller one excludes members that are merely late.

@@ -114,12 +114,21 @@ export class SwarmMachine {
 
   /** Returns the members of the agreed view with their current shares, in id order. */
   memberShares(): MemberShare[] {
-    const { chain, view } = this.#membership.agreement;
+    const { agreement } = this.#membership;
+    const { chain, view } = agreement;
+    const unreachable = new Set(agreement.unreachable(this.#nowMs));
     const inEffect = chain.all().findLast((one) => startOf(one.fromWindow) <= this.#nowMs) ?? view;
     return view.members.flatMap(({ id }) => {
       const member = this.members.get(id);
-      return member === undefined ? [] : [{ member, share: inEffect.stripeOf(id).width / CIRCLE }];
+      if (member === undefined) return [];
+      const state = unreachable.has(id) ? "unreachable" : member.state;
+      return [{ member, share: inEffect.stripeOf(id).width / CIRCLE, state }];
     });
+  }
+
+  /** Returns false while this agent misses the heartbeats of a quorum of its view. */
+  hasQuorum(): boolean {
+    return this.#membership.agreement.hasQuorum(this.#nowMs);
   }
 
   // --- Inputs ---

@@ -31,6 +31,7 @@ export interface MetricsSources {
   /** Returns the number of the agreed view. */
   viewNumber(): number;
   memberShares(): readonly MemberShare[];
+  hasQuorum(): boolean;
   readonly self: string;
   /** Returns the current measurements of the active runs. */
   measure(): readonly Measured[];
@@ -164,7 +165,7 @@ export class AgentMetrics {
     const counters = network();
     const connections = this.#sources.openCounts();
     const states = new Map<string, number>();
-    for (const { member } of memberShares) states.set(member.state, (states.get(member.state) ?? 0) + 1);
+    for (const { state } of memberShares) states.set(state, (states.get(state) ?? 0) + 1);
     const reading = (meter: Meter, value: number, ...labels: string[]): Reading => ({
       meter,
       labels,
@@ -174,6 +175,7 @@ export class AgentMetrics {
     return [
       reading(M.agentInfo, 1, version),
       ...[...states].map(([state, count]) => reading(M.members, count, state)),
+      reading(M.quorum, this.#sources.hasQuorum() ? 1 : 0),
       reading(M.share, share),
       reading(M.view, viewNumber()),
       reading(M.resplits, this.#events.get("resplit") ?? 0),

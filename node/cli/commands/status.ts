@@ -7,6 +7,10 @@ import { FailoverClient } from "../client/failover.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
 
+const NO_QUORUM =
+  "This agent sends no load, unless a plan has `onMinority: hold`, and it refuses new runs and rate changes.\n" +
+  "That ends when enough members are back, or when it has no run left and forms a new swarm, about 10 s after the loss.\n";
+
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
   const client = new FailoverClient(values.to);
   const caller = (request: Call) => client.call(request);
@@ -26,6 +30,11 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     id,
   ]);
   io.stdout.write(textTable(["  NAME", "ZONE", "STATE", "WEIGHT", "SHARE", "API", "ID"], members));
+  // An older agent does not say whether it has a quorum.
+  if ("quorum" in swarm && swarm.quorum === false) {
+    const unreachable = swarm.members.filter(({ state }) => state === "unreachable").length;
+    io.stdout.write(`\nno quorum: ${unreachable} of ${members.length} members are unreachable\n${NO_QUORUM}`);
+  }
   io.stdout.write("\n");
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {

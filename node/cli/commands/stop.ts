@@ -18,8 +18,9 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
   }
   if (values.json) io.stdout.write(`${JSON.stringify(response)}\n`);
   else {
-    const stopped = run === undefined ? response["stopped"].map(String) : [run];
-    io.stdout.write(stopped.length === 0 ? "nothing was running\n" : `stopped ${printable(stopped.join(", "))}\n`);
+    const stopped = response["stopped"].map(String);
+    const nothing = run === undefined ? "nothing was running" : `${run} had already ended`;
+    io.stdout.write(`${printable(stopped.length === 0 ? nothing : `stopped ${stopped.join(", ")}`)}\n`);
   }
   return EXIT.pass;
 }

@@ -6,7 +6,7 @@ import { type Dropped, nothingDropped } from "../dropped.ts";
 import type { Suspicion, Commit, Frame, Lineage, ViewChange } from "../frame.ts";
 import { MUTE_WINDOWS, windowOf } from "../limits.ts";
 import type { MemberId } from "../records.ts";
-import { count, has, isEmpty, EMPTY_BITSET } from "../view/bitset.ts";
+import { count, has, isEmpty, listed, EMPTY_BITSET } from "../view/bitset.ts";
 import type { Chain } from "../view/chain.ts";
 import type { Adopted, AgreedView } from "../view/view.ts";
 import { Ballots } from "./consensus/ballots.ts";
@@ -128,6 +128,32 @@ export class Agreement {
   /** Returns true if a majority of the members sent heartbeats recently, whether or not this agent is a member. */
   hearsMajority(nowMs: number): boolean {
     return this.#lease.hasRecentMajority(windowOf(nowMs));
+  }
+
+  /**
+   * Returns what users are told about the quorum. It differs from `hasLease` in that it stays true while heartbeats are
+   * not expected yet, as in idle mode, just after it, and while this agent joins.
+   */
+  hasQuorum(nowMs: number): boolean {
+    if (!this.#expectsHeartbeats(nowMs) || this.hasLease(nowMs)) return true;
+    return !this.#liveness.isQuorumOverdue(windowOf(nowMs), this.#expectsSinceWindow());
+  }
+
+  /** Returns the other members of the view whose heartbeats are overdue. */
+  unreachable(nowMs: number): MemberId[] {
+    if (!this.#expectsHeartbeats(nowMs)) return [];
+    return listed(this.#liveness.overdue(windowOf(nowMs), this.#expectsSinceWindow()))
+      .filter((position) => position !== this.#position)
+      .map((position) => this.view.members[position]!.id);
+  }
+
+  /** A failure ends idle mode, and an agent that is never admitted founds a lineage, so neither hides a loss for long. */
+  #expectsHeartbeats(nowMs: number): boolean {
+    return !this.idleMode.isIdle(nowMs) && this.chain.remembers(this.#self);
+  }
+
+  #expectsSinceWindow(): number {
+    return Math.max(this.#hearsSinceWindow, this.idleMode.activatedWindow);
   }
 
   /**
@@ -333,7 +359,7 @@ export class Agreement {
   #updatePresence(): void {
     const window = this.#window;
     if (window >= this.idleMode.idleFrom) return this.#suspicions.presence(null, EMPTY_BITSET);
-    const sinceWindow = Math.max(this.#hearsSinceWindow, this.idleMode.activatedWindow);
+    const sinceWindow = this.#expectsSinceWindow();
     const present = this.#liveness.recentlyPresent(window, sinceWindow);
     const mute =
       present !== null && count(present) === this.view.size ? EMPTY_BITSET : this.#liveness.mute(window, sinceWindow);

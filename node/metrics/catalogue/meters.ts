@@ -99,7 +99,16 @@ export const RUN_METERS = {
 /** These metrics describe the swarm as this agent sees it. */
 export const SWARM_METERS = {
   agentInfo: gauge("agent_info", ["version"], "Always 1, for every agent that is up"),
-  members: gauge("swarm_members", ["state"], "Members of the agreed view by state"),
+  members: gauge(
+    "swarm_members",
+    ["state"],
+    "Members of the agreed view by state: alive, left (leaving), or unreachable (this agent has not heard them lately)",
+  ),
+  quorum: gauge(
+    "quorum",
+    [],
+    "1 while this agent hears a quorum of its swarm; at 0 it refuses new runs and sends no load, unless the plan has onMinority: hold",
+  ),
   share: gauge("swarm_share_ratio", [], "Fraction of the swarm's rate that this agent sends, 0 to 1"),
   view: gauge(
     "swarm_view_id",

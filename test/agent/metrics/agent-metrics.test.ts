@@ -31,7 +31,7 @@ let records = new Map<string, RunRecord>();
 let steps: SwarmResults["steps"] = {};
 
 const memberShare = (id: string): MemberShare =>
-  ({ member: { id, state: "alive" }, share: 0.25 }) as unknown as MemberShare;
+  ({ member: { id, state: "alive" }, share: 0.25, state: "alive" }) as unknown as MemberShare;
 const record = (author: string, publishedAtMs: number, sequence: number): RunRecord =>
   ({ spec: { author, publishedAtMs }, control: { sequence } }) as unknown as RunRecord;
 const stepOf = (requests: number, failed: number): SwarmResults["steps"][string] =>
@@ -60,6 +60,7 @@ beforeEach(() => {
     uptimeMs: () => UPTIME_MS,
     clockOffsetMs: () => 0,
     viewNumber: () => 4,
+    hasQuorum: () => true,
     memberShares: () => Array.from({ length: members }, (_, i) => memberShare(`m${i}`)),
     measure: () => running,
     network: () => ({

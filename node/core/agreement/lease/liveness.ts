@@ -2,7 +2,7 @@
 // which windows this agent had a majority.
 
 import type { Bitset, Heartbeat } from "../../frame.ts";
-import { MUTE_WINDOWS, PRESENCE_WINDOWS, RINGS } from "../../limits.ts";
+import { MUTE_WINDOWS, PRESENCE_WINDOWS, RINGS, UNREACHABLE_EXTRA_WINDOWS } from "../../limits.ts";
 import { complement, has, insert, EMPTY_BITSET } from "../../view/bitset.ts";
 import type { Chain } from "../../view/chain.ts";
 import type { Acks } from "./acks.ts";
@@ -94,6 +94,22 @@ export class Liveness {
     const seesMajority = window <= this.#lease.majorityWindow + presenceWindows(size);
     if (!seesMajority || window < sinceWindow + MUTE_WINDOWS) return EMPTY_BITSET;
     return complement(this.#present(window, MUTE_WINDOWS), size);
+  }
+
+  /** Returns true if a quorum is overdue, given that heartbeats have been expected in every window since `sinceWindow`. */
+  isQuorumOverdue(window: number, sinceWindow: number): boolean {
+    return window > Math.max(this.#lease.majorityWindow, sinceWindow) + this.#overdueWindows();
+  }
+
+  /** Returns the members whose heartbeats are overdue. Unlike `mute`, it also names them when there is no quorum. */
+  overdue(window: number, sinceWindow: number): Bitset {
+    const windows = this.#overdueWindows();
+    if (window <= sinceWindow + windows) return EMPTY_BITSET;
+    return complement(this.#present(window + 1, windows + 1), this.#chain.current.size);
+  }
+
+  #overdueWindows(): number {
+    return presenceWindows(this.#chain.current.size) + UNREACHABLE_EXTRA_WINDOWS;
   }
 
   /**
