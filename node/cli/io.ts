@@ -1,15 +1,24 @@
 // Defines the parts of the process that a command may use, so that tests can replace them.
 
+interface Stream extends NodeJS.WritableStream {
+  readonly isTTY?: boolean;
+  /** On a terminal, this is its height in lines. */
+  readonly rows?: number;
+  /** This is the file descriptor, which a stream in memory does not have. */
+  readonly fd?: number;
+}
+
+export type Interrupt = (typeof INTERRUPTS)[number];
+
 export interface Io {
-  /** On a terminal, `rows` is the terminal's height in lines. */
-  readonly stdout: NodeJS.WritableStream & { readonly isTTY?: boolean; readonly rows?: number };
-  readonly stderr: NodeJS.WritableStream & { readonly isTTY?: boolean };
+  readonly stdout: Stream;
+  readonly stderr: Stream;
   readonly env: Readonly<Record<string, string | undefined>>;
   /**
    * Calls the listener on SIGINT, SIGTERM and SIGHUP instead of ending the process. A signal that repeats immediately
    * counts once. Returns a function that removes the listener.
    */
-  onInterrupt(listener: () => void): () => void;
+  onInterrupt(listener: (signal: Interrupt) => void): () => void;
 }
 
 /** These signals come from Ctrl-C, from `kill`, and from closing the terminal. */
@@ -29,10 +38,10 @@ export function processIo(): Io {
     env: process.env,
     onInterrupt(listener) {
       let lastSignalMs = Number.NEGATIVE_INFINITY;
-      const onSignal = (): void => {
+      const onSignal = (signal: Interrupt): void => {
         if (performance.now() - lastSignalMs < DUPLICATE_SIGNAL_MS) return;
         lastSignalMs = performance.now();
-        listener();
+        listener(signal);
       };
       for (const signal of INTERRUPTS) process.on(signal, onSignal);
       return () => {

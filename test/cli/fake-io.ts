@@ -2,7 +2,7 @@
 
 import { Writable } from "node:stream";
 import { cli } from "../../node/cli/cli.ts";
-import type { Io } from "../../node/cli/io.ts";
+import type { Interrupt, Io } from "../../node/cli/io.ts";
 
 class Memory extends Writable {
   text = "";
@@ -17,19 +17,19 @@ export class FakeIo implements Io {
   readonly stdout = new Memory();
   readonly stderr = new Memory();
   readonly env: Record<string, string | undefined>;
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Set<(signal: Interrupt) => void>();
 
   constructor(env: Record<string, string | undefined> = {}) {
     this.env = env;
   }
 
-  onInterrupt(listener: () => void): () => void {
+  onInterrupt(listener: (signal: Interrupt) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  interrupt(): void {
-    for (const listener of this.#listeners) listener();
+  interrupt(signal: Interrupt = "SIGINT"): void {
+    for (const listener of this.#listeners) listener(signal);
   }
 }
 

@@ -4,7 +4,7 @@ import { EXIT } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { exitCode, hasEnded, whyRateNotMet } from "../../summary/exit-code.ts";
 import type { Io } from "../io.ts";
-import { checkOutputs, type OutputOptions, textStream, writeOutputs } from "../output/outputs.ts";
+import { checkOutputs, type OutputOptions, writeOutputs } from "../output/outputs.ts";
 import { type Progress, startProgress } from "../output/progress.ts";
 
 /** The summary is polled once a second, which is how often agents report. */
@@ -43,8 +43,7 @@ export interface Follower {
  * @throws LoadswarmError USAGE if the outputs conflict, OUTPUT_FAILED if a file cannot be written
  */
 export async function follower(options: FollowOptions, io: Io): Promise<Follower> {
-  const text = textStream(options, io);
-  checkOutputs(options);
+  const text = checkOutputs(options, options.inputs ?? [], io);
   const progress = await startProgress(text, io);
   const finish = async (source: RunSource): Promise<number> => {
     const end = await untilEnded(source, options, io, progress).finally(() => progress.stop());

@@ -12,7 +12,8 @@ import type { Io } from "../io.ts";
 import { chartLine, evaluateSpans } from "../local/demo-chart.ts";
 import * as demo from "../local/demo-plan.ts";
 import { type AgentProcess, AgentProcesses, untilMembers, withoutSettings } from "../local/spawn-agents.ts";
-import { type OutputOptions, textStream, writeOutputs } from "../output/outputs.ts";
+import { inputFiles } from "../output/input-files.ts";
+import { checkOutputs, type OutputOptions, writeOutputs } from "../output/outputs.ts";
 
 const POLL_MS = 200;
 /** The three agents have this long to find each other. */
@@ -29,7 +30,7 @@ interface TargetStats {
 }
 
 export async function command({ values, io }: Invocation<"demo">): Promise<number> {
-  const text = textStream(values, io);
+  const text = checkOutputs(values, inputFiles(values), io);
   const print = (line: string): void => void text.write(`${line}\n`);
   const interrupted = Promise.withResolvers<null>();
   const undo = io.onInterrupt(() => interrupted.resolve(null));
@@ -79,8 +80,12 @@ async function runDemo(
   ]);
   const summary = await settled(survivor, run);
   print(`\nsummary from ${survivor.name}:`);
-  await writeOutputs(summary, outputs, io);
-  return evaluate(summary, await statsOf(target.url), hits, print);
+  const written = writeOutputs(summary, outputs, io);
+  // The demo's own checks are printed even if an output has failed.
+  await written.catch(() => undefined);
+  const code = evaluate(summary, await statsOf(target.url), hits, print);
+  await written;
+  return code;
 }
 
 interface DemoEvent {

@@ -3,12 +3,13 @@
 import { EXIT } from "../../common/errors.ts";
 import { summaryOf } from "../client/summary-source.ts";
 import type { Invocation } from "../invocation.ts";
+import { inputFiles } from "../output/input-files.ts";
 import { checkOutputs, writeOutputs } from "../output/outputs.ts";
 
 /** Exits with 0 even if the run failed. Only the commands that follow a run reflect its outcome in their exit code. */
 export async function command({ values, positionals, io }: Invocation<"report">): Promise<number> {
   const options = { json: values.json, junit: values.junit, html: values.html };
-  checkOutputs(options);
+  checkOutputs(options, [...positionals, ...inputFiles(values)], io);
   await writeOutputs(await summaryOf(positionals[0], values.to), options, io);
   return EXIT.pass;
 }

@@ -1,9 +1,9 @@
 // `loadswarm sim` injects faults into a simulated swarm that runs the real core in virtual time, on one CPU core.
 
-import { writeFileSync } from "node:fs";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
-import { fileReason } from "../../common/file-errors.ts";
 import type { Invocation } from "../invocation.ts";
+import { inputFiles } from "../output/input-files.ts";
+import { checkFiles, standardStream, writeFiles } from "../output/output-files.ts";
 
 const GUARANTEE_VIOLATED = EXIT.internal;
 
@@ -15,9 +15,16 @@ export async function command({ values, io }: Invocation<"sim">): Promise<number
     return EXIT.pass;
   }
   const without = values.without.map(faultNumber);
+  const pages = values.html === null ? [] : [{ flag: "--html", file: values.html }];
+  checkFiles(pages, inputFiles(values), io);
+  const isPageOnStdout = pages.some(({ file }) => standardStream(file, io) === io.stdout);
+  if (isPageOnStdout && values.json) {
+    throw new LoadswarmError("USAGE", "only one output can go to stdout", "Give --html a file of its own.");
+  }
   const simulation = simulate({ scenario: values.scenario, agents: values.agents, seed: values.seed, without });
-  io.stdout.write(values.json ? `${JSON.stringify(simulation.json)}\n` : simulation.text);
-  if (values.html !== null) writePage(values.html, simulation.page());
+  const text = values.json ? `${JSON.stringify(simulation.json)}\n` : simulation.text;
+  const outputs = pages.map((page) => ({ ...page, render: () => simulation.page() }));
+  await writeFiles(outputs, () => (isPageOnStdout ? io.stderr : io.stdout).write(text), io);
   return simulation.held ? EXIT.pass : GUARANTEE_VIOLATED;
 }
 
@@ -25,17 +32,4 @@ function faultNumber(text: string): number {
   const number = Number(text);
   if (Number.isInteger(number) && number > 0) return number;
   throw new LoadswarmError("USAGE", `--without: ${text} is not the number of a fault`, "For example: --without 2,3");
-}
-
-function writePage(file: string, page: string): void {
-  try {
-    writeFileSync(file, page);
-  } catch (error) {
-    throw new LoadswarmError(
-      "OUTPUT_FAILED",
-      `cannot write ${file}: ${fileReason(error, "write")}`,
-      "Give --html another file name.",
-      error,
-    );
-  }
 }

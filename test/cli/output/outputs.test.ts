@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { checkOutputs } from "../../../node/cli/output/outputs.ts";
 import { temporaryFolder } from "../../support/cli.ts";
+import { FakeIo } from "../fake-io.ts";
 
 const FOLDER = temporaryFolder();
 const LOOP = join(FOLDER, "loop");
@@ -16,22 +17,22 @@ describe("before a run", () => {
   it("writable files are left unchanged", () => {
     const [old, fresh] = [join(FOLDER, "old.json"), join(FOLDER, "fresh.xml")];
     writeFileSync(old, "before");
-    checkOutputs({ json: old, junit: fresh, html: null });
+    checkOutputs({ json: old, junit: fresh, html: null }, [], new FakeIo());
     assert.deepEqual([readFileSync(old, "utf8"), existsSync(fresh)], ["before", false]);
   });
 
   it("a dangling symlink is kept, and its target is not created", () => {
     const [link, file] = [join(FOLDER, "link.json"), join(FOLDER, "linked.json")];
     symlinkSync(file, link);
-    checkOutputs({ json: link, junit: null, html: null });
+    checkOutputs({ json: link, junit: null, html: null }, [], new FakeIo());
     assert.deepEqual([readlinkSync(link), existsSync(file)], [file, false]);
   });
 
   it("stdout and pipes are not opened, because a reader would see end-of-file", () => {
     const pipe = join(FOLDER, "pipe");
     execFileSync("mkfifo", [pipe]);
-    checkOutputs({ json: "-", junit: null, html: null });
-    checkOutputs({ json: pipe, junit: null, html: null });
+    checkOutputs({ json: "-", junit: null, html: null }, [], new FakeIo());
+    checkOutputs({ json: pipe, junit: null, html: null }, [], new FakeIo());
   });
 
   const rows: readonly [string, string, RegExp][] = [
@@ -43,16 +44,16 @@ describe("before a run", () => {
   for (const [what, file, message] of rows) {
     it(`${what} is rejected`, () => {
       const flags = [
-        [{ json: file, junit: null, html: null }, /--json -/],
-        [{ json: null, junit: file, html: null }, /--junit -/],
+        [{ json: file, junit: null, html: null }, /--json another/],
+        [{ json: null, junit: file, html: null }, /--junit another/],
       ] as const;
       for (const [options, hint] of flags) {
         assert.throws(
-          () => checkOutputs(options),
+          () => checkOutputs(options, [], new FakeIo()),
           (error: Error & { code?: string; hint?: string }) => {
             assert.match(error.message, message);
             assert.match(error.hint!, hint);
-            return error.code === "OUTPUT_FAILED";
+            return error.code === "USAGE";
           },
         );
       }

@@ -1,0 +1,97 @@
+// Writes a file so that a reader sees either its old content or all of its new content, even if the disk fills up.
+
+import { randomBytes } from "node:crypto";
+import * as fs from "node:fs";
+import { basename, dirname, isAbsolute, join } from "node:path";
+
+/** The check writes this much to find a disk that is already full. Some file systems keep less inside the inode. */
+const PROBE_BYTES = 4096;
+
+/**
+ * These errors mean that a file cannot be replaced, although it may be writable: its folder is closed to this user, it
+ * belongs to another user, or it is mounted into a container on its own.
+ */
+const NOT_REPLACEABLE = new Set(["EACCES", "EPERM", "EROFS", "EBUSY", "EINVAL", "ENOTSUP"]);
+
+export interface Destination {
+  /** This is the path without symlinks, so that replacing the file keeps the links to it. */
+  readonly path: string;
+  /** This describes the file that is there now. */
+  readonly stats: fs.BigIntStats | undefined;
+  /** Devices, pipes and open descriptors such as /dev/fd/3 are not replaced, because their reader holds them open. */
+  readonly isStream: boolean;
+}
+
+/** Finds out what a file name refers to. Throws file system errors unchanged. */
+export function destinationOf(file: string): Destination {
+  // This call also throws for a loop of symlinks, so the walk below ends.
+  const stats = fs.statSync(file, { bigint: true, throwIfNoEntry: false });
+  if (stats !== undefined && !stats.isFile()) return { path: file, stats, isStream: true };
+  for (let path = file; ;) {
+    if (path === "" || path.endsWith("/")) throw Object.assign(new Error("not a file name"), { code: "EISDIR" });
+    // Only the native function resolves `link/..` as the kernel does.
+    const folder = fs.realpathSync.native(dirname(path));
+    if (/^\/(proc\/.+|dev)\/fd$/.test(folder)) return { path: file, stats, isStream: true };
+    path = join(folder, basename(path));
+    if (!fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return { path, stats, isStream: false };
+    const target = fs.readlinkSync(path);
+    path = isAbsolute(target) ? target : `${folder}/${target}`;
+  }
+}
+
+/** Throws the file system error that writing would meet now. It changes nothing and leaves nothing behind. */
+export function checkWritable({ path, stats, isStream }: Destination): void {
+  // Opening and closing a pipe would signal end-of-file to its reader.
+  if (stats?.isFIFO()) return fs.accessSync(path, fs.constants.W_OK);
+  const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = fs.constants;
+  if (stats !== undefined || isStream) fs.closeSync(fs.openSync(path, O_WRONLY | O_NONBLOCK | O_NOCTTY));
+  if (isStream) return;
+  try {
+    withTemporary(path, stats, randomBytes(PROBE_BYTES), () => undefined);
+  } catch (error) {
+    if (!mayWriteInPlace(stats, error)) throw error;
+  }
+}
+
+/** Writes a temporary file and renames it, wherever the destination allows that. Throws file system errors unchanged. */
+export function writeAtomically({ path, stats, isStream }: Destination, content: string): void {
+  if (isStream) return fs.writeFileSync(path, content);
+  try {
+    withTemporary(path, stats, content, (temporary) => fs.renameSync(temporary, path));
+  } catch (error) {
+    if (!mayWriteInPlace(stats, error)) throw error;
+    fs.writeFileSync(path, content);
+  }
+}
+
+function mayWriteInPlace(stats: Destination["stats"], error: unknown): boolean {
+  return stats !== undefined && NOT_REPLACEABLE.has((error as NodeJS.ErrnoException).code ?? "");
+}
+
+/** Writes a file beside `path` with the owner and mode in `stats`, passes its name to `use`, and removes what is left. */
+function withTemporary(
+  path: string,
+  stats: Destination["stats"],
+  content: string | Uint8Array,
+  use: (temporary: string) => void,
+): void {
+  // The name does not contain that of the file, which may already be as long as a name can be.
+  const temporary = join(dirname(path), `.loadswarm-${randomBytes(6).toString("hex")}.tmp`);
+  const descriptor = fs.openSync(temporary, "wx", stats === undefined ? 0o666 : 0o600);
+  try {
+    try {
+      if (stats !== undefined) {
+        fs.fchownSync(descriptor, Number(stats.uid), Number(stats.gid));
+        fs.fchmodSync(descriptor, Number(stats.mode) & 0o777);
+      }
+      fs.writeFileSync(descriptor, content);
+      // Without this, a crash of the machine could leave an empty file under the final name.
+      fs.fsyncSync(descriptor);
+    } finally {
+      fs.closeSync(descriptor);
+    }
+    use(temporary);
+  } finally {
+    fs.rmSync(temporary, { force: true });
+  }
+}

@@ -1,0 +1,140 @@
+// Checks the destinations of a command's outputs before it starts, and writes to each of them whatever happens to the
+// others.
+
+import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
+import type { Io } from "../io.ts";
+import { checkWritable, type Destination, destinationOf, writeAtomically } from "./atomic-file.ts";
+
+/** Swarm keys and operator keys show what they are within this many bytes. */
+const KEY_HEAD_BYTES = 256;
+const KEY_HEAD = /^(\/key\/swarm\/psk\/|-----BEGIN [A-Z ]*PRIVATE KEY-----)/m;
+
+export interface OutputFile {
+  /** This is the option that asks for the output, such as `--json`. */
+  readonly flag: string;
+  /** `-` means stdout. */
+  readonly file: string;
+}
+
+export interface Output extends OutputFile {
+  render(): string | Promise<string>;
+}
+
+/** Returns the standard stream that a name such as `-`, /dev/stdout or the file behind `>` refers to, or null. */
+export function standardStream(file: string, io: Io): Io["stdout"] | null {
+  if (file === "-") return io.stdout;
+  const stats = statsOf(file);
+  // A device such as /dev/null or a terminal can be opened again without disturbing the stream.
+  if (stats === undefined || stats.isCharacterDevice()) return null;
+  return [io.stdout, io.stderr].find(({ fd }) => fd !== undefined && isSameFile(stats, statsOf(fd))) ?? null;
+}
+
+/**
+ * Checks the outputs before work that may take hours. `inputs` are the files that the command reads, with `-` for stdin.
+ * @throws LoadswarmError USAGE if an output cannot be written, or would overwrite an input, a key or another output
+ */
+export function checkFiles(outputs: readonly OutputFile[], inputs: readonly string[], io: Io): void {
+  const earlier: (OutputFile & Destination)[] = [];
+  for (const output of outputs) {
+    if (standardStream(output.file, io) !== null) continue;
+    try {
+      const destination = destinationOf(output.file);
+      const victim = overwritten(destination, inputs, earlier);
+      if (victim !== null) {
+        const message = `${output.flag} ${output.file} would overwrite ${victim}`;
+        throw new LoadswarmError("USAGE", message, `Give ${output.flag} a file of its own.`);
+      }
+      checkWritable(destination);
+      earlier.push({ ...output, ...destination });
+    } catch (error) {
+      if (error instanceof LoadswarmError) throw error;
+      const hint = `Give ${output.flag} another file, or - for stdout.`;
+      throw new LoadswarmError("USAGE", cannotWrite(output.file, error), hint, error);
+    }
+  }
+}
+
+/** Describes what writing to a destination would destroy, or returns null if that is at most an earlier result. */
+function overwritten(
+  { path, stats }: Destination,
+  inputs: readonly string[],
+  earlier: readonly (OutputFile & Destination)[],
+): string | null {
+  if (stats?.isCharacterDevice()) return null;
+  const other = earlier.find((each) => each.path === path || isSameFile(each.stats, stats));
+  if (other !== undefined) return `the output of ${other.flag} ${other.file}`;
+  if (!stats?.isFile()) return null;
+  const input = inputs.find((each) => isSameFile(stats, statsOf(each === "-" ? 0 : each)));
+  if (input !== undefined) return `${input === "-" ? "the file on stdin" : input}, which this command reads`;
+  // A key cannot be made again, so it is protected even from a command that does not use it.
+  return isKey(path) ? "a key file" : null;
+}
+
+function isKey(path: string): boolean {
+  const head = Buffer.alloc(KEY_HEAD_BYTES);
+  try {
+    const descriptor = openSync(path, "r");
+    try {
+      return KEY_HEAD.test(head.toString("latin1", 0, readSync(descriptor, head)));
+    } finally {
+      closeSync(descriptor);
+    }
+  } catch {
+    // A file may be writable without being readable.
+    return false;
+  }
+}
+
+/** Describes a file or an open descriptor. A name that leads nowhere, such as a URL, has no description. */
+function statsOf(file: string | number): BigIntStats | undefined {
+  try {
+    return typeof file === "number" ? fstatSync(file, { bigint: true }) : statSync(file, { bigint: true });
+  } catch {
+    return undefined;
+  }
+}
+
+function isSameFile(a: BigIntStats | undefined, b: BigIntStats | undefined): boolean {
+  return a !== undefined && b !== undefined && a.dev === b.dev && a.ino === b.ino;
+}
+
+/**
+ * Attempts every output, and calls `printText` for the text that the user reads. Ordinary files come first, because a
+ * stream waits for its reader, possibly forever.
+ * @throws LoadswarmError OUTPUT_FAILED, which names every output that failed
+ */
+export async function writeFiles(outputs: readonly Output[], printText: () => void, io: Io): Promise<void> {
+  const failures: { message: string; cause: unknown }[] = [];
+  const attempt = async (file: string, write: () => unknown): Promise<void> => {
+    try {
+      await write();
+    } catch (cause) {
+      failures.push({ message: cannotWrite(file, cause), cause });
+    }
+  };
+  const streams: [file: string, write: () => unknown][] = [["the text", printText]];
+  // A signal must not end the process between two files, or while a temporary file exists.
+  const undo = io.onInterrupt(() => undefined);
+  for (const { file, render } of outputs) {
+    await attempt(file, async () => {
+      const content = await render();
+      const stream = standardStream(file, io);
+      if (stream !== null) return streams.push([file, () => stream.write(content)]);
+      const destination = destinationOf(file);
+      const write = (): void => writeAtomically(destination, content);
+      return destination.isStream ? streams.push([file, write]) : write();
+    });
+  }
+  undo();
+  for (const [file, write] of streams) await attempt(file, write);
+  if (failures.length === 0) return;
+  const message = failures.map((failure) => failure.message).join("; ");
+  const hint = failures.length < outputs.length ? "The other outputs were written." : "Give another file.";
+  throw new LoadswarmError("OUTPUT_FAILED", message, hint, failures[0]!.cause);
+}
+
+function cannotWrite(file: string, cause: unknown): string {
+  return `cannot write ${file}: ${fileReason(cause, "write")}`;
+}
