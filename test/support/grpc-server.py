@@ -1,6 +1,8 @@
-# A gRPC server by the makers of gRPC. Echoes messages; ends calls of /test.Test/Fail with the code that their metadata ask for.
+# This server uses the official gRPC library. /test.Test/Echo returns its message. The metadata `code` makes it fail
+# with that status code instead, and `sleep` delays it by that many seconds.
 
 import sys
+import time
 from concurrent import futures
 
 import grpc
@@ -12,15 +14,17 @@ class Test(grpc.GenericRpcHandler):
     def service(self, details):
         metadata = dict(details.invocation_metadata)
 
-        def answer(message, context):
+        def echo(message, context):
+            time.sleep(float(metadata.get("sleep", 0)))
             code = int(metadata.get("code", 0))
             context.set_trailing_metadata((("after", "it"),))
             if code != 0:
                 context.abort(CODES[code], "as asked")
-            context.send_initial_metadata((("seen", metadata.get("tenant", "")), ("deadline", str(context.time_remaining() < 9))))
+            has_deadline = str(context.time_remaining() < 9)
+            context.send_initial_metadata((("seen", metadata.get("tenant", "")), ("deadline", has_deadline)))
             return message
 
-        return grpc.unary_unary_rpc_method_handler(answer) if details.method == "/test.Test/Echo" else None
+        return grpc.unary_unary_rpc_method_handler(echo) if details.method == "/test.Test/Echo" else None
 
 
 server = grpc.server(futures.ThreadPoolExecutor(4), handlers=(Test(),))
