@@ -55,6 +55,8 @@ export interface PreparedRequest {
   readonly cookies?: Cookies;
   /** The method of a gRPC call. `body` then holds the request message as JSON. */
   readonly rpc?: Rpc;
+  /** The status check of a gRPC call accepts these codes. */
+  readonly expectedCodes?: readonly number[] | undefined;
   /** These bytes are sent instead of `body`. Only the HTTP/2 client supports this. */
   readonly binaryBody?: Buffer;
   /** The settings of a TCP, UDP or MQTT message, with all templates rendered. */
@@ -106,6 +108,8 @@ export interface Exchange {
   values?(name: string): readonly string[];
   /** Returns a trailer field by name. Drivers that do not keep trailers omit this method. */
   trailer?(name: string): string | null;
+  /** This is the error code with which the target reset the HTTP/2 stream, if it did. */
+  readonly resetCode?: number | undefined;
   /** The response body, which is empty unless the request set `keepBody`. */
   readonly body: Buffer;
 }

@@ -22,7 +22,7 @@ export type Destination = { readonly origin: string; readonly path: string } | "
 export type RenderedHeaders = readonly string[] | "unsendable";
 
 /** The settings that a gRPC, TCP, UDP or MQTT request uses instead of the scenario's HTTP settings. */
-type ProtocolSettings = Pick<PreparedRequest, "http" | "rpc" | "message">;
+type ProtocolSettings = Pick<PreparedRequest, "http" | "rpc" | "expectedCodes" | "message">;
 
 export interface CompiledRequest {
   readonly kind: "http";
@@ -79,12 +79,15 @@ export function compileFlows(plan: Plan): Flow[] {
 
 /** Compiles the settings of a gRPC call or a message. Returns null for plain HTTP. */
 function protocolOf(
-  { grpc, message }: RequestStep,
+  { grpc, message, checks }: RequestStep,
   { http }: Scenario,
   scope: Scope,
   protos: Protos | null,
 ): Rendering<ProtocolSettings> | null {
-  if (grpc !== undefined) return always({ rpc: valid(protos!.find(grpc)), http: callOptionsOf(http) });
+  if (grpc !== undefined) {
+    const expectedCodes = checks.find((check) => check.kind === "status")?.grpc;
+    return always({ rpc: valid(protos!.find(grpc)), http: callOptionsOf(http), expectedCodes });
+  }
   return message === undefined ? null : compileMessage(message, scope);
 }
 

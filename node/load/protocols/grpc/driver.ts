@@ -2,11 +2,12 @@
 // PROTOCOL-HTTP2).
 
 import type { ErrorKind } from "../../../metrics/results.ts";
-import { statusOfCode } from "../../../plan/schema/grpc-codes.ts";
+import { GRPC_CODES, type GrpcCode, numberOfCode, statusOfCode } from "../../../plan/schema/grpc-codes.ts";
 import type { MessageType } from "../../../plan/schema/proto-json.ts";
 import type { Rpc } from "../../../plan/schema/protos.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
+import { codeOfError, codeOfHttpStatus } from "./status.ts";
 
 /** Each gRPC message is prefixed with a one-byte compression flag and a four-byte length. */
 const PREFIX_BYTES = 5;
@@ -15,6 +16,7 @@ const PREFIX_BYTES = 5;
  * accept 4 MiB, but they do not convert messages to JSON.
  */
 const MAX_DECODED_BYTES = 1024 * 1024;
+const OK = numberOfCode("OK");
 const NO_BODY = Buffer.alloc(0);
 
 export class GrpcDriver implements Driver {
@@ -29,12 +31,13 @@ export class GrpcDriver implements Driver {
 
   /** Sends a call. The request body is the message as JSON, and so is the response body if `keepBody` is set. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
-    const { keepBody, rpc } = request;
+    const { keepBody, rpc, expectedCodes } = request;
     const bytes = rpc === undefined ? null : this.#encode(request, rpc);
     // With its variables filled in, the body is not a valid message of the request type.
     if (bytes === null || rpc === undefined) return new Unsent("other", sink);
     const grpcSink: Sink = {
-      onSettled: (exchange) => sink.onSettled(new GrpcExchange(exchange, keepBody ? rpc.response : null)),
+      onSettled: (exchange) =>
+        sink.onSettled(new GrpcExchange(exchange, keepBody ? rpc.response : null, expectedCodes)),
       mayBegin: () => sink.mayBegin(),
       onDeferred: () => sink.onDeferred(),
     };
@@ -62,25 +65,42 @@ export class GrpcDriver implements Driver {
 
 /** Presents a gRPC call as an HTTP exchange: the gRPC code becomes an HTTP status, and the message becomes JSON. */
 class GrpcExchange implements Exchange {
-  readonly status: number;
-  readonly error: ErrorKind | null;
-  readonly body: Buffer = NO_BODY;
+  status: number;
+  error: ErrorKind | null;
+  body: Buffer = NO_BODY;
   readonly #http: Exchange;
+  /** This is the code that the client derived, if the server sent none or the call failed in spite of an OK. */
+  #derivedCode: number | null = null;
 
   /** `type` is the type of the response message, or null if the message does not need to be decoded. */
-  constructor(http: Exchange, type: MessageType | null) {
+  constructor(http: Exchange, type: MessageType | null, expectedCodes: readonly number[] | undefined) {
     this.#http = http;
     this.status = http.status;
     this.error = http.error;
-    // A proxy that responds in place of the target sends an HTTP status but no gRPC code.
-    if (http.error !== null || http.status !== 200) return;
-    const code = this.header("grpc-status") ?? "";
-    if (!/^\d{1,9}$/.test(code)) this.error = "protocol";
-    else this.status = statusOfCode(Number(code));
-    if (this.error !== null || Number(code) !== 0) return;
-    const read = decodeMessage(http.body, type);
-    if (typeof read === "string") this.error = read;
-    else this.body = read;
+    const code = http.error === null ? this.#readResponse(type) : codeOfError(http.error, http.resetCode);
+    if (code === null) return;
+    this.#derivedCode = numberOfCode(code);
+    // A gRPC client sees only the code, so a timeout or a reset is no failure if the step expects its code.
+    if (expectedCodes?.includes(this.#derivedCode) === true) this.error = null;
+    if (this.error === null) this.status = statusOfCode(this.#derivedCode);
+  }
+
+  /** Reads the status and the message of a complete response. Returns the code to use instead of the server's, if any. */
+  #readResponse(type: MessageType | null): GrpcCode | null {
+    const sent = this.header("grpc-status") ?? "";
+    const code = /^\d{1,9}$/.test(sent) ? Number(sent) : null;
+    if (code !== null && code !== OK) {
+      this.status = statusOfCode(code);
+      return code < GRPC_CODES.length ? null : "UNKNOWN";
+    }
+    if (this.#http.status !== 200) return codeOfHttpStatus(this.#http.status);
+    const read = code === null ? "protocol" : decodeMessage(this.#http.body, type);
+    if (typeof read !== "string") {
+      this.body = read;
+      return null;
+    }
+    this.error = read;
+    return code === null ? "UNKNOWN" : codeOfError(read, undefined);
   }
 
   get startMs(): number {
@@ -113,6 +133,7 @@ class GrpcExchange implements Exchange {
 
   /** Returns a value from the initial metadata or, failing that, from the trailing metadata. */
   header(name: string): string | null {
+    if (name === "grpc-status" && this.#derivedCode !== null) return String(this.#derivedCode);
     const value = this.#http.header(name) ?? this.#http.trailer?.(name) ?? null;
     return name === "grpc-message" && value !== null ? percentDecoded(value) : value;
   }

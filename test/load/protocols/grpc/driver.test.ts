@@ -121,7 +121,7 @@ describe("a call to a server", () => {
     ["that sends a truncated message", (stream) => whole(stream, Buffer.of(0, 0, 0, 0, 9, 1), OK), "protocol", 200, ""],
     ["that sends an undecodable message", (stream) => whole(stream, prefixed(0x0a, 9), OK), "protocol", 200, ""],
     ["that sends an oversized message", (stream) => whole(stream, longOf(1_048_576), OK), "too_large", 200, ""],
-    ["that is a proxy without a backend", (stream) => whole(stream, Buffer.from("sorry"), {}, 502), null, 502, ""],
+    ["that is a proxy without a backend", (stream) => whole(stream, Buffer.from("sorry"), {}, 502), null, 503, ""],
   ];
   for (const [name, act, error, status, body] of rows) {
     it(`${name} ends as ${error ?? status}`, async () => {

@@ -33,6 +33,8 @@ export class Http2Call extends HttpCall {
   sendWindow = 0;
   /** The number of bytes that the target may still send on this stream. */
   receiveWindow = STREAM_WINDOW_BYTES;
+  /** This is the error code with which the target reset the stream, if it did. */
+  resetCode: number | undefined = undefined;
   #headers: ResponseHeaders | null = null;
   /** The trailer names and values, alternating, or null if no trailers have arrived. */
   #trailers: readonly string[] | null = null;

@@ -218,6 +218,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
     if (call === null) return this.#streams.wasOpened(stream);
     this.#remove(call);
     this.#owner.hasRoom(this);
+    call.resetCode = code;
     call.fail(kindOfCode(code));
     this.#advance();
     return true;
