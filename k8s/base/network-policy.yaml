@@ -31,14 +31,9 @@ spec:
               app.kubernetes.io/name: loadswarm
       ports:
         - port: mesh
-    - to:
-        - namespaceSelector:
-            matchLabels:
-              kubernetes.io/metadata.name: kube-system
-        # This is the address of NodeLocal DNSCache.
-        - ipBlock:
-            cidr: 169.254.20.10/32
-      ports:
+    # DNS may go to any address, because each platform has its own link-local resolver (NodeLocal DNSCache, GKE's Cloud
+    # DNS, AKS's LocalDNS). All other ports of those addresses stay closed.
+    - ports:
         - port: 53
           protocol: UDP
         - port: 53

@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { BlockList, isIPv6 } from "node:net";
 import { join, relative } from "node:path";
 import { after, describe, it } from "node:test";
 import { isDeepStrictEqual } from "node:util";
@@ -197,7 +198,35 @@ describe("an agent's pod", { skip }, () => {
   });
 });
 
+/** Evaluates the egress rules for an address outside the cluster. A rule without `to` or `ports` matches all of them. */
+function allowsEgress(egress: Fields[], address: string, port: number, protocol: string): boolean {
+  const isIn = (cidr: string) => {
+    const [network, bits] = cidr.split("/");
+    if (isIPv6(network!) !== isIPv6(address)) return false;
+    const [list, family] = [new BlockList(), isIPv6(address) ? "ipv6" : "ipv4"] as const;
+    list.addSubnet(network!, Number(bits), family);
+    return list.check(address, family);
+  };
+  const hasAddress = ({ ipBlock }: Fields) => ipBlock && isIn(ipBlock.cidr) && !ipBlock.except?.some(isIn);
+  const hasPort = (each: Fields) => each["port"] === port && (each["protocol"] ?? "TCP") === protocol;
+  return egress.some(({ to, ports }) => (to?.some(hasAddress) ?? true) && (ports?.some(hasPort) ?? true));
+}
+
 describe("the network policy", { skip }, () => {
+  it("allows DNS to the link-local resolvers of managed clusters, and no other port there", () => {
+    const resolvers = ["169.254.20.10", "169.254.169.254", "169.254.10.10", "168.63.129.16", "fd00:ec2::253"];
+    for (const overlay of OVERLAYS) {
+      const { egress } = find(objects(overlay), "NetworkPolicy/loadswarm")["spec"];
+      for (const protocol of ["UDP", "TCP"]) {
+        assert.ok(allowsEgress(egress, "10.20.0.1", 80, protocol), "a target stays reachable");
+        for (const address of resolvers) {
+          const open = [52, 53, 54, 80, 443, 988, 7400].filter((port) => allowsEgress(egress, address, port, protocol));
+          assert.deepEqual(open, [53], `${overlay}: ${protocol} to ${address}`);
+        }
+      }
+    }
+  });
+
   it("lets agents reach pods by selector, since address blocks do not match pods with Cilium", () => {
     const { egress } = find(objects("."), "NetworkPolicy/loadswarm")["spec"];
     const anyPort = egress.filter((rule: Fields) => rule["ports"] === undefined).flatMap((rule: Fields) => rule["to"]);
