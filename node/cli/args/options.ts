@@ -4,6 +4,8 @@ import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { decodeText } from "../../common/text-encoding.ts";
+import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 
@@ -68,7 +70,8 @@ export async function resolveOptions<T extends CommandSpec>(
   checkPositionals(command, commandSpec, positionals);
   const configFile = flags.get("config") ?? env["LOADSWARM_CONFIG"];
   const config = configFile ? await readConfig(configFile, known) : new Map<string, string>();
-  const values: Record<string, unknown> = {};
+  // Commands need the name of the config file, so that no output overwrites it.
+  const values: Record<string, unknown> = configFile ? { config: configFile } : {};
   for (const spec of commandSpec.options) {
     const variable = variableOf(spec.name);
     const fromFlag = flags.get(spec.name);
@@ -144,10 +147,11 @@ async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map
     );
   let document: unknown;
   try {
-    const text = readFileSync(file, "utf8");
+    const text = decodeText(readFileSync(file), isOnlyInYamlComments);
     if (text.length > MAX_CONFIG_BYTES) throw new Error("larger than 1 MiB");
     const { parse: parseYaml } = await import("yaml");
-    document = parseYaml(text, { maxAliasCount: 100 }) ?? {};
+    // The YAML library does not take a lone CR for a line end.
+    document = parseYaml(text.replace(/\r\n?/g, "\n"), { maxAliasCount: 100, merge: true }) ?? {};
   } catch (error) {
     throw invalid(fileReason(error, "read"), error);
   }

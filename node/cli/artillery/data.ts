@@ -1,7 +1,9 @@
 // Converts Artillery's variables and CSV payloads to a plan's data tables.
 
 import { isMap } from "../../plan/syntax/schema-kit.ts";
-import { readRecords } from "../plan-loading/csv.ts";
+import { fieldNames, firstLines, SEPARATORS } from "../plan-loading/csv-header.ts";
+import { type CsvError, readRecords, valuesOf } from "../plan-loading/csv-records.ts";
+import { parseCsv } from "../plan-loading/csv.ts";
 import type { Notes } from "./notes.ts";
 import { template } from "./templates.ts";
 import { listOf, type Values } from "./values.ts";
@@ -41,22 +43,45 @@ function literal(text: string, notes: Notes): string {
 }
 
 /** Converts one CSV payload. A plan's CSV file needs a header line, so the rows of a file without one are inlined. */
-function tableOf(path: string, fields: readonly string[], file: Values, read: ReadFile, notes: Notes): Values {
+function tableOf(path: string, columns: readonly string[], file: Values, read: ReadFile, notes: Notes): Values {
   const text = read(path);
-  const csv = text === null || file["delimiter"] !== undefined ? null : readRecords(text);
-  if (csv?.ok === false) notes.add(`${path}:${csv.line} ${csv.message}`);
-  const isBlank = (values: readonly string[]) => values.length === 1 && values[0]!.trim() === "";
-  const records =
-    csv?.ok === true ? csv.records.map(({ values }) => values).filter((values) => !isBlank(values)) : null;
-  if (records?.[0]?.map((name) => name.trim()).join() === fields.join()) return { csv: path };
-  if (records === null) {
-    notes.add(`${path} must have "${fields.join(",")}" as its first line and use commas as separators`);
+  if (text === null) {
+    notes.add(`${path} was not found; it must have "${columns.join(",")}" as its first line`);
     return { csv: path };
   }
-  return {
-    fields,
-    rows: (file["skipHeader"] === true ? records.slice(1) : records).map((values) => values.slice(0, fields.length)),
-  };
+  const fields = fieldNames(columns);
+  const delimiter = typeof file["delimiter"] === "string" && file["delimiter"] !== "" ? file["delimiter"] : undefined;
+  const named = parseCsv(text, new Set(fields));
+  if (named.ok && fields.every((field, i) => named.table.fields[i] === field)) return { csv: path };
+  const found = rowsOf(text, fields.length, delimiter, file["skipHeader"] === true);
+  if (found.ok) return { fields, rows: found.rows.map((values) => values.slice(0, fields.length)) };
+  notes.add(`${path}:${found.line} ${found.message}`);
+  return { fields, rows: [] };
+}
+
+/**
+ * Reads a payload by position, as Artillery does. Without a `delimiter`, the separator is the first one that gives
+ * every row a value for each field.
+ */
+function rowsOf(
+  text: string,
+  width: number,
+  delimiter: string | undefined,
+  skipHeader: boolean,
+): { readonly ok: true; readonly rows: readonly string[][] } | CsvError {
+  const { lines, declared = delimiter } = firstLines(text);
+  if (lines[0] === undefined) return { ok: false, line: 1, message: "is empty" };
+  const errors: CsvError[] = [];
+  for (const separator of declared === undefined ? SEPARATORS : [declared]) {
+    const { records, error } = readRecords(lines[0], separator);
+    const skipped = skipHeader ? 1 : 0;
+    const short = records.find(({ cells }) => cells.length < width);
+    if (error !== null) errors.push(error);
+    else if (short === undefined) return { ok: true, rows: valuesOf(records).slice(skipped) };
+    else errors.push({ ok: false, line: short.line, message: `has fewer values than the payload's ${width} fields` });
+  }
+  // The separator that got furthest is most likely the right one.
+  return errors.reduce((furthest, error) => (error.line > furthest.line ? error : furthest));
 }
 
 /** Returns the data tables that replace `$randomNumber` ranges. */

@@ -31,7 +31,8 @@ export function readProtos(paths: readonly string[], folder: string, files: File
     if (known.has(real)) continue;
     known.add(real);
     const imports = attempt(`${file} is not a valid .proto file`, () => {
-      const { imports = [], weakImports = [] } = protobuf.parse(files.read(file!), root);
+      // The parser ends a comment only at a line feed.
+      const { imports = [], weakImports = [] } = protobuf.parse(files.read(file!).replace(/\r\n?/g, "\n"), root);
       return [...imports, ...weakImports];
     });
     for (const name of imports) {
@@ -43,6 +44,12 @@ export function readProtos(paths: readonly string[], folder: string, files: File
   }
   attempt("the types in the plan's .proto files cannot be resolved", () => root.resolveAll());
   return root;
+}
+
+/** Returns true if every U+FFFD of a .proto file is in a comment. */
+export function isOnlyInProtoComments(text: string): boolean {
+  const stringOrComment = /("[^"\r\n]*"|'[^'\r\n]*')|\/\/.*|\/\*[^]*?(?:\*\/|$)/g;
+  return !text.replace(stringOrComment, "$1").includes("\ufffd");
 }
 
 function attempt<T>(what: string, act: () => T): T {

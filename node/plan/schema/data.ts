@@ -4,7 +4,7 @@
 import { LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap, readScalar } from "../syntax/schema-kit.ts";
-import { BUILTINS } from "../syntax/template.ts";
+import { BUILTINS, takeName, variableName } from "../syntax/template.ts";
 import type { DataTable } from "../types.ts";
 
 /** One entry under the plan's `data` key, as the user wrote it. */
@@ -56,11 +56,11 @@ export function checkTables(tables: Readonly<Record<string, DataTable>>, problem
       owner.set(field, other ?? name);
       const path = ["data", name, "fields", i];
       if (Object.hasOwn(BUILTINS, field))
-        problems.push({ path, message: "is the name of a built-in variable; choose another" });
+        problems.push({ path, message: `is the name of a built-in variable; choose another name than ${field}` });
       if (other !== undefined)
         problems.push({
           path,
-          message: `is already a field of ${other}; field names must be unique across all tables`,
+          message: `is already a field of ${other}; field names must be unique across all tables, so rename one ${field}`,
         });
     }
   }
@@ -73,12 +73,56 @@ export function csvReferences(document: string): CsvReference[] {
   );
 }
 
+/** The variables that a canonical document mentions. */
+export interface VariableNames {
+  /** The templates use these names. */
+  readonly used: ReadonlySet<string>;
+  /** These names have a value without any CSV file: built-in variables, captures and the fields of inline tables. */
+  readonly defined: ReadonlySet<string>;
+}
+
+export function variableNames(document: string): VariableNames {
+  const plan = JSON.parse(document) as Record<string, unknown>;
+  const used = new Set<string>();
+  const defined = new Set(Object.keys(BUILTINS));
+  const visit = (value: unknown): void => {
+    if (typeof value === "string") for (const [, name] of value.matchAll(/\{\{\s*(\w+)/g)) used.add(name!);
+    else if (typeof value === "object" && value !== null) Object.entries(value).flat().forEach(visit);
+  };
+  visit(plan["scenarios"]);
+  for (const { flow } of Object.values(plan["scenarios"] as Record<string, { flow: { capture?: object }[] }>))
+    for (const name of flow.flatMap((step) => Object.keys(step.capture ?? {}))) defined.add(name);
+  for (const table of Object.values(tablesOf(plan)) as TableDocument[])
+    for (const name of "fields" in table ? table.fields : []) defined.add(name);
+  return { used, defined };
+}
+
 /**
  * Returns the document with its CSV references replaced by the given tables. The caller must parse the result again.
+ * A column whose name is defined twice gets its table's name as a prefix. If a template uses the bare name, the column
+ * keeps it, so that parsing reports the ambiguity.
  */
 export function withTables(document: string, tables: Readonly<Record<string, DataTable>>): string {
   const plan = JSON.parse(document) as Record<string, unknown>;
-  return JSON.stringify({ ...plan, data: { ...tablesOf(plan), ...tables } });
+  const { used, defined } = variableNames(document);
+  const columns = Object.values(tables).flatMap((table) => table.fields);
+  const counts = Map.groupBy([...defined, ...columns], (name) => name);
+  const taken = new Set(counts.keys());
+  const data = { ...tablesOf(plan) };
+  for (const [name, table] of Object.entries(tables)) {
+    const fields = table.fields.map((field) =>
+      counts.get(field)!.length === 1 || used.has(field) ? field : takeName(variableName(`${name}_${field}`), taken),
+    );
+    data[name] = withinFieldLimit({ fields, rows: table.rows }, used);
+  }
+  return JSON.stringify({ ...plan, data });
+}
+
+/** A table with too many columns keeps those that are used, and its first one, so that it is never empty. */
+function withinFieldLimit(table: DataTable, used: ReadonlySet<string>): DataTable {
+  if (table.fields.length <= LIMITS.fields) return table;
+  const kept = (values: readonly string[]): string[] => values.filter((_, i) => i === 0 || used.has(table.fields[i]!));
+  return { fields: kept(table.fields), rows: table.rows.map(kept) };
 }
 
 function tablesOf(plan: unknown): Record<string, unknown> {

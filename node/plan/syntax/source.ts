@@ -10,6 +10,10 @@ const FORBIDDEN_KEYS = ["__proto__", "constructor", "prototype"];
 
 const QUOTED = /"[^"]*"|'[^']*'/g;
 const IN_QUOTES = "put text with {{ }} in quotes";
+/** These tokens of the YAML lexer lie between the header of a block scalar and its text. */
+const BEFORE_BLOCK_TEXT: readonly (string | null)[] = ["space", "comment", "newline", "scalar"];
+
+type Entry = Pair<Node | null, Node | null>;
 
 /**
  * A problem that carries its own position, because it was found while reading the text and has no value to point to.
@@ -54,10 +58,11 @@ function isSafe(value: number): boolean {
   return Number.isFinite(value) && (!Number.isInteger(value) || Number.isSafeInteger(value));
 }
 
-/** Reads YAML 1.2, which includes JSON. Throws only if the YAML library itself throws on the input. */
-export function readYaml(text: string): Source {
+/** Reads YAML 1.2, which includes JSON, and merge keys. Throws only if the YAML library itself throws on the input. */
+export function readYaml(written: string): Source {
   // The YAML library is loaded on first use, because it would take half the start-up time of other commands.
   const yaml = createRequire(import.meta.url)("yaml") as typeof import("yaml");
+  const text = withLineFeeds(yaml, written.replace(/^\ufeff/, ""));
   const lines = new yaml.LineCounter();
   // The `uniqueKeys` option takes quadratic time. `YamlReader` finds duplicate keys in linear time instead.
   const document = yaml.parseDocument(text, {
@@ -69,6 +74,29 @@ export function readYaml(text: string): Source {
   return new YamlReader(yaml, document, lines).read(text);
 }
 
+/** Returns true if a text is valid YAML, and every U+FFFD in it is in a comment. */
+export function isOnlyInYamlComments(text: string): boolean {
+  const { value, problems } = readYaml(text);
+  return problems.length === 0 && !JSON.stringify(value).includes("\ufffd");
+}
+
+/**
+ * Replaces each lone CR, which the YAML library does not take for a line end. In a text that has line feeds, CRs are
+ * content if all of them are in quotes or block scalars.
+ */
+function withLineFeeds(yaml: typeof import("yaml"), text: string): string {
+  const replaced = text.replace(/\r(?!\n)/g, "\n");
+  if (replaced === text || !text.trimEnd().includes("\n")) return replaced;
+  let isInBlock = false;
+  for (const token of new yaml.Lexer().lex(text)) {
+    const type = yaml.CST.tokenType(token);
+    const isContent = type?.endsWith("quoted-scalar") === true || (isInBlock && type !== "comment");
+    if (!isContent && /\r(?!\n)/.test(token)) return replaced;
+    isInBlock = type === "block-scalar-header" || (isInBlock && BEFORE_BLOCK_TEXT.includes(type));
+  }
+  return text;
+}
+
 class YamlReader {
   readonly #yaml: typeof import("yaml");
   readonly #document: Document.Parsed;
@@ -76,6 +104,7 @@ class YamlReader {
   readonly #problems: Located[] = [];
   /** Maps each alias to its anchored node. `Alias.resolve` would search the whole document on every call. */
   readonly #aliases = new Map<Alias, Node>();
+  readonly #pairs = new Map<YAMLMap, Map<string, Entry>>();
   #valuesLeft: number = LIMITS.values;
 
   constructor(yaml: typeof import("yaml"), document: Document.Parsed, lines: LineCounter) {
@@ -143,14 +172,52 @@ class YamlReader {
 
   #map(node: YAMLMap, path: Path, depth: number): Record<string, unknown> {
     const map: Record<string, unknown> = {};
-    for (const { key, value } of node.items as Pair<Node | null, Node | null>[]) {
+    const written = new Set<string>();
+    let hasMerged = false;
+    for (const { key, value } of node.items as Entry[]) {
+      if (this.#isMergeKey(key)) {
+        if (hasMerged) this.#add([...path, "<<"], start(key), "appears twice in this map; write <<: [*first, *second]");
+        hasMerged = true;
+        this.#merge(map, value, path, depth);
+        continue;
+      }
       const name = this.#key(key, path, start(node));
       if (name === null) continue;
-      if (Object.hasOwn(map, name))
-        this.#add([...path, name], start(key), "appears twice in this map; remove one of them");
+      if (written.has(name)) this.#add([...path, name], start(key), "appears twice in this map; remove one of them");
+      written.add(name);
       map[name] = this.#plain(value, [...path, name], depth + 1);
     }
     return map;
+  }
+
+  #isMergeKey(key: Node | null): boolean {
+    return this.#yaml.isScalar(key) && key.type === "PLAIN" && key.source === "<<";
+  }
+
+  /** Returns the nodes that a merge key names: the items of a list, or else its one value. */
+  #mergeSources(value: Node | null): (Node | null)[] {
+    const resolved = this.#resolved(value);
+    return this.#yaml.isSeq(resolved) ? (resolved.items as Node[]) : [value];
+  }
+
+  /**
+   * Adds the keys that `map` lacks, so its own keys and earlier sources win. Each source counts in full towards the
+   * limits on values and depth, as any alias does.
+   */
+  #merge(map: Record<string, unknown>, value: Node | null, path: Path, depth: number): void {
+    for (const source of this.#mergeSources(value)) {
+      if (this.#valuesLeft < 0) return;
+      const resolved = this.#resolved(source);
+      if (this.#yaml.isMap(resolved) || (this.#yaml.isAlias(source) && resolved === null)) {
+        const merged = this.#plain(resolved ?? source, path, depth + 1) ?? {};
+        for (const [name, item] of Object.entries(merged)) if (!Object.hasOwn(map, name)) map[name] = item;
+      } else {
+        // A faulty source counts as a value too, or aliases could repeat its error without bound.
+        this.#plain(null, path, depth);
+        const message = "is a merge key, so it must be a map or a list of maps; put it in quotes if it is a name";
+        this.#add([...path, "<<"], start(source), message);
+      }
+    }
   }
 
   #key(key: Node | null, path: Path, mapStart: number): string | null {
@@ -165,13 +232,7 @@ class YamlReader {
       return null;
     }
     const name = String(value);
-    if (name === "<<" && this.#yaml.isScalar(key) && key.type === "PLAIN")
-      this.#add(
-        [...path, name],
-        at,
-        "is a merge key, which YAML 1.2 does not support; write the keys out, or put it in quotes if it is a name",
-      );
-    else if (FORBIDDEN_KEYS.includes(name)) this.#add(path, at, `must not have the key ${name}`);
+    if (FORBIDDEN_KEYS.includes(name)) this.#add(path, at, `must not have the key ${name}`);
     else if (name.length > LIMITS.keyLength)
       this.#add(path, at, `has a key of more than ${LIMITS.keyLength} characters`);
     else return name;
@@ -244,12 +305,26 @@ class YamlReader {
       const value = node.items[Number(part)] as Node | undefined;
       return value === undefined ? null : { key: null, value };
     }
-    if (!this.#yaml.isMap(node)) return null;
-    for (const pair of node.items as Pair<Node | null, Node | null>[]) {
-      if (this.#yaml.isScalar(pair.key) && String(pair.key.value) === String(part))
-        return { key: pair.key, value: pair.value };
+    return this.#yaml.isMap(node) ? (this.#pairsOf(node).get(String(part)) ?? null) : null;
+  }
+
+  /** Returns the pair that gives each key of a map its value, which may be a pair of a merged map. */
+  #pairsOf(node: YAMLMap): ReadonlyMap<string, Entry> {
+    let pairs = this.#pairs.get(node);
+    if (pairs !== undefined) return pairs;
+    // The entry is stored before it is filled, so that a map that merges itself ends the recursion.
+    this.#pairs.set(node, (pairs = new Map()));
+    for (const pair of node.items as Entry[]) {
+      if (!this.#isMergeKey(pair.key)) {
+        if (this.#yaml.isScalar(pair.key)) pairs.set(String(pair.key.value), pair);
+        continue;
+      }
+      for (const source of this.#mergeSources(pair.value).map((each) => this.#resolved(each))) {
+        if (!this.#yaml.isMap(source)) continue;
+        for (const [name, merged] of this.#pairsOf(source)) if (!pairs.has(name)) pairs.set(name, merged);
+      }
     }
-    return null;
+    return pairs;
   }
 }
 

@@ -73,27 +73,6 @@ for (const [step, place] of [
   });
 }
 
-test("a YAML merge key gives one error wherever it appears, but is an ordinary name in quotes", () => {
-  const text = `name: x
-target: http://x
-scenarios:
-  a: &a
-    executor: constant-vus
-    vus: 1
-    duration: 1s
-    flow: [{ post: /, json: { "<<": 1 } }]
-`;
-  assert.deepEqual(lines(text), []);
-  assert.match(
-    lines(`${text}  b:\n    <<: *a\n    vus: 2\n`).join("\n"),
-    /^p\.yaml:10:5 scenarios\.b\["<<"\]: is a merge key, .*$/,
-  );
-  assert.match(
-    lines(text.replace('"<<"', "<<")).join("\n"),
-    /^p\.yaml:8:31 scenarios\.a\.flow\[0\]\.json\["<<"\]: is a merge key, .*$/,
-  );
-});
-
 test("errors beyond the first 100 are counted but not listed", () => {
   const keys = Array.from({ length: 150 }, (_, i) => `key${i}: 1`).join("\n");
   const listed = lines(keys);

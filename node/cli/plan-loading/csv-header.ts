@@ -1,0 +1,166 @@
+// Finds the header and the separator of a CSV file. Each of the first lines is tried with each separator, and the
+// readings are ranked. Where the ranking would be a guess, the result is an error.
+
+import { readIdentifier } from "../../plan/schema/expect.ts";
+import { takeName, variableName } from "../../plan/syntax/template.ts";
+import { type Cell, type CsvError, type CsvRecord, isEmpty, readRecords, type Tail } from "./csv-records.ts";
+
+export const SEPARATORS = [",", ";", "\t"];
+/** The header is searched for in this many lines that are not empty. More would allow longer titles. */
+const MAX_HEADER_LINES = 20;
+/** A reading is judged by this many records. More would rarely change the result, and take longer. */
+const SAMPLE_RECORDS = 20;
+/** Excel reads a first line such as `sep=;` as the name of the separator, and pads that line when it saves the file. */
+const SEP_LINE = /^("?)sep=([^"\r\n])\1[,;\t ]*$/i;
+
+export interface Header {
+  readonly ok: true;
+  readonly separator: string;
+  /** The file from the header on. */
+  readonly tail: Tail;
+}
+
+interface Line extends Tail {
+  readonly text: string;
+  readonly followsEmptyLine: boolean;
+}
+
+interface Reading extends Header {
+  readonly tail: Line;
+  readonly cells: readonly Cell[];
+  readonly rows: readonly CsvRecord[];
+  /** The cells of the lines above the header, which this reading takes for a title. */
+  readonly title: readonly (readonly Cell[])[];
+}
+
+/**
+ * Finds the header. `wanted` holds the variables that the plan needs from this file, which identify the header better
+ * than the file's shape can.
+ */
+export function findHeader(text: string, wanted: ReadonlySet<string>): Header | CsvError {
+  const { lines, declared } = firstLines(text);
+  if (lines.length === 0) return { ok: false, line: 1, message: "is empty; the first line must name the columns" };
+  const separators = declared === undefined ? SEPARATORS : [declared];
+  const ranked = separators
+    .flatMap((each) => readingsOf(lines, each))
+    .filter((reading) => declared !== undefined || showsSeparator(reading))
+    .filter((reading) => countWanted(reading, wanted) > 0 || looksLikeHeader(reading))
+    .map((reading) => ({ reading, rank: rankOf(reading, wanted) }))
+    .sort((a, b) => compare(b.rank, a.rank));
+  const [best, second] = ranked;
+  if (best === undefined) return { ok: true, separator: separators[0]!, tail: lines[0]! };
+  const { line } = best.reading.tail;
+  if (second !== undefined && compare(best.rank, second.rank) === 0) {
+    const [one, other] = [best, second].map(({ reading }) => JSON.stringify(reading.separator));
+    const remedy = "name the separator in a first line such as sep=;";
+    return { ok: false, line, message: `can be split at ${one} or at ${other}; ${remedy}` };
+  }
+  if (!hasRowAbove(best.reading)) return best.reading;
+  const remedy = "remove them, or put an empty line between a title and the header";
+  const message = `names columns that the plan uses, but the lines above it look like a part of the table; ${remedy}`;
+  return { ok: false, line, message };
+}
+
+/** Returns the variables for the names of columns. A name that is a valid variable always stays as it is. */
+export function fieldNames(columns: readonly string[]): string[] {
+  const names = columns.map((name) => name.trim());
+  const taken = new Set(names.filter(isVariable));
+  const derived = new Map<string, string>();
+  return names.map((name, i) => {
+    if (isVariable(name)) return name;
+    const variable = variableName(name);
+    if (variable === "") return takeName(`column${i + 1}`, taken);
+    // Two columns with the same name get the same variable, so that a use of it is reported as ambiguous.
+    if (!derived.has(name)) derived.set(name, takeName(variable, taken));
+    return derived.get(name)!;
+  });
+}
+
+/** Returns the first lines that are not empty, and the separator that a `sep=` line declares. */
+export function firstLines(text: string): { lines: Line[]; declared?: string } {
+  const bytes = Buffer.from(text);
+  const found: { lines: Line[]; declared?: string } = { lines: [] };
+  let [at, line, followsEmptyLine] = [0, 1, false];
+  for (const [whole, content] of text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) {
+    const declared = found.lines.length === 0 ? SEP_LINE.exec(content!)?.[2] : undefined;
+    const isBlank = /^[\s,;]*$/.test(content!);
+    if (declared !== undefined) found.declared = declared;
+    else if (!isBlank) found.lines.push({ bytes: bytes.subarray(at), line, text: content!, followsEmptyLine });
+    if (found.lines.length === MAX_HEADER_LINES) break;
+    [at, line, followsEmptyLine] = [at + Buffer.byteLength(whole), line + 1, isBlank];
+  }
+  return found;
+}
+
+function readingsOf(lines: readonly Line[], separator: string): Reading[] {
+  const readings: Reading[] = [];
+  const title: (readonly Cell[])[] = [];
+  for (const tail of lines) {
+    const [header, ...rows] = readRecords(tail, separator, SAMPLE_RECORDS).records;
+    if (header?.line !== tail.line) continue;
+    readings.push({ ok: true, separator, tail, cells: header.cells, rows, title: [...title] });
+    title.push(header.cells);
+  }
+  return readings;
+}
+
+/** A header of one cell has no separator to show. Such a file counts as separated by commas, as in RFC 4180. */
+function showsSeparator({ cells, separator }: Reading): boolean {
+  return (
+    cells.length > 1 || (separator === "," && (cells[0]!.isQuoted || !/[;\t]/.test(cells[0]!.written.trimStart())))
+  );
+}
+
+/** The first line may always be the header. A later one must have several names, and only single cells above it. */
+function looksLikeHeader({ cells, title }: Reading): boolean {
+  if (title.length === 0) return true;
+  const names = filled(cells);
+  return (
+    title.every((above) => filled(above).length <= 1) &&
+    names.length > 1 &&
+    names.every(({ value }) => /\p{L}/u.test(value))
+  );
+}
+
+/** Returns the criteria for a reading, the most important first. Higher is better. */
+function rankOf(reading: Reading, wanted: ReadonlySet<string>): number[] {
+  const { cells, rows, separator, tail, title } = reading;
+  const variables = cells.filter(({ value }) => isVariable(value.trim())).length;
+  const fitting = rows.filter((row) => row.cells.length >= usedWidth(cells) && usedWidth(row.cells) <= cells.length);
+  const allFit = fitting.length === rows.length;
+  const isPlain = separator === "," && title.length === 0 && variables === cells.length && (variables > 1 || allFit);
+  // A spreadsheet pads a title with separators, which leaves most of the cells below it without a name.
+  const isTitle = usedWidth(cells) === 1 && rows.length > 0 && usedWidth(rows[0]!.cells) > 1;
+  const hasRows = fitting.length > 0 && !isTitle;
+  return [countWanted(reading, wanted), isPlain, hasRows, -tail.line, variables, allFit].map(Number);
+}
+
+function compare(a: readonly number[], b: readonly number[]): number {
+  return a.map((criterion, i) => criterion - b[i]!).find((difference) => difference !== 0) ?? 0;
+}
+
+function countWanted({ cells, title }: Reading, wanted: ReadonlySet<string>): number {
+  const names = cells.map(({ value }) => value);
+  // Any line has a `column1`, so only names that are written out can identify a header below a title.
+  return new Set(title.length === 0 ? fieldNames(names) : names.map(variableName)).intersection(wanted).size;
+}
+
+/** Returns true if the supposed title may be the real header or a row, which must never be dropped in silence. */
+function hasRowAbove({ cells, tail, title }: Reading): boolean {
+  if (tail.followsEmptyLine) return false;
+  const width = filled(cells).length;
+  return title.some((above) => (width > 1 ? filled(above).length === width : isVariable(above[0]!.value)));
+}
+
+/** Returns the number of cells up to the last one that is not empty. */
+export function usedWidth(cells: readonly Cell[]): number {
+  return cells.findLastIndex((cell) => !isEmpty(cell)) + 1;
+}
+
+function filled(cells: readonly Cell[]): Cell[] {
+  return cells.filter((cell) => !isEmpty(cell));
+}
+
+function isVariable(name: string): boolean {
+  return readIdentifier(name).ok;
+}
