@@ -226,7 +226,7 @@ test("publish inlines CSV files and sends the idempotency key", async (t) => {
   assert.equal(code, 0);
   assert.match(err, /run r1: 2 agents, starts 2026/);
   assert.match(out, /█ TOTAL RESULTS/);
-  const [posted] = agent.received;
+  const posted = agent.received.find(({ method }) => method === "POST");
   assert.equal(posted!.headers["idempotency-key"], "mine");
   assert.deepEqual(JSON.parse(posted!.body).data.titles, { fields: ["title"], rows: [["The Matrix"], ["Alien"]] });
 });
@@ -238,7 +238,7 @@ test("publish --detach prints the run's id and exits", async (t) => {
     out: "r1\n",
     err: "",
   });
-  assert.equal(agent.received[0]!.headers["idempotency-key"], "k");
+  assert.equal(agent.received.find(({ method }) => method === "POST")!.headers["idempotency-key"], "k");
   const { out } = await runCli(["publish", plan, "--to", agent.url, "--detach", "--json", "-"]);
   assert.equal(JSON.parse(out).acceptedBy, "a");
 });
@@ -337,7 +337,7 @@ test("--json - writes exactly the summary to stdout, and --junit writes its file
 test("an unwritable output is an error, either at the start or after the summary has been printed", async (t) => {
   const agent = await new FakeAgent().start(t);
   const nowhere = await runCli(["watch", "r1", "--to", agent.url, "--json", join(folder, "no", "where")]);
-  assert.deepEqual([nowhere.out, nowhere.code], ["", 1]);
+  assert.deepEqual([nowhere.out, nowhere.code], ["", 104]);
   assert.match(nowhere.err, /cannot write .*where: there is no such folder/);
   const full = await runCli(["watch", "r1", "--to", agent.url, "--json", "/dev/full"]);
   assert.match(full.out, /█ THRESHOLDS/);

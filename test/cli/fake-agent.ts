@@ -64,7 +64,7 @@ export class FakeAgent {
       case "POST /api/v1/runs":
         return {
           status: 201,
-          body: { run: "r1", plan: "p", startsAt: "2026-01-01T00:00:00Z", members: 2, acceptedBy: "a" },
+          body: { run: "r1", plan: "p", startsAt: "2026-01-01T00:00:00Z", members: 2, acceptedBy: "a", created: true },
         };
       case "GET /livez":
         return { status: 200, body: { ok: true } };

@@ -1,9 +1,9 @@
 // Sends one request to an agent's HTTP API and turns failures into errors that a user can act on.
 
 import { type ErrorCode, LoadswarmError } from "../../common/errors.ts";
+import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import type { Diagnostic } from "../../plan/types.ts";
-import { printable } from "../../summary/format.ts";
 import { whileAlive } from "./liveness-timeout.ts";
 
 /**
@@ -22,6 +22,8 @@ export interface PublishResponse {
   readonly startsAt: string | null;
   readonly members: number;
   readonly acceptedBy: string;
+  /** This is false if the run existed before the request. Older agents do not send it. */
+  readonly created?: boolean;
 }
 
 export interface Member {
@@ -76,6 +78,13 @@ export class RefusedError extends LoadswarmError {
   }
 }
 
+/** An agent responded that it cannot serve the request now, for example because it has no quorum. */
+export class UnavailableError extends LoadswarmError {
+  constructor(base: string, message: unknown, hint: unknown) {
+    super("UNREACHABLE", `${base}: ${printable(String(message))}`, printable(String(hint)));
+  }
+}
+
 export interface Call {
   readonly method: "GET" | "POST" | "PATCH";
   /** The path is relative to the agent's origin, for example `/api/v1/runs`. */
@@ -119,14 +128,8 @@ export async function call(
   if (status >= 400 && status < 500 && typeof json?.["error"] === "string") {
     throw new RefusedError(base, status, json["error"], json["hint"], diagnosticsOf(json["faults"]));
   }
-  if (json?.["code"] === "UNREACHABLE") {
-    throw new LoadswarmError(
-      "UNREACHABLE",
-      `${base}: ${printable(String(json["error"]))}`,
-      printable(String(json["hint"])),
-    );
-  }
-  const detail = typeof json?.["error"] === "string" ? `: ${json["error"]}` : "";
+  if (json?.["code"] === "UNREACHABLE") throw new UnavailableError(base, json["error"], json["hint"]);
+  const detail = typeof json?.["error"] === "string" ? `: ${printable(json["error"])}` : "";
   throw unreachable(
     base,
     json === null ? `HTTP ${status} from a server that is not an agent` : `HTTP ${status}${detail}`,

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
-import { type Call, call, RefusedError } from "./client.ts";
+import { type Call, call, RefusedError, UnavailableError } from "./client.ts";
 
 /** The client refreshes its list of agents at this interval. */
 const REFRESH_MS = 5000;
@@ -15,24 +15,30 @@ export interface FailoverOptions {
   /** The client gives up when no known agent has responded for this long. */
   readonly giveUpMs?: number;
   /** The client calls this once per failover, with the old origin, the new origin and the reason. */
-  readonly onMoved?: (from: string, to: string, why: string) => void;
+  readonly onMoved?: (from: string, to: string, why: LoadswarmError) => void;
+  /** The client calls this when it starts to repeat a request that no known agent has served. */
+  readonly onRetrying?: (why: LoadswarmError, giveUpMs: number) => void;
 }
 
 export class FailoverClient {
+  /** This counts the attempts that an agent did not serve. Any of them may still have had its effect. */
+  failures = 0;
+  /** This is true from such an attempt until an agent serves a request. */
+  isOutOfReach = false;
   readonly #giveUpMs: number;
-  readonly #onMoved: NonNullable<FailoverOptions["onMoved"]>;
+  readonly #options: FailoverOptions;
   /** The origins are tried in this order. The first one is the current agent. */
   #known: string[];
   #hasResponded = false;
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(origins: readonly string[], { giveUpMs = 30_000, onMoved = () => undefined }: FailoverOptions = {}) {
+  constructor(origins: readonly string[], options: FailoverOptions = {}) {
     if (origins.length === 0) {
       throw new LoadswarmError("USAGE", "no agent URL was given", "Give one with --to URL.");
     }
     this.#known = [...origins];
-    this.#giveUpMs = giveUpMs;
-    this.#onMoved = onMoved;
+    this.#giveUpMs = options.giveUpMs ?? 30_000;
+    this.#options = options;
   }
 
   /** Returns the origin of the agent that the client currently uses. */
@@ -45,20 +51,21 @@ export class FailoverClient {
    * be idempotent. If no agent has ever responded, the address is probably wrong, so only one round is tried.
    * @throws LoadswarmError UNREACHABLE after `giveUpMs`; RefusedError if an agent rejects the request
    */
-  async call(request: Call): Promise<Record<string, unknown>> {
+  async call(request: Call, giveUpMs = this.#giveUpMs): Promise<Record<string, unknown>> {
     const sinceMs = performance.now();
-    for (;;) {
+    for (let round = 0; ; round++) {
       const outcome = await this.#round(request);
       if ("response" in outcome) {
         this.#hasResponded = true;
+        this.isOutOfReach = false;
         await this.#refreshAgents();
         return outcome.response;
       }
       const { error } = outcome;
       if (!this.#hasResponded) throw error;
-      if (performance.now() - sinceMs >= this.#giveUpMs) {
-        if (error instanceof RefusedError) throw error;
-        const seconds = Math.round(this.#giveUpMs / 1000);
+      if (performance.now() - sinceMs >= giveUpMs) {
+        if (isResponse(error)) throw error;
+        const seconds = Math.round(giveUpMs / 1000);
         const none = `none of ${this.#known.length} known agents has responded for ${seconds} s`;
         const message = `${none}; last error: ${error.message}`;
         throw new LoadswarmError(
@@ -68,18 +75,19 @@ export class FailoverClient {
           error,
         );
       }
+      if (round === 0) this.#options.onRetrying?.(error, giveUpMs);
       await sleep(RETRY_MS);
     }
   }
 
-  /** Tries each known agent once and returns the first response, or else the first error. */
+  /** Tries each known agent once and returns the first response, or else the error that explains most. */
   async #round(request: Call): Promise<{ response: Record<string, unknown> } | { error: LoadswarmError }> {
     const before = this.current;
-    let first: LoadswarmError | null = null;
+    const errors: LoadswarmError[] = [];
     for (const origin of this.#known) {
       try {
         const response = await call(origin, request);
-        if (origin !== before) this.#moveTo(origin, first?.message ?? "");
+        if (origin !== before) this.#moveTo(origin, errors[0]!);
         return { response };
       } catch (error) {
         if (!(error instanceof LoadswarmError)) throw error;
@@ -88,17 +96,19 @@ export class FailoverClient {
         const unknownYet =
           error instanceof RefusedError && error.status === 404 && (origin !== before || this.#hasResponded);
         if (error instanceof RefusedError && !unknownYet) throw error;
-        first ??= error;
+        errors.push(error);
+        this.failures++;
+        this.isOutOfReach = true;
       }
     }
-    return { error: first! };
+    return { error: errors.find(isResponse) ?? errors[0]! };
   }
 
-  #moveTo(origin: string, why: string): void {
+  #moveTo(origin: string, why: LoadswarmError): void {
     const from = this.current;
     this.#known = [origin, ...this.#known.filter((each) => each !== origin)];
     this.#refreshedAtMs = Number.NEGATIVE_INFINITY;
-    this.#onMoved(from, origin, why);
+    this.#options.onMoved?.(from, origin, why);
   }
 
   /** Refreshes the list of agents. A failure is ignored, because the next request will detect a dead agent. */
@@ -109,12 +119,21 @@ export class FailoverClient {
       const { members } = await call(this.current, { method: "GET", path: "/api/v1/members" });
       if (!Array.isArray(members)) return;
       const alive = members.filter((member) => member?.state === undefined || member.state === "alive");
-      const origins = alive.map((member) => reachableOrigin(member?.api, this.current)).filter((each) => each !== null);
+      // The current agent may be the one that is cut off, so the members that it cannot reach are worth trying last.
+      const usable = [...alive, ...members.filter((member) => member?.state === "unreachable")];
+      const origins = usable
+        .map((member) => reachableOrigin(member?.api, this.current))
+        .filter((each) => each !== null);
       this.#known = [...new Set([this.current, ...origins, ...this.#known.slice(1)])].slice(0, MAX_KNOWN);
     } catch (error) {
       if (!(error instanceof LoadswarmError)) throw error;
     }
   }
+}
+
+/** Returns true if an agent gave this error as its reason, which says more than the silence of another. */
+function isResponse(error: LoadswarmError): boolean {
+  return error instanceof RefusedError || error instanceof UnavailableError;
 }
 
 /** Returns a member's API address as an origin, or null if it is invalid or is another machine's loopback address. */

@@ -18,7 +18,7 @@ import { latestRun } from "./swarm-source.ts";
 export async function summaryOf(name: string | undefined, origins: readonly string[]): Promise<Summary> {
   if (name !== undefined && isFile(name)) return readSummary(textOf(name), name);
   const client = new FailoverClient(origins);
-  return fetchSummary((call) => client.call(call), name ?? (await latestRun(client)));
+  return fetchSummary((call) => client.call(call), name ?? (await latestRun(client)).run);
 }
 
 /**

@@ -3,13 +3,15 @@
 import { follower } from "../client/follow.ts";
 import { latestRun, swarmSource, watchingClient } from "../client/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
+import { inputFiles } from "../output/input-files.ts";
 
 export async function command({ values, positionals, io }: Invocation<"watch">): Promise<number> {
   const { note, finish } = await follower(
-    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "detach" },
+    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "detach", inputs: inputFiles(values) },
     io,
   );
   const client = watchingClient(values.to, note);
-  const [run = await latestRun(client)] = positionals;
-  return finish(swarmSource(client, run));
+  if (positionals[0] !== undefined) return finish(swarmSource(client, positionals[0]));
+  const { run, plan } = await latestRun(client);
+  return finish(swarmSource(client, run, plan));
 }

@@ -50,7 +50,7 @@ export function checkFiles(outputs: readonly OutputFile[], inputs: readonly stri
       earlier.push({ ...output, ...destination });
     } catch (error) {
       if (error instanceof LoadswarmError) throw error;
-      const hint = `Give ${output.flag} another file, or - for stdout.`;
+      const hint = `Give another file; ${output.flag} - prints to stdout instead.`;
       throw new LoadswarmError("USAGE", cannotWrite(output.file, error), hint, error);
     }
   }

@@ -1,10 +1,12 @@
 // Writes a run's summary as text, and optionally as JSON, JUnit XML or HTML to files or stdout.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { junit } from "../../summary/junit.ts";
 import { summaryText } from "../../summary/text.ts";
 import { type Io, wantsColour } from "../io.ts";
+import { unguarded } from "./guarded-stream.ts";
 import { checkFiles, type OutputFile, standardStream, writeFiles } from "./output-files.ts";
 
 /** Each option names the file to write. `-` means stdout, and null means that the format is not wanted. */
@@ -15,7 +17,7 @@ export interface OutputOptions {
 }
 
 const FORMATS = {
-  json: (summary) => `${JSON.stringify(summary, null, 2)}\n`,
+  json: (summary) => printableLines(`${JSON.stringify(summary, null, 2)}\n`),
   junit,
   // The HTML renderer is imported on demand, so that it does not delay the start of a run.
   html: async (summary) => (await import("../../summary/page.ts")).summaryPage(summary),
@@ -55,5 +57,5 @@ export function checkOutputs(options: OutputOptions, inputs: readonly string[], 
 export async function writeOutputs(summary: Summary, options: OutputOptions, io: Io): Promise<void> {
   const text = textStream(options, io);
   const outputs = requested(options).map((output) => ({ ...output, render: () => FORMATS[output.format](summary) }));
-  await writeFiles(outputs, () => text.write(summaryText(summary, wantsColour(text, io.env))), io);
+  await writeFiles(outputs, () => unguarded(text).write(summaryText(summary, wantsColour(text, io.env))), io);
 }

@@ -67,7 +67,7 @@ const WRONG: readonly (readonly [string, string[], number, RegExp])[] = [
     /is not a run summary: schema is missing/,
   ],
   ["a run id without a reachable agent", ["r1", "--to", DEAD], 112, /cannot reach an agent/],
-  ["an unwritable HTML file", [FILE, "--html", FOLDER], 1, /it is a folder\n {2}Give another file; --html - prints/],
+  ["an unwritable HTML file", [FILE, "--html", FOLDER], 104, /it is a folder\n {2}Give another file; --html - prints/],
 ];
 
 for (const [name, args, code, message] of WRONG) {

@@ -44,8 +44,8 @@ describe("before a run", () => {
   for (const [what, file, message] of rows) {
     it(`${what} is rejected`, () => {
       const flags = [
-        [{ json: file, junit: null, html: null }, /--json another/],
-        [{ json: null, junit: file, html: null }, /--junit another/],
+        [{ json: file, junit: null, html: null }, /--json -/],
+        [{ json: null, junit: file, html: null }, /--junit -/],
       ] as const;
       for (const [options, hint] of flags) {
         assert.throws(
