@@ -1,28 +1,36 @@
 // Turns the body of `POST /tests`, `{hits_per_sec, duration_sec, workers}`, into a constant-rate plan.
 
+import { randomUUID } from "node:crypto";
 import { LoadswarmError } from "../common/errors.ts";
 
 export interface HitsParameters {
   readonly hits_per_sec: number;
   readonly duration_sec: number;
-  /** This limits the requests in flight across the whole swarm, but every load thread may have at least one. */
+  /**
+   * Clients state here how many pods should share the test. It is only echoed, because all agents of the swarm share
+   * every run and the rate is their total.
+   */
   readonly workers: number;
 }
 
 export const HITS_DEFAULTS: HitsParameters = { hits_per_sec: 10, duration_sec: 10, workers: 100 };
 
+/** Returns the agent's target URL, which `route` needs. Throws USAGE if there is none. */
+export function requireTargetUrl(targetUrl: string | null, route: string): URL {
+  if (targetUrl !== null) return new URL(targetUrl);
+  throw new LoadswarmError(
+    "USAGE",
+    `no target is configured for ${route}`,
+    "start the agent with --target-url http://host:port/path, or set LOADSWARM_TARGET_URL",
+  );
+}
+
 /** Builds the plan text for a request body. Throws USAGE if the body is invalid or no target is configured. */
 export function hitsPlan(body: string, targetUrl: string | null): { plan: string; parameters: HitsParameters } {
-  if (targetUrl === null) {
-    const message = "no target is configured for /tests";
-    throw new LoadswarmError(
-      "USAGE",
-      message,
-      "start the agent with --target-url http://host:port/path, or set LOADSWARM_TARGET_URL",
-    );
-  }
+  const url = requireTargetUrl(targetUrl, "/tests");
   const parameters = { ...HITS_DEFAULTS, ...readBody(body) };
-  const url = new URL(targetUrl);
+  // This makes every plan unique, so that identical requests start separate runs even in the same millisecond.
+  const headers = { "x-test": `${new Date().toISOString()} ${randomUUID()}` };
   const plan = {
     name: "hits",
     // `url.origin` would silently drop credentials. Keeping them lets plan validation reject the URL.
@@ -32,9 +40,7 @@ export function hitsPlan(body: string, targetUrl: string | null): { plan: string
         executor: "constant-arrival-rate",
         rate: parameters.hits_per_sec,
         duration: `${parameters.duration_sec}s`,
-        maxVUs: parameters.workers,
-        // The timestamp makes every plan unique, so that two identical requests start two separate runs.
-        flow: [{ post: url.pathname + url.search, name: "hit", headers: { "x-test": new Date().toISOString() } }],
+        flow: [{ post: url.pathname + url.search, name: "hit", headers }],
       },
     },
   };
@@ -42,7 +48,7 @@ export function hitsPlan(body: string, targetUrl: string | null): { plan: string
 }
 
 function readBody(body: string): Partial<HitsParameters> {
-  const hint = 'send JSON like {"hits_per_sec": 100, "duration_sec": 30, "workers": 50}';
+  const hint = 'send JSON like {"hits_per_sec": 100, "duration_sec": 30, "workers": 3}';
   let value: unknown;
   try {
     value = JSON.parse(body);
@@ -55,6 +61,8 @@ function readBody(body: string): Partial<HitsParameters> {
     if (typeof number !== "number" || !(number > 0)) {
       throw new LoadswarmError("USAGE", `${name} must be a number above 0`, hint);
     }
+    if (name === "workers" && !Number.isInteger(number))
+      throw new LoadswarmError("USAGE", "workers must be a whole number", hint);
   }
   return Object.fromEntries(fields);
 }

@@ -25,13 +25,21 @@ const ERROR = shape("An error, with a hint on how to fix it", {
 });
 const STOPPED = { 200: shape("The ids of the runs that this request stopped", { stopped: list(TEXT) }) };
 const READY = { 200: shape("The agent is healthy", { ok: { type: "boolean" }, member: TEXT }) };
-const HITS = Object.fromEntries(
-  Object.entries(HITS_DEFAULTS).map(([name, value]) => [name, { ...NUMBER, default: value }]),
-);
+const HITS = {
+  hits_per_sec: { ...NUMBER, default: HITS_DEFAULTS.hits_per_sec, description: "The rate of the whole swarm" },
+  duration_sec: { ...NUMBER, default: HITS_DEFAULTS.duration_sec, description: "The length of the test" },
+  workers: {
+    ...NUMBER,
+    default: HITS_DEFAULTS.workers,
+    description: "A number of pods, which is only echoed; all agents share the test, and the rate stays the same",
+  },
+};
 const RUN = { run: TEXT, plan: TEXT, startsAt: TIME };
+const CREATED = { type: "boolean", description: "False if the run already existed" };
 const MEMBER = { id: TEXT, name: TEXT, zone: TEXT, state: TEXT, weight: NUMBER, share: NUMBER, api: TEXT };
 const SWARM = shape("Information about the swarm", {
   self: TEXT,
+  quorum: { type: "boolean", description: "Whether this agent reaches a majority of the members" },
   view: shape("The membership view that the agents have agreed on", { members: NUMBER }),
   members: list(shape("An agent", MEMBER)),
 });
@@ -47,7 +55,7 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   "POST /api/v1/runs": {
     consumes: ["application/yaml", "application/json"],
     body: { type: "object", description: "A plan, as specified by docs/plan.schema.json" },
-    response: { 201: shape("The published run", { ...RUN, members: NUMBER, acceptedBy: TEXT }) },
+    response: { 201: shape("The published run", { ...RUN, members: NUMBER, acceptedBy: TEXT, created: CREATED }) },
   },
   "GET /api/v1/runs": {
     response: {
@@ -92,6 +100,16 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
         message: TEXT,
         parameters: shape("The parameters in effect, including defaults", HITS),
       }),
+    },
+  },
+  "GET /stats": {
+    response: {
+      200: { description: "The JSON that the target serves at /stats, unchanged" },
+      502: {
+        ...ERROR,
+        description: "The target is unreachable, or its response is not a 200 with JSON of up to 1 MiB",
+      },
+      504: { ...ERROR, description: "The target did not respond in time" },
     },
   },
   "GET /livez": { response: READY },

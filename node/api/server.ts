@@ -1,12 +1,12 @@
 // Serves an agent's HTTP API: /api/v1, health probes and metrics. Every agent serves the same API.
 
-import type { IncomingHttpHeaders } from "node:http";
 import type { AddressInfo } from "node:net";
 import swagger from "@fastify/swagger";
 import fastify, { type FastifyError, type FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
-import { isLoopback } from "../agent/config/config.ts";
+import type { CheckedConfig } from "../agent/config/config.ts";
 import { LoadswarmError } from "../common/errors.ts";
+import { printableLines } from "../common/printable.ts";
 import type { HostPort } from "../mesh/discovery.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { eventRoutes } from "./events.ts";
@@ -14,6 +14,8 @@ import { healthRoutes } from "./health.ts";
 import { documented } from "./openapi.ts";
 import { pageRoutes } from "./pages.ts";
 import { runRoutes } from "./runs.ts";
+import { isAllowedRequest } from "./same-origin.ts";
+import { targetStatsRoute } from "./target-stats.ts";
 
 /** Returns the agent, or null while it is starting. Requests that arrive during startup get a 503. */
 export type AgentSource = () => Agent | null;
@@ -28,25 +30,25 @@ const STATUS_OF: Readonly<Record<string, number>> = {
   PLAN_TOO_LARGE: 413,
   USAGE: 400,
   KEY_MISSING: 403,
+  TARGET_REFUSED: 403,
 };
 
-/**
- * Starts the API server and returns it with its bound origin. `targetUrl` is for POST /tests. Throws ADDRESS_IN_USE.
- */
+/** Starts the API server and returns it with its bound origin. Throws ADDRESS_IN_USE. */
 export async function serveApi(
   at: HostPort,
   agent: AgentSource,
-  targetUrl: string | null,
+  { targetUrl, guard }: Pick<CheckedConfig, "targetUrl" | "guard">,
 ): Promise<{ server: FastifyInstance; url: string }> {
   const server = newServer();
   // Clients send YAML and JSON under many content types, so every body is passed on as plain text.
   server.removeAllContentTypeParsers();
   server.addContentTypeParser("*", { parseAs: "string" }, (_request, body, done) => done(null, body));
   server.addHook("onRequest", async (request, reply) => {
-    if (isLocalRequest(request.headers)) return;
-    await reply
-      .code(403)
-      .send({ error: "requests from web pages of other sites are not allowed; use the command line" });
+    if (isAllowedRequest(request.method, request.headers)) return;
+    await reply.code(403).send({
+      error: "requests from web pages of other origins are not allowed",
+      hint: "use the command line or curl, and address the agent as localhost or by a loopback address",
+    });
   });
   await server.register(swagger, {
     openapi: {
@@ -62,6 +64,7 @@ export async function serveApi(
   const up = () => requireAgent(agent);
   await server.register(async (scope) => {
     runRoutes(scope, up, targetUrl);
+    targetStatsRoute(scope, targetUrl, guard);
     eventRoutes(scope, up);
     pageRoutes(scope, up);
     healthRoutes(scope, up);
@@ -86,6 +89,11 @@ function newServer(): FastifyInstance {
   server.setErrorHandler((error: FastifyError | LoadswarmError, _request, reply) => {
     const { status, body } = errorResponse(error);
     void reply.code(status).send(body);
+  });
+  // JSON.stringify leaves C1 and bidirectional controls as they are, and curl would pass them to a terminal.
+  server.addHook("onSend", async (_request, reply, body) => {
+    const isJson = typeof body === "string" && String(reply.getHeader("content-type")).startsWith("application/json");
+    return isJson ? printableLines(body) : body;
   });
   server.setNotFoundHandler((request, reply) => {
     void reply
@@ -113,16 +121,6 @@ async function listen(server: FastifyInstance, at: HostPort, what: string, flag:
       cause,
     );
   }
-}
-
-/**
- * Returns true unless the request comes from another site's web page. Listening on loopback does not keep out pages in
- * a local browser. Such a page shows its site in Origin or, with DNS rebinding, in Host.
- */
-function isLocalRequest({ host, origin }: IncomingHttpHeaders): boolean {
-  const isLoopbackUrl = (url: string) =>
-    URL.canParse(url) && isLoopback(new URL(url).hostname.replace(/^\[(.*)\]$/, "$1"));
-  return (host === undefined || isLoopbackUrl(`http://${host}`)) && (origin === undefined || isLoopbackUrl(origin));
 }
 
 function originOf(server: FastifyInstance): string {

@@ -46,13 +46,11 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
   }
 }
 
-async function startServers(
-  { api, health, targetUrl }: CheckedConfig,
-  agent: () => Agent | null,
-): Promise<HttpServers> {
+async function startServers(config: CheckedConfig, agent: () => Agent | null): Promise<HttpServers> {
+  const { api, health } = config;
   if (api === null && health === null) return { apiUrl: null, healthUrl: null, close: async () => {} };
   const { serveApi, serveHealth } = await import("./server.ts");
-  const first = api === null ? null : await serveApi(api, agent, targetUrl);
+  const first = api === null ? null : await serveApi(api, agent, config);
   try {
     const second = health === null ? null : await serveHealth(health, agent);
     const close = async () => {

@@ -1,7 +1,6 @@
 // Tests the HTTP API of one agent from a client's side: the response formats and the handling of invalid requests.
 
 import assert from "node:assert/strict";
-import { request } from "node:http";
 import { after, before, describe, it } from "node:test";
 import { type ServedAgent, startAgent } from "../../node/api/start.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
@@ -49,26 +48,6 @@ function waiting(name: string, scenario: object = {}, more: object = {}): string
 }
 
 const publish = (plan: string, headers: Record<string, string> = {}) => send("POST", "/api/v1/runs", plan, headers);
-
-describe("a request from a web page", () => {
-  const status = (headers: Record<string, string>) =>
-    new Promise<number>((resolve, reject) => {
-      const call = request(`${served.apiUrl}/api/v1/stop`, { method: "POST", headers }, (response) => {
-        response.resume();
-        resolve(response.statusCode!);
-      });
-      call.on("error", reject).end();
-    });
-
-  for (const [what, headers, code] of [
-    ["on another site", { origin: "https://evil.example" }, 403],
-    ["with a null origin", { origin: "null" }, 403],
-    ["whose host name was rebound to loopback", { host: "evil.example" }, 403],
-    ["on this machine", { origin: "http://localhost:3000", host: "localhost:1" }, 200],
-  ] as const) {
-    it(`${what} gets ${code}`, async () => assert.equal(await status({ ...headers }), code));
-  }
-});
 
 describe("publishing", () => {
   it("a valid plan gets 201 with the run, plan, start time, member count and accepting agent", async () => {
@@ -343,10 +322,10 @@ describe("POST /tests", () => {
     assert.equal((await send("POST", `/api/v1/runs/${json.test_id}/stop`)).status, 200);
   });
 
-  it("starts a separate run for each request", async () => {
-    const ids = [(await tests('{"hits_per_sec": 1}')).json.test_id];
-    await new Promise((resolve) => setTimeout(resolve, 2));
-    ids.push((await tests('{"hits_per_sec": 1}')).json.test_id);
+  it("starts a separate run for each request, even in the same millisecond", async (t) => {
+    t.mock.method(Date.prototype, "toISOString", () => "2030-01-01T00:00:00.000Z");
+    const ids = [];
+    for (let i = 0; i < 2; i++) ids.push((await tests('{"hits_per_sec": 1}')).json.test_id);
     assert.notEqual(ids[0], ids[1]);
     await send("POST", "/api/v1/stop");
   });
@@ -360,7 +339,7 @@ describe("POST /tests", () => {
     ["an inherited property name", '{"toString": 5}', 400, /unknown parameter "toString"/],
     ["zero hits", '{"hits_per_sec": 0}', 400, /hits_per_sec must be a number above 0/],
     ["a string instead of a number", '{"duration_sec": "10"}', 400, /duration_sec must be a number above 0/],
-    ["a fractional number of workers", '{"workers": 0.5}', 422, /parameters have errors/],
+    ["a fractional number of workers", '{"workers": 0.5}', 400, /workers must be a whole number/],
     ["an excessive rate", '{"hits_per_sec": 1e300}', 422, /parameters have errors/],
   ];
   for (const [name, body, status, error] of bad) {

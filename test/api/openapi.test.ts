@@ -54,6 +54,7 @@ it("the document lists every route", () => {
     "GET /livez",
     "GET /metrics",
     "GET /readyz",
+    "GET /stats",
     "PATCH /api/v1/runs/{run}",
     "POST /api/v1/runs",
     "POST /api/v1/runs/{run}/stop",

@@ -1,0 +1,90 @@
+// Serves `GET /stats`, which relays the target's own count of its hits to the clients of `POST /tests`.
+
+import { once } from "node:events";
+import { get as httpGet, type IncomingMessage } from "node:http";
+import type { FastifyInstance } from "fastify";
+import { LoadswarmError } from "../common/errors.ts";
+import { type GuardPolicy, TargetGuard } from "../load/base/guard.ts";
+import { RequestError } from "../load/base/outcome.ts";
+import { requireTargetUrl } from "./hits.ts";
+
+/** The timeout covers the whole request. A longer one would keep clients waiting for a target that is overloaded. */
+const TIMEOUT_MS = 3000;
+/** The response is held in memory and parsed on the main thread, so a larger bound could delay heartbeats. */
+const MAX_BODY_BYTES = 1024 * 1024;
+
+const HINT = "check that the server at --target-url is running and responds to GET /stats with JSON";
+
+export function targetStatsRoute(server: FastifyInstance, targetUrl: string | null, policy: GuardPolicy): void {
+  const guard = new TargetGuard(policy);
+  const summary = "Get the /stats of the server at the agent's --target-url";
+  server.get("/stats", { schema: { summary } }, async (_request, reply) => {
+    const url = statsUrl(requireTargetUrl(targetUrl, "/stats"));
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    try {
+      const json = await fetchJson(url, guard, signal);
+      return reply.type("application/json").send(json);
+    } catch (cause) {
+      if (cause instanceof RequestError && cause.kind === "blocked")
+        throw new LoadswarmError("TARGET_REFUSED", cause.message, "start the agent with --allow-target", cause);
+      const reason = signal.aborted ? `there was no complete response within ${TIMEOUT_MS} ms` : reasonOf(cause);
+      const error = `cannot get ${url.href}: ${reason}`;
+      return reply.code(signal.aborted ? 504 : 502).send({ error, code: "UNREACHABLE", hint: HINT });
+    }
+  });
+}
+
+function statsUrl(target: URL): URL {
+  if (target.username === "" && target.password === "") return new URL("/stats", target.origin);
+  throw new LoadswarmError("USAGE", "the target URL must not contain credentials", "remove them from --target-url");
+}
+
+/**
+ * Returns the body of a 200 response. Only JSON is relayed, because a page from the target would have the agent's
+ * origin and could command it.
+ */
+async function fetchJson(url: URL, guard: TargetGuard, signal: AbortSignal): Promise<string> {
+  const refusal = guard.refusalOfHost(url.hostname);
+  if (refusal !== null) throw refusal;
+  const get = url.protocol === "https:" ? (await import("node:https")).get : httpGet;
+  const request = get(url, { agent: false, lookup: guard.lookup, signal, headers: { accept: "application/json" } });
+  // An error after the response has begun also ends the response's stream, where it is handled.
+  request.on("error", () => {});
+  try {
+    const [response] = (await once(request, "response", { signal })) as [IncomingMessage];
+    const status = response.statusCode!;
+    const isRedirect = status >= 300 && status < 400;
+    if (status !== 200) throw new Error(`the status is ${status}${isRedirect ? "; redirects are not followed" : ""}`);
+    return checkedJson(await readBody(response));
+  } finally {
+    request.destroy();
+  }
+}
+
+async function readBody(response: AsyncIterable<Buffer>): Promise<string> {
+  const chunks: Buffer[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of response) {
+    sizeBytes += chunk.length;
+    if (sizeBytes > MAX_BODY_BYTES) throw new Error("the body is larger than 1 MiB");
+    chunks.push(chunk);
+  }
+  return new TextDecoder().decode(Buffer.concat(chunks));
+}
+
+/** Returns the text itself, because serialising it again would round large integers. */
+function checkedJson(text: string): string {
+  try {
+    JSON.parse(text);
+    // In valid JSON these can only be white space, and the API would otherwise escape them as control characters.
+    return text.replace(/[\r\t]/g, " ");
+  } catch (cause) {
+    throw new Error("the body is not JSON", { cause });
+  }
+}
+
+/** If a name has several addresses and none accepts, the error has no message of its own. */
+function reasonOf(cause: unknown): string {
+  if (cause instanceof AggregateError) return cause.errors.map(reasonOf).join("; ");
+  return cause instanceof Error ? cause.message : String(cause);
+}
