@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import type { DestinationStream, LogFn } from "pino";
 import { LoadswarmError } from "../common/errors.ts";
+import { printableLines } from "../common/printable.ts";
 import type { Logger } from "../mesh/logger.ts";
 
 export type { Logger };
@@ -31,7 +32,8 @@ export function createLog(level: string, agent: string, node = ""): Logger {
   // Loading pino takes 25 ms, so it waits for the first log line. A run without warnings never loads it.
   const open = (): Logger => {
     const { pino } = createRequire(import.meta.url)("pino") as typeof import("pino");
-    return (logger = pino({ level, base }, destination(pino)));
+    // JSON leaves C1 and bidirectional controls as they are, and a log is often read on a terminal.
+    return (logger = pino({ level, base, hooks: { streamWrite: printableLines } }, destination(pino)));
   };
   const at = (name: keyof Logger): LogFn => {
     if (LEVELS.indexOf(name) < LEVELS.indexOf(level)) return () => {};

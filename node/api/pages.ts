@@ -2,9 +2,10 @@
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
+import { printable } from "../common/printable.ts";
 import { percent } from "../summary/format.ts";
 import { html } from "../summary/markup.ts";
-import { pageOf, table } from "../summary/page-parts.ts";
+import { bad, pageOf, table } from "../summary/page-parts.ts";
 import { summaryPage } from "../summary/page.ts";
 import { RUN_PARAMS } from "./runs.ts";
 
@@ -16,18 +17,13 @@ const REFRESH_S = 5;
 /** Tables are cut off at this many rows. Rendering thousands would block the main thread and delay lease renewals. */
 const MAX_ROWS = 100;
 
+const NO_QUORUM = "no quorum: this agent cannot reach a majority of the swarm";
+
 export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
   const summary = "Show this agent, its swarm and its runs, as plain text or as HTML for browsers";
   server.get("/", { schema: { summary } }, async ({ headers }, reply) => {
     if (headers.accept?.includes("text/html")) return reply.type(HTML).send(frontPage(agent()));
-    const names = agent()
-      .members()
-      .map((member) => member.name);
-    return reply
-      .type("text/plain")
-      .send(
-        `loadswarm agent ${agent().member}\nswarm of ${names.length}: ${names.join(", ")}\n\nAPI: /api/v1/openapi.json\n`,
-      );
+    return reply.type("text/plain; charset=utf-8").send(frontText(agent()));
   });
 
   const report = "Show a run's summary as an HTML page that reloads while the run is active";
@@ -38,6 +34,18 @@ export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
       return reply.type(HTML).send(summaryPage(await agent().summary(params.run), REFRESH_S));
     },
   );
+}
+
+function frontText(agent: Agent): string {
+  const names = agent.members().map(({ name, state }) => (state === "unreachable" ? `${name} (unreachable)` : name));
+  const lines = [
+    `loadswarm agent ${agent.member}`,
+    `swarm of ${names.length}: ${names.join(", ")}`,
+    ...(agent.hasQuorum() ? [] : [NO_QUORUM]),
+    "",
+    "API: /api/v1/openapi.json",
+  ];
+  return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
 function frontPage(agent: Agent): string {
@@ -52,12 +60,20 @@ function frontPage(agent: Agent): string {
       state,
       startsAt ?? "-",
     ]);
+  // Unreachable members come first, so that a long table cannot cut them off.
   const memberRows = members
+    .toSorted((a, b) => Number(b.state === "unreachable") - Number(a.state === "unreachable"))
     .slice(0, MAX_ROWS)
-    .map(({ name, zone, state, share }) => [name, zone || "-", state, percent(share)]);
+    .map(({ name, zone, state, share }) => [
+      name,
+      zone || "-",
+      state === "unreachable" ? bad(state) : state,
+      percent(share),
+    ]);
   const hidden = members.length - memberRows.length;
   return pageOf(`loadswarm: ${self}`, REFRESH_S, [
     html`<h1>loadswarm</h1><p class="run">a swarm of ${members.length}, as ${self} sees it</p>`,
+    ...(agent.hasQuorum() ? [] : [html`<p class="bad">${NO_QUORUM}</p>`]),
     ...(runs.length === 0
       ? [html`<p>There are no runs yet. Publish a plan: <code>loadswarm publish PLAN --to URL</code></p>`]
       : []),

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { EXIT, LoadswarmError } from "../common/errors.ts";
+import { printable } from "../common/printable.ts";
 import { formatDiagnostics } from "../plan/syntax/diagnostics.ts";
 import { nearest } from "../plan/syntax/suggest.ts";
 import { COMMAND_SPECS, type CommandName } from "./args/command-specs.ts";
@@ -10,6 +11,7 @@ import { commandHelp, overallHelp } from "./args/help.ts";
 import { resolveOptions } from "./args/options.ts";
 import type { Invocation } from "./invocation.ts";
 import type { Io } from "./io.ts";
+import { guarded } from "./output/guarded-stream.ts";
 import { PlanError } from "./plan-error.ts";
 
 type Loader<N extends CommandName> = () => Promise<{ command(invocation: Invocation<N>): Promise<number> }>;
@@ -43,7 +45,13 @@ const OPTION_NAMES: ReadonlySet<string> = new Set(
 );
 
 /** Runs one command line, given without the program name. Resolves to the exit code and never rejects. */
-export async function cli(argv: readonly string[], io: Io): Promise<number> {
+export async function cli(argv: readonly string[], bare: Io): Promise<number> {
+  const io: Io = {
+    ...bare,
+    stdout: guarded(bare.stdout),
+    stderr: guarded(bare.stderr),
+    onInterrupt: (...all) => bare.onInterrupt(...all),
+  };
   try {
     const [name, ...rest] = argv;
     if (name === undefined || name === "help" || name === "--help" || name === "-h") {
@@ -89,8 +97,10 @@ export function reportError(error: unknown, io: Pick<Io, "stderr" | "env">): num
   const message = error instanceof Error ? error.message : String(error);
   const hint = known ? error.hint : "This is a bug in loadswarm. Set LOADSWARM_DEBUG=1 to see the stack trace.";
   if (error instanceof PlanError) io.stderr.write(`${formatDiagnostics(error.file, error.faults)}\n`);
-  io.stderr.write(`loadswarm: ${known ? "" : "internal error: "}${message}\n`);
-  if (hint !== "") io.stderr.write(`  ${hint.replaceAll("\n", "\n  ")}\n`);
+  io.stderr.write(`loadswarm: ${known ? "" : "internal error: "}${printable(message)}\n`);
+  // Only the hint of an internal error has several lines, which are the end of an agent's log.
+  const hints = known && error.code === "INTERNAL" ? hint.split("\n") : [hint];
+  if (hint !== "") io.stderr.write(hints.map((line) => `  ${printable(line)}\n`).join(""));
   if (io.env["LOADSWARM_DEBUG"] === "1") {
     for (let at: unknown = error; at instanceof Error; at = at.cause) io.stderr.write(`${at.stack}\n`);
   }

@@ -1,5 +1,7 @@
 // Formats numbers for people to read, in k6's notation.
 
+export { printable } from "../common/printable.ts";
+
 /** Formats milliseconds as `117.42ms`, `1.5s`, `2m3s` or `345.12µs`. */
 export function duration(ms: number): string {
   if (ms === 0) return "0s";
@@ -42,9 +44,4 @@ export function perSecond(count: number, seconds: number): string {
  */
 export function trim(value: number): string {
   return String(Math.abs(value) < 0.1 ? Number(value.toPrecision(2)) : Math.round(value * 100) / 100);
-}
-
-/** Replaces the control characters in untrusted text, because a terminal might interpret them. */
-export function printable(text: string): string {
-  return text.replace(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g, "\ufffd");
 }

@@ -1,10 +1,12 @@
 // Renders a summary as JUnit XML for CI systems, with one test case per threshold and check. The report contains a
-// failure exactly when the run's exit code is not 0.
+// failure exactly when the run's exit code is not 0, or when the run has not ended and so has no exit code yet.
 
 import type { Summary } from "../core/summary-type.ts";
-import { whyRateNotMet } from "./exit-code.ts";
+import { hasEnded } from "./exit-code.ts";
+import { lostVuSpans } from "./lost-vus.ts";
 import { escaped } from "./markup.ts";
-import { thresholdValue } from "./text.ts";
+import { adviceFor, thresholdValue, vuTimeText } from "./text.ts";
+import { type Warning, warningsOf, warningText } from "./warnings.ts";
 
 interface Case {
   readonly name: string;
@@ -15,36 +17,89 @@ interface Case {
 }
 
 export function junit(summary: Summary): string {
-  const thresholds = summary.thresholds.map(({ metric, expression, ok, value }): Case => ({
-    name: `${metric}: ${expression}`,
-    failure: ok ? null : `actual value ${thresholdValue(metric, expression, value)}`,
-  }));
-  const ranToEnd = summary.state !== "aborted" && summary.state !== "stopped";
-  thresholds.push(
-    { name: "the run was not ended early", failure: ranToEnd ? null : `it was ${summary.state}` },
-    { name: "the generator met the rate", failure: whyRateNotMet(summary) },
-  );
-  const checksThresholdFailed = summary.thresholds.some(({ metric, ok }) => !ok && metric.startsWith("checks"));
-  const checks = Object.entries(summary.checks).map(([name, { passes, fails }]): Case => {
-    const failed = fails === 0 ? null : `${fails} of ${passes + fails} failed`;
-    if (passes + fails === 0) return { name, failure: null, skipped: "never ran" };
-    return checksThresholdFailed
-      ? { name, failure: failed }
-      : { name, failure: null, skipped: failed && `${failed}, which no threshold forbids` };
-  });
-  const suites = [suite("thresholds", thresholds, summary), suite("checks", checks, summary)].join("");
+  const warnings = warningsOf(summary);
+  const thresholds = [...thresholdCases(summary), endCase(summary, warnings), rateCase(summary, warnings)];
+  const checks = [...checkCases(summary), ...captureCases(summary)];
+  const suites =
+    suite("thresholds", thresholds, summary, notesOf(summary, warnings)) + suite("checks", checks, summary, []);
   const cases = [...thresholds, ...checks];
   const counts = `tests="${cases.length}" failures="${cases.filter((each) => each.failure !== null).length}"`;
   const root = `<testsuites name="${escaped(summary.plan)}" ${counts}>\n${suites}</testsuites>`;
   return `<?xml version="1.0" encoding="UTF-8"?>\n${root}\n`;
 }
 
-function suite(name: string, cases: readonly Case[], summary: Summary): string {
+function thresholdCases(summary: Summary): Case[] {
+  const isFinal = hasEnded(summary) && !summary.partial;
+  return summary.thresholds.map(({ metric, expression, ok, value }) => {
+    const actual = `actual value ${thresholdValue(metric, expression, value)}`;
+    const skipped = ok && !isFinal ? `${actual} so far, but the final value is unknown` : null;
+    return { name: `${metric}: ${expression}`, failure: ok ? null : actual, skipped };
+  });
+}
+
+function endCase(summary: Summary, warnings: readonly Warning[]): Case {
+  const name = "the run was not ended early";
+  if (summary.partial) return { name, failure: textOf(warnings, "partial") };
+  if (!hasEnded(summary)) return { name, failure: `it is still ${summary.state}` };
+  return { name, failure: summary.state === "finished" ? null : `it was ${summary.state}` };
+}
+
+/** This case passes only if the load was that of the plan. It is skipped if the load differed for an accepted reason. */
+function rateCase(summary: Summary, warnings: readonly Warning[]): Case {
+  const name = "the generator met the rate";
+  const reasons = warnings.filter(({ topic }) => topic === "rate not met").map(({ text }) => text);
+  if (reasons.length > 0) return { name, failure: reasons.join("; ") };
+  if (summary.state !== "finished" || summary.partial)
+    return { name, failure: null, skipped: "the run did not finish" };
+  return { name, failure: null, skipped: textOf(warnings, "load changed", "limited by the plan", "not sent") };
+}
+
+function textOf(warnings: readonly Warning[], ...topics: Warning["topic"][]): string {
+  return warnings
+    .filter(({ topic }) => topics.includes(topic))
+    .map(warningText)
+    .join("; ");
+}
+
+function checkCases(summary: Summary): Case[] {
+  const checksThresholdFailed = summary.thresholds.some(({ metric, ok }) => !ok && metric.startsWith("checks"));
+  return Object.entries(summary.checks).map(([name, { passes, fails }]) => {
+    const failed = fails === 0 ? null : `${fails} of ${passes + fails} failed`;
+    if (passes + fails === 0) return { name, failure: null, skipped: "never ran" };
+    return checksThresholdFailed
+      ? { name, failure: failed }
+      : { name, failure: null, skipped: failed && `${failed}, which no threshold forbids` };
+  });
+}
+
+/** A failed capture does not change the exit code, so it is reported as skipped. */
+function captureCases({ failedCaptures = {} }: Summary): Case[] {
+  return Object.entries(failedCaptures).map(([name, count]) => ({
+    name: `capture ${name}`,
+    failure: null,
+    skipped: `found nothing in ${count} of the responses`,
+  }));
+}
+
+/** Returns the lines for `system-out`, which hold what belongs to no test case. */
+function notesOf(summary: Summary, warnings: readonly Warning[]): string[] {
+  const lostVUs = lostVuSpans(summary);
+  const explained = summary.errors.filter(({ kind }) => adviceFor(kind) !== "");
+  return [
+    ...(summary.vuTime === undefined ? [] : [vuTimeText(summary.vuTime)]),
+    ...(lostVUs.length === 0 ? [] : [`VUs lost: ${lostVUs.join(", ")}`]),
+    ...explained.map(({ kind, count }) => `errors: ${count} ${kind}${adviceFor(kind)}`),
+    ...warnings.map(warningText),
+  ];
+}
+
+function suite(name: string, cases: readonly Case[], summary: Summary, notes: readonly string[]): string {
   const lines = cases.map(({ name: caseName, failure, skipped }) => {
     const open = `    <testcase classname="${escaped(`${summary.plan}.${name}`)}" name="${escaped(caseName)}"`;
     if (skipped) return `${open}><skipped message="${escaped(skipped)}"/></testcase>`;
     return failure === null ? `${open}/>` : `${open}><failure message="${escaped(failure)}"/></testcase>`;
   });
+  if (notes.length > 0) lines.push(`    <system-out>${notes.map(escaped).join("\n")}</system-out>`);
   const skipped = cases.filter((each) => each.skipped).length;
   const failures = cases.filter((each) => each.failure !== null).length;
   const time = summary.startedAt === null ? "" : ` timestamp="${escaped(summary.startedAt)}"`;

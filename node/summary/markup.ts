@@ -1,5 +1,7 @@
 // Builds HTML in which every interpolated value is escaped, so that a name in a plan cannot inject markup.
 
+import { printable } from "../common/printable.ts";
+
 export class Markup {
   readonly text: string;
 
@@ -23,7 +25,12 @@ function markupOf(value: Value): string {
 
 const ENTITIES: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;" };
 
-/** Escapes text for HTML and XML. Control characters are replaced, because XML 1.0 cannot represent most of them. */
+/**
+ * Escapes text for HTML and XML. Control characters are shown as escapes, because XML 1.0 cannot represent most of them
+ * and the bidirectional ones would reorder the page.
+ */
 export function escaped(text: string): string {
-  return text.replace(/[&<>"]/g, (each) => ENTITIES[each]!).replace(/[\u0000-\u001f\ufffe\uffff]/g, "\ufffd");
+  return printable(text)
+    .replace(/[&<>"]/g, (each) => ENTITIES[each]!)
+    .replace(/[\ufffe\uffff]/g, "\ufffd");
 }

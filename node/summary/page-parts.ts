@@ -9,11 +9,11 @@ const STYLE = html`
 body{font:15px/1.5 system-ui,sans-serif;max-width:64rem;margin:2rem auto;padding:0 1rem;color:var(--ink);background:var(--paper)}
 h1{font-size:1.6rem;margin:0}h2{font-size:1.1rem;margin:2rem 0 .4rem}.run{color:var(--faint);margin:0 0 1rem}
 .outcome{font-size:1rem;padding:.15rem .6rem;border:1px solid;border-radius:1rem;vertical-align:middle;color:var(--faint)}
-a{color:var(--blue)}.good{color:var(--green)}.bad{color:var(--red)}
+a{color:var(--blue)}.good{color:var(--green)}.bad{color:var(--red)}.warn{color:var(--amber)}
 dl{display:flex;flex-wrap:wrap;gap:.8rem 2.2rem;margin:0}dt{color:var(--faint);font-size:.8rem}dd{margin:0;font-size:1.15rem;font-variant-numeric:tabular-nums}
 table{border-collapse:collapse;width:100%;display:block;overflow-x:auto}tbody,thead{width:100%}
 td,th{text-align:right;padding:.25rem .7rem;border-bottom:1px solid var(--line);font-variant-numeric:tabular-nums;white-space:nowrap}
-th{color:var(--faint);font-weight:400;font-size:.85rem}td:first-child,th:first-child{text-align:left;padding-left:0;width:100%}
+th{color:var(--faint);font-weight:400;font-size:.85rem}td:first-child,th:first-child{text-align:left;padding-left:0;width:100%;white-space:normal}
 figure{margin:1.6rem 0 0;overflow-x:auto}figure>svg{min-width:40rem}figcaption span{color:var(--faint);margin-left:1rem;white-space:nowrap}figcaption svg{width:20px;height:8px;vertical-align:middle}
 svg{width:100%;font:11px system-ui,sans-serif;fill:var(--faint)}.value{text-anchor:end}.time{text-anchor:middle}
 path{fill:none;stroke-width:1.6;stroke-linejoin:round;stroke-linecap:round}.grid{stroke:var(--line);stroke-width:1}

@@ -4,11 +4,12 @@
 import { EXIT } from "../common/errors.ts";
 import type { SeriesPoint, Summary, Trend } from "../core/summary-type.ts";
 import { intervalS, lineChart } from "./chart.ts";
-import { exitCode, hasEnded, whyRateNotMet } from "./exit-code.ts";
+import { exitCode, hasEnded } from "./exit-code.ts";
 import { bytes, duration, failureShare, perSecond, trim } from "./format.ts";
 import { html, type Markup } from "./markup.ts";
 import { bad, good, pageOf, table } from "./page-parts.ts";
 import { adviceFor, thresholdValue } from "./text.ts";
+import { warningsOf, warningText } from "./warnings.ts";
 
 /**
  * Returns the page of a run. Until the run ends, the browser reloads it every `refreshS` seconds unless that is null.
@@ -22,17 +23,23 @@ export function summaryPage(summary: Summary, refreshS: number | null = null): s
     charts(summary),
     requests(summary),
     checks(summary),
+    failedCaptures(summary),
     times(summary),
     ledger(summary),
   ];
-  return pageOf(`${summary.plan}: ${text}`, hasEnded(summary) ? null : refreshS, sections.flat());
+  return pageOf(`${summary.plan}: ${text}`, hasEnded(summary) || summary.partial ? null : refreshS, sections.flat());
 }
 
 function outcome(summary: Summary): { text: string; className: string } {
-  if (!hasEnded(summary)) return { text: summary.state, className: "" };
+  if (summary.partial) return { text: "partial", className: "bad" };
+  if (!hasEnded(summary)) {
+    return summary.noQuorum
+      ? { text: `${summary.state}, no quorum`, className: "bad" }
+      : { text: summary.state, className: "" };
+  }
   switch (exitCode(summary)) {
     case EXIT.pass:
-      return summary.verdict === "none" ? { text: "finished", className: "" } : { text: "passed", className: "good" };
+      return outcomeOfPass(summary);
     case EXIT.thresholdsFailed:
       return { text: "failed", className: "bad" };
     case EXIT.abortedByThreshold:
@@ -44,9 +51,19 @@ function outcome(summary: Summary): { text: string; className: string } {
   }
 }
 
+/** A run that exits with 0 is green only if it has thresholds and nothing to warn about. */
+function outcomeOfPass(summary: Summary): { text: string; className: string } {
+  const text = summary.verdict === "none" ? "finished" : "passed";
+  const topics = warningsOf(summary).map(({ topic }) => topic);
+  if (topics.length === 0) return { text, className: summary.verdict === "none" ? "" : "good" };
+  return {
+    text: `${text} ${topics.includes("load changed") ? "at a changed load" : "with warnings"}`,
+    className: "warn",
+  };
+}
+
 function head(summary: Summary, title: Markup): Markup {
   const { agents, requests, generator, startedAt, durationSeconds } = summary;
-  const reason = whyRateNotMet(summary);
   const facts: (readonly [string, string | Markup])[] = [
     ["started", startedAt?.replace(/T(.*)\..*/, " $1 UTC") ?? (hasEnded(summary) ? "never" : "not yet")],
     ["duration", duration(durationSeconds * 1000)],
@@ -56,9 +73,11 @@ function head(summary: Summary, title: Markup): Markup {
     ["agents", agentsText(agents)],
     ["generator", generator.verdict],
   ];
-  const warning = reason === null ? "" : html`<p class="bad">Rate not met: ${reason}.</p>`;
+  const warnings = warningsOf(summary)
+    .map(warningText)
+    .map((text) => html`<p class="bad">${text[0]!.toUpperCase()}${text.slice(1)}.</p>`);
   return html`<h1>${title}</h1><p class="run">run ${summary.run}</p>
-<dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>${warning}`;
+<dl>${facts.map(([name, value]) => html`<div><dt>${name}</dt><dd>${value}</dd></div>`)}</dl>${warnings}`;
 }
 
 function agentsText({ planned, reported, lost, coverage }: Summary["agents"]): Markup {
@@ -70,10 +89,11 @@ function ticked(name: string, isGood: boolean): Markup {
   return html`${isGood ? good("✓") : bad("✗")} ${name}`;
 }
 
-function thresholds({ thresholds }: Summary): Markup[] {
-  const rows = thresholds.map(({ metric, expression, ok, value }) => {
+function thresholds(summary: Summary): Markup[] {
+  const isFinal = hasEnded(summary) && !summary.partial;
+  const rows = summary.thresholds.map(({ metric, expression, ok, value }) => {
     const actual = thresholdValue(metric, expression, value);
-    return [ticked(metric, ok), expression, ok ? actual : bad(actual)];
+    return [ok && !isFinal ? `? ${metric}` : ticked(metric, ok), expression, ok ? actual : bad(actual)];
   });
   return table("Thresholds", ["metric", "must be", "is"], rows);
 }
@@ -81,7 +101,7 @@ function thresholds({ thresholds }: Summary): Markup[] {
 /** While a run is in progress, the agents' reports are up to one second old. */
 const REPORT_AGE_S = 1;
 
-/** Returns the series without its incomplete last intervals, which would className like a drop in the rate. */
+/** Returns the series without its incomplete last intervals, which would look like a drop in the rate. */
 function completeIntervals(summary: Summary): SeriesPoint[] {
   const { series, durationSeconds } = summary;
   const untilS = durationSeconds - (hasEnded(summary) ? 0 : REPORT_AGE_S) - intervalS(series.map(({ t }) => t));
@@ -103,7 +123,11 @@ function charts(summary: Summary): Markup[] {
     className: className,
     values: series.map((point) => (point.p99 === 0 ? null : point[className])),
   });
-  const rates = [line("target", "target"), line("started", "started"), line("failed requests", "failed")];
+  const rates = [
+    line(summary.changes?.length ? "target as scaled" : "target", "target"),
+    line("started", "started"),
+    line("failed requests", "failed"),
+  ];
   // Scenarios that are driven by VUs have no target rate, so the target line may be left out.
   const hasTarget = series.some(({ target }) => target > 0);
   const atS = series.map(({ t }) => t);
@@ -126,6 +150,10 @@ function charts(summary: Summary): Markup[] {
       marks,
     }),
   );
+  if (series.some(({ lostVUs = 0 }) => lostVUs > 0)) {
+    const lost = { name: "planned but not run", className: "failed", values: series.map(({ lostVUs = 0 }) => lostVUs) };
+    all.push(lineChart({ title: "Lost VUs", lines: [lost], format: trim, atS, marks }));
+  }
   if (series.some(({ agents }) => agents !== series[0]!.agents)) {
     all.push(
       lineChart({ title: "Agents", lines: [line("agents", "agents")], format: trim, atS, marks, isInteger: true }),
@@ -155,6 +183,11 @@ function checks({ checks }: Summary): Markup[] {
   return table("Checks", ["check", "passed", "failed"], rows);
 }
 
+function failedCaptures({ failedCaptures = {} }: Summary): Markup[] {
+  const rows = Object.entries(failedCaptures).map(([name, count]) => [ticked(name, false), bad(String(count))]);
+  return table("Failed captures", ["step: variable", "found nothing"], rows);
+}
+
 function times({ metrics, scenarios }: Summary): Markup[] {
   const trends: [string, Trend][] = Object.entries(metrics);
   const each = Object.entries(scenarios);
@@ -171,8 +204,8 @@ function times({ metrics, scenarios }: Summary): Markup[] {
   return table("Times", ["metric", ...STATISTICS], rows);
 }
 
-/** Returns the table of the remaining counts: iterations, status codes, errors and bytes. */
-function ledger({ iterations, status, errors, requests }: Summary): Markup[] {
+/** Returns the table of the remaining counts: iterations, VU time, status codes, errors and bytes. */
+function ledger({ iterations, vuTime, status, errors, requests }: Summary): Markup[] {
   const { scheduled, started, completed, dropped, lost } = iterations;
   const reasons = Object.entries(dropped).filter(([, count]) => count > 0);
   const rows: (readonly [string, string | number])[] = [
@@ -181,6 +214,12 @@ function ledger({ iterations, status, errors, requests }: Summary): Markup[] {
     ["iterations completed", completed],
     ...reasons.map(([reason, count]) => [`iterations dropped: ${reason}`, count] as const),
     ["iterations lost", lost],
+    ...(vuTime === undefined
+      ? []
+      : [
+          ["VU-seconds planned", trim(vuTime.plannedSeconds)] as const,
+          ["VU-seconds lost", trim(vuTime.lostSeconds)] as const,
+        ]),
     ...Object.entries(status).map(([code, count]) => [`responses with status ${code}`, count] as const),
     ...errors.map(({ kind, count }) => [`errors: ${kind}${adviceFor(kind)}`, count] as const),
     ...(requests.unanswered === 0 ? [] : [["requests unanswered", requests.unanswered] as const]),

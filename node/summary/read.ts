@@ -4,6 +4,7 @@ import * as v from "valibot";
 import { LoadswarmError } from "../common/errors.ts";
 import type { Summary } from "../core/summary-type.ts";
 
+const amount = v.pipe(v.number(), v.minValue(0));
 const counts = v.record(v.string(), v.number());
 const iterations = v.object({
   scheduled: v.number(),
@@ -36,6 +37,11 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   durationSeconds: v.number(),
   agents: v.object({ planned: v.number(), reported: v.number(), lost: v.number(), coverage: v.number() }),
   iterations,
+  vuTime: v.exactOptional(v.object({ plannedSeconds: amount, lostSeconds: amount })),
+  changes: v.exactOptional(v.array(v.object({ atSeconds: v.number(), factor: amount }))),
+  refusals: v.exactOptional(v.array(v.object({ agent: v.string(), target: v.string() }))),
+  noQuorum: v.exactOptional(v.literal(true)),
+  partial: v.exactOptional(v.literal(true)),
   requests: v.object({
     total: v.number(),
     failed: v.number(),
@@ -54,6 +60,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
     v.object({ requests: v.number(), failed: v.number(), duration: trend, latency: trend, waiting: trend }),
   ),
   checks: v.record(v.string(), v.object({ passes: v.number(), fails: v.number() })),
+  failedCaptures: v.exactOptional(counts),
   status: counts,
   errors: v.array(v.object({ kind: v.string(), count: v.number() })),
   thresholds: v.array(
@@ -71,6 +78,7 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
       p99: v.number(),
       agents: v.number(),
       generator: v.exactOptional(verdict),
+      lostVUs: v.exactOptional(amount),
     }),
   ),
 });

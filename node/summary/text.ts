@@ -1,8 +1,12 @@
-// Renders the end-of-run summary in k6's layout (thresholds, checks, HTTP, execution, network), followed by the ledger
-// and the errors.
+// Renders the end-of-run summary in k6's layout (thresholds, checks, HTTP, execution, network), followed by the ledger,
+// the errors and the warnings.
 
+import { printable } from "../common/printable.ts";
 import type { Summary, Trend } from "../core/summary-type.ts";
-import { bytes, duration, failureShare, percent, perSecond, printable, trim } from "./format.ts";
+import { hasEnded } from "./exit-code.ts";
+import { bytes, duration, failureShare, percent, perSecond, trim } from "./format.ts";
+import { lostVuSpans } from "./lost-vus.ts";
+import { warningsOf, warningText } from "./warnings.ts";
 
 /** Metric names are padded with dots to this width. */
 const NAME_WIDTH = 30;
@@ -16,7 +20,8 @@ interface Paint {
 }
 
 /** Returns the text of the summary, ending with a line feed. `colour` enables ANSI colours. */
-export function summaryText(summary: Summary, colour: boolean): string {
+export function summaryText(untrusted: Summary, colour: boolean): string {
+  const summary = withPrintableNames(untrusted);
   const ansi = (code: number) => (text: string) => (colour ? `\u001b[${code}m${text}\u001b[0m` : text);
   const paint: Paint = { good: ansi(32), bad: ansi(31), strong: ansi(1), faint: ansi(2) };
   const sections = [
@@ -29,17 +34,26 @@ export function summaryText(summary: Summary, colour: boolean): string {
     network(summary, paint),
     ledger(summary, paint),
     errors(summary, paint),
+    failedCaptures(summary, paint),
   ];
   const text = sections.filter((lines) => lines.length > 0).map((lines) => `${lines.join("\n")}\n`);
-  return `\n${sanitised(text.join("\n"))}\n`;
+  const warnings = warningsOf(summary).map((warning) => `${paint.bad(warningText(warning))}\n`);
+  return `\n${text.join("\n")}\n${warnings.join("")}`;
 }
 
-/** Replaces all control characters except colour codes, so that an untrusted name cannot control the terminal. */
-function sanitised(text: string): string {
-  return text
-    .split(/(\u001b\[\d+m)/)
-    .map((part, i) => (i % 2 === 1 ? part : printable(part)))
-    .join("");
+/** Returns a copy in which every string and key is printable, so that the only controls in the text are our own. */
+function withPrintableNames<T>(value: T): T {
+  if (typeof value === "string") return printable(value) as T;
+  if (Array.isArray(value)) return value.map(withPrintableNames) as T;
+  if (typeof value !== "object" || value === null) return value;
+  const entries = new Map<string, unknown>();
+  for (const [key, each] of Object.entries(value)) {
+    let name = printable(key);
+    // One name may spell out the escape of another, and must not replace it.
+    while (entries.has(name)) name += " ";
+    entries.set(name, withPrintableNames(each));
+  }
+  return Object.fromEntries(entries) as T;
 }
 
 function header(summary: Summary, paint: Paint): string[] {
@@ -48,17 +62,19 @@ function header(summary: Summary, paint: Paint): string[] {
   const notes = [lost > 0 ? `${lost} lost` : "", coverage < 1 ? `coverage ${percent(coverage)}` : ""].filter(Boolean);
   const fully = notes.length === 0 ? agents : paint.bad([agents, ...notes].join(", "));
   const lasted = duration(summary.durationSeconds * 1000);
-  return [`  run ${paint.strong(summary.run)}   plan ${summary.plan}   ${summary.state} after ${lasted}   ${fully}`];
+  const state = summary.partial ? `${paint.bad("partial")}, last seen ${summary.state}` : summary.state;
+  return [`  run ${paint.strong(summary.run)}   plan ${summary.plan}   ${state} after ${lasted}   ${fully}`];
 }
 
 function thresholds(summary: Summary, paint: Paint): string[] {
   if (summary.thresholds.length === 0) return [];
   const lines = [`  ${paint.strong("█ THRESHOLDS")}`];
+  const held = hasEnded(summary) && !summary.partial ? paint.good("✓") : "?";
   for (const [metric, results] of Map.groupBy(summary.thresholds, (threshold) => threshold.metric)) {
     lines.push("", `    ${metric}`);
     for (const { ok, expression, value } of results) {
       const actual = `${aggregatorOf(expression)}=${thresholdValue(metric, expression, value)}`;
-      lines.push(`    ${ok ? paint.good("✓") : paint.bad("✗")} '${expression}' ${paint.faint(actual)}`);
+      lines.push(`    ${ok ? held : paint.bad("✗")} '${expression}' ${paint.faint(actual)}`);
     }
   }
   return lines;
@@ -128,6 +144,7 @@ function execution(summary: Summary, paint: Paint): string[] {
   const droppedTotal = Object.values(dropped).reduce((sum, count) => sum + count, 0);
   const droppedText = `${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`;
   const { verdict } = summary.generator;
+  const lostVUs = lostVuSpans(summary);
   const trends = Object.entries(summary.metrics).filter(([name]) => !name.startsWith("http_"));
   return [
     `    ${paint.strong("EXECUTION")}`,
@@ -135,6 +152,7 @@ function execution(summary: Summary, paint: Paint): string[] {
     ...trendLines(trends),
     line("iterations", `${completed}   ${perSecond(completed, summary.durationSeconds)}`),
     ...(started > completed ? [line("iterations_interrupted", String(started - completed))] : []),
+    ...(lostVUs.length === 0 ? [] : [line("vus_lost", paint.bad(lostVUs.join(", ")))]),
     line("generator", verdict === "ok" ? paint.good(verdict) : paint.bad(verdict)),
   ];
 }
@@ -160,11 +178,28 @@ function ledger(summary: Summary, paint: Paint): string[] {
   const named = reasons.length === 0 ? "" : ` (${reasons.map(([reason, count]) => `${count} ${reason}`).join(", ")})`;
   return [
     `  ${paint.strong("ledger")}  scheduled ${scheduled} = started ${started} + dropped ${sum}${named} + lost ${lost}`,
+    ...(summary.vuTime === undefined ? [] : [`          ${vuTimeText(summary.vuTime)}`]),
   ];
+}
+
+/** Formats the ledger of the scenarios whose VUs loop freely. */
+export function vuTimeText({ plannedSeconds, lostSeconds }: NonNullable<Summary["vuTime"]>): string {
+  return `VU-seconds planned ${trim(plannedSeconds)} = run ${trim(plannedSeconds - lostSeconds)} + lost ${trim(lostSeconds)}`;
+}
+
+function failedCaptures({ failedCaptures = {} }: Summary, paint: Paint): string[] {
+  const lines = Object.entries(failedCaptures).map(
+    ([name, count]) => `    ${paint.bad("✗")} ${name}  found nothing ${count === 1 ? "once" : `${count} times`}`,
+  );
+  return lines.length === 0 ? [] : [`  ${paint.bad("failed captures")}`, ...lines];
 }
 
 /** Explanations for the error kinds that point to a problem in the plan rather than to overload. */
 const ADVICE: Readonly<Record<string, string>> = {
+  blocked: "not sent, because a URL or a redirect leads outside the plan's targets or an agent's --allow-target",
+  idle_close:
+    "the target closed idle connections just as requests were sent; it did not receive them, and they are not its " +
+    "failures; set `http.idleTimeout` below its keep-alive timeout",
   capture: "not sent, because it needs a variable that could not be captured from an earlier response",
   version: "the target offers only HTTP/1.1; set `http: { version: auto }` to let it choose, or use version 1.1",
 };

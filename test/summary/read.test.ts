@@ -30,6 +30,19 @@ const WRONG: readonly (readonly [string, string, RegExp])[] = [
     JSON.stringify({ ...without, steps: { a: { ...steps["search"], failed: "<b>" } } }),
     /steps\.a\.failed is missing or invalid$/,
   ],
+  ...Object.entries({
+    vuTime: { plannedSeconds: 1, lostSeconds: -1 },
+    changes: [{ atSeconds: 1, factor: "2" }],
+    refusals: [{ agent: "a" }],
+    failedCaptures: { a: null },
+    partial: "no",
+    noQuorum: 1,
+    series: [{ ...without.series[0], lostVUs: "1" }],
+  }).map(([field, value]) => [
+    `an invalid field ${field}`,
+    JSON.stringify({ ...fullSummary(), [field]: value }),
+    new RegExp(`: ${field}\\S* is missing or invalid$`),
+  ]),
 ];
 
 for (const [name, text, message] of WRONG) {

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { wantsColour } from "../../node/cli/io.ts";
 import { exitCode } from "../../node/summary/exit-code.ts";
-import { bytes, duration, percent, printable } from "../../node/summary/format.ts";
+import { bytes, duration, percent } from "../../node/summary/format.ts";
 import { junit } from "../../node/summary/junit.ts";
 import { summaryText } from "../../node/summary/text.ts";
 import { fullSummary } from "./summaries.ts";
@@ -89,7 +89,7 @@ test("JUnit reports a failure exactly when the exit code is not 0", () => {
 test("names cannot break out of the XML", () => {
   const xml = junit(fullSummary({ plan: 'a"><b>&', checks: { "x\u0000<y>": { passes: 1, fails: 0 } } }));
   assert.match(xml, /name="a&quot;&gt;&lt;b&gt;&amp;"/);
-  assert.match(xml, /name="x\ufffd&lt;y&gt;"/);
+  assert.match(xml, /name="x\\u0000&lt;y&gt;"/);
 });
 
 test("durations, sizes and percentages are formatted in k6's notation", () => {
@@ -105,7 +105,6 @@ test("durations, sizes and percentages are formatted in k6's notation", () => {
   for (const [ms, text] of durations) assert.equal(duration(ms), text);
   assert.deepEqual([0, 999, 1234, 5e9, 5e12].map(bytes), ["0 B", "999 B", "1.23 kB", "5 GB", "5 TB"]);
   assert.deepEqual([0, 0.5, 0.99999, 1].map(percent), ["0.00%", "50.00%", "99.99%", "100.00%"]);
-  assert.equal(printable("a\u001b[2Jb\u009bc\n"), "a\ufffd[2Jb\ufffdc\n");
 });
 
 test("an error that a change to the plan can avoid comes with advice", () => {
@@ -126,6 +125,6 @@ test("control characters in names do not reach the terminal", () => {
     fullSummary({ plan: "a\u001b[2J\u009b", checks: { "b\u0007": { passes: 1, fails: 0 } } }),
     true,
   );
-  assert.match(text, /plan a\ufffd\[2J\ufffd /);
-  assert.match(text, /\u001b\[32m✓\u001b\[0m b\ufffd/);
+  assert.match(text, /plan a\\u001b\[2J\\u009b /);
+  assert.match(text, /\u001b\[32m✓\u001b\[0m b\\u0007/);
 });

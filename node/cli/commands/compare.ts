@@ -1,10 +1,12 @@
 // `loadswarm compare` shows the differences between two runs and whether each one exceeds noise.
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type Change, compare, MIN_INTERVALS } from "../../summary/comparison.ts";
-import { duration, printable, trim } from "../../summary/format.ts";
+import { duration, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/text.ts";
+import { warningsOf, warningText } from "../../summary/warnings.ts";
 import { summaryOf } from "../client/summary-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
@@ -17,20 +19,25 @@ export async function command({ values, positionals, io }: Invocation<"compare">
   ];
   for (const summary of [before, after]) assertComparable(summary, maxWorse !== null);
   const changes = compare(before, after);
-  const data = { before: before.run, after: after.run, changes };
+  const warnings = { before: warningsOf(before).map(warningText), after: warningsOf(after).map(warningText) };
+  const data = { before: before.run, after: after.run, changes, warnings };
   io.stdout.write(values.json ? `${JSON.stringify(data, null, 2)}\n` : text(before, after, changes));
   const worse = maxWorse === null ? [] : changes.filter((change) => isWorseBy(change, maxWorse / 100));
   if (worse.length === 0) return EXIT.pass;
-  io.stderr.write(
-    printable(
-      `worse by more than ${maxWorse}%: ${worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ")}\n`,
-    ),
-  );
+  const names = worse.map(({ metric, statistic }) => `${metric} ${statistic}`).join(", ");
+  io.stderr.write(`worse by more than ${maxWorse}%: ${printable(names)}\n`);
   return EXIT.thresholdsFailed;
 }
 
-/** Throws USAGE if a run has no requests, or if it is too short for the noise estimate that --max-worse needs. */
-function assertComparable({ run, requests, series }: Summary, hasLimit: boolean): void {
+/**
+ * Throws USAGE if a run has no requests, or if it is too short for the noise estimate that --max-worse needs. Throws
+ * UNREACHABLE if --max-worse is to judge a partial summary, which must never pass.
+ */
+function assertComparable({ run, requests, series, partial }: Summary, hasLimit: boolean): void {
+  if (hasLimit && partial) {
+    const message = `the summary of run ${run} is partial, because all agents became unreachable`;
+    throw new LoadswarmError("UNREACHABLE", message, "Repeat the run, or leave out --max-worse.");
+  }
   if (requests.total === 0)
     throw new LoadswarmError(
       "USAGE",
@@ -59,13 +66,16 @@ function text(before: Summary, after: Summary, changes: readonly Change[]): stri
   return `${headOf("before", before)}${headOf("after", after)}\n${textTable(["", "before", "after", "change", "noise", ""], rows)}`;
 }
 
-function headOf(name: string, { run, state, durationSeconds, generator, agents }: Summary): string {
+function headOf(name: string, summary: Summary): string {
+  const { run, state, durationSeconds, generator, agents } = summary;
   const missing = agents.coverage < 1 ? `; ${agents.reported} of ${agents.planned} agents reported` : "";
   const caveat =
     generator.verdict === "ok" ? "" : `; its generator was ${generator.verdict}, which may distort the results`;
-  return printable(
-    `${name.padEnd(6)}  ${run}: ${state} after ${duration(durationSeconds * 1000)}${missing}${caveat}\n`,
-  );
+  const lines = [
+    `${name.padEnd(6)}  ${run}: ${state} after ${duration(durationSeconds * 1000)}${missing}${caveat}`,
+    ...warningsOf(summary).map((warning) => `        ${warningText(warning)}`),
+  ];
+  return lines.map((line) => `${printable(line)}\n`).join("");
 }
 
 function signed(change: number): string {

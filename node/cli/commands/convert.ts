@@ -2,8 +2,9 @@
 
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { stringify } from "yaml";
+import { Document, Scalar, visit } from "yaml";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { printable, printableLines } from "../../common/printable.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
@@ -16,7 +17,17 @@ import { readText } from "../plan-loading/plan-file.ts";
 export async function command({ values, positionals, io }: Invocation<"convert">): Promise<number> {
   const [file] = positionals as [string];
   const { value: script, problems } = readYaml(readScript(file));
-  if (problems.length > 0 || !isArtillery(script)) {
+  const [problem] = problems;
+  if (problem !== undefined) {
+    const { line, column } = problem.position;
+    const hint = "Correct the script. It must be YAML or JSON; JavaScript scripts cannot be converted.";
+    throw new LoadswarmError(
+      "USAGE",
+      `${file} is not an Artillery script: the value at ${line}:${column} ${problem.message}`,
+      hint,
+    );
+  }
+  if (!isArtillery(script)) {
     throw new LoadswarmError(
       "USAGE",
       `${file} is not an Artillery script`,
@@ -33,13 +44,24 @@ export async function command({ values, positionals, io }: Invocation<"convert">
     const beside = resolve(dirname(file), path);
     return existsSync(beside) ? readScript(beside) : null;
   });
-  const text = stringify(plan, { lineWidth: 0, aliasDuplicateObjects: false });
+  const text = yamlOf(plan);
   io.stdout.write(text);
-  for (const note of notes) io.stderr.write(`${file}: ${note}\n`);
+  for (const note of notes) io.stderr.write(`${printable(`${file}: ${note}`)}\n`);
   const parsed = parsePlan(text);
   if (parsed.ok) return EXIT.pass;
   io.stderr.write(`the plan needs to be corrected:\n${formatDiagnostics("plan", parsed.faults)}\n`);
   return EXIT.invalid;
+}
+
+/** Strings with control characters get double quotes, because YAML reads escapes only there. */
+function yamlOf(plan: unknown): string {
+  const document = new Document(plan, { aliasDuplicateObjects: false });
+  visit(document, {
+    Scalar(_key, node) {
+      if (typeof node.value === "string" && printableLines(node.value) !== node.value) node.type = Scalar.QUOTE_DOUBLE;
+    },
+  });
+  return printableLines(document.toString({ lineWidth: 0 }));
 }
 
 function readScript(file: string): string {

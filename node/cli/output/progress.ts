@@ -1,9 +1,12 @@
 // Shows a run's progress: one bar per scenario on a terminal, and otherwise a line every few seconds.
 
 import type { MultiBar, SingleBar } from "cli-progress";
+import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { duration, percent, trim } from "../../summary/format.ts";
+import { factorText } from "../../summary/warnings.ts";
 import type { Io } from "../io.ts";
+import { unguarded } from "./guarded-stream.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A shorter one would flood CI logs. */
 const LINE_EVERY_MS = 5000;
@@ -31,7 +34,7 @@ export async function startProgress(stream: Io["stdout"], io: Io): Promise<Progr
   if (stream.isTTY !== true) return lines;
   const { default: cliProgress } = await import("cli-progress");
   const bars = new cliProgress.MultiBar({
-    stream,
+    stream: unguarded(stream),
     format: "  {scenario}  [{bar}] {percentage}%  {detail}",
     barCompleteChar: "=",
     barIncompleteChar: "-",
@@ -67,9 +70,14 @@ class BarProgress implements Progress {
     const names = Object.keys(summary.scenarios);
     if (this.#byScenario.size === 0 && names.length > (this.#stream.rows ?? names.length))
       return this.#lines.update(summary);
-    const width = Math.max(...names.map((name) => name.length));
+    const width = Math.max(...names.map((name) => printable(name).length));
+    // The conditions come first, because a narrow terminal cuts off the end of the line.
+    const conditions = conditionsOf(summary);
     for (const [name, scenario] of Object.entries(summary.scenarios)) {
-      const payload = { scenario: name.padEnd(width), detail: detailOf(summary, name) };
+      const payload = {
+        scenario: printable(name).padEnd(width),
+        detail: printable([...conditions, detailOf(summary, name)].join(", ")),
+      };
       const value = Math.floor(scenario.progress * 100);
       const bar = this.#byScenario.get(name);
       if (bar === undefined) this.#byScenario.set(name, this.#bars.create(100, value, payload));
@@ -83,11 +91,11 @@ class BarProgress implements Progress {
 
   note(text: string): void {
     if (this.#byScenario.size === 0) {
-      this.#stream.write(`${text}\n`);
+      this.#stream.write(`${printable(text)}\n`);
       return;
     }
     // Line wrapping is off while bars are shown. It is turned on here so that a long message is not truncated.
-    this.#bars.log(`${CLEAR_BELOW}${WRAP}${text}\n${NO_WRAP}`);
+    this.#bars.log(`${CLEAR_BELOW}${WRAP}${printable(text)}\n${NO_WRAP}`);
     this.#bars.update();
   }
 
@@ -100,7 +108,9 @@ class LineProgress implements Progress {
   readonly #stream: Io["stdout"];
   readonly #io: Io;
   #lastMs = Number.NEGATIVE_INFINITY;
-  #lastState: string | null = null;
+  /** A change of the state or the conditions is printed at once. */
+  #lastStatus: string | null = null;
+  #isRunning = false;
 
   constructor(stream: Io["stdout"], io: Io) {
     this.#stream = stream;
@@ -109,27 +119,37 @@ class LineProgress implements Progress {
 
   update(summary: Summary): void {
     const nowMs = performance.now();
-    if (summary.state === this.#lastState && nowMs - this.#lastMs < LINE_EVERY_MS) return;
+    const conditions = conditionsOf(summary)
+      .map((condition) => `, ${condition}`)
+      .join("");
+    if (summary.state + conditions === this.#lastStatus && nowMs - this.#lastMs < LINE_EVERY_MS) return;
     this.#lastMs = nowMs;
-    this.#lastState = summary.state;
+    this.#lastStatus = summary.state + conditions;
+    this.#isRunning = summary.state === "running";
     const scenarios = Object.entries(summary.scenarios).map(
       ([name, { progress }]) => `${name} ${Math.floor(progress * 100)}%, ${detailOf(summary, name)}`,
     );
     const { total, failed } = summary.requests;
     const failures = failed === 0 ? "" : `; ${percent(failed / total)} of requests failed`;
-    const head = `${summary.state} ${duration(summary.durationSeconds * 1000)}`;
-    this.#stream.write(`${head}  ${scenarios.join("; ")}${failures}\n`);
+    const head = `${summary.state} ${duration(summary.durationSeconds * 1000)}${conditions}`;
+    this.#stream.write(`${printable(`${head}  ${scenarios.join("; ")}${failures}`)}\n`);
   }
 
   untilNextMs(): number {
-    return this.#lastState === "running" ? this.#lastMs + LINE_EVERY_MS - performance.now() : 0;
+    return this.#isRunning ? this.#lastMs + LINE_EVERY_MS - performance.now() : 0;
   }
 
   note(text: string): void {
-    this.#io.stderr.write(`${text}\n`);
+    this.#io.stderr.write(`${printable(text)}\n`);
   }
 
   stop(): void {}
+}
+
+/** Returns what currently makes the load differ from the plan's. */
+function conditionsOf({ noQuorum, changes = [], durationSeconds }: Summary): string[] {
+  const factor = changes.findLast(({ atSeconds }) => atSeconds <= durationSeconds)?.factor ?? 1;
+  return [...(noQuorum ? ["no quorum"] : []), ...(factor === 1 ? [] : [factorText(factor)])];
 }
 
 function detailOf(summary: Summary, name: string): string {

@@ -1,6 +1,6 @@
 // Formats rows under a header as a text table, in which each column is as wide as its widest cell.
 
-import { printable } from "../../summary/format.ts";
+import { printable } from "../../common/printable.ts";
 
 /** Returns the table's text, including a final newline. */
 export function textTable(head: readonly string[], rows: readonly (readonly string[])[]): string {

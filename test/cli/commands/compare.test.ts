@@ -1,7 +1,7 @@
 // Tests the output of `loadswarm compare` and the exit code of --max-worse.
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { fullSummary } from "../../summary/summaries.ts";
@@ -81,4 +81,25 @@ test("--json prints the changes as JSON", async () => {
     isWorse: true,
     isChance: false,
   });
+});
+
+test("compare says that a run was scaled or is partial, and a partial one cannot pass --max-worse", async () => {
+  const path = join(FOLDER, "partial.json");
+  const change = { state: "running", partial: true, changes: [{ atSeconds: 5, factor: 0.1 }] };
+  writeFileSync(path, JSON.stringify({ ...JSON.parse(readFileSync(file(10), "utf8")), ...change }));
+  const { out } = await runCli(["compare", file(10), path]);
+  assert.match(out, /\nafter .*\n +load changed: scaled to 0\.1 x the plan at 5s\n +partial: /);
+  const { warnings } = JSON.parse((await runCli(["compare", file(10), path, "--json"])).out);
+  assert.deepEqual([warnings.before.length, warnings.after.length], [0, 2]);
+  assert.equal((await runCli(["compare", file(10), path, "--max-worse", "10"])).code, 112);
+});
+
+test("a summary that the last release wrote opens in report and compare, without warnings", async () => {
+  const released = new URL("../../summary/fixtures/released.json", import.meta.url).pathname;
+  const report = await runCli(["report", released, "--junit", "-"]);
+  assert.match(report.out, /<testsuites name="released" tests="4" failures="0">/);
+  assert.match(report.err, /✓ 'rate<0\.01'[^]*ledger .* lost 0\n\n$/);
+  const { code, out } = await runCli(["compare", released, released]);
+  assert.equal(code, 0);
+  assert.match(out, /^before .*\nafter .*\n\n/);
 });

@@ -21,7 +21,7 @@ test("report prints the summary of a file, a run or the latest run, and exits wi
   }
 });
 
-test('watch prints "rate not met" and exits with 111, but report does neither', async (t) => {
+test('watch and report both print "rate not met", but only watch exits with 111', async (t) => {
   const agent = await new FakeAgent().start(t);
   const iterations = { scheduled: 100, started: 50, completed: 50, dropped: {}, lost: 50 };
   agent.summaryOf = () => fullSummary({ thresholds: [], iterations });
@@ -30,14 +30,11 @@ test('watch prints "rate not met" and exits with 111, but report does neither', 
     await runCli(["watch", "r1", "--to", agent.url]),
   ];
   assert.deepEqual([shown.code, followed.code], [0, 111]);
-  const why =
-    "lost iterations belonged to agents that crashed or could not reach a majority of the swarm: see the agents' logs";
-  assert.ok(
-    followed.out.endsWith(
-      `${shown.out}rate not met: 50 of 100 iterations (50.00%) were dropped or lost by the generator; ${why}\n`,
-    ),
-    followed.out,
+  assert.match(
+    shown.out,
+    /\nrate not met: 50 of 100 iterations \(50\.00%\) were dropped or lost by the generator; .*\n$/,
   );
+  assert.ok(followed.out.endsWith(shown.out), followed.out);
 });
 
 test("--html writes a page to a file, or to stdout with the text on stderr", async () => {

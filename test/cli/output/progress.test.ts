@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { startProgress } from "../../../node/cli/output/progress.ts";
 import { fullSummary } from "../../summary/summaries.ts";
+import { HOSTILE, SHOWN } from "../../support/controls.ts";
 import { FakeIo } from "../fake-io.ts";
 
 const COLUMNS = 80;
@@ -68,4 +69,40 @@ it("progress falls back to lines if there are more scenarios than terminal rows"
   progress.update(three);
   progress.stop();
   assert.match(io.stdout.text, /^running .* first \d+%, .*; second .*; third /);
+});
+
+it("bars and lines show a missing quorum and the factor in force as soon as they change", async () => {
+  const changes = [0.5, 0, 1].map((factor, i) => ({ atSeconds: 10 * (i + 1), factor }));
+  const steps = [
+    [{ durationSeconds: 9 }, undefined],
+    [{ durationSeconds: 10 }, "scaled to 0.5 x the plan"],
+    [{ durationSeconds: 25 }, "paused"],
+    [{ durationSeconds: 30 }, undefined],
+    [{ durationSeconds: 31, noQuorum: true }, "no quorum"],
+  ] as const;
+  const condition = (line: string) => /no quorum|paused|scaled to \S+ x the plan/.exec(line)?.[0];
+  const plain = new FakeIo();
+  const lines = await startProgress(plain.stdout, plain);
+  for (const [change, shown] of steps) {
+    const { io, progress } = await terminal(24);
+    for (const display of [progress, lines]) display.update({ ...three, changes, ...change });
+    progress.stop();
+    assert.equal(condition(seen(io.stdout.text)[0]!), shown);
+  }
+  assert.deepEqual(
+    plain.stdout.text.trimEnd().split("\n").map(condition),
+    steps.map(([, shown]) => shown),
+  );
+});
+
+it("bars, lines and notes show names as text", async () => {
+  for (const rows of [24, 0]) {
+    const { io, progress } = await terminal(rows);
+    progress.update({ ...summary, scenarios: { [HOSTILE]: scenario! } });
+    progress.note(HOSTILE);
+    progress.stop();
+    const all = io.stdout.text + io.stderr.text;
+    assert.ok(all.split(SHOWN).length > 2);
+    assert.doesNotMatch(all, /\x1b\[31m|\x07|\nFORGED|\x9b|\u202e/);
+  }
 });

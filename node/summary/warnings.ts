@@ -1,0 +1,76 @@
+// Lists what a reader must know before trusting a summary. Every output shows the same warnings.
+
+import type { Summary } from "../core/summary-type.ts";
+import { isTooMuch } from "../metrics/self-diagnosis.ts";
+import { hasEnded } from "./exit-code.ts";
+import { duration, percent } from "./format.ts";
+import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
+
+export interface Warning {
+  readonly topic: keyof typeof EXPLAINERS;
+  readonly text: string;
+}
+
+/** Each function explains one topic, or returns nothing if the topic does not apply. The gravest topics come last. */
+const EXPLAINERS = {
+  "load changed": loadChanges,
+  "limited by the plan": planLimits,
+  "not sent": unsentRequests,
+  "no success": noSuccess,
+  "rate not met": missingLoad,
+  "no quorum": noQuorum,
+  partial,
+} as const satisfies Record<string, (summary: Summary) => string[]>;
+
+export function warningsOf(summary: Summary): Warning[] {
+  const topics = Object.keys(EXPLAINERS) as Warning["topic"][];
+  return topics.flatMap((topic) => EXPLAINERS[topic](summary).map((text) => ({ topic, text })));
+}
+
+export function warningText({ topic, text }: Warning): string {
+  return `${topic}: ${text}`;
+}
+
+/** Describes the load at a scale factor. */
+export function factorText(factor: number): string {
+  return factor === 0 ? "paused" : `scaled to ${factor} x the plan`;
+}
+
+function loadChanges({ changes = [] }: Summary): string[] {
+  const all = changes.map(({ atSeconds, factor }) => `${factorText(factor)} at ${duration(atSeconds * 1000)}`);
+  return all.length === 0 ? [] : [all.join(", ")];
+}
+
+function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
+  const reasons = [...PLAN_LIMIT_REASONS].filter((reason) => (dropped[reason] ?? 0) > 0);
+  const count = reasons.reduce((sum, reason) => sum + dropped[reason]!, 0);
+  if (!isTooMuch(count, scheduled, MAX_MISSED_FRACTION)) return [];
+  const share = `${count} of ${scheduled} iterations (${percent(count / scheduled)})`;
+  return [`${share} were dropped as ${reasons.join(" or ")}; a threshold on dropped_iterations can fail such a run`];
+}
+
+function unsentRequests({ errors, requests: { total } }: Summary): string[] {
+  const unsent = errors.filter(({ kind }) => kind === "blocked" || kind === "capture");
+  const count = unsent.reduce((sum, error) => sum + error.count, 0);
+  if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
+  const kinds = unsent.map(({ kind }) => kind).join(" or ");
+  return [`${count} of ${total} requests (${percent(count / total)}) or their redirects ended with the error ${kinds}`];
+}
+
+function noSuccess({ requests: { total, failed, unanswered } }: Summary): string[] {
+  if (total + unanswered === 0 || failed < total) return [];
+  return [unanswered === 0 ? "every request failed" : "every request failed or was left unanswered"];
+}
+
+function noQuorum(summary: Summary): string[] {
+  if (!summary.noQuorum || hasEnded(summary)) return [];
+  return ["the agent cannot reach a majority of the swarm, so load and results may be missing"];
+}
+
+function partial({ partial, durationSeconds }: Summary): string[] {
+  if (!partial) return [];
+  const after = duration(durationSeconds * 1000);
+  return [
+    `all agents became unreachable; these are the last known results, after ${after}, and the outcome is unknown`,
+  ];
+}

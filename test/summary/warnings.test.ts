@@ -1,0 +1,110 @@
+// Tests that the text, the page and JUnit all tell when a run did not send the load of its plan.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Summary } from "../../node/core/summary-type.ts";
+import { exitCode } from "../../node/summary/exit-code.ts";
+import { junit } from "../../node/summary/junit.ts";
+import { summaryPage } from "../../node/summary/page.ts";
+import { readSummary } from "../../node/summary/read.ts";
+import { summaryText } from "../../node/summary/text.ts";
+import { HOSTILE, RAW_CONTROL, SHOWN } from "../support/controls.ts";
+import { fullSummary } from "./summaries.ts";
+
+const FULL = fullSummary();
+const passing = (change: Partial<Summary>) =>
+  fullSummary({ verdict: "pass", thresholds: FULL.thresholds.filter(({ ok }) => ok), ...change });
+const outputsOf = (summary: Summary) => [summaryText(summary, false), summaryPage(summary), junit(summary)];
+const isGreen = (summary: Summary) => summaryPage(summary).includes('class="outcome good"');
+const claimsRate = (summary: Summary) => junit(summary).includes('name="the generator met the rate"/>');
+
+const LOST_VUS = {
+  durationSeconds: 4,
+  vuTime: { plannedSeconds: 40, lostSeconds: 15 },
+  series: [0, 5, 10, 0].map((lostVUs, t) => ({ ...FULL.series[0]!, t, ...(lostVUs > 0 && { lostVUs }) })),
+};
+const CHANGES = [0.1, 0, 1].map((factor, i) => ({ atSeconds: 10 * (i + 1), factor }));
+const errors = (kind: string, count: number) => ({ errors: [{ kind, count }] });
+
+const CASES: [name: string, change: Partial<Summary>, code: number, shown: RegExp][] = [
+  ["lost VU time", LOST_VUS, 111, /15 of 40 VU-seconds \(37\.50%\) were lost .* no quorum/],
+  [
+    "a refusal",
+    { refusals: [{ agent: "b", target: "http://x" }] },
+    111,
+    /agent b refused .* http:..x: .*--allow-target/,
+  ],
+  ["a partial summary", { state: "running", partial: true }, 112, /artial: all agents became unreachable/],
+  ["every change", { changes: CHANGES }, 0, /0\.1 x the plan at 10s, paused at 20s, scaled to 1 x the plan at 30s/],
+  [
+    "a limit of the plan",
+    { iterations: { ...FULL.iterations, dropped: { max_vus: 9000 } } },
+    0,
+    /9000 of 45000 .* max_vus/,
+  ],
+  ["blocked requests", errors("blocked", 30_000), 0, /30000 of 89776 requests .* blocked/],
+  ["exhausted ports", errors("generator", 30_000), 111, /30000 of 89776 requests .* ran out of ports/],
+  ["load lost before a stop", { ...LOST_VUS, state: "stopped" }, 105, /15 of 40 VU-seconds/],
+];
+
+test("a run that sent its load is green and has met its rate", () => {
+  assert.deepEqual([exitCode(passing({})), isGreen(passing({})), claimsRate(passing({}))], [0, true, true]);
+});
+
+for (const [name, change, code, shown] of CASES) {
+  test(`every output shows ${name}, none claims the rate, and JUnit agrees with the exit code`, () => {
+    const summary = readSummary(JSON.stringify(passing(change)), "a.json");
+    for (const output of outputsOf(summary)) assert.match(output, shown);
+    assert.deepEqual([exitCode(summary), isGreen(summary), claimsRate(summary)], [code, false, false]);
+    assert.equal(junit(summary).includes("<failure"), code !== 0);
+  });
+}
+
+test("the outputs show VU time, and when the VUs were lost", () => {
+  const [text, page, xml] = outputsOf(passing(LOST_VUS));
+  for (const output of [text, xml]) {
+    assert.match(output, /VU-seconds planned 40 = run 25 \+ lost 15/);
+    assert.match(output, /: up to 10 from 1s to 3s\n/);
+  }
+  assert.match(page, /VU-seconds lost<\/td>\n<td>15</);
+  const perSecond = [...page.matchAll(/<title>\ds: planned but not run (\d+)/g)].map(([, count]) => Number(count));
+  assert.deepEqual(perSecond, [0, 5, 10, 0]);
+});
+
+test("no threshold has passed while the end of the run is unknown", () => {
+  for (const change of [{ partial: true }, { noQuorum: true }, {}] as const) {
+    const summary = passing({ state: "running", checks: {}, ...change });
+    const [text, page, xml] = outputsOf(summary);
+    assert.doesNotMatch(text + page, /✓/);
+    assert.doesNotMatch(xml, /<testcase [^>]*\/>/);
+    assert.match(xml, /<failure/);
+    for (const output of [text, page, xml]) assert.equal(/no quorum/.test(output), "noQuorum" in change);
+  }
+});
+
+test("failed captures, the hint for idle_close and a run without success are shown, and fail nothing", () => {
+  const summary = passing({
+    ...errors("idle_close", 3),
+    failedCaptures: { "login: token": 17 },
+    requests: { ...FULL.requests, failed: FULL.requests.total },
+  });
+  for (const output of outputsOf(summary)) {
+    assert.match(output, /login: token[^]{0,60}\b17\b/);
+    assert.match(output, /idle_close.* not its failures; set `http\.idleTimeout` below/);
+    assert.match(output, /every request failed/);
+  }
+  assert.deepEqual([exitCode(summary), isGreen(summary), junit(summary).includes("<failure")], [0, false, false]);
+});
+
+test("names from agents and plans are shown as text in every output", () => {
+  const summary = passing({
+    plan: HOSTILE,
+    refusals: [{ agent: HOSTILE, target: HOSTILE }],
+    failedCaptures: { [HOSTILE]: 1, [SHOWN]: 2 },
+  });
+  for (const output of outputsOf(summary)) {
+    assert.doesNotMatch(output, RAW_CONTROL);
+    assert.ok(output.includes(`agent ${SHOWN} refused the target ${SHOWN}`));
+  }
+  assert.match(summaryText(summary, false), /found nothing once\n.*found nothing 2 times/);
+});
