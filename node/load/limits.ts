@@ -30,6 +30,18 @@ export const OVERDUE_MS = 0.25;
 /** One turn drops at most this many arrivals, which bounds the pause after a machine has slept for hours. */
 export const MAX_DROPS_PER_TURN = 65_536;
 
+/**
+ * A thread counts its VU time at this interval. A longer one makes a crashed agent's last report older, and a shorter
+ * one causes more wake-ups.
+ */
+export const VU_METER_TICK_MS = 100;
+
+/**
+ * A thread that receives a scenario at most this long after its start counts its VU time from that start. A smaller
+ * value makes short runs on a busy machine lose VU time. A larger one hides the time that a crashed thread was away.
+ */
+export const VU_START_GRACE_MS = 250;
+
 /** A worker at its in-flight limit checks at this interval whether it can start iterations again. */
 export const FULL_TICK_MS = 10;
 

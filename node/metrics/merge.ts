@@ -5,6 +5,7 @@ import {
   DROP_REASONS,
   ERROR_KINDS,
   type Interval,
+  nonZero,
   PHASES,
   type Point,
   type ScenarioTotals,
@@ -47,6 +48,19 @@ const NO_STEP: StepTotals = {
 const NO_DETAIL: StepDetail = { outcomes: [], errors: [], failedDuration: EMPTY_SKETCH };
 
 const NO_CHECK: CheckTotals = { passed: 0, failed: 0 };
+
+/** This stands for an interval on which no agent has reported. */
+export const NO_INTERVAL: Omit<Interval, "index"> = {
+  started: 0,
+  dropped: 0,
+  requests: 0,
+  failed: 0,
+  duration: EMPTY_SKETCH,
+  judged: 0,
+  strained: 0,
+  bottleneck: 0,
+  agents: 0,
+};
 
 /** Returns all-zero totals for a plan of the given shape. */
 export function emptyTotals(shape: PlanShape): Totals {
@@ -109,6 +123,7 @@ function mergeInterval(a: Interval, b: Interval): Interval {
     strained: a.strained + b.strained,
     bottleneck: a.bottleneck + b.bottleneck,
     agents: a.agents + b.agents,
+    ...nonZero({ vuMs: (a.vuMs ?? 0) + (b.vuMs ?? 0), missedVuMs: (a.missedVuMs ?? 0) + (b.missedVuMs ?? 0) }),
   };
 }
 
@@ -122,6 +137,7 @@ function mergeScenario(a: ScenarioTotals, b: ScenarioTotals): ScenarioTotals {
     iterationDuration: mergeSketch(a.iterationDuration, b.iterationDuration),
     pacing: mergeSketch(a.pacing, b.pacing),
     phases: pairwise(a.phases, b.phases, EMPTY_SKETCH, mergeSketch),
+    ...nonZero({ meteredStarts: (a.meteredStarts ?? 0) + (b.meteredStarts ?? 0) }),
   };
 }
 

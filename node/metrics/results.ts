@@ -61,6 +61,11 @@ export interface ScenarioTotals {
   readonly pacing: SketchData;
   /** The phase durations of all requests that were written, indexed like PHASES. */
   readonly phases: readonly SketchData[];
+  /**
+   * The started iterations whose VU time is in `Point.vuMs`. This equals `started` for constant-vus and ramping-vus,
+   * unless an agent of the first release made or forwarded a part of the sum. It is absent if 0.
+   */
+  readonly meteredStarts?: number;
 }
 
 export interface StepTotals {
@@ -121,6 +126,12 @@ export interface Point {
   readonly judged: number;
   readonly strained: number;
   readonly bottleneck: number;
+  /**
+   * `vuMs` is the time that the agent ran VUs of constant-vus and ramping-vus scenarios, in whole VU-milliseconds.
+   * `missedVuMs` is the rest of its share, for which it had no lease or no room, or refused a target. Each is absent if 0.
+   */
+  readonly vuMs?: number;
+  readonly missedVuMs?: number;
 }
 
 /** An interval is the sum of several agents' points with the same index. */
@@ -172,4 +183,11 @@ export interface Snapshot {
  */
 export function intervalMs(runDurationMs: number): number {
   return Math.max(1, Math.ceil(runDurationMs / 600_000)) * 1000;
+}
+
+/** Returns the counts that are above 0. Optional counts are absent if 0, so that equal results have one form. */
+export function nonZero<K extends string>(counts: Readonly<Record<K, number>>): Partial<Record<K, number>> {
+  const kept: Partial<Record<K, number>> = {};
+  for (const key in counts) if (counts[key] > 0) kept[key] = counts[key];
+  return kept;
 }

@@ -1,14 +1,15 @@
 // Converts result reports to and from their wire form.
 
 import type { Report } from "../core/frame.ts";
-import type {
-  CheckTotals,
-  Interval,
-  Point,
-  ScenarioTotals,
-  SketchData,
-  StepTotals,
-  Totals,
+import {
+  type CheckTotals,
+  type Interval,
+  nonZero,
+  type Point,
+  type ScenarioTotals,
+  type SketchData,
+  type StepTotals,
+  type Totals,
 } from "../metrics/results.ts";
 import { BUCKETS, onGrid } from "../metrics/sketch.ts";
 import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
@@ -92,6 +93,7 @@ function scenarioFromWire(wire: Loose): ScenarioTotals {
     iterationDuration: sketchFromWire(message(wire, "iterationDuration")),
     pacing: sketchFromWire(message(wire, "pacing")),
     phases: messages(wire, "phases").map(sketchFromWire),
+    ...nonZero({ meteredStarts: count(wire, "meteredStarts") }),
   };
 }
 
@@ -123,6 +125,7 @@ function pointFromWire(wire: Loose): Point {
     judged: count(wire, "judged"),
     strained: count(wire, "strained"),
     bottleneck: count(wire, "bottleneck"),
+    ...nonZero({ vuMs: count(wire, "vuMs"), missedVuMs: count(wire, "missedVuMs") }),
   };
 }
 

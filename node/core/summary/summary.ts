@@ -1,10 +1,12 @@
 // Builds the summary of a run as a pure function of the run, the members and the gathered reports.
 
 import { timeText } from "../../common/time-text.ts";
+import { NO_INTERVAL } from "../../metrics/merge.ts";
 import {
   DROP_REASONS,
   ERROR_KINDS,
   intervalMs,
+  nonZero,
   type ScenarioTotals,
   type SketchData,
   type Snapshot,
@@ -26,6 +28,7 @@ import type { IterationCounts, SeriesPoint, Summary, Trend } from "../summary-ty
 import { withEffectiveStop } from "./late-stop.ts";
 import { type AddedUp, type Merged, merge, mergeAll, NOTHING_ADDED_UP, sum } from "./merge-reports.ts";
 import { evaluateThreshold, TRENDS } from "./thresholds.ts";
+import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
 
 /** The fraction of due arrivals (0.1 %) that the generator itself may drop before its verdict is `bottleneck`. */
 const BOTTLENECK_DROPPED = 0.001;
@@ -81,6 +84,8 @@ export function summarise(
   const iterations = Object.values(scenarios)
     .map((entry) => entry.iterations)
     .reduce(addCounts, noCounts());
+  const complete = completeIntervals(run, clock, askedAtMs);
+  const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete);
   return {
     schema: "loadswarm.summary/1",
     run: run.spec.id,
@@ -92,6 +97,8 @@ export function summarise(
     durationSeconds: round(seconds),
     agents,
     iterations,
+    ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
+    changes: changesOf(run, clock),
     requests: requestsOf(merged, seconds),
     metrics: Object.fromEntries(Object.entries(TRENDS).map(([name, of]) => [name, trend(of(merged))])),
     scenarios,
@@ -103,12 +110,30 @@ export function summarise(
     errors: ERROR_KINDS.map((kind, index) => ({ kind, count: merged.errors[index] ?? 0 })).filter((e) => e.count > 0),
     thresholds,
     generator: { verdict: generatorVerdict(run, merged, iterations, clock), unmet: unmetPerSecond(merged, seconds) },
-    series: seriesOf(run, merged, clock),
+    series: seriesOf(run, merged, clock, complete, vuLedger),
   };
 }
 
 function isFinal(clock: Clock): boolean {
   return clock.state !== "scheduled" && clock.state !== "running";
+}
+
+/** Returns the number of series intervals on which every working agent had reported by `askedAtMs`. */
+function completeIntervals(run: RunRecord, clock: Clock, askedAtMs: number): number {
+  const widthMs = intervalMs(durationMs(run.spec.plan));
+  if (isFinal(clock)) return Math.ceil(clock.elapsedMs / widthMs);
+  return Math.max(0, Math.floor(Math.min(clock.elapsedMs, askedAtMs - REPORT_AGE_MS - clock.startAtMs) / widthMs));
+}
+
+function vuTimeOf({ plannedMs, lostMs }: VuLedger): NonNullable<Summary["vuTime"]> {
+  return { plannedSeconds: round(sum(plannedMs) / 1000), lostSeconds: round(sum(lostMs) / 1000) };
+}
+
+/** Returns the changes of the load, except those that were due only after the run had been stopped. */
+function changesOf({ control }: RunRecord, clock: Clock): NonNullable<Summary["changes"]> {
+  return (control.scaling?.factors ?? [])
+    .filter(({ fromMs }) => fromMs === 0 || clock.startAtMs + fromMs < clock.endAtMs)
+    .map(({ fromMs, factor }) => ({ atSeconds: round(fromMs / 1000), factor }));
 }
 
 function requestsOf(merged: Merged, seconds: number): Summary["requests"] {
@@ -216,7 +241,8 @@ function closedAtMs(run: RunRecord): number {
 
 /**
  * Counts the agents that took part in a run. An agent that left without a final report also counts as lost, because up
- * to a second of its work is missing. For a lineage that this agent has left, only the reports are known.
+ * to a second of its work is missing. So does any agent without a final report once the run has closed: without a quorum,
+ * no view can declare it lost. For a lineage that this agent has left, only the reports are known.
  */
 function agentsOf(
   members: Members,
@@ -228,7 +254,7 @@ function agentsOf(
   const taking = clock.elapsedMs > 0 ? members.during(clock.startAtMs, clock.startAtMs + clock.elapsedMs) : [];
   const planned = new Set([...taking.map((member) => member.id), ...reported]);
   const isLost = ({ id, state, untilMs }: MemberRecord): boolean =>
-    (state === "lost" && untilMs < clock.endAtMs) || (state !== "alive" && !done.has(id));
+    (state === "lost" && untilMs < clock.endAtMs) || ((isClosed || state !== "alive") && !done.has(id));
   const isForgotten = (id: MemberId): boolean => isClosed && !done.has(id) && members.get(id) === undefined;
   return {
     planned: planned.size,
@@ -333,10 +359,20 @@ function unmetPerSecond({ scenarios }: Merged, seconds: number): number {
   return seconds === 0 ? 0 : round(unmetOf(scenarios.map(({ totals }) => totals)) / seconds);
 }
 
-function seriesOf(run: RunRecord, merged: Merged, clock: Clock): SeriesPoint[] {
+/** Returns a point for each of the first `complete` intervals, even if nobody reported on it, and for later reports. */
+function seriesOf(
+  run: RunRecord,
+  merged: Merged,
+  clock: Clock,
+  complete: number,
+  vuLedger: VuLedger | null,
+): SeriesPoint[] {
   const widthMs = intervalMs(durationMs(run.spec.plan));
   const perSecond = 1000 / widthMs;
-  return during(run, merged, clock).map((point) => ({
+  const reported = during(run, merged, clock);
+  const byIndex = new Map(reported.map((point) => [point.index, point]));
+  const length = Math.max(complete, (reported.at(-1)?.index ?? -1) + 1);
+  return Array.from({ length }, (_, index) => byIndex.get(index) ?? { ...NO_INTERVAL, index }).map((point) => ({
     t: (point.index * widthMs) / 1000,
     target: sum(run.spec.plan.scenarios.map((scenario) => meanTarget(scenario, point.index * widthMs, widthMs, clock))),
     started: round(point.started * perSecond),
@@ -345,8 +381,18 @@ function seriesOf(run: RunRecord, merged: Merged, clock: Clock): SeriesPoint[] {
     p95: round(quantileOrZero(point.duration, 0.95)),
     p99: round(quantileOrZero(point.duration, 0.99)),
     agents: point.agents,
-    generator: point.bottleneck > 0 ? "bottleneck" : point.strained > 0 ? "strained" : "ok",
+    ...(byIndex.has(point.index) ? { generator: verdictOf(point) } : {}),
+    ...nonZero({ lostVUs: meanVus(vuLedger?.lostMs[point.index] ?? 0, point.index * widthMs, widthMs, clock) }),
   }));
+}
+
+function verdictOf({ bottleneck, strained }: Merged["intervals"][number]): GeneratorVerdict {
+  return bottleneck > 0 ? "bottleneck" : strained > 0 ? "strained" : "ok";
+}
+
+/** Converts VU time to a mean number of VUs. The last interval of a run may be shorter than the others. */
+function meanVus(vuMs: number, fromMs: number, widthMs: number, clock: Clock): number {
+  return vuMs === 0 ? 0 : round(vuMs / Math.min(widthMs, clock.elapsedMs - fromMs));
 }
 
 /** Returns the series intervals that began before the end of the run. */

@@ -2,7 +2,7 @@
 
 import { DROP_REASONS, type DropReason } from "../../metrics/results.ts";
 import { assignedIterations, IterationPool } from "../../plan/schedule/iteration-shares.ts";
-import { covers, type Lease } from "../../plan/schedule/lease.ts";
+import { covers, type Lease, leasedMs } from "../../plan/schedule/lease.ts";
 import { type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
@@ -56,6 +56,9 @@ export class FixedIterationsLoad implements ScenarioLoad {
   #starting = false;
   /** True if the worker's in-flight limit kept ready VUs from starting in the latest turn. */
   #isFull = false;
+  /** The scenario had no lease for `#unleasedMs` of its time up to the swarm time `#checkedMs`. */
+  #unleasedMs = 0;
+  #checkedMs = 0;
 
   constructor(options: FixedIterationsLoadOptions) {
     this.#options = options;
@@ -67,6 +70,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
   turn(nowMs: number, limit: number, lease: Lease): boolean {
     if (this.isOver(nowMs) || nowMs < this.#span.startMs) return false;
     if (this.#total === null) this.#begin(lease);
+    this.#followLease(Math.min(nowMs, this.#span.endMs), lease);
     if (nowMs >= this.#span.endMs) {
       this.#settle();
       return false;
@@ -132,6 +136,20 @@ export class FixedIterationsLoad implements ScenarioLoad {
     }
   }
 
+  #followLease(nowMs: number, lease: Lease): void {
+    const fromMs = Math.max(this.#checkedMs, this.#span.startMs);
+    if (nowMs <= fromMs) return;
+    this.#unleasedMs += nowMs - fromMs - leasedMs(lease, fromMs, nowMs);
+    this.#checkedMs = nowMs;
+  }
+
+  /** Returns how many more iterations the VUs would have taken at their pace if the lease had never lapsed. */
+  #missedWithoutLease(taken: number): number {
+    if (this.#unleasedMs === 0) return 0;
+    const ranMs = this.#checkedMs - this.#span.startMs - this.#unleasedMs;
+    return taken === 0 || ranMs <= 0 ? Number.POSITIVE_INFINITY : Math.ceil((taken * this.#unleasedMs) / ranMs);
+  }
+
   #hasWork({ field }: User): boolean {
     const { kind, iterations } = this.#options.executor;
     return this.#progress[field]! < (kind === "shared-iterations" ? this.#total! : iterations);
@@ -178,13 +196,16 @@ export class FixedIterationsLoad implements ScenarioLoad {
     return blocked;
   }
 
-  /** Finishes the scenario and counts any remaining iterations as dropped. */
+  /**
+   * Finishes the scenario and counts the remaining iterations as dropped. Those that a lapsed lease cost are left out, so
+   * that the summary counts them as lost and does not blame the plan's maxDuration.
+   */
   #settle(): void {
     const { arena, scenario, intervalAt, clock } = this.#options;
     let taken = 0;
     for (let field = TAKEN; field < this.#progress.length; field++) taken += this.#progress[field]!;
     this.#progress[SETTLED] = 1;
-    const left = this.#total! - taken;
+    const left = Math.max(0, this.#total! - taken - this.#missedWithoutLease(taken));
     // If the in-flight limit prevented every start, all remaining iterations are attributed to that limit.
     const blocked = this.#isFull && taken === 0 ? left : Math.min(left, this.#blockedIterations());
     const interval = intervalAt(clock.swarmOf(monotonicMs()));

@@ -5,7 +5,7 @@ import { DEFAULTS } from "../../plan/defaults.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
-import type { ConstantVusExecutor, RampingVusExecutor } from "../../plan/types.ts";
+import { scaledVus, vusAt, type VusExecutor } from "../../plan/schedule/vu-time.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import type { Iteration } from "../flow/iteration.ts";
 import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
@@ -16,7 +16,7 @@ const RAMP_TICK_MS = 50;
 
 export interface VusLoadOptions extends ScenarioOptions {
   readonly factors: readonly Factor[];
-  readonly executor: ConstantVusExecutor | RampingVusExecutor;
+  readonly executor: VusExecutor;
   readonly segments: readonly Segment[];
   readonly clock: Pick<SharedClock, "swarmOf">;
 }
@@ -86,6 +86,11 @@ export class VusLoad implements ScenarioLoad {
     this.#factors = options.factors;
     this.#span = options.span;
     this.#segments = options.segments;
+  }
+
+  /** The number of this worker's VUs that cannot run because of its in-flight limit. */
+  get blocked(): number {
+    return this.#waiting;
   }
 
   turn(nowMs: number, limit: number): boolean {
@@ -182,7 +187,7 @@ export class VusLoad implements ScenarioLoad {
     this.#interruptLeaving(nowMs);
   }
 
-  /** Returns the VU count after scaling. A factor leaves at least one of the planned VUs, unless it is 0 (a pause). */
+  /** Returns the VU count after scaling. */
   #vusAt(elapsedMs: number): number {
     const { executor } = this.#options;
     const factor = factorAt(this.#factors, elapsedMs);
@@ -191,7 +196,7 @@ export class VusLoad implements ScenarioLoad {
     const begun = this.#factors.filter(({ fromMs }) => fromMs <= elapsedMs);
     this.#rowStride = Math.max(1, Math.ceil(factor * plannedMax));
     this.#maxVus = Math.ceil(plannedMax * Math.max(1, ...begun.map((one) => one.factor)));
-    return planned === 0 || factor === 0 ? 0 : Math.max(1, Math.round(factor * planned));
+    return scaledVus(planned, factor);
   }
 
   #userOf(v: number): User {
@@ -266,22 +271,7 @@ export class VusLoad implements ScenarioLoad {
   }
 }
 
-function maxVusOf(executor: ConstantVusExecutor | RampingVusExecutor): number {
+function maxVusOf(executor: VusExecutor): number {
   if (executor.kind === "constant-vus") return executor.vus;
   return executor.stages.reduce((max, stage) => Math.max(max, stage.target), Math.max(1, executor.startVUs));
-}
-
-/** Returns the planned number of VUs at a time since the scenario's start. Ramps are linear. */
-export function vusAt(executor: ConstantVusExecutor | RampingVusExecutor, elapsedMs: number): number {
-  if (executor.kind === "constant-vus") return executor.vus;
-  let from = executor.startVUs;
-  let beginMs = 0;
-  for (const { durationMs, target } of executor.stages) {
-    if (elapsedMs < beginMs + durationMs) {
-      return Math.round(from + ((target - from) * (elapsedMs - beginMs)) / durationMs);
-    }
-    beginMs += durationMs;
-    from = target;
-  }
-  return from;
 }

@@ -46,7 +46,9 @@ export const INTERVAL_STARTED = 0;
 export const INTERVAL_DROPPED = 1;
 export const INTERVAL_REQUESTS = 2;
 export const INTERVAL_FAILED = 3;
-export const INTERVAL_FIELDS = 4;
+export const INTERVAL_VU_MS = 4;
+export const INTERVAL_MISSED_VU_MS = 5;
+export const INTERVAL_FIELDS = 6;
 
 /** The offsets of an arena's sections, in Float64 elements. */
 export interface Layout {

@@ -25,8 +25,10 @@ import {
   INTERVAL_DROPPED,
   INTERVAL_FAILED,
   INTERVAL_FIELDS,
+  INTERVAL_MISSED_VU_MS,
   INTERVAL_REQUESTS,
   INTERVAL_STARTED,
+  INTERVAL_VU_MS,
   REUSED_CONNECTIONS,
   type Layout,
   layoutOf,
@@ -119,6 +121,12 @@ export class Arena {
     this.#numbers[at + DROPPED + reason]! += times;
     this.#numbers[at + CLAIMED] = 0;
     this.#count(interval, INTERVAL_DROPPED, times);
+  }
+
+  /** Counts the VU-milliseconds of this worker's share that it ran, and those that it could not run. */
+  vuTime(interval: number, ranMs: number, missedMs: number): void {
+    this.#count(interval, INTERVAL_VU_MS, ranMs);
+    this.#count(interval, INTERVAL_MISSED_VU_MS, missedMs);
   }
 
   completed(scenario: number, durationMs: number): void {
@@ -259,6 +267,12 @@ export class Arena {
       requests: numbers[at + INTERVAL_REQUESTS]!,
       failed: numbers[at + INTERVAL_FAILED]!,
     };
+  }
+
+  /** Returns the VU-milliseconds that `vuTime` has counted in an interval. */
+  vuTimeOf(index: number): { readonly ranMs: number; readonly missedMs: number } {
+    const at = this.#layout.intervals + index * INTERVAL_FIELDS;
+    return { ranMs: this.#numbers[at + INTERVAL_VU_MS]!, missedMs: this.#numbers[at + INTERVAL_MISSED_VU_MS]! };
   }
 
   /**

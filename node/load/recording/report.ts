@@ -3,6 +3,7 @@
 import { emptyTotals, mergeDetails, mergeTotals } from "../../metrics/merge.ts";
 import {
   intervalMs,
+  nonZero,
   type Point,
   type SketchData,
   type Snapshot,
@@ -13,11 +14,15 @@ import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.t
 import { differenceOf, EMPTY_SKETCH, mergeSketch } from "../../metrics/sketch.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
+import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
 import { allocateArena, Arena } from "./arena.ts";
 import { type MonitoredThread, type ThreadDiagnosis, RunDiagnosis } from "./diagnosis.ts";
 import { shapeOf } from "./shape.ts";
+
+/** Swarm times are large numbers, so a sum of their differences may miss a whole millisecond by this much. */
+const TIME_ERROR_MS = 0.01;
 
 /** This agent's cumulative counts for a run, which it exports as its own metrics. */
 export interface Measured {
@@ -32,6 +37,7 @@ export class RunReport {
   readonly shape: ArenaShape;
   readonly #run: string;
   readonly #member: string;
+  readonly #plan: Plan;
   readonly #startAtMs: number;
   readonly #widthMs: number;
   readonly #arenas: Arena[] = [];
@@ -52,6 +58,7 @@ export class RunReport {
     this.shape = shapeOf(plan);
     this.#run = run;
     this.#member = member;
+    this.#plan = plan;
     this.#startAtMs = startAtMs;
     this.#widthMs = intervalMs(durationMs(plan));
   }
@@ -98,7 +105,8 @@ export class RunReport {
       const point = this.#point(index);
       // Every interval is checked for changes, because after a stall the worker drops arrivals of much earlier
       // intervals.
-      const events = point.started + point.dropped + point.requests + point.failed;
+      const events =
+        point.started + point.dropped + point.requests + point.failed + (point.vuMs ?? 0) + (point.missedVuMs ?? 0);
       if (done || index >= last - 1 || index === busy || events !== this.#sent[index]) points.push(point);
       this.#sent[index] = events;
     }
@@ -125,7 +133,14 @@ export class RunReport {
 
   /** Merges the totals of all arenas. `details` holds each arena's step details, if the caller has read them. */
   #totals(details: readonly StepDetail[][] = []): Totals {
-    return this.#arenas.reduce((sum, arena, i) => mergeTotals(sum, arena.totals(details[i])), emptyTotals(this.shape));
+    const totals = this.#arenas.reduce(
+      (sum, arena, i) => mergeTotals(sum, arena.totals(details[i])),
+      emptyTotals(this.shape),
+    );
+    const scenarios = totals.scenarios.map((one, i) =>
+      hasVuTime(this.#plan.scenarios[i]!.executor) ? { ...one, ...nonZero({ meteredStarts: one.started }) } : one,
+    );
+    return { ...totals, scenarios };
   }
 
   #point(index: number): Point {
@@ -143,6 +158,26 @@ export class RunReport {
     const duration = this.#durations[index] ?? EMPTY_SKETCH;
     const [ok = 0, strained = 0, bottleneck = 0] = this.#verdicts[index] ?? [];
     const judged = ok + strained + bottleneck;
-    return { index, started, dropped, requests, failed, duration, judged, strained, bottleneck };
+    return {
+      index,
+      started,
+      dropped,
+      requests,
+      failed,
+      duration,
+      judged,
+      strained,
+      bottleneck,
+      ...this.#vuTime(index),
+    };
+  }
+
+  /** Returns whole milliseconds, whose sums do not depend on their order. Rounding never creates a loss. */
+  #vuTime(index: number): Pick<Point, "vuMs" | "missedVuMs"> {
+    const times = this.#arenas.map((arena) => arena.vuTimeOf(index));
+    return nonZero({
+      vuMs: Math.ceil(times.reduce((sum, { ranMs }) => sum + ranMs, -TIME_ERROR_MS)),
+      missedVuMs: Math.floor(times.reduce((sum, { missedMs }) => sum + missedMs, TIME_ERROR_MS)),
+    });
   }
 }

@@ -13,9 +13,10 @@ import type { OpenCount } from "../base/open-count.ts";
 import { ArrivalRateLoad } from "../executors/arrival-rate.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
+import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
 import { compileFlows, type Flow } from "../flow/flow.ts";
-import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN } from "../limits.ts";
+import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limits.ts";
 import { Arena } from "../recording/arena.ts";
 import type { RetargetMessage, StartMessage } from "./messages.ts";
 
@@ -35,6 +36,8 @@ export interface RunDeps {
 interface Part {
   readonly load: ScenarioLoad;
   readonly inFlight: InFlight;
+  /** The meter is null unless the scenario has VU time. */
+  readonly meter: VuMeter | null;
   span: Span;
 }
 
@@ -85,7 +88,8 @@ export class RunLoad {
     const lease = this.#lease();
     this.#lapsed = nowMs > lease.untilMs;
     let more = false;
-    for (const { load, inFlight, span } of this.#parts) {
+    for (const { load, inFlight, meter, span } of this.#parts) {
+      if (meter !== null && nowMs >= Math.min(meter.nextAtMs(), span.endMs)) meter.count(nowMs, lease);
       if (nowMs >= span.hardEndMs && inFlight.size > 0) inFlight.interrupt(() => true);
       if (load.turn(nowMs, limit, lease)) more = true;
     }
@@ -96,10 +100,10 @@ export class RunLoad {
   /** Returns the swarm time at which `turn` must be called next, or Infinity if no turn is needed. */
   nextAtMs(nowMs: number): number {
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const { load, inFlight, span } of this.#parts) {
+    for (const { load, inFlight, meter, span } of this.#parts) {
       const dueMs = load.nextAtMs(nowMs);
       nextMs = Math.min(nextMs, this.#lapsed ? Math.max(dueMs, nowMs + LAPSED_TICK_MS) : dueMs);
-      if (nowMs < span.endMs) nextMs = Math.min(nextMs, span.endMs);
+      if (nowMs < span.endMs) nextMs = Math.min(nextMs, span.endMs, meter?.nextAtMs() ?? span.endMs);
       else if (inFlight.size > 0) nextMs = Math.min(nextMs, span.hardEndMs, nowMs + CLOSING_TICK_MS);
     }
     return this.#gate.waiting > 0 ? Math.min(nextMs, nowMs + LAPSED_TICK_MS) : nextMs;
@@ -116,6 +120,7 @@ export class RunLoad {
     const { segments, assigned } = message;
     plan.scenarios.forEach((scenario, index) => {
       const part = this.#parts[index]!;
+      part.meter?.retarget(message, nowMs, lease);
       part.span = spanOf(scenario, startAtMs, message.endAtMs, message.graceMs);
       const factors = factorsOf(scenario, message.factors);
       part.load.retarget({ factors, segments, assigned: assigned[index]!, endAtMs: part.span.endMs }, nowMs, lease);
@@ -143,7 +148,19 @@ export class RunLoad {
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);
     const common = { scenario: index, span, factors, segments, arena, inFlight, worker, gate, intervalAt };
-    return { load: loadOf(scenario.executor, common, this.#start, clock), inFlight, span };
+    const load = loadOf(scenario.executor, common, this.#start, clock);
+    return { load, inFlight, meter: load instanceof VusLoad ? this.#meterOf(index, load) : null, span };
+  }
+
+  #meterOf(index: number, load: VusLoad): VuMeter {
+    const { plan, startAtMs } = this.#start;
+    const fromMs = Math.max(this.#start.fromMs[index]!, this.#deps.clock.nowMs() - VU_START_GRACE_MS);
+    const scenario = plan.scenarios[index]!;
+    const blocked = () => load.blocked;
+    return new VuMeter(
+      { scenario, index, arena: this.#arena, startAtMs, widthMs: this.#widthMs, fromMs, blocked },
+      this.#start,
+    );
   }
 }
 

@@ -24,3 +24,10 @@ export const UNBOUNDED: Lease = {
 export function covers({ untilMs, lapsedAtMs, renewedAtMs }: Lease, atMs: number): boolean {
   return atMs <= untilMs && (atMs <= lapsedAtMs || atMs >= renewedAtMs);
 }
+
+/** Returns for how long the lease allowed load between two past instants. Only the latest gap is known. */
+export function leasedMs({ untilMs, lapsedAtMs, renewedAtMs }: Lease, fromMs: number, toMs: number): number {
+  const endMs = Math.min(toMs, untilMs);
+  const gapMs = Math.max(0, Math.min(endMs, renewedAtMs) - Math.max(fromMs, lapsedAtMs));
+  return Math.max(0, endMs - fromMs - gapMs);
+}

@@ -226,7 +226,12 @@ describe("agents", () => {
       member("gone-before", { state: "lost", untilMs: NOW - 1 }),
     ];
     const found = summary([counted("a", 1), counted("left", 1), counted("crashed", 1)], END + 5000, RUN, members);
-    assert.deepEqual(found.agents, { planned: 4, reported: 3, lost: 1, coverage: 0.75 });
+    assert.deepEqual(found.agents, { planned: 4, reported: 3, lost: 2, coverage: 0.75 });
+  });
+
+  it("a member without a final report is lost once the run has closed, even if no view has removed it", () => {
+    const lost = (nowMs: number) => summary([counted("a", 1), counted("b", 1, [], false)], nowMs).agents.lost;
+    assert.deepEqual([lost(END + 1000), lost(END + 5000)], [0, 1]);
   });
 
   it("an agent that reported is accounted for even if its record is forgotten", () => {
@@ -306,20 +311,17 @@ describe("verdicts and series", () => {
     assert.equal(summary([], NOW - 1000).generator.unmet, 0, "before it begins");
   });
 
-  it("the series adds agents by interval and ends with the run", () => {
+  it("the series adds agents by interval, includes intervals without reports, and ends with the run", () => {
     const series = summary(
       [
         snapshot("a", 1, { points: [point(0, 4), point(1, 5)] }),
         snapshot("b", 1, { points: [point(1, 5), point(10, 1)] }),
       ],
-      END,
+      END + 5000,
     ).series;
     assert.deepEqual(
       series.map(({ t, started, target, agents }) => [t, started, target, agents]),
-      [
-        [0, 4, 10, 1],
-        [1, 10, 10, 2],
-      ],
+      [[0, 4, 10, 1], [1, 10, 10, 2], ...[2, 3, 4, 5, 6, 7, 8, 9].map((t) => [t, 0, 10, 0])],
     );
   });
 });

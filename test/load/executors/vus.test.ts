@@ -4,13 +4,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Gate } from "../../../node/load/base/gate.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
-import { VusLoad, vusAt } from "../../../node/load/executors/vus.ts";
+import { VusLoad } from "../../../node/load/executors/vus.ts";
 import type { Iteration } from "../../../node/load/flow/iteration.ts";
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { cut, owns } from "../../../node/plan/schedule/stripe.ts";
+import { vusAt } from "../../../node/plan/schedule/vu-time.ts";
 import type { ConstantVusExecutor, RampingVusExecutor } from "../../../node/plan/types.ts";
 import { ALL, gateOf, planOf, scenario, step } from "../support.ts";
 

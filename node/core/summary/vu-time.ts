@@ -1,0 +1,40 @@
+// Compares the VU time that a run planned with the VU time that its agents reported.
+
+import { intervalMs } from "../../metrics/results.ts";
+import { durationMs } from "../../plan/schedule/duration.ts";
+import { hasVuTime, vuPeriods } from "../../plan/schedule/vu-time.ts";
+import type { RunRecord } from "../records.ts";
+import type { Merged } from "./merge-reports.ts";
+
+/** The planned and the lost VU time in VU-milliseconds, both indexed by the interval of the time series. */
+export interface VuLedger {
+  readonly plannedMs: readonly number[];
+  readonly lostMs: readonly number[];
+}
+
+/**
+ * Returns the ledger of the first `elapsedMs` of a run, or null if its plan has no VU time. Only the first `complete`
+ * intervals can show a loss, because reports on the later ones may still be under way.
+ *
+ * Agents of the first release report no VU time, and drop it from the reports that they forward. If such reports started
+ * iterations, a shortfall proves nothing. The loss is then what the other agents know that they did not run.
+ */
+export function vuLedgerOf(run: RunRecord, merged: Merged, elapsedMs: number, complete: number): VuLedger | null {
+  const metered = merged.scenarios.filter(({ scenario }) => hasVuTime(scenario.executor));
+  if (metered.length === 0) return null;
+  const widthMs = intervalMs(durationMs(run.spec.plan));
+  const factors = run.control.scaling?.factors ?? [];
+  const plannedMs = new Array<number>(Math.ceil(elapsedMs / widthMs)).fill(0);
+  for (const { scenario } of metered)
+    for (const { interval, vus, fromMs, toMs } of vuPeriods(scenario, factors, widthMs, 0, elapsedMs))
+      plannedMs[interval]! += vus * (toMs - fromMs);
+  const isAllMetered = metered.every(({ totals }) => totals.started <= (totals.meteredStarts ?? 0));
+  const byIndex = new Map(merged.intervals.map((interval) => [interval.index, interval]));
+  const lostMs = plannedMs.map((planned, index) => {
+    if (index >= complete) return 0;
+    const interval = byIndex.get(index);
+    const shortfall = Math.max(0, Math.floor(planned) - (interval?.vuMs ?? 0));
+    return isAllMetered || interval === undefined ? shortfall : Math.min(shortfall, interval.missedVuMs ?? 0);
+  });
+  return { plannedMs, lostMs };
+}

@@ -1,0 +1,73 @@
+// Computes how many VUs a scenario plans at each instant, and their sum over time. Load threads and the summary both use
+// these functions, so the time that the threads of a healthy swarm count equals the planned time exactly.
+
+import type { ConstantVusExecutor, Executor, RampingVusExecutor, Scenario } from "../types.ts";
+import { executorDurationMs } from "./duration.ts";
+import { type Factor, factorAt } from "./scaling.ts";
+
+export type VusExecutor = ConstantVusExecutor | RampingVusExecutor;
+
+/**
+ * A ramp is summed in this many steps per interval of the time series. More steps follow it more closely, and make each
+ * summary slower. Agents that disagree on this number would report losses that did not happen.
+ */
+const RAMP_STEPS_PER_INTERVAL = 20;
+
+/** Returns true if the executor keeps a planned number of VUs busy for a planned time. */
+export function hasVuTime(executor: Executor): executor is VusExecutor {
+  return executor.kind === "constant-vus" || executor.kind === "ramping-vus";
+}
+
+/** Returns the planned number of VUs at a time since the scenario's start. Ramps are linear. */
+export function vusAt(executor: VusExecutor, elapsedMs: number): number {
+  if (executor.kind === "constant-vus") return executor.vus;
+  let from = executor.startVUs;
+  let beginMs = 0;
+  for (const { durationMs, target } of executor.stages) {
+    if (elapsedMs < beginMs + durationMs) {
+      return Math.round(from + ((target - from) * (elapsedMs - beginMs)) / durationMs);
+    }
+    beginMs += durationMs;
+    from = target;
+  }
+  return from;
+}
+
+/** Returns a VU count after scaling. A factor leaves at least one of the planned VUs, unless it is 0 (a pause). */
+export function scaledVus(planned: number, factor: number): number {
+  return planned === 0 || factor === 0 ? 0 : Math.max(1, Math.round(factor * planned));
+}
+
+/** A period within one interval of the time series, in which the whole swarm is to run `vus` VUs. */
+export interface VuPeriod {
+  readonly interval: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly vus: number;
+}
+
+/**
+ * Divides the time from `fromMs` to `toMs` into periods with a constant number of planned VUs. All times, including
+ * those of `factors`, count from the start of the run. `widthMs` is the width of an interval. A scenario with another
+ * executor has no periods.
+ */
+export function* vuPeriods(
+  { executor, startTimeMs }: Scenario,
+  factors: readonly Factor[],
+  widthMs: number,
+  fromMs: number,
+  toMs: number,
+): Generator<VuPeriod> {
+  if (!hasVuTime(executor)) return;
+  const stepMs = executor.kind === "ramping-vus" ? widthMs / RAMP_STEPS_PER_INTERVAL : widthMs;
+  const endMs = Math.min(toMs, startTimeMs + executorDurationMs(executor));
+  for (let atMs = Math.max(fromMs, startTimeMs); atMs < endMs;) {
+    const step = Math.floor(atMs / stepMs);
+    const changeMs = factors.find((one) => one.fromMs > atMs)?.fromMs ?? endMs;
+    const untilMs = Math.min(endMs, changeMs, (step + 1) * stepMs);
+    const planned = vusAt(executor, Math.max(0, (step + 0.5) * stepMs - startTimeMs));
+    const vus = scaledVus(planned, factorAt(factors, atMs));
+    yield { interval: Math.floor(atMs / widthMs), fromMs: atMs, toMs: untilMs, vus };
+    atMs = untilMs;
+  }
+}
