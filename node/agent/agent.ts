@@ -26,7 +26,8 @@ import { operatorsOf } from "./operators.ts";
 import { checkFactor, checkPublishRequest } from "./permission.ts";
 import { QuorumWarning } from "./quorum-warning.ts";
 import { readPlan } from "./read-plan.ts";
-import { noMajority, KEY_REUSED, KEY_SPENT, notScaled, TOO_MANY_RUNS, unexpected, unknownRun } from "./refusals.ts";
+import { RefusalWarning } from "./refusal-warning.ts";
+import { KEY_REUSED, KEY_SPENT, NoQuorumError, notScaled, TOO_MANY_RUNS, unexpected, unknownRun } from "./refusals.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell } from "./runtime/shell.ts";
 import { ownVersion } from "./version.ts";
@@ -96,6 +97,7 @@ export class Agent {
     this.#clock = new SwarmClock();
     this.#guard = new TargetGuard(config.guard);
     const quorumWarning = new QuorumWarning(log, this.#clock);
+    const refusalWarning = new RefusalWarning(log);
     this.#engine = new LoadEngine({
       member,
       workers: config.workers,
@@ -105,6 +107,7 @@ export class Agent {
         this.#unmet.take(snapshot);
         this.#shell.input({ kind: "report", snapshot });
         quorumWarning.check(snapshot.run, this.#shell.machine);
+        refusalWarning.check(snapshot, this.#shell.machine.runs.get(snapshot.run)?.spec.plan.targets ?? []);
       },
       onFinished: (measured) => this.#finished(measured),
       onError: (error) => log.error({ err: error }, "a load thread failed and was replaced"),
@@ -183,7 +186,8 @@ export class Agent {
 
   /**
    * Publishes a plan (YAML or JSON) to the swarm, or returns all of its errors. Publishing again with the same
-   * idempotency `key` returns the same run. Throws KEY_MISSING if this agent requires a permit and has no valid one.
+   * idempotency `key` returns the same run. Throws KEY_MISSING if this agent requires a permit and has no valid one,
+   * and a NoQuorumError if the run would be new and no quorum responds.
    */
   async publish(text: string, key: string | null, permit: string | null = null): Promise<Published> {
     const parsed = await readPlan(text);
@@ -210,8 +214,10 @@ export class Agent {
       planHash: hash,
       keyHash: hashOfKey,
       leadMs: this.#engine.leadMs(parsed.plan),
+      needsQuorum: true,
       ...(permit === null ? {} : { permit }),
     });
+    if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");
     if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
     if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
     if (reply.kind !== "published") throw unexpected(reply);
@@ -250,7 +256,7 @@ export class Agent {
     checkFactor(record, factor, this.#operators);
     const reply = await this.#shell.request({ kind: "scale", run, factor });
     if (reply.kind === "unknownRun") throw this.#unknownRun(run);
-    if (reply.kind === "noQuorum") throw noMajority();
+    if (reply.kind === "noQuorum") throw new NoQuorumError("the rate was not changed");
     if (reply.kind === "notScaled") throw notScaled(run, reply.because);
     if (reply.kind !== "scaled") throw unexpected(reply);
     this.log.info({ run, factor }, "the rate of a run was changed");

@@ -3,9 +3,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../common/errors.ts";
 import type { Plan } from "../plan/types.ts";
-import type { Agent } from "./agent.ts";
+import type { Agent, Published } from "./agent.ts";
 import { keyAtStart } from "./permission.ts";
-import { KEY_SPENT } from "./refusals.ts";
+import { KEY_SPENT, NoQuorumError } from "./refusals.ts";
 
 /** The agent checks at this interval whether enough agents have joined. The interval adds to the run's start delay. */
 const POLL_MS = 500;
@@ -33,7 +33,7 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
  * Publishes the plan once the swarm has `start.minAgents` members and this agent is the first of them, so that 200
  * agents starting together do not send it 200 times. An agent that becomes first later, or restarts, finds the existing
  * run. Resolves to the run's id, or to null if the swarm has forgotten that run or rejected the plan. A rejection is
- * logged.
+ * logged. An agent without a quorum logs that once and keeps trying.
  */
 export async function publishAtStart(
   agent: Pick<Agent, "member" | "members" | "publish" | "log">,
@@ -44,8 +44,19 @@ export async function publishAtStart(
     const members = agent.members();
     return members.length >= plan.start.minAgents && members[0]?.id === agent.member;
   };
-  while (!shouldPublish()) await sleep(POLL_MS, null, { signal });
-  const published = await agent.publish(document, keyAtStart(document));
+  let published: Published | null = null;
+  let hasWarned = false;
+  while (published === null) {
+    while (!shouldPublish()) await sleep(POLL_MS, null, { signal });
+    try {
+      published = await agent.publish(document, keyAtStart(document));
+    } catch (error) {
+      if (!(error instanceof NoQuorumError)) throw error;
+      if (!hasWarned) agent.log.warn("the plan given with --publish waits until this agent has a quorum");
+      hasWarned = true;
+      await sleep(POLL_MS, null, { signal });
+    }
+  }
   if (!published.ok) {
     if (published.faults.includes(KEY_SPENT)) return null;
     agent.log.error({ faults: published.faults }, "the plan given with --publish was rejected");

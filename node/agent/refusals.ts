@@ -49,8 +49,13 @@ export function notScaled(run: string, because: Extract<Reply, { kind: "notScale
   }
 }
 
-export function noMajority(): LoadswarmError {
-  return new LoadswarmError("UNREACHABLE", "this agent cannot reach a majority of its swarm", "try another agent");
+/** An agent without a quorum refused a request, which may succeed later or on another agent. */
+export class NoQuorumError extends LoadswarmError {
+  constructor(what: "the plan was not published" | "the rate was not changed") {
+    const hint =
+      "try another agent, or try again later: an agent without a run forms a new swarm about 10 s after the loss; `loadswarm status` shows the unreachable members and the runs";
+    super("UNREACHABLE", `no quorum: this agent cannot reach a majority of its swarm, so ${what}`, hint);
+  }
 }
 
 export function unexpected(reply: Reply): LoadswarmError {

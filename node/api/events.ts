@@ -3,6 +3,7 @@
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { LoadswarmError } from "../common/errors.ts";
+import { printableLines } from "../common/printable.ts";
 
 /** The number of open event streams is limited, so that forgotten browser tabs cannot exhaust the agent. */
 const MAX_STREAMS = 64;
@@ -31,7 +32,9 @@ export function eventRoutes(server: FastifyInstance, agent: () => Agent): void {
       stream.write(text);
       if (stream.writableLength > MAX_WAITING_BYTES) stream.destroy();
     };
-    const unlisten = running.listen((event) => write(`event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`));
+    const unlisten = running.listen((event) =>
+      write(`event: ${event.type}\ndata: ${printableLines(JSON.stringify(event))}\n\n`),
+    );
     const keepalive = setInterval(() => write(": alive\n\n"), KEEPALIVE_MS);
     stream.on("close", () => {
       streams--;

@@ -55,6 +55,8 @@ export type In =
       readonly permit?: string;
       /** The run starts at least this many milliseconds after publishing, so that the load engines can prepare. */
       readonly leadMs?: number;
+      /** If this is set, a new run is created only after a quorum has responded, and is refused otherwise. */
+      readonly needsQuorum?: true;
     }
   | { readonly kind: "stop"; readonly token: number; readonly run: RunId | "all" }
   /**
@@ -72,7 +74,7 @@ export type Reply =
   | { readonly kind: "scaled"; readonly run: RunRecord; readonly fromMs: number | null }
   /** The run ends before the change would take effect, or it has reached the limit of rate changes. */
   | { readonly kind: "notScaled"; readonly because: "over" | "tooOften" }
-  /** This agent sees no majority of its swarm, so the majority would not receive the change. */
+  /** This agent sees no majority of its swarm, so the majority would not receive the change or the new run. */
   | { readonly kind: "noQuorum" }
   | { readonly kind: "summary"; readonly summary: Summary }
   | { readonly kind: "unknownRun" }

@@ -390,6 +390,16 @@ export const FAN_OUT = 16;
 export const FAN_OUT_PER_MS = 1 / 3;
 /** An agent serves at most this many queries from peers at once. Further queries get only its own results. */
 export const MAX_PENDING_QUERIES = 1000;
+/**
+ * An agent waits this long for a quorum to respond before it accepts a new run. The value must exceed the short lease
+ * and `DEGRADED_ALONE_MS`, and stay below the 3 s after which the command line gives up on an agent.
+ */
+export const CONFIRM_TIMEOUT_MS = 2200;
+/**
+ * That query is repeated at this interval if it ended without a quorum, as it does while the members are still learning
+ * a new view.
+ */
+export const CONFIRM_AGAIN_MS = 250;
 /** Intervals of a time series that are older than this are gathered again only if they change. */
 export const SETTLED_MS = 5000;
 

@@ -7,6 +7,7 @@ import { AbortMonitor } from "./control/abort-monitor.ts";
 import { Assignments } from "./control/assignments.ts";
 import { GracefulLeave } from "./control/graceful-leave.ts";
 import { Publisher } from "./control/publisher.ts";
+import { QuorumGate } from "./control/quorum-gate.ts";
 import { WeightController } from "./control/weight-controller.ts";
 import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
@@ -43,6 +44,7 @@ export class SwarmMachine {
   readonly #membership: Membership;
   readonly #gossip: Gossip;
   readonly #publisher: Publisher;
+  readonly #quorumGate: QuorumGate;
   readonly #abortMonitor: AbortMonitor;
   readonly #results: Results;
   readonly #runStates: RunStates;
@@ -75,6 +77,7 @@ export class SwarmMachine {
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#runStates = new RunStates(this.runs);
     this.#publisher = new Publisher(self.id, startLeadMs, this.runs, this.#membership);
+    this.#quorumGate = new QuorumGate(self.id, this.#membership, this.#results);
     this.#abortMonitor = new AbortMonitor(self.id, this.runs, this.#membership);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.id, self.weight, this.#membership, this.runs);
@@ -160,22 +163,18 @@ export class SwarmMachine {
         this.#leaving.begin(this.#nowMs);
         return false;
       default:
-        this.#command(input);
+        this.#command(input, localMs);
         return false;
     }
   }
 
-  #command(input: Extract<In, { token: number }>): void {
+  #command(input: Extract<In, { token: number }>, localMs: number): void {
     const { token } = input;
     switch (input.kind) {
       case "publish": {
-        const published = this.#publisher.publish(
-          input,
-          this.#nowMs,
-          !this.#gossip.isSwitchingLineage(this.#time.localMs(this.#nowMs)),
-        );
-        if (published.kind === "published" && published.created) this.#assignments.announce([published.run]);
-        return this.#out.reply(token, published);
+        const draft = input.needsQuorum === true ? this.#publisher.draft(input, this.#nowMs, true) : null;
+        if (draft?.kind === "published" && draft.created) return this.#quorumGate.hold(input, draft.run, localMs);
+        return this.#publish(input);
       }
       case "stop": {
         const stopped = this.#publisher.stop(input.run, this.#nowMs);
@@ -194,6 +193,13 @@ export class SwarmMachine {
         this.#results.gather(run, true, this.#nowMs).tokens.push(token);
       }
     }
+  }
+
+  #publish(input: Extract<In, { kind: "publish" }>): void {
+    const stays = !this.#gossip.isSwitchingLineage(this.#time.localMs(this.#nowMs));
+    const published = this.#publisher.publish(input, this.#nowMs, stays);
+    if (published.kind === "published" && published.created) this.#assignments.announce([published.run]);
+    this.#out.reply(input.token, published);
   }
 
   #report(snapshot: Snapshot): void {
@@ -315,6 +321,10 @@ export class SwarmMachine {
   }
 
   #doWhatIsDue(localMs: number): void {
+    for (const { input, isAccepted } of this.#quorumGate.turn(this.#nowMs, localMs)) {
+      if (isAccepted) this.#publish(input);
+      else this.#out.reply(input.token, { kind: "noQuorum" });
+    }
     if (!this.#gossip.isSwitchingLineage(localMs)) this.#assignments.announce(this.#publisher.decide(this.#nowMs));
     for (const run of this.#abortMonitor.due(this.#nowMs))
       this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
@@ -337,6 +347,7 @@ export class SwarmMachine {
       this.#runStates.nextChangeMs(this.#nowMs),
       this.#leaving.nextMs(this.#nowMs),
       this.#publisher.nextMs(this.#nowMs),
+      this.#time.swarmMs(this.#quorumGate.nextLocalMs()),
     );
   }
 

@@ -217,7 +217,14 @@ export class World {
     this.#links.refresh(this.running());
   }
 
-  publish(id: string, plan: Plan, then: (reply: Reply) => void = () => {}, keyHash: string | null = null): void {
+  /** Publishes a plan. Without `needsQuorum` the run is created at once, as if a quorum had responded just before. */
+  publish(
+    id: string,
+    plan: Plan,
+    then: (reply: Reply) => void = () => {},
+    keyHash: string | null = null,
+    needsQuorum = false,
+  ): void {
     const token = this.#nextToken++;
     this.#processes.replyCallbacks.set(token, then);
     this.#processes.input(this.#get(id), {
@@ -227,6 +234,7 @@ export class World {
       document: "",
       planHash: "simulated",
       keyHash,
+      ...(needsQuorum ? { needsQuorum } : {}),
     });
   }
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Agent } from "../../node/agent/agent.ts";
 import { checkPlanAtStart, type PlanAtStart, publishAtStart } from "../../node/agent/publish-at-start.ts";
-import { KEY_SPENT } from "../../node/agent/refusals.ts";
+import { KEY_SPENT, NoQuorumError } from "../../node/agent/refusals.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import type { Diagnostic } from "../../node/plan/types.ts";
 
@@ -75,6 +75,18 @@ describe("a plan given with --publish", () => {
     ]);
     await publishAtStart(agent, planOf(2), new AbortController().signal);
     assert.equal(published.length, 1);
+  });
+
+  it("is published once the agent has a quorum, with one warning until then", async () => {
+    const { agent, published } = agentThatSees([["me", "you"]]);
+    const warnings = [];
+    agent.log.warn = (text) => warnings.push(text);
+    const { publish } = agent;
+    let refusals = 2;
+    agent.publish = (...args) =>
+      refusals-- > 0 ? Promise.reject(new NoQuorumError("the plan was not published")) : publish(...args);
+    assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), "p-1");
+    assert.deepEqual([published.length, warnings.length], [1, 1]);
   });
 
   it("logs a rejection without ending the agent, and logs nothing if its run ended long ago", async () => {

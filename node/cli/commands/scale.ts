@@ -1,7 +1,7 @@
 // `loadswarm scale` changes the rate of an active run.
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
-import { printable } from "../../summary/format.ts";
+import { printable } from "../../common/printable.ts";
 import { runPath, VERSION_HINT } from "../client/client.ts";
 import { FailoverClient } from "../client/failover.ts";
 import type { Invocation } from "../invocation.ts";

@@ -11,6 +11,8 @@ import { endAtMs, firstControl, isActive, notAfterOf, withdrawn } from "../runs/
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom } from "../runs/scale-factors.ts";
 
+type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" }>;
+
 export class Publisher {
   readonly #self: MemberId;
   readonly #startLeadMs: number;
@@ -30,11 +32,14 @@ export class Publisher {
    * `stays` is false if this agent is about to follow another lineage. The other members are then about to follow it
    * too, and no member would be left to carry a run started here.
    */
-  publish(
-    input: Extract<In, { kind: "publish" }>,
-    nowMs: number,
-    stays: boolean,
-  ): Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" }> {
+  publish(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean): Published {
+    const published = this.draft(input, nowMs, stays);
+    if (published.kind === "published" && published.created) this.#runs.merge(published.run, nowMs);
+    return published;
+  }
+
+  /** Returns what `publish` would return, but stores no run. */
+  draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean): Published {
     const { plan, document, planHash, keyHash, permit } = input;
     const startAtMs = nowMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
     const id = this.#runs.idFor(plan.name, planHash, keyHash, nowMs);
@@ -63,7 +68,6 @@ export class Publisher {
           ? firstControl(this.#self, startAtMs, this.#lineage())
           : firstControl(this.#self, null, null),
     };
-    this.#runs.merge(record, nowMs);
     return { kind: "published", run: record, created: true };
   }
 
