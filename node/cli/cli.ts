@@ -98,9 +98,9 @@ export function reportError(error: unknown, io: Pick<Io, "stderr" | "env">): num
   const hint = known ? error.hint : "This is a bug in loadswarm. Set LOADSWARM_DEBUG=1 to see the stack trace.";
   if (error instanceof PlanError) io.stderr.write(`${formatDiagnostics(error.file, error.faults)}\n`);
   io.stderr.write(`loadswarm: ${known ? "" : "internal error: "}${printable(message)}\n`);
-  // Only the hint of an internal error has several lines, which are the end of an agent's log.
-  const hints = known && error.code === "INTERNAL" ? hint.split("\n") : [hint];
-  if (hint !== "") io.stderr.write(hints.map((line) => `  ${printable(line)}\n`).join(""));
+  // The hint about a plan is a single line, so a line feed in it comes from the name of a file.
+  const lines = known && error.code.startsWith("PLAN_") ? [hint] : hint.split("\n");
+  if (hint !== "") io.stderr.write(lines.map((line) => `  ${printable(line)}\n`).join(""));
   if (io.env["LOADSWARM_DEBUG"] === "1") {
     for (let at: unknown = error; at instanceof Error; at = at.cause) io.stderr.write(`${at.stack}\n`);
   }
