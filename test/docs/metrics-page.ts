@@ -33,8 +33,14 @@ npm run -s loadswarm -- agent --remote-write-url http://127.0.0.1:9090/api/v1/wr
 - **Labels.** Pushed series also have the labels ${COMMON_LABEL_LIST}. \`job\` is \`loadswarm\`, and
   \`instance\` is the agent's \`--name\`. Names must be unique, or two agents write to the same series.
 - **Either push or scrape.** If one Prometheus does both, sums count everything twice. The dashboards expect the push.
-- **Classic histograms**, one per scenario, are pushed with \`--remote-write-histograms classic\`, or if the receiver
-  reports that native histograms are disabled.
+- **Versions.** An agent tries remote write 2.0 first. If the receiver does not support it, the same push is sent again
+  as 1.0.
+- **Classic histograms**, one per scenario, are pushed with \`--remote-write-histograms classic\`. If the receiver
+  reports that native histograms are disabled, the agent warns once, switches to classic ones, and sends its queued
+  counters and gauges again. Remote write 1.0 does not confirm what was stored, so set the option for a receiver that
+  drops native histograms without an error.
+- **Short runs.** An agent pushes its final values before it exits, and waits up to 3 seconds for the receiver. Samples
+  that are rejected or cannot be delivered are logged as an error.
 - **Outages.** An agent queues its pushes for 12 minutes (\`--remote-write-max-age\`) and sends them when the receiver is
   back, so an outage of ten minutes leaves no gap.
 
@@ -43,8 +49,11 @@ npm run -s loadswarm -- agent --remote-write-url http://127.0.0.1:9090/api/v1/wr
 \`--otlp-url http://collector:4318\` exports through the official OpenTelemetry exporter. Set headers, certificates and
 compression with \`OTEL_EXPORTER_OTLP_HEADERS\` and the related variables.
 
-Counts are cumulative from the start of the run, so the next export makes up for a failed one. The collector decides
-when the gauges of a departed agent expire. Prometheus 3 (tested with 3.9.1) accepts the export at
+Counts are cumulative from the start of the run, so the next export makes up for a failed one. If the last export before
+the agent exits fails, that is logged as an error. If the collector accepts only a part of an export, its reason and the
+number of rejected data points are logged as a warning, at most once a minute.
+
+The collector decides when the gauges of a departed agent expire. Prometheus 3 (tested with 3.9.1) accepts the export at
 \`http://prometheus:9090/api/v1/otlp/v1/metrics\` and stores it under the names below.
 
 ## Queries

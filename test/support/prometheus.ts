@@ -30,18 +30,20 @@ export class Prometheus {
   readonly url: string;
   readonly #folder: string;
   readonly #port: number;
+  readonly #hasNativeHistograms: boolean;
   #process: ChildProcess | null = null;
 
-  private constructor(folder: string, port: number) {
+  private constructor(folder: string, port: number, hasNativeHistograms: boolean) {
+    this.#hasNativeHistograms = hasNativeHistograms;
     this.#folder = folder;
     this.#port = port;
     this.url = `http://127.0.0.1:${port}`;
   }
 
-  static async start(): Promise<Prometheus> {
+  static async start({ hasNativeHistograms = true } = {}): Promise<Prometheus> {
     const folder = mkdtempSync(join(tmpdir(), "loadswarm-prometheus-"));
     writeFileSync(join(folder, "prometheus.yml"), "global: {}\n");
-    const prometheus = new Prometheus(folder, await freePort());
+    const prometheus = new Prometheus(folder, await freePort(), hasNativeHistograms);
     await prometheus.restart();
     return prometheus;
   }
@@ -53,7 +55,7 @@ export class Prometheus {
       `--storage.tsdb.path=${this.#folder}/data`,
       `--web.listen-address=127.0.0.1:${this.#port}`,
       "--web.enable-remote-write-receiver",
-      "--enable-feature=native-histograms",
+      ...(this.#hasNativeHistograms ? ["--enable-feature=native-histograms"] : []),
       "--log.level=error",
     ];
     this.#process = spawn(BINARY!, flags, { stdio: "ignore" });

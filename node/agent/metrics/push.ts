@@ -58,7 +58,11 @@ async function startOtlp(
     onError: (error) => log.error({ err: error }, "metrics could not be read or encoded; the load is not affected"),
   });
   metrics.exporterReadings.push(() => push.readings());
-  return push;
+  return {
+    async leave() {
+      if (!(await push.leave())) log.error("the last OTLP export failed, so the collector lacks the final values");
+    },
+  };
 }
 
 async function startRemoteWrite(
@@ -95,6 +99,8 @@ function logRemoteWriteStatus(status: SenderEvent, log: Logger): void {
       return log.error(status, "the receiver rejected samples; they were dropped");
     case "expired":
       return log.error(status, "samples waited too long for the receiver and were dropped");
+    case "unreported":
+      return log.error(status, "further samples were dropped before this agent left");
     case "histogramsMissing":
       return log.warn(
         status,
@@ -111,10 +117,20 @@ function logRemoteWriteStatus(status: SenderEvent, log: Logger): void {
 }
 
 function logOtlpStatus(status: OtlpEvent, log: Logger): void {
-  if (status.kind === "failing")
-    log.warn(
-      status,
-      "the OTLP export is failing; counts are cumulative, so the next successful export includes them all",
-    );
-  else log.info(status, "the OTLP export has recovered");
+  switch (status.kind) {
+    case "failing":
+      return log.warn(
+        status,
+        "the OTLP export is failing; counts are cumulative, so the next successful export includes them all",
+      );
+    case "recovered":
+      return log.info(status, "the OTLP export has recovered");
+    case "partial":
+      return log.warn(
+        status,
+        status.rejectedPoints > 0
+          ? "the OTLP collector rejected a part of the export; those data points were dropped"
+          : "the OTLP collector accepted the export with a warning",
+      );
+  }
 }

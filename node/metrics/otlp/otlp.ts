@@ -8,6 +8,7 @@ import { HEALTH_METERS as M } from "../catalogue/meters.ts";
 import type { Reading } from "../catalogue/reading.ts";
 import { untilPush } from "../push-schedule.ts";
 import { otlpData } from "./otlp-data.ts";
+import { type PartialSuccess, takePartialSuccess } from "./partial-success.ts";
 
 export interface OtlpOptions {
   /**
@@ -29,7 +30,10 @@ export interface OtlpOptions {
   onError(error: unknown): void;
 }
 
-export type OtlpEvent = { readonly kind: "failing"; readonly reason: string } | { readonly kind: "recovered" };
+export type OtlpEvent =
+  | { readonly kind: "failing"; readonly reason: string }
+  | { readonly kind: "recovered" }
+  | ({ readonly kind: "partial" } & PartialSuccess);
 
 /** An agent that is leaving waits at most this long for the collector. */
 const DRAIN_MS = 3000;
@@ -37,6 +41,8 @@ const DRAIN_MS = 3000;
 const TIMEOUT_MS = 10_000;
 /** If this many exports are pending, the next one fails immediately instead of accumulating in memory. */
 const MAX_CONCURRENT_EXPORTS = 2;
+/** A partial success usually repeats with every export, so it is reported at most once in this interval. */
+const PARTIAL_INTERVAL_MS = 60_000;
 const REASON_LENGTH = 300;
 
 export class OtlpExport {
@@ -47,6 +53,7 @@ export class OtlpExport {
   readonly #startMs: number;
   readonly #counts = { taken: 0, failed: 0 };
   #isFailing = false;
+  #lastPartial = { atMs: Number.NEGATIVE_INFINITY, hasRejected: false };
   #timer: NodeJS.Timeout | null = null;
 
   constructor(options: OtlpOptions) {
@@ -69,31 +76,44 @@ export class OtlpExport {
     });
   }
 
-  /** Exports the final values and waits briefly for the collector to accept them. */
-  async leave(): Promise<void> {
+  /** Exports the final values, waits briefly for the collector, and returns whether it accepted them. */
+  async leave(): Promise<boolean> {
     if (this.#timer !== null) clearTimeout(this.#timer);
-    const isLate = new Promise<true>((resolve) => setTimeout(resolve, DRAIN_MS, true).unref());
-    if (await Promise.race([this.#export(), isLate]))
-      this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
+    const late = new Promise<null>((resolve) => setTimeout(resolve, DRAIN_MS, null).unref());
+    const isAccepted = await Promise.race([this.#export(), late]);
+    if (isAccepted === null) this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
     void this.#exporter.shutdown().catch(() => {});
+    return isAccepted === true;
   }
 
-  async #export(): Promise<void> {
+  async #export(): Promise<boolean> {
     try {
       const { collect, now } = this.#options;
       const readings = this.#cardinality.admit(collect(), () => 1);
       const metrics = otlpData(readings, now());
       const scopeMetrics = [{ scope: { name: "loadswarm" }, metrics }];
-      await new Promise<void>((resolve) => {
+      return await new Promise<boolean>((resolve) => {
         this.#exporter.export({ resource: this.#resource, scopeMetrics }, ({ error, code }) => {
           // Code 0 means success. The enum is not imported because nothing else in its package is needed.
           this.#ended(code === 0 ? null : reasonOf(error));
-          resolve();
+          this.#reportPartial(takePartialSuccess());
+          resolve(code === 0);
         });
       });
     } catch (error) {
       this.#options.onError(error);
+      return false;
     }
+  }
+
+  #reportPartial(partial: PartialSuccess | null): void {
+    if (partial === null) return;
+    const [atMs, hasRejected] = [this.#options.now(), partial.rejectedPoints > 0];
+    // A mere warning from the collector must not hide the first loss after it.
+    const isWorse = hasRejected && !this.#lastPartial.hasRejected;
+    if (!isWorse && atMs - this.#lastPartial.atMs < PARTIAL_INTERVAL_MS) return;
+    this.#lastPartial = { atMs, hasRejected };
+    this.#options.onEvent({ kind: "partial", ...partial, reason: partial.reason.slice(0, REASON_LENGTH) });
   }
 
   #ended(reason: string | null): void {

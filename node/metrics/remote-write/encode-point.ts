@@ -19,6 +19,8 @@ const STALE_BITS = { low: 2, high: 0x7ff00000, unsigned: true };
 
 /** Holds the protobuf field numbers that differ between remote write 1.0 and 2.0. */
 export interface PointFields {
+  /** The field number of the TimeSeries messages in a request. */
+  readonly series: number;
   /** The field numbers of samples and histograms in the TimeSeries message. */
   readonly samples: number;
   readonly histograms: number;

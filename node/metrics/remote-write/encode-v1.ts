@@ -5,7 +5,7 @@ import { Writer } from "protobufjs/minimal.js";
 import { BYTES, type PointFields, tag, writePoints } from "./encode-point.ts";
 import type { Batch, Series } from "./series-table.ts";
 
-const FIELDS: PointFields = { samples: 2, histograms: 4, sampleStart: null, histogramStart: null };
+export const V1_FIELDS: PointFields = { series: 1, samples: 2, histograms: 4, sampleStart: null, histogramStart: null };
 
 /** Caches the encoded labels of each series, because they make up most of the bytes and never change. */
 const labels = new WeakMap<Series, Uint8Array>();
@@ -13,8 +13,8 @@ const labels = new WeakMap<Series, Uint8Array>();
 export function encodeV1(batch: Batch): Uint8Array {
   const writer = Writer.create();
   for (const entry of batch.entries) {
-    writer.uint32(tag(1, BYTES)).fork().raw(labelsOf(entry.series));
-    writePoints(writer, entry, FIELDS);
+    writer.uint32(tag(V1_FIELDS.series, BYTES)).fork().raw(labelsOf(entry.series));
+    writePoints(writer, entry, V1_FIELDS);
     writer.ldelim();
   }
   return writer.finish();

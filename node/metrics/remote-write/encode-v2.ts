@@ -6,7 +6,7 @@ import type { Meter, MeterType } from "../catalogue/meters.ts";
 import { BYTES, type PointFields, tag, VARINT, writePoints } from "./encode-point.ts";
 import type { Batch } from "./series-table.ts";
 
-const FIELDS: PointFields = { samples: 2, histograms: 3, sampleStart: 3, histogramStart: 17 };
+export const V2_FIELDS: PointFields = { series: 5, samples: 2, histograms: 3, sampleStart: 3, histogramStart: 17 };
 
 /** These are the values of the protobuf enum Metadata.MetricType. */
 const TYPES: Readonly<Record<MeterType, number>> = { counter: 1, gauge: 2, histogram: 3 };
@@ -25,10 +25,10 @@ export function encodeV2(batch: Batch): Uint8Array {
   const series = Writer.create();
   for (const entry of batch.entries) {
     const { labels, meter } = entry.series;
-    series.uint32(tag(5, BYTES)).fork().uint32(tag(1, BYTES)).fork();
+    series.uint32(tag(V2_FIELDS.series, BYTES)).fork().uint32(tag(1, BYTES)).fork();
     for (let i = 0; i < labels.length; i++) series.uint32(symbol(labels[i]![0])).uint32(symbol(labels[i]![1]));
     series.ldelim();
-    writePoints(series, entry, FIELDS);
+    writePoints(series, entry, V2_FIELDS);
     let about = metadata.get(meter);
     if (about === undefined) metadata.set(meter, (about = metadataOf(meter, symbol)));
     series.raw(about).ldelim();

@@ -18,7 +18,7 @@ export type PushOutcome =
    * miscounted them.
    */
   | { readonly kind: "accepted"; readonly missing: number; readonly missingHistograms: number }
-  /** The push will never be accepted and must be dropped. `rejected` is the number of points that were not written. */
+  /** These bytes will never be accepted. `rejected` is the number of points that were not written. */
   | { readonly kind: "rejected"; readonly rejected: number }
   | { readonly kind: "retry"; readonly afterMs: number | null }
   /** The receiver has native histograms disabled, so it will refuse every push that contains them. */
@@ -44,16 +44,15 @@ export function classifyResponse(
   nowMs: number,
 ): PushOutcome {
   const { status } = response;
-  if (status >= 400 && HISTOGRAMS_OFF.test(response.body)) return { kind: "histogramsOff" };
+  if (status >= 400 && histograms > 0 && HISTOGRAMS_OFF.test(response.body)) return { kind: "histogramsOff" };
   if (status === 429 || status >= 500)
     return { kind: "retry", afterMs: retryAfterMs(response.header("retry-after"), nowMs) };
   if (status === 415 && protocol === "2.0") return { kind: "fallback" };
-  const hasWrittenHeaders = [SAMPLES, HISTOGRAMS, EXEMPLARS].some((name) => response.header(name) !== null);
   const written = { samples: countOf(response, SAMPLES), histograms: countOf(response, HISTOGRAMS) };
   if (status >= 200 && status < 300) {
     // Receivers that only support 1.0 (Prometheus before 2.54, VictoriaMetrics) decode 2.0 as an empty message and
     // return 204.
-    if (protocol === "2.0" && !hasWrittenHeaders) return { kind: "fallback" };
+    if (protocol === "2.0" && !hasWrittenHeaders(response)) return { kind: "fallback" };
     if (protocol === "1.0") return { kind: "accepted", missing: 0, missingHistograms: 0 };
     const missingHistograms = Math.max(0, histograms - written.histograms);
     return { kind: "accepted", missing: Math.max(0, samples - written.samples) + missingHistograms, missingHistograms };
@@ -61,6 +60,11 @@ export function classifyResponse(
   // Remote write 2.0 allows partial writes, whereas a 1.0 push is treated as all or nothing.
   const taken = protocol === "2.0" ? Math.min(samples, written.samples) + Math.min(histograms, written.histograms) : 0;
   return { kind: "rejected", rejected: samples + histograms - taken };
+}
+
+/** Only a receiver that understood a request as 2.0 says how much of it was written. */
+export function hasWrittenHeaders(response: ReceiverResponse): boolean {
+  return [SAMPLES, HISTOGRAMS, EXEMPLARS].some((name) => response.header(name) !== null);
 }
 
 function countOf(response: ReceiverResponse, name: string): number {

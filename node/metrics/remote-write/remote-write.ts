@@ -39,8 +39,8 @@ export class RemoteWrite {
   readonly #http: HttpPost;
   readonly #sender: RemoteWriteSender;
   #histograms: HistogramMode;
-  #table: SeriesTable;
-  #cardinality = new Cardinality();
+  readonly #table: SeriesTable;
+  readonly #cardinality = new Cardinality();
   readonly #startMs: number;
   #timer: NodeJS.Timeout | null = null;
   #pushes = 0;
@@ -84,22 +84,21 @@ export class RemoteWrite {
   async leave(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#push();
-    this.#guarded(() => this.#sender.enqueue(this.#table.step([], this.#options.now())));
-    await this.#sender.drain(DRAIN_MS);
+    const histograms = this.#histograms;
+    await this.#sender.drain(DRAIN_MS, () => {
+      // In a short run the last push is also the first, so the receiver may only now have refused native histograms.
+      if (this.#histograms !== histograms) this.#push();
+      this.#guarded(() => this.#sender.enqueue(this.#table.step([], this.#options.now())));
+    });
+    this.#sender.reportSuppressed();
     await this.#http.close();
   }
 
-  /**
-   * Forwards a sender event, and switches to classic histograms if the receiver has native ones disabled. Queued pushes
-   * with native histograms are refused too, but only the first refusal is reported.
-   */
+  /** Forwards a sender event, and switches to classic histograms if the receiver has native ones disabled. */
   #onSenderEvent(event: SenderEvent): void {
     if (event.kind === "histogramsOff") {
-      if (this.#histograms === "classic") return;
       this.#histograms = "classic";
-      // The receiver has stored nothing so far, so every series starts again.
-      this.#table = new SeriesTable(this.#options.common, "classic", this.#startMs);
-      this.#cardinality = new Cardinality();
+      this.#table.useClassic();
     }
     this.#options.onEvent(event);
   }

@@ -54,13 +54,24 @@ export class SendQueue {
 
   /**
    * Appends a push and returns the pushes that it evicted, oldest first. The newest push is kept however large it is.
+   * So is a head that is in flight, because only its response can tell whether it was lost.
    */
-  add(push: Push): Push[] {
+  add(push: Push, isHeadInFlight = false): Push[] {
     this.#pushes.push(push);
     this.#bytes += sizeBytes(push);
+    const first = isHeadInFlight ? 1 : 0;
     const gone: Push[] = [];
-    while (this.#bytes > this.#limits.maxBytes && this.#pushes.length > 1) gone.push(this.shift()!);
+    while (this.#bytes > this.#limits.maxBytes && this.#pushes.length > first + 1) {
+      gone.push(...this.#pushes.splice(first, 1));
+      this.#bytes -= sizeBytes(gone.at(-1)!);
+    }
     return gone;
+  }
+
+  /** Replaces the oldest push with another encoding of it. */
+  replaceHead(push: Push): void {
+    this.#bytes += sizeBytes(push) - sizeBytes(this.#pushes[0]!);
+    this.#pushes[0] = push;
   }
 
   shift(): Push | null {

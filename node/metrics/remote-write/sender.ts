@@ -3,10 +3,17 @@
 import { BACKOFF, type BackoffLimits, backoffMs } from "./backoff.ts";
 import { encodeV1 } from "./encode-v1.ts";
 import { encodeV2 } from "./encode-v2.ts";
-import { type PushOutcome, classifyResponse, type Protocol, type ReceiverResponse } from "./receiver-response.ts";
+import {
+  type PushOutcome,
+  classifyResponse,
+  hasWrittenHeaders,
+  type Protocol,
+  type ReceiverResponse,
+} from "./receiver-response.ts";
 import { QUEUE, type Push, type QueueLimits, SendQueue } from "./send-queue.ts";
 import type { Batch } from "./series-table.ts";
 import { compress } from "./snappy.ts";
+import { withoutHistograms } from "./without-histograms.ts";
 
 /** Sends one body. The promise rejects if no response arrives or if `signal` aborts the request. */
 export type Post = (body: Uint8Array, protocol: Protocol, signal: AbortSignal) => Promise<ReceiverResponse>;
@@ -24,7 +31,9 @@ export type SenderEvent =
     }
   | { readonly kind: "expired"; readonly samples: number; readonly since: number }
   | { readonly kind: "histogramsMissing"; readonly histograms: number }
-  | { readonly kind: "histogramsOff"; readonly samples: number }
+  | { readonly kind: "histogramsOff"; readonly histograms: number }
+  /** The agent is leaving, and these points were dropped since the last warning about them. */
+  | { readonly kind: "unreported"; readonly samples: number }
   | { readonly kind: "protocol"; readonly protocol: Protocol; readonly isFallback: boolean };
 
 export interface SenderOptions {
@@ -81,7 +90,12 @@ export class RemoteWriteSender {
   #reportedProtocol: Protocol | null = null;
   #attempt = 0;
   #failingSinceMs: number | null = null;
-  #running: Promise<void> | null = null;
+  /** Resolves when the queue has been worked off. */
+  #running = Promise.resolve();
+  #isRunning = false;
+  #isInFlight = false;
+  #isDraining = false;
+  #areHistogramsOff = false;
   /** Ends the current pause early. It is null while the sender is not pausing. */
   #wake: (() => void) | null = null;
   /** If true, the sender skips its next pause. */
@@ -111,36 +125,65 @@ export class RemoteWriteSender {
     if (this.#protocol !== "2.0") bodies["1.0"] = compress(encodeV1(batch));
     if (this.#protocol !== "1.0") bodies["2.0"] = compress(encodeV2(batch));
     const { atMs, samples, histograms } = batch;
-    this.#expired(this.#queue.add({ atMs, bodies, samples, histograms }));
-    this.#running ??= this.#run().finally(() => {
-      this.#running = null;
-    });
+    this.#expired(this.#queue.add({ atMs, bodies, samples, histograms }, this.#isInFlight));
+    if (!this.#isRunning) this.#running = this.#run();
   }
 
-  /** Resolves when the queue is empty or `withinMs` has passed. Pushes that are still queued then count as expired. */
-  async drain(withinMs: number): Promise<void> {
+  /**
+   * Resolves when the queue is empty or `withinMs` has passed. Pushes that are still queued then count as expired.
+   * `enqueueLast` is called once the queue is empty, so that the last pushes can depend on the responses so far.
+   */
+  async drain(withinMs: number, enqueueLast: () => void = () => {}): Promise<void> {
     const over = Promise.withResolvers<void>();
     let timer = setTimeout(() => {
       this.#abort.abort();
       this.#wake?.();
       timer = setTimeout(over.resolve, ABORTED_MS);
     }, withinMs);
-    // A push that is waiting for its retry is sent immediately, because the agent is about to exit.
+    // The agent is about to exit, so a push that is waiting is sent immediately and its backoff starts again.
+    this.#isDraining = true;
+    this.#attempt = 0;
     if (this.#wake === null) this.#skipsNextPause = true;
     else this.#wake();
     await Promise.race([this.#running, over.promise]);
+    enqueueLast();
+    await Promise.race([this.#running, over.promise]);
     clearTimeout(timer);
+    this.#isDraining = false;
     this.#expired(this.#queue.expire(Number.POSITIVE_INFINITY));
   }
 
+  /** Reports the dropped points whose warnings were held back, since no later warning will carry them. */
+  reportSuppressed(): void {
+    const samples = [...this.#lastWarnings.values()].reduce((sum, { suppressed }) => sum + suppressed, 0);
+    this.#lastWarnings.clear();
+    if (samples > 0) this.#options.onEvent({ kind: "unreported", samples });
+  }
+
   async #run(): Promise<void> {
-    for (;;) {
-      this.#expired(this.#queue.expire(this.#now()));
-      const push = this.#queue.head;
-      if (push === null || this.#abort.signal.aborted) return;
-      const waitMs = await this.#send(push);
-      if (waitMs > 0 && this.#queue.length > 0) await this.#sleep(waitMs);
+    this.#isRunning = true;
+    try {
+      for (;;) {
+        this.#expired(this.#queue.expire(this.#now()));
+        const push = this.#queue.head;
+        if (push === null || this.#abort.signal.aborted) return;
+        if (this.#areHistogramsOff && push.histograms > 0) {
+          this.#dropHistograms(push);
+          continue;
+        }
+        const waitMs = await this.#send(push);
+        if (waitMs > 0 && this.#queue.length > 0) await this.#sleep(waitMs);
+      }
+    } finally {
+      this.#isRunning = false;
     }
+  }
+
+  /** Takes the native histograms out of the oldest push, which keeps its counters, gauges and stale markers. */
+  #dropHistograms(push: Push): void {
+    this.#points.rejected += push.histograms;
+    if (push.samples === 0) this.#queue.shift();
+    else this.#queue.replaceHead(withoutHistograms(push));
   }
 
   /** Makes one attempt to send a push and returns the delay in milliseconds before the next attempt. */
@@ -148,34 +191,52 @@ export class RemoteWriteSender {
     const wanted = this.#protocol ?? this.#candidate;
     // A push that was encoded while the other version was in use has a body for that version only.
     const protocol = push.bodies[wanted] === undefined ? otherThan(wanted) : wanted;
-    let response: ReceiverResponse;
-    try {
-      response = await this.#options.post(push.bodies[protocol]!, protocol, this.#abort.signal);
-    } catch (error) {
-      this.#count("none");
-      return this.#failed(error instanceof Error ? error.message : String(error), null);
-    }
-    this.#count(String(response.status));
+    const response = await this.#post(push.bodies[protocol]!, protocol);
+    // If `drain` gave up on this request, the push has already been counted as expired.
+    if (this.#queue.head !== push) return 0;
+    if (response instanceof Error) return this.#failed(response.message, null);
     const outcome = classifyResponse(response, protocol, push.samples, push.histograms, this.#now());
     if (outcome.kind === "retry") return this.#failed(`${response.status} ${response.body}`.trim(), outcome.afterMs);
-    if (outcome.kind === "fallback" && this.#protocol === null && push.bodies["1.0"] !== undefined) {
-      this.#settle("1.0", true);
+    if (outcome.kind === "histogramsOff") {
+      this.#areHistogramsOff = true;
+      this.#options.onEvent({ kind: "histogramsOff", histograms: push.histograms });
       return 0;
     }
+    if (this.#protocol === null && protocol === "2.0" && push.bodies["1.0"] !== undefined) {
+      if (outcome.kind === "fallback") {
+        this.#settle("1.0", true);
+        return 0;
+      }
+      // Some receivers of 1.0 fail to decode 2.0 and respond with 400. The version stays open until one is accepted.
+      if (outcome.kind === "rejected" && !hasWrittenHeaders(response)) {
+        this.#candidate = "1.0";
+        return 0;
+      }
+    }
     this.#recovered();
-    // The push may have been evicted from the queue while its request was in flight.
-    if (this.#queue.head === push) this.#queue.shift();
+    this.#queue.shift();
     this.#recordOutcome(push, outcome, protocol, response);
-    return this.#random() * (this.#options.drainPauseMs ?? DRAIN_PAUSE_MS);
+    // Pausing while the agent leaves would cost the newest pushes, which hold the final counts.
+    return this.#isDraining ? 0 : this.#random() * (this.#options.drainPauseMs ?? DRAIN_PAUSE_MS);
+  }
+
+  /** Sends a body and returns the response, or the reason why there was none. */
+  async #post(body: Uint8Array, protocol: Protocol): Promise<ReceiverResponse | Error> {
+    this.#isInFlight = true;
+    try {
+      const response = await this.#options.post(body, protocol, this.#abort.signal);
+      this.#count(String(response.status));
+      return response;
+    } catch (error) {
+      this.#count("none");
+      return error instanceof Error ? error : new Error(String(error));
+    } finally {
+      this.#isInFlight = false;
+    }
   }
 
   #recordOutcome(push: Push, outcome: PushOutcome, protocol: Protocol, response: ReceiverResponse): void {
     const points = push.samples + push.histograms;
-    if (outcome.kind === "histogramsOff") {
-      this.#points.rejected += points;
-      this.#options.onEvent({ kind: "histogramsOff", samples: points });
-      return;
-    }
     if (outcome.kind !== "accepted") {
       const rejected = outcome.kind === "rejected" ? outcome.rejected : points;
       this.#points.rejected += rejected;
@@ -194,9 +255,15 @@ export class RemoteWriteSender {
     // reported.
     if (outcome.missingHistograms > 0)
       this.#warn({ kind: "histogramsMissing", histograms: outcome.missingHistograms }, 0);
-    this.#points.sent += points;
+    const rejected = outcome.missing - outcome.missingHistograms;
+    if (rejected > 0) {
+      const body = `the receiver confirmed only ${push.samples - rejected} of ${push.samples} samples`;
+      this.#warn({ kind: "rejected", status: response.status, body, samples: rejected, since: 0 }, rejected);
+    }
+    this.#points.rejected += rejected;
+    this.#points.sent += points - rejected;
     this.#highestSentMs = Math.max(this.#highestSentMs, push.atMs);
-    if (this.#protocol === null) this.#settle(protocol, false);
+    if (this.#protocol === null) this.#settle(protocol, protocol === "1.0");
   }
 
   #settle(protocol: Protocol, isFallback: boolean): void {

@@ -59,7 +59,7 @@ const ZERO_HISTOGRAM = nativeHistogram(EMPTY_SKETCH);
 
 export class SeriesTable {
   readonly #common: readonly (readonly [string, string])[];
-  readonly #mode: HistogramMode;
+  #mode: HistogramMode;
   readonly #known = new Map<string, Known>();
   #lastMs: number;
 
@@ -75,6 +75,15 @@ export class SeriesTable {
 
   get size(): number {
     return this.#known.size;
+  }
+
+  /**
+   * Switches to classic histograms while all other series continue. The native ones end without stale markers, which
+   * the receiver would refuse too.
+   */
+  useClassic(): void {
+    this.#mode = "classic";
+    for (const [key, { series }] of this.#known) if (series.isHistogram) this.#known.delete(key);
   }
 
   /**

@@ -7,3 +7,7 @@ export function compress(bytes: Uint8Array): Uint8Array {
   // pool.
   return snappy.compress(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
 }
+
+export function uncompress(bytes: Uint8Array): Uint8Array {
+  return snappy.uncompress(bytes);
+}

@@ -63,6 +63,12 @@ function read(body: Buffer): Pick<Exported, "resource" | "metrics"> {
   return { resource: named(resource.attributes), metrics };
 }
 
+/** Encodes an ExportMetricsServiceResponse that has a partial success. */
+export function partialSuccess(rejectedPoints: number, message: string): Uint8Array {
+  const writer = protobuf.Writer.create().uint32(10).fork();
+  return writer.uint32(8).int64(rejectedPoints).uint32(18).string(message).ldelim().finish();
+}
+
 export class Collector {
   readonly url: string;
   readonly exported: Exported[] = [];

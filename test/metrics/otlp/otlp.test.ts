@@ -11,7 +11,7 @@ import { OtlpExport, type OtlpEvent } from "../../../node/metrics/otlp/otlp.ts";
 import type { SketchData } from "../../../node/metrics/results.ts";
 import { quantile, sketchCount } from "../../../node/metrics/sketch.ts";
 import { durations, gauge, requests, share, sketchOf, START } from "../readings.ts";
-import { Collector, quantileOf, type OtlpPoint } from "./collector.ts";
+import { Collector, partialSuccess, quantileOf, type OtlpPoint } from "./collector.ts";
 
 const LATENCIES = sketchOf(Array.from({ length: 3000 }, (_, i) => 3 + 200 * ((i * 0.6180339887498949) % 1) ** 3));
 
@@ -113,6 +113,23 @@ describe("a histogram", () => {
   }
 });
 
+it("a partial success is reported once, and an empty one is a full success", async () => {
+  const one = start(() => [requests(1)]);
+  for (const [rejected, reason] of [
+    [0, ""],
+    [0, "deprecated"],
+    [3, "too old"],
+    [4, "too old"],
+  ] as const) {
+    collector.respond = (response) => response.end(partialSuccess(rejected, reason));
+    assert.equal(await one.leave(), true);
+  }
+  assert.deepEqual(events, [
+    { kind: "partial", rejectedPoints: 0, reason: "deprecated" },
+    { kind: "partial", rejectedPoints: 3, reason: "too old" },
+  ]);
+});
+
 describe("a failing export", () => {
   for (const [what, reply] of [
     ["refuses", (response: ServerResponse) => response.writeHead(400).end("no")],
@@ -130,8 +147,7 @@ describe("a failing export", () => {
     it(`is counted and reported once, without throwing, if the collector ${what}`, async () => {
       collector.respond = reply;
       const one = start(() => [requests(1), ...one.readings()]);
-      await one.leave();
-      await one.leave();
+      assert.deepEqual([await one.leave(), await one.leave()], [false, false]);
       assert.deepEqual(
         one.readings().map(({ labels, value }) => [...labels, value]),
         [
@@ -202,5 +218,9 @@ it("an agent without an OTLP export does not load the OpenTelemetry packages", (
       })
       .map((file) => `${folder}/${file}`),
   );
-  assert.deepEqual(importers.sort(), ["metrics/otlp/otlp-data.ts", "metrics/otlp/otlp.ts"]);
+  assert.deepEqual(importers.sort(), [
+    "metrics/otlp/otlp-data.ts",
+    "metrics/otlp/otlp.ts",
+    "metrics/otlp/partial-success.ts",
+  ]);
 });

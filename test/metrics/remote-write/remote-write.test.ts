@@ -49,7 +49,7 @@ it("a receiver with native histograms disabled gets classic histograms along wit
   receiver.respond = (request) => {
     const isRefused = request.written.series.some(({ histograms }) => histograms.length > 0);
     if (isRefused) return { status: 500, body: "native histograms are disabled\n" };
-    taken.resolve(request);
+    if (request.written.series.length > 2) taken.resolve(request);
     return ok(request);
   };
   const events: SenderEvent[] = [];
@@ -64,15 +64,31 @@ it("a receiver with native histograms disabled gets classic histograms along wit
   });
   const { series } = (await taken.promise).written;
   await push.leave();
-  // The gauge has one sample. The counter and the 14 series of the histogram each start with an extra zero.
+  // The gauge and the counter continue, and the 14 series of the histogram each start with an extra zero.
   assert.deepEqual(
     series.map(({ samples }) => samples.length),
-    [1, ...new Array<number>(15).fill(2)],
+    [1, 1, ...new Array<number>(14).fill(2)],
   );
   assert.deepEqual(
     events.map(({ kind }) => kind),
     ["histogramsOff", "protocol"],
   );
+});
+
+it("an agent that leaves reports the dropped samples whose warning was held back", async () => {
+  await using receiver = await Receiver.start();
+  receiver.respond = () => ({ status: 400 });
+  const events: SenderEvent[] = [];
+  await new RemoteWrite({
+    ...settingsFor(receiver),
+    protocol: "1.0",
+    intervalMs: 3_600_000,
+    collect: () => [gauge(1)],
+    now: () => Date.now(),
+    onEvent: (one) => events.push(one),
+    onError: assert.fail,
+  }).leave();
+  assert.deepEqual(events.slice(1), [{ kind: "unreported", samples: 1 }]);
 });
 
 describe("an agent that leaves", () => {

@@ -306,15 +306,63 @@ describe("the protocol version", () => {
     assert.deepEqual(versions(), ["2.0", "2.0", "2.0"]);
   });
 
-  it("auto sends the next push as 1.0 if the receiver rejects 2.0 with another error", async () => {
+  it("auto sends the same push again as 1.0 if the receiver rejects 2.0 with another error", async () => {
     receiver.respond = (request) =>
       request.written.version === "2.0" ? { status: 400, body: "cannot decode" } : ok(request);
     push();
     push();
-    push();
     await drained();
     assert.deepEqual(versions(), ["2.0", "1.0", "1.0"]);
+    assert.deepEqual(receiver.received.map(counterOf), [1, 1, 2]);
+    assert.deepEqual(events, [{ kind: "protocol", protocol: "1.0", isFallback: true }]);
   });
+
+  it("auto drops a push that is rejected in both versions, and tries 2.0 again with the next", async () => {
+    first(2, { status: 401 });
+    push();
+    push();
+    await drained();
+    assert.deepEqual(versions(), ["2.0", "1.0", "2.0"]);
+    assert.deepEqual([sender.counts().rejected, sender.counts().sent], [5, 3]);
+  });
+
+  it("auto does not repeat a push that a receiver of 2.0 has written in part", async () => {
+    first(1, { status: 400, headers: { "x-prometheus-remote-write-samples-written": "2" } });
+    push();
+    await drained();
+    assert.deepEqual([versions(), sender.counts().sent], [["2.0"], 2]);
+  });
+
+  it("samples that a successful response does not confirm are reported and count as rejected", async () => {
+    receiver.respond = ({ written }) => ({
+      status: 204,
+      headers: { ...writtenHeaders(written), "x-prometheus-remote-write-samples-written": "1" },
+    });
+    push();
+    await drained();
+    assert.deepEqual([kinds(), sender.counts().rejected, sender.counts().sent], [["rejected", "protocol"], 2, 3]);
+  });
+
+  for (const protocol of ["1.0", "2.0"] as const) {
+    it(`a receiver of ${protocol} that refuses native histograms gets all other points of every push`, async () => {
+      setUp({ protocol });
+      first(1, { status: 500, body: "native histograms are disabled" });
+      for (let i = 0; i < 3; i++) push();
+      await drained();
+      const [refused, ...taken] = receiver.received;
+      const numeric = refused!.written.series.filter(({ histograms }) => histograms.length === 0);
+      assert.deepEqual(taken[0]!.written.series, numeric);
+      assert.deepEqual(
+        taken.map((one) => [counterOf(one), one.written.series.length]),
+        [
+          [1, 2],
+          [2, 2],
+          [3, 2],
+        ],
+      );
+      assert.deepEqual([kinds(), sender.counts().sent, sender.counts().rejected], [["histogramsOff"], 7, 4]);
+    });
+  }
 
   it("a configured 2.0 does not fall back, and the samples count as rejected", async () => {
     setUp({ protocol: "2.0" });
@@ -338,7 +386,34 @@ describe("the protocol version", () => {
   });
 });
 
+describe("a push in flight", () => {
+  it("is not evicted from a full queue, so it counts as sent and not also as expired", async () => {
+    setUp({ protocol: "1.0", queue: { maxAgeMs: 60_000, maxBytes: 1 } });
+    for (let i = 0; i < 3; i++) push();
+    await drained();
+    assert.deepEqual(receiver.received.map(counterOf), [1, 3]);
+    assert.deepEqual([sender.counts().sent, sender.counts().expired], [8, 3]);
+  });
+
+  it("that has been given up does not count again when its response arrives", async () => {
+    const response = Promise.withResolvers<Awaited<ReturnType<SenderOptions["post"]>>>();
+    setUp({ protocol: "1.0", post: () => response.promise });
+    push();
+    await sender.drain(0);
+    response.resolve({ status: 204, body: "", header: () => null });
+    await new Promise(setImmediate);
+    assert.deepEqual([sender.counts().sent, sender.counts().expired], [0, 5]);
+  });
+});
+
 describe("draining", () => {
+  it("sends a backlog without pauses, so that the final counts arrive", async () => {
+    setUp({ drainPauseMs: 60_000, random: () => 1 });
+    for (let i = 0; i < 4; i++) push();
+    await drained();
+    assert.deepEqual(receiver.received.map(counterOf), [1, 2, 3, 4]);
+  });
+
   it("waits for the receiver only until the deadline, and counts the remaining points as expired", async () => {
     receiver.respond = () => "silence";
     push();
