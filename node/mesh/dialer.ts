@@ -6,6 +6,7 @@ import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
 import type { MemberRecord } from "../core/records.ts";
 import { discover, type HostPort, hostPortText } from "./discovery.ts";
 import { CONNECT_TIMEOUT_MS, type Host } from "./host.ts";
+import { JoinWarnings } from "./join-warnings.ts";
 import type { Links } from "./links.ts";
 import type { Logger } from "./logger.ts";
 import type { Reachable } from "./network.ts";
@@ -32,8 +33,6 @@ const RECHECK_MS = 60_000;
 const RECHECK_ALONE_MS = 5000;
 /** The maximum number of seed addresses for which the outcome of the last dial is remembered. */
 const MAX_FOUND = 10_000;
-/** How often a warning is logged while no seed address responds. */
-const WARN_EVERY_MS = 10_000;
 /** The timeout for dialling one address of a member. */
 const DIAL_TIMEOUT_MS = 3000;
 /**
@@ -46,6 +45,8 @@ export interface DialerOptions {
   readonly join: readonly HostPort[];
   readonly joinNames: readonly HostPort[];
   readonly log: Logger;
+  /** True if this agent has a swarm key. */
+  readonly hasKey: boolean;
   /** Returns true if the peer is in the agreed view. */
   isMember(peer: string): boolean;
   /** Returns true if the peer advertises this address. */
@@ -64,19 +65,18 @@ export class Dialer {
   readonly #own = new Set<string>();
   /** Maps each seed address to the peer that last responded there. */
   readonly #found = new Map<string, string>();
-  /** The `host:port` addresses that accept a connection but fail the handshake. */
-  readonly #handshakeFailed = new Set<string>();
+  readonly #warnings: JoinWarnings;
   #discovering = false;
   #timer: NodeJS.Timeout | null = null;
   #stopped = false;
   #nextDiscoveryMs = 0;
   #nextRecheckMs = 0;
-  #nextWarningMs = performance.now() + WARN_EVERY_MS / 4;
 
   constructor(host: Host, links: Links, options: DialerOptions) {
     this.#host = host;
     this.#links = links;
     this.#options = options;
+    this.#warnings = new JoinWarnings(options.log, options.hasKey, performance.now());
   }
 
   start(): void {
@@ -120,6 +120,8 @@ export class Dialer {
 
   #round(): void {
     for (const member of this.#wanted.values()) if (!this.#links.has(member.id)) void this.dial(member);
+    // This does not wait for discovery, because a handshake with the wrong key can hang until its timeout.
+    this.#warnings.warnOfHandshakes(this.#links.count() === 0, performance.now());
     if (!this.#discovering) void this.#discoverOnce();
     this.#timer = setTimeout(() => this.#round(), ROUND_MS * (0.5 + Math.random()));
   }
@@ -139,7 +141,7 @@ export class Dialer {
   }
 
   async #discover(): Promise<void> {
-    const { join, joinNames, log } = this.#options;
+    const { join, joinNames } = this.#options;
     const now = performance.now();
     const alone = this.#links.count() === 0;
     if (join.length + joinNames.length === 0 || (!alone && now < this.#nextDiscoveryMs)) return;
@@ -148,6 +150,7 @@ export class Dialer {
     const { addresses, failed } = await discover(join, joinNames);
     if (this.#stopped) return;
     const candidates = addresses.filter((address) => !this.#own.has(address) && !this.#isKnown(address));
+    this.#warnings.retain(candidates.map(hostPortOf));
     const chosen = new Set(sample(candidates, SEEDS_PER_ROUND));
     if (now >= this.#nextRecheckMs) {
       this.#nextRecheckMs = now + (alone ? RECHECK_ALONE_MS : RECHECK_MS) * (0.5 + Math.random());
@@ -158,18 +161,9 @@ export class Dialer {
         chosen.add(address);
     }
     await Promise.all(Array.from(chosen, (address) => this.#dialSeed(address)));
-    if (this.#links.count() > 0 || now < this.#nextWarningMs) return;
-    this.#nextWarningMs = now + WARN_EVERY_MS;
-    const seeds = [...join, ...joinNames].map(hostPortText);
-    const message = `no agent responds at ${seeds.join(", ")} yet; serving alone and still trying${this.#handshakeHint()}`;
-    log.warn({ join: seeds, unresolved: failed }, message);
-  }
-
-  #handshakeHint(): string {
-    if (this.#handshakeFailed.size === 0) return "";
-    const some = [...this.#handshakeFailed].slice(0, 3).join(", ");
-    const advice = "check that it has the same swarm key and that this is its --listen address";
-    return `; the handshake with the process at ${some} failed: ${advice}`;
+    if (this.#stopped || this.#links.count() > 0) return;
+    this.#warnings.warnOfHandshakes(true, performance.now());
+    this.#warnings.warnOfSilence([...join, ...joinNames].map(hostPortText), failed, performance.now());
   }
 
   async #dialSeed(address: string): Promise<void> {
@@ -179,11 +173,11 @@ export class Dialer {
       if (this.#found.size > MAX_FOUND) this.#found.clear();
       this.#found.set(address, remotePeer.toString());
       this.#own.delete(address);
-      this.#handshakeFailed.delete(hostPortOf(address));
+      this.#warnings.dialled(hostPortOf(address), false);
     } catch (cause) {
-      if (this.#handshakeFailed.size < MAX_FOUND && isHandshakeFailure(cause))
-        this.#handshakeFailed.add(hostPortOf(address));
-      else this.#handshakeFailed.delete(hostPortOf(address));
+      // An agent that has passed the handshake before has the right key, so its silence means that it is stalled.
+      const isStalled = this.#found.has(address) && isTimeout(cause);
+      if (!isStalled) this.#warnings.dialled(hostPortOf(address), isHandshakeFailure(cause));
       if (cause instanceof Error && /dial self|own peer/i.test(cause.message)) this.#own.add(address);
     }
   }
@@ -234,9 +228,21 @@ export function wasRefused(cause: unknown): boolean {
   return leaves.length > 0 && leaves.every((leaf) => leaf.name === "UnexpectedPeerError" || GONE.test(leaf.message));
 }
 
-/** Returns true if the remote side accepted the TCP connection but the encryption handshake failed. */
+/**
+ * Returns true if the remote side accepted the TCP connection but the handshake failed. With different keys each side
+ * reads noise, so it rejects the data, resets the connection, or waits for the rest of a message that never comes.
+ */
 function isHandshakeFailure(cause: unknown): boolean {
-  return leavesOf(cause).some((leaf) => leaf.name === "EncryptionFailedError");
+  const isBroken = ({ name, message }: Error) =>
+    name === "EncryptionFailedError" ||
+    name === "UnexpectedEOFError" ||
+    /^(read|write) E(CONNRESET|PIPE)/.test(message);
+  return isTimeout(cause) || leavesOf(cause).some(isBroken);
+}
+
+/** Returns true if a whole dial timed out. The TCP connect has a shorter timeout, whose error names the connection. */
+function isTimeout(cause: unknown): boolean {
+  return leavesOf(cause).some(({ name, message }) => name === "TimeoutError" && !/connection/i.test(message));
 }
 
 function hostPortOf(address: string): string {

@@ -133,6 +133,7 @@ export class Mesh implements Network {
       join,
       joinNames,
       log,
+      hasKey: this.#options.swarmKey !== null,
       isMember: (peer) => events.isMember(peer),
       isAt: (peer, address) => events.isAt(peer, address),
       refused: (peer) => events.refused(peer),

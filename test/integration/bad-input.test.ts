@@ -185,7 +185,7 @@ it("an agent with another swarm's key cannot join, and one with the right key ca
       return (JSON.parse(stdout) as { members: { name: string }[] }).members.map((member) => member.name).sort();
     };
     for (let tries = 0; (await names(friend)).length < 2; tries++) assert.ok(tries < 50, "the friend never got in");
-    await outsider.untilLogged(/no agent responds/);
+    await outsider.untilLogged(/cannot join .* swarm key/);
     assert.deepEqual(await names(first), ["first", "friend"]);
     assert.deepEqual(await names(outsider), ["outsider"]);
   } finally {

@@ -24,6 +24,7 @@ const DEFAULT_OPTIONS = {
   join: [],
   joinNames: [],
   log: pino({ level: "silent" }),
+  hasKey: true,
   isMember: () => false,
   isAt: () => true,
   refused: () => {},
@@ -220,7 +221,7 @@ for (const [host, shown] of [
     const warnings: string[] = [];
     const warn = (_: object, text: string) => warnings.push(text);
     const log = { ...DEFAULT_OPTIONS.log, debug: () => {}, warn } as unknown as typeof DEFAULT_OPTIONS.log;
-    const failed = (name: string) => Object.assign(new Error("read ECONNRESET"), { name });
+    const failed = (name: string) => Object.assign(new Error("the dial failed"), { name });
     const network = {
       dial: async (address: { toString(): string }) => {
         throw failed(address.toString().includes("/7401") ? "EncryptionFailedError" : "Error");
@@ -235,8 +236,6 @@ for (const [host, shown] of [
     dialer.start();
     await until(() => warnings.length > 0);
     dialer.stop();
-    const [warning, hint = ""] = warnings[0]!.split(" yet; serving alone and still trying; ");
-    assert.equal(warning, `no agent responds at ${shown}:7401, ${shown}:7402`);
-    assert.ok(hint.startsWith(`the handshake with the process at ${shown}:7401 failed: `), hint);
+    assert.ok(warnings[0]!.startsWith(`cannot join ${shown}:7401: `), warnings[0]);
   });
 }
