@@ -2,6 +2,16 @@
 
 import { parseArgs } from "node:util";
 
+export interface RedisOptions {
+  readonly host: string;
+  readonly port: number;
+  /** If null, the target does not authenticate. */
+  readonly password: string | null;
+  readonly usesTls: boolean;
+  /** The key under which the hits are counted. */
+  readonly key: string;
+}
+
 export interface TargetOptions {
   readonly host: string;
   /** The HTTP port; 0 picks a free one. */
@@ -16,7 +26,7 @@ export interface TargetOptions {
   /** The port of the gRPC server; 0 picks a free one, and null disables gRPC. */
   readonly grpcPort: number | null;
   /** The Redis server in which several targets share one hit counter. If null, hits are counted in memory. */
-  readonly redis: { readonly host: string; readonly port: number } | null;
+  readonly redis: RedisOptions | null;
 }
 
 export const DEFAULT_OPTIONS: TargetOptions = {
@@ -49,9 +59,21 @@ export function parseAddress(text: string): { host: string; port: number } | nul
   return { host: match[1] ?? match[2]!, port };
 }
 
-/** Returns the Redis server named by REDIS_HOST and REDIS_PORT (default 6379), or null if REDIS_HOST is unset. */
-export function redisFromEnv(env: Readonly<Record<string, string | undefined>>): TargetOptions["redis"] {
-  return env["REDIS_HOST"] ? { host: env["REDIS_HOST"], port: Number(env["REDIS_PORT"] ?? 6379) } : null;
+/**
+ * Returns the Redis settings from the environment, or null if REDIS_HOST is unset. An empty variable counts as unset.
+ * Throws an Error that names the invalid variable.
+ */
+export function redisFromEnv(env: Readonly<Record<string, string | undefined>>): RedisOptions | null {
+  const host = env["REDIS_HOST"];
+  if (!host) return null;
+  const port = Number(env["REDIS_PORT"] || 6379);
+  if (!(Number.isInteger(port) && port > 0 && port <= 65_535)) throw new Error("REDIS_PORT: expected a port number");
+  const ssl = (env["REDIS_SSL"] ?? "").trim();
+  const usesTls = /^(true|1|yes|on)$/i.test(ssl);
+  // Reading a misspelt value as false would send the password unencrypted.
+  if (!usesTls && !/^(false|0|no|off|)$/i.test(ssl)) throw new Error("REDIS_SSL: expected true or false");
+  const key = env["REDIS_KEY"] || "loadswarm:total_hits";
+  return { host, port, password: env["REDIS_PASSWORD"] || null, usesTls, key };
 }
 
 /** Parses the command line. Throws an Error that names the invalid value. */

@@ -8,7 +8,7 @@ import { HitCounter } from "./hits.ts";
 import { moviesResponse, type JsonResponse } from "./movies.ts";
 import { parseDelayMs, type TargetOptions } from "./options.ts";
 import { predict } from "./predict.ts";
-import { RedisCounter } from "./redis.ts";
+import { RedisAuthError, RedisCounter } from "./redis.ts";
 import { Sinks } from "./sinks.ts";
 
 const MAX_BODY_BYTES = 64 * 1024;
@@ -22,10 +22,12 @@ export interface RunningTarget {
   readonly url: string;
   readonly sinkPort: number | null;
   readonly grpcPort: number | null;
+  /** Says why Redis could not be used at the start. It is null if Redis replied or is not configured. */
+  readonly warning: string | null;
   close(): Promise<void>;
 }
 
-/** Starts the target; rejects with the socket's error when an address cannot be bound. */
+/** Starts the target. Rejects with the socket's error if an address cannot be bound, and with a RedisAuthError. */
 export async function startTarget(options: TargetOptions): Promise<RunningTarget> {
   const target = new Target(options);
   const server = createServer((request, response) => void target.handle(request, response));
@@ -40,11 +42,13 @@ export async function startTarget(options: TargetOptions): Promise<RunningTarget
   try {
     const sinkPort = options.sinkPort === null ? null : await target.sinks.listen(options.host, options.sinkPort);
     const grpcPort = options.grpcPort === null ? null : await target.listenGrpc(options.grpcPort);
+    const warning = await target.checkRedis();
     const { port } = server.address() as AddressInfo;
     return {
       url: `http://${options.host.includes(":") ? `[${options.host}]` : options.host}:${port}`,
       sinkPort,
       grpcPort,
+      warning,
       close,
     };
   } catch (error) {
@@ -62,7 +66,7 @@ class Target {
 
   constructor(options: TargetOptions) {
     this.#options = options;
-    this.#redis = options.redis === null ? null : new RedisCounter(options.redis.host, options.redis.port);
+    this.#redis = options.redis === null ? null : new RedisCounter(options.redis);
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -70,6 +74,18 @@ class Target {
       send(response, await this.#respond(request));
     } catch (error) {
       send(response, { status: 503, body: { error: error instanceof Error ? error.message : String(error) } });
+    }
+  }
+
+  /** Returns a warning if Redis does not reply. That is no reason to exit, because Redis may start after the target. */
+  async checkRedis(): Promise<string | null> {
+    try {
+      await this.#redis?.total();
+      return null;
+    } catch (error) {
+      if (error instanceof RedisAuthError) throw error;
+      const reason = error instanceof Error ? error.message.trim() : String(error);
+      return `hits get status 503 until Redis can be used (${reason}); check REDIS_HOST, REDIS_PORT and REDIS_SSL`;
     }
   }
 

@@ -15,6 +15,7 @@ import {
   parseAddress,
   parseDelayMs,
   parseOptions,
+  redisFromEnv,
   type TargetOptions,
 } from "../../examples/target/options.ts";
 import { startTarget } from "../../examples/target/target.ts";
@@ -170,7 +171,7 @@ async function fakeRedis(t: TestContext) {
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   t.after(() => server.close());
-  return { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
+  return redisFromEnv({ REDIS_HOST: "127.0.0.1", REDIS_PORT: String((server.address() as AddressInfo).port) });
 }
 
 test("two targets share one Redis counter", async (t) => {
@@ -185,7 +186,7 @@ test("two targets share one Redis counter", async (t) => {
 });
 
 test("an unreachable Redis server causes a 503 response, not a crash", async (t) => {
-  const { call } = await target(t, { redis: { host: "127.0.0.1", port: 1 } });
+  const { call } = await target(t, { redis: redisFromEnv({ REDIS_HOST: "127.0.0.1", REDIS_PORT: "1" }) });
   const { status, body } = await call("POST", "/hit");
   assert.equal(status, 503);
   assert.match(body.error, /ECONNREFUSED/);
@@ -205,7 +206,13 @@ test("option values are parsed, and invalid ones are rejected with an explanatio
   assert.deepEqual(parseAddress("[::1]:80"), { host: "::1", port: 80 });
   assert.deepEqual([parseAddress("80"), parseAddress("h:99999"), parseAddress("a:b:1")], [null, null, null]);
   assert.equal(parseOptions(["--sink-port", "18000", "--latency", "5ms"], {}).sinkPort, 18000);
-  assert.deepEqual(parseOptions([], { REDIS_HOST: "r" }).redis, { host: "r", port: 6379 });
+  assert.deepEqual(parseOptions([], { REDIS_HOST: "r" }).redis, {
+    host: "r",
+    port: 6379,
+    password: null,
+    usesTls: false,
+    key: "loadswarm:total_hits",
+  });
   for (const [argv, message] of [
     [["--listen", "8080"], /HOST:PORT/],
     [["--latency", "soon"], /duration/],
