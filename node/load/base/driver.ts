@@ -21,7 +21,9 @@ export interface HttpOptions {
    * does the same with a TCP reset, which leaves no port in TIME_WAIT. Over TLS, "rst" acts like "close".
    */
   readonly close?: "keep" | "close" | "rst";
-  /** At most `max` redirects are followed, and only to `origins`. The last response is the one that is recorded. */
+  /** A connection that has been idle for this long is not used again. */
+  readonly idleTimeoutMs?: number;
+  /** At most `max` redirects are followed, and only to `origins`. A redirect that is not followed fails the request. */
   readonly redirects?: { readonly max: number; readonly origins: ReadonlySet<string> };
 }
 

@@ -13,8 +13,7 @@ type Addresses = readonly { readonly address: string; readonly family: number }[
 /** Resolves a host name to all of its addresses, like `dns.lookup` with the `all` option. */
 export type Resolve = (hostname: string, done: (error: Error | null, addresses: Addresses) => void) => void;
 
-/** `waiterIndex` is the position of this callback among those that share one DNS lookup. */
-type LookupCallback = (error: Error | null, addresses: Addresses, waiterIndex: number) => void;
+type LookupCallback = (error: Error | null, addresses: Addresses) => void;
 
 /**
  * These addresses are refused under every policy: link-local networks, where clouds serve credentials, and the metadata
@@ -140,10 +139,10 @@ export class TargetGuard {
    * entirely if any of its addresses is, because a mix of allowed and refused addresses is a mistake or an attack.
    */
   readonly lookup: LookupFunction = (hostname, options, callback) => {
-    this.#sharedLookup(hostname, (error, addresses, waiterIndex) => {
+    this.#sharedLookup(hostname, (error, addresses) => {
       const refusal = error ?? this.#refusalOfAny(hostname, addresses);
       const family = options.family === "IPv4" ? 4 : options.family === "IPv6" ? 6 : (options.family ?? 0);
-      const usable = rotated(addresses?.filter((each) => family === 0 || each.family === family) ?? [], waiterIndex);
+      const usable = addresses?.filter((each) => family === 0 || each.family === family) ?? [];
       if (refusal !== null) callback(refusal as NodeJS.ErrnoException, options.all ? [] : "");
       else if (usable.length === 0) {
         callback(new RequestError("dns", `${hostname} has no address`), options.all ? [] : "");
@@ -160,7 +159,7 @@ export class TargetGuard {
     this.#waiting.set(hostname, all);
     this.#resolve(hostname, (error, addresses) => {
       this.#waiting.delete(hostname);
-      all.forEach((each, waiterIndex) => each(error, addresses, waiterIndex));
+      for (const each of all) each(error, addresses);
     });
   }
 
@@ -179,17 +178,6 @@ export class TargetGuard {
     if (isIn(this.#allowed, address) || this.#hosts.has(hostKey(host))) return null;
     return new RequestError("blocked", `${host} is ${address}, which this agent does not allow`);
   }
-}
-
-/**
- * Rotates the addresses so that connections that share a lookup start with different ones. Only addresses of the family
- * that the system prefers are rotated.
- */
-function rotated(addresses: Addresses, waiterIndex: number): Addresses {
-  const preferred = addresses.filter(({ family }) => family === addresses[0]!.family);
-  const others = addresses.filter(({ family }) => family !== addresses[0]!.family);
-  const first = waiterIndex % preferred.length;
-  return [...preferred.slice(first), ...preferred.slice(0, first), ...others];
 }
 
 /** Host names are compared case-insensitively and without the trailing dot of a fully qualified name. */

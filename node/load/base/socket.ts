@@ -3,6 +3,7 @@
 
 import { connect as connectPlain, isIP, type OnReadOpts, type Socket, type TcpNetConnectOpts } from "node:net";
 import { type ConnectionOptions, connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
+import { AddressBook, type Renewable } from "./address-book.ts";
 import type { TargetGuard } from "./guard.ts";
 
 const HTTP_1_1 = ["http/1.1"];
@@ -16,6 +17,9 @@ export interface Endpoint {
   /** The host is an IP address, or a name that the guard resolves for each connection. */
   readonly host: string;
   readonly port: number;
+  /** The name that is sent by SNI and that the certificate must have. If it is empty, the certificate must have `host`. */
+  readonly serverName: string;
+  readonly addresses: AddressBook;
   /** The latest TLS session, which the next connection resumes to shorten its handshake (RFC 8446, 2.2). */
   session: Buffer | null;
   /**
@@ -25,7 +29,13 @@ export interface Endpoint {
   context: SecureContext | null;
 }
 
-export function endpointOf(url: URL): Endpoint {
+/** `connections` lists the open connections to the endpoint, which are renewed when its addresses change. */
+export function endpointOf(
+  url: URL,
+  guard: TargetGuard,
+  connections: () => Iterable<Renewable>,
+  serverName: string | null = null,
+): Endpoint {
   const isTls = OVER_TLS.includes(url.protocol);
   const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
   return {
@@ -33,6 +43,8 @@ export function endpointOf(url: URL): Endpoint {
     isDatagram: url.protocol === "udp:",
     host,
     port: url.port === "" ? (isTls ? 443 : 80) : Number(url.port),
+    serverName: (serverName ?? (isIP(host) === 0 ? host : "")).replace(/\.$/, ""),
+    addresses: new AddressBook(host, guard, connections),
     session: null,
     context: null,
   };
@@ -44,7 +56,6 @@ export function endpointOf(url: URL): Endpoint {
  */
 export function openSocket(
   endpoint: Endpoint,
-  guard: TargetGuard,
   onread: OnReadOpts | null,
   protocols: readonly string[] = HTTP_1_1,
 ): Socket {
@@ -52,7 +63,7 @@ export function openSocket(
   const options: TcpNetConnectOpts = {
     host,
     port,
-    lookup: guard.lookup,
+    lookup: endpoint.addresses.lookup,
     noDelay: true,
     ...(onread === null ? {} : { onread }),
   };
@@ -62,7 +73,7 @@ export function openSocket(
     secureContext: (endpoint.context ??= createSecureContext()),
     // Only these protocols are offered, because any other would differ from what the plan specifies.
     ...(protocols.length === 0 ? {} : { ALPNProtocols: protocols as string[] }),
-    servername: isIP(host) === 0 ? host.replace(/\.$/, "") : "",
+    servername: endpoint.serverName,
     rejectUnauthorized: true,
     ...(session === null ? {} : { session }),
   };

@@ -1,16 +1,28 @@
 // Turns a scenario's `http` settings into the options that the drivers take.
 
+import { valid } from "../../plan/syntax/read-result.ts";
+import { readDuration } from "../../plan/syntax/units.ts";
 import type { HttpSettings } from "../../plan/types.ts";
 import type { HttpOptions } from "../base/driver.ts";
 
 /** `origins` are the plan's targets, which are the only places that a redirect may lead to. */
 export function httpOptionsOf(settings: HttpSettings | undefined, origins: ReadonlySet<string>): HttpOptions | null {
   if (settings === undefined) return null;
-  const { cookies: _, redirects: max = 0, ...options } = settings;
+  const { cookies: _, redirects: max = 0, idleTimeout, ...rest } = settings;
+  const options = { ...rest, ...idleOptionOf(idleTimeout) };
   return max === 0 ? options : { ...options, redirects: { max, origins } };
 }
 
-/** gRPC calls always use HTTP/2 and the built-in client. Only `streams` and `close` come from the scenario. */
-export function callOptionsOf({ streams, close }: HttpSettings = {}): HttpOptions {
-  return { version: 2, ...(streams === undefined ? {} : { streams }), ...(close === undefined ? {} : { close }) };
+/** gRPC calls always use HTTP/2 and the built-in client. Only `streams`, `close` and `idleTimeout` come from the scenario. */
+export function callOptionsOf({ streams, close, idleTimeout }: HttpSettings = {}): HttpOptions {
+  return {
+    version: 2,
+    ...(streams === undefined ? {} : { streams }),
+    ...(close === undefined ? {} : { close }),
+    ...idleOptionOf(idleTimeout),
+  };
+}
+
+function idleOptionOf(idleTimeout: HttpSettings["idleTimeout"]): Pick<HttpOptions, "idleTimeoutMs"> {
+  return idleTimeout === undefined ? {} : { idleTimeoutMs: valid(readDuration(idleTimeout)) };
 }

@@ -1,7 +1,8 @@
 // Defines the schema of a scenario's HTTP settings.
 
-import { bad, good, shown } from "../syntax/read-result.ts";
+import { bad, good, type Read, shown } from "../syntax/read-result.ts";
 import { type Schema, leaf, optional, readInteger, readMatch, struct } from "../syntax/schema-kit.ts";
+import { DURATION_PATTERN, readPositiveDuration } from "../syntax/units.ts";
 
 /** A deeper pipeline would measure the target's queue instead of the target. */
 const MAX_PIPELINING = 100;
@@ -18,6 +19,12 @@ function oneOf(words: readonly string[], description: string): Schema {
 
 function integer(min: number, max: number, description: string): Schema {
   return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);
+}
+
+/** A bare number is refused, because servers state this timeout in seconds and other durations take milliseconds. */
+function readIdleTimeout(input: unknown): Read<unknown> {
+  if (typeof input === "number") return bad(`must have a unit, such as 4s or 500ms, but is ${shown(input)}`);
+  return readPositiveDuration(input);
 }
 
 const VERSIONS = [1.1, 2, "auto"];
@@ -78,11 +85,20 @@ const ENTRIES = {
         "that no port stays in TIME_WAIT. Default: `keep`.",
     ),
   ),
+  idleTimeout: optional(
+    leaf(
+      readIdleTimeout,
+      { type: "string", pattern: DURATION_PATTERN },
+      "A connection that has been idle for this long is not used again. Set it a little below the target's " +
+        "keep-alive timeout. Default: what the target announces or is seen to do, and at most 30 to 60 s.",
+    ),
+  ),
   redirects: optional(
     integer(
       0,
       MAX_REDIRECTS,
-      "The maximum number of redirects that a request follows, and only to targets of the plan. Default: `0`.",
+      "The maximum number of redirects that a request follows, and only to targets of the plan. A request that needs " +
+        "more fails. Default: `0`, which makes a redirect the response.",
     ),
   ),
   cookies: optional(

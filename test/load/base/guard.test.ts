@@ -127,7 +127,7 @@ test("a lookup for one address family or a single address returns only checked a
   assert.deepEqual(single, [null, "127.0.0.1", 4]);
 });
 
-test("concurrent connections share a lookup and spread over its addresses, and a later connection looks up again", () => {
+test("concurrent connections share a lookup, and a later connection looks up again", () => {
   const pending: Parameters<Resolve>[1][] = [];
   const guard = new TargetGuard({ allow: ["10.0.0.0/8", "::1"] }, (_, done) => void pending.push(done));
   const results: unknown[] = [];
@@ -141,7 +141,7 @@ test("concurrent connections share a lookup and spread over its addresses, and a
   for (const host of ["a.test", "a.test", "b.test", "a.test"]) lookUpAll(host);
   assert.equal(pending.length, 2);
   resolveNext("10.0.0.1", "10.0.0.2", "::1");
-  assert.deepEqual(results.splice(0), ["10.0.0.1 10.0.0.2 ::1", "10.0.0.2 10.0.0.1 ::1", "10.0.0.1 10.0.0.2 ::1"]);
+  assert.deepEqual(results.splice(0), ["10.0.0.1 10.0.0.2 ::1", "10.0.0.1 10.0.0.2 ::1", "10.0.0.1 10.0.0.2 ::1"]);
   lookUpAll("a.test");
   assert.equal(pending.length, 2);
   resolveNext("10.0.0.3");

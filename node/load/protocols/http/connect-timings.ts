@@ -23,6 +23,11 @@ export class ConnectTimings {
     });
   }
 
+  /** The duration of the TCP handshake, once the socket is connected. */
+  get handshakeMs(): number {
+    return this.#connectedMs - Math.max(this.#resolvedMs, this.#openedMs);
+  }
+
   /**
    * Returns the setup phases of a request that started at `startMs` on a connection that became usable at `readyMs`.
    * Waiting for the target's HTTP/2 SETTINGS counts as connecting.

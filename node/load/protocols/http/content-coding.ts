@@ -38,7 +38,9 @@ export function decompressed(body: Buffer, coding: string | null): Buffer {
   const applied = coding
     .toLowerCase()
     .split(",")
-    .map((one) => DECODERS.get(one.trim()));
+    .map((one) => one.trim())
+    .filter((one) => one !== "" && one !== "identity")
+    .map((one) => DECODERS.get(one));
   if (applied.length > MAX_CODINGS || applied.includes(undefined)) return body;
   try {
     return applied.reduceRight((encoded, decode) => decode!(encoded), body);

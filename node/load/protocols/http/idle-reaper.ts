@@ -1,6 +1,8 @@
 // Closes idle connections, a few at a time, with one timer for all connections of a client.
 
 import type { Bagged } from "../../base/bag.ts";
+import { monotonicMs } from "../../base/clock.ts";
+import type { IdleTracker } from "./idle-timeout.ts";
 import { MAX_CLOSES_PER_TICK, CLOSING_TICK_MS, IDLE_SCAN_MS } from "./limits.ts";
 
 /** The part of a connection that the idle reaper needs. */
@@ -9,6 +11,7 @@ export interface ReapableConnection extends Bagged {
   readonly load: number;
   /** The reaper sets this mark when a scan finds the connection idle, and assigning a request clears it. */
   wasIdle: boolean;
+  readonly idle: Pick<IdleTracker, "isWanted">;
   /** Closes the connection. This does nothing if the connection is already closed. */
   close(): void;
 }
@@ -68,11 +71,12 @@ export class IdleReaper {
   }
 
   #scan(): void {
+    const nowMs = monotonicMs();
     for (const pool of this.#pools()) {
       for (const connection of pool.connections()) {
         if (connection.load > 0) continue;
-        if (connection.wasIdle) this.#toClose.push(connection);
-        else connection.wasIdle = true;
+        if (!connection.wasIdle) connection.wasIdle = true;
+        else if (!connection.idle.isWanted(nowMs)) this.#toClose.push(connection);
       }
     }
   }

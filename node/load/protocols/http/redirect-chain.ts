@@ -4,7 +4,8 @@ import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
 import { LastExchange } from "./last-exchange.ts";
-import { redirected } from "./redirect.ts";
+import { isRedirect, redirected } from "./redirect.ts";
+import { siteUrlOf } from "./virtual-host.ts";
 
 /** Presents a chain of requests as one exchange, with the last response, the total duration and the total traffic. */
 export class RedirectChain extends LastExchange implements Call, Sink {
@@ -51,13 +52,11 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     this.#take(exchange);
     const next = exchange.error === null ? this.#next(exchange) : null;
     if (next === null) return this.#finish();
-    if (next === "blocked") {
-      this.#error = "blocked";
-      return this.#finish();
-    }
+    if (typeof next === "string") return this.#finish(next);
     const remainingMs = Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs());
-    // If the next request cannot be sent now, it is not sent later, and the redirect is the final response.
-    if (remainingMs <= 0 || !this.#sink.mayBegin()) return this.#finish();
+    if (remainingMs <= 0) return this.#finish("timeout");
+    // If the next request cannot be sent now, it is not sent later, so the page that was asked for never arrives.
+    if (!this.#sink.mayBegin()) return this.#finish("other");
     this.#followed++;
     this.#request = next;
     this.#send(remainingMs);
@@ -69,7 +68,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
 
   onDeferred(): void {
     if (this.#isOver) return;
-    if (this.last !== null) return this.#finish();
+    if (this.last !== null) return this.#finish("other");
     this.#isOver = true;
     this.#sink.onDeferred();
   }
@@ -84,7 +83,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
 
   #send(timeoutMs = this.#request.timeoutMs): void {
     const request = this.#request;
-    const cookie = request.cookies?.headerFor(new URL(request.origin + request.path)) ?? null;
+    const cookie = request.cookies?.headerFor(siteUrlOf(request)) ?? null;
     const headers = cookie === null ? request.headers : withCookie(request.headers, cookie);
     const before = this.last;
     this.#call = null;
@@ -100,19 +99,21 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     }
     this.last = exchange;
     this.#call = null;
-    const { cookies, origin, path } = this.#request;
+    const { cookies } = this.#request;
     if (cookies === undefined || exchange.status === 0) return;
     const values = exchange.values?.("set-cookie") ?? [];
-    if (values.length > 0) cookies.store(new URL(origin + path), values);
+    if (values.length > 0) cookies.store(siteUrlOf(this.#request), values);
   }
 
-  #next(exchange: Exchange): PreparedRequest | "blocked" | null {
+  #next(exchange: Exchange): PreparedRequest | ErrorKind | null {
     const redirects = this.#request.http?.redirects;
-    if (redirects === undefined || this.#followed >= redirects.max) return null;
+    if (redirects === undefined || !isRedirect(exchange)) return null;
+    if (this.#followed >= redirects.max) return "protocol";
     return redirected(this.#request, exchange, redirects.origins);
   }
 
-  #finish(): void {
+  #finish(error: ErrorKind | null = null): void {
+    this.#error = error;
     this.#isOver = true;
     this.#sink.onSettled(this);
   }

@@ -2,6 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import type { Exchange, PreparedRequest } from "../../base/driver.ts";
+import { siteUrlOf } from "./virtual-host.ts";
 
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
 
@@ -15,33 +16,53 @@ const BODY_HEADERS: ReadonlySet<string> = new Set([
 /** These headers are meant for one origin, so they are dropped when a redirect leads to another. */
 const ORIGIN_HEADERS: ReadonlySet<string> = new Set(["authorization", "cookie", "host", "proxy-authorization"]);
 
-/** Returns the next request, null if the response is not a redirect, or "blocked" if it leads outside `origins`. */
+export function isRedirect({ status }: Exchange): boolean {
+  return REDIRECTS.has(status);
+}
+
+/** Returns the request that follows a redirect, "protocol" if it has no location, or "blocked" if it leaves `origins`. */
 export function redirected(
   request: PreparedRequest,
   response: Exchange,
   origins: ReadonlySet<string>,
-): PreparedRequest | "blocked" | null {
-  const location = REDIRECTS.has(response.status) ? response.header("location") : null;
-  if (location === null) return null;
+): PreparedRequest | "blocked" | "protocol" {
+  const location = response.values?.("location")[0] ?? response.header("location");
+  if (location === null) return "protocol";
   const url = URL.parse(textOf(location), request.origin + request.path);
-  if (url === null || !origins.has(url.origin)) return "blocked";
+  if (url === null) return "blocked";
+  const origin = origins.has(url.origin) ? url.origin : dialledOriginOf(url, request);
+  if (origin === null || !origins.has(origin)) return "blocked";
   const { method, headers, body } = request;
   const becomesGet =
     response.status === 303 ? method !== "GET" && method !== "HEAD" : response.status < 303 && method === "POST";
   const dropped = (name: string): boolean =>
-    (becomesGet && BODY_HEADERS.has(name)) || (url.origin !== request.origin && ORIGIN_HEADERS.has(name));
+    (becomesGet && BODY_HEADERS.has(name)) || (origin !== request.origin && ORIGIN_HEADERS.has(name));
   const kept: string[] = [];
   for (let i = 0; i + 1 < headers.length; i += 2) {
     if (!dropped(headers[i]!.toLowerCase())) kept.push(headers[i]!, headers[i + 1]!);
   }
+  if (origin !== request.origin && origin !== url.origin) kept.push("host", url.host);
   return {
     ...request,
-    origin: url.origin,
+    origin,
     path: url.pathname + url.search,
     method: becomesGet ? "GET" : method,
     headers: kept,
     body: becomesGet ? null : body,
   };
+}
+
+/**
+ * A target redirects to the name in the `host` header, which stands for the address that was dialled. Returns the origin
+ * at that address for such a URL, and null for any other.
+ */
+function dialledOriginOf(url: URL, request: PreparedRequest): string | null {
+  const site = siteUrlOf(request);
+  if (url.origin === site.origin) return request.origin;
+  if (url.hostname !== site.hostname) return null;
+  const dialled = new URL(url);
+  dialled.hostname = new URL(request.origin).hostname;
+  return dialled.origin;
 }
 
 /**

@@ -5,16 +5,22 @@ import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import type { buildConnector, Client, Dispatcher } from "undici";
 import type { ErrorKind } from "../../../metrics/results.ts";
+import type { Renewable } from "../../base/address-book.ts";
 import { Bag } from "../../base/bag.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../base/driver.ts";
 import type { TargetGuard } from "../../base/guard.ts";
 import { classify, RequestError } from "../../base/outcome.ts";
+import { type Endpoint, endpointOf, openSocket } from "../../base/socket.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { MAX_RESPONSE_BYTES } from "../../limits.ts";
 import { KeptBody } from "./body.ts";
+import { ConnectTimings } from "./connect-timings.ts";
 import { type ReapableConnection, type Pool, IdleReaper } from "./idle-reaper.ts";
-import { IDLE_SCAN_MS } from "./limits.ts";
+import { IdleTimeout, IdleTracker, keepAliveSecondsOf } from "./idle-timeout.ts";
+import { Pools } from "./pools.ts";
+import { closesAfterResponse, StepCache } from "./step-cache.ts";
+import { withUserAgent } from "./user-agent.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -26,129 +32,186 @@ const undici = (): typeof import("undici") => require("undici") as typeof import
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 const NO_HEADERS: Headers = {};
 
-/** An undici client with its current socket, whose counters give the bytes sent and received. */
-interface Connection extends ReapableConnection {
-  load: number;
-  readonly client: Client;
-  readonly origin: Origin;
-  socket: Socket | null;
+/** undici's own idle timer is set to the longest delay, so that connections close by the rules of the built-in client. */
+const MAX_TIMER_MS = 2 ** 31 - 1;
+
+export class UndiciDriver implements Driver {
+  readonly #origins: Pools<Origin>;
+  readonly #idleReaper = new IdleReaper(() => this.#origins.all());
+  readonly #steps = new StepCache((request) => ({
+    method: request.method,
+    headers: request.headers,
+    closesAfter: closesAfterResponse(request),
+    sent: withUserAgent(request.headers),
+  }));
+
+  constructor(guard: TargetGuard) {
+    this.#origins = new Pools(
+      () => "",
+      (url, serverName) => new Origin(url, serverName, guard, this.#idleReaper),
+    );
+  }
+
+  send(request: PreparedRequest, sink: Sink): Call {
+    const origin = this.#origins.of(request);
+    if (origin.refusal !== null) return new Unsent(origin.refusal.kind, sink);
+    const startMs = monotonicMs();
+    const connection = origin.take(startMs, request.http?.idleTimeoutMs);
+    connection.load = 1;
+    connection.wasIdle = false;
+    return new UndiciCall(connection, request, this.#steps.of(request)!.sent, sink, startMs);
+  }
+
+  close(): void {
+    for (const origin of this.#origins.all()) for (const connection of origin.connections()) connection.close();
+    this.#origins.clear();
+    this.#idleReaper.stop();
+  }
 }
 
-/** An origin (scheme, host and port) with its idle connections. */
-interface Origin {
+/** The connections to one origin (scheme, host and port) under one TLS server name. */
+class Origin implements Pool {
   readonly url: string;
   /**
    * The guard's error if the host is a forbidden IP address. Addresses are checked here because they never reach the
    * guard's `lookup`, which checks names.
    */
   readonly refusal: RequestError | null;
-  readonly connect: buildConnector.connector;
+  readonly endpoint: Endpoint;
+  readonly idleTimeout = new IdleTimeout();
+  readonly open = new Bag<Connection>();
   /** The idle connections. Closed ones are removed lazily. */
-  idle: Connection[];
-}
+  free: Connection[] = [];
+  readonly #idleReaper: IdleReaper;
+  /** The last `keep-alive` header is kept with its timeout, because a target sends the same one every time. */
+  #keepAlive = "";
+  #keepAliveSeconds = -1;
 
-export class UndiciDriver implements Driver, Pool {
-  readonly #guard: TargetGuard;
-  readonly #origins = new Map<string, Origin>();
-  readonly #open = new Bag<Connection>();
-  readonly #idleReaper = new IdleReaper(() => [this]);
-
-  constructor(guard: TargetGuard) {
-    this.#guard = guard;
+  constructor(url: string, serverName: string | null, guard: TargetGuard, idleReaper: IdleReaper) {
+    const parsed = new URL(url);
+    this.url = url;
+    this.refusal = guard.refusalOfHost(parsed.hostname);
+    this.endpoint = endpointOf(parsed, guard, () => this.connections(), serverName);
+    this.#idleReaper = idleReaper;
   }
 
-  send(request: PreparedRequest, sink: Sink): Call {
-    const origin = this.#origins.get(request.origin) ?? this.#addOrigin(request.origin);
-    if (origin.refusal !== null) return new Unsent(origin.refusal.kind, sink);
-    const connection = this.#take(origin) ?? this.#connection(origin);
-    connection.load = 1;
-    connection.wasIdle = false;
-    return new UndiciCall(this, connection, request, sink);
-  }
-
-  close(): void {
-    for (const connection of this.#open.all()) this.discard(connection);
-    this.#origins.clear();
-    this.#idleReaper.stop();
-  }
-
-  /** Returns the connection to the pool for the next request. */
-  release(connection: Connection): void {
-    if (connection.bagIndex < 0) return;
-    connection.load = 0;
-    connection.origin.idle.push(connection);
-  }
-
-  /** Closes a connection that is surplus or in an unknown state. The next request opens a new one if needed. */
-  discard(connection: Connection): void {
-    if (this.#open.delete(connection)) destroy(connection.client);
-  }
-
-  connections(): readonly Connection[] {
-    return this.#open.all();
-  }
-
-  prune(): void {
-    for (const origin of this.#origins.values()) origin.idle = origin.idle.filter(({ bagIndex }) => bagIndex >= 0);
-  }
-
-  #take({ idle }: Origin): Connection | null {
-    for (let connection = idle.pop(); connection !== undefined; connection = idle.pop()) {
-      if (connection.bagIndex >= 0) return connection;
+  /** Returns the most recently used connection that is still fresh, or a new one. */
+  take(nowMs: number, idleTimeoutMs: number | undefined): Connection {
+    for (let connection = this.free.pop(); connection !== undefined; connection = this.free.pop()) {
+      if (connection.bagIndex < 0) continue;
+      if (connection.idle.isFresh(nowMs, idleTimeoutMs)) return connection;
+      if (!connection.idle.becomesWitness()) connection.close();
     }
-    return null;
-  }
-
-  #addOrigin(url: string): Origin {
-    const refusal = this.#guard.refusalOfHost(new URL(url).hostname);
-    const connect = undici().buildConnector({
-      // By default undici negotiates HTTP/2, which is slower here and is not what the plan specifies.
-      allowH2: false,
-      lookup: this.#guard.lookup,
-      // Connecting needs no timeout of its own, because the request's timeout covers it.
-      timeout: 0,
-      rejectUnauthorized: true,
-    } as buildConnector.BuildOptions);
-    const origin: Origin = { url, refusal, connect, idle: [] };
-    this.#origins.set(url, origin);
-    return origin;
-  }
-
-  #connection(origin: Origin): Connection {
-    const client = new (undici().Client)(origin.url, {
-      pipelining: 1,
-      allowH2: false,
-      headersTimeout: 0,
-      bodyTimeout: 0,
-      // Idle connections stay open as long as those of the built-in client.
-      keepAliveTimeout: 2 * IDLE_SCAN_MS,
-      connect: (options, callback) => {
-        origin.connect(options, (...[error, socket]: [null, Socket] | [Error, null]) => {
-          connection.socket = socket;
-          if (error === null) callback(null, socket);
-          else callback(error, null);
-        });
-      },
-    });
-    const close = () => this.discard(connection);
-    const connection: Connection = { client, origin, socket: null, load: 0, wasIdle: false, bagIndex: -1, close };
-    this.#open.add(connection);
+    const connection = new Connection(this);
+    this.open.add(connection);
     this.#idleReaper.watch();
     return connection;
   }
+
+  keepAliveSecondsIn(headers: Headers): number {
+    const value = headers["keep-alive"];
+    if (typeof value !== "string") return -1;
+    if (value !== this.#keepAlive) this.#keepAliveSeconds = keepAliveSecondsOf((this.#keepAlive = value));
+    return this.#keepAliveSeconds;
+  }
+
+  connections(): readonly Connection[] {
+    return this.open.all();
+  }
+
+  prune(): void {
+    this.free = this.free.filter(({ bagIndex }) => bagIndex >= 0);
+  }
 }
 
-function destroy(client: Client): void {
-  client.destroy().catch(() => {
-    // This only fails if the client is already destroyed, which is the desired state.
-  });
+/** An undici client with its current socket, whose counters give the bytes sent and received. */
+class Connection implements ReapableConnection, Renewable {
+  load = 0;
+  wasIdle = false;
+  bagIndex = -1;
+  socket: Socket | null = null;
+  /** undici opens another socket when it has closed one, and each socket has an idle time of its own. */
+  idle: IdleTracker;
+  readonly client: Client;
+  readonly origin: Origin;
+  #isRetired = false;
+
+  constructor(origin: Origin) {
+    this.origin = origin;
+    this.idle = new IdleTracker(origin.idleTimeout);
+    this.client = new (undici().Client)(origin.url, {
+      pipelining: 1,
+      // By default undici negotiates HTTP/2, which is slower here and is not what the plan specifies.
+      allowH2: false,
+      // The request's own timeout covers all phases.
+      headersTimeout: 0,
+      bodyTimeout: 0,
+      keepAliveTimeout: MAX_TIMER_MS,
+      keepAliveMaxTimeout: MAX_TIMER_MS,
+      keepAliveTimeoutThreshold: 0,
+      connect: (_options, callback) => this.#connect(callback),
+    });
+  }
+
+  get address(): string | undefined {
+    return this.socket?.remoteAddress;
+  }
+
+  renew(): void {
+    this.#isRetired = true;
+    if (this.load === 0) this.close();
+  }
+
+  /** Returns the connection to the pool after a response with these headers. */
+  release(nowMs: number, headers: Headers): void {
+    if (this.bagIndex < 0) return;
+    if (this.#isRetired) return this.close();
+    this.load = 0;
+    this.idle.onIdle(nowMs, this.origin.keepAliveSecondsIn(headers));
+    this.origin.free.push(this);
+  }
+
+  /** Closes a connection that is surplus or in an unknown state. The next request opens a new one if needed. */
+  close(): void {
+    if (!this.origin.open.delete(this)) return;
+    this.idle.onClosed();
+    this.client.destroy().catch(() => {
+      // This only fails if the client is already destroyed, which is the desired state.
+    });
+    // undici does not know a socket that is still connecting.
+    this.socket?.destroy();
+  }
+
+  #connect(callback: buildConnector.Callback): void {
+    const { endpoint, idleTimeout } = this.origin;
+    const socket = (this.socket = openSocket(endpoint, null));
+    this.idle.onClosed();
+    const idle = (this.idle = new IdleTracker(idleTimeout));
+    let isOpen = false;
+    const timings = new ConnectTimings(socket, endpoint.isTls, () => {
+      isOpen = true;
+      idle.onConnected(timings.handshakeMs);
+      callback(null, socket);
+    });
+    const onLost = (kind: ErrorKind): void => {
+      if (this.load > 0 || this.socket !== socket) return;
+      idle.onLost(kind, monotonicMs());
+      this.close();
+    };
+    socket.once("end", () => onLost("reset"));
+    socket.once("close", () => {
+      // A request in flight still needs the tracker, because undici reports its loss after this listener.
+      if (this.load === 0) idle.onClosed();
+    });
+    socket.on("error", (error) => (isOpen ? onLost(classify(error)) : callback(error, null)));
+  }
 }
 
 /** An in-flight request, which also acts as undici's dispatch handler. */
 class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   status = 0;
   error: ErrorKind | null = null;
-  readonly startMs = monotonicMs();
+  readonly startMs: number;
   writtenMs = 0;
   firstByteMs = 0;
   endMs = 0;
@@ -162,19 +225,26 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   #settled = false;
   /** True once `dispatch` has returned, so a request that starts later has had to wait for its connection. */
   #deferred = false;
-  readonly #driver: UndiciDriver;
+  readonly #idleTimeoutMs: number | undefined;
   readonly #connection: Connection;
   readonly #sink: Sink;
   readonly #timer: NodeJS.Timeout;
 
-  constructor(driver: UndiciDriver, connection: Connection, request: PreparedRequest, sink: Sink) {
-    this.#driver = driver;
+  constructor(
+    connection: Connection,
+    request: PreparedRequest,
+    headers: readonly string[],
+    sink: Sink,
+    startMs: number,
+  ) {
+    this.startMs = startMs;
+    this.#idleTimeoutMs = request.http?.idleTimeoutMs;
     this.#connection = connection;
     this.#sink = sink;
     this.#body = request.keepBody ? new KeptBody() : null;
     this.#timer = setTimeout(timeOut, request.timeoutMs, this);
     const { method, path, body } = request;
-    connection.client.dispatch({ method, path, body, headers: request.headers as string[] }, this);
+    connection.client.dispatch({ method, path, body, headers: headers as string[] }, this);
     this.#deferred = true;
   }
 
@@ -210,7 +280,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
     if (this.#deferred && !this.#sink.mayBegin()) {
       this.#settle();
       controller.abort(new RequestError("other", "held back"));
-      this.#driver.discard(this.#connection);
+      this.#connection.close();
       this.#sink.onDeferred();
       return;
     }
@@ -220,10 +290,12 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
 
   onRequestSent(): void {
     this.writtenMs = monotonicMs();
+    this.#connection.idle.onWritten(this.writtenMs, this.#idleTimeoutMs);
   }
 
   onResponseStarted(): void {
     this.firstByteMs = monotonicMs();
+    this.#connection.idle.onResponse(this.firstByteMs - this.writtenMs);
   }
 
   onResponseStart(_controller: unknown, status: number, headers: Headers): void {
@@ -243,19 +315,19 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   onResponseEnd(): void {
     if (this.#settled) return;
     this.#settle();
-    this.#driver.release(this.#connection);
+    this.#connection.release(this.endMs, this.#headers);
     this.#sink.onSettled(this);
   }
 
   onResponseError(_controller: unknown, error: Error): void {
-    this.fail(classify(error));
+    if (!this.#settled) this.fail(this.#connection.idle.onLost(classify(error), monotonicMs()));
   }
 
   #end(kind: ErrorKind | null): void {
     if (this.#settled) return;
     this.error = kind;
     this.#settle();
-    this.#driver.discard(this.#connection);
+    this.#connection.close();
   }
 
   #settle(): void {

@@ -2,12 +2,15 @@
 // at a time.
 
 import type { ErrorKind } from "../../../metrics/results.ts";
+import type { Renewable } from "../../base/address-book.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import { classify } from "../../base/outcome.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 
 /** The protocol-specific part of a channel: TCP, TLS, UDP or MQTT. */
 export interface Transport {
+  /** The address that the transport is connected to, or undefined if it is not connected. */
+  readonly address: string | undefined;
   /** Sends the call's message. `done` is called when the operating system has taken it or the write has failed. */
   write(call: MessageCall, done: (error?: Error | null) => void): void;
   /** Closes the connection gracefully, so that data already sent still arrives. */
@@ -32,7 +35,7 @@ export interface TransportEvents {
   onLost(error: ErrorKind): void;
 }
 
-export class Channel implements Carrier, TransportEvents {
+export class Channel implements Carrier, TransportEvents, Renewable {
   isClosed = false;
   /** The pool's turn count when this channel was last used. */
   lastUsedTurn = 0;
@@ -41,6 +44,8 @@ export class Channel implements Carrier, TransportEvents {
   readonly #onClosed: () => void;
   #tlsMs = 0;
   #isOpen = false;
+  /** True if the connection is to be closed after the message in flight. */
+  #isRetired = false;
   #call: MessageCall | null = null;
   /** The bytes received while no message was in flight. They are attributed to the next message. */
   #unsolicitedBytes = 0;
@@ -52,6 +57,15 @@ export class Channel implements Carrier, TransportEvents {
 
   get inFlight(): MessageCall | null {
     return this.#call;
+  }
+
+  get address(): string | undefined {
+    return this.#transport.address;
+  }
+
+  renew(): void {
+    this.#isRetired = true;
+    if (this.#call === null) this.end();
   }
 
   send(call: MessageCall): void {
@@ -87,6 +101,7 @@ export class Channel implements Carrier, TransportEvents {
   onReply(): void {
     const call = this.#call;
     this.#call = null;
+    if (this.#isRetired) this.end();
     call?.succeed(monotonicMs());
   }
 

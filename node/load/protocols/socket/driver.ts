@@ -85,7 +85,13 @@ export class MessageDriver implements Driver {
   #poolOf(key: string, origin: string): Pool {
     let pool = this.#pools.get(key);
     if (pool === undefined) {
-      pool = { endpoint: endpointOf(new URL(origin)), channels: new Map(), vu: -1, turns: 0 };
+      const channels = new Map<number, Channel>();
+      pool = {
+        endpoint: endpointOf(new URL(origin), this.#guard, () => channels.values()),
+        channels,
+        vu: -1,
+        turns: 0,
+      };
       this.#pools.set(key, pool);
     }
     return pool;
@@ -106,13 +112,10 @@ export class MessageDriver implements Driver {
 
   #open({ endpoint, channels }: Pool, vu: number, mqtt: MqttSettings | undefined): Channel {
     this.#count.begin();
-    const guard = this.#guard;
     const channel: Channel = new Channel(
       (events) => {
-        if (mqtt !== undefined) return new (this.loadMqtt().MqttTransport)(endpoint, guard, events, mqtt);
-        return endpoint.isDatagram
-          ? new UdpTransport(endpoint, guard, events)
-          : new TcpTransport(endpoint, guard, events);
+        if (mqtt !== undefined) return new (this.loadMqtt().MqttTransport)(endpoint, events, mqtt);
+        return endpoint.isDatagram ? new UdpTransport(endpoint, events) : new TcpTransport(endpoint, events);
       },
       () => {
         this.#count.end();

@@ -5,7 +5,6 @@ import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import { generate, type Packet, parser as newParser, writeToStream } from "mqtt-packet";
 import type { MqttSettings } from "../../../plan/types.ts";
-import type { TargetGuard } from "../../base/guard.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
@@ -34,23 +33,30 @@ export class MqttTransport implements Transport {
   readonly #events: TransportEvents;
   #id = 0;
   #isAccepted = false;
+  /** The acknowledgement that the message in flight needs next, or null if it needs none (MQTT 3.1.1, section 4.3). */
+  #awaited: "puback" | "pubrec" | "pubcomp" | null = null;
 
-  constructor(endpoint: Endpoint, guard: TargetGuard, events: TransportEvents, login: MqttSettings) {
+  constructor(endpoint: Endpoint, events: TransportEvents, login: MqttSettings) {
     this.#events = events;
     const parser = newParser();
     parser.on("packet", (packet) => this.#onPacket(packet));
     parser.on("error", () => events.onLost("protocol"));
-    this.#socket = openStream(endpoint, guard, events, () => void this.#socket.write(connectPacket(login)));
+    this.#socket = openStream(endpoint, events, () => void this.#socket.write(connectPacket(login)));
     this.#socket.on("data", (bytes: Buffer) => {
       events.onBytes(bytes.length);
       if (parser.parse(bytes) > MAX_PACKET_BYTES) events.onLost("too_large");
     });
   }
 
+  get address(): string | undefined {
+    return this.#socket.remoteAddress;
+  }
+
   write(call: MessageCall, done: (error?: Error | null) => void): void {
     const { body, message } = call.request;
     const { topic, qos, retain } = message!.mqtt!;
     this.#id = (this.#id % MAX_PACKET_ID) + 1;
+    this.#awaited = qos === 0 ? null : qos === 1 ? "puback" : "pubrec";
     const bytes = generate({
       cmd: "publish",
       topic,
@@ -75,15 +81,23 @@ export class MqttTransport implements Transport {
   }
 
   #onPacket(packet: Packet): void {
-    const isOurs = packet.messageId === this.#id && this.#events.inFlight !== null;
     if (packet.cmd === "connack") {
       // A second CONNACK is an error, because handling it would send the message twice.
       if (this.#isAccepted) return this.#events.onLost("protocol");
       if (packet.returnCode !== 0) return this.#events.onLost("refused");
       this.#isAccepted = true;
       this.#events.onOpen();
-    } else if (packet.cmd === "pubrec" && isOurs) this.#socket.write(generate({ cmd: "pubrel", messageId: this.#id }));
-    else if ((packet.cmd === "puback" || packet.cmd === "pubcomp") && isOurs) this.#events.onReply();
+    } else if (packet.messageId === this.#id && this.#events.inFlight !== null) this.#onAcknowledgement(packet);
+  }
+
+  #onAcknowledgement({ cmd }: Packet): void {
+    if (cmd !== "puback" && cmd !== "pubrec" && cmd !== "pubcomp") return;
+    // A repeated PUBREC is answered again. Any other packet out of turn does not give the guarantee of the message's QoS.
+    const isRepeated = cmd === "pubrec" && this.#awaited === "pubcomp";
+    if (cmd !== this.#awaited && !isRepeated) return this.#events.onLost("protocol");
+    this.#awaited = cmd === "pubrec" ? "pubcomp" : null;
+    if (cmd === "pubrec") this.#socket.write(generate({ cmd: "pubrel", messageId: this.#id }));
+    else this.#events.onReply();
   }
 }
 

@@ -2,7 +2,6 @@
 
 import type { Socket } from "node:net";
 import { monotonicMs } from "../../base/clock.ts";
-import type { TargetGuard } from "../../base/guard.ts";
 import { classify } from "../../base/outcome.ts";
 import { type Endpoint, openSocket } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
@@ -16,13 +15,8 @@ const LINGER_MS = 1000;
  * Opens a TCP or TLS socket and reports its handshake, errors and close to `events`. `opened` is called when the socket
  * is ready for writing.
  */
-export function openStream(
-  endpoint: Endpoint,
-  guard: TargetGuard,
-  events: TransportEvents,
-  opened: () => void,
-): Socket {
-  const socket = openSocket(endpoint, guard, null, []);
+export function openStream(endpoint: Endpoint, events: TransportEvents, opened: () => void): Socket {
+  const socket = openSocket(endpoint, null, []);
   socket.once("connect", () => {
     const connectedMs = monotonicMs();
     if (!endpoint.isTls) return opened();
@@ -42,9 +36,13 @@ export function openStream(
 export class TcpTransport implements Transport {
   readonly #socket: Socket;
 
-  constructor(endpoint: Endpoint, guard: TargetGuard, events: TransportEvents) {
-    this.#socket = openStream(endpoint, guard, events, () => events.onOpen());
+  constructor(endpoint: Endpoint, events: TransportEvents) {
+    this.#socket = openStream(endpoint, events, () => events.onOpen());
     this.#socket.on("data", (bytes: Buffer) => this.#read(bytes, events));
+  }
+
+  get address(): string | undefined {
+    return this.#socket.remoteAddress;
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {

@@ -1,18 +1,18 @@
 // Sends each message as one UDP datagram. A reply is also one datagram.
 
 import { createSocket, type Socket } from "node:dgram";
-import type { TargetGuard } from "../../base/guard.ts";
 import { classify } from "../../base/outcome.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 
 export class UdpTransport implements Transport {
+  address: string | undefined;
   #socket: Socket | null = null;
   #isClosed = false;
 
-  constructor({ host, port }: Endpoint, guard: TargetGuard, events: TransportEvents) {
-    guard.lookup(host, {}, (error, address, family) => {
+  constructor({ host, port, addresses }: Endpoint, events: TransportEvents) {
+    addresses.lookup(host, {}, (error, address, family) => {
       if (this.#isClosed) return;
       if (error !== null) return events.onLost(classify(error));
       this.#open(String(address), family === 6 ? "udp6" : "udp4", port, events);
@@ -37,6 +37,7 @@ export class UdpTransport implements Transport {
 
   /** Opens a connected UDP socket, which reports an unreachable port and accepts datagrams only from the target. */
   #open(address: string, type: "udp4" | "udp6", port: number, events: TransportEvents): void {
+    this.address = address;
     const socket = (this.#socket = createSocket(type));
     socket.on("error", (error) => events.onLost(classify(error)));
     socket.on("message", (bytes) => {

@@ -175,6 +175,7 @@ describe("with very many idle connections, the reaper", () => {
       const connection: ReapableConnection = {
         load: 0,
         wasIdle: false,
+        idle: { isWanted: () => false },
         bagIndex: -1,
         close: () => void open.delete(connection),
       };

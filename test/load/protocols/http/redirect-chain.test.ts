@@ -97,7 +97,7 @@ describe("a redirect", () => {
     });
   }
 
-  it("is followed up to the limit and is then returned as the response", async () => {
+  it("is followed up to the limit and then fails, with the last status", async () => {
     await using target = await redirecting();
     using client = clientOf();
     const path = `/302?to=${encodeURIComponent(`/302?to=${encodeURIComponent("/302?to=/x")}`)}`;

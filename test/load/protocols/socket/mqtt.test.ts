@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { test, type TestContext } from "node:test";
-import { generate } from "mqtt-packet";
+import { generate, parser } from "mqtt-packet";
 import type { Exchange } from "../../../../node/load/base/driver.ts";
 import { TargetGuard } from "../../../../node/load/base/guard.ts";
 import { OpenCount } from "../../../../node/load/base/open-count.ts";
@@ -77,5 +77,27 @@ for (const [name, reply, error] of [
       "mqtt",
     );
     assert.equal((await publish(target.origin, "x", { qos: 1 }, 0, 200)).error, error);
+  });
+}
+
+for (const [qos, replies, error] of [
+  [1, { publish: "puback" }, null],
+  [2, { publish: "pubrec", pubrel: "pubcomp" }, null],
+  [2, { publish: "puback" }, "protocol"],
+  [2, { publish: "pubcomp" }, "protocol"],
+  [1, { publish: "pubcomp" }, "protocol"],
+  [1, { publish: "pubrec", pubrel: "pubcomp" }, "protocol"],
+] as const) {
+  test(`at QoS ${qos}, ${Object.values(replies).join(" and ")} gives ${error ?? "success"}`, async (t) => {
+    const publish = setUp(t);
+    const server = createServer((socket) => {
+      const packets = parser().on("packet", ({ cmd, messageId }) => {
+        if (cmd === "connect") socket.write(CONNACK);
+        else if (cmd in replies) socket.write(generate({ cmd: replies[cmd], messageId }));
+      });
+      socket.on("data", (bytes) => packets.parse(bytes));
+    });
+    await using target = await listen(server, "mqtt");
+    assert.equal((await publish(target.origin, "x", { qos })).error, error);
   });
 }

@@ -8,15 +8,19 @@ import { OpenCount } from "../../../base/open-count.ts";
 import { Unsent } from "../../../base/unsent-exchange.ts";
 import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
+import { Pools } from "../pools.ts";
 import { Http1Call } from "./call.ts";
 import { Origin } from "./origin.ts";
 
 export class Http1Client implements Driver {
   readonly #guard: TargetGuard;
   readonly #count: OpenCount;
-  readonly #origins = new Map<string, Origin>();
+  readonly #origins: Pools<Origin> = new Pools(
+    ({ pipelining = 1 }) => String(pipelining),
+    (url, serverName, { pipelining = 1 }) => this.#createOrigin(url, serverName, pipelining),
+  );
   readonly #deadlines = new Deadlines();
-  readonly #idleReaper = new IdleReaper(() => this.#origins.values());
+  readonly #idleReaper = new IdleReaper(() => this.#origins.all());
   /** All connections can share this buffer, because each read is fully processed before the next one starts. */
   readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
@@ -26,9 +30,7 @@ export class Http1Client implements Driver {
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
-    const depth = request.http?.pipelining ?? 1;
-    const key = depth === 1 ? request.origin : `${request.origin} ${depth}`;
-    const origin = this.#origins.get(key) ?? this.#addOrigin(key, request.origin, depth);
+    const origin = this.#origins.of(request);
     if (origin.refusal !== null) return new Unsent(origin.refusal.kind, sink);
     const message = origin.encoder.encode(request);
     if (message === null) return new Unsent("other", sink);
@@ -38,21 +40,20 @@ export class Http1Client implements Driver {
   }
 
   close(): void {
-    for (const origin of this.#origins.values()) origin.close();
+    for (const origin of this.#origins.all()) origin.close();
     this.#origins.clear();
     this.#idleReaper.stop();
   }
 
-  #addOrigin(key: string, url: string, depth: number): Origin {
+  #createOrigin(url: string, serverName: string | null, depth: number): Origin {
     const options = {
       guard: this.#guard,
       count: this.#count,
       idleReaper: this.#idleReaper,
       readBuffer: this.#readBuffer,
+      serverName,
       depth,
     };
-    const origin = new Origin(url, options);
-    this.#origins.set(key, origin);
-    return origin;
+    return new Origin(url, options);
   }
 }

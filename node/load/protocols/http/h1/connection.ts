@@ -3,13 +3,15 @@
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { ErrorKind } from "../../../../metrics/results.ts";
+import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
 import { classify } from "../../../base/outcome.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
+import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
 import type { Carrier, Http1Call } from "./call.ts";
 import type { HeadCache } from "./head-cache.ts";
-import { BIG_REQUEST_BYTES, KEEP_ALIVE_MARGIN_MS } from "./limits.ts";
+import { BIG_REQUEST_BYTES } from "./limits.ts";
 import { ResponseParser } from "./parser.ts";
 
 /** The connection pool that an HTTP/1.1 connection belongs to. */
@@ -18,6 +20,7 @@ export interface ConnectionOwner {
   readonly readBuffer: Buffer;
   /** All connections to the same origin share this cache. */
   readonly headCache: HeadCache;
+  readonly idleTimeout: IdleTimeout;
   /** Creates the socket and starts to connect. */
   open(onread: OnReadOpts): Socket;
   /** Called when the connection can take another request. */
@@ -28,10 +31,10 @@ export interface ConnectionOwner {
   forget(connection: Connection): void;
 }
 
-export class Connection implements Carrier, ReapableConnection {
+export class Connection implements Carrier, ReapableConnection, Renewable {
   /** True once the connection has been closed. It is false while the connection is still being opened. */
   isClosed = false;
-  /** True if the connection takes no more requests, because the response to an abandoned one may never arrive. */
+  /** True if the connection takes no more requests, because it is being renewed or a response may never arrive. */
   isRetired = false;
   /** True once the socket is connected and any TLS handshake is complete. */
   isReady = false;
@@ -41,6 +44,7 @@ export class Connection implements Carrier, ReapableConnection {
   isExclusive = false;
   wasIdle = false;
   bagIndex = -1;
+  readonly idle: IdleTracker;
   readonly #owner: ConnectionOwner;
   readonly #isTls: boolean;
   readonly #socket: Socket;
@@ -50,12 +54,11 @@ export class Connection implements Carrier, ReapableConnection {
   readonly #timings: ConnectTimings;
   #isReadingResponse = false;
   #isCorked = false;
-  /** From this time on, the target may have closed the connection because of its keep-alive timeout. */
-  #staleMs = Number.POSITIVE_INFINITY;
 
   constructor(owner: ConnectionOwner, isTls: boolean) {
     this.#owner = owner;
     this.#isTls = isTls;
+    this.idle = new IdleTracker(owner.idleTimeout);
     this.#parser = new ResponseParser(owner.headCache);
     const callback = (count: number, bytes: Uint8Array): boolean => {
       this.#read(count, bytes as Buffer);
@@ -73,9 +76,18 @@ export class Connection implements Carrier, ReapableConnection {
     return this.#calls.length;
   }
 
+  get address(): string | undefined {
+    return this.#socket.remoteAddress;
+  }
+
+  renew(): void {
+    this.isRetired = true;
+    if (this.#calls.length === 0) this.close();
+  }
+
   /** Returns true if a request can be written to the connection, as far as the client can know. */
-  isUsable(nowMs: number): boolean {
-    return !this.isClosed && !this.isRetired && (nowMs < this.#staleMs || this.#calls.length > 0);
+  isUsable(nowMs: number, idleTimeoutMs?: number): boolean {
+    return !this.isClosed && !this.isRetired && this.idle.isFresh(nowMs, idleTimeoutMs);
   }
 
   /** Assigns the request to this connection and writes it as soon as the connection is open. */
@@ -113,6 +125,7 @@ export class Connection implements Carrier, ReapableConnection {
   close(resets = false): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.idle.onClosed();
     this.#owner.forget(this);
     if (resets && !this.#isTls) this.#socket.resetAndDestroy();
     else this.#socket.destroy();
@@ -121,6 +134,7 @@ export class Connection implements Carrier, ReapableConnection {
   /** Writes the waiting requests once the socket is open. Requests added during the loop are written after them. */
   #ready(): void {
     const nowMs = monotonicMs();
+    this.idle.onConnected(this.#timings.handshakeMs);
     let i = 0;
     while (i < this.#calls.length && !this.isClosed) {
       const call = this.#calls[i]!;
@@ -134,6 +148,7 @@ export class Connection implements Carrier, ReapableConnection {
       i++;
     }
     this.isReady = true;
+    if (this.#calls.length === 0) this.idle.onIdle(nowMs);
     if (!this.isClosed) this.#owner.hasRoom(this);
   }
 
@@ -152,6 +167,7 @@ export class Connection implements Carrier, ReapableConnection {
     else socket.write(head, written);
     call.isWritten = !isBig;
     call.writtenMs = monotonicMs();
+    this.idle.onWritten(call.writtenMs, call.request.http?.idleTimeoutMs);
   }
 
   #written(call: Http1Call): void {
@@ -191,6 +207,7 @@ export class Connection implements Carrier, ReapableConnection {
   #begin(call: Http1Call, nowMs: number): void {
     this.#isReadingResponse = true;
     call.firstByteMs = nowMs;
+    this.idle.onResponse(nowMs - call.writtenMs);
     this.#parser.begin(call, call.request.method, call.keepsHead);
   }
 
@@ -199,8 +216,7 @@ export class Connection implements Carrier, ReapableConnection {
     const { persists, keepAliveSeconds } = this.#parser;
     this.#isReadingResponse = false;
     this.#calls.shift();
-    this.#staleMs =
-      keepAliveSeconds < 0 ? Number.POSITIVE_INFINITY : nowMs + keepAliveSeconds * 1000 - KEEP_ALIVE_MARGIN_MS;
+    if (this.#calls.length === 0) this.idle.onIdle(nowMs, keepAliveSeconds);
     const isOver =
       !persists || call.message.closes || !call.isWritten || ((isMore || this.isRetired) && this.#calls.length === 0);
     if (isOver) {
@@ -222,7 +238,8 @@ export class Connection implements Carrier, ReapableConnection {
   }
 
   /** Handles the loss of the connection by failing the response in progress and all requests behind it. */
-  #onLost(kind: ErrorKind): void {
+  #onLost(cause: ErrorKind): void {
+    const kind = this.idle.onLost(cause, monotonicMs());
     const hadResponseStarted = this.#isReadingResponse;
     this.#isReadingResponse = false;
     this.close();

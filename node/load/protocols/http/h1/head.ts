@@ -2,6 +2,7 @@
 // framing and connection headers are interpreted, and all others are only validated.
 
 import { COLON, CR, LF, listOf, SPACE, TAB, TOKEN, trimmed, VALUE } from "../grammar.ts";
+import { keepAliveSecondsOf } from "../idle-timeout.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { HeadFacts, HeadCache } from "./head-cache.ts";
 
@@ -314,8 +315,8 @@ export class HeadParser implements HeadFacts {
         else if (option === "keep-alive") this.persists = true;
       }
     } else {
-      const match = /(?:^|[,;\s])timeout=(\d{1,6})(?:$|[,;\s])/i.exec(value);
-      if (match !== null) this.keepAliveSeconds = Number(match[1]);
+      const seconds = keepAliveSecondsOf(value);
+      if (seconds >= 0) this.keepAliveSeconds = seconds;
     }
   }
 

@@ -10,6 +10,3 @@ export const MAX_CHUNK_EXTENSION_BYTES = 1024;
  * byte is handed over. A smaller value makes more requests pay for a write callback.
  */
 export const BIG_REQUEST_BYTES = 16 * 1024;
-
-/** A connection is not reused if the target's `keep-alive: timeout=…` will expire within this time. */
-export const KEEP_ALIVE_MARGIN_MS = 1000;

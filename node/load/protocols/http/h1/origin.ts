@@ -10,6 +10,7 @@ import type { RequestError } from "../../../base/outcome.ts";
 import { type Endpoint, endpointOf, openSocket } from "../../../base/socket.ts";
 import { ConnectQueue } from "../connect-queue.ts";
 import type { Pool, IdleReaper } from "../idle-reaper.ts";
+import { IdleTimeout } from "../idle-timeout.ts";
 import type { Http1Call } from "./call.ts";
 import { Connection, type ConnectionOwner } from "./connection.ts";
 import { HeadCache } from "./head-cache.ts";
@@ -20,6 +21,8 @@ export interface OriginOptions {
   readonly count: OpenCount;
   readonly idleReaper: IdleReaper;
   readonly readBuffer: Buffer;
+  /** The TLS server name, or null if it is the origin's host. */
+  readonly serverName: string | null;
   /** The pipelining depth: how many requests on one connection may await their responses at the same time. */
   readonly depth: number;
 }
@@ -27,13 +30,13 @@ export interface OriginOptions {
 export class Origin implements ConnectionOwner, Pool {
   readonly readBuffer: Buffer;
   readonly headCache = new HeadCache();
+  readonly idleTimeout = new IdleTimeout();
   readonly encoder: RequestEncoder;
   /**
    * The guard's error if the host is a forbidden IP address. Addresses are checked here because they never reach the
    * guard's `lookup`, which checks names.
    */
   readonly refusal: RequestError | null;
-  readonly #guard: TargetGuard;
   readonly #count: OpenCount;
   readonly #idleReaper: IdleReaper;
   readonly #endpoint: Endpoint;
@@ -50,16 +53,15 @@ export class Origin implements ConnectionOwner, Pool {
     this.readBuffer = readBuffer;
     this.encoder = new RequestEncoder(parsed.host);
     this.refusal = guard.refusalOfHost(parsed.hostname);
-    this.#guard = guard;
     this.#count = count;
     this.#idleReaper = idleReaper;
-    this.#endpoint = endpointOf(parsed);
+    this.#endpoint = endpointOf(parsed, guard, () => this.connections(), options.serverName);
     this.#depth = depth;
     this.#connectQueue = new ConnectQueue(this.#endpoint.isTls, (call) => this.#assign(this.#connect(), call));
   }
 
   send(call: Http1Call): void {
-    const connection = this.#take(call.startMs, this.#needsOwnConnection(call));
+    const connection = this.#take(call, this.#needsOwnConnection(call));
     if (connection === null) this.#connectQueue.enqueue(call);
     else this.#assign(connection, call);
   }
@@ -71,7 +73,7 @@ export class Origin implements ConnectionOwner, Pool {
   }
 
   open(onread: OnReadOpts): Socket {
-    const socket = openSocket(this.#endpoint, this.#guard, onread);
+    const socket = openSocket(this.#endpoint, onread);
     this.#connectQueue.trackHandshake(socket);
     return socket;
   }
@@ -142,17 +144,17 @@ export class Origin implements ConnectionOwner, Pool {
   }
 
   /** Takes the most recently used connection from the free list. With `isExclusive`, the connection must be empty. */
-  #take(nowMs: number, isExclusive: boolean): Connection | null {
+  #take({ startMs, request }: Http1Call, isExclusive: boolean): Connection | null {
     const free = this.#free;
     for (let i = free.length - 1; i >= 0; i--) {
       const connection = free[i]!;
-      const isUsable = connection.isUsable(nowMs);
+      const isUsable = connection.isUsable(startMs, request.http?.idleTimeoutMs);
       if (isUsable && isExclusive && connection.load > 0) continue;
       if (i === free.length - 1) free.pop();
       else free.splice(i, 1);
       connection.isFree = false;
       if (isUsable) return connection;
-      if (!connection.isRetired) connection.close();
+      if (!connection.isRetired && !connection.idle.becomesWitness()) connection.close();
     }
     return null;
   }

@@ -4,6 +4,7 @@ import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../../plan/syntax/h
 import type { PreparedRequest } from "../../../base/driver.ts";
 import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
+import { withUserAgent } from "../user-agent.ts";
 
 /** An encoded HTTP/1.1 request, ready to be written. */
 export interface Message {
@@ -72,9 +73,10 @@ export class RequestEncoder {
     let closes = closesAfter;
     let contentLength = -1;
     let fields = "";
-    for (let i = 0; i + 1 < headers.length; i += 2) {
-      const name = headers[i]!;
-      const value = headers[i + 1]!;
+    const sent = withUserAgent(headers);
+    for (let i = 0; i + 1 < sent.length; i += 2) {
+      const name = sent[i]!;
+      const value = sent[i + 1]!;
       if (!IS_TOKEN.test(name) || !HEADER_VALUE_PATTERN.test(value)) return null;
       const key = name.toLowerCase();
       if (REFUSED_HEADERS.has(key)) return null;

@@ -8,19 +8,19 @@ import type { OpenCount } from "../../../base/open-count.ts";
 import { Unsent } from "../../../base/unsent-exchange.ts";
 import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
+import { Pools } from "../pools.ts";
 import { Http2Call } from "./call.ts";
 import { Origin } from "./origin.ts";
 
 export class Http2Client implements Driver {
   readonly #guard: TargetGuard;
   readonly #count: OpenCount;
-  readonly #origins = new Map<string, Origin>();
+  readonly #origins: Pools<Origin> = new Pools(
+    ({ streams = 1, version }) => `${streams} ${version === "auto"}`,
+    (url, serverName, http) => this.#createOrigin(url, serverName, http),
+  );
   readonly #deadlines = new Deadlines();
-  readonly #idleReaper = new IdleReaper(() => this.#origins.values());
-  /** Caches the most recent origin lookup, because a scenario uses the same origin and options over and over. */
-  #latest: Origin | null = null;
-  #latestUrl = "";
-  #latestHttp: HttpOptions | undefined;
+  readonly #idleReaper = new IdleReaper(() => this.#origins.all());
   /** All connections can share this buffer, because each read is fully processed before the next one starts. */
   readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
@@ -30,7 +30,7 @@ export class Http2Client implements Driver {
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
-    const origin = this.#originOf(request);
+    const origin = this.#origins.of(request);
     if (origin.refusal !== null) return new Unsent(origin.refusal.kind, sink);
     const message = origin.encoder.encode(request);
     if (message === null) return new Unsent("other", sink);
@@ -40,35 +40,20 @@ export class Http2Client implements Driver {
   }
 
   close(): void {
-    for (const origin of this.#origins.values()) origin.close();
+    for (const origin of this.#origins.all()) origin.close();
     this.#origins.clear();
     this.#idleReaper.stop();
-    this.#latest = null;
   }
 
-  #originOf({ origin: url, http }: PreparedRequest): Origin {
-    if (this.#latest !== null && http === this.#latestHttp && url === this.#latestUrl) return this.#latest;
-    this.#latestUrl = url;
-    this.#latestHttp = http;
-    return (this.#latest = this.#lookUp(url, http));
-  }
-
-  #lookUp(url: string, http: HttpOptions | undefined): Origin {
-    const streams = http?.streams ?? 1;
-    const isAuto = http?.version === "auto";
-    const key = streams === 1 && !isAuto ? url : `${url} ${streams} ${isAuto}`;
-    const known = this.#origins.get(key);
-    if (known !== undefined) return known;
-    const protocols = isAuto ? ["h2", "http/1.1"] : ["h2"];
-    const origin = new Origin(url, {
+  #createOrigin(url: string, serverName: string | null, { streams = 1, version }: HttpOptions): Origin {
+    return new Origin(url, {
       guard: this.#guard,
       count: this.#count,
       idleReaper: this.#idleReaper,
       readBuffer: this.#readBuffer,
+      serverName,
       streams,
-      protocols,
+      protocols: version === "auto" ? ["h2", "http/1.1"] : ["h2"],
     });
-    this.#origins.set(key, origin);
-    return origin;
   }
 }

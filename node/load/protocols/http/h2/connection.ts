@@ -4,9 +4,11 @@
 import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { ErrorKind } from "../../../../metrics/results.ts";
+import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
+import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
 import type { Carrier, Http2Call } from "./call.ts";
 import { FrameReader } from "./frame-reader.ts";
 import {
@@ -30,6 +32,7 @@ export interface ConnectionOwner {
   readonly readBuffer: Buffer;
   /** The number of concurrent streams to assume for a connection whose SETTINGS have not arrived yet. */
   readonly streams: number;
+  readonly idleTimeout: IdleTimeout;
   /** Creates the socket and starts to connect. */
   open(onread: OnReadOpts): Socket;
   /** Called when the connection may be able to take another request. */
@@ -42,15 +45,18 @@ export interface ConnectionOwner {
   forget(connection: Connection): void;
 }
 
-export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
+export class Connection implements Carrier, ReceiverEvents, ReapableConnection, Renewable {
   /** True once the connection has been closed. It is false while the connection is still being opened. */
   isClosed = false;
   /** True once the target's first SETTINGS frame has arrived. */
   isReady = false;
   /** True while the connection is in its pool's free list. */
   isFree = false;
+  /** True if no more streams may be opened on this connection. */
+  isRetired = false;
   wasIdle = false;
   bagIndex = -1;
+  readonly idle: IdleTracker;
   readonly #owner: ConnectionOwner;
   readonly #isTls: boolean;
   readonly #socket: Socket;
@@ -63,8 +69,6 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
   readonly #timings: ConnectTimings;
   /** True once the client's connection preface has been sent. */
   #isPrefaceSent = false;
-  /** True if no more streams may be opened on this connection. */
-  #isRetired = false;
   #resets = false;
   #maxStreams: number;
   /** The time of the most recent read from the socket. */
@@ -78,6 +82,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
   constructor(owner: ConnectionOwner, isTls: boolean) {
     this.#owner = owner;
     this.#isTls = isTls;
+    this.idle = new IdleTracker(owner.idleTimeout);
     this.#maxStreams = owner.streams;
     this.#receiver = new Receiver(this);
     this.#frames = new FrameReader(this.#receiver);
@@ -102,15 +107,23 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
   get hasRoom(): boolean {
     const max = this.isReady ? this.#maxStreams : Math.min(this.#maxStreams, this.#owner.streams);
     // A request that waits behind one that closes the connection would never get a stream.
-    return !this.isClosed && !this.#isRetired && this.load < max && this.#waiting.at(-1)?.message.closes !== true;
+    return !this.isClosed && !this.isRetired && this.load < max && this.#waiting.at(-1)?.message.closes !== true;
+  }
+
+  get address(): string | undefined {
+    return this.#socket.remoteAddress;
+  }
+
+  renew(): void {
+    this.isRetired = true;
+    this.#advance();
   }
 
   /** Assigns the request to this connection and opens a stream for it as soon as that is allowed. */
   carry(call: Http2Call): void {
     call.carrier = this;
     this.wasIdle = false;
-    if (!this.isReady || this.#isRetired || this.#streams.size >= this.#maxStreams)
-      return void this.#waiting.push(call);
+    if (!this.isReady || this.isRetired || this.#streams.size >= this.#maxStreams) return void this.#waiting.push(call);
     this.#begin(call);
     this.#sender.flushSoon();
   }
@@ -126,9 +139,9 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
       this.#sender.reset(call, CANCEL);
       this.#remove(call);
       this.#sender.flushSoon();
-      if (isTimeout && this.#readMs < call.writtenMs) this.#isRetired = true;
+      if (isTimeout && this.#readMs < call.writtenMs) this.isRetired = true;
     }
-    const isUseless = !this.isReady || this.#isRetired || this.#maxStreams === 0;
+    const isUseless = !this.isReady || this.isRetired || this.#maxStreams === 0;
     if (this.load === 0 && isUseless) this.close();
     else this.#advance();
   }
@@ -140,6 +153,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
   close(code = NO_ERROR): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    this.idle.onClosed();
     this.#owner.forget(this);
     if (this.#resets && !this.#isTls) return void this.#socket.resetAndDestroy();
     if (this.#isPrefaceSent) {
@@ -177,6 +191,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
     }
     call.bytesReceived += sizeBytes;
     if (call.firstByteMs === 0) call.firstByteMs = this.#readMs;
+    this.idle.onResponse(this.#readMs - call.writtenMs);
     if (!call.onFields(list, isEnd)) this.#failStream(call, "protocol");
     else if (call.isTooLong) this.#failStream(call, "too_large");
     else if (isEnd) this.#complete(call);
@@ -241,8 +256,11 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
    * Handles GOAWAY: the target accepts no new streams and has not processed those after `lastStream` (RFC 9113, 6.8).
    */
   onGoaway(lastStream: number, code: number): void {
-    this.#isRetired = true;
+    this.isRetired = true;
     this.#goawayCode = code;
+    // The frame says which requests the target has taken, so a close after it loses none to idleness.
+    if (this.load === 0) this.idle.onLost("reset", this.#readMs);
+    this.idle.onClosed();
     const kind = code === NO_ERROR ? "refused" : kindOfCode(code);
     const unprocessed = [...this.#streams.all].filter(({ stream }) => stream > lastStream);
     for (const call of unprocessed) this.#remove(call);
@@ -268,6 +286,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
   #sendPreface(): void {
     if (this.#isTls && (this.#socket as TLSSocket).alpnProtocol !== "h2") return this.#onLost("version");
     this.#isPrefaceSent = true;
+    this.idle.onConnected(this.#timings.handshakeMs);
     this.#sender.sendPreface();
     this.#sender.flush();
   }
@@ -284,12 +303,12 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
   /** Opens streams for as many waiting requests as the stream limit allows. */
   #advance(): void {
     if (!this.isReady) return;
-    while (this.#waiting.length > 0 && this.#streams.size < this.#maxStreams && !this.isClosed && !this.#isRetired) {
+    while (this.#waiting.length > 0 && this.#streams.size < this.#maxStreams && !this.isClosed && !this.isRetired) {
       const call = this.#waiting.shift()!;
       if (!call.isSettled && call.mayBegin()) this.#begin(call);
     }
     if (this.isClosed) return;
-    if (this.#isRetired) {
+    if (this.isRetired) {
       const waiting = this.#waiting.splice(0);
       if (this.load === 0) this.close();
       for (const call of waiting) this.#owner.move(call, "refused");
@@ -301,15 +320,17 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
   #begin(call: Http2Call): void {
     const stream = this.#streams.add(call);
     this.#sender.open(call, stream);
+    this.idle.onWritten(call.writtenMs, call.request.http?.idleTimeoutMs);
     if (call.message.closes) {
-      this.#isRetired = true;
+      this.isRetired = true;
       this.#resets = call.request.http?.close === "rst";
     }
-    if (this.#streams.areUsedUp) this.#isRetired = true;
+    if (this.#streams.areUsedUp) this.isRetired = true;
   }
 
   #remove(call: Http2Call): void {
     this.#streams.delete(call);
+    if (this.#streams.size === 0) this.idle.onIdle(call.firstByteMs > 0 ? this.#readMs : monotonicMs());
     this.#sender.forget(call);
     if (this.#current === call) this.#current = null;
     // Bytes that belong to no stream are attributed to the next request that ends, so that the totals are complete.
@@ -325,7 +346,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
     this.#receiver.progress();
     if (!call.isWritten) this.#sender.reset(call, NO_ERROR);
     this.#remove(call);
-    if (this.#isRetired || this.#waiting.length > 0) this.#advance();
+    if (this.isRetired || this.#waiting.length > 0) this.#advance();
     else this.#owner.hasRoom(this);
     call.succeed(this.#readMs);
   }
@@ -355,15 +376,15 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection {
 
   /** Handles the loss of the connection: open streams fail, and waiting requests fail or move to another connection. */
   #onLost(kind: ErrorKind): void {
+    const lost = this.idle.onLost(kind === "reset" ? kindOfCode(this.#goawayCode) : kind, monotonicMs());
     this.close();
-    const lost = kind === "reset" ? kindOfCode(this.#goawayCode) : kind;
     const waiting = this.#waiting.splice(0);
     const open = [...this.#streams.all];
     for (const call of open) this.#remove(call);
     // A written request is not retried, because the target may have processed it and would see more than is reported.
     for (const call of open) call.fail(lost);
     for (const call of waiting) {
-      if (this.isReady) this.#owner.move(call, lost);
+      if (this.isReady) this.#owner.move(call, lost === "idle_close" ? "reset" : lost);
       else call.fail(lost);
     }
   }

@@ -4,6 +4,8 @@
 import type { Call, Driver, PreparedRequest, Sink } from "../../../base/driver.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
+import { MAX_POOLS } from "../limits.ts";
+import { hostHeaderOf } from "../virtual-host.ts";
 import { Http2Client } from "./client.ts";
 import { NegotiatedCall } from "./negotiation.ts";
 
@@ -11,8 +13,8 @@ export class Http2Driver implements Driver {
   readonly #client: Http2Client;
   /** The HTTP/1.1 driver for targets that decline HTTP/2. It is shared, so this driver does not close it. */
   readonly #http1: Driver;
-  /** The origins that have declined HTTP/2. */
-  readonly #declined = new Set<string>();
+  /** The `host` headers for which each origin has declined HTTP/2. Sites at one address may differ in that. */
+  readonly #declined = new Map<string, Set<string | null>>();
 
   constructor(guard: TargetGuard, count: OpenCount, http1: Driver) {
     this.#client = new Http2Client(guard, count);
@@ -23,12 +25,20 @@ export class Http2Driver implements Driver {
     if (request.http?.version !== "auto") return this.#client.send(request, sink, nowMs);
     const { origin } = request;
     // Without TLS there is no ALPN to negotiate a version, so `auto` means HTTP/1.1.
-    if (!origin.startsWith("https:") || this.#declined.has(origin)) return this.#http1.send(request, sink, nowMs);
-    return new NegotiatedCall(this.#client, this.#http1, () => this.#declined.add(origin), request, sink);
+    if (!origin.startsWith("https:")) return this.#http1.send(request, sink, nowMs);
+    const host = hostHeaderOf(request.headers);
+    if (this.#declined.get(origin)?.has(host) === true) return this.#http1.send(request, sink, nowMs);
+    return new NegotiatedCall(this.#client, this.#http1, () => this.#onDeclined(origin, host), request, sink);
   }
 
   close(): void {
     this.#declined.clear();
     this.#client.close();
+  }
+
+  #onDeclined(origin: string, host: string | null): void {
+    const hosts = this.#declined.get(origin) ?? new Set<string | null>();
+    if (hosts.size >= MAX_POOLS) hosts.clear();
+    this.#declined.set(origin, hosts.add(host));
   }
 }

@@ -11,6 +11,7 @@ import type { RequestError } from "../../../base/outcome.ts";
 import { type Endpoint, endpointOf, openSocket } from "../../../base/socket.ts";
 import { ConnectQueue } from "../connect-queue.ts";
 import type { Pool, IdleReaper } from "../idle-reaper.ts";
+import { IdleTimeout } from "../idle-timeout.ts";
 import type { Http2Call } from "./call.ts";
 import { Connection, type ConnectionOwner } from "./connection.ts";
 import { MAX_MOVES } from "./limits.ts";
@@ -21,6 +22,8 @@ export interface OriginOptions {
   readonly count: OpenCount;
   readonly idleReaper: IdleReaper;
   readonly readBuffer: Buffer;
+  /** The TLS server name, or null if it is the origin's host. */
+  readonly serverName: string | null;
   /** The number of concurrent streams that the plan allows on one connection. */
   readonly streams: number;
   /** The protocols to offer by ALPN in the TLS handshake. */
@@ -30,6 +33,7 @@ export interface OriginOptions {
 export class Origin implements ConnectionOwner, Pool {
   readonly readBuffer: Buffer;
   readonly encoder: RequestEncoder;
+  readonly idleTimeout = new IdleTimeout();
   /**
    * The guard's error if the host is a forbidden IP address. Addresses are checked here because they never reach the
    * guard's `lookup`, which checks names.
@@ -51,12 +55,12 @@ export class Origin implements ConnectionOwner, Pool {
     this.streams = options.streams;
     this.encoder = new RequestEncoder(parsed);
     this.refusal = options.guard.refusalOfHost(parsed.hostname);
-    this.#endpoint = endpointOf(parsed);
+    this.#endpoint = endpointOf(parsed, options.guard, () => this.connections(), options.serverName);
     this.#connectQueue = new ConnectQueue(this.#endpoint.isTls, (call) => this.#assign(this.#connect(), call));
   }
 
   send(call: Http2Call): void {
-    const connection = this.#take();
+    const connection = this.#take(call);
     if (connection === null) this.#connectQueue.enqueue(call);
     else this.#assign(connection, call);
   }
@@ -72,8 +76,8 @@ export class Origin implements ConnectionOwner, Pool {
   }
 
   open(onread: OnReadOpts): Socket {
-    const { guard, protocols } = this.#options;
-    const socket = openSocket(this.#endpoint, guard, onread, protocols);
+    const { protocols } = this.#options;
+    const socket = openSocket(this.#endpoint, onread, protocols);
     // If the target declines HTTP/2, all queued requests fall back at once, before the queue starts another handshake.
     if (protocols.length > 1) {
       socket.once("secureConnect", () => {
@@ -125,10 +129,14 @@ export class Origin implements ConnectionOwner, Pool {
     this.hasRoom(connection);
   }
 
-  #take(): Connection | null {
+  #take({ startMs, setup, request }: Http2Call): Connection | null {
+    const nowMs = startMs + (setup?.blockedMs ?? 0);
     for (let connection = this.#free.pop(); connection !== undefined; connection = this.#free.pop()) {
       connection.isFree = false;
-      if (connection.hasRoom) return connection;
+      if (!connection.hasRoom) continue;
+      if (connection.idle.isFresh(nowMs, request.http?.idleTimeoutMs)) return connection;
+      if (connection.idle.becomesWitness()) connection.isRetired = true;
+      else connection.close();
     }
     return null;
   }

@@ -7,6 +7,7 @@ import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../../plan/syntax/h
 import type { PreparedRequest } from "../../../base/driver.ts";
 import { IS_PATH, IS_TOKEN, listOf, trimmed, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
+import { withUserAgent } from "../user-agent.ts";
 import { STATIC } from "./static-table.ts";
 
 export interface Message {
@@ -77,12 +78,13 @@ export class RequestEncoder {
     let closes = closesAfter;
     let contentLength = -1;
     const after: string[] = [];
-    for (let i = 0; i + 1 < headers.length; i += 2) {
-      const name = headers[i]!.toLowerCase();
-      const value = headers[i + 1]!;
+    const sent = withUserAgent(headers);
+    for (let i = 0; i + 1 < sent.length; i += 2) {
+      const name = sent[i]!.toLowerCase();
+      const value = sent[i + 1]!;
       if (!IS_TOKEN.test(name) || !HEADER_VALUE_PATTERN.test(value) || REFUSED_HEADERS.has(name)) return null;
       if (name === "te" && value.toLowerCase() !== "trailers") return null;
-      if (name === "host") authority = value;
+      if (name === "host") authority = trimmed(value);
       else if (name === "connection") {
         const options = listOf(value);
         if (options.some((option) => option !== "close" && option !== "keep-alive")) return null;

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { PreparedRequest } from "../../../../../node/load/base/driver.ts";
 import { RequestEncoder } from "../../../../../node/load/protocols/http/h1/request.ts";
+import { USER_AGENT } from "../../../../../node/load/protocols/http/user-agent.ts";
 import { requestTo } from "./servers.ts";
 
 const encoder = new RequestEncoder("shop.test:8080");
@@ -72,7 +73,8 @@ const REFUSED: readonly Partial<PreparedRequest>[] = [
 describe("a request", () => {
   for (const [more, expected] of SENT) {
     it(`${JSON.stringify(more)} is encoded as valid HTTP/1.1`, () => {
-      assert.equal(bytesOf(more)!.toString("latin1"), expected);
+      const withAgent = expected.replace(/(?:content-length: \d+\r\n)?(?<=\n)\r\n/, `user-agent: ${USER_AGENT}\r\n$&`);
+      assert.equal(bytesOf(more)!.toString("latin1"), withAgent);
     });
   }
 

@@ -100,8 +100,8 @@ const OTHERWISE: readonly (readonly [why: string, applies: (each: Case) => boole
     ({ our, theirs }) => same(our, theirs) && theirs.kept && !our.kept,
   ],
   [
-    "undici stops using a connection two seconds before `keep-alive: timeout=…` expires; we stop one second before",
-    ({ our, theirs, text }) => same(our, theirs) && our.kept && /keep-alive:[^\r]*timeout=0*2\D/i.test(text),
+    "undici stops using a connection two seconds before `keep-alive: timeout=…` expires; we stop at most one second before",
+    ({ our, theirs, text }) => same(our, theirs) && our.kept && /keep-alive:[^\r]*timeout=0*[12]\D/i.test(text),
   ],
   [
     "the connection is reused after HEAD, and `proxy-connection` is ignored",

@@ -9,6 +9,7 @@ import { Http1Call } from "../../../../../../node/load/protocols/http/h1/call.ts
 import { Connection, type ConnectionOwner } from "../../../../../../node/load/protocols/http/h1/connection.ts";
 import { HeadCache } from "../../../../../../node/load/protocols/http/h1/head-cache.ts";
 import { RequestEncoder } from "../../../../../../node/load/protocols/http/h1/request.ts";
+import { IdleTimeout } from "../../../../../../node/load/protocols/http/idle-timeout.ts";
 import { READ_BYTES } from "../../../../../../node/load/protocols/http/limits.ts";
 import { type FuzzCase, headOf, type Outcome } from "./outcome.ts";
 
@@ -51,6 +52,7 @@ function evaluate({ method, pieces }: FuzzCase, headCache: HeadCache): Outcome {
   const owner: ConnectionOwner = {
     readBuffer,
     headCache,
+    idleTimeout: new IdleTimeout(),
     open(onread: OnReadOpts): Socket {
       read = onread.callback;
       socket = new FakeSocket();
