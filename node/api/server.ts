@@ -7,6 +7,7 @@ import type { Agent } from "../agent/agent.ts";
 import type { CheckedConfig } from "../agent/config/config.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import { printableLines } from "../common/printable.ts";
+import { decodeText, EncodingError } from "../common/text-encoding.ts";
 import type { HostPort } from "../mesh/discovery.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
 import { eventRoutes } from "./events.ts";
@@ -42,7 +43,7 @@ export async function serveApi(
   const server = newServer();
   // Clients send YAML and JSON under many content types, so every body is passed on as plain text.
   server.removeAllContentTypeParsers();
-  server.addContentTypeParser("*", { parseAs: "string" }, (_request, body, done) => done(null, body));
+  server.addContentTypeParser("*", { parseAs: "buffer" }, async (_request: unknown, body: Buffer) => textOf(body));
   server.addHook("onRequest", async (request, reply) => {
     if (isAllowedRequest(request.method, request.headers)) return;
     await reply.code(403).send({
@@ -101,6 +102,16 @@ function newServer(): FastifyInstance {
       .send({ error: `there is no route ${request.method} ${request.url}; see /api/v1/openapi.json` });
   });
   return server;
+}
+
+/** Decodes a request body. A plan that is posted from Windows may be in UTF-16 or Windows-1252. Throws USAGE. */
+function textOf(body: Buffer): string {
+  try {
+    return decodeText(body);
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error;
+    throw new LoadswarmError("USAGE", `the body cannot be read: ${error.message}`, "send text in UTF-8", error);
+  }
 }
 
 function requireAgent(agent: AgentSource): Agent {
