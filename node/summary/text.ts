@@ -196,7 +196,7 @@ function failedCaptures({ failedCaptures = {} }: Summary, paint: Paint): string[
 
 /** Explanations for the error kinds that point to a problem in the plan rather than to overload. */
 const ADVICE: Readonly<Record<string, string>> = {
-  blocked: "not sent, because a URL or a redirect leads outside the plan's targets or an agent's --allow-target",
+  blocked: "not sent, because a URL or a redirect leads outside the plan's targets",
   idle_close:
     "the target closed idle connections just as requests were sent; it did not receive them, and they are not its " +
     "failures; set `http.idleTimeout` below its keep-alive timeout",

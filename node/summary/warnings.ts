@@ -11,6 +11,9 @@ export interface Warning {
   readonly text: string;
 }
 
+/** With these errors a request or its redirect never reached the target. */
+const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_close"]);
+
 /** Each function explains one topic, or returns nothing if the topic does not apply. The gravest topics come last. */
 const EXPLAINERS = {
   "load changed": loadChanges,
@@ -49,12 +52,14 @@ function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {
   return [`${share} were dropped as ${reasons.join(" or ")}; a threshold on dropped_iterations can fail such a run`];
 }
 
-function unsentRequests({ errors, requests: { total } }: Summary): string[] {
-  const unsent = errors.filter(({ kind }) => kind === "blocked" || kind === "capture");
+function unsentRequests({ errors, requests }: Summary): string[] {
+  const unsent = errors.filter(({ kind }) => UNSENT_KINDS.has(kind));
   const count = unsent.reduce((sum, error) => sum + error.count, 0);
+  // Requests that met an idle close count as unanswered.
+  const total = requests.total + requests.unanswered;
   if (!isTooMuch(count, total, MAX_MISSED_FRACTION)) return [];
   const kinds = unsent.map(({ kind }) => kind).join(" or ");
-  return [`${count} of ${total} requests (${percent(count / total)}) or their redirects ended with the error ${kinds}`];
+  return [`${count} of ${total} requests (${percent(count / total)}) ended with the error ${kinds}`];
 }
 
 function noSuccess({ requests: { total, failed, unanswered } }: Summary): string[] {
