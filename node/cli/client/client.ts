@@ -40,6 +40,8 @@ export interface Member {
 
 export interface MembersResponse {
   readonly self: string;
+  /** This is false while the agent does not hear a quorum of its swarm. Older agents do not send it. */
+  readonly quorum?: boolean;
   readonly view: unknown;
   readonly members: readonly Member[];
 }

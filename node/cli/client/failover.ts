@@ -10,6 +10,11 @@ const REFRESH_MS = 5000;
 const RETRY_MS = 500;
 /** The client remembers at most this many agents. More would only make each round of attempts longer. */
 const MAX_KNOWN = 64;
+/**
+ * A round ends once this many agents have said that they cannot serve a request. Each takes seconds to find that it has
+ * no quorum, so asking all of them would keep the user waiting for the same reason.
+ */
+const MAX_UNAVAILABLE = 3;
 
 export interface FailoverOptions {
   /** The client gives up when no known agent has responded for this long. */
@@ -99,6 +104,7 @@ export class FailoverClient {
         errors.push(error);
         this.failures++;
         this.isOutOfReach = true;
+        if (errors.filter((each) => each instanceof UnavailableError).length >= MAX_UNAVAILABLE) break;
       }
     }
     return { error: errors.find(isResponse) ?? errors[0]! };

@@ -91,7 +91,7 @@ function asLost(run: string, error: unknown): unknown {
   const next = isForgotten
     ? "Agents lose their runs when all of them restart. Publish the plan again."
     : `If any agent is left, the run may still be active: loadswarm watch ${printable(run)} --to URL`;
-  const hint = `The last known summary was written, marked as partial.\n${next}`;
+  const hint = `The last known summary was written, marked as partial. ${next}`;
   return new LoadswarmError("UNREACHABLE", `lost run ${printable(run)} before its end: ${why}`, hint, error);
 }
 

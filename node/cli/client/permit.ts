@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { keyHash } from "../../agent/permission.ts";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { decodeText } from "../../common/text-encoding.ts";
 import { notAfterOf } from "../../core/runs/run-record.ts";
 import { makePermit, readOperatorKey } from "../../wire/permit.ts";
 import { planHash } from "../../wire/plan-hash.ts";
@@ -25,7 +26,7 @@ export function readKeyFile(file: string): KeyObject {
   const keygenHint = "create one with `loadswarm keygen --operator --out operator.key`";
   let pem: string;
   try {
-    pem = readFileSync(file, "utf8");
+    pem = decodeText(readFileSync(file));
   } catch (cause) {
     throw new LoadswarmError(
       "KEY_MISSING",

@@ -4,11 +4,12 @@
 import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { decodeText } from "../../common/text-encoding.ts";
 import type { Io } from "../io.ts";
 import { checkWritable, type Destination, destinationOf, writeAtomically } from "./atomic-file.ts";
 
 /** Swarm keys and operator keys show what they are within this many bytes. */
-const KEY_HEAD_BYTES = 256;
+const KEY_HEAD_BYTES = 512;
 const KEY_HEAD = /^(\/key\/swarm\/psk\/|-----BEGIN [A-Z ]*PRIVATE KEY-----)/m;
 
 export interface OutputFile {
@@ -77,7 +78,7 @@ function isKey(path: string): boolean {
   try {
     const descriptor = openSync(path, "r");
     try {
-      return KEY_HEAD.test(head.toString("latin1", 0, readSync(descriptor, head)));
+      return KEY_HEAD.test(decodeText(head.subarray(0, readSync(descriptor, head))));
     } finally {
       closeSync(descriptor);
     }

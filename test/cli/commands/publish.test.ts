@@ -79,3 +79,14 @@ it("publish warns about more VUs than the load threads of the whole swarm can ho
   agent.peers = Array.from({ length: 100 }, () => agent);
   assert.equal((await publish()).err, "");
 });
+
+it("publish signs with an operator key that was saved as UTF-16", async (t) => {
+  const agent = await new FakeAgent().start(t);
+  const body = { swarm: "s", members: [], runs: [], run: "r1" };
+  agent.override = { status: 200, body };
+  const key = join(temporaryFolder(), "operator.key");
+  writeFileSync(key, `\ufeff${(await runCli(["keygen", "--operator"])).out.replaceAll("\n", "\r\n")}`, "utf16le");
+  const { code, err } = await runCli(["publish", planFile(1), "--to", agent.url, "--operator-key", key, "--detach"]);
+  assert.equal(code, 0, err);
+  assert.ok(agent.received.at(-1).headers["loadswarm-permit"]);
+});
