@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
-import { call } from "../client/client.ts";
+import { call, fetchMembers } from "../client/client.ts";
 import { MALLOC } from "../heap.ts";
 
 const MAIN = new URL("../../main.ts", import.meta.url).pathname;
@@ -172,12 +172,18 @@ async function readyLine(
   });
 }
 
-/** Waits until the agent at `apiUrl` sees `count` live members, including itself. */
+/**
+ * Waits until the agent at `apiUrl` has `count` members that it has seen alive, including itself. On a busy machine
+ * members are briefly "unreachable" in turn, so all of them need not be alive at the same moment.
+ */
 export async function untilMembers(apiUrl: string, count: number, timeoutMs: number): Promise<void> {
   const sinceMs = performance.now();
+  const seenAlive = new Set<string>();
   for (;;) {
-    const { members } = await call(apiUrl, { method: "GET", path: "/api/v1/members" });
-    const alive = Array.isArray(members) ? members.filter((member) => member?.state === "alive").length : 0;
+    const { members, quorum } = await fetchMembers((request) => call(apiUrl, request));
+    for (const { id, state } of members) if (state === "alive") seenAlive.add(id);
+    const alive =
+      quorum === false ? 1 : members.filter(({ id, state }) => state !== "left" && seenAlive.has(id)).length;
     if (alive >= count) return;
     if (performance.now() - sinceMs > timeoutMs) {
       const message = `only ${alive} of ${count} agents found each other within ${timeoutMs / 1000} s`;
