@@ -4,6 +4,7 @@ export const TAB = 0x09;
 export const LF = 0x0a;
 export const CR = 0x0d;
 export const SPACE = 0x20;
+export const COMMA = 0x2c;
 export const COLON = 0x3a;
 export const SEMICOLON = 0x3b;
 
@@ -30,9 +31,9 @@ export const HEX = Uint8Array.from({ length: 256 }, (_, byte) => {
 export const IS_TOKEN = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 /** Matches the path and query of a request line, which may contain no control characters or spaces. */
 export const IS_PATH = /^\/[\x21-\x7e\x80-\xff]*$/;
-/** Matches a chunk's extensions, each with its leading semicolon (RFC 9112, 7.1.1, without the "bad whitespace"). */
+/** Matches what may follow a chunk's size: extensions (RFC 9112, 7.1.1), with whitespace around their semicolons. */
 export const IS_CHUNK_EXTENSION =
-  /^(?:;[!#$%&'*+\-.^_`|~0-9A-Za-z]+(?:=(?:[!#$%&'*+\-.^_`|~0-9A-Za-z]+|"(?:[\t\x20\x21\x23-\x5b\x5d-\x7e\x80-\xff]|\\[\t\x20-\x7e\x80-\xff])*"))?)+$/;
+  /^(?:[\t ]*;[\t ]*[!#$%&'*+\-.^_`|~0-9A-Za-z]+(?:=(?:[!#$%&'*+\-.^_`|~0-9A-Za-z]+|"(?:[\t\x20\x21\x23-\x5b\x5d-\x7e\x80-\xff]|\\[\t\x20-\x7e\x80-\xff])*"))?)*[\t ]*$/;
 
 /** Trims only spaces and tabs (RFC 9110, 5.6.3). `String.trim` would also remove characters such as no-break space. */
 export function trimmed(value: string): string {

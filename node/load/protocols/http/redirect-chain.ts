@@ -31,6 +31,11 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     return this.#error ?? super.error;
   }
 
+  /** The origin of the latest request, which a redirect may have changed. */
+  get origin(): string {
+    return this.#request.origin;
+  }
+
   /** Returns the setup phases of the last request. The time spent on earlier requests counts as blocked time. */
   override get setup(): Setup | null | undefined {
     const last = this.last;

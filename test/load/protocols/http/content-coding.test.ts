@@ -24,6 +24,7 @@ const CASES: readonly (readonly [string, Buffer, string | null, Buffer])[] = [
     Buffer.alloc(MAX_KEPT_BODY_BYTES),
   ],
   ["two stacked codings", zstdCompressSync(ZIPPED), "gzip, ZSTD", PLAIN],
+  ["a list with identity and an empty element", ZIPPED, "identity, gzip,", PLAIN],
   // The following bodies are returned unchanged.
   ["an unknown coding in a list", ZIPPED, "gzip, aws-chunked", ZIPPED],
   ["too many codings", ZIPPED, "gzip, gzip, gzip, gzip", ZIPPED],

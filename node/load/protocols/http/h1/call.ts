@@ -10,6 +10,10 @@ import type { Message } from "./request.ts";
 /** These methods have the same effect whether they are sent once or twice (RFC 9110, 9.2.2). */
 const IDEMPOTENT: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE"]);
 
+const LINE_END = /\r?\n/;
+/** Matches the break in a folded header value, which stands for a space (RFC 9112, 5.2). */
+const FOLD = /\r?\n[\t ]+/g;
+
 /** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
   abandon(call: Http1Call): void;
@@ -42,10 +46,10 @@ export class Http1Call extends HttpCall implements ResponseSink {
   /** Returns the response's header names and values in the order received. */
   fields(): (readonly [string, string])[] {
     // The slice drops the status line and the two empty strings left by the final line ends.
-    const lines = this.#head.split("\r\n").slice(1, -2);
+    const lines = this.#head.replace(FOLD, " ").split(LINE_END).slice(1, -2);
     return lines.map((line) => {
       const colon = line.indexOf(":");
-      return [line.slice(0, colon), trimmed(line.slice(colon + 1))] as const;
+      return [trimmed(line.slice(0, colon)), trimmed(line.slice(colon + 1))] as const;
     });
   }
 

@@ -1,6 +1,6 @@
 // Decodes the chunked transfer coding (RFC 9112, 7.1). The input may be split at any byte.
 
-import { CR, HEX, IS_CHUNK_EXTENSION, LF, SEMICOLON, VALUE } from "../grammar.ts";
+import { CR, HEX, IS_CHUNK_EXTENSION, LF, SEMICOLON, SPACE, TAB, VALUE } from "../grammar.ts";
 import type { ParseError } from "./head.ts";
 import { MAX_CHUNK_EXTENSION_BYTES } from "./limits.ts";
 
@@ -93,7 +93,8 @@ export class ChunkParser {
       this.#state = SIZE_LF;
       return at + 1;
     }
-    if (byte !== SEMICOLON) return this.#fail("chunk size", at);
+    // Some servers pad the size with whitespace, which is read like the start of an extension.
+    if (byte !== SEMICOLON && byte !== SPACE && byte !== TAB) return this.#fail("chunk size", at);
     this.#state = EXTENSION;
     return at;
   }

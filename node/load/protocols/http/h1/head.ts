@@ -1,7 +1,10 @@
 // Parses a response's head (status line and headers) or its trailers, from input that may be split at any byte. The
 // framing and connection headers are interpreted, and all others are only validated.
+//
+// A head may have the flaws that curl accepts, as long as they cannot change where the response ends: lines that end in
+// a bare LF, folded lines, odd characters in names and values, and a length that is repeated. Trailers may have none.
 
-import { COLON, CR, LF, listOf, SPACE, TAB, TOKEN, trimmed, VALUE } from "../grammar.ts";
+import { COLON, COMMA, CR, LF, listOf, SPACE, TAB, TOKEN, trimmed, VALUE } from "../grammar.ts";
 import { keepAliveSecondsOf } from "../idle-timeout.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { HeadFacts, HeadCache } from "./head-cache.ts";
@@ -34,7 +37,8 @@ const LENGTH_START = 7;
 const LENGTH = 8;
 const LENGTH_END = 9;
 const END_LF = 10;
-const DONE = 11;
+const ODD_NAME = 11;
+const DONE = 12;
 
 /** These constants identify the headers that determine framing and connection reuse. */
 const OTHER = 0;
@@ -42,6 +46,8 @@ const CONTENT_LENGTH = 1;
 const TRANSFER_ENCODING = 2;
 const CONNECTION = 3;
 const KEEP_ALIVE = 4;
+/** No header has been read yet. */
+const NONE = 5;
 
 const NAMES: readonly (readonly [Buffer, number])[] = [
   [Buffer.from("content-length"), CONTENT_LENGTH],
@@ -49,6 +55,7 @@ const NAMES: readonly (readonly [Buffer, number])[] = [
   [Buffer.from("connection"), CONNECTION],
   [Buffer.from("keep-alive"), KEEP_ALIVE],
 ];
+const RESEMBLES_INTERPRETED = /content-length|transfer-encoding|connection|keep-alive/i;
 const PERSISTENT = Buffer.from("keep-alive");
 const VERSION = Buffer.from("HTTP/1.");
 const MAX_LENGTH = Number.MAX_SAFE_INTEGER;
@@ -71,6 +78,11 @@ function fieldOf(bytes: Buffer, from: number, to: number): number {
   return OTHER;
 }
 
+/** Returns true for a control character that cannot end a line or a string, and so cannot hide a header. */
+function isHarmlessControl(byte: number): boolean {
+  return byte !== CR && byte !== LF && byte !== 0;
+}
+
 function isDigit(byte: number): boolean {
   return byte >= 0x30 && byte <= 0x39;
 }
@@ -91,6 +103,8 @@ export class HeadParser implements HeadFacts {
   #field = OTHER;
   /** The part of a header name, or of an interpreted value, that arrived in earlier reads. */
   #partial = "";
+  /** The `content-length` value that is being read, or -1 before its first digit. */
+  #digits = -1;
   #sizeBytes = 0;
   readonly #headCache: HeadCache;
 
@@ -110,6 +124,7 @@ export class HeadParser implements HeadFacts {
     this.#state = STATUS_LINE;
     this.#isTrailer = false;
     this.#index = 0;
+    this.#field = NONE;
     this.status = 0;
     this.contentLength = -1;
     this.isChunked = false;
@@ -160,12 +175,9 @@ export class HeadParser implements HeadFacts {
       case REASON:
         return this.#reason(bytes, at, to);
       case FIELD:
-        if (bytes[at] === CR) {
-          this.#state = END_LF;
-          return at + 1;
-        }
-        this.#state = NAME;
-        return at;
+        return this.#lineStart(bytes[at]!, at);
+      case ODD_NAME:
+        return this.#oddName(bytes, at, to);
       case NAME:
         return this.#name(bytes, at, to);
       case VALUE_START:
@@ -185,6 +197,25 @@ export class HeadParser implements HeadFacts {
     }
   }
 
+  #lineStart(byte: number, at: number): number {
+    if (byte === CR || (byte === LF && !this.#isTrailer)) {
+      this.#state = byte === CR ? END_LF : DONE;
+      return at + 1;
+    }
+    // A line that starts with whitespace continues the previous value (RFC 9112, 5.2), unless that is interpreted.
+    const isFolded = byte === SPACE || byte === TAB;
+    if (isFolded && (this.#field !== OTHER || this.#isTrailer)) return this.#fail("field name", at);
+    this.#state = isFolded ? IN_VALUE : NAME;
+    return at;
+  }
+
+  /** Takes the first byte of a line end, which may be a bare LF (RFC 9112, 2.2). Any other byte is `parseError`. */
+  #endLine(byte: number, at: number, parseError: ParseError): number {
+    if (byte !== CR && (byte !== LF || this.#isTrailer)) return this.#fail(parseError, at);
+    this.#state = byte === CR ? LINE_LF : FIELD;
+    return at + 1;
+  }
+
   /**
    * Parses the status line up to the status code. The space after the code may be missing if there is no reason phrase.
    */
@@ -201,11 +232,13 @@ export class HeadParser implements HeadFacts {
       } else if (index === 8) {
         if (byte !== SPACE) return this.#fail("version", at);
       } else if (index < 12) {
-        if (!isDigit(byte)) return this.#fail("status line", at);
-        this.status = this.status * 10 + byte - 0x30;
+        if (index === 9 && byte === SPACE) index--;
+        else if (isDigit(byte)) this.status = this.status * 10 + byte - 0x30;
+        else return this.#fail("status line", at);
       } else {
-        if ((byte !== SPACE && byte !== CR) || this.status < 100) return this.#fail("status line", at);
-        this.#state = byte === CR ? LINE_LF : REASON;
+        if (this.status < 100) return this.#fail("status line", at);
+        if (byte !== SPACE && byte !== TAB) return this.#endLine(byte, at, "status line");
+        this.#state = REASON;
         return at + 1;
       }
     }
@@ -217,9 +250,7 @@ export class HeadParser implements HeadFacts {
     let at = from;
     while (at < to && VALUE[bytes[at]!] === 1) at++;
     if (at === to) return at;
-    if (bytes[at] !== CR) return this.#fail("status line", at);
-    this.#state = LINE_LF;
-    return at + 1;
+    return isHarmlessControl(bytes[at]!) ? at + 1 : this.#endLine(bytes[at]!, at, "status line");
   }
 
   #name(bytes: Buffer, from: number, to: number): number {
@@ -229,7 +260,11 @@ export class HeadParser implements HeadFacts {
       this.#partial += bytes.toString("latin1", from, at);
       return at;
     }
-    if (bytes[at] !== COLON || (at === from && this.#partial === "")) return this.#fail("field name", at);
+    if (bytes[at] !== COLON || (at === from && this.#partial === "")) {
+      if (this.#isTrailer) return this.#fail("field name", at);
+      this.#state = ODD_NAME;
+      return from;
+    }
     if (this.#partial === "") {
       this.#field = fieldOf(bytes, from, at);
     } else {
@@ -240,13 +275,27 @@ export class HeadParser implements HeadFacts {
     return this.#beginValue(at + 1);
   }
 
-  /** Starts a header's value, and rejects a framing header that is duplicated or appears in a trailer. */
+  /** Parses a name that is no token. It is rejected if another parser could take it for an interpreted header. */
+  #oddName(bytes: Buffer, from: number, to: number): number {
+    let at = from;
+    while (at < to && VALUE[bytes[at]!] === 1 && bytes[at] !== COLON) at++;
+    this.#partial += bytes.toString("latin1", from, at);
+    if (at === to) return at;
+    if (bytes[at] !== COLON || RESEMBLES_INTERPRETED.test(this.#partial)) return this.#fail("field name", at);
+    this.#partial = "";
+    this.#field = OTHER;
+    return this.#beginValue(at + 1);
+  }
+
+  /** Starts a header's value, and rejects a framing header that conflicts with another or appears in a trailer. */
   #beginValue(at: number): number {
     this.#state = VALUE_START;
     if (this.#field !== CONTENT_LENGTH && this.#field !== TRANSFER_ENCODING) return at;
     if (this.#isTrailer) return this.#fail("framing in trailer", at);
-    if (this.contentLength >= 0 || this.isChunked) return this.#fail("framing twice", at);
-    if (this.#field === CONTENT_LENGTH) this.#state = LENGTH_START;
+    const isLength = this.#field === CONTENT_LENGTH;
+    if (this.isChunked || (this.contentLength >= 0 && !isLength)) return this.#fail("framing twice", at);
+    if (isLength) this.#state = LENGTH_START;
+    this.#digits = -1;
     return at;
   }
 
@@ -259,25 +308,29 @@ export class HeadParser implements HeadFacts {
 
   #length(bytes: Buffer, from: number, to: number): number {
     let at = from;
-    let length = this.contentLength;
+    let length = this.#digits;
     for (; at < to && isDigit(bytes[at]!); at++) {
       length = (length < 0 ? 0 : length * 10) + bytes[at]! - 0x30;
       if (length > MAX_LENGTH) return this.#fail("content-length", at);
     }
-    this.contentLength = length;
+    this.#digits = length;
     if (at === to) return at;
     if (length < 0) return this.#fail("content-length", at);
+    // Equal lengths count as one, whether they are in one header or in several (RFC 9110, 8.6).
+    if (this.contentLength >= 0 && this.contentLength !== length) return this.#fail("framing twice", at);
+    this.contentLength = length;
     this.#state = LENGTH_END;
     return at;
   }
 
-  /** Parses the optional whitespace and the CR after a `content-length` value. */
+  /** Parses the optional whitespace and the comma or line end after a `content-length` value. */
   #lineEnd(bytes: Buffer, from: number, to: number): number {
     let at = from;
     while (at < to && (bytes[at] === SPACE || bytes[at] === TAB)) at++;
     if (at === to) return at;
-    if (bytes[at] !== CR) return this.#fail("content-length", at);
-    this.#state = LINE_LF;
+    if (bytes[at] !== COMMA) return this.#endLine(bytes[at]!, at, "content-length");
+    this.#digits = -1;
+    this.#state = LENGTH_START;
     return at + 1;
   }
 
@@ -295,12 +348,13 @@ export class HeadParser implements HeadFacts {
       else this.#partial += bytes.toString("latin1", from, at);
     }
     if (at === to) return at;
-    if (bytes[at] !== CR) return this.#fail("field value", at);
+    if (this.#field === OTHER && !this.#isTrailer && isHarmlessControl(bytes[at]!)) return at + 1;
+    const end = this.#endLine(bytes[at]!, at, "field value");
+    if (this.parseError !== null) return end;
     if (this.#partial !== "") this.#interpret(this.#partial);
     else if (this.#field === TRANSFER_ENCODING) this.#interpret("");
     this.#partial = "";
-    this.#state = LINE_LF;
-    return this.parseError === null ? at + 1 : at;
+    return this.parseError === null ? end : at;
   }
 
   /** Interprets the complete value of a `transfer-encoding`, `connection` or `keep-alive` header. */

@@ -1,12 +1,14 @@
 // Lists the cases in which the built-in client may differ from undici, each with its reason. Any other difference is a
 // bug in one of the two.
 
+import { isDeepStrictEqual } from "node:util";
 import { HeadCache } from "../../../../../../node/load/protocols/http/h1/head-cache.ts";
 import type { ParseError } from "../../../../../../node/load/protocols/http/h1/head.ts";
 import { ResponseParser } from "../../../../../../node/load/protocols/http/h1/parser.ts";
 import { Oracle } from "./oracle.ts";
 import { ours } from "./ours.ts";
 import type { FuzzCase, Outcome } from "./outcome.ts";
+import { tidied } from "./tidy.ts";
 
 type Theirs = ReturnType<Oracle["evaluate"]>;
 
@@ -28,8 +30,8 @@ const STRICTER: Partial<Record<ParseError, readonly [looks: RegExp, why: string]
     "we accept only versions 1.0 and 1.1; undici also accepts 0.9 and 2.0",
   ],
   "status line": [
-    /(?:^|\n)[\r\n]+HTTP|(?:^|\n)HTTP\/\d\.\d (?:0|\d{3} [^\r]*[\x00-\x08\x0a-\x1f\x7f])|^[\r\n]/,
-    "we reject an empty line before the status line, control characters in the reason, and a status below 100",
+    /(?:^|\n)[\r\n]+HTTP|(?:^|\n)HTTP\/\d\.\d (?:0|\d{3} [^\r]*\x00)|^[\r\n]/,
+    "we reject an empty line before the status line, NUL in the reason, and a status below 100",
   ],
   "line end": [/\r(?!\n)/, "a bare CR does not end a line"],
   "transfer-encoding": [
@@ -64,6 +66,13 @@ const OTHERWISE: readonly (readonly [why: string, applies: (each: Case) => boole
     "a second framing header is rejected at its name; undici waits for the value, which never arrived",
     ({ our, theirs, parseError }) =>
       parseError === "framing twice" && our.error === "protocol" && theirs.message === "other side closed",
+  ],
+  [
+    "a repeated length is compared once it is complete; undici rejects it at its first digit",
+    ({ text, our, theirs }) =>
+      our.error === "reset" &&
+      theirs.message.includes("Duplicate Content-Length") &&
+      /content-length:[\t ]*\d+$/i.test(text),
   ],
   [
     "a response that announces an oversized body is rejected at once",
@@ -143,6 +152,12 @@ export function compare(oracle: Oracle, conversation: FuzzCase): string | null {
   const each = { text, method, theirs, our, parseError };
   const reason = OTHERWISE.find(([, applies]) => applies(each));
   if (reason !== undefined) return reason[0];
+  const tidy = { method, pieces: [Buffer.from(tidied(text), "latin1")] };
+  // A tolerated flaw must not change the outcome, and undici must agree about the response without it.
+  if (tidied(text) !== text && isDeepStrictEqual({ ...ours(tidy), head: "" }, { ...our, head: "" })) {
+    compare(oracle, tidy);
+    return "we tolerate the flaws that curl accepts and that cannot change where a response ends";
+  }
   const splitPoints = pieces.map((piece) => piece.length).join("+");
   throw new Error(
     `${method} ${JSON.stringify(text)} in pieces of ${splitPoints}: ${JSON.stringify({ theirs, our, parseError })}`,

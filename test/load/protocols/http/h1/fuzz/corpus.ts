@@ -30,6 +30,11 @@ function read(name: string, bytes: string, body: string): Shape {
   return { name, bytes, body };
 }
 
+/** Describes a flawed response that still has only one reading, "hello", and leaves the connection reusable. */
+function tolerated(name: string, bytes: string): Shape {
+  return { name, bytes, body: "hello", kept: true };
+}
+
 /**
  * These cases have ambiguous lengths (RFC 9112, 6.1 and 11.2; Klein, Linhart, Orrin 2005; Kettle, "HTTP Desync
  * Attacks", 2019).
@@ -44,8 +49,12 @@ const LENGTHS: readonly Shape[] = [
     `${OK}transfer-encoding: chunked\r\ncontent-length: 4\r\n\r\n5\r\nhello\r\n0\r\n\r\n`,
   ),
   refused("CL.CL: two lengths", `${OK}content-length: 3\r\ncontent-length: 5\r\n\r\nhello`),
-  refused("CL.CL: the same length twice", `${OK}content-length: 5\r\ncontent-length: 5\r\n\r\nhello`),
-  refused("lengths in a list", `${OK}content-length: 5, 5\r\n\r\nhello`),
+  tolerated("CL.CL: the same length twice", `${OK}content-length: 5\r\ncontent-length: 5\r\n\r\nhello`),
+  tolerated("lengths in a list", `${OK}content-length: 5, 5\r\n\r\nhello`),
+  refused("different lengths in a list", `${OK}content-length: 5, 3\r\n\r\nhello`),
+  refused("a list of lengths with a gap", `${OK}content-length: 5,\r\n\r\nhello`),
+  refused("folded length", `${OK}content-length: 5\r\n 0\r\n\r\nhello`),
+  refused("space between the length and its colon", `${OK}content-length : 5\r\n\r\nhello`),
   refused("length with a sign", `${OK}content-length: +5\r\n\r\nhello`),
   refused("negative length", `${OK}content-length: -5\r\n\r\nhello`),
   refused("hexadecimal length", `${OK}content-length: 0x5\r\n\r\nhello`),
@@ -80,7 +89,7 @@ const CODINGS: readonly Shape[] = [
   refused("identity", `${OK}transfer-encoding: identity\r\ncontent-length: 5\r\n\r\nhello`),
   refused("folded coding", `${OK}transfer-encoding:\r\n chunked\r\n\r\n0\r\n\r\n`),
   refused("chunked in HTTP/1.0", "HTTP/1.0 200 OK\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n"),
-  refused("coding after a folded field", `${OK}x: y\r\n transfer-encoding: chunked\r\n\r\n0\r\n\r\n`),
+  read("coding inside a folded field", `${OK}x: y\r\n transfer-encoding: chunked\r\n\r\n0\r\n\r\n`, "0\r\n\r\n"),
   refused("NUL in the coding", `${OK}transfer-encoding: chunked\x00\r\n\r\n0\r\n\r\n`),
   {
     ...read(
@@ -95,18 +104,18 @@ const CODINGS: readonly Shape[] = [
 
 /** These cases have bare line ends or control characters (CVE-2023-30589, CVE-2022-32213 ff.; Kettle 2019). */
 const LINES: readonly Shape[] = [
-  refused("LF alone after the status line", "HTTP/1.1 200 OK\ncontent-length: 5\r\n\r\nhello"),
-  refused("LF alone after a field", `${OK}content-length: 5\nx: y\r\n\r\nhello`),
+  tolerated("LF alone after the status line", "HTTP/1.1 200 OK\ncontent-length: 5\r\n\r\nhello"),
+  tolerated("LF alone after a field", `${OK}content-length: 5\nx: y\r\n\r\nhello`),
   refused("CR alone in a field", `${OK}x: y\rcontent-length: 5\r\n\r\nhello`),
   refused("CR CR LF", `${OK}content-length: 5\r\r\n\r\nhello`),
-  refused("LF alone before the body", `${OK}content-length: 5\r\n\nhello`),
+  tolerated("LF alone before the body", `${OK}content-length: 5\r\n\nhello`),
   refused("NUL in a name", `${OK}content-length\x00: 5\r\n\r\nhello`),
   refused("NUL in a value", `${OK}x: a\x00b\r\n\r\nhello`),
-  refused("field without a name", `${OK}: x\r\n\r\nhello`),
+  tolerated("field without a name", `${OK}: x\r\ncontent-length: 5\r\n\r\nhello`),
   refused("field without a colon", `${OK}content-length 5\r\n\r\nhello`),
   refused("space before the first field", `${OK} content-length: 5\r\n\r\nhello`),
   refused("empty line before the status line", `\r\n${OK}content-length: 5\r\n\r\nhello`),
-  refused("control character in the reason", "HTTP/1.1 200 O\x08K\r\ncontent-length: 5\r\n\r\nhello"),
+  tolerated("control character in the reason", "HTTP/1.1 200 O\x08K\r\ncontent-length: 5\r\n\r\nhello"),
 ];
 
 /**
@@ -129,7 +138,7 @@ const CHUNKS: readonly Shape[] = [
   refused("size with 0x", `${OK}transfer-encoding: chunked\r\n\r\n0x5\r\nhello\r\n0\r\n\r\n`),
   refused("size with an underscore", `${OK}transfer-encoding: chunked\r\n\r\n0_5\r\nhello\r\n0\r\n\r\n`),
   refused("size after a space", `${OK}transfer-encoding: chunked\r\n\r\n 5\r\nhello\r\n0\r\n\r\n`),
-  refused("size before a space", `${OK}transfer-encoding: chunked\r\n\r\n5 \r\nhello\r\n0\r\n\r\n`),
+  tolerated("size before a space", `${OK}transfer-encoding: chunked\r\n\r\n5 \r\nhello\r\n0\r\n\r\n`),
   refused("size that wraps 64 bits", `${OK}transfer-encoding: chunked\r\n\r\n10000000000000005\r\nhello\r\n0\r\n\r\n`),
   refused("empty size", `${OK}transfer-encoding: chunked\r\n\r\n\r\nhello\r\n0\r\n\r\n`),
   refused("length in the trailer", `${OK}transfer-encoding: chunked\r\n\r\n0\r\ncontent-length: 5\r\n\r\nhello`),
