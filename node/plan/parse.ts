@@ -1,28 +1,37 @@
-// Parses the text of a plan and returns either the validated plan or all of its errors.
+// Parses the text of a plan and returns either the validated plan with its warnings, or all of its errors.
 
 import * as v from "valibot";
 import { LIMITS } from "./defaults.ts";
-import { normalise } from "./normalise/normalise.ts";
+import { type Normalised, normalise } from "./normalise/normalise.ts";
+import { retarget } from "./normalise/retarget.ts";
+import { chooseTarget, type TargetOptions } from "./normalise/target-options.ts";
 import { PLAN } from "./schema/schema.ts";
 import { canonical } from "./syntax/canonical.ts";
-import { type Path, type Problem, pathText, toDiagnostics } from "./syntax/diagnostics.ts";
+import { type Path, type Position, type Problem, pathText, toDiagnostics } from "./syntax/diagnostics.ts";
 import { isMap } from "./syntax/schema-kit.ts";
 import { type Source, readCanonical, readYaml } from "./syntax/source.ts";
 import { didYouMean } from "./syntax/suggest.ts";
 import type { Diagnostic, Plan } from "./types.ts";
+import { neverHolding } from "./warnings/never-holds.ts";
+import { withoutEffect } from "./warnings/no-effect.ts";
+import { bareDurations, leftoverVariables } from "./warnings/written.ts";
 
-export interface ParseOptions {
+export interface ParseOptions extends TargetOptions {
   /** The name of the plan's file. Diagnostics do not contain it, because `formatDiagnostics` adds it as a prefix. */
   readonly file?: string;
-  /** The target to use if the plan names none. The target becomes part of the canonical document. */
-  readonly defaultTarget?: string;
-  /** The target to use instead of the plan's own. */
-  readonly target?: string;
 }
 
 export type ParsedPlan =
-  /** `document` is the canonical JSON. Every agent parses it to the same plan and the same document. */
-  | { readonly ok: true; readonly plan: Plan; readonly document: string; readonly warnings: Diagnostic[] }
+  | {
+      readonly ok: true;
+      readonly plan: Plan;
+      /** The canonical JSON. Every agent parses it to the same plan and the same document. */
+      readonly document: string;
+      /** The warnings name what is valid but probably not meant. */
+      readonly warnings: Diagnostic[];
+      /** The base path of the target, if it has one. It is already part of the URLs in the plan and the document. */
+      readonly basePath?: string;
+    }
   | { readonly ok: false; readonly faults: Diagnostic[] };
 
 /** Parses a plan written in YAML 1.2 or JSON. This function never throws: it returns all errors in `faults`. */
@@ -42,14 +51,12 @@ export function parsePlan(text: string, options: ParseOptions = {}): ParsedPlan 
 
 /**
  * Parses a canonical document much faster than the YAML parser would. Returns null if the text is not canonical. All
- * errors are reported at 1:1, because only the YAML parser tracks positions.
+ * diagnostics are reported at 1:1, because only the YAML parser tracks positions.
  */
 export function parseCanonical(text: string, options: ParseOptions = {}): ParsedPlan | null {
   const value = readCanonical(text);
   if (value === null) return null;
-  const validated = validate(value, options);
-  if (validated.problems.length === 0) return accepted(validated);
-  return { ok: false, faults: toDiagnostics(validated.problems, () => ({ line: 1, column: 1 })) };
+  return parseValue(value, options, () => ({ line: 1, column: 1 }));
 }
 
 function rejected(message: string): ParsedPlan {
@@ -61,41 +68,42 @@ function parseYaml(source: Source, options: ParseOptions): ParsedPlan {
     const positions = new Map<Problem, { line: number; column: number }>(source.problems.map((p) => [p, p.position]));
     return { ok: false, faults: toDiagnostics(source.problems, (problem) => positions.get(problem)!) };
   }
-  const validated = validate(source.value, options);
-  if (validated.problems.length === 0) return accepted(validated);
-  return { ok: false, faults: toDiagnostics(validated.problems, (problem) => source.locate(problem)) };
+  return parseValue(source.value, options, (problem) => source.locate(problem));
 }
 
-interface Validated {
-  readonly plan: Plan | null;
-  readonly values: Record<string, unknown>;
-  readonly problems: readonly Problem[];
-}
-
-function accepted({ plan, values }: Validated): ParsedPlan {
+function parseValue(value: unknown, options: ParseOptions, locate: (problem: Problem) => Position): ParsedPlan {
+  const failed = (problems: readonly Problem[]): ParsedPlan => ({ ok: false, faults: toDiagnostics(problems, locate) });
+  if (!isMap(value)) return failed([{ path: [], message: "must be a map with name, target and scenarios" }]);
+  const chosen = chooseTarget(value, options);
+  const written = validate(chosen.values);
+  if (chosen.problems.length + written.problems.length > 0) return failed([...chosen.problems, ...written.problems]);
+  const moved = retarget(written, chosen.replacement);
+  const { plan, values, problems } = moved === null ? written : validate(moved.values);
+  if (problems.length > 0) return failed(problems);
   const document = JSON.stringify(values);
   const bytes = Buffer.byteLength(document);
-  if (bytes <= LIMITS.textBytes) return { ok: true, plan: plan!, document, warnings: [] };
-  return rejected(`must have at most ${LIMITS.textBytes} bytes with its aliases expanded, but has ${bytes}`);
+  if (bytes > LIMITS.textBytes)
+    return rejected(`must have at most ${LIMITS.textBytes} bytes with its aliases expanded, but has ${bytes}`);
+  const warnings = [
+    ...chosen.warnings,
+    ...(moved?.warnings ?? []),
+    ...written.warnings,
+    ...bareDurations(written.values),
+    ...neverHolding(written.plan),
+    ...withoutEffect(written.values, written.plan),
+    ...leftoverVariables(chosen.replacement === null ? written.values : { ...written.values, target: options.target }),
+  ];
+  const basePath = moved === null || moved.basePath === "" ? {} : { basePath: moved.basePath };
+  return { ok: true, plan, document, warnings: toDiagnostics(warnings, locate, "warnings"), ...basePath };
 }
 
-function validate(value: unknown, options: ParseOptions): Validated {
-  if (!isMap(value)) {
-    const message = "must be a map with name, target and scenarios";
-    return { plan: null, values: {}, problems: [{ path: [], message }] };
-  }
-  const target =
-    Object.hasOwn(value, "target") || options.defaultTarget === undefined ? {} : { target: options.defaultTarget };
-  const values = canonical({
-    ...value,
-    ...target,
-    ...(options.target === undefined ? {} : { target: options.target }),
-  });
+function validate(value: Record<string, unknown>): Normalised & { readonly values: Record<string, unknown> } {
+  const values = canonical(value);
   const found = v.safeParse(PLAN, values).issues?.map(toProblem) ?? [];
   // The `$schema` key is only for editors, so it must not affect the canonical document or the identity of the run.
   delete values["$schema"];
-  const { plan, problems } = normalise(values, validPaths(found));
-  return { plan, values, problems: [...found, ...problems] };
+  const normalised = normalise(values, validPaths(found));
+  return { ...normalised, values, problems: [...found, ...normalised.problems] };
 }
 
 function toProblem(issue: v.BaseIssue<unknown>): Problem {

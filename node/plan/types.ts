@@ -147,7 +147,7 @@ export interface MqttSettings {
   readonly password?: string;
 }
 
-/** Variable values are JSON-escaped for `json`, percent-encoded for `form`, and inserted unchanged for `text`. */
+/** Variable values are JSON-escaped inside the strings of `json`, percent-encoded for `form`, and otherwise unchanged. */
 export type BodyFormat = "json" | "form" | "text";
 
 export interface ThinkStep {
@@ -198,7 +198,7 @@ export interface Threshold {
   readonly delayAbortEvalMs: number;
 }
 
-/** One error in a plan. `line` and `column` start at 1. */
+/** One error or warning in a plan. `line` and `column` start at 1. */
 export interface Diagnostic {
   readonly path: string;
   readonly line: number;

@@ -205,11 +205,11 @@ test("validate --json prints the errors as JSON", async () => {
   assert.deepEqual([bad.ok, bad.faults[0].line, bad.faults[0].path], [false, 9, "x"]);
 });
 
-test("a plan without a target uses LOADSWARM_TARGET_URL without its path", async () => {
+test("a plan without a target uses LOADSWARM_TARGET_URL with its path", async () => {
   const io = new FakeIo({ LOADSWARM_TARGET_URL: "http://127.0.0.1:9/hit" });
   const { code, out } = await runCli(["validate", file("t2.yaml", PLAN.replace(/target.*\n/, ""))], io);
   assert.equal(code, 0);
-  assert.match(out, /against http:\/\/127\.0\.0\.1:9:/);
+  assert.match(out, /against http:\/\/127\.0\.0\.1:9\/hit:/);
 });
 
 test("publish inlines CSV files and sends the idempotency key", async (t) => {

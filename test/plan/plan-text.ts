@@ -1,6 +1,6 @@
 // Builds the text of small plans for the parser's tests.
 
-import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
+import { type ParseOptions, type ParsedPlan, parsePlan } from "../../node/plan/parse.ts";
 
 export const HEAD = "name: x\ntarget: http://127.0.0.1:8080\n";
 
@@ -22,4 +22,9 @@ export function flow(...steps: unknown[]): string {
 export function errorsOf(text: string, options?: ParseOptions): string[] {
   const result = parsePlan(text, options);
   return result.ok ? [] : result.faults.map(({ path, message }) => `${path}: ${message}`);
+}
+
+/** Returns the plan and its document. The rest of a result describes the text that they were read from. */
+export function meaningOf(parsed: ParsedPlan) {
+  return parsed.ok ? { plan: parsed.plan, document: parsed.document } : parsed;
 }

@@ -1,11 +1,15 @@
 // `loadswarm agent` runs one member of a swarm until the process receives a signal.
 
+import { usableCores } from "../../agent/config/cores.ts";
 import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
+import { TARGET_URL_IGNORED } from "../../plan/normalise/target-options.ts";
 import { pushConfig } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
+import type { Io } from "../io.ts";
 import { startAgent } from "../local/start-agent.ts";
-import { loadPlanFor } from "../plan-loading/plan-file.ts";
+import { type LoadedPlan, loadPlan, printWarnings, warn, warnAboutVus } from "../plan-loading/plan-file.ts";
+import { checkTarget } from "../plan-loading/target-flags.ts";
 
 /**
  * After an uncaught exception, the agent leaves gracefully so that its share is taken over at once. It exits anyway
@@ -21,8 +25,7 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   const undo = io.onInterrupt(() => (++count === 1 ? first : second).resolve());
   const leaving = new AbortController();
   try {
-    const plan = values.publish === null ? null : loadPlanFor(values.publish, values, io);
-    if (plan !== null) checkPlanAtStart(plan);
+    const plan = planAtStart(values, io);
     const config = {
       listen: values.listen,
       api: values.api,
@@ -84,4 +87,22 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   } finally {
     undo();
   }
+}
+
+/** Loads the plan of --publish and prints its warnings. Returns null if there is none. */
+function planAtStart(values: Invocation<"agent">["values"], io: Io): LoadedPlan | null {
+  if (values.publish === null) {
+    if (values.target !== null)
+      warn("--target (LOADSWARM_TARGET) is ignored without --publish; POST /tests uses --target-url", io);
+    return null;
+  }
+  checkTarget(values.target);
+  const loaded = loadPlan(values.publish, values["target-url"], values.target);
+  checkPlanAtStart(loaded);
+  // An agent uses --target-url for POST /tests, whatever the plan's target is.
+  const warnings = loaded.warnings.filter(({ message }) => message !== TARGET_URL_IGNORED);
+  printWarnings(values.publish, warnings, io);
+  // The run starts as soon as minAgents have joined, and they are usually started with the same options.
+  warnAboutVus(loaded.plan, loaded.plan.start.minAgents * (values.workers ?? usableCores()), io);
+  return loaded;
 }

@@ -1,13 +1,18 @@
 // `loadswarm run` runs a plan or a URL on an agent in this process, and on child agents if --agents is above 1.
 
-import { EXIT } from "../../common/errors.ts";
+import { usableCores } from "../../agent/config/cores.ts";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { pushConfig, pushEnvironment } from "../args/push-options.ts";
 import { follower } from "../client/follow.ts";
 import type { Invocation } from "../invocation.ts";
+import type { Io } from "../io.ts";
 import type { AgentProcesses } from "../local/spawn-agents.ts";
 import { type RunningAgent, startAgent } from "../local/start-agent.ts";
-import { type LoadedPlan, loadPlanFor, parseOrThrow } from "../plan-loading/plan-file.ts";
-import { planOfUrl, startingWith, withOverrides } from "../plan-loading/plan-from-flags.ts";
+import { inputFiles } from "../output/input-files.ts";
+import { type LoadedPlan, loadPlanFor, parseOrThrow, warn, warnAboutVus } from "../plan-loading/plan-file.ts";
+import { type Overrides, planOfUrl, startingWith, withOverrides } from "../plan-loading/plan-from-flags.ts";
+import type { TargetValues } from "../plan-loading/target-flags.ts";
 
 /** The agents have this long to agree on a view before the plan is published. */
 const JOIN_TIMEOUT_MS = 20_000;
@@ -15,8 +20,9 @@ const JOIN_TIMEOUT_MS = 20_000;
 export async function command(invocation: Invocation<"run">): Promise<number> {
   const { values, io } = invocation;
   const [source] = invocation.positionals as [string];
-  const { document, files } = planOf(source, invocation);
-  const inputs = [...files, values["swarm-key"]].filter((file) => file !== null);
+  const { plan, document, files } = planOf(source, invocation);
+  warnAboutVus(plan, values.agents * (values.workers ?? (values.agents === 1 ? usableCores() : 1)), io);
+  const inputs = [source, ...files, ...inputFiles(values)];
   const { note, finish } = await follower(
     { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop", inputs },
     io,
@@ -30,7 +36,7 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
     const starting = start(invocation, others).then((started) => (agent = started));
     const started = await Promise.race([starting, interrupted.promise]);
     if (started === null) return EXIT.interrupted;
-    const run = await started.publish(document, source);
+    const run = await started.publish(document, maskUrl(source));
     undo();
     note(`run ${run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);
     return await finish({
@@ -49,10 +55,28 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
 function planOf(source: string, { values, io }: Invocation<"run">): LoadedPlan {
   const overrides = { rate: values.rate, durationMs: values.duration, vus: values.vus };
   const url = /^https?:\/\//.test(source) ? URL.parse(source) : null;
-  if (url !== null) return parseOrThrow(planOfUrl(url, overrides), source, null);
+  if (url !== null) return urlPlan(url, overrides, values, io);
   const loaded = loadPlanFor(source, values, io);
   const changed = parseOrThrow(withOverrides(loaded, source, overrides), source, null);
+  const unchanged = loaded.plan.scenarios.filter(({ executor }) => !("curve" in executor)).map(({ name }) => name);
+  if ((overrides.rate !== null || overrides.durationMs !== null) && unchanged.length > 0)
+    warn(
+      `--rate and --duration change only the arrival-rate scenario; ${unchanged.join(", ")} will run as written`,
+      io,
+    );
   return { ...loaded, plan: changed.plan, document: startingWith(values.agents, changed) };
+}
+
+function urlPlan(url: URL, overrides: Overrides, values: TargetValues, io: Io): LoadedPlan {
+  if (values.target !== null) {
+    const hint = "Give only the URL. --target may also come from LOADSWARM_TARGET or --config.";
+    throw new LoadswarmError("USAGE", "--target can only be used with a plan, because a URL is its own target", hint);
+  }
+  const loaded = parseOrThrow(planOfUrl(url, overrides), maskUrl(url.href), null);
+  if (values["target-url"] !== null)
+    warn("--target-url (LOADSWARM_TARGET_URL) is ignored, because a URL was given", io);
+  for (const { message } of loaded.warnings) warn(`the URL ${message}`, io);
+  return loaded;
 }
 
 async function start({ values, io }: Invocation<"run">, others: AgentProcesses | null): Promise<RunningAgent> {

@@ -1,4 +1,5 @@
-// `loadswarm validate` lists all errors in a plan, or describes the load that a valid plan will generate.
+// `loadswarm validate` lists all errors in a plan, or describes the load that a valid plan will generate
+// and prints its warnings.
 
 import { EXIT } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
@@ -9,13 +10,14 @@ import { loadPlanFor } from "../plan-loading/plan-file.ts";
 export async function command({ values, positionals, io }: Invocation<"validate">): Promise<number> {
   const [file] = positionals as [string];
   try {
-    const description = describePlan(loadPlanFor(file, values, io).plan);
-    const json = JSON.stringify({ ok: true, faults: [], ...description });
+    const { plan, basePath, warnings } = loadPlanFor(file, values, io);
+    const description = describePlan(plan, basePath);
+    const json = JSON.stringify({ ok: true, faults: [], warnings, ...description });
     io.stdout.write(values.json ? `${json}\n` : descriptionText(file, description));
     return EXIT.pass;
   } catch (error) {
     if (!(values.json && error instanceof PlanError)) throw error;
-    io.stdout.write(`${JSON.stringify({ ok: false, faults: error.faults })}\n`);
+    io.stdout.write(`${JSON.stringify({ ok: false, faults: error.faults, warnings: [] })}\n`);
     return error.exitCode;
   }
 }

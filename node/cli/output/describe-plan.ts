@@ -1,25 +1,35 @@
 // Describes the load that a plan will generate, for `loadswarm validate`.
 
+import { printable } from "../../common/printable.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "../../load/limits.ts";
+import { threadsNeeded } from "../../load/vu-limit.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs } from "../../plan/schedule/duration.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
+import { isHttpTarget } from "../../plan/syntax/url.ts";
 import type { Executor, Plan } from "../../plan/types.ts";
 import { trim } from "../../summary/format.ts";
 
 export interface Description {
   readonly name: string;
   readonly targets: readonly string[];
+  /** The path that is put before relative URLs. It is empty if the target has none. */
+  readonly basePath: string;
+  /** The swarm needs at least this many load threads to hold the plan's VUs. */
+  readonly minLoadThreads: number;
   readonly durationMs: number;
   /** The plan schedules this many iterations. It is null if the number depends on how fast virtual users run. */
   readonly iterations: number | null;
   readonly scenarios: readonly { readonly name: string; readonly executor: string; readonly load: string }[];
 }
 
-export function describePlan(plan: Plan): Description {
+export function describePlan(plan: Plan, basePath = ""): Description {
   const counts = plan.scenarios.map((scenario) => iterationsOf(scenario.executor));
   return {
     name: plan.name,
     targets: plan.targets,
+    basePath,
+    minLoadThreads: threadsNeeded(plan),
     durationMs: durationMs(plan),
     iterations: counts.includes(null) ? null : counts.reduce<number>((sum, count) => sum + count!, 0),
     scenarios: plan.scenarios.map(({ name, executor, startTimeMs }) => ({
@@ -32,14 +42,20 @@ export function describePlan(plan: Plan): Description {
 
 /** Formats a description as one line for the plan and one line per scenario. */
 export function descriptionText(file: string, description: Description): string {
-  const { name, targets, scenarios, iterations, durationMs: lengthMs } = description;
+  const { name, basePath, minLoadThreads, scenarios, iterations, durationMs: lengthMs } = description;
+  const first = description.targets.find(isHttpTarget);
+  const targets = description.targets.map((target) => (target === first ? target + basePath : target));
   const total = iterations === null ? "" : `, ${iterations} iterations`;
   const count = scenarios.length === 1 ? "1 scenario" : `${scenarios.length} scenarios`;
   const lines = [`${file}: ok: ${name} against ${targets.join(", ")}: ${count}${total} in ${formatDuration(lengthMs)}`];
   const width = Math.max(...scenarios.map((scenario) => scenario.name.length));
   for (const scenario of scenarios)
     lines.push(`  ${scenario.name.padEnd(width)}  ${scenario.executor}: ${scenario.load}`);
-  return `${lines.join("\n")}\n`;
+  if (minLoadThreads > 1) {
+    const each = MAX_IN_FLIGHT_PER_WORKER.toLocaleString("en");
+    lines.push(`  needs at least ${minLoadThreads} load threads in all, because each holds at most ${each} VUs`);
+  }
+  return `${lines.map(printable).join("\n")}\n`;
 }
 
 function iterationsOf(executor: Executor): number | null {

@@ -4,11 +4,14 @@ import { existsSync, realpathSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { printable } from "../../common/printable.ts";
+import { vuLimitWarning } from "../../load/vu-limit.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { csvReferences, withTables } from "../../plan/schema/data.ts";
 import { methodsCalled, protoPaths, withProtos } from "../../plan/schema/protos.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
+import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { readYaml } from "../../plan/syntax/source.ts";
 import type { DataTable, Diagnostic, Plan } from "../../plan/types.ts";
 import type { Io } from "../io.ts";
@@ -17,7 +20,7 @@ import { readBounded } from "./bounded-file.ts";
 import { parseCsv } from "./csv.ts";
 import { descriptorOf } from "./proto-descriptor.ts";
 import { readProtos } from "./proto-files.ts";
-import { vuLimitWarning } from "./vu-limit.ts";
+import { type TargetValues, checkTarget } from "./target-flags.ts";
 
 /** A referenced file above this size could not fit into a plan. */
 const MAX_FILE_BYTES = 4 * LIMITS.textBytes;
@@ -30,29 +33,30 @@ export interface LoadedPlan {
   readonly files: readonly string[];
   /** The warnings name what is valid but probably not meant. */
   readonly warnings: readonly Diagnostic[];
-}
-
-/** The values of `--target`, which replaces a plan's target, and of `--target-url`, which supplies a missing one. */
-export interface TargetValues {
-  readonly target: string | null;
-  readonly "target-url": string | null;
+  /** The base path of the target, if it has one. It is already part of the plan's URLs. */
+  readonly basePath?: string;
 }
 
 /** Loads a plan like `loadPlan` with the target options of a command, and prints its warnings. */
 export function loadPlanFor(file: string, values: TargetValues, io: Pick<Io, "stderr">): LoadedPlan {
+  checkTarget(values.target);
   const loaded = loadPlan(file, values["target-url"], values.target);
   printWarnings(file, loaded.warnings, io);
   return loaded;
 }
 
 export function printWarnings(file: string, warnings: readonly Diagnostic[], io: Pick<Io, "stderr">): void {
-  for (const warning of warnings) io.stderr.write(`warning: ${formatDiagnostics(file, [warning])}\n`);
+  for (const warning of warnings) warn(formatDiagnostics(file, [warning]), io);
 }
 
 /** Prints a warning if the plan needs more VUs at once than `loadThreads`, the total of all agents, can hold. */
 export function warnAboutVus(plan: Plan, loadThreads: number, io: Pick<Io, "stderr">): void {
   const warning = vuLimitWarning(plan, loadThreads);
-  if (warning !== null) io.stderr.write(`warning: ${warning}\n`);
+  if (warning !== null) warn(warning, io);
+}
+
+export function warn(warning: string, io: Pick<Io, "stderr">): void {
+  io.stderr.write(`warning: ${printable(warning)}\n`);
 }
 
 /**
@@ -65,19 +69,30 @@ export function loadPlan(file: string, defaultTarget: string | null, target: str
     file,
     LIMITS.textBytes,
     "Give the path of a plan file in YAML or JSON, or - for stdin.",
-    `plan ${file}`,
+    `plan ${maskUrl(file)}`,
   );
   const loaded = parseOrThrow(text, file, defaultTarget, target);
+  // A plan in compact JSON is read without positions.
+  const isPlaced = loaded.warnings.every(({ line, column }) => line > 1 || column > 1);
+  const placed = isPlaced ? loaded.warnings : placedIn(text, loaded.warnings);
   const files = file === "-" ? [] : [file];
   const document = withFiles(loaded.document, file, files);
-  if (document === loaded.document) return { ...loaded, files };
+  if (document === loaded.document) return { ...loaded, files, warnings: placed };
   const sizeBytes = Buffer.byteLength(document);
   if (sizeBytes > LIMITS.textBytes) {
     throw tooLarge(`${file} is ${sizeBytes} bytes including the files it refers to; the limit is ${LIMITS.textBytes}`);
   }
   const parsed = parsePlan(document);
   if (!parsed.ok) throw new PlanError(file, placedIn(text, parsed.faults));
-  return { ...parsed, files, warnings: loaded.warnings };
+  const found = foundWithFiles(parsed.warnings, placed);
+  const warnings = found.length === 0 ? placed : [...placed, ...placedIn(text, found)];
+  return { ...loaded, plan: parsed.plan, document: parsed.document, files, warnings };
+}
+
+/** Returns the warnings that only the files brought to light. The cells of a CSV file are data, whatever they hold. */
+function foundWithFiles(warnings: readonly Diagnostic[], before: readonly Diagnostic[]): Diagnostic[] {
+  const known = new Set(before.map(({ message }) => message));
+  return warnings.filter(({ path, message }) => path !== "" && !known.has(message) && !/^data.*\.rows\[/.test(path));
 }
 
 /** Returns the document with the contents of its CSV and .proto files inlined, and adds their paths to `files`. */
@@ -127,11 +142,8 @@ export function parseOrThrow(
   defaultTarget: string | null,
   override: string | null = null,
 ): LoadedPlan {
-  // LOADSWARM_TARGET_URL may have a path for POST /tests, but a plan's target must not. Credentials are kept, so that
-  // validation rejects them.
-  const target = defaultTarget === null ? null : (URL.parse("/", defaultTarget)?.href ?? defaultTarget);
   const parsed = parsePlan(text, {
-    ...(target === null ? {} : { defaultTarget: target }),
+    ...(defaultTarget === null ? {} : { defaultTarget }),
     ...(override === null ? {} : { target: override }),
   });
   if (!parsed.ok) throw new PlanError(file, parsed.faults);

@@ -44,12 +44,12 @@ class ParsedResponse {
   }
 
   get text(): string {
-    return (this.#text ??= this.body.toString("utf8"));
+    return (this.#text ??= decoded(this.body));
   }
 
   /**
    * Returns the JSON value at the path, or ABSENT if there is none or the body is not JSON. An integer that is too
-   * large for a double is returned as a string.
+   * large for a double is returned as a string. Arrays and strings have a `length`, as in JavaScript.
    */
   at(path: readonly (string | number)[]): Found {
     if (!this.#parsed) {
@@ -62,6 +62,10 @@ class ParsedResponse {
     }
     let value: Found = this.#json;
     for (const segment of path) {
+      if (segment === "length" && (typeof value === "string" || Array.isArray(value))) {
+        value = value.length;
+        continue;
+      }
       if (typeof value !== "object" || value === null) return ABSENT;
       if (typeof segment === "number" ? !Array.isArray(value) : Array.isArray(value)) return ABSENT;
       if (!Object.hasOwn(value, segment)) return ABSENT;
@@ -69,6 +73,16 @@ class ParsedResponse {
     }
     return JSON.isRawJSON(value) ? value.rawJSON : value;
   }
+}
+
+const UTF_16LE = new TextDecoder("utf-16le");
+const UTF_16BE = new TextDecoder("utf-16be");
+
+/** Decodes a body as browsers do: a byte order mark selects the encoding and is not part of the text. */
+function decoded(body: Buffer): string {
+  if (body[0] === 0xff && body[1] === 0xfe) return UTF_16LE.decode(body);
+  if (body[0] === 0xfe && body[1] === 0xff) return UTF_16BE.decode(body);
+  return body.toString("utf8", body[0] === 0xef && body[1] === 0xbb && body[2] === 0xbf ? 3 : 0);
 }
 
 /** This reviver keeps 64-bit ids as they are written, because converting them to doubles would change their values. */

@@ -1,5 +1,6 @@
 // Chooses how to escape a variable's value from its position in the request. The choice is made once per run.
 
+import { parseTemplate } from "../../plan/syntax/template.ts";
 import type { BodyFormat } from "../../plan/types.ts";
 
 export type Escape = (value: string) => string;
@@ -54,14 +55,25 @@ export const inUrl: EscapeContext = (before) => {
   return before.includes("?") ? escapeComponent : escapePath;
 };
 
-const BODY_ESCAPES: Readonly<Record<BodyFormat, Escape | null>> = {
-  json: escapeJson,
-  form: escapeComponent,
-  text: null,
-};
+/** Chooses the escapes for the variables of the body `template`. The result serves one compilation of that template. */
+export function inBody(format: BodyFormat, template: string): EscapeContext {
+  if (format !== "json") return () => (format === "form" ? escapeComponent : null);
+  // The body is scanned once, because scanning the text before each variable would take quadratic time.
+  const escapes = jsonEscapes(template);
+  return () => escapes.next().value ?? null;
+}
 
-export function inBody(format: BodyFormat): EscapeContext {
-  return () => BODY_ESCAPES[format];
+/**
+ * Yields the escape of each variable in a JSON template. Outside a string there is none, because the value is itself
+ * JSON: a number, an object or the whole document.
+ */
+function* jsonEscapes(template: string): Generator<Escape | null, undefined> {
+  const parsed = parseTemplate(template);
+  let isInString = false;
+  for (const part of parsed.ok ? parsed.value : []) {
+    if (typeof part !== "string") yield isInString ? escapeJson : null;
+    else for (const [token] of part.matchAll(/\\.|"/gs)) if (token === '"') isInString = !isInString;
+  }
 }
 
 /**

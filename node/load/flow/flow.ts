@@ -125,7 +125,8 @@ function compileRequest(
       ? compileDestination(source.url, scope, plan.targets)
       : always({ origin: source.url, path: "" });
   const headers = compileHeaders(source.headers, scope);
-  const body = source.body === null ? null : compileTemplate(source.body, scope, inBody(source.bodyFormat ?? "text"));
+  const body =
+    source.body === null ? null : compileTemplate(source.body, scope, inBody(source.bodyFormat ?? "text", source.body));
   const request = {
     kind: "http" as const,
     step,

@@ -1,5 +1,7 @@
 // Converts the `expect` and `capture` keys of a step into its checks and captures.
 
+import { parseJsonPath } from "../syntax/json-path.ts";
+import { MASK, isCredentialName, maskText, maskValue } from "../syntax/secrets.ts";
 import { formatDuration } from "../syntax/units.ts";
 import type { Capture, Check } from "../types.ts";
 import { ms } from "./executor.ts";
@@ -28,22 +30,34 @@ export function checksOf(step: string, expect: ExpectOptions): Check[] {
     checks.push({ name: `${step}: status is ${anyOf.join(" or ")}`, kind: "status", anyOf });
   }
   for (const [path, equals] of Object.entries(expect.json ?? {})) {
-    checks.push({ name: `${step}: json ${path} is ${clipped(equals)}`, kind: "json", path, equals });
+    checks.push({ name: `${step}: json ${path} is ${clipped(maskedAt(path, equals))}`, kind: "json", path, equals });
   }
   if (expect.body !== undefined) {
     const contains = typeof expect.body === "string" ? expect.body : expect.body.contains;
-    checks.push({ name: `${step}: body contains ${clipped(contains)}`, kind: "body", contains });
+    checks.push({ name: `${step}: body contains ${clipped(maskText(contains))}`, kind: "body", contains });
   }
   for (const [name, value] of Object.entries(expect.headers ?? {})) {
     const equals = String(value);
     const header = name.toLowerCase();
-    checks.push({ name: `${step}: header ${header} is ${clipped(equals)}`, kind: "header", header, equals });
+    checks.push({
+      name: `${step}: header ${header} is ${clipped(maskValue(name, equals))}`,
+      kind: "header",
+      header,
+      equals,
+    });
   }
   if (expect.maxDuration !== undefined) {
     const maxMs = ms(expect.maxDuration, 0);
     checks.push({ name: `${step}: duration < ${formatDuration(maxMs)}`, kind: "maxDuration", maxMs });
   }
   return checks;
+}
+
+/** Masks an expected JSON value if the last member name in its path is that of a credential. */
+function maskedAt(path: string, value: Scalar | null): Scalar | null {
+  const member = parseJsonPath(path)?.findLast((segment) => typeof segment === "string") ?? "";
+  if (typeof value === "string") return maskValue(member, value);
+  return typeof value === "number" && isCredentialName(member) ? MASK : value;
 }
 
 function clipped(value: Scalar | null): string {

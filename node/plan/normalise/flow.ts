@@ -6,6 +6,7 @@ import { methodCalled } from "../schema/grpc.ts";
 import type { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/schema-kit.ts";
+import { maskUrl } from "../syntax/secrets.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { BUILTINS, parseTemplate } from "../syntax/template.ts";
 import type { RequestStep, Step, ThinkStep } from "../types.ts";
@@ -14,6 +15,7 @@ import { ms } from "./executor.ts";
 import { type CallOptions, call } from "./grpc.ts";
 import { type MessageOptions, type MqttLogin, message, messageKey, messageName } from "./message.ts";
 import { type RequestOptions, bodyFormatOf, bodyOf, headersOf, methodOf, urlOf } from "./request.ts";
+import type { StepNames } from "./step-names.ts";
 
 interface StepOptions extends RequestOptions {
   readonly grpc?: string;
@@ -31,20 +33,13 @@ export interface FlowContext {
   readonly targets: readonly string[] | null;
   /** The column names of all data tables. Null if some are not known yet, in which case any variable is accepted. */
   readonly fields: readonly string[] | null;
-  /** The step names that are taken. The set starts with all explicit names in the plan. */
-  readonly stepNames: Set<string>;
-  /** Maps each generated step name to the same name without its ` #2` suffix. */
-  readonly generatedNames: Map<string, string>;
-  /**
-   * The next suffix number to try for each generated name. This keeps naming linear when YAML aliases repeat a flow in
-   * many scenarios, which happens before the number of requests is checked.
-   */
-  readonly nextNumbers: Map<string, number>;
+  readonly names: StepNames;
   /** Returns the plan's protobuf definitions, or null if they are not loaded or are invalid. */
   readonly protos: () => Protos | null;
   /** The MQTT login of the scenario that the flow belongs to. */
   readonly mqtt: MqttLogin;
   readonly problems: Problem[];
+  readonly warnings: Problem[];
   /** Returns false if schema validation found an error at or below the path. */
   isValid(path: Path): boolean;
 }
@@ -80,12 +75,12 @@ export function normaliseFlow(flow: readonly unknown[], path: Path, context: Flo
 
 function normaliseStep(step: StepOptions & Record<string, unknown>, path: Path, context: FlowContext): Step {
   if (step.grpc !== undefined) {
-    const name = step.name ?? generateName(methodCalled(step.grpc), context);
+    const name = step.name ?? context.names.generate(methodCalled(step.grpc));
     return call(step as unknown as CallOptions, name, path, context);
   }
   if (messageKey(step) !== null) {
     const options = step as unknown as MessageOptions;
-    return message(options, step.name ?? generateName(messageName(options, context), context), path, context);
+    return message(options, step.name ?? context.names.generate(messageName(options, context)), path, context);
   }
   return methodOf(step) === null ? think(step.think, path, context.problems) : request(step, path, context);
 }
@@ -93,7 +88,8 @@ function normaliseStep(step: StepOptions & Record<string, unknown>, path: Path, 
 function request(step: StepOptions & Record<string, unknown>, path: Path, context: FlowContext): RequestStep {
   const method = methodOf(step)!;
   const text = step[method] as string;
-  const name = step.name ?? generateName(`${method.toUpperCase()} ${shortened(text)}`, context);
+  const nameOf = (url: string): string => `${method.toUpperCase()} ${shortened(url)}`;
+  const name = step.name ?? context.names.generate(nameOf(text), nameOf(maskUrl(text)));
   const headers = headersOf(step, path, context.problems);
   const bodyFormat = bodyFormatOf(step, headers);
   return {
@@ -115,17 +111,6 @@ function request(step: StepOptions & Record<string, unknown>, path: Path, contex
  */
 function shortened(url: string): string {
   return url.length > 150 ? `${url.slice(0, 147)}...` : url;
-}
-
-/** Reserves and returns a unique step name, appending ` #2`, ` #3` and so on if the wanted name is taken. */
-function generateName(wanted: string, { stepNames, generatedNames, nextNumbers }: FlowContext): string {
-  let name = wanted;
-  let number = nextNumbers.get(wanted) ?? 2;
-  for (; stepNames.has(name); number++) name = `${wanted} #${number}`;
-  nextNumbers.set(wanted, number);
-  stepNames.add(name);
-  generatedNames.set(name, wanted);
-  return name;
 }
 
 function think(written: unknown, path: Path, problems: Problem[]): ThinkStep {

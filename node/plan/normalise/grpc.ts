@@ -4,9 +4,11 @@ import { DEFAULTS } from "../defaults.ts";
 import { type GrpcCode, numberOfCode, statusOfCode } from "../schema/grpc-codes.ts";
 import { methodCalled } from "../schema/grpc.ts";
 import type { MessageType } from "../schema/proto-json.ts";
+import type { Selection } from "../schema/proto-path.ts";
 import type { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
-import type { Check, RequestStep } from "../types.ts";
+import { jsonPathText, parseJsonPath } from "../syntax/json-path.ts";
+import type { Capture, Check, RequestStep } from "../types.ts";
 import { type CaptureOptions, type ExpectOptions, capturesOf, checksOf } from "./checks.ts";
 import { ms } from "./executor.ts";
 import { headersOf, urlOf } from "./request.ts";
@@ -23,6 +25,7 @@ export interface CallOptions {
 interface CallContext {
   readonly targets: readonly string[] | null;
   readonly problems: Problem[];
+  readonly warnings: Problem[];
   /** Returns null if the .proto files are not loaded yet or are invalid, in which case calls cannot be validated. */
   readonly protos: () => Protos | null;
 }
@@ -35,7 +38,13 @@ export function call(step: CallOptions, name: string, path: Path, context: CallC
   const method = methodCalled(step.grpc);
   const timeoutMs = ms(step.timeout, DEFAULTS.timeoutMs);
   const message = step.message ?? {};
-  const type = typeOf(method, path, context);
+  const { request: type, response } = typesOf(method, path, context) ?? {};
+  const select: Select = (jsonPath, at) => {
+    const selection = response?.select(parseJsonPath(jsonPath)!);
+    if (selection?.ok === false)
+      context.warnings.push({ path: [...path, ...at], atKey: true, message: selection.message });
+    return selection?.ok === true ? selection.value : null;
+  };
   const error = type?.errorOf(message) ?? null;
   if (error !== null)
     problems.push({ path: [...path, "message"], message: `is not a valid message for ${method}: ${error}` });
@@ -54,16 +63,38 @@ export function call(step: CallOptions, name: string, path: Path, context: CallC
     bodyFormat: "json",
     grpc: method,
     timeoutMs,
-    checks: callChecksOf(name, step.expect ?? {}),
-    captures: capturesOf(step.capture ?? {}),
+    checks: callChecksOf(name, step.expect ?? {}).map((check) => decodedCheck(check, select)),
+    captures: capturesOf(step.capture ?? {}).map((capture) => decodedCapture(capture, select)),
   };
 }
 
-/** Returns the request type of a gRPC method, or null if the type is unknown. */
-function typeOf(method: string, path: Path, { protos, problems }: CallContext): MessageType | null {
+/** Finds a JSON path, which the step has at `at`, in the response type. Returns null if it is not known to be there. */
+type Select = (jsonPath: string, at: Path) => Selection | null;
+
+/** Returns the check with its path and value spelt as in a decoded response, which may differ from the .proto file. */
+function decodedCheck(check: Check, select: Select): Check {
+  if (check.kind !== "json") return check;
+  const selection = select(check.path, ["expect", "json", check.path]);
+  return selection === null
+    ? check
+    : { ...check, path: jsonPathText(selection.path), equals: selection.decoded(check.equals) };
+}
+
+function decodedCapture(capture: Capture, select: Select): Capture {
+  const { variable, source } = capture;
+  const selection = source.kind === "json" ? select(source.path, ["capture", variable]) : null;
+  return selection === null ? capture : { variable, source: { kind: "json", path: jsonPathText(selection.path) } };
+}
+
+/** Returns the message types of a gRPC method, or null if they are unknown. */
+function typesOf(
+  method: string,
+  path: Path,
+  { protos, problems }: CallContext,
+): Record<"request" | "response", MessageType> | null {
   const rpc = protos()?.find(method);
   if (rpc === undefined) return null;
-  if (rpc.ok) return rpc.value.request;
+  if (rpc.ok) return rpc.value;
   problems.push({ path: [...path, "grpc"], message: rpc.message });
   return null;
 }

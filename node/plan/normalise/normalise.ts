@@ -8,22 +8,31 @@ import { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
+import { maskUrl } from "../syntax/secrets.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { PROTOCOL_METRICS, type Selector, readExpression, readSelector } from "../syntax/thresholds.ts";
 import { formatDuration } from "../syntax/units.ts";
-import { readOrigin } from "../syntax/url.ts";
+import { isHttpTarget, readTarget } from "../syntax/url.ts";
 import type { DataTable, Descriptor, HttpSettings, OnMinority, Plan, Scenario, Step, Threshold } from "../types.ts";
 import { type ScenarioOptions, ms, normaliseExecutor } from "./executor.ts";
 import { type FlowContext, normaliseFlow } from "./flow.ts";
 import type { MqttLogin } from "./message.ts";
+import { StepNames } from "./step-names.ts";
 
 type Values = Readonly<Record<string, unknown>>;
+
+export interface Normalised {
+  readonly plan: Plan;
+  readonly names: StepNames;
+  readonly problems: Problem[];
+  readonly warnings: Problem[];
+}
 
 /**
  * Returns the plan and any problems beyond those that the schema found. The plan is complete only if there are no
  * problems of either kind. `isValid(path)` returns false if the schema found an error at or below the path.
  */
-export function normalise(document: Values, isValid: (path: Path) => boolean): { plan: Plan; problems: Problem[] } {
+export function normalise(document: Values, isValid: (path: Path) => boolean): Normalised {
   const problems: Problem[] = [];
   const data = readTables(document["data"], problems, isValid);
   const targets = readTargets(document["target"], problems, isValid);
@@ -32,17 +41,16 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): {
   const context: FlowContext = {
     targets,
     fields: knownFields(data, isValid),
-    stepNames: explicitNames(scenarioMap, problems),
-    generatedNames: new Map(),
-    nextNumbers: new Map(),
+    names: new StepNames(explicitNames(scenarioMap, problems)),
     protos,
     mqtt: {},
     problems,
+    warnings: [],
     isValid,
   };
   const flows = new Map(Object.entries(scenarioMap).map(([name, options]) => [name, flowOf(name, options, context)]));
   const scenarios = [...flows].flatMap(([name, flow]) => scenarioOf(name, scenarioMap[name], flow, context));
-  const known = { flows, complete: isValid(["scenarios"]), generatedNames: context.generatedNames };
+  const known = { flows, complete: isValid(["scenarios"]), names: context.names };
   const start = isValid(["start"]) && isMap(document["start"]) ? document["start"] : {};
   const plan: Plan = {
     name: typeof document["name"] === "string" ? document["name"] : "",
@@ -61,7 +69,7 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): {
     thresholds: readThresholds(document["thresholds"], known, problems, isValid),
   };
   checkRequests(scenarios, problems);
-  return { plan, problems };
+  return { plan, names: context.names, problems, warnings: context.warnings };
 }
 
 /** Limits the number of request steps, because each one needs its own histograms in every load thread. */
@@ -81,8 +89,14 @@ function readTargets(target: unknown, problems: Problem[], isValid: (path: Path)
     });
     return null;
   }
-  const origins = (Array.isArray(target) ? target : [target]).map((origin) => valid(readOrigin(origin)));
-  return [...new Set(origins)];
+  const targets = [target].flat().map((each) => valid(readTarget(each)));
+  const first = targets.findIndex(({ origin }) => isHttpTarget(origin));
+  for (const [i, { basePath }] of targets.entries()) {
+    if (i === first || basePath === "") continue;
+    const message = "must not have a path, because only the first HTTP target has relative URLs; put it in the steps";
+    problems.push({ path: ["target", i], message });
+  }
+  return [...new Set(targets.map(({ origin }) => origin))];
 }
 
 function readTables(data: unknown, problems: Problem[], isValid: (path: Path) => boolean): Record<string, DataTable> {
@@ -199,7 +213,7 @@ interface KnownSteps {
   readonly flows: ReadonlyMap<string, readonly Step[]>;
   /** True if all steps are valid, so that a threshold which names any other step is an error. */
   readonly complete: boolean;
-  readonly generatedNames: FlowContext["generatedNames"];
+  readonly names: StepNames;
 }
 
 function readThresholds(
@@ -215,9 +229,11 @@ function readThresholds(
     const message = selector.ok ? tagError(selector.value, known) : selector.message;
     if (message !== null) problems.push({ path, message, atKey: true });
     if (!selector.ok || !Array.isArray(list)) continue;
+    const { metric, tags } = selector.value;
+    const step = tags["name"] === undefined ? {} : { name: known.names.resolve(tags["name"]) };
     for (const [i, item] of list.entries()) {
       if (!isValid([...path, i])) continue;
-      const threshold = thresholdOf(item, selector.value, [...path, i], problems);
+      const threshold = thresholdOf(item, { metric, tags: { ...tags, ...step } }, [...path, i], problems);
       if (threshold !== null) thresholds.push(threshold);
     }
   }
@@ -238,12 +254,14 @@ function tagError({ metric, tags }: Selector, known: KnownSteps): string | null 
   if (protocol !== undefined && requests.length === 0) return `measures ${protocol.what}, but ${where} has none`;
   if (name === undefined) return null;
   const steps = requests.map((step) => step.name);
-  const same = steps.filter((step) => known.generatedNames.get(step) === name);
-  if (same.length > 1 && same.includes(name))
-    return `would apply only to the first of ${same.length} requests named ${name} in ${where}; give each a name of its own`;
-  if (steps.includes(name)) return null;
+  const meant = known.names.resolve(name);
+  const masked = maskUrl(name);
+  const same = known.names.sharing(name, steps);
+  if (same.length > 1 && same.includes(meant))
+    return `would apply only to the first of ${same.length} requests named ${masked} in ${where}; give each a name of its own`;
+  if (steps.includes(meant)) return null;
   const among = protocol === undefined ? "" : ` among its ${protocol.what}`;
-  return `names the step ${name}, which ${where} does not have${among}${didYouMean(name, steps)}`;
+  return `names the step ${masked}, which ${where} does not have${among}${didYouMean(masked, steps)}`;
 }
 
 function thresholdOf(item: unknown, selector: Selector, path: Path, problems: Problem[]): Threshold | null {

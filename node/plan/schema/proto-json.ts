@@ -3,7 +3,9 @@
 
 import { createRequire } from "node:module";
 import type { Field, Type } from "protobufjs";
+import type { Read } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
+import { type Selection, select } from "./proto-path.ts";
 
 const require = createRequire(import.meta.url);
 const protobuf = (): typeof import("protobufjs") => require("protobufjs");
@@ -16,8 +18,11 @@ const protojson = (): typeof import("protobufjs/ext/protojson.js") => require("p
 const MAX_VALUES = 100_000;
 /** A 32-bit float always has 6 significant digits, and 9 digits always distinguish it from its neighbours. */
 const FLOAT_DIGITS = { min: 6, max: 9 } as const;
-/** Matches the marked quotes around a variable in a boolean field, which are removed from the template. */
-const UNQUOTED = /"\u0000|\u0000"/g;
+/** Matches a variable that `unquoted` has marked, along with the quotes that are removed from the template. */
+const UNQUOTED = /"\\u0000(\{\{[^{}]*\}\})\\u0000"/g;
+/** Matches the message types that ProtoJSON accepts as a string. */
+const WRITTEN_AS_STRING =
+  /^\.google\.protobuf\.(?:Timestamp|Duration|FieldMask|(?:U?Int\d+|Float|Double|String|Bytes)?Value)$/;
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -37,22 +42,22 @@ export interface MessageType {
   templateOf(message: unknown): string;
   /** Returns why a message from a plan does not fit this type, or null if it fits. */
   errorOf(message: unknown): string | null;
+  /** Finds the value that a JSON path selects in a decoded message, or says why there can be none. */
+  select(path: readonly (string | number)[]): Read<Selection>;
 }
 
 export function messageType(type: Type): MessageType {
   const { fromJson, toJson } = protojson();
   return {
     prepare: () => prepare(type),
+    select: (path) => select(type, path),
     encode: (json) => type.encode(fromJson(type, JSON.parse(json))).finish(),
     decode(bytes) {
       const values = { left: MAX_VALUES };
       const whole = withDefaults(type, toJson(type, type.decode(bytes)), values);
       return values.left < 0 ? null : JSON.stringify(whole);
     },
-    templateOf: (message) =>
-      JSON.stringify(mapStrings(type, message, unquoted))
-        .replaceAll("\\u0000", "\u0000")
-        .replace(UNQUOTED, ""),
+    templateOf: (message) => JSON.stringify(mapStrings(type, message, unquoted)).replace(UNQUOTED, "$1"),
     errorOf(message) {
       try {
         fromJson(type, mapStrings(type, message, sampleOf));
@@ -100,9 +105,10 @@ function sampleOf({ type, resolvedType }: Field, text: string): unknown {
   return type === "bytes" ? "" : 0;
 }
 
-/** Marks a variable in a boolean field for unquoting. ProtoJSON accepts strings for numbers, but not for booleans. */
-function unquoted({ type }: Field, text: string): unknown {
-  return type === "bool" && isVariable(text) ? `\u0000${text}\u0000` : text;
+/** Marks a variable for unquoting where ProtoJSON accepts no string: in place of a boolean or a nested message. */
+function unquoted({ type, resolvedType }: Field, text: string): unknown {
+  const takesString = isMessage(resolvedType) ? WRITTEN_AS_STRING.test(resolvedType.fullName) : type !== "bool";
+  return !takesString && isVariable(text) ? `\u0000${text}\u0000` : text;
 }
 
 function isVariable(text: string): boolean {

@@ -107,7 +107,7 @@ export function headers(description: string, readName = readHeaderName): Schema 
 
 const REQUEST_ENTRIES = {
   ...METHOD_ENTRIES,
-  name: optional(nameOfStep("the method and the URL")),
+  name: optional(nameOfStep("the method and the URL, with credentials masked")),
   headers: optional(headers("The request headers. The values are templates.")),
   json: optional(
     leaf(
@@ -119,8 +119,8 @@ const REQUEST_ENTRIES = {
   ),
   body: optional(
     template(
-      "The request body as a text template. Variable values are JSON-escaped if the content type is JSON, " +
-        "percent-encoded if it is `application/x-www-form-urlencoded`, and inserted unchanged otherwise.",
+      "The request body as a text template. Variable values are JSON-escaped inside the strings of a JSON body, " +
+        "percent-encoded in an `application/x-www-form-urlencoded` body, and inserted unchanged elsewhere.",
       LIMITS.textBytes,
     ),
   ),

@@ -18,7 +18,7 @@ import {
 } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { RATE_PATTERN, readRate } from "../syntax/units.ts";
-import { readOrigin } from "../syntax/url.ts";
+import { readTarget } from "../syntax/url.ts";
 import { readDescriptor } from "./descriptor.ts";
 import { duration, positiveDuration, readIdentifier } from "./expect.ts";
 import { FLOW } from "./flow.ts";
@@ -223,9 +223,10 @@ const SCENARIO = choice("A flow of steps and the schedule on which it runs.", Ob
 });
 
 const TARGET = leaf(
-  readOrigin,
+  readTarget,
   { type: "string", format: "uri" },
-  "An origin such as http://127.0.0.1:8080. The scheme is http, https, tcp, tls, udp, mqtt or mqtts.",
+  "An origin such as http://127.0.0.1:8080. The scheme is http, https, tcp, tls, udp, mqtt or mqtts. The first " +
+    "HTTP target may have a base path, such as http://127.0.0.1:8080/api.",
 );
 const TARGETS = list("A list of origins. Relative URLs resolve against the first.", TARGET, 1, LIMITS.targets);
 
@@ -291,7 +292,8 @@ export const PLAN: Schema = struct("A loadswarm test plan.", {
   ),
   target: optional(
     choice(
-      "The origin that the plan sends load to, or a list of origins. No other origin is contacted. Default: the " +
+      "The origin that the plan sends load to, or a list of origins. No other origin is contacted. A path " +
+        "after the origin is put before the steps' paths. `--target` replaces it. Default: the " +
         "value of `--target-url`.",
       [TARGET, TARGETS],
       (input) => (Array.isArray(input) ? TARGETS : TARGET),

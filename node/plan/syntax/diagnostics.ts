@@ -1,7 +1,9 @@
 // Gives the errors in a plan their positions, sorts them, and formats them like compiler diagnostics.
 
+import { printable } from "../../common/printable.ts";
 import { LIMITS } from "../defaults.ts";
 import type { Diagnostic } from "../types.ts";
+import { maskSelector, maskText } from "./secrets.ts";
 
 export type Path = readonly (string | number)[];
 
@@ -28,17 +30,25 @@ export function pathText(path: Path): string {
   return text;
 }
 
-/** Returns the diagnostics in source order. Problems beyond the limit are only counted, in one final diagnostic. */
-export function toDiagnostics(problems: readonly Problem[], locate: (problem: Problem) => Position): Diagnostic[] {
+/**
+ * Returns the diagnostics in source order, with credentials masked, because they end up in logs. Problems beyond the
+ * limit are only counted, in one final diagnostic.
+ */
+export function toDiagnostics(
+  problems: readonly Problem[],
+  locate: (problem: Problem) => Position,
+  kind: "errors" | "warnings" = "errors",
+): Diagnostic[] {
   const diagnostics = problems.slice(0, LIMITS.diagnostics).map((problem) => {
     const { line, column } = locate(problem);
-    return { path: pathText(problem.path), line, column, message: problem.message };
+    const path = problem.path.map((key) => (typeof key === "string" ? maskSelector(key) : key));
+    return { path: pathText(path), line, column, message: maskText(problem.message) };
   });
   diagnostics.sort((a, b) => a.line - b.line || a.column - b.column);
   const rest = problems.length - diagnostics.length;
   const last = diagnostics.at(-1);
   if (rest > 0 && last !== undefined)
-    diagnostics.push({ ...last, path: "", message: `and ${rest} more errors, not listed` });
+    diagnostics.push({ ...last, path: "", message: `and ${rest} more ${kind}, not listed` });
   return diagnostics;
 }
 
@@ -46,5 +56,6 @@ export function toDiagnostics(problems: readonly Problem[], locate: (problem: Pr
 export function formatDiagnostics(file: string, diagnostics: readonly Diagnostic[]): string {
   return diagnostics
     .map(({ path, line, column, message }) => `${file}:${line}:${column} ${path === "" ? "" : `${path}: `}${message}`)
+    .map(printable)
     .join("\n");
 }

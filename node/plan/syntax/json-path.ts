@@ -23,6 +23,12 @@ export function parseJsonPath(path: string): (string | number)[] | null {
   return segments;
 }
 
+/** Returns the path that `parseJsonPath` reads as these segments. */
+export function jsonPathText(segments: readonly (string | number)[]): string {
+  const isPlain = (segment: string | number): boolean => /^[A-Za-z_][\w-]*$/.test(String(segment));
+  return `$${segments.map((segment) => (isPlain(segment) ? `.${segment}` : `[${JSON.stringify(segment)}]`)).join("")}`;
+}
+
 function unquote(text: string): string | null {
   try {
     return JSON.parse(`"${text}"`) as string;

@@ -1,4 +1,4 @@
-// Validates the URLs in a plan. Targets must be origins, and every step URL must be on one of the targets.
+// Validates the URLs in a plan. A target is an origin with an optional base path, and every step URL must be on one of the targets.
 
 import { type Read, bad, good, shown } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
@@ -41,6 +41,25 @@ export function readOrigin(input: unknown): Read<string> {
     );
   }
   return defaultPort === undefined ? good(url.origin) : readMessageTarget(url, defaultPort);
+}
+
+/** A target of a plan. `basePath` is empty, or begins with a slash and does not end with one. */
+export interface Target {
+  readonly origin: string;
+  readonly basePath: string;
+}
+
+/** Reads an origin like `readOrigin`. An HTTP origin may be followed by a base path for the steps' relative URLs. */
+export function readTarget(input: unknown): Read<Target> {
+  const url = typeof input === "string" && input.length <= 1_000 ? URL.parse(input) : null;
+  const isHttp = url !== null && SCHEMES.includes(url.protocol);
+  if (isHttp && (url.search !== "" || url.hash !== ""))
+    return bad(`must not have a query or a #fragment, but is ${shown(input)}; put the query in the steps`);
+  if (isHttp && url.pathname.includes("%7B%7B"))
+    return bad(`must not have a variable in its path, but is ${shown(input)}; put that part in the steps`);
+  const origin = readOrigin(isHttp ? new URL("/", url).href : input);
+  if (!origin.ok) return origin;
+  return good({ origin: origin.value, basePath: isHttp ? url.pathname.replace(/\/+$/, "") : "" });
 }
 
 /** Returns true if a target from `readOrigin` takes HTTP requests rather than messages. */

@@ -58,7 +58,11 @@ const CHECKS: readonly (readonly [CheckBody, FakeResponse, boolean])[] = [
   // An absent value does not equal null.
   [{ kind: "json", path: "$[0].absent", equals: null }, { text: MOVIE }, false],
   [{ kind: "json", path: "$[1].id", equals: null }, { text: MOVIE }, false],
-  [{ kind: "json", path: "$.length", equals: 1 }, { text: MOVIE }, false],
+  [{ kind: "json", path: "$.length", equals: 1 }, { text: MOVIE }, true],
+  [{ kind: "json", path: "$[0].cast.length", equals: 1 }, { text: MOVIE }, false],
+  [{ kind: "json", path: "$[0].id.length", equals: 4 }, { text: MOVIE }, true],
+  [{ kind: "json", path: "$.length", equals: 90 }, { text: '{"length":90}' }, true],
+  [{ kind: "json", path: "$.length", equals: 1 }, { text: '{"a":1}' }, false],
   [{ kind: "json", path: "$[0].cast[1]", equals: "b" }, { text: MOVIE }, true],
   [{ kind: "json", path: '$[0]["first name"]', equals: "x" }, { text: MOVIE }, true],
   [{ kind: "json", path: "$.__proto__", equals: null }, { text: "{}" }, false],

@@ -13,6 +13,7 @@ import { HttpDriver } from "../../../node/load/protocols/http/driver.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
+import { forSeeds } from "../../support/random.ts";
 import { gateOf, startTarget } from "../support.ts";
 
 /** Each row holds a value and its escaped forms for a path, for a query or form, and for JSON. */
@@ -81,11 +82,29 @@ for (const [before, escape] of PLACES) {
   });
 }
 
-test("escaping in a body depends only on the body's format, not on the variable's position", () => {
+test("in a JSON body, exactly the variables inside strings are escaped", () => {
+  const pieces = ["a", '"', "\\", '\\"', "\n", "} ", ",", "VARIABLE"];
+  forSeeds(300, (random) => {
+    const text = () => Array.from({ length: random.integer(0, 5) }, () => random.pick(pieces)).join("");
+    const values = Array.from({ length: random.integer(1, 6) }, () => (random.next() < 0.4 ? null : text()));
+    const items = values.map((value) => (value === null ? "{{ v }}" : JSON.stringify(value)));
+    const template = `[${items.join(",").replaceAll("VARIABLE", "{{ v }}")}]`;
+    const expected = values.flatMap((value) =>
+      value === null ? [null] : Array.from(value.matchAll(/VARIABLE/g), () => escapeJson),
+    );
+    const context = inBody("json", template);
+    assert.deepEqual(
+      expected.map(() => context("")),
+      expected,
+      template,
+    );
+  });
+});
+
+test("escaping in other bodies does not depend on the variable's position", () => {
   for (const before of ["", '{"a":"', "?"]) {
-    assert.equal(inBody("json")(before), escapeJson);
-    assert.equal(inBody("form")(before), escapeComponent);
-    assert.equal(inBody("text")(before), null);
+    assert.equal(inBody("form", `${before}{{ v }}`)(before), escapeComponent);
+    assert.equal(inBody("text", `${before}{{ v }}`)(before), null);
   }
 });
 

@@ -109,13 +109,13 @@ for (const [what, value, sendable] of HEADERS) {
 }
 
 for (const [format, expected] of [
-  ["json", '\\"&\\n'],
-  ["form", "%22%26%0A"],
-  ["text", '"&\n'],
-  [undefined, '"&\n'],
+  ["json", '"\\"&\\n"'],
+  ["form", '"%22%26%0A"'],
+  ["text", '""&\n"'],
+  [undefined, '""&\n"'],
 ] as const) {
   test(`a value in a body of format ${format} is escaped for that format`, () => {
-    const more = { method: "POST", body: "{{ run }}", ...(format === undefined ? {} : { bodyFormat: format }) };
+    const more = { method: "POST", body: '"{{ run }}"', ...(format === undefined ? {} : { bodyFormat: format }) };
     const [flow] = compileFlows(planOf(BASE, scenario(rate(1, 1, 1_000), [step("/", more)])));
     const compiled = flow!.steps[0]!;
     assert.ok(compiled.kind === "http");

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import type { RequestStep } from "../../../node/plan/types.ts";
-import { errorsOf, plan } from "../plan-text.ts";
+import { errorsOf, meaningOf, plan } from "../plan-text.ts";
 
 const TARGETS = ["http://127.0.0.1:80", "udp://h:1", "tcp://127.0.0.1:2", "mqtt://broker"];
 const AT = "scenarios.a";
@@ -15,7 +15,11 @@ const planOf = (step: object, options: object = {}, target: unknown = TARGETS) =
 function stepOf(step: object, options: object = {}): RequestStep {
   const parsed = parsePlan(planOf(step, options));
   assert.ok(parsed.ok, JSON.stringify(parsed));
-  assert.deepEqual(parsePlan(parsed.document), parsed, "the canonical document parses to the same plan");
+  assert.deepEqual(
+    meaningOf(parsePlan(parsed.document)),
+    meaningOf(parsed),
+    "the canonical document parses to the same plan",
+  );
   return parsed.plan.scenarios[0]!.flow[0] as RequestStep;
 }
 

@@ -6,6 +6,7 @@ import { test } from "node:test";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { readCanonical } from "../../../node/plan/syntax/source.ts";
 import { type Random, forSeeds } from "../../support/random.ts";
+import { meaningOf } from "../plan-text.ts";
 
 const EXAMPLES = new URL("../../../examples/", import.meta.url);
 const TEXTS = readdirSync(EXAMPLES)
@@ -136,7 +137,7 @@ function mutated(random: Random, text: string): string {
 function assertParsesOrFails(text: string): void {
   const result = parsePlan(text);
   if (result.ok) {
-    assert.deepEqual(parsePlan(result.document), result, "idempotent");
+    assert.deepEqual(meaningOf(parsePlan(result.document)), meaningOf(result), "idempotent");
     return;
   }
   assert.ok(result.faults.length > 0, "a rejected plan has at least one error");

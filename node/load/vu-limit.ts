@@ -1,8 +1,8 @@
 // Finds out whether a plan needs more VUs at once than the load threads can hold.
 
-import { MAX_IN_FLIGHT_PER_WORKER } from "../../load/limits.ts";
-import { executorDurationMs } from "../../plan/schedule/duration.ts";
-import type { Plan, Scenario } from "../../plan/types.ts";
+import { executorDurationMs } from "../plan/schedule/duration.ts";
+import type { Plan, Scenario } from "../plan/types.ts";
+import { MAX_IN_FLIGHT_PER_WORKER } from "./limits.ts";
 
 /** Returns a warning if the plan's VUs exceed what `loadThreads` threads can run at once, and otherwise null. */
 export function vuLimitWarning(plan: Plan, loadThreads: number): string | null {

@@ -1,0 +1,63 @@
+// Gives steps without a name a unique default name that shows no credentials, and finds the step that a threshold names.
+
+/** Hands out unique names by appending ` #2`, ` #3` and so on to a name that is taken. */
+class Numbering {
+  readonly #taken: Set<string>;
+  /**
+   * The next number to try for each wanted name. This keeps naming linear when YAML aliases repeat a flow in many
+   * scenarios, which happens before the number of requests is checked.
+   */
+  readonly #nextNumbers = new Map<string, number>();
+
+  constructor(taken: Iterable<string>) {
+    this.#taken = new Set(taken);
+  }
+
+  take(wanted: string): string {
+    let name = wanted;
+    let number = this.#nextNumbers.get(wanted) ?? 2;
+    for (; this.#taken.has(name); number++) name = `${wanted} #${number}`;
+    this.#nextNumbers.set(wanted, number);
+    this.#taken.add(name);
+    return name;
+  }
+}
+
+/** The default names of a plan's steps. A threshold may name a step with or without its credentials masked. */
+export class StepNames {
+  readonly #masked: Numbering;
+  readonly #unmasked: Numbering;
+  /** Maps the unmasked form of each default name to the name. */
+  readonly #names = new Map<string, string>();
+  /** Maps each default name to its masked and unmasked form without a number. */
+  readonly #stems = new Map<string, readonly string[]>();
+
+  /** Default names avoid the `explicit` names of the plan. */
+  constructor(explicit: ReadonlySet<string>) {
+    this.#masked = new Numbering(explicit);
+    this.#unmasked = new Numbering(explicit);
+  }
+
+  /** Reserves and returns the default name of the next step. */
+  generate(unmasked: string, masked = unmasked): string {
+    const name = this.#masked.take(masked);
+    this.#names.set(this.#unmasked.take(unmasked), name);
+    this.#stems.set(name, [masked, unmasked]);
+    return name;
+  }
+
+  /** Returns the name under which results list the step that a threshold calls `written`. */
+  resolve(written: string): string {
+    return this.#names.get(written) ?? written;
+  }
+
+  /** Returns true for a default name that differs from its unmasked form. */
+  isMasked(name: string): boolean {
+    return this.#stems.has(name) && this.#names.get(name) !== name;
+  }
+
+  /** Returns those of `steps` that would all be called `written` if they were not numbered. */
+  sharing(written: string, steps: readonly string[]): string[] {
+    return steps.filter((step) => this.#stems.get(step)?.includes(written));
+  }
+}

@@ -1,0 +1,69 @@
+// Masks the values of credentials in text that is shown: default names of steps and checks, and diagnostics.
+
+export const MASK = "***";
+
+/** These words name a credential only as the last word of a name, so `api_key` does but `monkey` and `key_size` do not. */
+const LAST_WORD = /^(?:key|pass|pw|pwd|pin|sig|auth|jwt|bearer|session|sid|otp|totp|hmac|assertion|csrf|xsrf)$/;
+/** These endings name a credential even if the words are run together, as in `accesstoken` or `JSESSIONID`. */
+const ENDING =
+  /(?:token|secret|signature|authorization|authentication|cookie|credentials?|pass(?:word|wd|phrase|code)|sess(?:ion)?id|(?:api|app|access|auth|client|license|private|secret|session|subscription)key(?:id)?|authcode)$/;
+const ANY_WORD = /^(?:secret|password|passwd)$/;
+/** These keys and tokens select data and grant no access. */
+const HARMLESS = /(?:sort|partition|primary|foreign|row|cache|idempotency|public)key$|(?:page|next|continuation)token$/;
+
+/** Returns true if a parameter, header or JSON member with this name usually holds a credential. */
+export function isCredentialName(name: string): boolean {
+  const words = name
+    .replace(/%([0-7][0-9a-f])/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
+    .replace(/([a-z])([A-Z])/g, "$1 $2")
+    .toLowerCase()
+    .split(/[^a-z]+/)
+    .filter((word) => word !== "");
+  const joined = words.join("");
+  if (HARMLESS.test(joined)) return false;
+  return LAST_WORD.test(words.at(-1) ?? "") || ENDING.test(joined) || words.some((word) => ANY_WORD.test(word));
+}
+
+/** Matches a value that gives nothing away: it is empty, a flag, or made of variables. */
+const NO_SECRET = /^(?:true|false|(?:\{\{\s*\w+\s*\}\})*)$/;
+
+/** Returns the mask in place of the value of a credential, and any other value with the credentials in it masked. */
+export function maskValue(name: string, value: string): string {
+  return isCredentialName(name) && !NO_SECRET.test(value) ? MASK : maskText(value);
+}
+
+const PARAMETER = /(^|[?&;#\s"])([\w.%[\]-]{1,100})=/g;
+const USER_INFO = /(:\/\/)[^\s/?#@]{1,500}@/g;
+const JSON_MEMBER = /("([\w.-]{1,100})"\s*:\s*")[^"]+/g;
+
+/** Masks the credentials in a URL or URL template. A value ends only at the next `&`, because it may hold anything. */
+export function maskUrl(url: string): string {
+  return maskParameters(url, /[^&]*/y);
+}
+
+/** Masks the credentials in URLs, `name=value` pairs and JSON members that are part of a longer text. */
+export function maskText(text: string): string {
+  return maskParameters(text, /(?:\{\{\s*\w+\s*\}\}|[^&\s"])*/y).replace(JSON_MEMBER, (whole, start, name) =>
+    isCredentialName(name) ? start + MASK : whole,
+  );
+}
+
+/** Masks the credentials in the step name of a threshold's selector, such as `http_reqs{name:GET /?key=…}`. */
+export function maskSelector(selector: string): string {
+  return selector.replace(/(name\s*:)(.*?)(?=,\s*scenario\s*:|\}\s*$|$)/s, (_, tag, name) => tag + maskUrl(name));
+}
+
+/** `value` is a sticky pattern that matches the value of a parameter. */
+function maskParameters(text: string, value: RegExp): string {
+  let masked = "";
+  let at = 0;
+  for (const match of text.matchAll(PARAMETER)) {
+    if (match.index < at || !isCredentialName(match[2]!)) continue;
+    const start = (value.lastIndex = match.index + match[0].length);
+    const secret = value.exec(text)![0];
+    if (NO_SECRET.test(secret)) continue;
+    masked += text.slice(at, start) + MASK;
+    at = start + secret.length;
+  }
+  return (masked + text.slice(at)).replace(USER_INFO, `$1${MASK}@`);
+}

@@ -1,0 +1,101 @@
+// Warns about keys that are valid but change nothing about the run or its verdict.
+
+import { durationMs } from "../schedule/duration.ts";
+import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { valid } from "../syntax/read-result.ts";
+import { isMap } from "../syntax/schema-kit.ts";
+import { METRICS, type MetricName } from "../syntax/thresholds.ts";
+import { isHttpTarget, readTarget } from "../syntax/url.ts";
+import type { Plan, RequestStep, Scenario, Threshold } from "../types.ts";
+
+type Values = Readonly<Record<string, unknown>>;
+
+/** gRPC calls always use HTTP/2 and the built-in client, and have neither redirects nor cookies. */
+const NOT_FOR_CALLS = ["client", "pipelining", "redirects", "cookies"];
+
+export function* withoutEffect(document: Values, plan: Plan): Generator<Problem> {
+  yield* unusedTargets(document["target"], plan);
+  yield* unusedTables(document["scenarios"], plan);
+  for (const scenario of plan.scenarios) yield* unusedSettings(scenario);
+  if (plan.protos !== undefined && plan.scenarios.flatMap(requestsOf).every((step) => step.grpc === undefined))
+    yield noEffect(["protos"], "the plan has no gRPC call");
+  // The plan lists the thresholds in the order of the document.
+  let next = 0;
+  for (const [selector, list] of Object.entries((document["thresholds"] ?? {}) as Record<string, unknown[]>)) {
+    for (const [i, written] of list.entries())
+      yield* idleThreshold(written, plan.thresholds[next++]!, plan, ["thresholds", selector, i]);
+  }
+}
+
+function noEffect(path: Path, reason: string): Problem {
+  return { path, atKey: true, message: `has no effect, because ${reason}` };
+}
+
+function requestsOf({ flow }: Scenario): RequestStep[] {
+  return flow.filter((step) => step.kind === "http");
+}
+
+function* unusedTargets(written: unknown, { targets, scenarios }: Plan): Generator<Problem> {
+  if (!Array.isArray(written)) return;
+  const urls = scenarios.flatMap(requestsOf).map((step) => step.url);
+  // A redirect, or a variable in the origin of a URL, can lead to any HTTP target.
+  const isOpen =
+    scenarios.some(({ http }) => (http?.redirects ?? 0) > 0) ||
+    urls.some((url) => /^(?:\w+:\/\/)?[^/?]*\{\{/.test(url));
+  const originOf = (url: string): string | undefined =>
+    url.startsWith("/") ? targets.find(isHttpTarget) : /^https?:/i.test(url) ? URL.parse(url)?.origin : url;
+  const used = new Set(urls.map(originOf));
+  for (const [i, target] of written.entries()) {
+    const { origin } = valid(readTarget(target));
+    if (used.has(origin) || (isOpen && isHttpTarget(origin))) continue;
+    const message = "gets no load, because no step names it; the other steps go to the first target that fits them";
+    yield { path: ["target", i], message };
+  }
+}
+
+function* unusedTables(scenarios: unknown, { data }: Plan): Generator<Problem> {
+  // A table that still refers to its CSV file has no fields yet.
+  const tables = Object.entries(data).filter(([, { fields }]) => fields.length > 0);
+  if (tables.length === 0) return;
+  const references = JSON.stringify(scenarios).matchAll(/\{\{(?:\s|\\[nrt])*(\w+)/g);
+  const used = new Set(Array.from(references, ([, name]) => name));
+  for (const [name, { fields }] of tables) {
+    if (fields.some((field) => used.has(field))) continue;
+    yield noEffect(["data", name], `no step uses any of its columns, such as {{ ${fields[0]} }}`);
+  }
+}
+
+function* unusedSettings(scenario: Scenario): Generator<Problem> {
+  if (scenario.http === undefined) return;
+  const path = ["scenarios", scenario.name, "http"];
+  const requests = requestsOf(scenario).filter((step) => step.message === undefined);
+  if (requests.length === 0) return yield noEffect(path, "the flow has no HTTP request");
+  if (requests.some((step) => step.grpc === undefined)) return;
+  for (const [key, value] of Object.entries(scenario.http)) {
+    if (NOT_FOR_CALLS.includes(key) || (key === "version" && value === 1.1))
+      yield noEffect([...path, key], "it does not apply to gRPC calls, and the flow has no other requests");
+  }
+}
+
+function* idleThreshold(written: unknown, threshold: Threshold, plan: Plan, path: Path): Generator<Problem> {
+  const { metric, tags, comparison, bound, abortOnFail, delayAbortEvalMs } = threshold;
+  if (isMap(written) && written["delayAbortEval"] !== undefined) {
+    if (!abortOnFail) yield noEffect([...path, "delayAbortEval"], "abortOnFail is not true");
+    else if (delayAbortEvalMs >= durationMs(plan))
+      yield noEffect([...path, "abortOnFail"], "the scenarios end before delayAbortEval is over");
+  }
+  const steps = plan.scenarios
+    .filter(({ name }) => (tags["scenario"] ?? name) === name)
+    .flatMap(requestsOf)
+    .filter(({ name }) => (tags["name"] ?? name) === name);
+  if (metric === "checks" && steps.every((step) => step.checks.length === 0))
+    yield { path, message: "always passes, because none of the steps that it covers has a check; add expect to them" };
+  const isFraction = METRICS[metric as MetricName] === "rate";
+  if (comparison === "<" && bound <= 0)
+    yield { path, message: `can never pass, because ${metric} is never below 0; to allow none, compare with ==0` };
+  if (comparison === ">" && bound === 1 && isFraction)
+    yield {
+      path,
+      message: `can never pass, because ${metric} is a fraction from 0 to 1; to require all, write rate==1`,
+    };
+}

@@ -1,0 +1,77 @@
+// Tests base paths and --target in the canonical document, which agents of the last release must also understand.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { test } from "node:test";
+import { type ParseOptions, parsePlan } from "../../../node/plan/parse.ts";
+import type { Plan } from "../../../node/plan/types.ts";
+import { checkOutRelease, hasReleasedCommit } from "../../support/released-version.ts";
+import { errorsOf, meaningOf, plan } from "../plan-text.ts";
+
+const [OLD, NEW] = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
+const planOf = (target: unknown, flow: object[], step?: string) =>
+  plan(
+    { flow },
+    { target, ...(step === undefined ? {} : { thresholds: { [`http_reqs{name:${step}}`]: ["count>0"] } }) },
+  );
+const stepsOf = ({ scenarios }: Plan) =>
+  scenarios[0]!.flow.flatMap((step) => (step.kind === "http" ? [`${step.name} -> ${step.url}`] : []));
+
+const CASES: readonly (readonly [string, ParseOptions, readonly string[]])[] = [
+  [
+    planOf(`${OLD}/a b/`, [{ get: "/" }, { think: "1s" }, { get: "/" }, { get: `${OLD}/?key=k` }], `GET ${OLD}/?key=k`),
+    {},
+    ["GET / -> /a%20b/", "GET / #2 -> /a%20b/", `GET ${OLD}/?key=*** -> ${OLD}/?key=k`],
+  ],
+  [planOf(OLD, [{ get: "/?key=k" }], "GET /?key=***"), {}, ["GET /?key=*** -> /?key=k"]],
+  [
+    planOf(`${OLD}/v1`, [{ get: `${OLD}/v1` }, { get: `${OLD}/v10`, name: "own" }], `GET ${OLD}/v1`),
+    { target: `${NEW}/v2` },
+    [`GET ${NEW}/v1 -> ${NEW}/v2`, `own -> ${NEW}/v10`],
+  ],
+  [
+    planOf("tcp://127.0.0.1:1", [{ send: "a", to: "tcp://127.0.0.1:1" }], "SEND tcp://127.0.0.1:1"),
+    { target: "udp://127.0.0.1:2" },
+    ["SEND udp://127.0.0.1:2 -> udp://127.0.0.1:2"],
+  ],
+  [planOf("${TARGET}", [{ get: "/x" }]), { target: `${NEW}/v2`, defaultTarget: OLD }, ["GET /x -> /v2/x"]],
+];
+
+test("a base path and a replaced target become part of the steps", () => {
+  for (const [text, options, steps] of CASES) {
+    const parsed = parsePlan(text, options);
+    assert.ok(parsed.ok, JSON.stringify(parsed));
+    assert.deepEqual(stepsOf(parsed.plan), steps);
+    assert.deepEqual(meaningOf(parsePlan(parsed.document)), meaningOf(parsed));
+  }
+});
+
+test("the last release reads the same plan from such a document", { skip: !hasReleasedCommit() }, async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), "loadswarm-retarget-"));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const released = await import(join(dirname(checkOutRelease(join(folder, "release"))), "plan/parse.ts"));
+  for (const [text, options] of CASES) {
+    const parsed = parsePlan(text, options);
+    assert.ok(parsed.ok);
+    const old = released.parsePlan(parsed.document);
+    assert.ok(old.ok, JSON.stringify(old));
+    assert.deepEqual(
+      [old.document, stepsOf(old.plan), old.plan.thresholds],
+      [parsed.document, stepsOf(parsed.plan), parsed.plan.thresholds],
+    );
+  }
+  const unchanged = planOf(`${OLD}/`, [{ get: "/?key=k" }], "GET /?key=k");
+  assert.equal((parsePlan(unchanged) as { document: string }).document, released.parsePlan(unchanged).document);
+});
+
+test("a path that could not be a base path is an error", () => {
+  for (const [target, expected] of [
+    [[OLD, `${NEW}/api`], /^target\[1\]: must not have a path/],
+    [`${OLD}/api?a=1`, /must not have a query/],
+    [`${OLD}/{{ vu }}`, /must not have a variable/],
+    ["tcp://127.0.0.1:1/api", /must end after the port/],
+  ] as const)
+    assert.match(errorsOf(planOf(target, [{ get: "/" }])).join("\n"), expected);
+});

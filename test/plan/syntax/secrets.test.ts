@@ -1,0 +1,96 @@
+// Tests that default names and diagnostics show no credentials, and that thresholds still find their steps.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { parsePlan } from "../../../node/plan/parse.ts";
+import { isCredentialName, maskUrl } from "../../../node/plan/syntax/secrets.ts";
+import type { RequestStep } from "../../../node/plan/types.ts";
+import { forSeeds } from "../../support/random.ts";
+import { errorsOf, flow, plan } from "../plan-text.ts";
+
+const CREDENTIALS =
+  "key api_key apiKey APIKEY x-api-key api%5Fkey token access_token accessToken secret client_secret password user[password] password_confirmation pwd sig signature X-Amz-Signature X-Amz-Credential AWSAccessKeyId authorization Proxy-Authorization auth cookie set-cookie JSESSIONID key2".split(
+    " ",
+  );
+const INNOCENT =
+  "keyword keys monkey author authority design passenger bypass token_type max_tokens pageToken sort_key secretary q id".split(
+    " ",
+  );
+
+test("names of credentials are told from innocent ones", () => {
+  assert.deepEqual(
+    CREDENTIALS.filter((name) => !isCredentialName(name)),
+    [],
+  );
+  assert.deepEqual(INNOCENT.filter(isCredentialName), []);
+});
+
+test("masking a URL replaces the values of credentials and nothing else", () => {
+  forSeeds(300, (random) => {
+    const pairs = Array.from({ length: random.integer(1, 6) }, () => ({
+      name: random.pick(random.pick([CREDENTIALS, INNOCENT])),
+      value: random.pick(["a", "a b", "YQ==", "a/b+c", "%26", 'a"b', "a,b}", "x{{ vu }}"]),
+    }));
+    const written = pairs.map(({ name, value }) => `${name}=${value}`);
+    const masked = pairs.map(({ name, value }) => `${name}=${CREDENTIALS.includes(name) ? "***" : value}`);
+    assert.equal(maskUrl(`/p?${written.join("&")}`), `/p?${masked.join("&")}`);
+  });
+  assert.equal(maskUrl("/p?token={{ token }}&key="), "/p?token={{ token }}&key=");
+  assert.equal(maskUrl("/login?next=/p?token=a"), "/login?next=/p?token=***");
+  assert.equal(maskUrl("http://ada:pw@{{ host }}/"), "http://***@{{ host }}/");
+});
+
+test("the names of checks show no credentials", () => {
+  const expect = {
+    json: { "$.auth.token": "SECRET", "$.pin": 1234, "$.next": "/?sig=SECRET", "$.title": "Alien" },
+    body: '"password": "SECRET"',
+    headers: { "X-Api-Key": "SECRET", location: "/cb?id_token=SECRET&a=1" },
+  };
+  const parsed = parsePlan(flow({ get: "/", name: "s", expect }));
+  assert.ok(parsed.ok);
+  assert.deepEqual(
+    (parsed.plan.scenarios[0]!.flow[0] as RequestStep).checks.map(({ name }) => name),
+    [
+      's: json $.auth.token is "***"',
+      's: json $.pin is "***"',
+      's: json $.next is "/?sig=***"',
+      's: json $.title is "Alien"',
+      's: body contains "\\"password\\": \\"***\\""',
+      's: header x-api-key is "***"',
+      's: header location is "/cb?id_token=***&a=1"',
+    ],
+  );
+});
+
+const STEPS = ["/?key=SECRET-A", "/?key=SECRET-B", "/?key=SECRET-A"].map((get) => ({ get }));
+const naming = (name: string, more = {}) =>
+  plan({ flow: STEPS }, { thresholds: { [`http_reqs{name:GET ${name}}`]: ["count>0"] }, ...more });
+
+test("a threshold finds its step by the unmasked or the masked name, with or without a base path", () => {
+  for (const target of ["http://127.0.0.1:1", "http://127.0.0.1:1/api"]) {
+    for (const [written, index] of [
+      ["/?key=SECRET-B", 1],
+      ["/?key=SECRET-A #2", 2],
+      ["/?key=*** #2", 1],
+    ] as const) {
+      const parsed = parsePlan(naming(written, { target }));
+      assert.ok(parsed.ok, JSON.stringify(parsed));
+      const names = parsed.plan.scenarios[0]!.flow.map((step) => (step as RequestStep).name);
+      assert.deepEqual(names, ["GET /?key=***", "GET /?key=*** #2", "GET /?key=*** #3"]);
+      assert.equal(parsed.plan.thresholds[0]!.tags["name"], names[index]);
+    }
+  }
+});
+
+test("errors show no credentials", () => {
+  for (const [text, expected] of [
+    [naming("/?key=SECRET-A"), /only to the first of 2 requests/],
+    [naming("/?key=***"), /only to the first of 3 requests/],
+    [naming("/x?key=SECRET C"), /^thresholds\["http_reqs\{name:GET \/x\?key=\*\*\*\}"\]: names the step/],
+    [flow({ get: "q?api_key=SECRET" }), /must be an absolute URL/],
+  ] as const) {
+    const errors = errorsOf(text).join("\n");
+    assert.match(errors, expected);
+    assert.doesNotMatch(errors, /SECRET/);
+  }
+});
