@@ -42,6 +42,12 @@ export const VU_METER_TICK_MS = 100;
  */
 export const VU_START_GRACE_MS = 250;
 
+/**
+ * A VU whose target this agent refused tries again at this interval, because a name may resolve to another address by
+ * then. A shorter interval causes more useless DNS lookups.
+ */
+export const REFUSED_RETRY_MS = 1000;
+
 /** A worker at its in-flight limit checks at this interval whether it can start iterations again. */
 export const FULL_TICK_MS = 10;
 

@@ -5,9 +5,12 @@ import {
   DROP_REASONS,
   ERROR_KINDS,
   type Interval,
+  MAX_REFUSALS,
+  nonEmpty,
   nonZero,
   PHASES,
   type Point,
+  type Refusal,
   type ScenarioTotals,
   type StepDetail,
   type StepTotals,
@@ -84,7 +87,18 @@ export function mergeTotals(a: Totals, b: Totals): Totals {
     checks: pairwise(a.checks, b.checks, NO_CHECK, mergeCheck),
     status: mergeStatus(a.status, b.status),
     errors: addAll(a.errors, b.errors),
+    ...nonEmpty({ refusals: mergeRefusals(a.refusals ?? [], b.refusals ?? []) }),
   };
+}
+
+/** Keeps the first distinct refusals in a fixed order, so the result does not depend on the order of merging. */
+export function mergeRefusals(a: readonly Refusal[], b: readonly Refusal[]): Refusal[] {
+  const order = (left: Refusal, right: Refusal): number =>
+    left.target - right.target || Number(left.member > right.member) - Number(left.member < right.member);
+  return [...a, ...b]
+    .sort(order)
+    .filter((one, i, all) => i === 0 || order(all[i - 1]!, one) !== 0)
+    .slice(0, MAX_REFUSALS);
 }
 
 /** Sums the step details that two workers counted for the same plan. */
@@ -151,6 +165,7 @@ function mergeStep(a: StepTotals, b: StepTotals): StepTotals {
     duration: mergeSketch(a.duration, b.duration),
     latency: mergeSketch(a.latency, b.latency),
     waiting: mergeSketch(a.waiting, b.waiting),
+    ...nonEmpty({ failedCaptures: addAll(a.failedCaptures ?? [], b.failedCaptures ?? []) }),
   };
 }
 

@@ -15,7 +15,15 @@ export interface SketchData {
 }
 
 /** Lists the reasons for which an arrival that was due may not start. */
-export const DROP_REASONS = ["late", "max_vus", "no_connection", "stopped", "max_duration"] as const;
+export const DROP_REASONS = [
+  "late",
+  "max_vus",
+  "no_connection",
+  "stopped",
+  "max_duration",
+  // The agent's allow-list refused a target of the plan. Drop reasons are sent by index, so new ones must be appended.
+  "refused_target",
+] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 
 /** Lists the kinds of error with which a request can end. */
@@ -72,7 +80,10 @@ export interface StepTotals {
   /** The number of requests that ended with a response or an error. */
   readonly requests: number;
   readonly failed: number;
-  /** The number of requests whose iteration was interrupted before they ended, so that their outcome is unknown. */
+  /**
+   * The number of requests whose iteration was interrupted before a response ended, including those that the target
+   * never read because it closed an idle connection.
+   */
   readonly unanswered: number;
   readonly bytesSent: number;
   readonly bytesReceived: number;
@@ -82,6 +93,8 @@ export interface StepTotals {
   readonly latency: SketchData;
   /** The time from the end of writing the request to the first byte of the response. */
   readonly waiting: SketchData;
+  /** The number of responses in which each capture of the step found nothing. It is absent if no capture failed. */
+  readonly failedCaptures?: readonly number[];
 }
 
 /** The status classes are indexed by `floor(status / 100)`. The first is for requests without a response status. */
@@ -156,6 +169,9 @@ export interface Totals {
   readonly refusals?: readonly Refusal[];
 }
 
+/** Totals list at most this many refusals, so that a report does not grow with the swarm. */
+export const MAX_REFUSALS = 10;
+
 /** An agent's allow-list refused a target of the plan, so the agent could not send its share to that target. */
 export interface Refusal {
   readonly member: string;
@@ -189,5 +205,14 @@ export function intervalMs(runDurationMs: number): number {
 export function nonZero<K extends string>(counts: Readonly<Record<K, number>>): Partial<Record<K, number>> {
   const kept: Partial<Record<K, number>> = {};
   for (const key in counts) if (counts[key] > 0) kept[key] = counts[key];
+  return kept;
+}
+
+/** Returns the lists that have entries. Like optional counts, optional lists are absent if they are empty. */
+export function nonEmpty<K extends string, T>(
+  lists: Readonly<Record<K, readonly T[]>>,
+): Partial<Record<K, readonly T[]>> {
+  const kept: Partial<Record<K, readonly T[]>> = {};
+  for (const key in lists) if (lists[key].length > 0) kept[key] = lists[key];
   return kept;
 }

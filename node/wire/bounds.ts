@@ -5,7 +5,7 @@
 
 import protobuf from "protobufjs";
 import { FORGOTTEN_KEPT, FRAME_LISTS, MEMBERS_KEPT } from "../core/limits.ts";
-import { DROP_REASONS, ERROR_KINDS, PHASES } from "../metrics/results.ts";
+import { DROP_REASONS, ERROR_KINDS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
 import { invalid } from "./check.ts";
@@ -21,6 +21,9 @@ export const MAX_ADDRESSES = 16;
 
 /** The maximum number of intervals in a time series. */
 const MAX_POINTS = 1000;
+
+/** The maximum number of captures of one step. No plan that fits into a frame has more. */
+const MAX_CAPTURES = 100_000;
 
 /**
  * The maximum number of protobuf messages in one frame. A hello for 10,000 members during a mass failure has about
@@ -75,6 +78,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Scenario.dropped": 2 * DROP_REASONS.length,
   // The limit is doubled because a newer version may have more request phases.
   "Scenario.phases": 2 * PHASES.length,
+  "Step.failedCaptures": MAX_CAPTURES,
   "Sketch.gap": BUCKETS,
   "Sketch.count": BUCKETS,
 };
@@ -85,6 +89,7 @@ function totals(of: string): Record<string, number> {
     [`${of}.steps`]: 10_000,
     [`${of}.checks`]: 100_000,
     [`${of}.status`]: 1000,
+    [`${of}.refusals`]: MAX_REFUSALS,
     // The limit is doubled because a newer version may have more error kinds.
     [`${of}.errors`]: 2 * ERROR_KINDS.length,
   };

@@ -3,9 +3,12 @@
 import type { Report } from "../core/frame.ts";
 import {
   type CheckTotals,
+  DROP_REASONS,
   type Interval,
+  nonEmpty,
   nonZero,
   type Point,
+  type Refusal,
   type ScenarioTotals,
   type SketchData,
   type StepTotals,
@@ -16,6 +19,12 @@ import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, message, m
 
 /** The upper bound for a sum of latencies. It allows for 2^53 samples of one minute each. */
 const MAX_SUM_MS = 1e21;
+
+/**
+ * Agents of the first release do not know this drop reason. It is left out of `scheduled` on the wire, so that they
+ * report its iterations as lost and do not pass the run.
+ */
+const REFUSED_TARGET = DROP_REASONS.indexOf("refused_target");
 
 export function reportToWire({ since, snapshot }: Report): Loose {
   const { run, member, sequence, atMs, done, totals, points } = snapshot;
@@ -35,6 +44,7 @@ export function totalsToWire(totals: Totals): Loose {
   return {
     scenarios: totals.scenarios.map((scenario) => ({
       ...scenario,
+      scheduled: scenario.scheduled - (scenario.dropped[REFUSED_TARGET] ?? 0),
       iterationDuration: sketchToWire(scenario.iterationDuration),
       pacing: sketchToWire(scenario.pacing),
       phases: scenario.phases.map(sketchToWire),
@@ -48,6 +58,7 @@ export function totalsToWire(totals: Totals): Loose {
     checks: totals.checks,
     status: totals.status.map(([code, times]) => ({ code, count: times })),
     errors: totals.errors,
+    refusals: totals.refusals,
   };
 }
 
@@ -76,7 +87,12 @@ export function totalsFromWire(wire: Loose): Totals {
     checks: messages(wire, "checks").map(checkFromWire),
     status: messages(wire, "status").map((entry) => [count(entry, "code", 999), count(entry, "count")] as const),
     errors: counts(wire, "errors"),
+    ...nonEmpty({ refusals: messages(wire, "refusals").map(refusalFromWire) }),
   };
+}
+
+function refusalFromWire(wire: Loose): Refusal {
+  return { member: identifier(wire, "member"), target: count(wire, "target") };
 }
 
 export function intervalFromWire(wire: Loose): Interval {
@@ -84,12 +100,14 @@ export function intervalFromWire(wire: Loose): Interval {
 }
 
 function scenarioFromWire(wire: Loose): ScenarioTotals {
+  const dropped = counts(wire, "dropped");
+  const refused = dropped[REFUSED_TARGET] ?? 0;
   return {
-    scheduled: count(wire, "scheduled"),
+    scheduled: count(wire, "scheduled", Number.MAX_SAFE_INTEGER - refused) + refused,
     started: count(wire, "started"),
     completed: count(wire, "completed"),
     interrupted: count(wire, "interrupted"),
-    dropped: counts(wire, "dropped"),
+    dropped,
     iterationDuration: sketchFromWire(message(wire, "iterationDuration")),
     pacing: sketchFromWire(message(wire, "pacing")),
     phases: messages(wire, "phases").map(sketchFromWire),
@@ -107,6 +125,7 @@ function stepFromWire(wire: Loose): StepTotals {
     duration: sketchFromWire(message(wire, "duration")),
     latency: sketchFromWire(message(wire, "latency")),
     waiting: sketchFromWire(message(wire, "waiting")),
+    ...nonEmpty({ failedCaptures: counts(wire, "failedCaptures") }),
   };
 }
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals } from "../../node/metrics/merge.ts";
-import { ERROR_KINDS, type Point, type SketchData, type Totals } from "../../node/metrics/results.ts";
+import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../node/metrics/merge.ts";
+import { ERROR_KINDS, MAX_REFUSALS, type Point, type SketchData, type Totals } from "../../node/metrics/results.ts";
 import { EMPTY_SKETCH, mergeSketch, quantile, Sketch } from "../../node/metrics/sketch.ts";
 
 function sketchOf(...values: number[]): SketchData {
@@ -20,7 +20,8 @@ function totals(n: number, sketch: SketchData): Totals {
         started: 8 * n,
         completed: 7 * n,
         interrupted: n,
-        dropped: [n, n, 0, 0, 0],
+        dropped: [n, n, 0, 0, 0, 0],
+        meteredStarts: 8 * n,
         iterationDuration: sketch,
         pacing: sketch,
         phases: [sketch, sketch, sketch, sketch, sketch],
@@ -36,6 +37,7 @@ function totals(n: number, sketch: SketchData): Totals {
         duration: sketch,
         latency: sketch,
         waiting: sketch,
+        failedCaptures: [0, n],
       },
     ],
     checks: [{ passed: n, failed: 2 * n }],
@@ -91,10 +93,22 @@ test("points with the same index are summed, and all other points are kept", () 
     judged: 3 * n,
     strained: n,
     bottleneck: 2 * n,
+    vuMs: 1000 * n,
+    missedVuMs: 10 * n,
   });
   const one = intervalsOf([point(2, 1), point(1, 1), point(4, 0)]);
   const merged = mergeIntervals(one, intervalsOf([point(3, 5), point(2, 4)]));
   const both = { ...point(2, 5), duration: mergeSketch(sketchOf(1), sketchOf(4)), agents: 2 };
   const alone = (index: number, n: number) => ({ ...point(index, n), agents: Math.min(n, 1) });
   assert.deepEqual(merged, [alone(1, 1), both, alone(3, 5), alone(4, 0)]);
+});
+
+test("merged refusals are bounded, distinct and the same in any order", () => {
+  const refusals = Array.from({ length: 45 }, (_, i) => ({ member: `m${(7 * i) % 15}`, target: i % 2 }));
+  const parts = refusals.map((refusal) => ({ ...NO_TOTALS, refusals: [refusal] }));
+  const merged = parts.reduce(mergeTotals, NO_TOTALS);
+  assert.equal(new Set(merged.refusals.map(({ member }) => member)).size, MAX_REFUSALS);
+  assert.equal(merged.refusals.length, MAX_REFUSALS);
+  assert.deepEqual(parts.reduceRight(mergeTotals, NO_TOTALS), merged);
+  assert.deepEqual(mergeTotals(parts.slice(20).reduce(mergeTotals), parts.slice(0, 20).reduce(mergeTotals)), merged);
 });

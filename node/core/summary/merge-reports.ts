@@ -4,6 +4,7 @@ import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from
 import type {
   CheckTotals,
   Interval,
+  Refusal,
   ScenarioTotals,
   SketchData,
   Snapshot,
@@ -58,6 +59,7 @@ export interface Merged {
   readonly checks: readonly NamedCheck[];
   readonly status: Totals["status"];
   readonly errors: Totals["errors"];
+  readonly refusals: readonly Refusal[];
   readonly intervals: readonly Interval[];
 }
 
@@ -78,6 +80,7 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
     checks: checks.map((entry, index) => ({ ...entry, totals: totals.checks[index]! })),
     status: totals.status,
     errors: totals.errors,
+    refusals: totals.refusals ?? [],
     intervals: snapshots.reduce<readonly Interval[]>(
       (sum, snapshot) => mergeIntervals(sum, intervalsOf(snapshot.points)),
       rest.intervals,

@@ -18,7 +18,7 @@ import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
 import { hasFixedIterations, iterationsDue } from "../../plan/schedule/iteration-shares.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
-import type { Scenario } from "../../plan/types.ts";
+import type { Plan, Scenario } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
@@ -99,6 +99,7 @@ export function summarise(
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
     changes: changesOf(run, clock),
+    ...refusalsOf(plan, members, merged),
     requests: requestsOf(merged, seconds),
     metrics: Object.fromEntries(Object.entries(TRENDS).map(([name, of]) => [name, trend(of(merged))])),
     scenarios,
@@ -106,6 +107,7 @@ export function summarise(
     checks: Object.fromEntries(
       merged.checks.map(({ check, totals }) => [check.name, { passes: totals.passed, fails: totals.failed }]),
     ),
+    ...failedCapturesOf(merged),
     status: Object.fromEntries(merged.status.map(([code, count]) => [String(code), count])),
     errors: ERROR_KINDS.map((kind, index) => ({ kind, count: merged.errors[index] ?? 0 })).filter((e) => e.count > 0),
     thresholds,
@@ -134,6 +136,24 @@ function changesOf({ control }: RunRecord, clock: Clock): NonNullable<Summary["c
   return (control.scaling?.factors ?? [])
     .filter(({ fromMs }) => fromMs === 0 || clock.startAtMs + fromMs < clock.endAtMs)
     .map(({ fromMs, factor }) => ({ atSeconds: round(fromMs / 1000), factor }));
+}
+
+function refusalsOf({ targets }: Plan, members: Members, merged: Merged): Pick<Summary, "refusals"> {
+  const refusals = merged.refusals
+    .filter(({ target }) => target < targets.length)
+    .map(({ member, target }) => ({ agent: members.get(member)?.name ?? member, target: targets[target]! }));
+  return refusals.length === 0 ? {} : { refusals };
+}
+
+function failedCapturesOf(merged: Merged): Pick<Summary, "failedCaptures"> {
+  const counts = new Map<string, number>();
+  for (const { step, totals } of merged.steps) {
+    step.captures.forEach(({ variable }, index) => {
+      const [name, count] = [`${step.name}: ${variable}`, totals.failedCaptures?.[index] ?? 0];
+      if (count > 0) counts.set(name, (counts.get(name) ?? 0) + count);
+    });
+  }
+  return counts.size === 0 ? {} : { failedCaptures: Object.fromEntries(counts) };
 }
 
 function requestsOf(merged: Merged, seconds: number): Summary["requests"] {

@@ -64,7 +64,7 @@ export class VuMeter {
       this.#countPeriod(interval, vus, startAtMs + period.fromMs, startAtMs + period.toMs, lease);
     this.#countedMs = toMs;
     // A thread that replaces this one after a crash must not count the same time again.
-    arena.setResumeAtMs(index, startAtMs + toMs);
+    arena.setMeteredUntilMs(index, startAtMs + toMs);
   }
 
   /** Applies a new share from `nowMs` on. The time before that was run under the old one. */

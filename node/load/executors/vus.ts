@@ -8,7 +8,7 @@ import { owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 import { scaledVus, vusAt, type VusExecutor } from "../../plan/schedule/vu-time.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import type { Iteration } from "../flow/iteration.ts";
-import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
+import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, REFUSED_RETRY_MS } from "../limits.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 
 /** The number of VUs is adjusted to a ramp at this interval. */
@@ -68,7 +68,10 @@ export class VusLoad implements ScenarioLoad {
   #ready: User[] = [];
   /** The VUs that were ramped down during an iteration. Some of them may have finished since. */
   #leaving: User[] = [];
-  readonly #onEnd = (iteration: Iteration): void => this.#ended(this.#users.get(iteration.vu)!);
+  readonly #onEnd = (iteration: Iteration): void => this.#ended(this.#users.get(iteration.vu)!, iteration.isRefused);
+  /** The VUs whose latest iteration needed a target that this agent refuses. They try again at `#retryAtMs`. */
+  readonly #refused = new Set<User>();
+  #retryAtMs = Number.POSITIVE_INFINITY;
   #starting = false;
   /**
    * `#waiting` counts the VUs that the in-flight limit blocked in the latest turn, and `#starts` counts the iterations
@@ -88,9 +91,11 @@ export class VusLoad implements ScenarioLoad {
     this.#segments = options.segments;
   }
 
-  /** The number of this worker's VUs that cannot run because of its in-flight limit. */
+  /** The number of this worker's VUs that cannot run because of its in-flight limit or a refused target. */
   get blocked(): number {
-    return this.#waiting;
+    let refused = 0;
+    for (const { v } of this.#refused) if (this.#isOwned(v)) refused++;
+    return this.#waiting + refused;
   }
 
   turn(nowMs: number, limit: number): boolean {
@@ -102,6 +107,7 @@ export class VusLoad implements ScenarioLoad {
       return false;
     }
     this.#follow(nowMs);
+    if (nowMs >= this.#retryAtMs) this.#retryRefused();
     // A VU whose iteration ends synchronously becomes ready again, but must wait for the next turn.
     const readyCount = this.#ready.length;
     let taken = 0;
@@ -130,7 +136,7 @@ export class VusLoad implements ScenarioLoad {
     if (this.#ready.length > 0) return this.#waiting > 0 ? nowMs + FULL_TICK_MS : nowMs;
     const mayChange = this.#options.executor.kind === "ramping-vus" || this.#factors.length > 0;
     const rampMs = mayChange ? nowMs + RAMP_TICK_MS : Number.POSITIVE_INFINITY;
-    return Math.min(rampMs, nextChangeMs(this.#segments, nowMs));
+    return Math.min(rampMs, this.#retryAtMs, nextChangeMs(this.#segments, nowMs));
   }
 
   isOver(nowMs: number): boolean {
@@ -213,6 +219,11 @@ export class VusLoad implements ScenarioLoad {
     if (!user.isBusy) this.#makeReady(user);
   }
 
+  #retryRefused(): void {
+    this.#retryAtMs = Number.POSITIVE_INFINITY;
+    for (const user of this.#refused) if (!user.isBusy && this.#isOwned(user.v)) this.#makeReady(user);
+  }
+
   #makeReady(user: User): void {
     if (user.isReady) return;
     user.isReady = true;
@@ -254,15 +265,21 @@ export class VusLoad implements ScenarioLoad {
     this.#starting = false;
   }
 
-  #ended(user: User): void {
+  #ended(user: User, isRefused: boolean): void {
     const { gate, clock } = this.#options;
     user.isBusy = false;
     user.leavesAtMs = Number.POSITIVE_INFINITY;
     const startMs = monotonicMs();
     const nowMs = clock.swarmOf(startMs);
+    if (isRefused) this.#refused.add(user);
+    else if (this.#refused.size > 0) this.#refused.delete(user);
     if (nowMs >= this.#span.endMs) return;
     if (!this.#isOwned(user.v)) return this.#options.inFlight.forget([user.v]);
-    // If the iteration ended synchronously (its target is blocked), the VU waits for the next turn to avoid recursion.
+    if (isRefused) {
+      this.#retryAtMs = Math.min(this.#retryAtMs, nowMs + REFUSED_RETRY_MS);
+      return gate.wake();
+    }
+    // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
     if (!this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
       return this.#start(user, nowMs, startMs);
     }

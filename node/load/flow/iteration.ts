@@ -21,6 +21,8 @@ export interface IterationContext {
   readonly scenario: number;
   readonly run: string;
   readonly flow: Flow;
+  /** The targets of the plan. */
+  readonly targets: readonly string[];
   readonly arena: Arena;
   readonly driver: Driver;
   /** The thread's counters, in which the iteration counts its in-flight requests. */
@@ -44,6 +46,10 @@ export function scenarioKeyOf({ run, scenario }: IterationContext): string {
  *
  * A request that must not be sent also counts as failed, but the flow continues. Its error is of kind "blocked" if its
  * URL leads outside the plan's targets, and "other" if a header value contains a forbidden character.
+ *
+ * Two outcomes are not the target's failures, and both end the iteration. If this agent's allow-list refuses a target of
+ * the plan, the iteration counts as dropped. If the target closed an idle connection without reading the request, the
+ * request counts as unanswered and the iteration as interrupted.
  */
 export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
   bagIndex = -1;
@@ -51,6 +57,8 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
    * The executor's callback, which receives the monotonic end time once the iteration no longer counts as in flight.
    */
   onEnded: ((iteration: Iteration, endMs: number) => void) | null = null;
+  /** True if the iteration ended because this agent refused a target of the plan. */
+  isRefused = false;
   readonly k: number;
   readonly row: number;
   readonly vu: number;
@@ -65,7 +73,12 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
   #next = 0;
   /** The plan-wide index of the first check of the request whose response is being evaluated. */
   #firstCheck = 0;
+  /** `#step` is that request's step, or -1 if it has no response. `#capture` is the position of its next capture. */
+  #step = -1;
+  #capture = 0;
   #request: CompiledRequest | null = null;
+  /** The origin to which `#request` was sent. */
+  #origin = "";
   #call: Call | null = null;
   #timer: NodeJS.Timeout | null = null;
   #ended = false;
@@ -130,8 +143,13 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
     this.#request = null;
     this.#call = null;
     this.#context.counts.settle();
+    if (exchange.error === "idle_close") return this.#endUnread(request, exchange);
+    // A redirect that leaves the plan's targets is blocked too, but it has the status of that redirect.
+    if (exchange.error === "blocked" && exchange.status === 0) return this.#endRefused(request, exchange);
     this.#record(request, exchange);
     this.#firstCheck = request.firstCheck;
+    this.#step = exchange.error === null ? request.step : -1;
+    this.#capture = 0;
     request.evaluation.evaluate(exchange, this);
     this.#proceed(null, exchange.endMs);
   }
@@ -142,6 +160,8 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
 
   onCapture(index: number, value: string | null): void {
     this.captures[index] = value;
+    if (value === null && this.#step >= 0) this.#context.arena.failedCapture(this.#step, this.#capture);
+    this.#capture++;
   }
 
   mayBegin(): boolean {
@@ -186,6 +206,7 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
       request.constant !== null && !this.#context.flow.keepsCookies ? request.constant : this.#prepare(request, nowMs);
     if (prepared === null) return;
     this.#request = request;
+    this.#origin = prepared.origin;
     counts.send();
     const call = driver.send(prepared, this, nowMs);
     // The call is not stored if the request settled synchronously, because the next request may already be in flight.
@@ -256,6 +277,27 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
       arena.phases(scenario, setup, writtenMs - startMs - setupMs, firstByteMs > 0 ? endMs - firstByteMs : -1);
     }
     arena.timings(request.step, endMs - startMs, endMs - intendedMs, waitingMs, failed);
+  }
+
+  #endUnread({ step }: CompiledRequest, exchange: Exchange): void {
+    const { arena, scenario } = this.#context;
+    this.#ended = true;
+    arena.error(errorIndex("idle_close"), step);
+    arena.unanswered(step, exchange.bytesSent, exchange.bytesReceived);
+    arena.interrupted(scenario);
+    this.#onEnd(this, exchange.endMs);
+  }
+
+  /** A redirect may have led to the refused target. The exchange then has its origin, and the bytes of earlier requests. */
+  #endRefused({ step }: CompiledRequest, exchange: Exchange & { readonly origin?: string }): void {
+    const { arena, scenario, targets, intervalOf } = this.#context;
+    this.#ended = true;
+    this.isRefused = true;
+    if (exchange.bytesSent > 0) arena.unanswered(step, exchange.bytesSent, exchange.bytesReceived);
+    const origin = exchange.origin ?? this.#origin;
+    const target = targets.findIndex((one) => one === origin || one.startsWith(`${origin}/`));
+    arena.refused(scenario, intervalOf(this.#startMs), Math.max(0, target));
+    this.#onEnd(this, exchange.endMs);
   }
 
   #complete(endMs: number): void {

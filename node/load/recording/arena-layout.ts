@@ -3,11 +3,14 @@
 import type { PlanShape } from "../../metrics/merge.ts";
 import { DROP_REASONS, ERROR_KINDS, OUTCOMES, PHASES } from "../../metrics/results.ts";
 import { STATS } from "../../metrics/sketch.ts";
+import { LIMITS } from "../../plan/defaults.ts";
 
 /** The dimensions that determine the size of an arena. */
 export interface ArenaShape extends PlanShape {
   /** The number of time series intervals. Events after the last interval are counted in the last one. */
   readonly intervals: number;
+  /** The number of captures of each request step. */
+  readonly captures?: readonly number[];
 }
 
 /** Status codes at or above this value, which HTTP does not define, are counted as 0. */
@@ -29,7 +32,9 @@ export const REUSED_CONNECTIONS = 4;
 export const SINGLE_CHUNK_RESPONSES = 5;
 /** This field is 1 while an arrival has been claimed but is neither started nor dropped yet. */
 export const CLAIMED = 6;
-export const DROPPED = 7;
+/** The VU time of the scenario has been counted up to this swarm time. */
+export const METERED_UNTIL = 7;
+export const DROPPED = 8;
 export const SCENARIO_FIELDS = DROPPED + DROP_REASONS.length;
 
 export const REQUESTS = 0;
@@ -56,6 +61,10 @@ export interface Layout {
   readonly checks: number;
   readonly status: number;
   readonly errors: number;
+  /** This section has one flag for each target that a plan may have. */
+  readonly refusals: number;
+  /** These are the offsets of each step's failed captures, followed by the end of the last step's. */
+  readonly captures: readonly number[];
   readonly intervals: number;
   readonly stats: number;
   readonly floats: number;
@@ -67,8 +76,22 @@ export function layoutOf(shape: ArenaShape): Layout {
   const checks = steps + shape.steps * STEP_FIELDS;
   const status = checks + shape.checks * 2;
   const errors = status + STATUS_CODES;
-  const intervals = errors + ERROR_KINDS.length;
+  const refusals = errors + ERROR_KINDS.length;
+  const captures = [refusals + LIMITS.targets];
+  for (let step = 0; step < shape.steps; step++) captures.push(captures[step]! + (shape.captures?.[step] ?? 0));
+  const intervals = captures.at(-1)!;
   const stats = intervals + shape.intervals * INTERVAL_FIELDS;
   const sketches = shape.scenarios * SKETCHES_PER_SCENARIO + shape.steps * SKETCHES_PER_STEP;
-  return { steps, checks, status, errors, intervals, stats, floats: stats + sketches * STATS, sketches };
+  return {
+    steps,
+    checks,
+    status,
+    errors,
+    refusals,
+    captures,
+    intervals,
+    stats,
+    floats: stats + sketches * STATS,
+    sketches,
+  };
 }

@@ -32,6 +32,7 @@ import {
   REUSED_CONNECTIONS,
   type Layout,
   layoutOf,
+  METERED_UNTIL,
   OUTCOME,
   RECEIVED,
   REQUESTS,
@@ -47,6 +48,7 @@ import {
 
 const SENDING = PHASES.indexOf("sending");
 const RECEIVING = PHASES.indexOf("receiving");
+const REFUSED_TARGET = DROP_REASONS.indexOf("refused_target");
 
 /** The counters of one time series interval, without its durations. */
 export interface IntervalCounts {
@@ -123,6 +125,34 @@ export class Arena {
     this.#count(interval, INTERVAL_DROPPED, times);
   }
 
+  /**
+   * Turns an iteration that started in `interval` into a dropped one, because this agent refused the plan's target with
+   * the index `target`. What a name resolves to is known only after the start.
+   */
+  refused(scenario: number, interval: number, target: number): void {
+    this.#numbers[this.#layout.refusals + target] = 1;
+    const at = scenario * SCENARIO_FIELDS;
+    this.#numbers[at + STARTED]!--;
+    this.#numbers[at + DROPPED + REFUSED_TARGET]!++;
+    this.#count(interval, INTERVAL_STARTED, -1);
+    this.#count(interval, INTERVAL_DROPPED);
+  }
+
+  /** Returns the indices of the plan's targets that this worker has refused. */
+  refusedTargets(): number[] {
+    const flags = this.#numbers.subarray(this.#layout.refusals, this.#layout.captures[0]);
+    return [...flags.keys()].filter((target) => flags[target] === 1);
+  }
+
+  /** Returns the swarm time up to which this worker and its crashed predecessors have counted a scenario's VU time. */
+  meteredUntilMs(scenario: number): number {
+    return this.#numbers[scenario * SCENARIO_FIELDS + METERED_UNTIL]!;
+  }
+
+  setMeteredUntilMs(scenario: number, atMs: number): void {
+    this.#numbers[scenario * SCENARIO_FIELDS + METERED_UNTIL] = atMs;
+  }
+
   /** Counts the VU-milliseconds of this worker's share that it ran, and those that it could not run. */
   vuTime(interval: number, ranMs: number, missedMs: number): void {
     this.#count(interval, INTERVAL_VU_MS, ranMs);
@@ -188,6 +218,11 @@ export class Arena {
 
   check(check: number, passed: boolean): void {
     this.#numbers[this.#layout.checks + check * 2 + (passed ? 0 : 1)]!++;
+  }
+
+  /** Counts a response in which the capture at position `capture` of a step found nothing. */
+  failedCapture(step: number, capture: number): void {
+    this.#numbers[this.#layout.captures[step]! + capture]!++;
   }
 
   status(code: number): void {
@@ -326,6 +361,7 @@ export class Arena {
     const at = this.#layout.steps + index * STEP_FIELDS;
     const numbers = this.#numbers;
     const [okDuration, latency, waiting] = this.#stepSketches[index]!;
+    const failedCaptures = Array.from(numbers.subarray(this.#layout.captures[index], this.#layout.captures[index + 1]));
     return {
       failed: numbers[at + FAILED]!,
       requests: numbers[at + REQUESTS]!,
@@ -335,6 +371,7 @@ export class Arena {
       duration: mergeSketch(okDuration.extract(), failedDuration),
       latency: latency.extract(),
       waiting: waiting.extract(),
+      ...(failedCaptures.some((count) => count > 0) ? { failedCaptures } : {}),
     };
   }
 

@@ -1,8 +1,9 @@
 // Merges the arenas of an agent's workers into that agent's report on one run.
 
-import { emptyTotals, mergeDetails, mergeTotals } from "../../metrics/merge.ts";
+import { emptyTotals, mergeDetails, mergeRefusals, mergeTotals } from "../../metrics/merge.ts";
 import {
   intervalMs,
+  nonEmpty,
   nonZero,
   type Point,
   type SketchData,
@@ -44,8 +45,8 @@ export class RunReport {
   #sequence = 0;
   /** The index of the last interval in the previous report. */
   #reported = 0;
-  /** The number of events that each interval had when it was last sent. */
-  readonly #sent: number[] = [];
+  /** The counts that each interval had when it was last sent. */
+  readonly #sent: string[] = [];
   /** `#overall` holds all request durations sampled so far, and `#durations` splits them by interval. */
   #overall: SketchData = EMPTY_SKETCH;
   readonly #durations: SketchData[] = [];
@@ -53,6 +54,8 @@ export class RunReport {
   #threads: readonly ThreadDiagnosis[] = [];
   /** For each interval, the number of seconds that got each verdict, in the order of GENERATOR_VERDICTS. */
   readonly #verdicts: number[][] = [];
+  /** The highest number of started iterations that `measure` has returned for each scenario. */
+  readonly #exportedStarts: number[] = [];
 
   constructor(run: string, member: string, plan: Plan, startAtMs: number) {
     this.shape = shapeOf(plan);
@@ -105,8 +108,7 @@ export class RunReport {
       const point = this.#point(index);
       // Every interval is checked for changes, because after a stall the worker drops arrivals of much earlier
       // intervals.
-      const events =
-        point.started + point.dropped + point.requests + point.failed + (point.vuMs ?? 0) + (point.missedVuMs ?? 0);
+      const events = [point.started, point.dropped, point.requests, point.failed, point.vuMs, point.missedVuMs].join();
       if (done || index >= last - 1 || index === busy || events !== this.#sent[index]) points.push(point);
       this.#sent[index] = events;
     }
@@ -120,10 +122,22 @@ export class RunReport {
     const details = this.#arenas.map((arena) => arena.details());
     return {
       assignment,
-      totals: this.#totals(details),
+      totals: this.#neverFalling(this.#totals(details)),
       details: details.reduce(mergeDetails, []),
       threads: this.#threads,
     };
+  }
+
+  /**
+   * Keeps the exported count of started iterations from falling when a refusal turns one into a dropped iteration,
+   * because Prometheus would take that for a restart. The difference counts as interrupted, so it is not in flight.
+   */
+  #neverFalling(totals: Totals): Totals {
+    const scenarios = totals.scenarios.map((one, i) => {
+      const started = (this.#exportedStarts[i] = Math.max(one.started, this.#exportedStarts[i] ?? 0));
+      return { ...one, started, interrupted: one.interrupted + started - one.started };
+    });
+    return { ...totals, scenarios };
   }
 
   #intervalAt(atMs: number): number {
@@ -140,7 +154,12 @@ export class RunReport {
     const scenarios = totals.scenarios.map((one, i) =>
       hasVuTime(this.#plan.scenarios[i]!.executor) ? { ...one, ...nonZero({ meteredStarts: one.started }) } : one,
     );
-    return { ...totals, scenarios };
+    const refused = this.#arenas.flatMap((arena) => arena.refusedTargets());
+    const refusals = mergeRefusals(
+      refused.map((target) => ({ member: this.#member, target })),
+      [],
+    );
+    return { ...totals, scenarios, ...nonEmpty({ refusals }) };
   }
 
   #point(index: number): Point {

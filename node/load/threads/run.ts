@@ -143,7 +143,11 @@ export class RunLoad {
     const gate = this.#gate;
     const intervalAt = (swarmMs: number) => Math.floor((swarmMs - startAtMs) / this.#widthMs);
     const intervalOf = (monotonicMs: number) => intervalAt(clock.swarmOf(monotonicMs));
-    const inFlight = new InFlight({ scenario: index, run, flow, arena, driver, counts, gate, intervalOf }, worker);
+    const { targets } = plan;
+    const inFlight = new InFlight(
+      { scenario: index, run, flow, targets, arena, driver, counts, gate, intervalOf },
+      worker,
+    );
     const scenario = plan.scenarios[index]!;
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);
@@ -154,7 +158,7 @@ export class RunLoad {
 
   #meterOf(index: number, load: VusLoad): VuMeter {
     const { plan, startAtMs } = this.#start;
-    const fromMs = Math.max(this.#start.fromMs[index]!, this.#deps.clock.nowMs() - VU_START_GRACE_MS);
+    const fromMs = Math.max(this.#arena.meteredUntilMs(index), this.#deps.clock.nowMs() - VU_START_GRACE_MS);
     const scenario = plan.scenarios[index]!;
     const blocked = () => load.blocked;
     return new VuMeter(

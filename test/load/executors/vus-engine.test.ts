@@ -87,14 +87,14 @@ suite("closed model", { concurrency: 3 }, () => {
     assert.ok(peak.perUser <= 2, `${peak.perUser} at once`);
   });
 
-  test("VUs whose target is blocked keep iterating without monopolizing the thread", async () => {
+  test("VUs whose URL is blocked keep iterating without monopolizing the thread", async () => {
     await using target = await startTarget();
-    const plan = planOf(target.url, scenario(constant(3, 1_500), [COUNTED]));
-    const { last, engineErrors } = await run(plan, { guard: { allow: [] } });
+    await using other = await startTarget();
+    const { last, engineErrors } = await run(planOf(target.url, scenario(constant(3, 1_500), [step(other.url)])));
     const { started, completed } = last.totals.scenarios[0]!;
     assert.equal(completed, started);
     assert.ok(started > 3 && started <= 3 * 1_500, `${started} iterations`);
-    assert.deepEqual([engineErrors, target.seen], [[], []]);
+    assert.deepEqual([engineErrors, target.seen, other.seen], [[], [], []]);
   });
 
   test("iterations still running after the graceful stop are interrupted", async () => {

@@ -310,3 +310,15 @@ test("a request with a line break in a header is not sent and counts as failed, 
   assert.deepEqual([totals.steps[1]!.requests, totals.steps[1]!.failed, totals.steps[1]!.bytesSent], [1, 1, 0]);
   assert.deepEqual(totals.checks, [{ passed: 0, failed: 1 }]);
 });
+
+test("a request that the target never read, because it closed an idle connection, is unanswered and not a failure", () => {
+  const checks: Check[] = [{ name: "s", kind: "status", anyOf: [200] }];
+  const flow = [step("/a", { checks, captures: [capture("id", "$.id")] }), step("/b")];
+  const { totals, paths, ended } = iterate(flow, { "/a": { error: "idle_close" }, "/b": {} })();
+  const { requests, failed, unanswered, failedCaptures } = totals.steps[0]!;
+  const { started, completed, interrupted } = totals.scenarios[0]!;
+  assert.deepEqual([paths, ended, errorsOf(totals)["idle_close"]], [["/a"], true, 1]);
+  assert.deepEqual([requests, failed, unanswered, failedCaptures], [0, 0, 1, undefined]);
+  assert.deepEqual([started, completed, interrupted], [1, 0, 1]);
+  assert.deepEqual(totals.checks, [{ passed: 0, failed: 0 }]);
+});

@@ -52,8 +52,8 @@ test("the reader sees every count of the writer in the right field", () => {
   );
   assert.deepEqual([detail!.failedDuration.sum, untouched!.failedDuration.sum], [40, 0]);
   const [first, second] = totals.scenarios;
-  assert.deepEqual([first!.scheduled, first!.started, first!.dropped], [2, 0, [1, 0, 0, 1, 0]]);
-  assert.deepEqual([second!.scheduled, second!.started, second!.dropped], [2, 2, [0, 0, 0, 0, 0]]);
+  assert.deepEqual([first!.scheduled, first!.started, first!.dropped], [2, 0, [1, 0, 0, 1, 0, 0]]);
+  assert.deepEqual([second!.scheduled, second!.started, second!.dropped], [2, 2, [0, 0, 0, 0, 0, 0]]);
   assert.deepEqual([second!.completed, second!.interrupted], [1, 1]);
   assert.deepEqual([second!.pacing.sum, second!.iterationDuration.sum], [2, 20]);
   assert.deepEqual(
@@ -134,6 +134,6 @@ test("an arena fits every step, check and interval of the plan, and its size is 
   const flow = [step("/a", { checks: [check, check] }), { kind: "think" as const, minMs: 1, maxMs: 1 }, step("/b")];
   const of = (durationMs: number, gracefulStopMs: number) =>
     shapeOf(planOf("http://x", scenario(rate(1, 1, durationMs), flow, { gracefulStopMs })));
-  assert.deepEqual(of(10_000, 3_000), { scenarios: 1, steps: 2, checks: 2, intervals: 14 });
+  assert.deepEqual(of(10_000, 3_000), { scenarios: 1, steps: 2, checks: 2, captures: [0, 0], intervals: 14 });
   assert.ok(of(7 * 86_400_000, 86_400_000).intervals <= 721);
 });

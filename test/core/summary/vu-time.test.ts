@@ -1,0 +1,55 @@
+// Tests the ledger of VU time while reports are under way, and with reports that carry no VU time.
+
+import assert from "node:assert/strict";
+import { it } from "node:test";
+import { summarise } from "../../../node/core/summary/summary.ts";
+import { member, membersOf, NOW, plan, point, runOf, scenarioTotals, snapshot, totals } from "../support.ts";
+
+const BASE = plan(1, 5);
+const executor = { kind: "constant-vus", vus: 10, durationMs: 5000 };
+const RUN = runOf({ ...BASE, scenarios: [{ ...BASE.scenarios[0], executor }] }, NOW);
+
+/** Returns the report of an agent that owns five VUs and ran `running[i]` of them in second i. */
+function report(of: string, running: number[], { isMetered = true, done = true } = {}) {
+  const points = running.map((vus, i) => ({
+    ...point(i, vus),
+    ...(isMetered ? { vuMs: 1000 * vus, missedVuMs: 1000 * (5 - vus) } : {}),
+  }));
+  const started = running.reduce((sum, vus) => sum + vus, 0);
+  const scenario = scenarioTotals({ scheduled: started, started, ...(isMetered ? { meteredStarts: started } : {}) });
+  return snapshot(of, 1, { done, points, totals: totals({ scenarios: [scenario] }) });
+}
+
+function lostVus(snapshots, atMs = 60_000) {
+  const { series, vuTime } = summarise(RUN, membersOf(member("a"), member("b")), snapshots, NOW + atMs);
+  const lost = series.map(({ lostVUs = 0 }) => lostVUs);
+  assert.equal(
+    vuTime.lostSeconds,
+    lost.reduce((sum, vus) => sum + vus, 0),
+  );
+  return lost;
+}
+
+it("the VUs of an agent are lost after its last report, and so are all VUs in a second without any report", () => {
+  assert.deepEqual(lostVus([report("a", [5, 5, 5, 0]), report("b", [5, 5], { done: false })]), [0, 0, 5, 10, 10]);
+});
+
+it("a running run shows a loss only for the seconds whose reports must have arrived", () => {
+  const reports = [report("a", [5, 5, 5, 5], { done: false }), report("b", [5], { done: false })];
+  assert.deepEqual(lostVus(reports, 4500), [0, 5, 0, 0]);
+});
+
+it("a surplus in one second does not hide a loss in another", () => {
+  assert.deepEqual(lostVus([report("a", [5, 10, 5, 5, 5]), report("b", [5, 5, 0, 5, 5])]), [0, 0, 5, 0, 0]);
+});
+
+it("an agent that reports no VU time causes no loss, and does not hide what another agent missed", () => {
+  const released = report("b", [5, 5, 5, 5, 5], { isMetered: false });
+  assert.deepEqual(lostVus([report("a", [5, 5, 5, 5, 5]), released]), [0, 0, 0, 0, 0]);
+  assert.deepEqual(lostVus([report("a", [5, 5, 0, 0, 5]), released]), [0, 0, 5, 5, 0]);
+});
+
+it("a plan without VU executors has no VU time, and a run that was never scaled has an empty list of changes", () => {
+  const summary = summarise(runOf(BASE, NOW), membersOf(), [], NOW + 60_000);
+  assert.deepEqual(["vuTime" in summary, summary.changes], [false, []]);
+});
