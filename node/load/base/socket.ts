@@ -17,7 +17,9 @@ export interface Endpoint {
   /** The host is an IP address, or a name that the guard resolves for each connection. */
   readonly host: string;
   readonly port: number;
-  /** The name that is sent by SNI and that the certificate must have. If it is empty, the certificate must have `host`. */
+  /**
+   * The name that is sent by SNI and that the certificate must have. If it is empty, the certificate must have `host`.
+   */
   readonly serverName: string;
   readonly addresses: AddressBook;
   /** The latest TLS session, which the next connection resumes to shorten its handshake (RFC 8446, 2.2). */

@@ -24,8 +24,8 @@ export class IdleTimeout {
   /** The time at which a request was last lost to a close that idleness does not explain. */
   resetMs = -NEVER;
   /**
-   * A connection that is left open although it is too old to be used. A restart of the target looks like an idle timeout
-   * too, and would otherwise make the pool open needless connections for the rest of the run.
+   * A connection that is left open although it is too old to be used. A restart of the target looks like an idle
+   * timeout too, and would otherwise make the pool open needless connections for the rest of the run.
    */
   witness: IdleTracker | null = null;
 

@@ -64,8 +64,8 @@ export const HANDSHAKE_MS = 1000;
 export const MAX_IDLE_MARGIN_MS = 1000;
 
 /**
- * A close after a shorter pause than this is never put down to an idle timeout. A lower value would excuse a target that
- * drops connections under load.
+ * A close after a shorter pause than this is never put down to an idle timeout. A lower value would excuse a target
+ * that drops connections under load.
  */
 export const MIN_IDLE_MS = 150;
 
@@ -82,16 +82,18 @@ export const IDLE_CLOSE_SLACK_MS = 25;
 export const MAX_ROUND_TRIP_MS = 300;
 
 /**
- * After a request was lost to any other close, no loss is put down to an idle timeout for this long. A shorter time would
- * excuse some of the failures of a target that drops connections now and then.
+ * After a request was lost to any other close, no loss is put down to an idle timeout for this long. A shorter time
+ * would excuse some of the failures of a target that drops connections now and then.
  */
 export const RESET_MEMORY_MS = 10_000;
 
 /**
- * A supposed idle timeout is disproved by a connection that outlives it by a quarter, and by at least this time. A lower
- * value would mistake a late timer of the target for such proof.
+ * A supposed idle timeout is disproved by a connection that outlives it by a quarter, and by at least this time. A
+ * lower value would mistake a late timer of the target for such proof.
  */
 export const MIN_OUTLIVED_MS = 250;
 
-/** A client drops its empty pools once it has this many. A lower value forgets TLS sessions and idle timeouts sooner. */
+/**
+ * A client drops its empty pools once it has this many. A lower value forgets TLS sessions and idle timeouts sooner.
+ */
 export const MAX_POOLS = 256;

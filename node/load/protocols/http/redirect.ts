@@ -20,7 +20,9 @@ export function isRedirect({ status }: Exchange): boolean {
   return REDIRECTS.has(status);
 }
 
-/** Returns the request that follows a redirect, "protocol" if it has no location, or "blocked" if it leaves `origins`. */
+/**
+ * Returns the request that follows a redirect, "protocol" if it has no location, or "blocked" if it leaves `origins`.
+ */
 export function redirected(
   request: PreparedRequest,
   response: Exchange,
@@ -53,8 +55,8 @@ export function redirected(
 }
 
 /**
- * A target redirects to the name in the `host` header, which stands for the address that was dialled. Returns the origin
- * at that address for such a URL, and null for any other.
+ * A target redirects to the name in the `host` header, which stands for the address that was dialled. Returns the
+ * origin at that address for such a URL, and null for any other.
  */
 function dialledOriginOf(url: URL, request: PreparedRequest): string | null {
   const site = siteUrlOf(request);

@@ -32,7 +32,9 @@ const undici = (): typeof import("undici") => require("undici") as typeof import
 type Headers = Readonly<Record<string, string | string[] | undefined>>;
 const NO_HEADERS: Headers = {};
 
-/** undici's own idle timer is set to the longest delay, so that connections close by the rules of the built-in client. */
+/**
+ * undici's own idle timer is set to the longest delay, so that connections close by the rules of the built-in client.
+ */
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class UndiciDriver implements Driver {
@@ -46,6 +48,8 @@ export class UndiciDriver implements Driver {
   }));
 
   constructor(guard: TargetGuard) {
+    // The driver is created before the run starts, whereas loading at the first request would make others late.
+    undici();
     this.#origins = new Pools(
       () => "",
       (url, serverName) => new Origin(url, serverName, guard, this.#idleReaper),

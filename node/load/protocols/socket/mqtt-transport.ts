@@ -92,7 +92,8 @@ export class MqttTransport implements Transport {
 
   #onAcknowledgement({ cmd }: Packet): void {
     if (cmd !== "puback" && cmd !== "pubrec" && cmd !== "pubcomp") return;
-    // A repeated PUBREC is answered again. Any other packet out of turn does not give the guarantee of the message's QoS.
+    // A repeated PUBREC is answered again. Any other packet out of turn does not give the guarantee of the message's
+    // QoS.
     const isRepeated = cmd === "pubrec" && this.#awaited === "pubcomp";
     if (cmd !== this.#awaited && !isRepeated) return this.#events.onLost("protocol");
     this.#awaited = cmd === "pubrec" ? "pubcomp" : null;

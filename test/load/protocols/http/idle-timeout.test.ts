@@ -43,7 +43,9 @@ async function setUp({ http, plain }, respond = (_request, response, _socket) =>
   };
 }
 
-/** A stall of the machine makes a close look late, which rightly counts as a reset, so the race is staged a few times. */
+/**
+ * A stall of the machine makes a close look late, which rightly counts as a reset, so the race is staged a few times.
+ */
 const ATTEMPTS = 5;
 
 for (const each of CLIENTS) {
