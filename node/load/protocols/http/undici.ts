@@ -25,7 +25,10 @@ import { withUserAgent } from "./user-agent.ts";
 const NO_BODY = Buffer.alloc(0);
 
 const require = createRequire(import.meta.url);
-/** undici is loaded only when a plan needs it, because loading costs 60 ms and 8 MB in every worker. */
+/**
+ * undici is loaded by the first request that needs it, because loading costs 60 ms and 8 MB in every worker. On a slow
+ * machine that outlasts the lead of a local run, so loading it when the run is assigned would drop the first arrival.
+ */
 const undici = (): typeof import("undici") => require("undici") as typeof import("undici");
 
 /** Response headers in the form in which undici delivers them. */
@@ -48,8 +51,6 @@ export class UndiciDriver implements Driver {
   }));
 
   constructor(guard: TargetGuard) {
-    // The driver is created before the run starts, whereas loading at the first request would make others late.
-    undici();
     this.#origins = new Pools(
       () => "",
       (url, serverName) => new Origin(url, serverName, guard, this.#idleReaper),
