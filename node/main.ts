@@ -11,16 +11,19 @@ const INTERNAL = 1;
 const INTERRUPTED = 130;
 
 enableCompileCache();
-// A closed pipe (`loadswarm run … | head -1`) is not an error. The command continues and returns its own exit code.
+// A command outlives its stdout, because it may still have results to write to files. A closed pipe
+// (`loadswarm run … | head -1`) or a closed terminal is not even an error.
+let hasStdoutFailed = false;
 process.stderr.on("error", () => {});
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-  if (error.code === "EPIPE") return;
+  if (hasStdoutFailed || error.code === "EPIPE" || (error.code === "EIO" && process.stdout.isTTY)) return;
+  hasStdoutFailed = true;
   process.stderr.write(`loadswarm: cannot write to stdout: ${error.message}\n`);
-  process.exit(INTERNAL);
+  process.exitCode = INTERNAL;
 });
 const [{ cli }, { processIo }] = await Promise.all([import("./cli/cli.ts"), import("./cli/io.ts")]);
 const code = await cli(process.argv.slice(2), processIo());
-process.exitCode = code;
+process.exitCode ??= code;
 // A user who has interrupted the command does not want to wait for open handles.
 if (code === INTERRUPTED) process.exit();
 setTimeout(() => process.exit(), LINGER_MS).unref();
