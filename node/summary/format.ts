@@ -1,7 +1,5 @@
 // Formats numbers for people to read, in k6's notation.
 
-export { printable } from "../common/printable.ts";
-
 /** Formats milliseconds as `117.42ms`, `1.5s`, `2m3s` or `345.12µs`. */
 export function duration(ms: number): string {
   if (ms === 0) return "0s";

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { emptySummary } from "../../node/cli/client/last-known.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
-import { exitCode } from "../../node/summary/exit-code.ts";
+import { asPartial, exitCode } from "../../node/summary/exit-code.ts";
 import { junit } from "../../node/summary/junit.ts";
 import { summaryPage } from "../../node/summary/page.ts";
 import { readSummary } from "../../node/summary/read.ts";
@@ -81,6 +82,15 @@ test("no threshold has passed while the end of the run is unknown", () => {
     assert.match(xml, /<failure/);
     for (const output of [text, page, xml]) assert.equal(/no quorum/.test(output), "noQuorum" in change);
   }
+});
+
+test("a partial summary without any results is marked in every output, and fails in JUnit", () => {
+  const summary = asPartial(emptySummary("run-1", "plan"));
+  for (const output of outputsOf(summary)) {
+    assert.match(output, /partial: all agents/i);
+    assert.doesNotMatch(output, /NaN|undefined|Infinity/);
+  }
+  assert.match(junit(summary), /<failure message="partial/);
 });
 
 test("failed captures, the hint for idle_close and a run without success are shown, and fail nothing", () => {
