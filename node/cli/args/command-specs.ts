@@ -72,7 +72,7 @@ export const COMMAND_SPECS = {
         help: "publish this plan once per swarm, as soon as its start.minAgents agents have joined",
       },
       { ...TARGET, help: "send the load of the --publish plan here instead of to its target" },
-      { ...TARGET_URL, help: "target for POST /tests, and for a --publish plan that does not set one" },
+      { ...TARGET_URL, help: "target for POST /tests and GET /stats, and for a --publish plan that does not set one" },
       ...ENGINE,
       {
         name: "operators",

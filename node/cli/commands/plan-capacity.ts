@@ -1,6 +1,7 @@
 // `loadswarm plan-capacity` estimates how many agents a plan needs and which limit it reaches first.
 
 import { EXIT } from "../../common/errors.ts";
+import { printable } from "../../common/printable.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
 import { type Capacity, capacityFor, type Limit } from "../capacity/capacity.ts";
@@ -47,7 +48,7 @@ function text(
       `  ${row.map((cell, i) => (i === 0 ? cell.padEnd(widths[0]!) : i < 4 ? cell.padStart(widths[i]!) : cell)).join("  ")}`,
   );
   return `${[
-    `${file}, at peak: ${number(demand.requestsPerSecond)} requests/s (${formatDuration(Math.round(demand.atMs))} after its start), ${number(demand.iterationsPerSecond)} iterations/s, ${number(demand.connections)} connections`,
+    `${printable(file)}, at peak: ${number(demand.requestsPerSecond)} requests/s (${formatDuration(Math.round(demand.atMs))} after its start), ${number(demand.iterationsPerSecond)} iterations/s, ${number(demand.connections)} connections`,
     `  ${number(agents)} agents of ${workers} load threads, on nodes of ${cores} cores`,
     `  each  ${number(perAgent.requestsPerSecond)} requests/s, ${number(perAgent.connections)} connections, ${number(perAgent.megabitsPerSecond)} Mbit/s; memory limit ${number(perAgent.memoryMiB)} MiB`,
     `  remote write  ${number(metrics.samplesPerSecond)} samples/s, ${bytes(metrics.bytesPerSecond)}/s (${metrics.seriesPerAgent} series per agent)`,

@@ -5,6 +5,7 @@ import { dirname, resolve } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { printable } from "../../common/printable.ts";
+import { EncodingError, type IsOnlyInComments } from "../../common/text-encoding.ts";
 import { vuLimitWarning } from "../../load/vu-limit.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
@@ -12,14 +13,14 @@ import { csvReferences, withTables } from "../../plan/schema/data.ts";
 import { methodsCalled, protoPaths, withProtos } from "../../plan/schema/protos.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
-import { readYaml } from "../../plan/syntax/source.ts";
-import type { DataTable, Diagnostic, Plan } from "../../plan/types.ts";
+import { isOnlyInYamlComments, readYaml } from "../../plan/syntax/source.ts";
+import type { Diagnostic, Plan } from "../../plan/types.ts";
 import type { Io } from "../io.ts";
 import { PlanError } from "../plan-error.ts";
 import { readBounded } from "./bounded-file.ts";
-import { parseCsv } from "./csv.ts";
+import { parseCsvFiles } from "./csv.ts";
 import { descriptorOf } from "./proto-descriptor.ts";
-import { readProtos } from "./proto-files.ts";
+import { isOnlyInProtoComments, readProtos } from "./proto-files.ts";
 import { type TargetValues, checkTarget } from "./target-flags.ts";
 
 /** A referenced file above this size could not fit into a plan. */
@@ -70,6 +71,7 @@ export function loadPlan(file: string, defaultTarget: string | null, target: str
     LIMITS.textBytes,
     "Give the path of a plan file in YAML or JSON, or - for stdin.",
     `plan ${maskUrl(file)}`,
+    isOnlyInYamlComments,
   );
   const loaded = parseOrThrow(text, file, defaultTarget, target);
   // A plan in compact JSON is read without positions.
@@ -98,17 +100,21 @@ function foundWithFiles(warnings: readonly Diagnostic[], before: readonly Diagno
 /** Returns the document with the contents of its CSV and .proto files inlined, and adds their paths to `files`. */
 function withFiles(document: string, file: string, files: string[]): string {
   const folder = dirname(file);
-  const references = csvReferences(document);
-  const tables = references.map(
-    ({ table, csv }) => [table, readCsv(resolve(folder, csv), `${file}: data.${table}`)] as const,
-  );
-  files.push(...references.map(({ csv }) => resolve(folder, csv)));
-  const withRows = references.length === 0 ? document : withTables(document, Object.fromEntries(tables));
+  const csvFiles = csvReferences(document).map(({ table, csv }) => {
+    const path = resolve(folder, csv);
+    files.push(path);
+    return {
+      table,
+      path,
+      text: readText(path, MAX_FILE_BYTES, referredBy(`${file}: data.${table}`), `CSV file ${path}`),
+    };
+  });
+  const withRows = csvFiles.length === 0 ? document : withTables(document, parseCsvFiles(csvFiles, document, file));
   const paths = protoPaths(document);
   if (paths.length === 0) return withRows;
   const read = (path: string): string => {
     files.push(path);
-    return readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`);
+    return readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`, isOnlyInProtoComments);
   };
   const find = (path: string): string | null => (existsSync(path) ? realpathSync(path) : null);
   return withProtos(
@@ -150,12 +156,6 @@ export function parseOrThrow(
   return { ...parsed, files: [] };
 }
 
-function readCsv(file: string, from: string): DataTable {
-  const parsed = parseCsv(readText(file, MAX_FILE_BYTES, referredBy(from), `CSV file ${file}`));
-  if (parsed.ok) return parsed.table;
-  throw new LoadswarmError("PLAN_INVALID", `${file}:${parsed.line} ${parsed.message}`, `The file is used by ${from}.`);
-}
-
 /** Returns the hint for an unreadable referenced file. `from` is the place in the plan that refers to it. */
 function referredBy(from: string): string {
   return `${from} refers to it; paths are relative to the plan.`;
@@ -165,12 +165,19 @@ function referredBy(from: string): string {
  * Reads a text file with a size limit. Errors call the file `named` and show `hint`.
  * @throws LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
-export function readText(file: string, maxBytes: number, hint: string, named = file): string {
+export function readText(
+  file: string,
+  maxBytes: number,
+  hint: string,
+  named = file,
+  isOnlyInComments?: IsOnlyInComments,
+): string {
   let text: string | null;
   try {
-    text = readBounded(file, maxBytes);
+    text = readBounded(file, maxBytes, isOnlyInComments);
   } catch (error) {
-    throw new LoadswarmError("PLAN_UNREADABLE", `cannot read ${named}: ${fileReason(error, "read")}`, hint, error);
+    const remedy = error instanceof EncodingError ? "Text files may be in UTF-8, UTF-16 or Windows-1252." : hint;
+    throw new LoadswarmError("PLAN_UNREADABLE", `cannot read ${named}: ${fileReason(error, "read")}`, remedy, error);
   }
   if (text === null) throw tooLarge(`${named} is larger than ${maxBytes} bytes`);
   return text;

@@ -235,7 +235,7 @@ const CSV = struct("A table in a CSV file. The command that runs or publishes th
   csv: leaf(
     readText(1_000),
     { type: "string", minLength: 1 },
-    "The path of a CSV file, relative to the plan. Its first line names the columns.",
+    "The path of a CSV file, relative to the plan. Its header names the columns.",
   ),
 });
 const INLINE = struct("A table whose rows are written in the plan.", {

@@ -29,7 +29,7 @@ function planErrorOf(flow: string): PlanError {
 
 test("errors found after inlining a CSV file have their positions in the plan file, in order", () => {
   const { faults, file, hint } = planErrorOf(
-    `      - get: /{{ txt }}\n      - { post: /, headers: { "a.b": "{{ txet }}" } }\n`,
+    `      - get: /{{ txt }}\n      - { post: /, headers: { "a.b": "{{ txet }}{{ vu }}" } }\n`,
   );
   assert.deepEqual(
     faults.map(({ path, line, column }) => [path, line, column]),
