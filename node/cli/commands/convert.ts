@@ -5,10 +5,11 @@ import { dirname, resolve } from "node:path";
 import { Document, Scalar, visit } from "yaml";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable, printableLines } from "../../common/printable.ts";
+import type { IsOnlyInComments } from "../../common/text-encoding.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
-import { readYaml } from "../../plan/syntax/source.ts";
+import { isOnlyInYamlComments, readYaml } from "../../plan/syntax/source.ts";
 import { convertArtillery, isArtillery } from "../artillery/plan.ts";
 import type { Invocation } from "../invocation.ts";
 import { readText } from "../plan-loading/plan-file.ts";
@@ -16,7 +17,7 @@ import { readText } from "../plan-loading/plan-file.ts";
 /** Writes the plan to stdout and the conversion notes to stderr. */
 export async function command({ values, positionals, io }: Invocation<"convert">): Promise<number> {
   const [file] = positionals as [string];
-  const { value: script, problems } = readYaml(readScript(file));
+  const { value: script, problems } = readYaml(readScript(file, isOnlyInYamlComments));
   const [problem] = problems;
   if (problem !== undefined) {
     const { line, column } = problem.position;
@@ -64,6 +65,7 @@ function yamlOf(plan: unknown): string {
   return printableLines(document.toString({ lineWidth: 0 }));
 }
 
-function readScript(file: string): string {
-  return readText(file, LIMITS.textBytes, "Give the path of an Artillery script in YAML or JSON, or - for stdin.");
+function readScript(file: string, isOnlyInComments?: IsOnlyInComments): string {
+  const hint = "Give the path of an Artillery script in YAML or JSON, or - for stdin.";
+  return readText(file, LIMITS.textBytes, hint, file, isOnlyInComments);
 }
