@@ -3,8 +3,11 @@
 import type { Reply } from "../node/core/events.ts";
 import { curveOf } from "../node/plan/schedule/curve.ts";
 import { type Factor, withRates } from "../node/plan/schedule/scaling.ts";
+import { hasVuTime } from "../node/plan/schedule/vu-time.ts";
+import type { Plan } from "../node/plan/types.ts";
 import type { Agent } from "./agent/agent.ts";
 import type { MakeMachine } from "./agent/inspect.ts";
+import { plannedIterations } from "./agent/vus.ts";
 import { Random } from "./base/random.ts";
 import { type Finding, checkGuarantees, type Load, type Observations } from "./checks/invariants.ts";
 import { Meter, SAMPLE_MS } from "./checks/rate-meter.ts";
@@ -14,7 +17,7 @@ import { VIEW_POLL_MS, ViewWatch } from "./checks/view-watch.ts";
 import { expand, howMany, type TimedFault } from "./scenarios/expand.ts";
 import { FaultInjector, type Line } from "./scenarios/inject.ts";
 import type { Mark, Guarantee, Scenario } from "./scenarios/scenario.ts";
-import { constantRate } from "./world/plan.ts";
+import { constantRate, withVus } from "./world/plan.ts";
 import { World } from "./world/world.ts";
 
 /** Up to this many agents, every arrival is simulated. In larger swarms only the shares are. */
@@ -31,6 +34,8 @@ const SETTLE_APART_MS = 4000;
 /** The swarm runs for at least this long before the load is published. */
 const CALM_MS = 1000;
 const LEAD_MS = 2000;
+/** A plan that was refused is published again after this long. */
+const RETRY_MS = 1000;
 /** All reports have arrived this long after the load has ended. */
 const AFTER_MS = 4000;
 
@@ -72,6 +77,7 @@ class Run {
   readonly #meter: Meter;
   readonly #views: ViewWatch;
   readonly #runs: string[] = [];
+  readonly #publishMs: number[] = [];
   readonly #loads: Load[] = [];
   readonly #falselyLost = new Set<string>();
   /** The swarm's total rate in arrivals per second. */
@@ -191,16 +197,32 @@ class Run {
   #publish(on: Agent, loadS: number, isNew: boolean): void {
     const { scenario } = this.#options;
     const name = isNew ? `load-${this.#loads.length + 1}` : this.#loads[0]!.series.plan;
-    const plan = constantRate(name, this.#rate, isNew || scenario.sameRun === true ? loadS : scenario.seconds);
+    const plan = this.#plan(name, scenario.loadS ?? (isNew || scenario.sameRun === true ? loadS : scenario.seconds));
     if (isNew) {
       this.#meter.watch(name);
       const fromMs = this.#world.elapsedMs + LEAD_MS;
       this.#loads.push({ series: this.#meter.of(name)!, fromMs, untilMs: fromMs + 1000 * loadS });
     }
-    const published = (reply: Reply): void => {
+    this.#request(on, plan);
+  }
+
+  /** Sends a publish request, and repeats it until the agent has a quorum. */
+  #request(on: Agent, plan: Plan): void {
+    const { sameRun, needsQuorum } = this.#options.scenario;
+    const [sentMs, index] = [this.#world.elapsedMs, this.#publishMs.push(Number.POSITIVE_INFINITY) - 1];
+    const replied = (reply: Reply): void => {
+      this.#publishMs[index] = this.#world.elapsedMs - sentMs;
       if (reply.kind === "published") this.#runs.push(reply.run.spec.id);
+      if (reply.kind === "noQuorum") this.#world.at(this.#world.elapsedMs + RETRY_MS, () => this.#request(on, plan));
     };
-    this.#world.publish(on.id, plan, published, scenario.sameRun === true ? "key" : null);
+    this.#world.publish(on.id, plan, replied, sameRun === true ? "key" : null, needsQuorum);
+  }
+
+  #plan(name: string, seconds: number): Plan {
+    const { executor } = this.#options.scenario;
+    return executor === undefined
+      ? constantRate(name, this.#rate, seconds)
+      : withVus(executor, name, this.#rate, seconds);
   }
 
   #stop(on: Agent): void {
@@ -216,8 +238,9 @@ class Run {
 
   /** Returns the total number of arrivals in the first plan, including any scaling. */
   #planned(): number {
-    const { seconds } = this.#options.scenario;
-    const { executor } = withRates(constantRate("", this.#rate, seconds), this.#factors).scenarios[0]!;
+    const seconds = this.#options.scenario.loadS ?? this.#options.scenario.seconds;
+    const { executor } = withRates(this.#plan("", seconds), this.#factors).scenarios[0]!;
+    if (hasVuTime(executor)) return plannedIterations(executor, 1000 * seconds);
     return "curve" in executor ? curveOf(executor).total : 0;
   }
 
@@ -252,6 +275,7 @@ class Run {
       falseLosses: this.#falselyLost.size,
       replies,
       runs: this.#runs,
+      publishMs: this.#publishMs,
     };
   }
 

@@ -39,6 +39,8 @@ export const COLUMNS: readonly GuaranteeName[] = [
   "answers",
   "stops",
   "one run",
+  "vu time",
+  "runs or refuses",
 ];
 
 /** At most this many failures are listed in full for each row of the table. */

@@ -8,10 +8,12 @@ import { type Lease, UNBOUNDED } from "../../node/plan/schedule/lease.ts";
 import { withRates } from "../../node/plan/schedule/scaling.ts";
 import { type Assignment, OwnArrivals } from "../../node/plan/schedule/schedule.ts";
 import { CIRCLE } from "../../node/plan/schedule/stripe.ts";
+import { hasVuTime } from "../../node/plan/schedule/vu-time.ts";
 import { EPOCH_MS, type LocalClock } from "./clock.ts";
 import { FixedIterationsWork } from "./fixed-iterations.ts";
 import { snapshotOf } from "./snapshot.ts";
 import type { Target } from "./target.ts";
+import { VusWork } from "./vus.ts";
 
 /** An arrival that is later than this is dropped, so no burst follows a stall (see node/load/executors/pacer.ts). */
 const LATE_MS = 50;
@@ -43,11 +45,12 @@ export interface EngineOptions {
   readonly needsLease: boolean;
 }
 
-/** Runs the simulator's plans, which have one scenario with one step and either an arrival rate or fixed iterations. */
+/** Runs the simulator's plans, which have one scenario with one step and an arrival rate, VUs or fixed iterations. */
 export class SimulatedEngine {
   readonly #options: EngineOptions;
   readonly #work = new Map<string, Work>();
   readonly #fixedWork = new Map<string, FixedIterationsWork>();
+  readonly #vusWork = new Map<string, VusWork>();
   /** Swarm time minus local time, as last reported by the state machine. */
   #offsetMs = 0;
   /** The current lease, whose times are in local time. */
@@ -67,7 +70,7 @@ export class SimulatedEngine {
 
   assign(assignment: Assignment, localMs: number): void {
     const nowMs = localMs + this.#offsetMs;
-    if (this.#assignFixed(assignment, localMs)) return;
+    if (this.#assignFixed(assignment, localMs) || this.#assignVus(assignment, localMs)) return;
     const work = this.#work.get(assignment.run);
     const isAhead = nowMs < Math.min(assignment.startAtMs, work?.assignment.startAtMs ?? Number.POSITIVE_INFINITY);
     if (work === undefined || (isAhead && work.assignment.startAtMs !== assignment.startAtMs)) {
@@ -120,14 +123,16 @@ export class SimulatedEngine {
   run(localMs: number): void {
     if (this.#options.target === null) return;
     for (const work of this.#work.values()) this.#take(work, localMs);
-    for (const work of this.#fixedWork.values()) this.#takeFixed(work, localMs);
+    for (const work of this.#fixedWork.values()) this.#takeClosed(work, localMs);
+    for (const work of this.#vusWork.values()) this.#takeClosed(work, localMs);
   }
 
   /** Resumes load threads that were frozen until `localMs`. They check their lease before they send anything. */
   thaw(localMs: number): void {
     if (this.#options.target === null) return;
     for (const work of this.#work.values()) this.#take(work, localMs, localMs);
-    for (const work of this.#fixedWork.values()) this.#takeFixed(work, localMs, localMs);
+    for (const work of this.#fixedWork.values()) this.#takeClosed(work, localMs, localMs);
+    for (const work of this.#vusWork.values()) this.#takeClosed(work, localMs, localMs);
   }
 
   /** Sends the arrivals that are due and then discards all work, because the process has exited. */
@@ -135,11 +140,16 @@ export class SimulatedEngine {
     this.run(localMs);
     this.#work.clear();
     this.#fixedWork.clear();
+    this.#vusWork.clear();
   }
 
   /** Calls `each` for every running plan with the share that this agent holds and the share that it actually offers. */
   shares(localMs: number, each: (plan: string, held: number, offered: number) => void): void {
-    if (this.#work.size === 0) return;
+    if (this.#work.size === 0 && this.#vusWork.size === 0) return;
+    for (const work of this.#vusWork.values()) {
+      const [assignment, width] = [work.assignment, work.widthAt(localMs + this.#offsetMs)];
+      if (width > 0) each(assignment.plan.name, width, this.#offered({ width, assignment }, localMs));
+    }
     for (const work of this.#work.values()) {
       if (localMs >= work.changesAtMs) this.#measure(work, localMs);
       if (work.width === 0) continue;
@@ -173,7 +183,25 @@ export class SimulatedEngine {
         snapshotOf({ run, member: this.#options.member, sequence, atMs: nowMs, done, started, late: 0, stopped: left }),
       );
     }
+    for (const [run, work] of this.#vusWork) {
+      if (nowMs < work.assignment.startAtMs || work.isDoneReported) continue;
+      work.isDoneReported = nowMs >= work.assignment.endAtMs;
+      const head = { run, member: this.#options.member, sequence: ++work.sequence, atMs: nowMs };
+      const counts = { started: work.started, late: 0, vuPoints: work.takePoints() };
+      reports.push(snapshotOf({ ...head, ...counts, done: work.isDoneReported }));
+    }
     return reports;
+  }
+
+  /** Accepts an assignment of constant or ramping VUs. Returns false if the assignment has another kind of executor. */
+  #assignVus(assignment: Assignment, localMs: number): boolean {
+    const { executor } = assignment.plan.scenarios[0]!;
+    if (!hasVuTime(executor)) return false;
+    const work = this.#vusWork.get(assignment.run) ?? new VusWork(assignment, executor, localMs + this.#offsetMs);
+    this.#vusWork.set(assignment.run, work);
+    this.#takeClosed(work, localMs);
+    work.assignment = assignment;
+    return true;
   }
 
   /** Accepts an assignment of fixed iterations. Returns false if the assignment has another kind of executor. */
@@ -185,12 +213,13 @@ export class SimulatedEngine {
       this.#fixedWork.set(assignment.run, new FixedIterationsWork(assignment, executor, localMs));
       return true;
     }
-    this.#takeFixed(known, localMs);
+    this.#takeClosed(known, localMs);
     known.assign(assignment);
     return true;
   }
 
-  #takeFixed(work: FixedIterationsWork, localMs: number, thawedMs = Number.NEGATIVE_INFINITY): void {
+  /** Starts the due iterations of a closed-model run. */
+  #takeClosed(work: FixedIterationsWork | VusWork, localMs: number, thawedMs = Number.NEGATIVE_INFINITY): void {
     const { clock, target } = this.#options;
     const lease = work.assignment.ignoresLease === true ? UNBOUNDED : this.#lease;
     work.take({ nowMs: localMs, offsetMs: this.#offsetMs, lease, thawedMs }, (k, atMs) => {
@@ -228,7 +257,7 @@ export class SimulatedEngine {
   }
 
   /** Returns the fraction of the swarm's rate that this engine offers at `localMs`. */
-  #offered({ width, assignment }: Work, localMs: number): number {
+  #offered({ width, assignment }: Pick<Work, "width" | "assignment">, localMs: number): number {
     const isAllowed = localMs <= this.#lease.untilMs || assignment.ignoresLease === true;
     return isAllowed ? Math.min(width, this.#ceiling) : 0;
   }

@@ -4,6 +4,13 @@ import type { Snapshot } from "../../node/metrics/results.ts";
 
 const NO_SKETCH = { index: [], count: [], sum: 0, min: 0, max: 0 };
 
+/** This holds the iterations and the VU time of one interval of the time series. */
+export interface VuPoint {
+  readonly index: number;
+  started: number;
+  vuMs: number;
+}
+
 export interface Counts {
   readonly run: string;
   readonly member: string;
@@ -13,22 +20,28 @@ export interface Counts {
   readonly started: number;
   readonly late: number;
   readonly stopped?: number;
+  /** Only runs with VU time report a time series. */
+  readonly vuPoints?: readonly VuPoint[];
 }
 
-export function snapshotOf({ started, late, stopped = 0, ...head }: Counts): Snapshot {
+export function snapshotOf({ started, late, stopped = 0, vuPoints, ...head }: Counts): Snapshot {
   const sketches = { iterationDuration: NO_SKETCH, pacing: NO_SKETCH, phases: [] };
   const iterations = { scheduled: started + late + stopped, started, completed: started, interrupted: 0 };
+  const metered = vuPoints === undefined ? {} : { meteredStarts: started };
+  const healthy = { dropped: 0, failed: 0, duration: NO_SKETCH, judged: 0, strained: 0, bottleneck: 0 };
   const bytes = { bytesSent: 0, bytesReceived: 0 };
   const times = { duration: NO_SKETCH, latency: NO_SKETCH, waiting: NO_SKETCH };
   return {
     ...head,
     totals: {
-      scenarios: [{ ...iterations, dropped: late + stopped === 0 ? [] : [late, 0, 0, stopped], ...sketches }],
+      scenarios: [
+        { ...iterations, ...metered, dropped: late + stopped === 0 ? [] : [late, 0, 0, stopped], ...sketches },
+      ],
       steps: [{ requests: started, failed: 0, unanswered: 0, ...bytes, ...times }],
       checks: [],
       status: [[200, started]],
       errors: [],
     },
-    points: [],
+    points: (vuPoints ?? []).map((point) => ({ ...point, ...healthy, requests: point.started })),
   };
 }

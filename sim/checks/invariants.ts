@@ -1,6 +1,7 @@
 // Checks a simulated run against its guarantees. Each check finds the worst value and compares it with the bound.
 
 import type { Target } from "../agent/target.ts";
+import { VU_ITERATION_MS } from "../agent/vus.ts";
 import type { Mark, Guarantee, GuaranteeName } from "../scenarios/scenario.ts";
 import type { World } from "../world/world.ts";
 import { minAverage, type Meter, SAMPLE_MS, type Series, maxAverage } from "./rate-meter.ts";
@@ -62,6 +63,8 @@ export interface Observations {
   readonly replies: readonly SummaryReply[];
   /** The ids of the runs that the publish requests returned. */
   readonly runs: readonly string[];
+  /** How long each publish request took, or Infinity if it got no reply. */
+  readonly publishMs: readonly number[];
 }
 
 type CheckResult = Omit<Finding, "promise">;
@@ -80,6 +83,8 @@ const CHECKS: { readonly [P in GuaranteeName]: Check<P> } = {
   newcomers,
   stops,
   conserves,
+  "vu time": vuTime,
+  "runs or refuses": runsOrRefuses,
   "same summary": sameSummary,
   answers,
   "one view": oneView,
@@ -266,6 +271,36 @@ function conserves(_: unknown, { target, planned, replies, runs }: Observations)
   const misreported = Math.abs(reported - target.timesMs.length);
   const wrong = target.duplicates + missing + misreported;
   return none(wrong, `${missing} never sent, ${target.duplicates} sent twice, ${misreported} misreported`);
+}
+
+function vuTime({ within }: Extract<Guarantee, { name: "vu time" }>, observed: Observations): CheckResult {
+  const { target, planned, replies, runs } = observed;
+  if (target === null) return NOT_COUNTED;
+  const secondsOf = (iterations: number): number => (iterations * VU_ITERATION_MS) / 1000;
+  const missed = planned - target.distinct(runs[0] ?? "");
+  const errors = replies.map(({ summary }) => {
+    if (summary?.vuTime === undefined) return Number.POSITIVE_INFINITY;
+    const { plannedSeconds, lostSeconds } = summary.vuTime;
+    const expected = missed + target.timesMs.length - summary.iterations.started;
+    if (expected === 0 && lostSeconds > 0) return Number.POSITIVE_INFINITY;
+    const offSeconds = [lostSeconds - secondsOf(expected), plannedSeconds - secondsOf(planned)];
+    return Math.max(...offSeconds.map(Math.abs)) / secondsOf(planned);
+  });
+  const worst = Math.max(...errors);
+  const lost = replies[0]?.summary?.vuTime?.lostSeconds;
+  const detail = `the target missed ${secondsOf(missed)} of ${secondsOf(planned)} VU-seconds, reported as lost ${lost}`;
+  return { held: worst <= within, worst, bound: within, unit: "x", detail };
+}
+
+function runsOrRefuses(
+  { withinMs }: Extract<Guarantee, { name: "runs or refuses" }>,
+  observed: Observations,
+): CheckResult {
+  const { target, planned, publishMs, runs } = observed;
+  const worst = Math.max(...publishMs);
+  const missing = target === null ? 0 : planned - target.distinct(runs[0] ?? "");
+  const detail = `${publishMs.length - runs.length} refusals, then ${missing} of ${planned} never sent`;
+  return { held: worst <= withinMs && missing === 0, worst, bound: withinMs, unit: "ms", detail };
 }
 
 function sameSummary(_: unknown, { replies }: Observations): CheckResult {

@@ -5,6 +5,7 @@ import { nearest } from "../../node/plan/syntax/suggest.ts";
 import { ADMISSIONS } from "./admissions.ts";
 import { IDLE } from "./idle.ts";
 import { LOSSES } from "./losses.ts";
+import { MAJORITY_LOSSES } from "./majority-losses.ts";
 import { MIXTURES } from "./mixtures.ts";
 import { NETWORK } from "./network.ts";
 import { PARTITIONS } from "./partitions.ts";
@@ -24,6 +25,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...STALLS,
   ...NETWORK,
   ...IDLE,
+  ...MAJORITY_LOSSES,
   ...MIXTURES,
 ];
 

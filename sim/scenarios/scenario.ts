@@ -89,6 +89,13 @@ export type Guarantee =
   | { readonly name: "stops"; readonly withinMs: number; readonly isolatedMs: number }
   /** Each arrival is sent by exactly one agent, and the summary matches the target's count. */
   | { readonly name: "conserves" }
+  /**
+   * The lost VU time in every summary is what the target missed, plus what crashed agents sent and did not report. It may
+   * be off by the fraction `within` of the planned time, but must be 0 if nothing is missing.
+   */
+  | { readonly name: "vu time"; readonly within: number }
+  /** Each publish request is answered within `withinMs`, and the target receives all of the run that is accepted. */
+  | { readonly name: "runs or refuses"; readonly withinMs: number }
   /** Every agent returns the same summary. */
   | { readonly name: "same summary" }
   /**
@@ -141,6 +148,12 @@ export interface Scenario {
   readonly maxAgents?: number;
   /** The duration of the load. It must leave the agents time to agree on a view after the last fault. */
   readonly seconds: number;
+  /** The load uses this executor instead of a constant arrival rate. */
+  readonly executor?: "constant-vus" | "ramping-vus";
+  /** If set, the load lasts only this long, and the agents are watched for the rest of `seconds`. */
+  readonly loadS?: number;
+  /** The agent confirms its quorum before it accepts the plan, which is published again a second after each refusal. */
+  readonly needsQuorum?: true;
   /** Sets the arrivals per second for each agent. If set, only shares are simulated, even in a small swarm. */
   readonly ratePerAgent?: number;
   readonly clocks?: { readonly skewMs?: number; readonly driftPpm?: number };

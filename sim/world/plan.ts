@@ -1,6 +1,7 @@
-// Builds the plan that simulated swarms run, which has a constant rate and one request per iteration.
+// Builds the plans that simulated swarms run, which have one request per iteration.
 
 import type { Plan } from "../../node/plan/types.ts";
+import { VU_ITERATION_MS } from "../agent/vus.ts";
 
 export function constantRate(name: string, ratePerSecond: number, seconds: number): Plan {
   const curve = {
@@ -19,4 +20,21 @@ export function constantRate(name: string, ratePerSecond: number, seconds: numbe
     data: {},
     thresholds: [],
   };
+}
+
+/** Builds a plan whose VUs send `ratePerSecond` at their peak. A ramp starts at a quarter of that and ends at half. */
+export function withVus(
+  kind: "constant-vus" | "ramping-vus",
+  name: string,
+  ratePerSecond: number,
+  seconds: number,
+): Plan {
+  const plan = constantRate(name, ratePerSecond, seconds);
+  const vus = (ratePerSecond * VU_ITERATION_MS) / 1000;
+  const stages = [vus, vus / 2].map((target) => ({ durationMs: seconds * 500, target }));
+  const executor =
+    kind === "constant-vus"
+      ? { kind, vus, durationMs: seconds * 1000 }
+      : { kind, startVUs: vus / 4, stages, gracefulRampDownMs: 0 };
+  return { ...plan, scenarios: [{ ...plan.scenarios[0]!, executor }] };
 }

@@ -2,6 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { productionCore } from "../../../sim/agent/inspect.ts";
+import { runScenario } from "../../../sim/run.ts";
+import { scenarioNamed } from "../../../sim/scenarios/all.ts";
 import { constantRate } from "../../../sim/world/plan.ts";
 import { World } from "../../../sim/world/world.ts";
 
@@ -127,5 +130,31 @@ describe("a survivor", () => {
     world.runFor(4000);
     const again = publish(world, survivor);
     assert.deepEqual([again.created, again.run.spec.id], [false, run.spec.id]);
+  });
+});
+
+describe("the simulator notices", () => {
+  const failedChecks = (scenario, make) =>
+    runScenario({ scenario, agents: 3, seed: 1, make }).findings.flatMap(({ held, promise }) =>
+      held ? [] : [promise],
+    );
+
+  it("a plan that a survivor accepts without confirming its quorum", () => {
+    const scenario = { ...scenarioNamed("rest-crash-majority-publish"), needsQuorum: undefined };
+    assert.deepEqual(failedChecks(scenario, productionCore), ["runs or refuses"]);
+  });
+
+  it("a summary that hides lost VU time", () => {
+    const hiding = (...args) => {
+      const machine = productionCore(...args);
+      const handle = machine.handle.bind(machine);
+      machine.handle = (input, localMs) => {
+        const effects = handle(input, localMs);
+        for (const { reply } of effects) if (reply?.kind === "summary") reply.summary.vuTime.lostSeconds = 0;
+        return effects;
+      };
+      return machine;
+    };
+    assert.deepEqual(failedChecks(scenarioNamed("vus-crash-majority"), hiding), ["vu time"]);
   });
 });
