@@ -84,7 +84,20 @@ export class AgentMetrics {
     if (event.type !== "run") return;
     if (event.state === "scheduled") this.#recordDelivery(event.run, event.atMs);
     if (event.state === "scheduled" || event.state === "running") this.#activeRuns.add(event.run);
-    else this.#activeRuns.delete(event.run);
+    else if (this.#activeRuns.delete(event.run)) this.#gatherFinal(event.run);
+  }
+
+  /**
+   * Gathers the thresholds of a run that has ended. A read only starts a gather for the next one, so an agent that
+   * exits after the run would otherwise push no verdict, or an earlier one.
+   */
+  #gatherFinal(run: string): void {
+    if (this.exporterReadings.length === 0) return;
+    this.#swarmMetrics.expire(run);
+    // If this read throws, the next push meets the same error and logs it.
+    Promise.resolve()
+      .then(() => this.read())
+      .catch(() => {});
   }
 
   /**

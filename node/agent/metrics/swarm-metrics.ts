@@ -20,7 +20,7 @@ const QUANTILES = [
 ] as const;
 
 interface CachedResults {
-  readonly atMs: number;
+  atMs: number;
   gathered: SwarmResults | null;
   /** The highest counts so far are kept per request, so that counters never decrease when a gather misses an agent. */
   readonly counts: Map<string, { ok: number; fail: number }>;
@@ -61,6 +61,12 @@ export class SwarmMetrics {
         ...(isLean ? requests(run, gathered, counts, startAtMs) : []),
       ];
     });
+  }
+
+  /** Makes the next read query the swarm for this run, however recent the last query is. */
+  expire(run: string): void {
+    const cached = this.#cache.get(run);
+    if (cached !== undefined) cached.atMs = Number.NEGATIVE_INFINITY;
   }
 
   #refresh(run: string, nowMs: number, hasBegun: boolean): CachedResults {
