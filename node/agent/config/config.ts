@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { decodeText } from "../../common/text-encoding.ts";
 import { allowEntryError, type GuardPolicy } from "../../load/base/guard.ts";
 import { type HostPort, parseHostPort } from "../../mesh/discovery.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
@@ -200,7 +201,7 @@ function readSwarmKey(file: string): Uint8Array {
   if (!existsSync(file)) throw new LoadswarmError("KEY_MISSING", `there is no swarm key at ${file}`, keygenHint);
   let key: string;
   try {
-    key = readFileSync(file, "utf8");
+    key = decodeText(readFileSync(file));
   } catch (cause) {
     const hint = "give the file that `loadswarm keygen --out FILE` created, and make sure that this user can read it";
     throw new LoadswarmError(

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
+import { decodeText } from "../../common/text-encoding.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import type { Protocol } from "../../metrics/remote-write/receiver-response.ts";
 import { OWN_HEADERS, type ReceiverSettings } from "../../metrics/remote-write/receiver-settings.ts";
@@ -112,12 +113,12 @@ function authorizationOf({ user, passwordFile, tokenFile }: RemoteWriteConfig): 
   }
   if (tokenFile !== null) {
     bearer(readSecret(tokenFile, "--remote-write-token-file"), tokenFile);
-    return async () => bearer(await readFile(tokenFile, "utf8"), tokenFile);
+    return async () => bearer(decodeText(await readFile(tokenFile)), tokenFile);
   }
   if (user === null || passwordFile === null) return null;
   readSecret(passwordFile, "--remote-write-password-file");
   return async () => {
-    const password = (await readFile(passwordFile, "utf8")).replace(/\r?\n$/, "");
+    const password = decodeText(await readFile(passwordFile)).replace(/\r?\n$|\r$/, "");
     return `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}`;
   };
 }
@@ -172,7 +173,7 @@ function certificatesOf({
 
 function readSecret(file: string, flag: string): string {
   try {
-    return readFileSync(file, "utf8");
+    return decodeText(readFileSync(file));
   } catch (cause) {
     throw new LoadswarmError(
       "CONFIG_INVALID",
