@@ -11,6 +11,7 @@ import type { Summary } from "../core/summary-type.ts";
 import { TargetGuard } from "../load/base/guard.ts";
 import { LoadEngine } from "../load/engine.ts";
 import type { Measured } from "../load/recording/report.ts";
+import { vuLimitWarning } from "../load/vu-limit.ts";
 import { type Network, type NetworkEvents, SOLO } from "../mesh/network.ts";
 import type { Reading } from "../metrics/catalogue/reading.ts";
 import { Unmet } from "../metrics/unmet-rate.ts";
@@ -41,7 +42,7 @@ const START_LEAD_MS = 2000;
 const SOLO_START_LEAD_MS = 20;
 
 export type Published =
-  | { readonly ok: true; readonly run: RunRecord; readonly created: boolean }
+  | { readonly ok: true; readonly run: RunRecord; readonly created: boolean; readonly warnings: readonly Diagnostic[] }
   | { readonly ok: false; readonly faults: readonly Diagnostic[] };
 
 export interface MemberView {
@@ -194,6 +195,7 @@ export class Agent {
     if (!parsed.ok) return parsed;
     const faults = [...notRunnable(parsed.plan), ...this.#forbidden(parsed.plan)];
     if (faults.length > 0) return { ok: false, faults };
+    const warnings = [...parsed.warnings, ...this.#overVuLimit(parsed.plan)];
     const hash = planHash(parsed.document);
     const nowMs = this.#clock.nowMs();
     const hashOfKey = checkPublishRequest(
@@ -206,7 +208,7 @@ export class Agent {
     // must return the existing run.
     const isSame = ({ spec }: RunRecord) => key === null && permit !== null && spec.planHash === hash;
     const active = this.#shell.machine.runs.active(nowMs).find(isSame);
-    if (active !== undefined) return { ok: true, run: active, created: false };
+    if (active !== undefined) return { ok: true, run: active, created: false, warnings };
     const reply = await this.#shell.request({
       kind: "publish",
       plan: parsed.plan,
@@ -222,7 +224,7 @@ export class Agent {
     if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
     if (reply.kind !== "published") throw unexpected(reply);
     if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
-    return { ok: true, run: reply.run, created: reply.created };
+    return { ok: true, run: reply.run, created: reply.created, warnings };
   }
 
   /** Gathers the results of a run from the whole swarm and returns its summary. Throws RUN_UNKNOWN. */
@@ -385,6 +387,17 @@ export class Agent {
       const message = `${refusal.message}; start the agents with --allow-target to send load to other machines`;
       return [{ path: "target", line: 1, column: 1, message }];
     });
+  }
+
+  /** Returns a warning if the members' load threads cannot hold the plan's VUs. A plan that waits for agents has none. */
+  #overVuLimit(plan: Plan): Diagnostic[] {
+    const members = this.members();
+    if (members.length < plan.start.minAgents) return [];
+    const message = vuLimitWarning(
+      plan,
+      members.reduce((threads, { weight }) => threads + Math.ceil(weight), 0),
+    );
+    return message === null ? [] : [{ path: "scenarios", line: 1, column: 1, message }];
   }
 
   #unknownRun(run: string): LoadswarmError {

@@ -23,7 +23,9 @@ export async function readPlan(text: string): Promise<ParsedPlan> {
   const turn = queue.then(() => readInThread(text));
   queue = turn.catch(() => undefined);
   const read = await turn;
-  return read.ok ? parsePlan(read.document) : read;
+  if (!read.ok) return read;
+  const parsed = parsePlan(read.document);
+  return parsed.ok ? { ...parsed, warnings: read.warnings } : parsed;
 }
 
 function readInThread(text: string): Promise<FromPlanThread> {

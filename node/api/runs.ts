@@ -129,7 +129,7 @@ function factorIn(body: string): number {
   );
 }
 
-function publishedBody(agent: Agent, { run, created }: Extract<Published, { ok: true }>): object {
+function publishedBody(agent: Agent, { run, created, warnings }: Extract<Published, { ok: true }>): object {
   return {
     run: run.spec.id,
     plan: run.spec.plan.name,
@@ -137,5 +137,6 @@ function publishedBody(agent: Agent, { run, created }: Extract<Published, { ok: 
     members: agent.members().length,
     acceptedBy: agent.member,
     created,
+    warnings,
   };
 }

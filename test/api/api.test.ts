@@ -61,7 +61,29 @@ describe("publishing", () => {
       members: 1,
       acceptedBy: served.agent.member,
       created: true,
+      warnings: [],
     });
+  });
+
+  it("the response carries the plan's warnings, at their lines also in a long text", async () => {
+    const yaml = `name: warned\ntarget: ${target.url}\nstart: { minAgents: 2 }\nscenarios:\n  a:\n    executor: constant-vus\n    vus: 1\n    duration: 3\n    flow: [{ get: / }]\n`;
+    for (const text of [yaml, `${yaml}# ${"-".repeat(20_000)}\n`]) {
+      const { warnings } = (await publish(text)).json;
+      assert.deepEqual(
+        warnings.map(({ line }) => line),
+        [8],
+      );
+      assert.match(warnings[0].message, /3s/);
+    }
+  });
+
+  it("the response warns of more VUs than the swarm's load threads hold", async () => {
+    const scenarios = { a: { executor: "constant-vus", vus: 1_000_000, duration: "1s", flow: [{ get: "/" }] } };
+    const { json } = await publish(
+      JSON.stringify({ name: "many", target: target.url, start: { delay: "1h" }, scenarios }),
+    );
+    await send("POST", `/api/v1/runs/${json.run}/stop`);
+    assert.match(json.warnings[0].message, /1,000,000 VUs at once/);
   });
 
   it("YAML is accepted regardless of the content type", async () => {
