@@ -1,4 +1,4 @@
-// Tests what real agents say and do when most of their swarm has crashed.
+// Tests what real agents say and do when most of their swarm has crashed, and what one logs if it refuses a target.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -22,7 +22,10 @@ async function swarm(t) {
   const processes = new AgentProcesses();
   t.after(() => processes.killAll().then(() => server.close()));
   const flags = ["--workers", "1", "--target-url", `${target}/hit`];
-  const start = (name, to) => processes.start({ env: process.env, name, join: to, flags });
+  // The allow-list of the agent "c" lacks the target.
+  const allowed = (name) => ["--allow-target", name === "c" ? "127.0.0.2" : "127.0.0.1"];
+  const start = (name, to) =>
+    processes.start({ env: process.env, name, join: to, flags: [...flags, ...allowed(name)] });
   const survivor = await start("survivor", []);
   const others = await Promise.all(["b", "c"].map((name) => start(name, [survivor.listen])));
   for (const { apiUrl } of [survivor, ...others]) await untilMembers(apiUrl, 3, 30_000);
@@ -34,7 +37,7 @@ async function swarm(t) {
   const planOf = (name, executor, steps = []) =>
     JSON.stringify({ name, target, scenarios: { s: { ...executor, flow: [{ get: `/${name}` }, ...steps] } } });
   const cli = (...args) => loadswarm(...args, "--to", survivor.apiUrl);
-  return { received, call, planOf, cli, killOthers: () => others.forEach((agent) => agent.kill()) };
+  return { received, others, call, planOf, cli, killOthers: () => others.forEach((agent) => agent.kill()) };
 }
 
 async function until(what, find) {
@@ -47,11 +50,12 @@ async function until(what, find) {
 
 describe("the survivor of three agents", { concurrency: true }, () => {
   it("says that it has no quorum during a run, and reports the VU time as lost", async (t) => {
-    const { received, call, planOf, cli, killOthers } = await swarm(t);
+    const { received, others, call, planOf, cli, killOthers } = await swarm(t);
     const plan = planOf("vus", { executor: "constant-vus", vus: 6, duration: "5m" }, [{ think: "200ms" }]);
     const { run, created } = (await call("/api/v1/runs", plan)).json;
     assert.equal(created, true);
     await until("the load arrives", () => received["/vus"] > 6);
+    await others[1].untilLogged(/may not send load to http:\/\/127\.0\.0\.1:\d+.*--allow-target/);
     await until("all is well", async () => /^loadswarm_quorum 1$/m.test((await call("/metrics")).text));
 
     killOthers();
@@ -77,6 +81,8 @@ describe("the survivor of three agents", { concurrency: true }, () => {
     assert.match(status.stdout, /^no quorum: 2 of 3 members are unreachable\n.*sends no load/m);
     assert.equal(publish.code, 112);
     assert.match(publish.stderr, /no quorum.*the plan was not published/);
+    // The wait makes sure that a whole second of the series is without load.
+    await sleep(1000);
     assert.deepEqual(received, { "/vus": receivedBefore });
 
     assert.deepEqual((await call(`/api/v1/runs/${run}/stop`, "")).json, { stopped: [run] });
@@ -85,7 +91,10 @@ describe("the survivor of three agents", { concurrency: true }, () => {
       return json.state === "stopped" && json;
     });
     assert.equal("noQuorum" in final, false);
-    assert.ok(final.vuTime.lostSeconds >= 6, JSON.stringify(final.vuTime));
+    assert.ok(
+      final.series.some(({ lostVUs }) => lostVUs === 6),
+      JSON.stringify(final.series),
+    );
     assert.equal((await cli("stop", run)).stdout, `${run} had already ended\n`);
   });
 
