@@ -6,6 +6,7 @@ import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type AgentProcess, AgentProcesses, untilMembers } from "../../node/cli/local/spawn-agents.ts";
 import { loadswarm, temporaryFolder } from "../support/cli.ts";
 
@@ -31,8 +32,10 @@ describe("missing load on three agents", () => {
 
   async function publish(name: string, server, ...scenarios: string[]) {
     const file = join(folder, `${name}.yaml`);
-    const lines = scenarios.map((scenario, i) => `  s${i}: { ${scenario}, gracefulStop: 1s }`);
-    writeFileSync(file, `name: ${name}\ntarget: ${urlOf(server)}\nscenarios:\n${lines.join("\n")}\n`);
+    const lines = scenarios.map((scenario, i) => `  s${i}: { ${scenario} }`);
+    // Agents start their load threads with their first run, and a thread that starts late really loses VU time.
+    const start = `start: { delay: ${seen.size === 0 ? 4 : 0}s }`;
+    writeFileSync(file, `name: ${name}\ntarget: ${urlOf(server)}\n${start}\nscenarios:\n${lines.join("\n")}\n`);
     const { code, stdout, stderr } = await loadswarm("publish", file, "--to", agents[0].apiUrl, "--json", "-");
     assert.match(stdout, /^\{/, stderr);
     return { code, summary: JSON.parse(stdout) };
@@ -99,20 +102,24 @@ describe("missing load on three agents", () => {
 
   it("the VU time after the majority has crashed is lost, and so are those agents", async () => {
     const started = firstRequest("vus");
-    const scenario = "executor: constant-vus, vus: 12, duration: 6s, flow: [{ get: /vus }, { think: 250ms }]";
+    const scenario = "executor: constant-vus, vus: 12, duration: 8s, flow: [{ get: /vus }, { think: 250ms }]";
     const published = publish("vus", common, scenario);
     await Promise.race([started, published]);
+    // An agent that crashes before its first report leaves no trace once the survivor has founded a new swarm.
+    const { run } = (await get(agents[0], "runs")).runs.find(({ plan }) => plan === "vus");
+    while ((await get(agents[0], `runs/${run}`)).agents.reported < 3) await sleep(100);
+    await sleep(200);
     for (const agent of agents.slice(1)) agent.kill();
     const { code, summary } = await published;
     const { plannedSeconds, lostSeconds } = summary.vuTime;
-    assert.equal(plannedSeconds, 72);
-    assert.ok(seen.get("vus") < (72 * 4) / 3, `${seen.get("vus")} requests`);
+    assert.equal(plannedSeconds, 96);
+    assert.ok(seen.get("vus") < 96 * 4 * 0.6, `${seen.get("vus")} requests`);
     // A VU sends at most four requests a second, so the time that is not lost must suffice for all reported requests.
     assert.ok(summary.requests.total <= 4 * (plannedSeconds - lostSeconds) + 12);
-    assert.ok(lostSeconds > 48, `${lostSeconds} VU-seconds lost`);
+    assert.ok(lostSeconds > 36, `${lostSeconds} VU-seconds lost`);
     assert.deepEqual(
       summary.series.map(({ t }) => t),
-      [0, 1, 2, 3, 4, 5],
+      [0, 1, 2, 3, 4, 5, 6, 7],
     );
     assert.equal(summary.series.at(-1).lostVUs, 12);
     assert.deepEqual([summary.state, summary.agents.lost, code], ["finished", 2, 111]);

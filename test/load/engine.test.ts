@@ -285,12 +285,11 @@ suite("load engine", { concurrency: 3 }, () => {
   test("the engine never connects to a target that the agent does not allow", async () => {
     await using target = await startTarget();
     const plan = planOf(target.url, scenario(rate(50, 50, 400), [COUNTED]));
-    const { last, snapshots } = await run(plan, { guard: { allow: ["192.0.2.0/24"] } });
-    const { started } = first(last);
-    assert.ok(started > 0);
+    const { last, snapshots } = await run(plan, { guard: { allow: ["127.0.0.2"] } });
+    const { started, scheduled } = first(last);
     assert.deepEqual(target.seen, []);
-    assert.equal(last.totals.errors[7], started);
-    assert.equal(last.totals.steps[0]!.failed, started);
+    assert.deepEqual([scheduled, started, last.totals.steps[0]!.failed], [20, 0, 0]);
+    assert.deepEqual(last.totals.refusals, [{ member: "agent-1", target: 0 }]);
     assertBalanced(snapshots);
   });
 

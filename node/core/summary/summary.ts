@@ -46,6 +46,9 @@ const CLOSING_GRACE_MS = 2000;
 /** The assumed maximum age of a report. Agents report once a second, and a busy agent reports later. */
 const REPORT_AGE_MS = 2000;
 
+/** An agent without a member record is no longer awaited once its latest report is this old. */
+const SILENT_MS = 3000;
+
 interface Clock {
   readonly startAtMs: number;
   /** The swarm time at which the load ends or ended. */
@@ -73,7 +76,10 @@ export function summarise(
   const reportedAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
   const merged = merge(plan, snapshots, rest);
   const run = withEffectiveStop({ ...record, spec: { ...record.spec, plan } }, merged.intervals, reportedAtMs);
-  const clock = clockOf(run, members, done, reportedAtMs, nowMs);
+  const fresh = snapshots.filter(({ atMs }) => nowMs - atMs < SILENT_MS).map(({ member }) => member);
+  // The members of a lineage that this agent has left have no records, so only their reports show that they still work.
+  const isAwaited = [...rest.reported, ...fresh].some((id) => !done.has(id) && members.get(id) === undefined);
+  const clock = clockOf(run, members, done, isAwaited, reportedAtMs, nowMs);
   const seconds = clock.elapsedMs / 1000;
   const agents = agentsOf(members, reported, done, clock, nowMs >= closedAtMs(run));
   const reportedFraction = isFinal(clock) ? 1 : reportedFractionOf(clock, agents, nowMs - askedAtMs);
@@ -200,18 +206,20 @@ function stepsOf(merged: Merged): Summary["steps"] {
 
 /**
  * Computes a run's state and times. `reportedAtMs` is the time of the newest report. A run that finished early ends at
- * that time, so every agent gives the same end whenever it is queried.
+ * that time, so every agent gives the same end whenever it is queried. `isAwaited` is true if an agent that is not
+ * in `members` has yet to finish.
  */
 function clockOf(
   run: RunRecord,
   members: Members,
   done: ReadonlySet<MemberId>,
+  isAwaited: boolean,
   reportedAtMs: number,
   nowMs: number,
 ): Clock {
   const startAtMs = run.control.startAtMs ?? Number.POSITIVE_INFINITY;
   const taking = members.during(startAtMs, Math.min(nowMs, endAtMs(run)));
-  const isWaiting = taking.some((member) => !done.has(member.id) && mayReport(member, nowMs));
+  const isWaiting = isAwaited || taking.some((member) => !done.has(member.id) && mayReport(member, nowMs));
   const state = stateOf(
     run,
     taking.some((member) => member.state === "alive"),
@@ -275,7 +283,7 @@ function agentsOf(
   const planned = new Set([...taking.map((member) => member.id), ...reported]);
   const isLost = ({ id, state, untilMs }: MemberRecord): boolean =>
     (state === "lost" && untilMs < clock.endAtMs) || ((isClosed || state !== "alive") && !done.has(id));
-  const isForgotten = (id: MemberId): boolean => isClosed && !done.has(id) && members.get(id) === undefined;
+  const isForgotten = (id: MemberId): boolean => isFinal(clock) && !done.has(id) && members.get(id) === undefined;
   return {
     planned: planned.size,
     reported: reported.size,

@@ -244,8 +244,16 @@ describe("agents", () => {
   });
 
   it("a forgotten agent counts as lost if its final report never arrived", () => {
-    const lost = (nowMs: number) => summary([counted("x", 1, [], false), counted("y", 1)], nowMs, RUN, []).agents.lost;
-    assert.deepEqual([lost(END), lost(END + 60_000)], [0, 1]);
+    const run = runOf(
+      { ...RUN.spec.plan, scenarios: [{ ...RUN.spec.plan.scenarios[0], gracefulStopMs: 30_000 }] },
+      NOW,
+    );
+    const reports = [{ ...counted("x", 1, [], false), atMs: END - 1000 }, counted("y", 1)];
+    const found = [END, END + 2500, END + 60_000].map((nowMs) => summary(reports, nowMs, run, []));
+    assert.deepEqual(
+      found.map(({ state, agents }) => `${state} ${agents.lost}`),
+      ["running 0", "finished 1", "finished 1"],
+    );
   });
 });
 
