@@ -55,7 +55,15 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
   "POST /api/v1/runs": {
     consumes: ["application/yaml", "application/json"],
     body: { type: "object", description: "A plan, as specified by docs/plan.schema.json" },
-    response: { 201: shape("The published run", { ...RUN, members: NUMBER, acceptedBy: TEXT, created: CREATED }) },
+    response: {
+      201: shape("The published run", {
+        ...RUN,
+        members: NUMBER,
+        acceptedBy: TEXT,
+        created: CREATED,
+        warnings: list(DIAGNOSTIC),
+      }),
+    },
   },
   "GET /api/v1/runs": {
     response: {
