@@ -196,7 +196,15 @@ const RUN_ID = "bench";
 function runOf(): RunRecord {
   const rate = 1000;
   const curve = { startPerSecond: rate, stages: [{ durationMs: 1000 * SECONDS, targetPerSecond: rate }] };
-  const request = { kind: "http", name: "hit", method: "GET", url: "/", headers: {}, body: null } as const;
+  const request = {
+    kind: "request",
+    protocol: "http",
+    name: "hit",
+    method: "GET",
+    url: "/",
+    headers: {},
+    body: null,
+  } as const;
   const plan: Plan = {
     name: "bench",
     targets: ["http://127.0.0.1:1"],

@@ -96,7 +96,7 @@ export function measureReading(): { readonly cpuMs: number; readonly series: num
   const report = new RunReport("shop-1f2e3d", "me", plan, 1);
   for (let thread = 0; thread < THREADS; thread++) fill(report.addArena().arena, thread);
   const steps = plan.scenarios[0]!.flow.flatMap((step) =>
-    step.kind === "http" ? [{ scenario: 0, name: step.name }] : [],
+    step.kind === "request" ? [{ scenario: 0, name: step.name }] : [],
   );
   const names = { run: "shop-1f2e3d", plan: "bench", scenarios: ["browse"], steps, checks: [] };
   const assignment = { run: names.run, plan, startAtMs: 1, endAtMs: 600_001, segments: [] };

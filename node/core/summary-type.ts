@@ -15,6 +15,27 @@ export interface Trend {
   "p(99.9)": number;
 }
 
+/** A metric in the summary has one of k6's four types. Trends in summaries of 0.1.0 have no `type`. */
+export type Metric =
+  | (Trend & { type?: "trend" })
+  | { type: "counter"; count: number; rate: number }
+  | { type: "gauge"; value: number; min: number; max: number }
+  | { type: "rate"; rate: number; passes: number; fails: number };
+
+/** This counts the failures of one step that have the same cause. */
+export interface Failure {
+  /** This is the name of the step. */
+  name: string;
+  /** The status is 0 if there was no response. */
+  status: number;
+  /** The kind is an error kind, "status", "check" or "missing_capture". */
+  kind: string;
+  reason: string;
+  count: number;
+  /** This is the start of one response body, or one actual value of a failed check. */
+  sample?: string;
+}
+
 export interface IterationCounts {
   /** This counts the arrivals that were due in the whole swarm, and equals started + dropped + lost. */
   scheduled: number;
@@ -92,17 +113,25 @@ export interface Summary {
     bytesSent: number;
     bytesReceived: number;
   };
+  /** This has the built-in trends, custom metrics, and each `metric{tag:value}` that a threshold selects. */
   metrics: Record<string, Trend>;
   scenarios: Record<
     string,
     { executor: string; progress: number; target: number; iterations: IterationCounts; iteration_duration: Trend }
   >;
-  steps: Record<string, { requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }>;
+  steps: Record<
+    string,
+    { protocol?: string; requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }
+  >;
   checks: Record<string, { passes: number; fails: number }>;
   /** This counts the captures that found nothing, by the name `STEP: VARIABLE`. It is absent if none failed. */
   failedCaptures?: Record<string, number>;
   status: Record<string, number>;
   errors: { kind: string; count: number }[];
+  /** The most frequent failures come first. */
+  failures?: Failure[];
+  /** This is present if the run had too many series. It names the tag that had the most values. */
+  overflow?: { tag: string };
   thresholds: ThresholdResult[];
   generator: {
     verdict: GeneratorVerdict;

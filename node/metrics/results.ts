@@ -1,18 +1,8 @@
 // Defines the results that an agent counts during a run. They are cumulative and additive, and they are indexed in the
 // plan's order so that no names need to be sent.
 
-/**
- * A sparse latency sketch in milliseconds, with exponential buckets of schema 6 (see sketch.ts). `index` is ascending,
- * and `count[i]` observations fell into bucket `index[i]`.
- */
-export interface SketchData {
-  readonly index: readonly number[];
-  readonly count: readonly number[];
-  /** The sum is a multiple of 2^-10, so that adding sums is exact. */
-  readonly sum: number;
-  readonly min: number;
-  readonly max: number;
-}
+import type { Series } from "./series/series.ts";
+import type { SketchData } from "./sketch.ts";
 
 /** Lists the reasons for which an arrival that was due may not start. */
 export const DROP_REASONS = [
@@ -165,6 +155,8 @@ export interface Totals {
   readonly status: readonly (readonly [number, number])[];
   /** The number of errors of each kind, indexed like ERROR_KINDS. */
   readonly errors: readonly number[];
+  /** The series are sorted by key. The list is absent if it is empty. */
+  readonly series?: readonly Series[];
   /** This lists some of the agents whose allow-list refused a target of the plan. It is absent if none did. */
   readonly refusals?: readonly Refusal[];
 }

@@ -4,7 +4,18 @@
 // milliseconds. Adjacent bounds differ by a factor of 2^(1/64), so a value read back from its bucket is at most 0.54 %
 // off. Merging adds the counts and loses nothing. Bucket i has the index i + PROMETHEUS_OFFSET in Prometheus.
 
-import type { SketchData } from "./results.ts";
+/**
+ * A sparse latency sketch in milliseconds, with exponential buckets of schema 6. `index` is ascending,
+ * and `count[i]` observations fell into bucket `index[i]`.
+ */
+export interface SketchData {
+  readonly index: readonly number[];
+  readonly count: readonly number[];
+  /** The sum is a multiple of 2^-10, so that adding sums is exact. */
+  readonly sum: number;
+  readonly min: number;
+  readonly max: number;
+}
 
 /** Each doubling of the value is divided into 2^schema buckets. */
 const PER_OCTAVE = 64;

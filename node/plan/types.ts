@@ -103,11 +103,40 @@ export interface IterationsExecutor {
 
 export type Step = RequestStep | ThinkStep;
 
-/** A step that sends something: an HTTP request, a gRPC call or a message. `kind` is "http" for all of them. */
-export interface RequestStep {
-  readonly kind: "http";
+/** A step that sends something. Code that depends on the protocol switches on `protocol`, so that none is missed. */
+export type RequestStep = HttpStep | GrpcStep | SocketStep | MqttStep;
+export type Protocol = RequestStep["protocol"];
+
+export interface HttpStep extends Request {
+  readonly protocol: "http";
+}
+
+/** The request and response bodies of a gRPC call are ProtoJSON. */
+export interface GrpcStep extends Request {
+  readonly protocol: "grpc";
+  /** This is the method as `package.Service/Method`. */
+  readonly grpc: string;
+}
+
+/** This step sends a message over TCP, TLS or UDP. Its `url` is the origin of the target. */
+export interface SocketStep extends Request {
+  readonly protocol: "socket";
+  readonly message: MessageSettings;
+}
+
+/** This step publishes a message to the MQTT broker whose origin is its `url`. */
+export interface MqttStep extends Request {
+  readonly protocol: "mqtt";
+  readonly message: Required<MessageSettings>;
+}
+
+/** These fields are common to the steps of all protocols. */
+interface Request {
+  readonly kind: "request";
   /** The name of the step in summaries and metrics. It is unique within the plan. */
   readonly name: string;
+  /** These templates are the tags of the step and of its scenario, by name. The field is absent if there are none. */
+  readonly tags?: Readonly<Record<string, string>>;
   readonly method: string;
   /** The URL template, either absolute or relative to the first target. Variable values are percent-encoded. */
   readonly url: string;
@@ -117,10 +146,6 @@ export interface RequestStep {
   readonly body: string | null;
   /** Decides how variable values are escaped in the body. The default is "text". */
   readonly bodyFormat?: BodyFormat;
-  /** For a gRPC call, the method as `package.Service/Method`. The request and response bodies are then ProtoJSON. */
-  readonly grpc?: string;
-  /** For a TCP, TLS, UDP or MQTT message, the settings for sending it. `url` is then the origin of its target. */
-  readonly message?: MessageSettings;
   readonly timeoutMs: number;
   readonly checks: readonly Check[];
   readonly captures: readonly Capture[];

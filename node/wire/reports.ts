@@ -10,11 +10,10 @@ import {
   type Point,
   type Refusal,
   type ScenarioTotals,
-  type SketchData,
   type StepTotals,
   type Totals,
 } from "../metrics/results.ts";
-import { BUCKETS, onGrid } from "../metrics/sketch.ts";
+import { BUCKETS, onGrid, type SketchData } from "../metrics/sketch.ts";
 import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
 
 /** The upper bound for a sum of latencies. It allows for 2^53 samples of one minute each. */

@@ -9,7 +9,15 @@ export function constantRate(name: string, ratePerSecond: number, seconds: numbe
     stages: [{ durationMs: seconds * 1000, targetPerSecond: ratePerSecond }],
   };
   const executor = { kind: "constant-arrival-rate", curve, maxVUs: null } as const;
-  const request = { kind: "http", name: "hit", method: "GET", url: "/", headers: {}, body: null } as const;
+  const request = {
+    kind: "request",
+    protocol: "http",
+    name: "hit",
+    method: "GET",
+    url: "/",
+    headers: {},
+    body: null,
+  } as const;
   const step = { ...request, timeoutMs: 1000, checks: [], captures: [] };
   return {
     name,

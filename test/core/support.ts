@@ -5,8 +5,8 @@ import { SwarmMachine } from "../../node/core/machine.ts";
 import { Members } from "../../node/core/membership/members.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
 import { firstControl } from "../../node/core/runs/run-record.ts";
-import type { Point, ScenarioTotals, SketchData, Snapshot, StepTotals, Totals } from "../../node/metrics/results.ts";
-import { EMPTY_SKETCH, Sketch } from "../../node/metrics/sketch.ts";
+import type { Point, ScenarioTotals, Snapshot, StepTotals, Totals } from "../../node/metrics/results.ts";
+import { EMPTY_SKETCH, Sketch, type SketchData } from "../../node/metrics/sketch.ts";
 import type { Assignment } from "../../node/plan/schedule/schedule.ts";
 import type { RequestStep, Plan, Threshold } from "../../node/plan/types.ts";
 
@@ -38,7 +38,8 @@ export function membersOf(...records: MemberRecord[]): Members {
 
 export function step(name: string, more: Partial<RequestStep> = {}): RequestStep {
   return {
-    kind: "http",
+    kind: "request",
+    protocol: "http",
     name,
     method: "GET",
     url: "/",

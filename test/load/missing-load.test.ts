@@ -123,7 +123,11 @@ suite("an agent that refuses a target", { concurrency: 2 }, () => {
     test(`drops the iterations of every executor and fails no request: ${what}`, async () => {
       await using target = await startTarget();
       const url = `${scheme}://${host}:${new URL(target.url).port}`;
-      const flow = [scheme === "tcp" ? step(url, { body: "x", message: { awaitsReply: false } }) : step(`${url}/`)];
+      const flow = [
+        scheme === "tcp"
+          ? step(url, { body: "x", protocol: "socket", message: { awaitsReply: false } })
+          : step(`${url}/`),
+      ];
       const fixed: Executor = { kind: "per-vu-iterations", vus: 2, iterations: 3, maxDurationMs: 30_000 };
       const plan = planOf(
         url,

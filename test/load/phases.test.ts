@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { it } from "node:test";
-import { PHASES, type SketchData } from "../../node/metrics/results.ts";
-import { quantile, sketchCount } from "../../node/metrics/sketch.ts";
+import { PHASES } from "../../node/metrics/results.ts";
+import { quantile, sketchCount, type SketchData } from "../../node/metrics/sketch.ts";
 import { listen, OK, onRequest } from "./protocols/http/h1/servers.ts";
 import { planOf, rate, run, scenario, step } from "./support.ts";
 

@@ -50,7 +50,8 @@ export async function startTarget(handler: Handler = (_, response) => response.e
 
 export function step(url: string, more: Partial<RequestStep> = {}): RequestStep {
   return {
-    kind: "http",
+    kind: "request",
+    protocol: "http",
     name: url,
     method: "GET",
     url,

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../node/metrics/merge.ts";
-import { ERROR_KINDS, MAX_REFUSALS, type Point, type SketchData, type Totals } from "../../node/metrics/results.ts";
-import { EMPTY_SKETCH, mergeSketch, quantile, Sketch } from "../../node/metrics/sketch.ts";
+import { ERROR_KINDS, MAX_REFUSALS, type Point, type Totals } from "../../node/metrics/results.ts";
+import { EMPTY_SKETCH, mergeSketch, quantile, Sketch, type SketchData } from "../../node/metrics/sketch.ts";
 
 function sketchOf(...values: number[]): SketchData {
   const sketch = Sketch.create();

@@ -2,7 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { SketchData } from "../../node/metrics/results.ts";
 import {
   BOUNDS,
   bucketOf,
@@ -14,6 +13,7 @@ import {
   quantile,
   Sketch,
   sketchCount,
+  type SketchData,
 } from "../../node/metrics/sketch.ts";
 
 /** Returns a deterministic generator of uniform numbers in [0, 1) (mulberry32). */

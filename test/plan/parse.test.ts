@@ -14,7 +14,7 @@ function parsed(text: string, options?: ParseOptions): Plan {
 }
 
 function stepsOf(text: string): RequestStep[] {
-  return parsed(text).scenarios.flatMap((scenario) => scenario.flow.filter((step) => step.kind === "http"));
+  return parsed(text).scenarios.flatMap((scenario) => scenario.flow.filter((step) => step.kind === "request"));
 }
 
 test("a complete plan becomes plain data with every default filled in", () => {
@@ -65,7 +65,8 @@ thresholds:
         gracefulStopMs: 30_000,
         flow: [
           {
-            kind: "http",
+            kind: "request",
+            protocol: "http",
             name: "first",
             method: "POST",
             url: "/a/{{ t }}?q=a%20b",
@@ -88,7 +89,8 @@ thresholds:
           },
           { kind: "think", minMs: 1000, maxMs: 3000 },
           {
-            kind: "http",
+            kind: "request",
+            protocol: "http",
             name: "GET /b/{{ id }}",
             method: "GET",
             url: "/b/{{ id }}",

@@ -15,7 +15,7 @@ import type {
   ViewMember,
 } from "../../node/core/frame.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
-import type { SketchData } from "../../node/metrics/results.ts";
+import type { SketchData } from "../../node/metrics/sketch.ts";
 import type { Random } from "../support/random.ts";
 import { positions, REPORT, RUN, WINDOW } from "./frames.ts";
 

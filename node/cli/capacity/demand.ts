@@ -74,7 +74,7 @@ function sum(a: Demand, b: Demand): Demand {
 }
 
 function demandAt(scenario: Scenario, atMs: number, latencyMs: number): Demand {
-  const requests = scenario.flow.filter((step) => step.kind === "http").length;
+  const requests = scenario.flow.filter((step) => step.kind === "request").length;
   const thinkMs = scenario.flow.reduce(
     (total, step) => total + (step.kind === "think" ? (step.minMs + step.maxMs) / 2 : 0),
     0,

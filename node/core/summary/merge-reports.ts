@@ -6,12 +6,11 @@ import type {
   Interval,
   Refusal,
   ScenarioTotals,
-  SketchData,
   Snapshot,
   StepTotals,
   Totals,
 } from "../../metrics/results.ts";
-import { EMPTY_SKETCH, mergeSketch } from "../../metrics/sketch.ts";
+import { EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 import type { Check, RequestStep, Plan, Scenario } from "../../plan/types.ts";
 import type { MemberId } from "../records.ts";
 
@@ -66,7 +65,7 @@ export interface Merged {
 /** Merges single snapshots into the already summed reports in `rest`. No member may be in both. */
 export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING_ADDED_UP): Merged {
   const flow = plan.scenarios.flatMap((scenario) =>
-    scenario.flow.flatMap((step) => (step.kind === "http" ? [{ scenario, step }] : [])),
+    scenario.flow.flatMap((step) => (step.kind === "request" ? [{ scenario, step }] : [])),
   );
   const checks = flow.flatMap(({ scenario, step }) => step.checks.map((check) => ({ scenario, step, check })));
   const nothing = emptyTotals({ scenarios: plan.scenarios.length, steps: flow.length, checks: checks.length });

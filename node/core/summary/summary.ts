@@ -8,11 +8,10 @@ import {
   intervalMs,
   nonZero,
   type ScenarioTotals,
-  type SketchData,
   type Snapshot,
 } from "../../metrics/results.ts";
 import { type GeneratorVerdict, isTooMuch, worstVerdict } from "../../metrics/self-diagnosis.ts";
-import { quantile } from "../../metrics/sketch.ts";
+import { quantile, type SketchData } from "../../metrics/sketch.ts";
 import { unmetOf } from "../../metrics/unmet-rate.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";

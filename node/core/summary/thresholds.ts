@@ -1,7 +1,7 @@
 // Evaluates thresholds against the merged results of the whole swarm.
 
-import { PHASES, type SketchData } from "../../metrics/results.ts";
-import { quantile } from "../../metrics/sketch.ts";
+import { PHASES } from "../../metrics/results.ts";
+import { quantile, type SketchData } from "../../metrics/sketch.ts";
 import { PROTOCOL_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { RequestStep, Threshold } from "../../plan/types.ts";
 import type { ThresholdResult } from "../summary-type.ts";

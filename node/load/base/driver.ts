@@ -85,6 +85,15 @@ export interface Exchange {
   readonly status: number;
   /** The kind of error, or null if a complete response arrived, whatever its status. */
   readonly error: ErrorKind | null;
+  /**
+   * Returns why the request failed: an errno, a TLS verification error, a gRPC status with its message, an MQTT reason
+   * code or the reason phrase of the status. It is called only for a failure, so the text is built only then.
+   */
+  reason?(): string;
+  /** Returns the first bytes of the response body, if the body was kept or the status was 400 or above. */
+  sample?(): Buffer;
+  /** Returns the names and values of all response headers, alternating, if the request set `keepHeaders`. */
+  headers?(): readonly string[];
   /** The time at which the driver was called, so any time spent connecting counts as part of the request. */
   readonly startMs: number;
   /**

@@ -25,7 +25,7 @@ export type RenderedHeaders = readonly string[] | "unsendable";
 type ProtocolSettings = Pick<PreparedRequest, "http" | "rpc" | "expectedCodes" | "message">;
 
 export interface CompiledRequest {
-  readonly kind: "http";
+  readonly kind: "request";
   /** The index of this step among all request steps of the plan. */
   readonly step: number;
   /** The index of this step's first check among all checks of the plan. */
@@ -79,16 +79,16 @@ export function compileFlows(plan: Plan): Flow[] {
 
 /** Compiles the settings of a gRPC call or a message. Returns null for plain HTTP. */
 function protocolOf(
-  { grpc, message, checks }: RequestStep,
+  step: RequestStep,
   { http }: Scenario,
   scope: Scope,
   protos: Protos | null,
 ): Rendering<ProtocolSettings> | null {
-  if (grpc !== undefined) {
-    const expectedCodes = checks.find((check) => check.kind === "status")?.grpc;
-    return always({ rpc: valid(protos!.find(grpc)), http: callOptionsOf(http), expectedCodes });
+  if (step.protocol === "grpc") {
+    const expectedCodes = step.checks.find((check) => check.kind === "status")?.grpc;
+    return always({ rpc: valid(protos!.find(step.grpc)), http: callOptionsOf(http), expectedCodes });
   }
-  return message === undefined ? null : compileMessage(message, scope);
+  return step.protocol === "http" ? null : compileMessage(step.message, scope);
 }
 
 function compileMessage(message: MessageSettings, scope: Scope): Rendering<ProtocolSettings> {
@@ -120,15 +120,14 @@ function compileRequest(
   const { method, timeoutMs } = source;
   const evaluation = compileEvaluation(source, scope);
   // The URL of a message is the whole target, with no path.
-  const destination =
-    source.message === undefined
-      ? compileDestination(source.url, scope, plan.targets)
-      : always({ origin: source.url, path: "" });
+  const destination = !("message" in source)
+    ? compileDestination(source.url, scope, plan.targets)
+    : always({ origin: source.url, path: "" });
   const headers = compileHeaders(source.headers, scope);
   const body =
     source.body === null ? null : compileTemplate(source.body, scope, inBody(source.bodyFormat ?? "text", source.body));
   const request = {
-    kind: "http" as const,
+    kind: "request" as const,
     step,
     firstCheck,
     method,

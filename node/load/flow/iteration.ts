@@ -183,7 +183,7 @@ export class Iteration implements Sink, Variables, Bagged, EvaluationSink {
   #proceed(nowMs: number | null, respondedMs = nowMs): void {
     const step = this.#context.flow.steps[this.#next++];
     if (step === undefined) this.#complete(respondedMs ?? monotonicMs());
-    else if (step.kind === "http") this.#send(step, nowMs ?? monotonicMs());
+    else if (step.kind === "request") this.#send(step, nowMs ?? monotonicMs());
     else this.#timer = setTimeout(resume, step.minMs + Math.random() * (step.maxMs - step.minMs), this);
   }
 

@@ -38,7 +38,7 @@ export class Scope {
   constructor(plan: Plan, scenario: Scenario) {
     this.#plan = plan;
     for (const step of scenario.flow) {
-      for (const capture of step.kind === "http" ? step.captures : []) {
+      for (const capture of step.kind === "request" ? step.captures : []) {
         if (!this.#captures.has(capture.variable)) this.#captures.set(capture.variable, this.#captures.size);
       }
     }

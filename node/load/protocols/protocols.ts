@@ -35,10 +35,10 @@ export class Protocols implements Driver {
     for (const { http, flow } of scenarios) {
       this.#http.clientOf(http);
       for (const step of flow) {
-        if (step.kind !== "http") continue;
-        if (step.grpc !== undefined) this.#grpcDriver();
-        if (step.message !== undefined) this.#messageDriver();
-        if (step.message?.mqtt !== undefined) this.#messageDriver().loadMqtt();
+        if (step.kind !== "request") continue;
+        if (step.protocol === "grpc") this.#grpcDriver();
+        if (step.protocol === "socket") this.#messageDriver();
+        if (step.protocol === "mqtt") this.#messageDriver().loadMqtt();
       }
     }
   }

@@ -7,12 +7,11 @@ import {
   outcomeIndex,
   PHASES,
   type ScenarioTotals,
-  type SketchData,
   type StepDetail,
   type StepTotals,
   type Totals,
 } from "../../metrics/results.ts";
-import { bucketOf, BUCKETS, EMPTY_SKETCH, mergeSketch, Sketch, STATS } from "../../metrics/sketch.ts";
+import { bucketOf, BUCKETS, EMPTY_SKETCH, mergeSketch, Sketch, type SketchData, STATS } from "../../metrics/sketch.ts";
 import type { Setup } from "../base/driver.ts";
 import {
   type ArenaShape,

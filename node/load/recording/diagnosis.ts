@@ -2,9 +2,8 @@
 
 import type { EventLoopUtilization } from "node:perf_hooks";
 import { type CpuQuota, cpuQuota, throttling } from "../../metrics/catalogue/cgroup.ts";
-import type { SketchData } from "../../metrics/results.ts";
 import { type GeneratorVerdict, type ThreadLoad, verdictOf } from "../../metrics/self-diagnosis.ts";
-import { differenceOf, EMPTY_SKETCH, quantile, sketchCount } from "../../metrics/sketch.ts";
+import { differenceOf, EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Arena, Ledger } from "./arena.ts";
 
 /** The part of a Worker that reports its event loop utilization. */

@@ -6,13 +6,12 @@ import {
   nonEmpty,
   nonZero,
   type Point,
-  type SketchData,
   type Snapshot,
   type StepDetail,
   type Totals,
 } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.ts";
-import { differenceOf, EMPTY_SKETCH, mergeSketch } from "../../metrics/sketch.ts";
+import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";

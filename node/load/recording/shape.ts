@@ -16,7 +16,7 @@ export function shapeOf(plan: Plan): ArenaShape {
   const captures: number[] = [];
   for (const scenario of plan.scenarios) {
     for (const step of scenario.flow) {
-      if (step.kind !== "http") continue;
+      if (step.kind !== "request") continue;
       steps++;
       checks += step.checks.length;
       captures.push(step.captures.length);

@@ -60,7 +60,7 @@ export class RunLoad {
     this.#gate = new Gate(start.ignoresLease ? () => true : (monotonic) => clock.isLeased(monotonic), wake);
     const flows = compileFlows(start.plan);
     for (const step of flows.flatMap(({ steps }) => steps)) {
-      const rpc = step.kind === "http" ? step.protocol?.constant?.rpc : undefined;
+      const rpc = step.kind === "request" ? step.protocol?.constant?.rpc : undefined;
       rpc?.request.prepare();
       rpc?.response.prepare();
     }

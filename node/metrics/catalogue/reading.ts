@@ -1,7 +1,6 @@
 // Defines a reading, which is the value of a meter at one instant, and the functions that sum readings.
 
-import type { SketchData } from "../results.ts";
-import { mergeSketch } from "../sketch.ts";
+import { mergeSketch, type SketchData } from "../sketch.ts";
 import type { Meter } from "./meters.ts";
 
 export interface Reading {

@@ -4,13 +4,12 @@ import {
   DROP_REASONS,
   ERROR_KINDS,
   PHASES,
-  type SketchData,
   STATUS_CLASSES,
   type StepDetail,
   type StepTotals,
   type Totals,
 } from "../results.ts";
-import { differenceOf, EMPTY_SKETCH } from "../sketch.ts";
+import { differenceOf, EMPTY_SKETCH, type SketchData } from "../sketch.ts";
 import { type Meter, RUN_METERS as M } from "./meters.ts";
 import { addUp, labelValue, type Reading } from "./reading.ts";
 

@@ -1,8 +1,7 @@
 // Converts sketches to classic histograms with a few cumulative buckets. These are used on /metrics and for receivers
 // that do not support native histograms.
 
-import type { SketchData } from "../results.ts";
-import { BOUNDS, sketchCount } from "../sketch.ts";
+import { BOUNDS, sketchCount, type SketchData } from "../sketch.ts";
 
 /** The upper bounds of the buckets in seconds range from a fast cache hit to a timeout. A +Inf bucket follows them. */
 export const CLASSIC_BOUNDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5] as const;

@@ -2,8 +2,7 @@
 // them densely, so the limit applies to the span from the first bucket to the last.
 // https://opentelemetry.io/docs/specs/otel/metrics/data-model/#exponentialhistogram
 
-import type { SketchData } from "../results.ts";
-import { sketchCount } from "../sketch.ts";
+import { sketchCount, type SketchData } from "../sketch.ts";
 import { finestIndex, FINEST } from "./native.ts";
 
 /** The maximum number of buckets matches the default of the OpenTelemetry SDK's own instruments. */

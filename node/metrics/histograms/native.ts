@@ -1,7 +1,6 @@
 // Converts sketches to Prometheus native histograms, lowering the resolution until the buckets fit within the limit.
 
-import type { SketchData } from "../results.ts";
-import { PROMETHEUS_OFFSET, sketchCount } from "../sketch.ts";
+import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../sketch.ts";
 
 export interface NativeHistogram {
   /** Each doubling of the value is divided into 2^schema buckets. */

@@ -6,7 +6,7 @@ import { AggregationTemporality, type DataPoint, DataPointType, type MetricData 
 import type { Meter } from "../catalogue/meters.ts";
 import type { Reading } from "../catalogue/reading.ts";
 import { exponentialHistogram } from "../histograms/exponential.ts";
-import type { SketchData } from "../results.ts";
+import type { SketchData } from "../sketch.ts";
 
 /**
  * OpenTelemetry requires UCUM units. Metrics without a unit get "" rather than "1", because Prometheus appends `_ratio`

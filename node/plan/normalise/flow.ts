@@ -67,7 +67,7 @@ export function normaliseFlow(flow: readonly unknown[], path: Path, context: Flo
       captured.add(variable);
     }
   }
-  if (context.isValid(path) && !steps.some((step) => step.kind === "http")) {
+  if (context.isValid(path) && !steps.some((step) => step.kind === "request")) {
     context.problems.push({ path, message: "must have at least one request: pauses alone generate no load" });
   }
   return steps;
@@ -93,7 +93,8 @@ function request(step: StepOptions & Record<string, unknown>, path: Path, contex
   const headers = headersOf(step, path, context.problems);
   const bodyFormat = bodyFormatOf(step, headers);
   return {
-    kind: "http",
+    kind: "request",
+    protocol: "http",
     name,
     method: method.toUpperCase(),
     url: urlOf(text, context.targets, [...path, method], context.problems),

@@ -49,7 +49,8 @@ export function call(step: CallOptions, name: string, path: Path, context: CallC
   if (error !== null)
     problems.push({ path: [...path, "message"], message: `is not a valid message for ${method}: ${error}` });
   return {
-    kind: "http",
+    kind: "request",
+    protocol: "grpc",
     name,
     method: "POST",
     url: urlOf(step.grpc === method ? `/${method}` : step.grpc, targets, [...path, "grpc"], problems),

@@ -45,7 +45,7 @@ export function message(step: MessageOptions, name: string, path: Path, context:
   if (target === null && targets !== null)
     problems.push({ path: step.to === undefined ? path : [...path, "to"], message: noTargetError(step, targets) });
   const common = {
-    kind: "http" as const,
+    kind: "request" as const,
     name,
     url: target ?? "",
     headers: {},
@@ -56,6 +56,7 @@ export function message(step: MessageOptions, name: string, path: Path, context:
     const { publish: topic, qos = 0, retain = false, message: body = "" } = step;
     return {
       ...common,
+      protocol: "mqtt",
       method: "PUBLISH",
       body,
       captures: [],
@@ -65,6 +66,7 @@ export function message(step: MessageOptions, name: string, path: Path, context:
   const awaitsReply = step.expect !== undefined || step.capture !== undefined;
   return {
     ...common,
+    protocol: "socket",
     method: "SEND",
     body: step.send,
     captures: capturesOf(step.capture ?? {}),

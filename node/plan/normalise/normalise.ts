@@ -74,7 +74,7 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
 
 /** Limits the number of request steps, because each one needs its own histograms in every load thread. */
 function checkRequests(scenarios: readonly Scenario[], problems: Problem[]): void {
-  const requests = scenarios.flatMap((scenario) => scenario.flow).filter((step) => step.kind === "http").length;
+  const requests = scenarios.flatMap((scenario) => scenario.flow).filter((step) => step.kind === "request").length;
   if (requests <= LIMITS.requests) return;
   const message = `must have at most ${LIMITS.requests} requests in total, but have ${requests}; split the plan`;
   problems.push({ path: ["scenarios"], message, atKey: true });
@@ -170,11 +170,7 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   const executor = normaliseExecutor(options, path, context.problems);
   if (executor === null) return [];
   const isKnown = context.isValid([...path, "flow"]);
-  if (
-    isKnown &&
-    "connections" in executor &&
-    !flow.some((step) => step.kind === "http" && step.message !== undefined)
-  ) {
+  if (isKnown && "connections" in executor && !flow.some((step) => step.kind === "request" && "message" in step)) {
     context.problems.push({
       path: [...path, "connections"],
       message: "is only for flows with send or publish steps; for requests, use maxVUs and http",
@@ -183,7 +179,7 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   if (
     isKnown &&
     written["mqtt"] !== undefined &&
-    !flow.some((step) => step.kind === "http" && step.message?.mqtt !== undefined)
+    !flow.some((step) => step.kind === "request" && step.protocol === "mqtt")
   ) {
     context.problems.push({
       path: [...path, "mqtt"],
@@ -249,7 +245,7 @@ function tagError({ metric, tags }: Selector, known: KnownSteps): string | null 
   if (!known.complete) return null;
   const flows = scenario === undefined ? [...known.flows.values()].flat() : (known.flows.get(scenario) ?? []);
   const protocol = PROTOCOL_METRICS[metric];
-  const requests = flows.flatMap((step) => (step.kind === "http" && protocol?.has(step) !== false ? [step] : []));
+  const requests = flows.flatMap((step) => (step.kind === "request" && protocol?.has(step) !== false ? [step] : []));
   const where = scenario === undefined ? "the plan" : `scenario ${scenario}`;
   if (protocol !== undefined && requests.length === 0) return `measures ${protocol.what}, but ${where} has none`;
   if (name === undefined) return null;

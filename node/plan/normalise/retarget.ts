@@ -76,7 +76,7 @@ const ORIGIN = /^[A-Za-z]+:\/\/[^/?{]+(?=[/?]|$)/;
 /** Returns the step as it is sent. It keeps its default name, except that the name never shows a replaced origin. */
 function movedStep(written: Values, step: RequestStep, { from, to, isReplaced }: Move): Values {
   const nameWithout = (origin: string): unknown => written["name"] ?? step.name.replace(origin, () => to.origin);
-  if (step.message !== undefined) {
+  if ("message" in step) {
     if (!isReplaced) return written;
     return { ...written, ...("to" in written ? { to: to.origin } : {}), name: nameWithout(from.origin) };
   }

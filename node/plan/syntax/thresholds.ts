@@ -59,8 +59,8 @@ interface ProtocolMetric {
 
 /** gRPC calls and messages count as ordinary requests. These metrics select only the steps of one such protocol. */
 export const PROTOCOL_METRICS: Readonly<Record<string, ProtocolMetric | undefined>> = {
-  grpc_req_duration: { what: "gRPC calls", as: "http_req_duration", has: ({ grpc }) => grpc !== undefined },
-  messages: { what: "messages", as: "http_reqs", has: ({ message }) => message !== undefined },
+  grpc_req_duration: { what: "gRPC calls", as: "http_req_duration", has: ({ protocol }) => protocol === "grpc" },
+  messages: { what: "messages", as: "http_reqs", has: (step) => "message" in step },
 };
 
 export const AGGREGATORS: Readonly<Record<MetricType, readonly string[]>> = {

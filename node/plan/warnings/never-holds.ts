@@ -10,7 +10,7 @@ const WITHOUT_BODY = [204, 205, 304];
 export function* neverHolding({ scenarios }: Plan): Generator<Problem> {
   for (const { name, flow } of scenarios) {
     for (const [i, step] of flow.entries()) {
-      if (step.kind === "http") yield* ofStep(step, ["scenarios", name, "flow", i]);
+      if (step.kind === "request") yield* ofStep(step, ["scenarios", name, "flow", i]);
     }
   }
 }
@@ -35,9 +35,9 @@ function* ofStep(step: RequestStep, path: Path): Generator<Problem> {
 }
 
 /** Returns why the expected response has no body, or null if it may have one. */
-function whyNoBody({ method, checks, grpc }: RequestStep): string | null {
+function whyNoBody({ method, checks, protocol }: RequestStep): string | null {
   if (method === "HEAD") return "the response to a HEAD request has no body";
   const expected = checks.find((check) => check.kind === "status")?.anyOf;
-  if (grpc !== undefined || !expected?.every((status) => WITHOUT_BODY.includes(status))) return null;
+  if (protocol === "grpc" || !expected?.every((status) => WITHOUT_BODY.includes(status))) return null;
   return `a response with status ${expected.join(" or ")} has no body`;
 }

@@ -17,7 +17,7 @@ export function* withoutEffect(document: Values, plan: Plan): Generator<Problem>
   yield* unusedTargets(document["target"], plan);
   yield* unusedTables(document["scenarios"], plan);
   for (const scenario of plan.scenarios) yield* unusedSettings(scenario);
-  if (plan.protos !== undefined && plan.scenarios.flatMap(requestsOf).every((step) => step.grpc === undefined))
+  if (plan.protos !== undefined && plan.scenarios.flatMap(requestsOf).every((step) => step.protocol !== "grpc"))
     yield noEffect(["protos"], "the plan has no gRPC call");
   // The plan lists the thresholds in the order of the document.
   let next = 0;
@@ -32,7 +32,7 @@ function noEffect(path: Path, reason: string): Problem {
 }
 
 function requestsOf({ flow }: Scenario): RequestStep[] {
-  return flow.filter((step) => step.kind === "http");
+  return flow.filter((step) => step.kind === "request");
 }
 
 function* unusedTargets(written: unknown, { targets, scenarios }: Plan): Generator<Problem> {
@@ -68,9 +68,9 @@ function* unusedTables(scenarios: unknown, { data }: Plan): Generator<Problem> {
 function* unusedSettings(scenario: Scenario): Generator<Problem> {
   if (scenario.http === undefined) return;
   const path = ["scenarios", scenario.name, "http"];
-  const requests = requestsOf(scenario).filter((step) => step.message === undefined);
+  const requests = requestsOf(scenario).filter((step) => !("message" in step));
   if (requests.length === 0) return yield noEffect(path, "the flow has no HTTP request");
-  if (requests.some((step) => step.grpc === undefined)) return;
+  if (requests.some((step) => step.protocol !== "grpc")) return;
   for (const [key, value] of Object.entries(scenario.http)) {
     if (NOT_FOR_CALLS.includes(key) || (key === "version" && value === 1.1))
       yield noEffect([...path, key], "it does not apply to gRPC calls, and the flow has no other requests");

@@ -10,8 +10,7 @@ import type { RunRecord } from "../../../node/core/records.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import { type Measured, RunReport } from "../../../node/load/recording/report.ts";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
-import type { SketchData } from "../../../node/metrics/results.ts";
-import { sketchCount } from "../../../node/metrics/sketch.ts";
+import { sketchCount, type SketchData } from "../../../node/metrics/sketch.ts";
 import type { Threshold } from "../../../node/plan/types.ts";
 import { planOf, rate, scenario, step } from "../../load/support.ts";
 
@@ -145,7 +144,7 @@ it("the version of a run's control record is exported while the run is active", 
 it("a run exports its requests by name, and this agent's target rate while it is running", () => {
   running = [measured("r-1")];
   const { name: scenario } = plan.scenarios[0]!;
-  const [one, two] = plan.scenarios[0]!.flow.map((each) => (each.kind === "http" ? each.name : ""));
+  const [one, two] = plan.scenarios[0]!.flow.map((each) => (each.kind === "request" ? each.name : ""));
   assert.deepEqual(values("loadswarm_requests_total"), [
     ["r-1", scenario, one, "2xx", "ok", 7],
     ["r-1", scenario, two, "none", "fail", 1],
@@ -185,7 +184,7 @@ it("a large swarm omits request names, but an active run keeps its initial detai
   running = [measured("r-1")];
   assert.equal(
     values("loadswarm_requests_total")[0]![2],
-    plan.scenarios[0]!.flow[0]!.kind === "http" ? plan.scenarios[0]!.flow[0]!.name : "",
+    plan.scenarios[0]!.flow[0]!.kind === "request" ? plan.scenarios[0]!.flow[0]!.name : "",
   );
   members = LEAN_ABOVE_MEMBERS + 1;
   running = [...running, measured("r-2")];

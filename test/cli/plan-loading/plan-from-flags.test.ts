@@ -30,7 +30,7 @@ test("a URL becomes one GET at a constant rate", () => {
     ["constant-arrival-rate", 50],
   );
   const [step] = flow;
-  assert.ok(step?.kind === "http");
+  assert.ok(step?.kind === "request");
   assert.deepEqual([step.method, step.url], ["GET", "/a/b?q=1&r=%20"]);
 });
 

@@ -141,8 +141,8 @@ describe("values", () => {
   ];
   const flow = [
     step("get"),
-    step("call", { grpc: "shop.Till/Pay" }),
-    step("tell", { message: { awaitsReply: false } }),
+    step("call", { protocol: "grpc", grpc: "shop.Till/Pay" }),
+    step("tell", { protocol: "socket", message: { awaitsReply: false } }),
   ];
   const steps = [
     [1, 20],

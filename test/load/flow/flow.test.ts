@@ -31,7 +31,7 @@ for (const [url, origin, path] of ROWS) {
     const plan = planOf(BASE, scenario(rate(1, 1, 1_000), [step(url)]));
     const [flow] = compileFlows({ ...plan, targets: [BASE, "http://127.0.0.1:9090"] });
     const compiled = flow!.steps[0]!;
-    assert.ok(compiled.kind === "http");
+    assert.ok(compiled.kind === "request");
     const destination = compiled.destination({ k: 0, row: 0, vu: 0, run: "a b", captures: [] });
     assert.deepEqual(destination, origin === "blocked" ? "blocked" : { origin, path });
   });
@@ -71,7 +71,7 @@ for (const [url, value, origin, path] of VALUES) {
     const plan = planOf(BASE, scenario(rate(1, 1, 1_000), [step(url)]));
     const [flow] = compileFlows({ ...plan, targets: [BASE, "http://127.0.0.1:9090"] });
     const compiled = flow!.steps[0]!;
-    assert.ok(compiled.kind === "http");
+    assert.ok(compiled.kind === "request");
     const destination = compiled.destination({ k: 0, row: 0, vu: 0, run: value, captures: [] });
     assert.deepEqual(destination, origin === "blocked" ? "blocked" : { origin, path });
   });
@@ -99,7 +99,7 @@ for (const [what, value, sendable] of HEADERS) {
       for (const each of [headers, { a: "1", x: template }]) {
         const [flow] = compileFlows(planOf(BASE, scenario(rate(1, 1, 1_000), [step("/", { headers: each })])));
         const compiled = flow!.steps[0]!;
-        assert.ok(compiled.kind === "http");
+        assert.ok(compiled.kind === "request");
         const rendered = compiled.headers({ k: 0, row: 0, vu: 0, run: value, captures: [] });
         const expected = ["a", "1", "x", value, ...("z" in each ? ["z", "0"] : [])];
         assert.deepEqual(rendered, sendable ? expected : "unsendable");
@@ -118,7 +118,7 @@ for (const [format, expected] of [
     const more = { method: "POST", body: '"{{ run }}"', ...(format === undefined ? {} : { bodyFormat: format }) };
     const [flow] = compileFlows(planOf(BASE, scenario(rate(1, 1, 1_000), [step("/", more)])));
     const compiled = flow!.steps[0]!;
-    assert.ok(compiled.kind === "http");
+    assert.ok(compiled.kind === "request");
     assert.equal(compiled.body!.render({ k: 0, row: 0, vu: 0, run: '"&\n', captures: [] }), expected);
   });
 }
@@ -134,7 +134,7 @@ test("steps and checks are numbered over the whole plan", () => {
   );
   const numbers = flows
     .flatMap(({ steps }) => steps)
-    .flatMap((each) => (each.kind === "http" ? [[each.step, each.firstCheck]] : []));
+    .flatMap((each) => (each.kind === "request" ? [[each.step, each.firstCheck]] : []));
   assert.deepEqual(numbers, [
     [0, 0],
     [1, 2],

@@ -244,7 +244,7 @@ for (const [where, before] of [
     const gate = gateOf(() => open);
     const begun = iterate([...before, step("/b"), step("/c")], { "/a": {}, "/b": {}, "/c": {} }, true, gate);
     t.mock.timers.tick(1_000);
-    const first = before[0]!.kind === "http" ? ["/a"] : [];
+    const first = before[0]!.kind === "request" ? ["/a"] : [];
     assert.deepEqual(begun().paths, first);
     assert.deepEqual([gate.waiting, gate.wakes], [1, 1]);
     open = true;

@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, it, mock } from "node:test";
 import { ProcessReadings } from "../../../node/metrics/catalogue/process-readings.ts";
-import type { SketchData } from "../../../node/metrics/results.ts";
-import { sketchCount } from "../../../node/metrics/sketch.ts";
+import { sketchCount, type SketchData } from "../../../node/metrics/sketch.ts";
 
 beforeEach(() => void mock.timers.enable({ apis: ["setTimeout"] }));
 afterEach(() => mock.timers.reset());

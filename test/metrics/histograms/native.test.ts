@@ -3,8 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { type NativeHistogram, nativeHistogram } from "../../../node/metrics/histograms/native.ts";
-import type { SketchData } from "../../../node/metrics/results.ts";
-import { mergeSketch } from "../../../node/metrics/sketch.ts";
+import { mergeSketch, type SketchData } from "../../../node/metrics/sketch.ts";
 import { sketchOf } from "../readings.ts";
 
 /** Decodes the buckets as a receiver would, into pairs of upper bound in seconds and count. */

@@ -8,8 +8,7 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
 import { exponentialHistogram, MAX_SPAN } from "../../../node/metrics/histograms/exponential.ts";
 import { OtlpExport, type OtlpEvent } from "../../../node/metrics/otlp/otlp.ts";
-import type { SketchData } from "../../../node/metrics/results.ts";
-import { quantile, sketchCount } from "../../../node/metrics/sketch.ts";
+import { quantile, sketchCount, type SketchData } from "../../../node/metrics/sketch.ts";
 import { durations, gauge, requests, share, sketchOf, START } from "../readings.ts";
 import { Collector, partialSuccess, quantileOf, type OtlpPoint } from "./collector.ts";
 

@@ -39,7 +39,8 @@ describe("a gRPC call", () => {
     assert.ok(parsed.ok);
     const { checks, captures: _, ...step } = parsed.plan.scenarios[0]!.flow[0] as RequestStep;
     assert.deepEqual(step, {
-      kind: "http",
+      kind: "request",
+      protocol: "grpc",
       name: FIND,
       method: "POST",
       url: `/${FIND}`,

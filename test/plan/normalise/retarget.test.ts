@@ -17,7 +17,7 @@ const planOf = (target: unknown, flow: object[], step?: string) =>
     { target, ...(step === undefined ? {} : { thresholds: { [`http_reqs{name:${step}}`]: ["count>0"] } }) },
   );
 const stepsOf = ({ scenarios }: Plan) =>
-  scenarios[0]!.flow.flatMap((step) => (step.kind === "http" ? [`${step.name} -> ${step.url}`] : []));
+  scenarios[0]!.flow.flatMap((step) => (step.kind !== "think" ? [`${step.name} -> ${step.url}`] : []));
 
 const CASES: readonly (readonly [string, ParseOptions, readonly string[]])[] = [
   [

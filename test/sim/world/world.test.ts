@@ -31,7 +31,8 @@ const PLAN: Plan = {
       gracefulStopMs: 30_000,
       flow: [
         {
-          kind: "http",
+          kind: "request",
+          protocol: "http",
           name: "hit",
           method: "GET",
           url: "/",

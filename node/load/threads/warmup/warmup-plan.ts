@@ -62,7 +62,9 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
     };
     // Think steps are left out, and so are scenarios that have no step that the stub server can handle.
     if (!flow.some(canWarmUp)) return [];
-    const steps = flow.filter((step) => step.kind === "http").map((step) => toWarmupStep(step, plan.targets, origin));
+    const steps = flow
+      .filter((step) => step.kind === "request")
+      .map((step) => toWarmupStep(step, plan.targets, origin));
     const rest = http === undefined ? {} : { http: toWarmupSettings(http) };
     return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: steps, ...rest }];
   });
@@ -77,22 +79,36 @@ function initialRequestRate({ scenarios }: Plan): number {
 
 /** The stub server does not support gRPC or MQTT, so those steps cannot be warmed up. */
 function canWarmUp(step: Step): step is RequestStep {
-  return step.kind === "http" && step.grpc === undefined && step.message?.mqtt === undefined;
+  return step.kind === "request" && (step.protocol === "http" || step.protocol === "socket");
 }
 
 /**
  * Redirects a step to the stub server, which reads messages but does not reply to them. A gRPC or MQTT step becomes a
  * plain GET, so that its captures remain defined for later steps.
  */
-function toWarmupStep(
-  { grpc, message, ...step }: RequestStep,
-  targets: readonly string[],
-  origin: string,
-): RequestStep {
-  if (grpc !== undefined || message?.mqtt !== undefined)
-    return { ...step, method: "GET", url: "/", headers: {}, body: null };
-  if (message === undefined) return { ...step, url: toStubUrl(step, targets, origin) };
-  return { ...step, url: origin.replace("http:", "tcp:"), message: { awaitsReply: false } };
+function toWarmupStep(step: RequestStep, targets: readonly string[], origin: string): RequestStep {
+  switch (step.protocol) {
+    case "http":
+      return { ...step, url: toStubUrl(step, targets, origin) };
+    case "socket":
+      return { ...step, url: origin.replace("http:", "tcp:"), message: { awaitsReply: false } };
+    case "grpc":
+    case "mqtt": {
+      const { kind, name, timeoutMs, checks, captures } = step;
+      return {
+        kind,
+        protocol: "http",
+        name,
+        method: "GET",
+        url: "/",
+        headers: {},
+        body: null,
+        timeoutMs,
+        checks,
+        captures,
+      };
+    }
+  }
 }
 
 function initialIterationRate({ executor }: Scenario): number {

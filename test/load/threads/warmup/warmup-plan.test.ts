@@ -60,7 +60,7 @@ it("the warm-up plan keeps the requests, and drops think steps, real targets and
     warmupPlan.scenarios;
   assert.deepEqual([name, left, startTimeMs, gracefulStopMs], ["open", { cookies: true }, 0, 0]);
   assert.deepEqual(
-    steps.map((one) => one.kind === "http" && one.url),
+    steps.map((one) => one.kind === "request" && one.url),
     ["/a?k={{ iterationInTest }}", `${STUB}/b`],
   );
   // The worker ramps up to 5,000 requests per second: it owns half of the iterations, and each has 2 requests.
@@ -71,10 +71,13 @@ it("the warm-up plan keeps the requests, and drops think steps, real targets and
 });
 
 it("the warm-up sends messages to the stub server, replaces gRPC calls with GETs and skips MQTT-only scenarios", () => {
-  const tcpStep = step("tcp://h:1", { method: "SEND", body: "x", message: { awaitsReply: true } });
+  const tcpStep = step("tcp://h:1", { method: "SEND", body: "x", protocol: "socket", message: { awaitsReply: true } });
   const captures = [{ variable: "id", source: { kind: "json", path: "$.id" } }] as const;
-  const mqttStep = step("mqtt://h:1", { message: { awaitsReply: false, mqtt: { topic: "a", qos: 0, retain: false } } });
-  const grpcStep = step("/S/M", { method: "POST", grpc: "S/M", captures });
+  const mqttStep = step("mqtt://h:1", {
+    protocol: "mqtt",
+    message: { awaitsReply: false, mqtt: { topic: "a", qos: 0, retain: false } },
+  });
+  const grpcStep = step("/S/M", { method: "POST", protocol: "grpc", grpc: "S/M", captures });
   const executor = { ...rate(9_000, 9_000, 1_000), connections: 7 };
   const plan = planOf(TARGET, scenario(executor, [tcpStep, grpcStep, step("/{{ id }}")]), {
     ...scenario(executor, [mqttStep]),
@@ -105,7 +108,7 @@ it("a URL is not rewritten if the target is only a prefix of its origin or appea
   const flow = [step("http://127.0.0.1:80800/"), step("/http://127.0.0.1:8080/")];
   const { scenarios } = warmupOf(planOf(TARGET, scenario(rate(9_000, 9_000, 1_000), flow)), 1, STUB);
   assert.deepEqual(
-    scenarios[0]!.flow.map((one) => one.kind === "http" && one.url),
+    scenarios[0]!.flow.map((one) => one.kind === "request" && one.url),
     flow.map(({ url }) => url),
   );
 });

@@ -1,0 +1,102 @@
+// Defines a series: one metric with one set of tags, and what was recorded for it. Series are merged by key, so
+// threads and agents need not agree on any numbering. The results over time are a different thing (`Point`).
+
+import type { SketchData } from "../sketch.ts";
+
+export interface Tag {
+  readonly name: string;
+  readonly value: string;
+  /**
+   * A reserved tag keeps its value when its series overflows, while the other tags become `OTHER`. Values that stand in
+   * the plan or in a threshold's selector are reserved, so that overflow never changes a step's totals or a verdict.
+   */
+  readonly isReserved: boolean;
+}
+
+export interface SeriesKey {
+  readonly metric: string;
+  /** The tags are sorted by name, and no name appears twice. */
+  readonly tags: readonly Tag[];
+}
+
+/** This tag value stands for all the values that were summed because a run had too many series. */
+export const OTHER = "__other__";
+
+/** A run keeps this many series that have an unreserved tag. Each costs memory in every thread and in every report. */
+export const MAX_SERIES = 5000;
+
+export interface Counter {
+  readonly type: "counter";
+  readonly sum: number;
+}
+
+export interface Gauge {
+  readonly type: "gauge";
+  /** This is the latest value, which was set at the swarm time `atMs`. */
+  readonly value: number;
+  readonly atMs: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+export interface Rate {
+  readonly type: "rate";
+  readonly hits: number;
+  readonly total: number;
+}
+
+/** A trend takes any finite value. Its sketch has the same resolution as a latency's, over a wider range of indexes. */
+export interface Trend {
+  readonly type: "trend";
+  readonly sketch: SketchData;
+}
+
+/**
+ * This bundles the built-in metrics of the requests that share their tags, so that the hot path looks up one series
+ * instead of seven. Its metric is `REQUESTS`. A request has failed if its tag `expected_response` is "false".
+ */
+export interface Requests {
+  readonly type: "requests";
+  readonly count: number;
+  /** These requests were interrupted before they ended. They are not in `count`. */
+  readonly unanswered: number;
+  readonly bytesSent: number;
+  readonly bytesReceived: number;
+  readonly duration: SketchData;
+  readonly latency: SketchData;
+  readonly waiting: SketchData;
+}
+
+/** This counts the failures that have the same step and cause. Its metric is `FAILURES`. */
+export interface Failures {
+  readonly type: "failures";
+  readonly count: number;
+  /** This is the masked start of one response body, or one actual value of a check. A merge keeps the least text. */
+  readonly sample: string;
+}
+
+export type SeriesValue = Counter | Gauge | Rate | Trend | Requests | Failures;
+export type SeriesType = SeriesValue["type"];
+
+export interface Series extends SeriesKey {
+  readonly value: SeriesValue;
+}
+
+/**
+ * The tags of this metric are `scenario`, `name`, `protocol`, `method`, `group`, `status` ("0" without a response),
+ * `expected_response` ("true" or "false") and the user's own.
+ */
+export const REQUESTS = "http_reqs";
+
+/** This metric is a rate. Its tags are those of its step, without `status` and `expected_response`, and `check`. */
+export const CHECKS = "checks";
+
+/**
+ * The tags of this metric are `scenario`, `name`, `status`, `kind` and `reason`, of which only `reason` is unreserved.
+ * The kind is an error kind, "status" for an unexpected status, "check" for a failed check or "missing_capture" for a
+ * capture that found nothing. For the last two, the reason is the name of the check or the variable, and is reserved.
+ */
+export const FAILURES = "failures";
+
+/** A sample has at most this many bytes of UTF-8. */
+export const MAX_SAMPLE_BYTES = 256;
