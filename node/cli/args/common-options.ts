@@ -49,6 +49,13 @@ export const OUTPUTS = [
     value: "FILE",
     help: "write the summary as an HTML page with charts; - means stdout",
   },
+  {
+    name: "no-samples",
+    type: "boolean",
+    default: false,
+    help: "leave response samples and the actual values of failed checks out of every output",
+  },
+  { name: "all-steps", type: "boolean", default: false, help: "list every step and failure in the text summary" },
 ] as const satisfies readonly OptionSpec[];
 export const ENGINE = [
   {
