@@ -87,7 +87,7 @@ it("the warm-up sends messages to the stub server, replaces gRPC calls with GETs
   const { grpc: _, ...plainCall } = grpcStep;
   const moved = [
     { ...tcpStep, url: STUB.replace("http:", "tcp:"), message: { awaitsReply: false } },
-    { ...plainCall, method: "GET", url: "/" },
+    { ...plainCall, protocol: "http", method: "GET", url: "/" },
     step("/{{ id }}"),
   ];
   assert.deepEqual(
