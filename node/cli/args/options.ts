@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
 import { decodeText } from "../../common/text-encoding.ts";
-import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
+import { isOnlyInYamlComments, remedyFor } from "../../plan/syntax/source.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import { readDuration } from "../../plan/syntax/units.ts";
 
@@ -149,9 +149,7 @@ async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map
   try {
     const text = decodeText(readFileSync(file), isOnlyInYamlComments);
     if (text.length > MAX_CONFIG_BYTES) throw new Error("larger than 1 MiB");
-    const { parse: parseYaml } = await import("yaml");
-    // The YAML library does not take a lone CR for a line end.
-    document = parseYaml(text.replace(/\r\n?/g, "\n"), { maxAliasCount: 100, merge: true }) ?? {};
+    document = await parseConfig(text);
   } catch (error) {
     throw invalid(fileReason(error, "read"), error);
   }
@@ -168,6 +166,19 @@ async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map
     config.set(name, String(value));
   }
   return config;
+}
+
+async function parseConfig(text: string): Promise<unknown> {
+  const yaml = await import("yaml");
+  // The YAML library does not take a lone CR for a line end.
+  const lines = text.split(/\r\n?|\n/);
+  try {
+    return yaml.parse(lines.join("\n"), { maxAliasCount: 100, merge: true }) ?? {};
+  } catch (error) {
+    const line = error instanceof yaml.YAMLParseError ? error.linePos?.[0].line : undefined;
+    const remedy = line === undefined ? null : remedyFor(lines[line - 1] ?? "");
+    throw remedy === null ? error : new Error(`line ${line} is not valid YAML; ${remedy}`, { cause: error });
+  }
 }
 
 const isList = (spec: OptionSpec): boolean => spec.type === "list" || spec.type === "urls";

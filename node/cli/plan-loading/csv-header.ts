@@ -10,6 +10,8 @@ export const SEPARATORS = [",", ";", "\t"];
 const MAX_HEADER_LINES = 20;
 /** A reading is judged by this many records. More would rarely change the result, and take longer. */
 const SAMPLE_RECORDS = 20;
+/** This bounds the time for a reading in which a quote or a line never ends. */
+const SAMPLE_BYTES = 32_768;
 /** Excel reads a first line such as `sep=;` as the name of the separator, and pads that line when it saves the file. */
 const SEP_LINE = /^("?)sep=([^"\r\n])\1[,;\t ]*$/i;
 
@@ -55,6 +57,9 @@ export function findHeader(text: string, wanted: ReadonlySet<string>): Header | 
     const remedy = "name the separator in a first line such as sep=;";
     return { ok: false, line, message: `can be split at ${one} or at ${other}; ${remedy}` };
   }
+  const rival = ranked.find(({ reading }) => mayBeTitleOf(best.reading, reading))?.reading.tail.line;
+  if (rival !== undefined)
+    return { ok: false, line: rival, message: `names the same columns as line ${line}; remove one of the two lines` };
   if (!hasRowAbove(best.reading)) return best.reading;
   const remedy = "remove them, or put an empty line between a title and the header";
   const message = `names columns that the plan uses, but the lines above it look like a part of the table; ${remedy}`;
@@ -96,7 +101,8 @@ function readingsOf(lines: readonly Line[], separator: string): Reading[] {
   const readings: Reading[] = [];
   const title: (readonly Cell[])[] = [];
   for (const tail of lines) {
-    const [header, ...rows] = readRecords(tail, separator, SAMPLE_RECORDS).records;
+    const sample = { bytes: tail.bytes.subarray(0, SAMPLE_BYTES), line: tail.line };
+    const [header, ...rows] = readRecords(sample, separator, SAMPLE_RECORDS).records;
     if (header?.line !== tail.line) continue;
     readings.push({ ok: true, separator, tail, cells: header.cells, rows, title: [...title] });
     title.push(header.cells);
@@ -150,6 +156,13 @@ function hasRowAbove({ cells, tail, title }: Reading): boolean {
   if (tail.followsEmptyLine) return false;
   const width = filled(cells).length;
   return title.some((above) => (width > 1 ? filled(above).length === width : isVariable(above[0]!.value)));
+}
+
+/** Returns true if a line such as `# name` stands above one that gives the same variables. */
+function mayBeTitleOf(upper: Reading, lower: Reading): boolean {
+  const [above, below] = [upper, lower].map(({ cells }) => filled(cells).map(({ value }) => value));
+  const isSame = String(above!.map(variableName)) === String(below!.map(variableName));
+  return lower.tail.line > upper.tail.line && isSame && !above!.every((name) => isVariable(name.trim()));
 }
 
 /** Returns the number of cells up to the last one that is not empty. */

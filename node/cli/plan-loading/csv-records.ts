@@ -39,7 +39,8 @@ const LINE_ENDS = /\r\n?|\n/g;
 /** Reads up to `maxRecords` records. Empty lines and rows of separators only are skipped. */
 export function readRecords(tail: Tail, separator: string, maxRecords = Infinity): Records {
   const read = split(tail, separator, maxRecords, true);
-  if (read.error === null || isPadded(read.records)) return read;
+  const isOneColumn = read.records[0]?.cells.length === 1;
+  if (!isOneColumn && (read.error === null || isPadded(read.records))) return read;
   // In a file without padding, a quote after a blank may be plain text, as RFC 4180 has it.
   const literal = split(tail, separator, maxRecords, false);
   return literal.error === null ? literal : read;

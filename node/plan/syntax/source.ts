@@ -10,6 +10,12 @@ const FORBIDDEN_KEYS = ["__proto__", "constructor", "prototype"];
 
 const QUOTED = /"[^"]*"|'[^']*'/g;
 const IN_QUOTES = "put text with {{ }} in quotes";
+/** Text that was pasted from elsewhere has these faults, which the YAML library's messages do not name. */
+const PASTED: readonly (readonly [pattern: RegExp, remedy: string])[] = [
+  [/^\s*```/, "remove the ``` lines around the text"],
+  [/^\s*\/[/*]/, "a comment starts with #"],
+  [/(?:^ *|[:-])\u00a0/, "replace the no-break space (U+00A0) in this line with a space"],
+];
 /** These tokens of the YAML lexer lie between the header of a block scalar and its text. */
 const BEFORE_BLOCK_TEXT: readonly (string | null)[] = ["space", "comment", "newline", "scalar"];
 
@@ -97,6 +103,13 @@ function withLineFeeds(yaml: typeof import("yaml"), text: string): string {
   return text;
 }
 
+/** Returns the remedy for a known mistake in a line that has a syntax error, or null. */
+export function remedyFor(line: string): string | null {
+  const unquoted = line.replaceAll(QUOTED, "");
+  // YAML reads an unquoted `{{ }}` as a map.
+  return PASTED.find(([pattern]) => pattern.test(unquoted))?.[1] ?? (unquoted.includes("{{") ? IN_QUOTES : null);
+}
+
 class YamlReader {
   readonly #yaml: typeof import("yaml");
   readonly #document: Document.Parsed;
@@ -121,16 +134,16 @@ class YamlReader {
   }
 
   /**
-   * Records the YAML syntax errors. YAML reads an unquoted `{{ }}` as a map, so if the first error is on a line with an
-   * unquoted template, the others follow from it and are left out.
+   * Records the YAML syntax errors. If the first error is on a line with a known mistake, the others follow from it and
+   * are left out.
    */
   #addErrors(text: string): void {
     const errors = [...this.#document.errors, ...this.#document.warnings];
     const first = errors[0];
     if (first === undefined) return;
     const line = text.split("\n")[this.#position(first.pos[0]).line - 1] ?? "";
-    if (line.replaceAll(QUOTED, "").includes("{{"))
-      this.#add([], first.pos[0], `is not valid YAML: ${first.message}; ${IN_QUOTES}`);
+    const remedy = remedyFor(line);
+    if (remedy !== null) this.#add([], first.pos[0], `is not valid YAML: ${first.message}; ${remedy}`);
     else for (const { message, pos } of errors) this.#add([], pos[0], `is not valid YAML: ${message}`);
   }
 

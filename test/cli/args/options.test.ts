@@ -9,6 +9,7 @@ import { COMMAND_SPECS } from "../../../node/cli/args/command-specs.ts";
 import { COMMON } from "../../../node/cli/args/common-options.ts";
 import { type CommandSpec, resolveOptions } from "../../../node/cli/args/options.ts";
 import { LoadswarmError } from "../../../node/common/errors.ts";
+import { ENCODINGS } from "../../support/encodings.ts";
 
 const TABLE = {
   summary: "a command",
@@ -29,7 +30,7 @@ const folder = mkdtempSync(join(tmpdir(), "loadswarm-options-"));
 after(() => rmSync(folder, { recursive: true }));
 let files = 0;
 
-function configFile(content: string): string {
+function configFile(content: string | Buffer): string {
   const file = join(folder, `${files++}.yaml`);
   writeFileSync(file, content);
   return file;
@@ -135,3 +136,14 @@ for (const [argv, env, code, message, hint] of INVALID) {
     });
   });
 }
+
+test("a config file may have any encoding, any line ends and merge keys", async () => {
+  for (const encode of Object.values(ENCODINGS)) {
+    for (const end of ["\r\n", "\r"]) {
+      const text = "# Größe\n<<: { rate: 2, count: 3 }\nrate: 4\nlabel: Köln €\n".replaceAll("\n", end);
+      const { values } = await resolve(["--config", configFile(encode(text))]);
+      assert.deepEqual([values.rate, values.count, values.label], [4, 3, "Köln €"]);
+    }
+  }
+  await assert.rejects(resolve(["--config", configFile("rate:\u00a02\nall: true\n")]), /line 1 .*no-break space/);
+});

@@ -242,6 +242,17 @@ describe("the configuration", () => {
     });
   });
 
+  it("has its payloads read in any dialect, by position unless the header names the fields", () => {
+    const dataOf = (text: string, more: Values = {}) =>
+      convert({ payload: { path: "a.csv", fields: ["u", "v"], ...more } }, [GET], {}, { "a.csv": text }).plan["data"]
+        .file;
+    const inlined = { fields: ["u", "v"], rows: [["1,5", "2"]] };
+    assert.deepEqual(dataOf("u;v\r\n1,5;2\r\n", { delimiter: ";", skipHeader: true }), { csv: "a.csv" });
+    assert.deepEqual(dataOf("1,5|2\r|\r", { delimiter: "|" }), inlined);
+    assert.deepEqual(dataOf("sep=;\n1,5; 2\n"), inlined);
+    assert.deepEqual(dataOf("Price\tCount\n1,5\t2\n", { skipHeader: true }), inlined);
+  });
+
   it("has its data converted, with CSV files inlined if they lack a header", () => {
     const files = { "a.csv": "u,v\n1,2\n", "b.csv": '3,"4,5"\n5,6\n   \n' };
     const payload = [

@@ -24,6 +24,10 @@ describe("a .proto file", () => {
     assert.deepEqual(found.filter((name) => name !== "google").sort(), ["B", "C", "D", "mine"]);
   });
 
+  it("may end its lines with CR", () => {
+    assert.deepEqual(typesOf({ "a.proto": "// A comment.\rmessage A {}\r" }, "a.proto"), ["A"]);
+  });
+
   it("may have the same name as one in another folder", () => {
     const disk = {
       "a/a.proto": 'import "common.proto"; message A {}',
