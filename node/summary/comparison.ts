@@ -1,6 +1,7 @@
 // Compares two runs of a plan and decides whether each difference exceeds the noise within the runs.
 
 import type { SeriesPoint, Summary } from "../core/summary-type.ts";
+import { trendOf } from "./metrics.ts";
 
 export interface Change {
   /** The metric and the statistic are named as in thresholds, such as `http_req_duration{name:search}` and `p(95)`. */
@@ -45,7 +46,7 @@ const QUANTILES = [
 /** Returns the changes between two runs. Durations are compared only if both runs received responses. */
 export function compare(before: Summary, after: Summary): Change[] {
   const durationOf = (summary: Summary, name: (typeof QUANTILES)[number][0]): number =>
-    summary.metrics["http_req_duration"]?.[name] ?? 0;
+    trendOf(summary, "http_req_duration")?.[name] ?? 0;
   const durations = QUANTILES.map(([name, inSeries]) => {
     const [from, to] = [durationOf(before, name), durationOf(after, name)];
     return changeOf("http_req_duration", name, from, to, "less", noiseOf(before, after, inSeries, to / from));

@@ -7,6 +7,7 @@ import { intervalS, lineChart } from "./chart.ts";
 import { exitCode, hasEnded } from "./exit-code.ts";
 import { bytes, duration, failureShare, perSecond, trim } from "./format.ts";
 import { html, type Markup } from "./markup.ts";
+import { trendOf, trendsOf } from "./metrics.ts";
 import { bad, good, pageOf, table } from "./page-parts.ts";
 import { adviceFor, thresholdValue } from "./text.ts";
 import { warningsOf, warningText } from "./warnings.ts";
@@ -69,7 +70,7 @@ function head(summary: Summary, title: Markup): Markup {
     ["duration", duration(durationSeconds * 1000)],
     ["requests", `${requests.total} (${trim(requests.rate)}/s)`],
     ["failed", requests.failed === 0 ? "none" : failureShare(requests.failed, requests.total)],
-    ["p95", duration(summary.metrics["http_req_duration"]?.["p(95)"] ?? 0)],
+    ["p95", duration(trendOf(summary, "http_req_duration")?.["p(95)"] ?? 0)],
     ["agents", agentsText(agents)],
     ["generator", generator.verdict],
   ];
@@ -188,9 +189,9 @@ function failedCaptures({ failedCaptures = {} }: Summary): Markup[] {
   return table("Failed captures", ["step: variable", "found nothing"], rows);
 }
 
-function times({ metrics, scenarios }: Summary): Markup[] {
-  const trends: [string, Trend][] = Object.entries(metrics);
-  const each = Object.entries(scenarios);
+function times(summary: Summary): Markup[] {
+  const trends = trendsOf(summary);
+  const each = Object.entries(summary.scenarios);
   if (each.length > 1)
     trends.push(
       ...each.map(([name, scenario]): [string, Trend] => [

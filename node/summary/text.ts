@@ -6,6 +6,7 @@ import type { Summary, Trend } from "../core/summary-type.ts";
 import { hasEnded } from "./exit-code.ts";
 import { bytes, duration, failureShare, percent, perSecond, trim } from "./format.ts";
 import { lostVuSpans } from "./lost-vus.ts";
+import { trendsOf } from "./metrics.ts";
 import { warningsOf, warningText } from "./warnings.ts";
 
 /** Metric names are padded with dots to this width. */
@@ -121,7 +122,7 @@ function checks(summary: Summary, paint: Paint): string[] {
 
 function http(summary: Summary, paint: Paint): string[] {
   const { total, failed, unanswered } = summary.requests;
-  const trends: [string, Trend][] = Object.entries(summary.metrics).filter(([name]) => name.startsWith("http_"));
+  const trends: [string, Trend][] = trendsOf(summary).filter(([name]) => name.startsWith("http_"));
   const steps = Object.entries(summary.steps);
   if (steps.length > 1) {
     const at = trends.findIndex(([name]) => name === "http_req_duration") + 1;
@@ -145,7 +146,7 @@ function execution(summary: Summary, paint: Paint): string[] {
   const droppedText = `${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`;
   const { verdict } = summary.generator;
   const lostVUs = lostVuSpans(summary);
-  const trends = Object.entries(summary.metrics).filter(([name]) => !name.startsWith("http_"));
+  const trends = trendsOf(summary).filter(([name]) => !name.startsWith("http_"));
   return [
     `    ${paint.strong("EXECUTION")}`,
     ...(droppedTotal === 0 ? [] : [line("dropped_iterations", paint.bad(droppedText))]),
