@@ -40,6 +40,8 @@ export interface Scenario {
   readonly gracefulStopMs: number;
   readonly flow: readonly Step[];
   readonly http?: HttpSettings;
+  /** These templates are the scenario's own tags, which its steps have too. The field is absent if there are none. */
+  readonly tags?: Readonly<Record<string, string>>;
 }
 
 /**
@@ -212,7 +214,7 @@ export type Comparison = "<" | "<=" | ">" | ">=" | "==" | "!=";
 export interface Threshold {
   /** The name of the metric, such as `http_req_duration`. */
   readonly metric: string;
-  /** The tags restrict the metric, as in k6's `metric{scenario:x}`. The keys are `scenario` and `name` (a step). */
+  /** The tags restrict the metric, as in k6's `metric{scenario:x}`. An empty value also selects what lacks the tag. */
   readonly tags: Readonly<Record<string, string>>;
   /** The expression as the user wrote it, such as `p(95)<200`. */
   readonly expression: string;

@@ -29,7 +29,7 @@ const LAYERS: Record<string, string[]> = {
   "node/load/protocols/http": ["driver.ts", "h1 h2", "."],
   "node/load/threads": [".", "warmup", "run.ts", "messages.ts"],
   "node/metrics": ["otlp remote-write", "catalogue histograms", ".", "series", "sketch.ts"],
-  "node/plan": ["parse.ts runnable.ts", "normalise warnings", "schema schedule", "syntax", "."],
+  "node/plan": ["compatibility.ts parse.ts runnable.ts", "normalise warnings", "schema schedule", "syntax", "."],
   sim: [".", "histories", "checks", "scenarios", "world", "network", "agent", "base"],
 };
 
