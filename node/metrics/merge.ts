@@ -16,6 +16,7 @@ import {
   type StepTotals,
   type Totals,
 } from "./results.ts";
+import { mergeSeries } from "./series/merge.ts";
 import { EMPTY_SKETCH, mergeSketch } from "./sketch.ts";
 
 /** Holds the number of scenarios, request steps and checks in a plan. */
@@ -87,6 +88,7 @@ export function mergeTotals(a: Totals, b: Totals): Totals {
     checks: pairwise(a.checks, b.checks, NO_CHECK, mergeCheck),
     status: mergeStatus(a.status, b.status),
     errors: addAll(a.errors, b.errors),
+    ...nonEmpty({ series: mergeSeries(a.series ?? [], b.series ?? []) }),
     ...nonEmpty({ refusals: mergeRefusals(a.refusals ?? [], b.refusals ?? []) }),
   };
 }

@@ -204,21 +204,29 @@ export function differenceOf(later: SketchData, earlier: SketchData): SketchData
  * 0.54 % for values between 1 us and 18.6 hours.
  */
 export function quantile(data: SketchData, q: number): number {
-  const total = sketchCount(data);
-  if (total === 0) return 0;
+  if (sketchCount(data) === 0) return 0;
   if (q <= 0) return data.min;
+  const position = positionOfQuantile(data, q);
+  if (position < 0) return data.max;
+  // The first bucket extends down to 0, so the minimum represents it. This is exact for phases that took no time.
+  if (data.index[position] === 0) return data.min;
+  return Math.min(data.max, Math.max(data.min, middle(data.index[position]!)));
+}
+
+/** Returns the position in `index` of the bucket that holds the q-quantile, or -1 if the quantile is the maximum. */
+export function positionOfQuantile(data: SketchData, q: number): number {
+  const total = sketchCount(data);
   // The product is reduced slightly because 99.9 / 100 is a little more than 0.999, which would give the next rank.
   const rank = Math.max(1, Math.ceil(q * total * (1 - 1e-12)));
-  if (rank >= total) return data.max;
   let seen = 0;
-  for (let i = 0; i < data.index.length; i++) {
-    seen += data.count[i]!;
-    if (seen < rank) continue;
-    // The first bucket extends down to 0, so the minimum represents it. This is exact for phases that took no time.
-    if (data.index[i] === 0) return data.min;
-    return Math.min(data.max, Math.max(data.min, middle(data.index[i]!)));
-  }
-  return data.max;
+  return rank >= total ? -1 : data.count.findIndex((count) => (seen += count) >= rank);
+}
+
+export function isSameSketch(a: SketchData, b: SketchData): boolean {
+  if (a === b) return true;
+  if (a.sum !== b.sum || a.min !== b.min || a.max !== b.max || a.index.length !== b.index.length) return false;
+  for (let i = 0; i < a.index.length; i++) if (a.index[i] !== b.index[i] || a.count[i] !== b.count[i]) return false;
+  return true;
 }
 
 /** Returns the value with the same relative distance to both bounds of a bucket (DDSketch, Masson et al. 2019). */

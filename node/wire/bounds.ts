@@ -6,6 +6,7 @@
 import protobuf from "protobufjs";
 import { FORGOTTEN_KEPT, FRAME_LISTS, MEMBERS_KEPT } from "../core/limits.ts";
 import { DROP_REASONS, ERROR_KINDS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
+import { MAX_TAGS } from "../metrics/series/series.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
 import { MAX_FACTORS } from "../plan/schedule/scaling.ts";
 import { invalid } from "./check.ts";
@@ -24,6 +25,12 @@ const MAX_POINTS = 1000;
 
 /** The maximum number of captures of one step. No plan that fits into a frame has more. */
 const MAX_CAPTURES = 100_000;
+
+/** The maximum number of series in one message. Longer lists travel in slices. */
+const MAX_LISTED_SERIES = 10_000;
+
+/** The maximum number of texts in the table of one list of series. */
+const MAX_STRINGS = 100_000;
 
 /**
  * The maximum number of protobuf messages in one frame. A hello for 10,000 members during a mass failure has about
@@ -79,6 +86,9 @@ export const LIMITS: Readonly<Record<string, number>> = {
   // The limit is doubled because a newer version may have more request phases.
   "Scenario.phases": 2 * PHASES.length,
   "Step.failedCaptures": MAX_CAPTURES,
+  "SeriesList.strings": MAX_STRINGS,
+  "SeriesList.series": MAX_LISTED_SERIES,
+  "Series.tags": 2 * MAX_TAGS,
   "Sketch.gap": BUCKETS,
   "Sketch.count": BUCKETS,
 };
@@ -106,6 +116,8 @@ interface Field {
   readonly wireType: number;
   /** True if the field is a list of varints, packed or not. */
   readonly numbers: boolean;
+  /** True if each byte of the field may become a list entry when it is decoded. */
+  readonly expands: boolean;
   readonly shape: Shape | null;
 }
 
@@ -142,6 +154,7 @@ export function shapeOf(type: protobuf.Type, known = new Map<protobuf.Type, Shap
       counter: shape.counters++,
       wireType: (protobuf.types.basic as Readonly<Record<string, number>>)[field.type] ?? DELIMITED,
       numbers: field.repeated && varint,
+      expands: name === "PackedSketch.buckets" || name === "SeriesList.strings",
       shape: nested instanceof protobuf.Type ? shapeOf(nested, known) : null,
     };
   }
@@ -178,15 +191,21 @@ function walk(reader: protobuf.Reader, end: number, shape: Shape, tally: Tally):
       const entries = wireType === DELIMITED ? packed(reader) : 1;
       if (wireType !== DELIMITED) reader.skipType(wireType);
       count(field, seen, entries);
-      tally.numbers += entries;
-      if (tally.numbers > MAX_NUMBERS) throw invalid(`a frame has more than ${MAX_NUMBERS} numbers in lists`);
+      countNumbers(tally, entries);
     } else {
       count(field, seen, 1);
+      const from = reader.pos;
       reader.skipType(wireType);
+      if (field.expands) countNumbers(tally, reader.pos - from);
     }
   }
   if (reader.pos !== end) throw invalid("a message does not end at its declared length");
   reader.len = outer;
+}
+
+function countNumbers(tally: Tally, entries: number): void {
+  tally.numbers += entries;
+  if (tally.numbers > MAX_NUMBERS) throw invalid(`a frame has more than ${MAX_NUMBERS} numbers in lists`);
 }
 
 function count(field: Field, seen: number[], entries: number): void {

@@ -9,6 +9,9 @@ const MAX_TEXT_LENGTH = 512;
 /** The upper bound for timestamps on the wire, which is around the year 2200. */
 export const MAX_TIME_MS = 7.3e12;
 
+/** The upper bound for a sum of latencies. It allows for 2^53 samples of one minute each. */
+export const MAX_SUM_MS = 1e21;
+
 /** A decoded message whose values are not validated yet. Fields that were not sent have their proto3 defaults. */
 export type Loose = Readonly<Record<string, unknown>>;
 
@@ -48,8 +51,8 @@ export function instant(from: Loose, field: string): number {
   return ms === 0 ? Number.POSITIVE_INFINITY : ms;
 }
 
-export function texts(from: Loose, field: string): string[] {
-  return list(from, field).map((value) => textOf(value, field, MAX_TEXT_LENGTH));
+export function texts(from: Loose, field: string, maxLength = MAX_TEXT_LENGTH): string[] {
+  return list(from, field).map((value) => textOf(value, field, maxLength));
 }
 
 const NO_BYTES = new Uint8Array();

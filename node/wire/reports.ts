@@ -14,10 +14,19 @@ import {
   type Totals,
 } from "../metrics/results.ts";
 import { BUCKETS, onGrid, type SketchData } from "../metrics/sketch.ts";
-import { count, counts, identifier, invalid, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
-
-/** The upper bound for a sum of latencies. It allows for 2^53 samples of one minute each. */
-const MAX_SUM_MS = 1e21;
+import {
+  count,
+  counts,
+  identifier,
+  invalid,
+  type Loose,
+  MAX_SUM_MS,
+  MAX_TIME_MS,
+  message,
+  messages,
+  number,
+} from "./check.ts";
+import { seriesFromWire, seriesToWire } from "./series.ts";
 
 /**
  * Agents of the first release do not know this drop reason. It is left out of `scheduled` on the wire, so that they
@@ -58,6 +67,7 @@ export function totalsToWire(totals: Totals): Loose {
     status: totals.status.map(([code, times]) => ({ code, count: times })),
     errors: totals.errors,
     refusals: totals.refusals,
+    series: totals.series && seriesToWire(totals.series),
   };
 }
 
@@ -86,6 +96,7 @@ export function totalsFromWire(wire: Loose): Totals {
     checks: messages(wire, "checks").map(checkFromWire),
     status: messages(wire, "status").map((entry) => [count(entry, "code", 999), count(entry, "count")] as const),
     errors: counts(wire, "errors"),
+    ...nonEmpty({ series: seriesFromWire(message(wire, "series")) }),
     ...nonEmpty({ refusals: messages(wire, "refusals").map(refusalFromWire) }),
   };
 }

@@ -2,6 +2,7 @@
 // threads and agents need not agree on any numbering. The results over time are a different thing (`Point`).
 
 import type { SketchData } from "../sketch.ts";
+import type { ExactSum } from "./exact-sum.ts";
 
 export interface Tag {
   readonly name: string;
@@ -25,9 +26,26 @@ export const OTHER = "__other__";
 /** A run keeps this many series that have an unreserved tag. Each costs memory in every thread and in every report. */
 export const MAX_SERIES = 5000;
 
-export interface Counter {
+/**
+ * A run keeps this many failure reasons, apart from `MAX_SERIES`. A further failure keeps its step, status and kind, and
+ * its reason becomes `OTHER`.
+ */
+export const MAX_REASONS = 500;
+
+/** One step keeps this many reasons for each status and kind, so that ids in its messages leave room for other steps. */
+export const MAX_REASONS_PER_STEP = 10;
+
+/** Of the failures whose reason is reserved or `OTHER`, this many keep their sample. Each adds to every full report. */
+export const MAX_SAMPLES = 500;
+
+/** A series has at most this many tags. Further ones are not sent to other agents. */
+export const MAX_TAGS = 128;
+
+/** A metric name, tag name or tag value has at most this many characters. The rest is not sent to other agents. */
+export const MAX_KEY_TEXT_LENGTH = 4096;
+
+export interface Counter extends ExactSum {
   readonly type: "counter";
-  readonly sum: number;
 }
 
 export interface Gauge {
@@ -48,7 +66,10 @@ export interface Rate {
 /** A trend takes any finite value. Its sketch has the same resolution as a latency's, over a wider range of indexes. */
 export interface Trend {
   readonly type: "trend";
+  /** Its buckets are those of trend.ts, so quantiles are read with `trendQuantile`. */
   readonly sketch: SketchData;
+  /** This is the unrounded form of `sketch.sum`, as in `ExactSum`. */
+  readonly exact?: string;
 }
 
 /**
@@ -71,7 +92,7 @@ export interface Requests {
 export interface Failures {
   readonly type: "failures";
   readonly count: number;
-  /** This is the masked start of one response body, or one actual value of a check. A merge keeps the least text. */
+  /** This is the masked start of one response body, or one actual value of a check. A merge keeps the least text that is not empty. */
   readonly sample: string;
 }
 

@@ -1,0 +1,180 @@
+// Merges lists of series by key and bounds their number. The result is the same in any order and grouping.
+//
+// That holds for overflow too, because a series is evicted only for the series that precede it in a fixed order. What a
+// partial merge evicts, the complete merge would evict as well.
+
+import { mergeSketch } from "../sketch.ts";
+import { addExactly } from "./exact-sum.ts";
+import {
+  type Gauge,
+  MAX_REASONS,
+  MAX_REASONS_PER_STEP,
+  MAX_SAMPLES,
+  MAX_SERIES,
+  OTHER,
+  type Requests,
+  type Series,
+  type SeriesKey,
+  type SeriesValue,
+  type Trend,
+} from "./series.ts";
+
+/**
+ * Returns a text that identifies a key, and that sorts as the key does. Whether a tag is reserved is part of the key:
+ * otherwise a series could be evicted by one merge and turn out to be reserved in the next.
+ */
+export function keyOf({ metric, tags }: SeriesKey): string {
+  let text = escaped(metric);
+  for (const { name, value, isReserved } of tags) text += `\0${escaped(name)}\0${escaped(value)}\0${+isReserved}`;
+  return text;
+}
+
+function escaped(text: string): string {
+  if (!text.includes("\0") && !text.includes("\x01")) return text;
+  return text.replaceAll("\x01", "\x01\x02").replaceAll("\0", "\x01\x01");
+}
+
+/** Returns the key under which a series is summed when it overflows. */
+export function foldedKey({ metric, tags }: SeriesKey): SeriesKey {
+  return { metric, tags: tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: OTHER })) };
+}
+
+/** Returns true if a key differs from its folded key, and so counts against a budget. */
+export function isEvictable({ tags }: SeriesKey): boolean {
+  for (const { isReserved, value } of tags) if (!isReserved && value !== OTHER) return true;
+  return false;
+}
+
+/** Orders series by key and then by type, so that a name that is used with two types gives two series. */
+export function compareSeries(a: Series, b: Series): number {
+  if (a.metric !== b.metric) return a.metric < b.metric ? -1 : 1;
+  const shared = a.tags === b.tags ? 0 : Math.min(a.tags.length, b.tags.length);
+  for (let i = 0; i < shared; i++) {
+    const left = a.tags[i]!;
+    const right = b.tags[i]!;
+    if (left.name !== right.name) return left.name < right.name ? -1 : 1;
+    if (left.value !== right.value) return left.value < right.value ? -1 : 1;
+    if (left.isReserved !== right.isReserved) return left.isReserved ? 1 : -1;
+  }
+  if (a.tags.length !== b.tags.length) return a.tags.length - b.tags.length;
+  return a.value.type === b.value.type ? 0 : a.value.type < b.value.type ? -1 : 1;
+}
+
+/** Returns the sum of two lists, sorted and within the budgets. It takes linear time if both lists are sorted. */
+export function mergeSeries(a: readonly Series[], b: readonly Series[]): Series[] {
+  return withinBudgets(union(sortSeries(a), sortSeries(b)));
+}
+
+/** Sorts a list and sums the series that have the same key and type. It evicts nothing. */
+export function sortSeries(list: readonly Series[]): readonly Series[] {
+  if (list.every((series, i) => i === 0 || compareSeries(list[i - 1]!, series) < 0)) return list;
+  const sorted: Series[] = [];
+  for (const series of list.toSorted(compareSeries)) {
+    const last = sorted.at(-1);
+    if (last !== undefined && compareSeries(last, series) === 0) sorted[sorted.length - 1] = sumOf(last, series);
+    else sorted.push(series);
+  }
+  return sorted;
+}
+
+function union(a: readonly Series[], b: readonly Series[]): Series[] {
+  const merged: Series[] = [];
+  let i = 0;
+  let j = 0;
+  while (i < a.length || j < b.length) {
+    const order = i === a.length ? 1 : j === b.length ? -1 : compareSeries(a[i]!, b[j]!);
+    merged.push(order < 0 ? a[i++]! : order > 0 ? b[j++]! : sumOf(a[i++]!, b[j++]!));
+  }
+  return merged;
+}
+
+function withinBudgets(sorted: readonly Series[]): Series[] {
+  const kept: Series[] = [];
+  const folded: Series[] = [];
+  const reasonsByStep = new Map<string, number>();
+  let reasons = 0;
+  let others = 0;
+  const fits = (series: Series): boolean => {
+    if (series.value.type !== "failures") return others++ < MAX_SERIES;
+    if (reasons === MAX_REASONS) return false;
+    const step = keyOf(foldedKey(series));
+    const before = reasonsByStep.get(step) ?? 0;
+    if (before === MAX_REASONS_PER_STEP) return false;
+    reasonsByStep.set(step, before + 1);
+    reasons++;
+    return true;
+  };
+  for (const series of sorted) {
+    if (!isEvictable(series) || fits(series)) kept.push(series);
+    else folded.push({ ...foldedKey(series), value: series.value });
+  }
+  return withBoundedSamples(folded.length === 0 ? kept : union(kept, sortSeries(folded)));
+}
+
+/** Removes the samples of all but the first failures that cannot be evicted. `MAX_REASONS` bounds the other samples. */
+function withBoundedSamples(sorted: Series[]): Series[] {
+  let seen = 0;
+  return sorted.map((series) => {
+    const { metric, tags, value } = series;
+    if (value.type !== "failures" || isEvictable(series) || seen++ < MAX_SAMPLES || value.sample === "") return series;
+    return { metric, tags, value: { ...value, sample: "" } };
+  });
+}
+
+function sumOf(a: Series, b: Series): Series {
+  return { metric: a.metric, tags: a.tags, value: mergeValues(a.value, b.value) };
+}
+
+/** Returns the sum of two values, which must have the same type. */
+export function mergeValues<T extends SeriesValue>(a: T, b: T): T;
+export function mergeValues(a: SeriesValue, other: SeriesValue): SeriesValue {
+  switch (a.type) {
+    case "counter":
+      return { type: "counter", ...addExactly(a, other as typeof a) };
+    case "gauge":
+      return mergeGauges(a, other as typeof a);
+    case "rate": {
+      const b = other as typeof a;
+      return { type: "rate", hits: a.hits + b.hits, total: a.total + b.total };
+    }
+    case "trend":
+      return mergeTrends(a, other as typeof a);
+    case "requests":
+      return mergeRequests(a, other as typeof a);
+    case "failures": {
+      const b = other as typeof a;
+      const sample = b.sample === "" || (a.sample !== "" && a.sample < b.sample) ? a.sample : b.sample;
+      return { type: "failures", count: a.count + b.count, sample };
+    }
+  }
+}
+
+/** Of two values that were set at the same time, the greater one counts as the latest. */
+function mergeGauges(a: Gauge, b: Gauge): Gauge {
+  const value = a.atMs === b.atMs ? Math.max(a.value, b.value) : a.atMs > b.atMs ? a.value : b.value;
+  const atMs = Math.max(a.atMs, b.atMs);
+  return { type: "gauge", value, atMs, min: Math.min(a.min, b.min), max: Math.max(a.max, b.max) };
+}
+
+function mergeTrends(a: Trend, b: Trend): Trend {
+  if (a.sketch.index.length === 0) return b;
+  if (b.sketch.index.length === 0) return a;
+  const { sum, ...exact } = addExactly({ ...a, sum: a.sketch.sum }, { ...b, sum: b.sketch.sum });
+  return { type: "trend", sketch: { ...mergeSketch(a.sketch, b.sketch), sum }, ...exact };
+}
+
+function mergeRequests(a: Requests, b: Requests): Requests {
+  const duration = mergeSketch(a.duration, b.duration);
+  // Only the first request of an iteration can start late, so most series share one sketch between these two fields.
+  const isShared = a.latency === a.duration && b.latency === b.duration;
+  return {
+    type: "requests",
+    count: a.count + b.count,
+    unanswered: a.unanswered + b.unanswered,
+    bytesSent: a.bytesSent + b.bytesSent,
+    bytesReceived: a.bytesReceived + b.bytesReceived,
+    duration,
+    latency: isShared ? duration : mergeSketch(a.latency, b.latency),
+    waiting: mergeSketch(a.waiting, b.waiting),
+  };
+}
