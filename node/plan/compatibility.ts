@@ -1,18 +1,95 @@
 // Decides whether agents of the first release can run a plan and report its results.
 
-import { requestsOf } from "./requests.ts";
-import type { Plan } from "./types.ts";
+import { type PlannedRequest, requestsOf } from "./requests.ts";
+import { Protos } from "./schema/protos.ts";
+import { parseJsonPath } from "./syntax/json-path.ts";
+import type { GrpcStep, Plan, RequestStep, Threshold } from "./types.ts";
 
-/** The first release has these limits. */
-const RELEASED = { stepsPerFlow: 100, requests: 500 } as const;
+/** The first release has these limits and knows these names. They never change. */
+const RELEASED = {
+  stepsPerFlow: 100,
+  requests: 500,
+  protocols: ["http", "grpc", "socket", "mqtt"],
+  selectorTags: ["scenario", "name"],
+};
 
-/** Returns false if the positional results of the first release can carry everything that the plan asks for. */
+/** These keys of a gRPC step are read from the document, because the plan no longer has them as they were written. */
+interface WrittenCall {
+  readonly message?: unknown;
+  readonly expect?: { readonly json?: Readonly<Record<string, unknown>> };
+  readonly capture?: Readonly<Record<string, { readonly json?: string }>>;
+}
+
+/**
+ * Returns true if the first release refuses the plan, so that no agent needs its positional results. It is false for
+ * a plan that the release merely runs differently, because one of its agents may have published that plan.
+ */
 export function needsSeries(plan: Plan): boolean {
+  return !refused(plan, requestsOf(plan)).next().done;
+}
+
+/**
+ * Names everything in a plan that an agent of the first release would refuse, or would send or check wrongly. Each
+ * entry completes the sentence "The plan uses …". `document` is the canonical document of the plan.
+ */
+export function newFeatures(plan: Plan, document: string): string[] {
   const requests = requestsOf(plan);
-  return (
-    requests.length > RELEASED.requests ||
-    requests.some(({ step }) => step.tags !== undefined) ||
-    plan.scenarios.some(({ flow }) => flow.length > RELEASED.stepsPerFlow) ||
-    plan.thresholds.some(({ tags }) => Object.keys(tags).some((tag) => tag !== "scenario" && tag !== "name"))
+  return [...new Set([...refused(plan, requests), ...misread(requests), ...misreadCalls(plan, requests, document)])];
+}
+
+function* refused({ scenarios, thresholds }: Plan, requests: readonly PlannedRequest[]): Generator<string> {
+  if (requests.length > RELEASED.requests) yield `more than ${RELEASED.requests} requests`;
+  for (const { flow, http, tags } of scenarios) {
+    if (flow.length > RELEASED.stepsPerFlow) yield `more than ${RELEASED.stepsPerFlow} steps in a flow`;
+    if (http?.idleTimeout !== undefined) yield "http.idleTimeout";
+    if (tags !== undefined) yield "tags";
+  }
+  for (const { step } of requests) {
+    if (step.tags !== undefined) yield "tags";
+    if (!RELEASED.protocols.includes(step.protocol)) yield `${step.protocol} steps`;
+  }
+  yield* thresholds.flatMap(refusedSelector);
+}
+
+function refusedSelector({ tags, isQuoted }: Threshold): string[] {
+  const others = Object.keys(tags).filter((tag) => !RELEASED.selectorTags.includes(tag));
+  if (others.length === 0 && isQuoted === true) return ["quotes in the selector of a threshold"];
+  return others.map((tag) => `a threshold that selects by ${tag}`);
+}
+
+function* misread(requests: readonly PlannedRequest[]): Generator<string> {
+  for (const { step } of requests) {
+    if (jsonPathsOf(step).some((path) => parseJsonPath(path)?.includes("length"))) yield ".length in a JSON path";
+    // Other variables outside strings are mostly numbers, which the release sends correctly.
+    if (step.bodyFormat === "json" && /^\s*\{\{\s*\w+\s*\}\}\s*$/.test(step.body ?? ""))
+      yield "a variable as a whole JSON body";
+  }
+}
+
+function jsonPathsOf({ checks, captures }: RequestStep): string[] {
+  return [...checks, ...captures.map(({ source }) => source)].flatMap((each) =>
+    each.kind === "json" ? each.path : [],
   );
+}
+
+function* misreadCalls(plan: Plan, requests: readonly PlannedRequest[], document: string): Generator<string> {
+  if (plan.protos === undefined) return;
+  const protos = Protos.read(plan.protos);
+  const { scenarios } = JSON.parse(document) as { scenarios: Record<string, { flow: WrittenCall[] }> };
+  for (const { step, scenario, flowIndex } of requests) {
+    if (step.protocol !== "grpc") continue;
+    const written = scenarios[scenario.name]!.flow[flowIndex]!;
+    if (isRespelt(step, written)) yield "a gRPC check or capture that is not spelt as in ProtoJSON";
+    const rpc = protos.ok ? protos.value.find(step.grpc) : protos;
+    if (rpc.ok && rpc.value.request.hasVariableMessage(written.message))
+      yield "a variable in place of a nested gRPC message";
+  }
+}
+
+/** Returns true if the parser had to translate a JSON path or an expected value of a call. */
+function isRespelt(step: GrpcStep, { expect, capture = {} }: WrittenCall): boolean {
+  const paths = [...Object.keys(expect?.json ?? {}), ...Object.values(capture).flatMap(({ json }) => json ?? [])];
+  const written = [paths.map(parseJsonPath), Object.values(expect?.json ?? {})];
+  const values = step.checks.flatMap((check) => (check.kind === "json" ? [check.equals] : []));
+  return JSON.stringify(written) !== JSON.stringify([jsonPathsOf(step).map(parseJsonPath), values]);
 }

@@ -46,12 +46,18 @@ export const LIMITS = {
   diagnostics: 100,
   targets: 100,
   scenarios: 100,
-  steps: 100,
+  /** The maximum number of steps in one flow, pauses included. */
+  steps: 5_000,
   /**
-   * The maximum number of request steps in all flows together. Each one takes 37 kB in every load thread and also
-   * enlarges every report.
+   * The maximum number of request steps in all flows together. Each one has series of its own, which take memory in
+   * every load thread and enlarge the reports.
    */
-  requests: 500,
+  requests: 5_000,
+  /** The maximum number of tags of one step, including its scenario's. Every series of the step carries all of them. */
+  tags: 16,
+  tagNameLength: 64,
+  /** The maximum number of characters in the template of a tag, and in the value that it gives. */
+  tagValueLength: 200,
   stages: 1_000,
   /** The maximum number of rows in all data tables together. */
   rows: 100_000,

@@ -216,6 +216,8 @@ export interface Threshold {
   readonly metric: string;
   /** The tags restrict the metric, as in k6's `metric{scenario:x}`. An empty value also selects what lacks the tag. */
   readonly tags: Readonly<Record<string, string>>;
+  /** This is set if the selector has a tag or a value in quotes, which agents of the first release do not read. */
+  readonly isQuoted?: true;
   /** The expression as the user wrote it, such as `p(95)<200`. */
   readonly expression: string;
   readonly aggregator: Aggregator;

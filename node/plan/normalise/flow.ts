@@ -1,7 +1,8 @@
 // Converts a scenario's flow into steps. It gives each step a unique name, validates URLs, and checks that every
 // variable is defined before it is used.
 
-import { DEFAULTS } from "../defaults.ts";
+import { DEFAULTS, LIMITS } from "../defaults.ts";
+import type { Tags } from "../requests.ts";
 import { methodCalled } from "../schema/grpc.ts";
 import type { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
@@ -26,6 +27,7 @@ interface StepOptions extends RequestOptions {
   readonly expect?: ExpectOptions;
   readonly capture?: CaptureOptions;
   readonly timeout?: unknown;
+  readonly tags?: Readonly<Record<string, unknown>>;
 }
 
 /** The plan-wide state against which steps are validated. */
@@ -38,6 +40,8 @@ export interface FlowContext {
   readonly protos: () => Protos | null;
   /** The MQTT login of the scenario that the flow belongs to. */
   readonly mqtt: MqttLogin;
+  /** The tags of that scenario. */
+  readonly tags: Tags;
   readonly problems: Problem[];
   readonly warnings: Problem[];
   /** Returns false if schema validation found an error at or below the path. */
@@ -47,24 +51,28 @@ export interface FlowContext {
 /** Returns the steps of a flow. Invalid steps are left out, but the variables they capture still count as defined. */
 export function normaliseFlow(flow: readonly unknown[], path: Path, context: FlowContext): Step[] {
   const steps: Step[] = [];
-  const captured = new Set<string>();
+  const known = new Set([...Object.keys(BUILTINS), ...(context.fields ?? [])]);
+  // A scenario's tag is checked at the first step that has it, because later steps only know more variables.
+  const unchecked = new Map(Object.entries(context.tags));
   const mqttTexts = Object.entries(context.mqtt).map(([key, text]): [Path, string] => [
     [...path.slice(0, -1), "mqtt", key],
     text,
   ]);
-  checkVariables(mqttTexts, captured, context);
+  checkVariables(mqttTexts, known, context);
   for (const [i, written] of flow.entries()) {
     if (!isMap(written)) continue;
     const at = [...path, i];
     if (context.isValid(at)) {
       const step = written as StepOptions & Record<string, unknown>;
-      checkVariables(templates(step, at), captured, context);
-      steps.push(normaliseStep(step, at, context));
+      checkVariables(templates(step, at), known, context);
+      const normalised = normaliseStep(step, at, context);
+      if (normalised.kind === "request") checkVariables(tagTemplates(step, at, unchecked), known, context);
+      steps.push(normalised.kind === "request" ? { ...normalised, ...tagsOf(step, at, context) } : normalised);
     }
     const capture = isMap(written["capture"]) ? written["capture"] : {};
     for (const variable of Object.keys(capture)) {
       checkCapture(variable, [...at, "capture", variable], context);
-      captured.add(variable);
+      known.add(variable);
     }
   }
   if (context.isValid(path) && !steps.some((step) => step.kind === "request")) {
@@ -140,17 +148,41 @@ function* templates(step: StepOptions & Record<string, unknown>, path: Path): Ge
   }
 }
 
-function checkVariables(texts: Iterable<[Path, string]>, captured: Set<string>, context: FlowContext): void {
+/** Returns the tags as they are written under a valid `tags` key, with numbers and booleans as text. */
+export function readTags(written: unknown): Tags {
+  return Object.fromEntries(Object.entries(written ?? {}).map(([name, value]) => [name, String(value)]));
+}
+
+function tagsOf(step: StepOptions, path: Path, context: FlowContext): { readonly tags?: Tags } {
+  const tags = step.tags === undefined ? context.tags : { ...context.tags, ...readTags(step.tags) };
+  const count = Object.keys(tags).length;
+  if (count > LIMITS.tags) {
+    const message = `must have at most ${LIMITS.tags} entries together with the scenario's tags, but has ${count}`;
+    context.problems.push({ path: [...path, "tags"], message });
+  }
+  return count === 0 ? {} : { tags };
+}
+
+/** Yields the step's own tags, and those of its scenario's `unchecked` tags that it inherits, which it removes. */
+function* tagTemplates(step: StepOptions, path: Path, unchecked: Map<string, string>): Generator<[Path, string]> {
+  const own = readTags(step.tags);
+  for (const [name, text] of Object.entries(own)) yield [[...path, "tags", name], text];
+  for (const [name, text] of unchecked) {
+    if (!Object.hasOwn(own, name) && unchecked.delete(name)) yield [[...path.slice(0, -2), "tags", name], text];
+  }
+}
+
+function checkVariables(texts: Iterable<[Path, string]>, known: ReadonlySet<string>, context: FlowContext): void {
   if (context.fields === null) return;
-  const known = new Set([...Object.keys(BUILTINS), ...context.fields, ...captured]);
   for (const [at, text] of texts) {
     const parts = parseTemplate(text);
     if (!parts.ok) continue;
     const names = new Set(parts.value.flatMap((part) => (typeof part === "string" ? [] : [part.variable])));
     for (const name of names) {
       if (known.has(name)) continue;
-      const hint = didYouMean(name, known);
-      const list = [...known].slice(0, 20).join(", ");
+      // The search for a hint reads every variable, so it is skipped for the errors that are only counted.
+      const hint = context.problems.length < LIMITS.diagnostics ? didYouMean(name, known) : "";
+      const list = [...known.values().take(20)].join(", ");
       context.problems.push({
         path: at,
         message: `uses {{ ${name} }}, which no earlier step captures and no data table defines${hint}; the known variables are ${list}`,

@@ -15,7 +15,7 @@ import { formatDuration } from "../syntax/units.ts";
 import { isHttpTarget, readTarget } from "../syntax/url.ts";
 import type { DataTable, Descriptor, HttpSettings, OnMinority, Plan, Scenario, Step, Threshold } from "../types.ts";
 import { type ScenarioOptions, ms, normaliseExecutor } from "./executor.ts";
-import { type FlowContext, normaliseFlow } from "./flow.ts";
+import { type FlowContext, normaliseFlow, readTags } from "./flow.ts";
 import type { MqttLogin } from "./message.ts";
 import { StepNames } from "./step-names.ts";
 
@@ -44,6 +44,7 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
     names: new StepNames(explicitNames(scenarioMap, problems)),
     protos,
     mqtt: {},
+    tags: {},
     problems,
     warnings: [],
     isValid,
@@ -157,7 +158,8 @@ function flowOf(name: string, written: unknown, context: FlowContext): Step[] {
     isMap(written) && isMap(written["mqtt"]) && context.isValid([...path, "mqtt"])
       ? (written["mqtt"] as MqttLogin)
       : {};
-  return normaliseFlow(flow, [...path, "flow"], { ...context, mqtt });
+  const tags = isMap(written) && context.isValid([...path, "tags"]) ? readTags(written["tags"]) : {};
+  return normaliseFlow(flow, [...path, "flow"], { ...context, mqtt, tags });
 }
 
 function scenarioOf(name: string, written: unknown, flow: readonly Step[], context: FlowContext): Scenario[] {
@@ -192,10 +194,9 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
     context.problems.push({ path, message });
   }
   const gracefulStopMs = ms(options.gracefulStop, DEFAULTS.gracefulStopMs);
-  const http = written["http"];
-  return [
-    { name, executor, startTimeMs, gracefulStopMs, flow, ...(isMap(http) ? { http: http as HttpSettings } : {}) },
-  ];
+  const http = isMap(written["http"]) ? { http: written["http"] as HttpSettings } : {};
+  const tags = isMap(written["tags"]) ? { tags: readTags(written["tags"]) } : {};
+  return [{ name, executor, startTimeMs, gracefulStopMs, flow, ...http, ...tags }];
 }
 
 /** Returns true if the schema reported that a required executor option is missing. */

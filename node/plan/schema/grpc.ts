@@ -6,6 +6,7 @@ import { didYouMean } from "../syntax/suggest.ts";
 import { CAPTURE, CHECKS } from "./expect.ts";
 import { GRPC_CODES } from "./grpc-codes.ts";
 import { TIMEOUT, headers, nameOfStep, readHeaderName, readTemplatesWithin } from "./request.ts";
+import { STEP_TAGS } from "./tags.ts";
 
 /** Matches `package.Service/Method`, optionally preceded by the origin of a target. */
 const CALLED = /^(https?:\/\/[^/?#]+\/)?((?:[A-Za-z_]\w*\.)*[A-Za-z_]\w*\/[A-Za-z_]\w*)$/;
@@ -60,6 +61,7 @@ export const CALL = struct("A unary gRPC call. It always uses HTTP/2 and the bui
   ),
   capture: optional(CAPTURE),
   timeout: optional(TIMEOUT),
+  tags: optional(STEP_TAGS),
 });
 
 /** Returns the `package.Service/Method` part of a step's `grpc` value. */

@@ -7,6 +7,7 @@ import { parseTemplate } from "../syntax/template.ts";
 import { readOrigin } from "../syntax/url.ts";
 import { CHECKS, captures } from "./expect.ts";
 import { TIMEOUT, nameOfStep, template } from "./request.ts";
+import { STEP_TAGS } from "./tags.ts";
 
 const MAX_TEXT = 1_000;
 
@@ -39,6 +40,7 @@ export const SEND = struct("A message sent over a persistent TCP or TLS connecti
   ),
   capture: optional(captures(["json", "regex"])),
   timeout: optional(TIMEOUT),
+  tags: optional(STEP_TAGS),
 });
 
 function readTopic(input: unknown): Read<unknown> {
@@ -80,6 +82,7 @@ export const PUBLISH = struct("A message published to an MQTT 3.1.1 broker over 
   name: optional(nameOfStep("`PUBLISH` and the topic")),
   expect: optional(struct("Checks on the step. Only `maxDuration` is available.", { maxDuration: CHECKS.maxDuration })),
   timeout: optional(TIMEOUT),
+  tags: optional(STEP_TAGS),
 });
 
 function readClientId(input: unknown): Read<unknown> {

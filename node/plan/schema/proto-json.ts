@@ -40,6 +40,8 @@ export interface MessageType {
   decode(bytes: Uint8Array): string | null;
   /** Returns the JSON template of a message whose strings may contain `{{ variables }}`. */
   templateOf(message: unknown): string;
+  /** Returns true if a variable stands in place of a nested message that ProtoJSON does not write as a string. */
+  hasVariableMessage(message: unknown): boolean;
   /** Returns why a message from a plan does not fit this type, or null if it fits. */
   errorOf(message: unknown): string | null;
   /** Finds the value that a JSON path selects in a decoded message, or says why there can be none. */
@@ -58,6 +60,11 @@ export function messageType(type: Type): MessageType {
       return values.left < 0 ? null : JSON.stringify(whole);
     },
     templateOf: (message) => JSON.stringify(mapStrings(type, message, unquoted)).replace(UNQUOTED, "$1"),
+    hasVariableMessage(message) {
+      let isFound = false;
+      mapStrings(type, message, (field, text) => (isFound ||= field.type !== "bool" && unquoted(field, text) !== text));
+      return isFound;
+    },
     errorOf(message) {
       try {
         fromJson(type, mapStrings(type, message, sampleOf));

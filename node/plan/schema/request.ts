@@ -18,6 +18,7 @@ import {
 import { nearest } from "../syntax/suggest.ts";
 import { type TemplatePart, parseTemplate } from "../syntax/template.ts";
 import { CAPTURE, EXPECT, TOKEN, positiveDuration, scalarJson } from "./expect.ts";
+import { STEP_TAGS } from "./tags.ts";
 
 export const METHODS = ["get", "post", "put", "patch", "delete", "head", "options"] as const;
 const BODIES = ["json", "body", "form"];
@@ -135,6 +136,7 @@ const REQUEST_ENTRIES = {
   expect: optional(EXPECT),
   capture: optional(CAPTURE),
   timeout: optional(TIMEOUT),
+  tags: optional(STEP_TAGS),
 };
 
 export const REQUEST = struct(

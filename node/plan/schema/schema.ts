@@ -24,6 +24,7 @@ import { duration, positiveDuration, readIdentifier } from "./expect.ts";
 import { FLOW } from "./flow.ts";
 import { HTTP } from "./http.ts";
 import { MQTT } from "./message.ts";
+import { tags } from "./tags.ts";
 
 const NAME = /^[A-Za-z0-9._-]{1,64}$/;
 const readName = readMatch(NAME, "1 to 64 letters, digits, '.', '_' or '-'");
@@ -65,6 +66,7 @@ const COMMON = {
   ),
   http: optional(HTTP),
   mqtt: optional(MQTT),
+  tags: optional(tags("Tags for the results of all steps. The values are templates, and a step's own tag wins.")),
   weight: optional(
     leaf(readWeight, { const: 1 }, "Only 1 is accepted. Scenarios are not weighted, because each has its own rate."),
   ),

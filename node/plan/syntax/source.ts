@@ -341,11 +341,12 @@ class YamlReader {
   }
 }
 
-/** Returns true for values that are used as text: sent or expected headers, metadata, form fields and table cells. */
+/** Returns true for values that are used as text: sent or expected headers, metadata, form fields, tags, table cells. */
 function isSentAsText(path: Path): boolean {
   const [top, , part, , ...rest] = path;
   if (top === "data") return part === "rows";
-  return part === "flow" && ["headers", "metadata", "form", "expect.headers"].includes(rest.slice(0, -1).join("."));
+  const keys = ["headers", "metadata", "form", "tags", "expect.headers"];
+  return part === "tags" || (part === "flow" && keys.includes(rest.slice(0, -1).join(".")));
 }
 
 function start(node: Node | null): number {
