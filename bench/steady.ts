@@ -1,6 +1,7 @@
 // Runs a constant rate, checks that the target counted what was scheduled and reported, and measures how evenly it
 // arrived.
 
+import type { Trend } from "../node/core/summary-type.ts";
 import { runOurs, type SteadyFlags, steadyOf } from "./ours.ts";
 import { binned, pacingOf, variationOf } from "./peers/pacing.ts";
 import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
@@ -26,7 +27,7 @@ export async function runSteady(flags: SteadyFlags): Promise<boolean> {
     const times = target.takeLog();
     const { scheduled, started, dropped } = summary.iterations;
     const lost = Object.values(dropped).reduce((sum, count) => sum + count, 0);
-    const pacing = summary.metrics["pacing_error"]!;
+    const pacing = summary.metrics["pacing_error"] as Trend;
     const limitMs = LIMITS_MS[precision] ?? Number.POSITIVE_INFINITY;
     const bins = binned(times);
     const byLog = pacingOf(times, rate);

@@ -28,7 +28,10 @@ export interface Failure {
   name: string;
   /** The status is 0 if there was no response. */
   status: number;
-  /** The kind is an error kind, "status", "check" or "missing_capture". */
+  /**
+   * The kind is an error kind, "status", "check" or "missing_capture". It is "unknown" for failed requests whose cause
+   * was not reported, because agents of 0.1.0 sent them or forwarded their counts.
+   */
   kind: string;
   reason: string;
   count: number;
@@ -57,6 +60,8 @@ export interface ThresholdResult {
    * The value is null if the metric has no samples. The threshold then passes, unless no request ever got a response.
    */
   value: number | null;
+  /** This is present if the selector matched nothing. The value is then null, except that a counter's is 0. */
+  noData?: true;
 }
 
 export interface SeriesPoint {
@@ -114,11 +119,12 @@ export interface Summary {
     bytesReceived: number;
   };
   /** This has the built-in trends, custom metrics, and each `metric{tag:value}` that a threshold selects. */
-  metrics: Record<string, Trend>;
+  metrics: Record<string, Metric>;
   scenarios: Record<
     string,
     { executor: string; progress: number; target: number; iterations: IterationCounts; iteration_duration: Trend }
   >;
+  /** The protocol is http, grpc, tcp, tls, udp or mqtt. Steps of all protocols count as requests. */
   steps: Record<
     string,
     { protocol?: string; requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }
@@ -128,7 +134,10 @@ export interface Summary {
   failedCaptures?: Record<string, number>;
   status: Record<string, number>;
   errors: { kind: string; count: number }[];
-  /** The most frequent failures come first. */
+  /**
+   * The 100 most frequent failures come first. The rest follow as one sum for each kind, whose name and reason are
+   * `__other__`. Only summaries of 0.1.0 lack this field.
+   */
   failures?: Failure[];
   /** This is present if the run had too many series. It names the tag that had the most values. */
   overflow?: { tag: string };

@@ -1,35 +1,17 @@
 // Merges all agents' reports on a run by adding up totals and series intervals. Percentiles come from merged sketches.
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
-import type {
-  CheckTotals,
-  Interval,
-  Refusal,
-  ScenarioTotals,
-  Snapshot,
-  StepTotals,
-  Totals,
-} from "../../metrics/results.ts";
-import { EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
-import type { Check, RequestStep, Plan, Scenario } from "../../plan/types.ts";
+import type { Interval, Refusal, ScenarioTotals, Snapshot, Totals } from "../../metrics/results.ts";
+import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
+import type { Plan, Scenario } from "../../plan/types.ts";
 import type { MemberId } from "../records.ts";
-
-export interface NamedStep {
-  readonly step: RequestStep;
-  readonly scenario: Scenario;
-  readonly totals: StepTotals;
-}
+import { countOf, Readings, scenarioSeries } from "./readings.ts";
+import { fromPositional, type Released } from "./released-format.ts";
+import { addCount, sum } from "./sums.ts";
 
 export interface NamedScenario {
   readonly scenario: Scenario;
   readonly totals: ScenarioTotals;
-}
-
-export interface NamedCheck {
-  readonly check: Check;
-  readonly step: RequestStep;
-  readonly scenario: Scenario;
-  readonly totals: CheckTotals;
 }
 
 /** Reports that were already summed by the agents that forwarded them. */
@@ -51,51 +33,62 @@ export const NOTHING_ADDED_UP: AddedUp = {
   atMs: 0,
 };
 
-/** The whole swarm's results for a run. Reports carry only indices; here each is paired with its part of the plan. */
+/** This holds the whole swarm's results for a run. */
 export interface Merged {
   readonly scenarios: readonly NamedScenario[];
-  readonly steps: readonly NamedStep[];
-  readonly checks: readonly NamedCheck[];
-  readonly status: Totals["status"];
-  readonly errors: Totals["errors"];
+  /** These are the steps of the plan. The series may name further steps. */
+  readonly planned: readonly PlannedRequest[];
+  readonly readings: Readings;
+  /** These count the responses by their status, and the errors by their kind. */
+  readonly status: ReadonlyMap<number, number>;
+  readonly errors: ReadonlyMap<string, number>;
   readonly refusals: readonly Refusal[];
   readonly intervals: readonly Interval[];
 }
 
 /** Merges single snapshots into the already summed reports in `rest`. No member may be in both. */
 export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING_ADDED_UP): Merged {
-  const flow = plan.scenarios.flatMap((scenario) =>
-    scenario.flow.flatMap((step) => (step.kind === "request" ? [{ scenario, step }] : [])),
-  );
-  const checks = flow.flatMap(({ scenario, step }) => step.checks.map((check) => ({ scenario, step, check })));
-  const nothing = emptyTotals({ scenarios: plan.scenarios.length, steps: flow.length, checks: checks.length });
+  const nothing = emptyTotals({ scenarios: plan.scenarios.length, steps: 0, checks: 0 });
   const totals = snapshots.reduce<Totals>(
-    (sum, snapshot) => mergeTotals(sum, snapshot.totals),
+    (all, snapshot) => mergeTotals(all, snapshot.totals),
     mergeTotals(nothing, rest.totals),
   );
+  const scenarios = plan.scenarios.map((scenario, index) => ({ scenario, totals: totals.scenarios[index]! }));
+  const planned = requestsOf(plan);
+  const released = fromPositional(planned, totals);
+  const readings = new Readings([
+    ...scenarios.flatMap((one) => scenarioSeries(one.scenario, one.totals)),
+    ...released.series,
+    ...(totals.series ?? []),
+  ]);
   return {
-    scenarios: plan.scenarios.map((scenario, index) => ({ scenario, totals: totals.scenarios[index]! })),
-    steps: flow.map((entry, index) => ({ ...entry, totals: totals.steps[index]! })),
-    checks: checks.map((entry, index) => ({ ...entry, totals: totals.checks[index]! })),
-    status: totals.status,
-    errors: totals.errors,
+    scenarios,
+    planned,
+    readings,
+    status: statusOf(readings, released),
+    errors: errorsOf(readings, released),
     refusals: totals.refusals ?? [],
     intervals: snapshots.reduce<readonly Interval[]>(
-      (sum, snapshot) => mergeIntervals(sum, intervalsOf(snapshot.points)),
+      (all, snapshot) => mergeIntervals(all, intervalsOf(snapshot.points)),
       rest.intervals,
     ),
   };
 }
 
-/** Merges any number of sketches into one. */
-export function mergeAll(sketches: Iterable<SketchData>): SketchData {
-  let merged = EMPTY_SKETCH;
-  for (const sketch of sketches) merged = mergeSketch(merged, sketch);
-  return merged;
+function statusOf({ requests }: Readings, released: Released): Map<number, number> {
+  const counts = new Map(released.status);
+  for (const [status, series] of requests.by("status")) {
+    const count = countOf(series, "count");
+    if (Number(status) > 0 && count > 0) addCount(counts, Number(status), count);
+  }
+  return counts;
 }
 
-export function sum(values: Iterable<number>): number {
-  let total = 0;
-  for (const value of values) total += value;
-  return total;
+/**
+ * A report in the released format counts each error twice: in its positional list and in a failure series. Only the
+ * list is complete then, because agents of the first release drop series. All other reports have an empty list.
+ */
+function errorsOf({ failures }: Readings, released: Released): Map<string, number> {
+  const explained = (kind: string): number => sum(failures.select({ kind }).map(({ value }) => value.count));
+  return new Map([...released.errors].map(([kind, count]) => [kind, Math.max(count, explained(kind))]));
 }

@@ -2,16 +2,9 @@
 
 import { timeText } from "../../common/time-text.ts";
 import { NO_INTERVAL } from "../../metrics/merge.ts";
-import {
-  DROP_REASONS,
-  ERROR_KINDS,
-  intervalMs,
-  nonZero,
-  type ScenarioTotals,
-  type Snapshot,
-} from "../../metrics/results.ts";
+import { DROP_REASONS, intervalMs, nonZero, type ScenarioTotals, type Snapshot } from "../../metrics/results.ts";
 import { type GeneratorVerdict, isTooMuch, worstVerdict } from "../../metrics/self-diagnosis.ts";
-import { quantile, type SketchData } from "../../metrics/sketch.ts";
+import { quantile } from "../../metrics/sketch.ts";
 import { unmetOf } from "../../metrics/unmet-rate.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { durationMs, executorDurationMs, minDurationMs } from "../../plan/schedule/duration.ts";
@@ -23,10 +16,14 @@ import { DRAIN_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
 import { endAtMs } from "../runs/run-record.ts";
-import type { IterationCounts, SeriesPoint, Summary, Trend } from "../summary-type.ts";
+import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
+import { failedCapturesOf, failuresOf } from "./failures.ts";
 import { withEffectiveStop } from "./late-stop.ts";
-import { type AddedUp, type Merged, merge, mergeAll, NOTHING_ADDED_UP, sum } from "./merge-reports.ts";
-import { evaluateThreshold, TRENDS } from "./thresholds.ts";
+import { type AddedUp, type Merged, merge, NOTHING_ADDED_UP } from "./merge-reports.ts";
+import { checksOf, metricsOf, overflowOf, requestsOf, round, stepsOf, trendOf } from "./metrics.ts";
+import { countOf } from "./readings.ts";
+import { mergeAll, sum } from "./sums.ts";
+import { evaluateThreshold } from "./thresholds.ts";
 import { type VuLedger, vuLedgerOf } from "./vu-time.ts";
 
 /** The fraction of due arrivals (0.1 %) that the generator itself may drop before its verdict is `bottleneck`. */
@@ -106,15 +103,15 @@ export function summarise(
     changes: changesOf(run, clock),
     ...refusalsOf(plan, members, merged),
     requests: requestsOf(merged, seconds),
-    metrics: Object.fromEntries(Object.entries(TRENDS).map(([name, of]) => [name, trend(of(merged))])),
+    metrics: metricsOf(merged, plan.thresholds, seconds),
     scenarios,
     steps: stepsOf(merged),
-    checks: Object.fromEntries(
-      merged.checks.map(({ check, totals }) => [check.name, { passes: totals.passed, fails: totals.failed }]),
-    ),
+    checks: checksOf(merged),
     ...failedCapturesOf(merged),
-    status: Object.fromEntries(merged.status.map(([code, count]) => [String(code), count])),
-    errors: ERROR_KINDS.map((kind, index) => ({ kind, count: merged.errors[index] ?? 0 })).filter((e) => e.count > 0),
+    status: Object.fromEntries(merged.status),
+    errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
+    failures: failuresOf(merged),
+    ...overflowOf(merged),
     thresholds,
     generator: { verdict: generatorVerdict(run, merged, iterations, clock), unmet: unmetPerSecond(merged, seconds) },
     series: seriesOf(run, merged, clock, complete, vuLedger),
@@ -150,29 +147,6 @@ function refusalsOf({ targets }: Plan, members: Members, merged: Merged): Pick<S
   return refusals.length === 0 ? {} : { refusals };
 }
 
-function failedCapturesOf(merged: Merged): Pick<Summary, "failedCaptures"> {
-  const counts = new Map<string, number>();
-  for (const { step, totals } of merged.steps) {
-    step.captures.forEach(({ variable }, index) => {
-      const [name, count] = [`${step.name}: ${variable}`, totals.failedCaptures?.[index] ?? 0];
-      if (count > 0) counts.set(name, (counts.get(name) ?? 0) + count);
-    });
-  }
-  return counts.size === 0 ? {} : { failedCaptures: Object.fromEntries(counts) };
-}
-
-function requestsOf(merged: Merged, seconds: number): Summary["requests"] {
-  const total = sum(merged.steps.map((step) => step.totals.requests));
-  return {
-    total,
-    failed: sum(merged.steps.map((step) => step.totals.failed)),
-    unanswered: sum(merged.steps.map((step) => step.totals.unanswered)),
-    rate: seconds === 0 ? 0 : round(total / seconds),
-    bytesSent: sum(merged.steps.map((step) => step.totals.bytesSent)),
-    bytesReceived: sum(merged.steps.map((step) => step.totals.bytesReceived)),
-  };
-}
-
 function scenariosOf(merged: Merged, clock: Clock): Summary["scenarios"] {
   return Object.fromEntries(
     merged.scenarios.map(({ scenario, totals }) => [
@@ -182,22 +156,7 @@ function scenariosOf(merged: Merged, clock: Clock): Summary["scenarios"] {
         progress: progressOf(scenario, totals, clock),
         target: targetOf(scenario, clock.elapsedMs),
         iterations: countsOf(scenario, totals, clock),
-        iteration_duration: trend(totals.iterationDuration),
-      },
-    ]),
-  );
-}
-
-function stepsOf(merged: Merged): Summary["steps"] {
-  return Object.fromEntries(
-    merged.steps.map(({ step, totals }) => [
-      step.name,
-      {
-        requests: totals.requests,
-        failed: totals.failed,
-        duration: trend(totals.duration),
-        latency: trend(totals.latency),
-        waiting: trend(totals.waiting),
+        iteration_duration: trendOf(totals.iterationDuration),
       },
     ]),
   );
@@ -375,8 +334,8 @@ function verdictInAll(merged: Merged, iterations: IterationCounts): GeneratorVer
   const own = (iterations.dropped["late"] ?? 0) + (iterations.dropped["no_connection"] ?? 0);
   if (isTooMuch(own, iterations.scheduled, BOTTLENECK_DROPPED)) return "bottleneck";
   // Running out of ports or file descriptors is a limit of the generator's machine, not of the target.
-  const exhausted = merged.errors[ERROR_KINDS.indexOf("generator")] ?? 0;
-  const requests = sum(merged.steps.map((step) => step.totals.requests));
+  const exhausted = merged.errors.get("generator") ?? 0;
+  const requests = countOf(merged.readings.requests.all, "count");
   if (exhausted > BOTTLENECK_DROPPED * requests) return "bottleneck";
   const pacing = mergeAll(merged.scenarios.map((scenario) => scenario.totals.pacing));
   return sum(pacing.count) > 0 && quantile(pacing, 0.99) > STRAINED_PACING_MS ? "strained" : "ok";
@@ -404,9 +363,9 @@ function seriesOf(
     target: sum(run.spec.plan.scenarios.map((scenario) => meanTarget(scenario, point.index * widthMs, widthMs, clock))),
     started: round(point.started * perSecond),
     failed: round(point.failed * perSecond),
-    p50: round(quantileOrZero(point.duration, 0.5)),
-    p95: round(quantileOrZero(point.duration, 0.95)),
-    p99: round(quantileOrZero(point.duration, 0.99)),
+    p50: round(quantile(point.duration, 0.5)),
+    p95: round(quantile(point.duration, 0.95)),
+    p99: round(quantile(point.duration, 0.99)),
     agents: point.agents,
     ...(byIndex.has(point.index) ? { generator: verdictOf(point) } : {}),
     ...nonZero({ lostVUs: meanVus(vuLedger?.lostMs[point.index] ?? 0, point.index * widthMs, widthMs, clock) }),
@@ -436,31 +395,4 @@ function meanTarget(scenario: Scenario, fromMs: number, widthMs: number, clock: 
   const lastMs = Math.min(fromMs + widthMs, clock.endAtMs - clock.startAtMs);
   const due = curve.firstAtOrAfter(lastMs - scenario.startTimeMs) - curve.firstAtOrAfter(fromMs - scenario.startTimeMs);
   return round((due * 1000) / widthMs);
-}
-
-function trend(sketch: SketchData): Trend {
-  const count = sum(sketch.count);
-  const at = (q: number) => round(quantileOrZero(sketch, q));
-  return {
-    count,
-    avg: count === 0 ? 0 : round(sketch.sum / count),
-    min: count === 0 ? 0 : round(sketch.min),
-    med: at(0.5),
-    max: count === 0 ? 0 : round(sketch.max),
-    "p(90)": at(0.9),
-    "p(95)": at(0.95),
-    "p(99)": at(0.99),
-    "p(99.9)": at(0.999),
-  };
-}
-
-function quantileOrZero(sketch: SketchData, q: number): number {
-  return sketch.index.length === 0 ? 0 : quantile(sketch, q);
-}
-
-/**
- * Rounds to six decimals (a nanosecond, for milliseconds), which keeps values like 0.30000000000000004 out of reports.
- */
-function round(value: number): number {
-  return Math.round(value * 1e6) / 1e6;
 }

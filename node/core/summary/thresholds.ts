@@ -1,11 +1,11 @@
 // Evaluates thresholds against the merged results of the whole swarm.
 
-import { PHASES } from "../../metrics/results.ts";
-import { quantile, type SketchData } from "../../metrics/sketch.ts";
-import { PROTOCOL_METRICS } from "../../plan/syntax/thresholds.ts";
-import type { RequestStep, Threshold } from "../../plan/types.ts";
+import { quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
+import type { Tags } from "../../plan/requests.ts";
+import type { Aggregator, Threshold } from "../../plan/types.ts";
 import type { ThresholdResult } from "../summary-type.ts";
-import { type Merged, mergeAll, sum } from "./merge-reports.ts";
+import type { Merged } from "./merge-reports.ts";
+import { countOf, failedOf, type Reading, type Readings, type RequestSeries } from "./readings.ts";
 
 /** The data against which a threshold is evaluated. */
 export interface ThresholdInput {
@@ -20,11 +20,16 @@ export interface ThresholdInput {
 }
 
 export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
-  const { metric, expression } = threshold;
-  const part = restrict(input.merged, threshold);
-  const resolved = { ...threshold, metric: PROTOCOL_METRICS[metric]?.as ?? metric };
-  const value = valueOf(resolved, part, input.seconds);
-  return { metric: metricName(threshold), expression, ok: holds(resolved, value, part, input.reportedFraction), value };
+  const { metric, tags, expression, aggregator } = threshold;
+  const { readings } = input.merged;
+  const reading = readings.read(metric, tags);
+  // A custom metric that was never recorded has no known type, but a count of it is 0 in any case.
+  const isCounter = (readings.typeOf(metric) ?? (aggregator === "count" ? "counter" : null)) === "counter";
+  const value = valueOf(reading ?? (isCounter ? { type: "counter", sum: 0 } : null), aggregator, input.seconds);
+  // A threshold with an aggregator that the metric's type lacks can never be checked, so it must not pass.
+  const isMistyped = reading !== null && valueOf(reading, aggregator, 1) === null;
+  const ok = !isMistyped && holds(threshold, value, isCounter, input);
+  return { metric: selectorOf(threshold), expression, ok, value, ...(reading === null ? { noData: true } : {}) };
 }
 
 /**
@@ -32,15 +37,16 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
  * request got a response. A counter threshold also passes if the counts not yet reported could make it pass, so that
  * reporting lag never aborts a run.
  */
-function holds(threshold: Threshold, value: number | null, part: Merged, reportedFraction: number): boolean {
-  const isCounter = COUNTERS[threshold.metric] !== undefined;
+function holds(threshold: Threshold, value: number | null, isCounter: boolean, input: ThresholdInput): boolean {
+  const { merged, reportedFraction } = input;
   // A threshold without data passes during the run, because its scenario may not have started yet.
   if (reportedFraction < 1 && (value === null || (isCounter && value === 0))) return true;
-  if (value === null) return !hasNoResponses(part);
+  if (value === null) return !isUnanswered(threshold, merged.readings);
   return compare(value, threshold) || (isCounter && compare(value / reportedFraction, threshold));
 }
 
-function metricName(threshold: Threshold): string {
+/** Returns the selector of a threshold as `metric` or `metric{tag:value}`. */
+export function selectorOf(threshold: Pick<Threshold, "metric" | "tags">): string {
   const tags = Object.entries(threshold.tags).map(([name, value]) => `${name}:${value}`);
   return tags.length === 0 ? threshold.metric : `${threshold.metric}{${tags.join(",")}}`;
 }
@@ -62,80 +68,47 @@ function compare(value: number, { comparison, bound }: Threshold): boolean {
   }
 }
 
-/** Returns true if requests were made but none got a response: all were refused, timed out or were interrupted. */
-function hasNoResponses({ steps }: Merged): boolean {
-  const isMade = steps.some(({ totals }) => totals.requests + totals.unanswered > 0);
-  return isMade && steps.every(({ totals }) => totals.requests === totals.failed && totals.waiting.count.length === 0);
-}
-
-/** Returns the value that a threshold compares, or null without data. `part` holds the results that match its tags. */
-function valueOf(threshold: Threshold, part: Merged, seconds: number): number | null {
-  const trend = TRENDS[threshold.metric];
-  if (trend !== undefined) return ofTrend(trend(part), threshold.aggregator);
-  const share = SHARES[threshold.metric];
-  if (share !== undefined) {
-    const { hits, of } = share(part);
-    return of === 0 ? null : hits / of;
-  }
-  const count = COUNTERS[threshold.metric]?.(part);
-  if (count === undefined) return null;
-  if (threshold.aggregator !== "rate") return count;
-  return seconds === 0 ? null : count / seconds;
-}
+/** A request gets these tags only from its response, or not at all. */
+const OUTCOME_TAGS = ["status", "expected_response", "check"];
 
 /**
- * Returns the results that match a threshold's `scenario` and `name` (step) tags and, if its metric has one, its
- * protocol.
+ * Returns true if the requests that could have given a threshold its data got no response. Those are the requests with
+ * its tags. They are also those of its scenario and step, because a tag may take its value from a response.
  */
-function restrict(merged: Merged, { metric, tags }: Threshold): Merged {
-  const inScenario = (name: string) => tags["scenario"] === undefined || tags["scenario"] === name;
-  const isStep = (name: string) => tags["name"] === undefined || tags["name"] === name;
-  const isMeant = (step: RequestStep) => isStep(step.name) && PROTOCOL_METRICS[metric]?.has(step) !== false;
-  return {
-    ...merged,
-    scenarios: merged.scenarios.filter(({ scenario }) => inScenario(scenario.name)),
-    steps: merged.steps.filter(({ scenario, step }) => inScenario(scenario.name) && isMeant(step)),
-    checks: merged.checks.filter(({ scenario, step }) => inScenario(scenario.name) && isStep(step.name)),
-  };
+function isUnanswered({ metric, tags }: Threshold, readings: Readings): boolean {
+  const only = (isKept: (name: string) => boolean): Tags =>
+    Object.fromEntries(Object.entries(tags).filter(([name]) => isKept(name)));
+  return [only((name) => !OUTCOME_TAGS.includes(name)), only((name) => name === "scenario" || name === "name")].some(
+    (kept) => hasNoResponses(readings.requestsOf(metric, kept)),
+  );
 }
 
-/** Maps each trend metric that a plan can name to its sketch. The summary lists the same metrics under `metrics`. */
-export const TRENDS: Readonly<Record<string, (merged: Merged) => SketchData>> = {
-  http_req_duration: (m) => mergeAll(m.steps.map((step) => step.totals.duration)),
-  http_req_latency: (m) => mergeAll(m.steps.map((step) => step.totals.latency)),
-  ...Object.fromEntries(PHASES.map((phase, i) => [`http_req_${phase}`, (m: Merged) => phaseOf(m, i)])),
-  http_req_waiting: (m) => mergeAll(m.steps.map((step) => step.totals.waiting)),
-  iteration_duration: (m) => mergeAll(m.scenarios.map((scenario) => scenario.totals.iterationDuration)),
-  pacing_error: (m) => mergeAll(m.scenarios.map((scenario) => scenario.totals.pacing)),
-};
-
-/** Merges one request phase over all scenarios. A peer's list of phases may be shorter than PHASES. */
-function phaseOf({ scenarios }: Merged, index: number): SketchData {
-  return mergeAll(scenarios.flatMap(({ totals }) => totals.phases[index] ?? []));
+/** Returns true if requests were made but none got a response: all were refused, timed out or were interrupted. */
+function hasNoResponses(series: RequestSeries): boolean {
+  if (series.some(({ value }) => value.waiting.index.length > 0)) return false;
+  const count = countOf(series, "count");
+  return count + countOf(series, "unanswered") > 0 && count === failedOf(series);
 }
 
-const SHARES: Readonly<Record<string, (merged: Merged) => { hits: number; of: number }>> = {
-  http_req_failed: (m) => ({
-    hits: sum(m.steps.map((step) => step.totals.failed)),
-    of: sum(m.steps.map((step) => step.totals.requests)),
-  }),
-  checks: (m) => {
-    const hits = sum(m.checks.map((check) => check.totals.passed));
-    return { hits, of: hits + sum(m.checks.map((check) => check.totals.failed)) };
-  },
-};
+/** Returns the value that a threshold compares, or null if there is no data or the type lacks the aggregator. */
+function valueOf(reading: Reading | null, aggregator: Aggregator, seconds: number): number | null {
+  switch (reading?.type) {
+    case undefined:
+      return null;
+    case "counter":
+      if (aggregator === "rate") return seconds === 0 ? null : reading.sum / seconds;
+      return aggregator === "count" ? reading.sum : null;
+    case "gauge":
+      return aggregator === "value" || aggregator === "min" || aggregator === "max" ? reading[aggregator] : null;
+    case "rate":
+      return aggregator === "rate" ? reading.hits / reading.total : null;
+    case "trend":
+      return ofTrend(reading.sketch, aggregator);
+  }
+}
 
-const COUNTERS: Readonly<Record<string, (merged: Merged) => number>> = {
-  http_reqs: (m) => sum(m.steps.map((step) => step.totals.requests)),
-  iterations: (m) => sum(m.scenarios.map((scenario) => scenario.totals.completed)),
-  dropped_iterations: (m) => sum(m.scenarios.flatMap((scenario) => scenario.totals.dropped)),
-  data_sent: (m) => sum(m.steps.map((step) => step.totals.bytesSent)),
-  data_received: (m) => sum(m.steps.map((step) => step.totals.bytesReceived)),
-};
-
-function ofTrend(sketch: SketchData, aggregator: Threshold["aggregator"]): number | null {
-  const count = sum(sketch.count);
-  if (count === 0) return null;
+function ofTrend(sketch: SketchData, aggregator: Aggregator): number | null {
+  const count = sketchCount(sketch);
   if (typeof aggregator === "object") return quantile(sketch, aggregator.percentile / 100);
   switch (aggregator) {
     case "avg":

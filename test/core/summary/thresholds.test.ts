@@ -191,7 +191,7 @@ describe("evaluation", () => {
         seconds: 0,
         reportedFraction: 1,
       });
-      assert.deepEqual(result, { metric, expression, ok: true, value: expected });
+      assert.deepEqual(result, { metric, expression, ok: true, value: expected, noData: true });
     });
   }
 

@@ -1,0 +1,70 @@
+// Builds the summary's list of failures and its counts of failed captures from the failure series.
+
+import { OTHER } from "../../metrics/series/series.ts";
+import type { Failure, Summary } from "../summary-type.ts";
+import type { Merged } from "./merge-reports.ts";
+import { failedOf } from "./readings.ts";
+import { compareText, tagOf } from "./series-table.ts";
+import { addCount, sum } from "./sums.ts";
+
+/** A summary lists this many failures and sums the rest. Each may add a sample to every live update of a run. */
+export const MAX_FAILURES = 100;
+
+/** A failure of these kinds does not make its request count as failed. */
+const NOT_FAILED_REQUESTS = new Set(["check", "missing_capture", "idle_close"]);
+
+/** Returns the most frequent failures, followed by the sum of the rest for each kind. */
+export function failuresOf(merged: Merged): Failure[] {
+  const all = [...explainedOf(merged), ...unexplainedOf(merged)].sort(byFrequency);
+  const rest = new Map<string, number>();
+  for (const { kind, count } of all.slice(MAX_FAILURES)) addCount(rest, kind, count);
+  const sums = [...rest].map(([kind, count]) => ({ name: OTHER, status: 0, kind, reason: OTHER, count }));
+  return [...all.slice(0, MAX_FAILURES), ...sums.sort(byFrequency)];
+}
+
+/** Returns one failure for each step and cause. A script may use the same step name in several scenarios. */
+function explainedOf({ readings }: Merged): Failure[] {
+  const failures = new Map<string, Failure>();
+  for (const series of readings.failures.all) {
+    const { count, sample } = series.value;
+    if (count === 0) continue;
+    const [name, kind, reason] = [tagOf(series, "name"), tagOf(series, "kind"), tagOf(series, "reason")];
+    const status = Number(tagOf(series, "status")) || 0;
+    const key = JSON.stringify([name, status, kind, reason]);
+    const failure = failures.get(key) ?? { name, status, kind, reason, count: 0 };
+    failures.set(key, failure);
+    failure.count += count;
+    if (sample !== "" && (failure.sample === undefined || sample < failure.sample)) failure.sample = sample;
+  }
+  return [...failures.values()];
+}
+
+/** Returns the failed requests that no series explains. Agents of the first release neither record nor forward series. */
+function unexplainedOf({ readings }: Merged): Failure[] {
+  const failures = readings.failures.by("name");
+  return [...readings.requests.by("name")].flatMap(([name, requests]) => {
+    const causes = (failures.get(name) ?? []).filter((one) => !NOT_FAILED_REQUESTS.has(tagOf(one, "kind")));
+    const count = failedOf(requests) - sum(causes.map(({ value }) => value.count));
+    return count > 0 ? [{ name, status: 0, kind: "unknown", reason: "no cause was reported", count }] : [];
+  });
+}
+
+function byFrequency(a: Failure, b: Failure): number {
+  return (
+    b.count - a.count ||
+    compareText(a.name, b.name) ||
+    a.status - b.status ||
+    compareText(a.kind, b.kind) ||
+    compareText(a.reason, b.reason)
+  );
+}
+
+/** Counts every capture that found nothing, including those that are too rare for the list of failures. */
+export function failedCapturesOf({ readings }: Merged): Pick<Summary, "failedCaptures"> {
+  const counts = new Map<string, number>();
+  for (const series of readings.failures.select({ kind: "missing_capture" })) {
+    if (series.value.count > 0)
+      addCount(counts, `${tagOf(series, "name")}: ${tagOf(series, "reason")}`, series.value.count);
+  }
+  return counts.size === 0 ? {} : { failedCaptures: Object.fromEntries(counts) };
+}

@@ -1,0 +1,155 @@
+// Builds the parts of the summary that present series: requests, metrics, steps, checks and overflow.
+
+import { PHASES } from "../../metrics/results.ts";
+import { CHECKS, OTHER, type Rate } from "../../metrics/series/series.ts";
+import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
+import type { RequestStep, Threshold } from "../../plan/types.ts";
+import type { Metric, Summary, Trend } from "../summary-type.ts";
+import type { Merged } from "./merge-reports.ts";
+import { countOf, failedOf, type Reading, sketchOf } from "./readings.ts";
+import { compareText, type SeriesOf, tagOf } from "./series-table.ts";
+import { sumRates } from "./sums.ts";
+import { selectorOf } from "./thresholds.ts";
+
+/** Every summary lists these trends. */
+const BUILT_IN_TRENDS = [
+  "http_req_duration",
+  "http_req_latency",
+  ...PHASES.map((phase) => `http_req_${phase}`),
+  "http_req_waiting",
+  "iteration_duration",
+  "pacing_error",
+];
+
+/** These stand for a metric without data. A gauge has no such value. */
+const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
+  counter: { type: "counter", sum: 0 },
+  rate: { type: "rate", hits: 0, total: 0 },
+  trend: { type: "trend", sketch: EMPTY_SKETCH },
+};
+
+export function requestsOf({ readings }: Merged, seconds: number): Summary["requests"] {
+  const { all } = readings.requests;
+  const total = countOf(all, "count");
+  return {
+    total,
+    failed: failedOf(all),
+    unanswered: countOf(all, "unanswered"),
+    rate: seconds === 0 ? 0 : round(total / seconds),
+    bytesSent: countOf(all, "bytesSent"),
+    bytesReceived: countOf(all, "bytesReceived"),
+  };
+}
+
+/** Returns the built-in trends, then the custom metrics, and then what each threshold with tags selects. */
+export function metricsOf({ readings }: Merged, thresholds: readonly Threshold[], seconds: number): Summary["metrics"] {
+  const selectors = [
+    ...[...BUILT_IN_TRENDS, ...readings.customMetrics()].map((metric) => ({ metric, tags: {} })),
+    ...thresholds.filter(({ tags }) => Object.keys(tags).length > 0),
+  ];
+  return Object.fromEntries(
+    selectors.flatMap((selector) => {
+      const type = readings.typeOf(selector.metric);
+      const reading = readings.read(selector.metric, selector.tags) ?? (type && EMPTY[type]);
+      return reading === undefined ? [] : [[selectorOf(selector), metricOf(reading, seconds)]];
+    }),
+  );
+}
+
+function metricOf(reading: Reading, seconds: number): Metric {
+  switch (reading.type) {
+    case "counter":
+      return { type: "counter", count: round(reading.sum), rate: seconds === 0 ? 0 : round(reading.sum / seconds) };
+    case "gauge":
+      return { type: "gauge", value: reading.value, min: reading.min, max: reading.max };
+    case "rate": {
+      const { hits, total } = reading;
+      return { type: "rate", rate: total === 0 ? 0 : round(hits / total), passes: hits, fails: total - hits };
+    }
+    case "trend":
+      return { type: "trend", ...trendOf(reading.sketch) };
+  }
+}
+
+/** Returns a row for each step of the plan, even if it never ran, and then for each other name in the series. */
+export function stepsOf({ planned, readings }: Merged): Summary["steps"] {
+  const protocols = new Map(planned.map(({ step }) => [step.name, protocolOf(step)]));
+  const byName = readings.requests.by("name");
+  return Object.fromEntries(
+    namesOf(protocols.keys(), byName.keys()).map((name) => {
+      const series = byName.get(name) ?? [];
+      const row = {
+        protocol: protocols.get(name) ?? (tagOf(series[0]!, "protocol") || "http"),
+        requests: countOf(series, "count"),
+        failed: failedOf(series),
+        duration: trendOf(sketchOf(series, "duration")),
+        latency: trendOf(sketchOf(series, "latency")),
+        waiting: trendOf(sketchOf(series, "waiting")),
+      };
+      return [name, row];
+    }),
+  );
+}
+
+function protocolOf({ protocol, url }: RequestStep): string {
+  return protocol === "socket" ? url.slice(0, url.indexOf(":")) : protocol;
+}
+
+export function checksOf({ planned, readings }: Merged): Summary["checks"] {
+  const byName = readings.tableOf(CHECKS).by("check");
+  const written = planned.flatMap(({ step }) => step.checks.map(({ name }) => name));
+  return Object.fromEntries(
+    namesOf(written, byName.keys()).map((name) => {
+      const { hits, total } = sumRates((byName.get(name) ?? []) as SeriesOf<Rate>[]);
+      return [name, { passes: hits, fails: total - hits }];
+    }),
+  );
+}
+
+/** Returns the names of the plan in its order, and then the other recorded names in alphabetical order. */
+function namesOf(planned: Iterable<string>, recorded: Iterable<string>): string[] {
+  const names = new Set(planned);
+  return [...names, ...[...recorded].filter((name) => !names.has(name)).sort()];
+}
+
+/**
+ * Names the tag to blame if series were folded. All unreserved tags of a series are folded together, so the blame goes
+ * to the folded tag that has the most values in the series that were kept. The reasons of failures have a budget of
+ * their own, and the user cannot change them, so they are never blamed.
+ */
+export function overflowOf({ readings }: Merged): Pick<Summary, "overflow"> {
+  const tables = [readings.requests, ...[CHECKS, ...readings.customMetrics()].map((one) => readings.tableOf(one))];
+  const values = new Map<string, Set<string>>();
+  for (const { all } of tables)
+    for (const { tags } of all)
+      for (const { name, value, isReserved } of tags)
+        if (!isReserved) values.set(name, (values.get(name) ?? new Set<string>()).add(value));
+  const [blamed] = [...values]
+    .filter(([, seen]) => seen.has(OTHER))
+    .sort(([a, left], [b, right]) => right.size - left.size || compareText(a, b));
+  return blamed === undefined ? {} : { overflow: { tag: blamed[0] } };
+}
+
+export function trendOf(sketch: SketchData): Trend {
+  const count = sketchCount(sketch);
+  const at = (q: number): number => round(quantile(sketch, q));
+  return {
+    count,
+    avg: count === 0 ? 0 : round(sketch.sum / count),
+    min: count === 0 ? 0 : round(sketch.min),
+    med: at(0.5),
+    max: count === 0 ? 0 : round(sketch.max),
+    "p(90)": at(0.9),
+    "p(95)": at(0.95),
+    "p(99)": at(0.99),
+    "p(99.9)": at(0.999),
+  };
+}
+
+/**
+ * Rounds to six decimals (a nanosecond, for milliseconds), which keeps values like 0.30000000000000004 out of reports.
+ * A value that is too large to have decimals stays as it is, because scaling it could give Infinity.
+ */
+export function round(value: number): number {
+  return Math.abs(value) > Number.MAX_SAFE_INTEGER ? value : Math.round(value * 1e6) / 1e6;
+}

@@ -1,0 +1,157 @@
+// Computes the value of any metric, built-in or custom, over the series that a selector's tags match.
+
+import { PHASES, type ScenarioTotals } from "../../metrics/results.ts";
+import type { Counter, Failures, Gauge, Rate, Requests, Series, Trend } from "../../metrics/series/series.ts";
+import { EMPTY_SKETCH, type SketchData } from "../../metrics/sketch.ts";
+import { scenarioTags, type Tags } from "../../plan/requests.ts";
+import { METRICS } from "../../plan/syntax/thresholds.ts";
+import type { Protocol, Scenario } from "../../plan/types.ts";
+import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
+import { mergeAll, sum, sumRates } from "./sums.ts";
+
+/** A reading is the sum of the series that a selector matches. */
+export type Reading = Counter | Gauge | Rate | Trend;
+
+export type RequestSeries = readonly SeriesOf<Requests>[];
+
+interface RequestMetric {
+  readonly read: (series: RequestSeries) => Reading;
+  /** gRPC calls and messages count as ordinary requests. A metric with protocols counts only those. */
+  readonly protocols?: readonly Protocol[];
+}
+
+export function countOf(series: RequestSeries, field: "count" | "unanswered" | "bytesSent" | "bytesReceived"): number {
+  return sum(series.map(({ value }) => value[field]));
+}
+
+export function failedOf(series: RequestSeries): number {
+  return sum(series.map((one) => (tagOf(one, "expected_response") === "false" ? one.value.count : 0)));
+}
+
+export function sketchOf(series: RequestSeries, field: "duration" | "latency" | "waiting"): SketchData {
+  return mergeAll(series.map(({ value }) => value[field]));
+}
+
+const counter = (total: number): Counter => ({ type: "counter", sum: total });
+const trend = (sketch: SketchData): Trend => ({ type: "trend", sketch });
+
+/** A series of requests presents these metrics. */
+const REQUEST_METRICS = new Map<string, RequestMetric>([
+  ["http_reqs", { read: (all) => counter(countOf(all, "count")) }],
+  ["http_req_duration", { read: (all) => trend(sketchOf(all, "duration")) }],
+  ["http_req_latency", { read: (all) => trend(sketchOf(all, "latency")) }],
+  ["http_req_waiting", { read: (all) => trend(sketchOf(all, "waiting")) }],
+  ["http_req_failed", { read: (all) => ({ type: "rate", hits: failedOf(all), total: countOf(all, "count") }) }],
+  ["data_sent", { read: (all) => counter(countOf(all, "bytesSent")) }],
+  ["data_received", { read: (all) => counter(countOf(all, "bytesReceived")) }],
+  ["grpc_req_duration", { read: (all) => trend(sketchOf(all, "duration")), protocols: ["grpc"] }],
+  ["messages", { read: (all) => counter(countOf(all, "count")), protocols: ["socket", "mqtt"] }],
+]);
+
+/** Returns the metrics that are kept by scenario as series, so that selectors treat them like all others. */
+export function scenarioSeries(scenario: Scenario, totals: ScenarioTotals): Series[] {
+  const tags = reservedTags(scenarioTags(scenario));
+  const values: [string, Reading][] = [
+    ["iterations", counter(totals.completed)],
+    ["dropped_iterations", counter(sum(totals.dropped))],
+    ["iteration_duration", trend(totals.iterationDuration)],
+    ["pacing_error", trend(totals.pacing)],
+    // A peer's list of phases may be shorter than PHASES.
+    ...PHASES.map((phase, i): [string, Reading] => [`http_req_${phase}`, trend(totals.phases[i] ?? EMPTY_SKETCH)]),
+  ];
+  return values.map(([metric, value]) => ({ metric, tags, value }));
+}
+
+/** If a metric was recorded with several types, it has the first of them in this order on every agent. */
+const TYPES = ["counter", "gauge", "rate", "trend"] as const;
+
+/** Holds all the series of a run, and remembers each reading, because thresholds and the summary share selectors. */
+export class Readings {
+  readonly requests: SeriesTable<Requests>;
+  readonly failures: SeriesTable<Failures>;
+  readonly #tables = new Map<string, SeriesTable<Reading>>();
+  readonly #known = new Map<string, Reading | null>();
+
+  constructor(series: readonly Series[]) {
+    const byType = Map.groupBy(series, ({ value }) => value.type);
+    this.requests = new SeriesTable((byType.get("requests") ?? []) as SeriesOf<Requests>[]);
+    this.failures = new SeriesTable((byType.get("failures") ?? []) as SeriesOf<Failures>[]);
+    for (const type of TYPES) {
+      for (const [metric, all] of Map.groupBy(byType.get(type) ?? [], (one) => one.metric)) {
+        if (this.typeOf(metric) === undefined || builtInType(metric) === type)
+          this.#tables.set(metric, new SeriesTable(all as SeriesOf<Reading>[]));
+      }
+    }
+  }
+
+  /** Returns the type of a metric, which is unknown for a custom metric that was never recorded. */
+  typeOf(metric: string): Reading["type"] | undefined {
+    return builtInType(metric) ?? this.#tables.get(metric)?.all[0]!.value.type;
+  }
+
+  /** Returns the names of the custom metrics in alphabetical order. */
+  customMetrics(): string[] {
+    return [...this.#tables.keys()].filter((metric) => builtInType(metric) === undefined).sort();
+  }
+
+  /** Returns the series of a metric other than those that requests present. */
+  tableOf(metric: string): SeriesTable<Reading> {
+    return this.#tables.get(metric) ?? new SeriesTable([]);
+  }
+
+  /** Returns the requests that have the tags and, if the metric is that of a protocol, that protocol. */
+  requestsOf(metric: string, tags: Tags): RequestSeries {
+    const protocols: readonly string[] | undefined = REQUEST_METRICS.get(metric)?.protocols;
+    const found = this.requests.select(tags);
+    return protocols === undefined ? found : found.filter((one) => protocols.includes(tagOf(one, "protocol")));
+  }
+
+  /** Returns the sum of a metric's series that have the tags, or null if they hold no data. */
+  read(metric: string, tags: Tags = {}): Reading | null {
+    const key = JSON.stringify([metric, tags]);
+    if (!this.#known.has(key)) {
+      const reading = this.#sum(metric, tags);
+      this.#known.set(key, reading === null || isEmpty(reading) ? null : reading);
+    }
+    return this.#known.get(key)!;
+  }
+
+  #sum(metric: string, tags: Tags): Reading | null {
+    const presented = REQUEST_METRICS.get(metric);
+    if (presented === undefined) return sumOf(this.tableOf(metric).select(tags));
+    const found = this.requestsOf(metric, tags);
+    const reading = presented.read(found);
+    const isMade = found.some(({ value }) => value.count + value.unanswered > 0);
+    return reading.type === "counter" && reading.sum === 0 && !isMade ? null : reading;
+  }
+}
+
+function builtInType(metric: string): Reading["type"] | undefined {
+  return Object.hasOwn(METRICS, metric) ? METRICS[metric as keyof typeof METRICS] : undefined;
+}
+
+function isEmpty(reading: Reading): boolean {
+  return reading.type === "rate" ? reading.total === 0 : reading.type === "trend" && reading.sketch.index.length === 0;
+}
+
+/** Adds up series that all have the same type. */
+function sumOf(series: readonly SeriesOf<Reading>[]): Reading | null {
+  const values = series.map(({ value }) => value);
+  switch (values[0]?.type) {
+    case undefined:
+      return null;
+    case "counter":
+      return counter(sum((values as Counter[]).map((value) => value.sum)));
+    case "gauge":
+      return (values as Gauge[]).reduce(mergeGauges);
+    case "rate":
+      return sumRates(series as SeriesOf<Rate>[]);
+    case "trend":
+      return trend(mergeAll((values as Trend[]).map(({ sketch }) => sketch)));
+  }
+}
+
+function mergeGauges(a: Gauge, b: Gauge): Gauge {
+  const latest = (a.atMs - b.atMs || a.value - b.value) > 0 ? a : b;
+  return { ...latest, min: Math.min(a.min, b.min), max: Math.max(a.max, b.max) };
+}

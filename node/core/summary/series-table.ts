@@ -1,0 +1,52 @@
+// Finds series by their tags.
+
+import type { SeriesKey, SeriesValue, Tag } from "../../metrics/series/series.ts";
+import type { Tags } from "../../plan/requests.ts";
+
+/** This is a series whose type is known. */
+export interface SeriesOf<V extends SeriesValue> extends SeriesKey {
+  readonly value: V;
+}
+
+/** Holds the series of one metric. Each tag is indexed on first use, so a selection costs only what it may match. */
+export class SeriesTable<V extends SeriesValue> {
+  readonly all: readonly SeriesOf<V>[];
+  readonly #indexes = new Map<string, ReadonlyMap<string, readonly SeriesOf<V>[]>>();
+
+  constructor(all: readonly SeriesOf<V>[]) {
+    this.all = all;
+  }
+
+  /** Returns the series grouped by their value of one tag. */
+  by(name: string): ReadonlyMap<string, readonly SeriesOf<V>[]> {
+    const index = this.#indexes.get(name) ?? Map.groupBy(this.all, (series) => tagOf(series, name));
+    this.#indexes.set(name, index);
+    return index;
+  }
+
+  /** Returns the series that have all the given tags. */
+  select(tags: Tags): readonly SeriesOf<V>[] {
+    const [narrowest, ...others] = Object.entries(tags)
+      .map(([name, value]) => ({ name, value, found: this.by(name).get(value) ?? [] }))
+      .sort((a, b) => a.found.length - b.found.length);
+    if (narrowest === undefined) return this.all;
+    return narrowest.found.filter((series) => others.every(({ name, value }) => tagOf(series, name) === value));
+  }
+}
+
+/** Returns the value of a tag. As in k6, a tag that is absent has the empty value. */
+export function tagOf({ tags }: SeriesKey, name: string): string {
+  for (const tag of tags) if (tag.name === name) return tag.value;
+  return "";
+}
+
+export function reservedTags(tags: Tags): Tag[] {
+  return Object.keys(tags)
+    .sort()
+    .map((name) => ({ name, value: tags[name]!, isReserved: true }));
+}
+
+/** Compares texts by their code units, which gives the same order on every agent whatever its locale. */
+export function compareText(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
+}
