@@ -11,7 +11,7 @@ import type { OpenCounts } from "./base/open-count.ts";
 import { allocateProgress } from "./executors/fixed-iterations.ts";
 import { compileFlows } from "./flow/flow.ts";
 import { PROTOS_LEAD_MS } from "./limits.ts";
-import type { Arena } from "./recording/arena.ts";
+import type { Arena, ArenaMemory } from "./recording/arena.ts";
 import { type Measured, RunReport } from "./recording/report.ts";
 import { Precision } from "./threads/precision.ts";
 import { ThreadPool, type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
@@ -53,7 +53,7 @@ const MAX_FINISHED_RUNS = 1000;
 /** The state of one run in one load thread. */
 interface Part {
   readonly arena: Arena;
-  readonly memory: SharedArrayBuffer;
+  readonly memory: ArenaMemory;
   readonly fromMs: readonly number[];
   /** The progress of each fixed-iteration scenario, in memory that survives a crash of the thread. */
   readonly progress: readonly (SharedArrayBuffer | null)[];

@@ -77,3 +77,10 @@ export const MAX_RESPONSE_BYTES = 1024 * 1024 * 1024;
  * this, the first gRPC calls start late.
  */
 export const PROTOS_LEAD_MS = 300;
+
+/**
+ * An unreserved tag value, such as a failure's reason or a rendered variable, is cut to this many characters. A larger
+ * value enlarges reports, and a smaller one sums more values that begin alike. Reserved values are as long as the plan
+ * makes them, within MAX_KEY_TEXT_LENGTH.
+ */
+export const MAX_TAG_VALUE_LENGTH = 256;

@@ -44,6 +44,8 @@ import {
   UNANSWERED,
   SINGLE_CHUNK_RESPONSES,
 } from "./arena-layout.ts";
+import { Recorder } from "./recorder.ts";
+import { allocateSeries } from "./series-layout.ts";
 
 const SENDING = PHASES.indexOf("sending");
 const RECEIVING = PHASES.indexOf("receiving");
@@ -68,10 +70,17 @@ export interface Ledger {
 /** These drop reasons are caused by the generator's own limits. */
 const MISSED = (["late", "no_connection"] as const).map((reason) => DROP_REASONS.indexOf(reason));
 
-/** Allocates zeroed memory for a new arena. */
-export function allocateArena(shape: ArenaShape): SharedArrayBuffer {
+export interface ArenaMemory {
+  /** This holds the fields whose number the plan decides: the ledger, the scenarios' sketches and the intervals. */
+  readonly fixed: SharedArrayBuffer;
+  /** This holds the series, and grows with them. */
+  readonly series: SharedArrayBuffer;
+}
+
+/** Allocates the memory for a new arena. */
+export function allocateArena(shape: ArenaShape): ArenaMemory {
   const layout = layoutOf(shape);
-  return new SharedArrayBuffer(layout.floats * 8 + layout.sketches * BUCKETS * 4);
+  return { fixed: new SharedArrayBuffer(layout.floats * 8 + layout.sketches * BUCKETS * 4), series: allocateSeries() };
 }
 
 /**
@@ -80,6 +89,7 @@ export function allocateArena(shape: ArenaShape): SharedArrayBuffer {
  */
 export class Arena {
   readonly shape: ArenaShape;
+  readonly series: Recorder;
   readonly #layout: Layout;
   readonly #numbers: Float64Array;
   readonly #scenarioSketches: readonly (readonly [Sketch, Sketch])[];
@@ -91,9 +101,10 @@ export class Arena {
    */
   readonly #stepSketches: readonly (readonly [Sketch, Sketch, Sketch, Sketch])[];
 
-  constructor(shape: ArenaShape, memory: SharedArrayBuffer) {
+  constructor(shape: ArenaShape, { fixed: memory, series }: ArenaMemory) {
     const layout = layoutOf(shape);
     this.shape = shape;
+    this.series = new Recorder(series);
     this.#layout = layout;
     this.#numbers = new Float64Array(memory, 0, layout.floats);
     let next = 0;
@@ -165,6 +176,12 @@ export class Arena {
 
   interrupted(scenario: number): void {
     this.#numbers[scenario * SCENARIO_FIELDS + INTERRUPTED]!++;
+  }
+
+  /** Counts a request that has succeeded or failed in the results over time. Its series is counted separately. */
+  requestEnded(interval: number, failed: boolean): void {
+    this.#count(interval, INTERVAL_REQUESTS);
+    if (failed) this.#count(interval, INTERVAL_FAILED);
   }
 
   /** Counts a request that has succeeded or failed. A `status` of 0 means that there was no response. */

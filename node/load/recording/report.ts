@@ -11,14 +11,20 @@ import {
   type Totals,
 } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.ts";
+import type { Series } from "../../metrics/series/series.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
+import { needsSeries } from "../../plan/compatibility.ts";
+import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
 import { durationMs } from "../../plan/schedule/duration.ts";
 import type { Assignment } from "../../plan/schedule/schedule.ts";
 import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
-import { allocateArena, Arena } from "./arena.ts";
+import { allocateArena, Arena, type ArenaMemory } from "./arena.ts";
+import { detailsOf } from "./details.ts";
 import { type MonitoredThread, type ThreadDiagnosis, RunDiagnosis } from "./diagnosis.ts";
+import { toPositional } from "./released-format.ts";
+import { SeriesReader } from "./series-reader.ts";
 import { shapeOf } from "./shape.ts";
 
 /** Swarm times are large numbers, so a sum of their differences may miss a whole millisecond by this much. */
@@ -28,6 +34,8 @@ const TIME_ERROR_MS = 0.01;
 export interface Measured {
   readonly assignment: Assignment;
   readonly totals: Totals;
+  /** These are all series of all threads, whichever format the reports have. No count ever moves to another key. */
+  readonly series: readonly Series[];
   readonly details: readonly StepDetail[];
   /** The diagnosis of each load thread for the latest second of the run. */
   readonly threads: readonly ThreadDiagnosis[];
@@ -41,6 +49,9 @@ export class RunReport {
   readonly #startAtMs: number;
   readonly #widthMs: number;
   readonly #arenas: Arena[] = [];
+  readonly #series = new SeriesReader();
+  readonly #requests: readonly PlannedRequest[];
+  readonly #needsSeries: boolean;
   #sequence = 0;
   /** The index of the last interval in the previous report. */
   #reported = 0;
@@ -61,15 +72,18 @@ export class RunReport {
     this.#run = run;
     this.#member = member;
     this.#plan = plan;
+    this.#requests = requestsOf(plan);
+    this.#needsSeries = needsSeries(plan);
     this.#startAtMs = startAtMs;
     this.#widthMs = intervalMs(durationMs(plan));
   }
 
   /** Allocates the arena for one more worker. */
-  addArena(): { arena: Arena; memory: SharedArrayBuffer } {
+  addArena(): { arena: Arena; memory: ArenaMemory } {
     const memory = allocateArena(this.shape);
     const arena = new Arena(this.shape, memory);
     this.#arenas.push(arena);
+    this.#series.add(memory.series);
     return { arena, memory };
   }
 
@@ -80,7 +94,7 @@ export class RunReport {
    */
   sample(atMs: number): { busy: number; last: number } {
     const last = this.#intervalAt(atMs);
-    const overall = this.#arenas.reduce((sum, arena) => mergeSketch(sum, arena.overall()), EMPTY_SKETCH);
+    const overall = this.#arenas.reduce((sum, arena) => mergeSketch(sum, arena.overall()), this.#series.overall());
     const since = differenceOf(overall, this.#overall);
     let busy = last;
     while (busy > this.#reported && this.#point(busy).requests === 0) busy--;
@@ -112,17 +126,22 @@ export class RunReport {
       this.#sent[index] = events;
     }
     this.#reported = last;
-    const totals = this.#totals();
+    const series = this.#series.bounded(done);
+    const sent = this.#needsSeries ? series : series.filter(({ value }) => value.type === "failures");
+    const positional = this.#needsSeries ? this.#totals() : this.#projected(this.#totals(), series);
+    const totals = { ...positional, ...nonEmpty({ series: sent }) };
     return { run: this.#run, member: this.#member, sequence: ++this.#sequence, atMs, done, totals, points };
   }
 
   /** Returns everything that has been counted so far, for the agent's metrics. */
   measure(assignment: Assignment): Measured {
     const details = this.#arenas.map((arena) => arena.details());
+    const series = this.#series.all();
     return {
       assignment,
-      totals: this.#neverFalling(this.#totals(details)),
-      details: details.reduce(mergeDetails, []),
+      totals: this.#neverFalling(this.#projected(this.#totals(details), series)),
+      series,
+      details: details.reduce(mergeDetails, detailsOf(this.#requests, series)),
       threads: this.#threads,
     };
   }
@@ -137,6 +156,10 @@ export class RunReport {
       return { ...one, started, interrupted: one.interrupted + started - one.started };
     });
     return { ...totals, scenarios };
+  }
+
+  #projected(totals: Totals, series: readonly Series[]): Totals {
+    return mergeTotals(totals, { scenarios: [], ...toPositional(this.#requests, series) });
   }
 
   #intervalAt(atMs: number): number {

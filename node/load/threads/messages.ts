@@ -6,6 +6,7 @@ import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
 import type { ArenaShape } from "../recording/arena-layout.ts";
+import type { ArenaMemory } from "../recording/arena.ts";
 
 /** The settings that a worker receives when it is created. */
 export interface WorkerSettings {
@@ -46,7 +47,7 @@ export interface StartMessage {
   readonly factors?: readonly Factor[] | undefined;
   readonly ignoresLease: boolean;
   readonly shape: ArenaShape;
-  readonly memory: SharedArrayBuffer;
+  readonly memory: ArenaMemory;
 }
 
 /** Updates the end, rate or share of a run that the worker already has. */

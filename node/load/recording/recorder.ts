@@ -1,0 +1,239 @@
+// Writes one load thread's series to shared memory, where they outlive the thread.
+
+import { foldedKey, isEvictable, keyOf } from "../../metrics/series/merge.ts";
+import {
+  MAX_REASONS,
+  MAX_REASONS_PER_STEP,
+  MAX_SAMPLE_BYTES,
+  MAX_SERIES,
+  type SeriesKey,
+  type SeriesType,
+} from "../../metrics/series/series.ts";
+import { trendBucketOf } from "../../metrics/series/trend.ts";
+import { bucketOf } from "../../metrics/sketch.ts";
+import { parseKey, spellKey } from "./series-key.ts";
+import * as layout from "./series-layout.ts";
+import { SeriesView } from "./series-view.ts";
+
+// V8 folds local constants into the optimized code, but loads imported ones on every use.
+const { DURATION, LATENCY, MAX, MIN, MISSES, OVERALL, PAGE_BITS, PAGE_BUCKETS, PAGES } = layout;
+const { RECEIVED, SAMPLE, SENT, SET_AT, SUM, UNANSWERED, VALUE, VERSION, WAITING } = layout;
+const { ENTRY_NEXT, ENTRY_NUMBER, ENTRY_PAGE, FIRST, KEY, NEXT, PAGE_FIELDS, RECORDS, TOP } = layout;
+
+/**
+ * A slot names a series of this arena. It comes from `intern`, and may be passed only to the methods of the series'
+ * type. Those methods create no objects. There is one writer, so plain stores suffice for counts.
+ */
+export class Recorder {
+  readonly #memory: SharedArrayBuffer;
+  /** The views have a fixed length, because V8 asks its runtime for the length of one that grows with the memory. */
+  #numbers: Float64Array;
+  #words: Uint32Array;
+  readonly #slots = new Map<string, number>();
+  /** This is the index of the word that will hold the position of the next record. */
+  #link = 2 * FIRST;
+  /** These count the evictable series against their budgets. Reserved and folded keys have none, and are always kept. */
+  #others = 0;
+  #reasons = 0;
+  readonly #reasonsByStep = new Map<string, number>();
+
+  constructor(memory: SharedArrayBuffer) {
+    this.#memory = memory;
+    this.#numbers = new Float64Array(memory, 0, memory.byteLength / 8);
+    this.#words = new Uint32Array(memory, 0, 2 * this.#numbers.length);
+  }
+
+  /**
+   * Returns the slot of a series, which takes a few microseconds. Once the thread has too many series, a new key gets
+   * the slot of its folded key and is not remembered.
+   */
+  intern(key: SeriesKey, type: SeriesType): number {
+    this.#adoptRecords();
+    const text = spellKey(key, type);
+    const known = this.#slots.get(text);
+    if (known !== undefined) return known;
+    if (isEvictable(key) && !this.#hasRoom(key, type)) return this.intern(foldedKey(key), type);
+    const { fields, extremes } = RECORDS[type];
+    const keyAt = this.#store(text);
+    const slot = this.#allocate(fields);
+    this.#words[2 * slot + KEY] = keyAt;
+    for (const at of extremes) {
+      this.#numbers[slot + at + MIN] = Number.POSITIVE_INFINITY;
+      this.#numbers[slot + at + MAX] = Number.NEGATIVE_INFINITY;
+    }
+    Atomics.store(this.#words, this.#link, slot);
+    this.#remember(text, key, type, slot);
+    return slot;
+  }
+
+  /** Adds to a counter. Like a gauge and a trend, it ignores a value that is not finite, which would spoil the rest. */
+  add(slot: number, n: number): void {
+    if (!Number.isFinite(n)) return;
+    this.#numbers[slot + VALUE]! += n;
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Sets a gauge at the swarm time `atMs`. */
+  set(slot: number, value: number, atMs: number): void {
+    if (!Number.isFinite(value)) return;
+    this.#widen(slot + VALUE, value);
+    this.#numbers[slot + VALUE] = value;
+    this.#numbers[slot + SET_AT] = atMs;
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Counts one outcome of a rate, such as a check. */
+  hit(slot: number, passed: boolean): void {
+    this.#numbers[slot + (passed ? VALUE : MISSES)]!++;
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Adds a value to a trend. */
+  observe(slot: number, value: number): void {
+    if (!Number.isFinite(value)) return;
+    const bucket = trendBucketOf(value);
+    const page = this.#trendPage(slot, bucket >> PAGE_BITS);
+    this.#widen(slot + VALUE, value);
+    this.#numbers[slot + VALUE + SUM]! += value;
+    this.#words[2 * page + (bucket & (PAGE_BUCKETS - 1))]!++;
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Counts a request that has ended with a response or an error. */
+  request(slot: number, bytesSent: number, bytesReceived: number): void {
+    const numbers = this.#numbers;
+    numbers[slot + VALUE]!++;
+    numbers[slot + SENT]! += bytesSent;
+    numbers[slot + RECEIVED]! += bytesReceived;
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Counts a request that was interrupted, or that the target never read. */
+  unanswered(slot: number, bytesSent: number, bytesReceived: number): void {
+    const numbers = this.#numbers;
+    numbers[slot + UNANSWERED]!++;
+    numbers[slot + SENT]! += bytesSent;
+    numbers[slot + RECEIVED]! += bytesReceived;
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Records the timings of a request. `waitingMs` is negative if no byte of a response arrived. */
+  timings(slot: number, durationMs: number, latencyMs: number, waitingMs: number): void {
+    // Clock rounding can make a duration slightly negative.
+    const tookMs = durationMs > 0 ? durationMs : 0;
+    const bucket = bucketOf(tookMs);
+    this.#record(slot + DURATION, bucket, tookMs);
+    // The sketch of all durations spares the main thread from merging every series for the results over time.
+    this.#record(OVERALL, bucket, tookMs);
+    // Latency equals duration in the closed model, so the bucket need not be computed twice.
+    const sinceDueMs = latencyMs > 0 ? latencyMs : 0;
+    this.#record(slot + LATENCY, sinceDueMs === tookMs ? bucket : bucketOf(sinceDueMs), sinceDueMs);
+    if (waitingMs >= 0) this.#record(slot + WAITING, bucketOf(waitingMs), waitingMs);
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** Counts a failure, and returns true if `setSample` has not been called for its series yet. */
+  failure(slot: number): boolean {
+    this.#numbers[slot + VALUE]!++;
+    this.#words[2 * slot + VERSION]!++;
+    return this.#words[2 * slot + SAMPLE] === 0;
+  }
+
+  /** Keeps the whole characters in the first MAX_SAMPLE_BYTES of a failure's first sample, even if it is empty. */
+  setSample(slot: number, text: string): void {
+    if (this.#words[2 * slot + SAMPLE] !== 0) return;
+    const at = this.#store(text, MAX_SAMPLE_BYTES);
+    Atomics.store(this.#words, 2 * slot + SAMPLE, at);
+    this.#words[2 * slot + VERSION]!++;
+  }
+
+  /** The bucket is counted last, so that a reader who sees it also sees extremes that include the value. */
+  #record(sketch: number, bucket: number, valueMs: number): void {
+    const link = 2 * (sketch + PAGES) + (bucket >> PAGE_BITS);
+    const page = this.#words[link]! || this.#addPage(link);
+    const numbers = this.#numbers;
+    numbers[sketch + SUM]! += valueMs;
+    if (valueMs < numbers[sketch + MIN]!) numbers[sketch + MIN] = valueMs;
+    if (valueMs > numbers[sketch + MAX]!) numbers[sketch + MAX] = valueMs;
+    this.#words[2 * page + (bucket & (PAGE_BUCKETS - 1))]!++;
+  }
+
+  #widen(at: number, value: number): void {
+    const numbers = this.#numbers;
+    if (value < numbers[at + MIN]!) numbers[at + MIN] = value;
+    if (value > numbers[at + MAX]!) numbers[at + MAX] = value;
+  }
+
+  #addPage(link: number): number {
+    const page = this.#allocate(PAGE_FIELDS);
+    Atomics.store(this.#words, link, page);
+    return page;
+  }
+
+  /** Finds a trend's page in its list, or inserts it. */
+  #trendPage(slot: number, number: number): number {
+    let link = 2 * (slot + VALUE + PAGES);
+    let next = this.#words[link]!;
+    while (next !== 0 && this.#numbers[next + ENTRY_NUMBER]! < number) {
+      link = 2 * (next + ENTRY_NEXT);
+      next = this.#words[link]!;
+    }
+    if (next !== 0 && this.#numbers[next + ENTRY_NUMBER] === number) return next + ENTRY_PAGE;
+    const entry = this.#allocate(ENTRY_PAGE + PAGE_FIELDS);
+    this.#words[2 * (entry + ENTRY_NEXT)] = next;
+    this.#numbers[entry + ENTRY_NUMBER] = number;
+    Atomics.store(this.#words, link, entry);
+    return entry + ENTRY_PAGE;
+  }
+
+  /** Takes over the records of the crashed thread that this one replaces. */
+  #adoptRecords(): void {
+    if (this.#words[this.#link] === 0) return;
+    this.#refreshViews();
+    const view = new SeriesView(this.#memory);
+    for (let slot = this.#words[this.#link]!; slot !== 0; slot = this.#words[this.#link]!) {
+      const text = view.text(2 * slot + KEY);
+      const key = parseKey(text);
+      this.#remember(text, key, key.type, slot);
+    }
+  }
+
+  #hasRoom(key: SeriesKey, type: SeriesType): boolean {
+    if (type !== "failures") return this.#others < MAX_SERIES;
+    return this.#reasons < MAX_REASONS && (this.#reasonsByStep.get(keyOf(foldedKey(key))) ?? 0) < MAX_REASONS_PER_STEP;
+  }
+
+  #remember(text: string, key: SeriesKey, type: SeriesType, slot: number): void {
+    this.#slots.set(text, slot);
+    this.#link = 2 * slot + NEXT;
+    if (!isEvictable(key)) return;
+    if (type === "failures") {
+      const step = keyOf(foldedKey(key));
+      this.#reasonsByStep.set(step, (this.#reasonsByStep.get(step) ?? 0) + 1);
+      this.#reasons++;
+    } else this.#others++;
+  }
+
+  #store(text: string, maxBytes = Number.POSITIVE_INFINITY): number {
+    const bytes = Math.min(Buffer.byteLength(text), maxBytes);
+    const at = this.#allocate(1 + Math.ceil(bytes / 8));
+    this.#numbers[at] = Buffer.from(this.#memory, (at + 1) * 8, bytes).write(text);
+    return at;
+  }
+
+  /** Returns the position of zeroed fields. This may replace the views, so callers must read them afterwards. */
+  #allocate(fields: number): number {
+    const at = this.#numbers[TOP]! | 0;
+    while ((at + fields) * 8 > this.#memory.byteLength) this.#memory.grow(2 * this.#memory.byteLength);
+    this.#refreshViews();
+    this.#numbers[TOP] = at + fields;
+    return at;
+  }
+
+  #refreshViews(): void {
+    const { byteLength } = this.#memory;
+    if (byteLength === this.#numbers.byteLength) return;
+    this.#numbers = new Float64Array(this.#memory, 0, byteLength / 8);
+    this.#words = new Uint32Array(this.#memory, 0, byteLength / 4);
+  }
+}

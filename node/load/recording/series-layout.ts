@@ -1,0 +1,83 @@
+// The memory layout of an arena's series. The memory is append-only: a header, followed by records, texts and pages of
+// sketch buckets in the order in which they were first needed. A position counts Float64 elements from the start, so
+// the Uint32 elements at position `at` begin at index `2 * at`. Position 0 stands for "none".
+
+import type { SeriesType } from "../../metrics/series/series.ts";
+import { BUCKETS } from "../../metrics/sketch.ts";
+
+/** The memory starts at this size and doubles when it is full. Only the parts that were written are resident. */
+const FIRST_BYTES = 64 * 1024;
+/**
+ * This much address space is reserved, which costs no memory. It holds over two million series of requests, so a
+ * machine runs out of memory first. With more, the index of a Uint32 element would not be a 32-bit integer.
+ */
+const MAX_BYTES = 2 ** 33;
+
+/** A page holds the Uint32 counts of 2^PAGE_BITS adjacent buckets, which is one doubling of the value. */
+export const PAGE_BITS = 6;
+export const PAGE_BUCKETS = 1 << PAGE_BITS;
+export const PAGE_FIELDS = PAGE_BUCKETS / 2;
+
+/** Sketches and gauges begin with these fields. A gauge has its latest value in place of the sum. */
+export const SUM = 0;
+export const MIN = 1;
+export const MAX = 2;
+/** A sketch of durations continues with the Uint32 position of each of its pages. */
+export const PAGES = 3;
+export const PAGES_PER_SKETCH = BUCKETS / PAGE_BUCKETS;
+export const SKETCH_FIELDS = PAGES + PAGES_PER_SKETCH / 2;
+/**
+ * A trend has too many possible pages for such a table, so `PAGES` is the start of a list in ascending order. Each
+ * entry has the position of the next one, the number of its page, and the page.
+ */
+export const ENTRY_NEXT = 0;
+export const ENTRY_NUMBER = 1;
+export const ENTRY_PAGE = 2;
+
+/** The header has the Uint32 position of the first record, the first free position, and a sketch of all durations. */
+export const FIRST = 1;
+export const TOP = 2;
+export const OVERALL = 3;
+const HEADER_FIELDS = OVERALL + SKETCH_FIELDS;
+
+/**
+ * A record begins with these Uint32 fields. `NEXT` is the position of the next record, and is stored atomically once
+ * that record is complete. `VERSION` changes after every write. `KEY` and `SAMPLE` are the positions of texts,
+ * each of which is the number of its bytes followed by its UTF-8.
+ */
+export const NEXT = 0;
+export const VERSION = 1;
+export const KEY = 2;
+export const SAMPLE = 3;
+/** The value of the series follows. Counters and failures have only this field. */
+export const VALUE = 2;
+/** A rate has its hits in `VALUE`. Misses are counted instead of the total, so that hits never exceed it. */
+export const MISSES = VALUE + 1;
+export const SET_AT = VALUE + 3;
+/** A series of requests has its count in `VALUE`. */
+export const UNANSWERED = VALUE + 1;
+export const SENT = VALUE + 2;
+export const RECEIVED = VALUE + 3;
+export const DURATION = VALUE + 4;
+export const LATENCY = DURATION + SKETCH_FIELDS;
+export const WAITING = LATENCY + SKETCH_FIELDS;
+
+/** `extremes` lists the places in a record that have a minimum and a maximum. */
+export const RECORDS: Readonly<Record<SeriesType, { readonly fields: number; readonly extremes: readonly number[] }>> =
+  {
+    counter: { fields: VALUE + 1, extremes: [] },
+    failures: { fields: VALUE + 1, extremes: [] },
+    rate: { fields: MISSES + 1, extremes: [] },
+    gauge: { fields: SET_AT + 1, extremes: [VALUE] },
+    trend: { fields: VALUE + PAGES + 1, extremes: [VALUE] },
+    requests: { fields: WAITING + SKETCH_FIELDS, extremes: [DURATION, LATENCY, WAITING] },
+  };
+
+/** Allocates the memory for the series of a new arena. */
+export function allocateSeries(): SharedArrayBuffer {
+  const memory = new SharedArrayBuffer(FIRST_BYTES, { maxByteLength: MAX_BYTES });
+  const numbers = new Float64Array(memory, 0, HEADER_FIELDS);
+  numbers[TOP] = HEADER_FIELDS;
+  numbers[OVERALL + MIN] = Number.POSITIVE_INFINITY;
+  return memory;
+}
