@@ -89,9 +89,12 @@ export interface Exchange {
    * Returns why the request failed: an errno, a TLS verification error, a gRPC status with its message, an MQTT reason
    * code or the reason phrase of the status. It is called only for a failure, so the text is built only then.
    */
-  reason?(): string;
-  /** Returns the first bytes of the response body, if the body was kept or the status was 400 or above. */
-  sample?(): Buffer;
+  reason(): string;
+  /**
+   * Returns the first bytes of the response body, already decompressed, if the body was kept or the status was 400 or
+   * above. For a gRPC error it returns the whole status message. Otherwise the result is empty.
+   */
+  sample(): Buffer;
   /** Returns the names and values of all response headers, alternating, if the request set `keepHeaders`. */
   headers?(): readonly string[];
   /** The time at which the driver was called, so any time spent connecting counts as part of the request. */
@@ -139,6 +142,11 @@ export interface Sink {
    * not be called.
    */
   onDeferred(): void;
+  /**
+   * With redirects or cookies, the driver calls this for each request that it has made, including the last one. The
+   * request has the cookies that were sent.
+   */
+  onHop?(request: PreparedRequest, exchange: Exchange): void;
 }
 
 export interface Call {

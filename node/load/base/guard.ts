@@ -48,6 +48,9 @@ const FORBIDDEN = [
 
 const LOOPBACK = ["127.0.0.0/8", "::1"];
 
+const NEVER_A_TARGET = "link-local and cloud metadata addresses are never targets";
+const NOT_ALLOWED = "the address is not allowed by --allow-target";
+
 function blockListOf(entries: readonly string[]): BlockList {
   const list = new BlockList();
   for (const entry of entries) addEntry(list, entry);
@@ -145,7 +148,7 @@ export class TargetGuard {
       const usable = addresses?.filter((each) => family === 0 || each.family === family) ?? [];
       if (refusal !== null) callback(refusal as NodeJS.ErrnoException, options.all ? [] : "");
       else if (usable.length === 0) {
-        callback(new RequestError("dns", `${hostname} has no address`), options.all ? [] : "");
+        callback(new RequestError("dns", "ENODATA: the host name has no address"), options.all ? [] : "");
       } else if (options.all) callback(null, usable as LookupAddress[]);
       else callback(null, usable[0]!.address, usable[0]!.family);
     });
@@ -173,10 +176,10 @@ export class TargetGuard {
 
   #refusal(address: string, host: string): RequestError | null {
     if (isIP(address) === 0 || isIn(forbidden, address)) {
-      return new RequestError("blocked", `${host} is ${address}, which is never a target`);
+      return new RequestError("blocked", NEVER_A_TARGET, `${host} is ${address}, which is never a target`);
     }
     if (isIn(this.#allowed, address) || this.#hosts.has(hostKey(host))) return null;
-    return new RequestError("blocked", `${host} is ${address}, which this agent does not allow`);
+    return new RequestError("blocked", NOT_ALLOWED, `${host} is ${address}, which this agent does not allow`);
   }
 }
 

@@ -1,13 +1,18 @@
-// Classifies the error of a failed request as one of the fixed ERROR_KINDS.
+// Classifies the error of a failed request as one of the fixed ERROR_KINDS, and words its reason.
 
+import { getSystemErrorMessage } from "node:util";
 import { ERROR_KINDS, type ErrorKind } from "../../metrics/results.ts";
+import { CLOSED, type Fault, fault, withoutValues } from "./faults.ts";
 
-/** An error whose kind is already known where it is thrown. */
-export class RequestError extends Error {
+/** An error whose kind and reason are already known where it is thrown. */
+export class RequestError extends Error implements Fault {
   readonly kind: ErrorKind;
+  readonly reason: string;
 
-  constructor(kind: ErrorKind, message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause });
+  /** Unlike the reason, the message may name the host and the address. */
+  constructor(kind: ErrorKind, reason: string, message = reason) {
+    super(message);
+    this.reason = reason;
     this.name = "RequestError";
     this.kind = kind;
   }
@@ -36,6 +41,10 @@ const KIND_OF_CODE: ReadonlyMap<string, ErrorKind> = new Map(
     SELF_SIGNED_CERT_IN_CHAIN: "tls",
     HOSTNAME_MISMATCH: "tls",
     INVALID_CA: "tls",
+    INVALID_PURPOSE: "tls",
+    PATH_LENGTH_EXCEEDED: "tls",
+    // Node gives this code to the verification errors that it has no name for, such as a key that is too small.
+    UNSPECIFIED: "tls",
     UND_ERR_HEADERS_OVERFLOW: "protocol",
     UND_ERR_RES_CONTENT_LENGTH_MISMATCH: "protocol",
     UND_ERR_RES_EXCEEDED_MAX_SIZE: "too_large",
@@ -58,6 +67,7 @@ const KIND_OF_PREFIX: readonly (readonly [string, ErrorKind])[] = [
   ["ERR_OSSL_", "tls"],
   ["CERT_", "tls"],
   ["CRL_", "tls"],
+  ["ERROR_IN_C", "tls"],
   ["UNABLE_TO_", "tls"],
 ];
 
@@ -76,6 +86,47 @@ export function classify(error: unknown, depth = 0): ErrorKind {
   if (error.name === "HTTPParserError") return "protocol";
   const inner = error instanceof AggregateError ? error.errors[0] : error.cause;
   return inner === undefined ? "other" : classify(inner, depth + 1);
+}
+
+const NO_TLS = "the target does not speak TLS on this port";
+
+/** These descriptions replace messages that name the host or that would mean little to a user. */
+const DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
+  ["ENOTFOUND", "the host name does not resolve"],
+  ["EAI_AGAIN", "the DNS server did not answer"],
+  ["EADDRNOTAVAIL", "no local port or address is available"],
+  ["ERR_TLS_CERT_ALTNAME_INVALID", "the certificate is for another host name"],
+  ["ERR_SSL_WRONG_VERSION_NUMBER", NO_TLS],
+  ["ERR_SSL_PACKET_LENGTH_TOO_LONG", NO_TLS],
+]);
+
+/** Returns the kind and the reason of an error from Node or undici. */
+export function faultOf(error: unknown): Fault {
+  if (error instanceof RequestError) return error;
+  if ((error as { code?: unknown } | null)?.code === "UND_ERR_SOCKET") return CLOSED;
+  return fault(classify(error), reasonOf(error));
+}
+
+function reasonOf(error: unknown, depth = 0): string {
+  if (error instanceof RequestError) return error.reason;
+  if (!(error instanceof Error)) return withoutValues(String(error));
+  const { code } = error as { code?: unknown };
+  const inner: unknown =
+    error instanceof AggregateError ? error.errors[0] : typeof code === "string" ? null : error.cause;
+  if (inner instanceof Error && depth < 4) return reasonOf(inner, depth + 1);
+  // undici puts the parser's finding in parentheses after a fixed sentence.
+  const flaw = error.name === "HTTPParserError" ? /\((.+)\)/.exec(error.message)?.[1] : undefined;
+  if (flaw !== undefined) return `malformed response: ${flaw}`;
+  if (typeof code !== "string") return withoutValues(error.message) || error.name;
+  return `${code}: ${DESCRIPTIONS.get(code) ?? descriptionOf(error)}`;
+}
+
+/** The message of a system error has the address and the port, and that of an OpenSSL error has a thread's id. */
+function descriptionOf(error: Error & { errno?: unknown; reason?: unknown }): string {
+  if (typeof error.errno === "number" && error.errno < 0) return getSystemErrorMessage(error.errno);
+  if (typeof error.reason === "string") return error.reason;
+  // Node appends advice about its own options to some verification errors.
+  return withoutValues(error.message.split(";", 1)[0]!);
 }
 
 const INDEX = new Map(ERROR_KINDS.map((kind, index) => [kind, index]));

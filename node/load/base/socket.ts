@@ -2,12 +2,22 @@
 // read buffer.
 
 import { connect as connectPlain, isIP, type OnReadOpts, type Socket, type TcpNetConnectOpts } from "node:net";
-import { type ConnectionOptions, connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  createSecureContext,
+  type SecureContext,
+  TLSSocket,
+} from "node:tls";
 import { AddressBook, type Renewable } from "./address-book.ts";
+import { type Fault, TIMED_OUT } from "./faults.ts";
 import type { TargetGuard } from "./guard.ts";
 
 const HTTP_1_1 = ["http/1.1"];
 const OVER_TLS = ["https:", "tls:", "mqtts:"];
+
+/** The sockets that are waiting for a DNS lookup. A socket itself only tells that it is not connected yet. */
+const resolving = new WeakSet<Socket>();
 
 /** The destination of connections, and the TLS state that they share. */
 export interface Endpoint {
@@ -69,7 +79,7 @@ export function openSocket(
     noDelay: true,
     ...(onread === null ? {} : { onread }),
   };
-  if (!isTls) return connectPlain(options);
+  if (!isTls) return watchLookup(connectPlain(options), host);
   const secure: ConnectionOptions & TcpNetConnectOpts = {
     ...options,
     secureContext: (endpoint.context ??= createSecureContext()),
@@ -81,5 +91,17 @@ export function openSocket(
   };
   const socket = connectTls(secure);
   socket.on("session", (latest) => (endpoint.session = latest));
-  return socket;
+  return watchLookup(socket, host);
+}
+
+function watchLookup(socket: Socket, host: string): Socket {
+  if (isIP(host) !== 0) return socket;
+  resolving.add(socket);
+  return socket.once("lookup", () => resolving.delete(socket));
+}
+
+/** Returns the fault of a request that times out while this socket is being opened, or null if the socket is open. */
+export function openingTimeoutOf(socket: Socket): Fault | null {
+  if (socket.connecting) return resolving.has(socket) ? TIMED_OUT.resolving : TIMED_OUT.connecting;
+  return socket instanceof TLSSocket && !socket.authorized ? TIMED_OUT.handshaking : null;
 }

@@ -3,6 +3,7 @@
 import type { ErrorKind } from "../../metrics/results.ts";
 import { monotonicMs } from "./clock.ts";
 import type { Call, Exchange, Sink } from "./driver.ts";
+import type { Fault } from "./faults.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -17,10 +18,20 @@ export class Unsent implements Call, Exchange {
   readonly bytesSent = 0;
   readonly bytesReceived = 0;
   readonly body = NO_BODY;
+  readonly #reason: string;
 
-  constructor(kind: ErrorKind, sink: Sink) {
+  constructor({ kind, reason }: Fault, sink: Sink) {
     this.error = kind;
+    this.#reason = reason;
     sink.onSettled(this);
+  }
+
+  reason(): string {
+    return this.#reason;
+  }
+
+  sample(): Buffer {
+    return NO_BODY;
   }
 
   header(): null {

@@ -6,6 +6,7 @@ import { GRPC_CODES, type GrpcCode, numberOfCode, statusOfCode } from "../../../
 import type { MessageType } from "../../../plan/schema/proto-json.ts";
 import type { Rpc } from "../../../plan/schema/protos.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
+import { type Fault, fault, withoutValues } from "../../base/faults.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { codeOfError, codeOfHttpStatus } from "./status.ts";
 
@@ -18,6 +19,11 @@ const PREFIX_BYTES = 5;
 const MAX_DECODED_BYTES = 1024 * 1024;
 const OK = numberOfCode("OK");
 const NO_BODY = Buffer.alloc(0);
+
+const NO_STATUS = fault("protocol", "malformed response: no grpc-status");
+const NOT_ONE_MESSAGE = fault("protocol", "malformed response: not exactly one uncompressed gRPC message");
+const WRONG_TYPE = fault("protocol", "malformed response: the message does not have the method's response type");
+const TOO_LARGE = fault("too_large", "the gRPC message is too large for checks and captures");
 
 export class GrpcDriver implements Driver {
   /** The HTTP/2 driver is shared, so the gRPC driver does not close it. */
@@ -32,9 +38,9 @@ export class GrpcDriver implements Driver {
   /** Sends a call. The request body is the message as JSON, and so is the response body if `keepBody` is set. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
     const { keepBody, rpc, expectedCodes } = request;
-    const bytes = rpc === undefined ? null : this.#encode(request, rpc);
-    // With its variables filled in, the body is not a valid message of the request type.
-    if (bytes === null || rpc === undefined) return new Unsent("other", sink);
+    if (rpc === undefined) return new Unsent(fault("other", "not sent: the call has no gRPC method"), sink);
+    const bytes = this.#encode(request, rpc);
+    if (!Buffer.isBuffer(bytes)) return new Unsent(bytes, sink);
     const grpcSink: Sink = {
       onSettled: (exchange) =>
         sink.onSettled(new GrpcExchange(exchange, keepBody ? rpc.response : null, expectedCodes)),
@@ -46,7 +52,8 @@ export class GrpcDriver implements Driver {
 
   close(): void {}
 
-  #encode({ body, step }: PreparedRequest, rpc: Rpc): Buffer | null {
+  /** Returns a fault if the body, with its variables filled in, is not a valid message of the request type. */
+  #encode({ body, step }: PreparedRequest, rpc: Rpc): Buffer | Fault {
     const known = step === undefined ? undefined : this.#encoded.get(step);
     if (known !== undefined && known.body === body) return known.bytes;
     try {
@@ -57,8 +64,11 @@ export class GrpcDriver implements Driver {
       bytes.set(message, PREFIX_BYTES);
       if (step !== undefined) this.#encoded.set(step, { body, bytes });
       return bytes;
-    } catch {
-      return null;
+    } catch (error) {
+      // The JSON parser quotes its input, and protobufjs puts a dot in front of type names.
+      const flaw =
+        error instanceof SyntaxError ? "not JSON" : withoutValues((error as Error).message.replace(/^\./, ""));
+      return fault("other", `not sent: invalid gRPC message: ${flaw}`);
     }
   }
 }
@@ -71,6 +81,8 @@ class GrpcExchange implements Exchange {
   readonly #http: Exchange;
   /** This is the code that the client derived, if the server sent none or the call failed in spite of an OK. */
   #derivedCode: number | null = null;
+  /** This is set if the HTTP response is complete but is not a valid gRPC response. */
+  #fault: Fault | null = null;
 
   /** `type` is the type of the response message, or null if the message does not need to be decoded. */
   constructor(http: Exchange, type: MessageType | null, expectedCodes: readonly number[] | undefined) {
@@ -94,13 +106,14 @@ class GrpcExchange implements Exchange {
       return code < GRPC_CODES.length ? null : "UNKNOWN";
     }
     if (this.#http.status !== 200) return codeOfHttpStatus(this.#http.status);
-    const read = code === null ? "protocol" : decodeMessage(this.#http.body, type);
-    if (typeof read !== "string") {
+    const read = code === null ? NO_STATUS : decodeMessage(this.#http.body, type);
+    if (Buffer.isBuffer(read)) {
       this.body = read;
       return null;
     }
-    this.error = read;
-    return code === null ? "UNKNOWN" : codeOfError(read, undefined);
+    this.#fault = read;
+    this.error = read.kind;
+    return code === null ? "UNKNOWN" : codeOfError(read.kind, undefined);
   }
 
   get startMs(): number {
@@ -131,6 +144,29 @@ class GrpcExchange implements Exchange {
     return this.#http.bytesReceived;
   }
 
+  reason(): string {
+    if (this.#fault !== null) return this.#fault.reason;
+    if (this.#http.error !== null) return this.#http.reason();
+    const [name] = GRPC_CODES[Number(this.header("grpc-status"))] ?? ["UNKNOWN"];
+    const isFromProxy = this.#derivedCode !== null && this.#http.status !== 200;
+    if (isFromProxy) return `${name}: HTTP status ${this.#http.status} instead of a gRPC response`;
+    const message = withoutValues(this.header("grpc-message") ?? "");
+    return message === "" ? name : `${name}: ${message}`;
+  }
+
+  sample(): Buffer {
+    if (this.body.length > 0) return this.body;
+    const message = this.header("grpc-message") ?? "";
+    if (message !== "") return Buffer.from(message);
+    // The body of a gRPC response is binary. Any other body is probably the error page of a proxy.
+    return this.#http.header("content-type")?.startsWith("application/grpc") === true ? NO_BODY : this.#http.sample();
+  }
+
+  /** Returns the initial metadata, followed by the trailing metadata. */
+  headers(): readonly string[] {
+    return this.#http.headers?.() ?? [];
+  }
+
   /** Returns a value from the initial metadata or, failing that, from the trailing metadata. */
   header(name: string): string | null {
     if (name === "grpc-status" && this.#derivedCode !== null) return String(this.#derivedCode);
@@ -139,17 +175,17 @@ class GrpcExchange implements Exchange {
   }
 }
 
-/** Decodes the single message in a response body to JSON, or returns the kind of error that prevents it. */
-function decodeMessage(body: Buffer, type: MessageType | null): Buffer | ErrorKind {
+/** Decodes the single message in a response body to JSON, or returns the fault that prevents it. */
+function decodeMessage(body: Buffer, type: MessageType | null): Buffer | Fault {
   const isWhole = body.length >= PREFIX_BYTES && body[0] === 0 && body.readUInt32BE(1) === body.length - PREFIX_BYTES;
-  if (!isWhole) return "protocol";
+  if (!isWhole) return NOT_ONE_MESSAGE;
   if (type === null) return NO_BODY;
-  if (body.length > MAX_DECODED_BYTES) return "too_large";
+  if (body.length > MAX_DECODED_BYTES) return TOO_LARGE;
   try {
     const json = type.decode(body.subarray(PREFIX_BYTES));
-    return json === null ? "too_large" : Buffer.from(json);
+    return json === null ? TOO_LARGE : Buffer.from(json);
   } catch {
-    return "protocol";
+    return WRONG_TYPE;
   }
 }
 

@@ -1,10 +1,28 @@
 // Buffers response bodies for checks and captures. A buffer grows with the bytes received, whatever length was
 // announced, and all buffers of a thread share one memory budget.
 
-import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES } from "../../limits.ts";
+import { type Fault, fault } from "../../base/faults.ts";
+import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES, MAX_RESPONSE_BYTES } from "../../limits.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
 
 const NOTHING = Buffer.alloc(0);
+
+const MIB = 1024 * 1024;
+const TOO_LARGE = fault("too_large", `the response is larger than ${MAX_RESPONSE_BYTES / MIB} MiB`);
+const TOO_LARGE_TO_KEEP = fault(
+  "too_large",
+  `the body is larger than the ${MAX_KEPT_BODY_BYTES / MIB} MiB that checks and captures can read`,
+);
+const OVER_BUDGET = fault(
+  "too_large",
+  `the bodies in flight exceed the ${MAX_KEPT_BODIES_BYTES / MIB} MiB that a load thread can keep`,
+);
+
+/** Returns the fault of a response that exceeded a size limit. `body` holds what has been kept of it, if anything. */
+export function sizeFaultOf(keepBody: boolean, body: KeptBody | null): Fault {
+  if (!keepBody) return TOO_LARGE;
+  return body?.isOverBudget === true ? OVER_BUDGET : TOO_LARGE_TO_KEEP;
+}
 
 /** The bytes allocated for the bodies of this thread's in-flight requests. */
 let allocatedBytes = 0;
@@ -15,6 +33,8 @@ export function keptBytes(): number {
 }
 
 export class KeptBody {
+  /** True if bytes were refused because of the thread's budget. */
+  isOverBudget = false;
   #memory: Buffer = NOTHING;
   #length = 0;
 
@@ -28,7 +48,8 @@ export class KeptBody {
       const doubled = Math.min(MAX_KEPT_BODY_BYTES, Math.max(this.#memory.length * 2, FIRST_BODY_BYTES));
       const size = isFirst ? needed : Math.max(needed, doubled);
       const more = size - this.#memory.length;
-      if (allocatedBytes + more > MAX_KEPT_BODIES_BYTES) return false;
+      this.isOverBudget = allocatedBytes + more > MAX_KEPT_BODIES_BYTES;
+      if (this.isOverBudget) return false;
       allocatedBytes += more;
       const grown = Buffer.allocUnsafe(size);
       this.#memory.copy(grown, 0, 0, this.#length);

@@ -5,8 +5,10 @@ import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../base/deadlines.ts";
 import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
+import { CLOSED, closedDuring, type Fault, HELD_BACK } from "../../base/faults.ts";
 import { MAX_KEPT_BODY_BYTES, MAX_RESPONSE_BYTES } from "../../limits.ts";
-import { KeptBody } from "./body.ts";
+import { KeptBody, sizeFaultOf } from "./body.ts";
+import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -27,6 +29,9 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   isRetry = false;
   #isSettled = false;
   #body: KeptBody | null = null;
+  /** The first bytes of an error response whose body is not kept. */
+  #start: Buffer = NO_BODY;
+  #reason: string | null = null;
   readonly #sink: Sink;
   readonly #deadline: Queue;
 
@@ -45,6 +50,19 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return this.#body === null ? NO_BODY : this.#body.bytes();
   }
 
+  /** The fault to report when the response has exceeded a size limit. */
+  get sizeFault(): Fault {
+    return sizeFaultOf(this.request.keepBody, this.#body);
+  }
+
+  reason(): string {
+    return this.#reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
+  }
+
+  sample(): Buffer {
+    return sampleOf(this.#body?.bytes() ?? this.#start, this);
+  }
+
   header(name: string): string | null {
     const values = this.values(name);
     return values.length === 0 ? null : values.join(", ");
@@ -56,7 +74,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   mayBegin(): boolean {
     if (this.#sink.mayBegin()) return true;
     // A request that has already been written cannot count as deferred, so it fails instead.
-    if (this.isRetry) this.fail("reset");
+    if (this.isRetry) this.fail(HELD_BACK);
     else if (this.settle(null)) this.#sink.onDeferred();
     return false;
   }
@@ -72,8 +90,10 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     if (this.settle(null, endMs)) this.#sink.onSettled(this);
   }
 
-  fail(kind: ErrorKind): void {
-    if (this.settle(kind)) this.#sink.onSettled(this);
+  fail(fault: Fault): void {
+    if (!this.settle(fault.kind)) return;
+    this.#reason = (fault === CLOSED ? closedDuring(this, (this.setup?.connectingMs ?? 0) > 0) : fault).reason;
+    this.#sink.onSettled(this);
   }
 
   abstract expire(): void;
@@ -85,7 +105,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     if (this.request.keepBody) {
       this.#body ??= new KeptBody();
       if (!this.#body.append(bytes, from, to)) return false;
-    }
+    } else if (this.status >= FIRST_SAMPLED_STATUS) this.#start = extendedStart(this.#start, bytes, from, to);
     return this.bytesReceived <= MAX_RESPONSE_BYTES;
   }
 

@@ -2,6 +2,7 @@
 // lost to such a close all the same.
 
 import type { ErrorKind } from "../../../metrics/results.ts";
+import { type Fault, IDLE_CLOSE } from "../../base/faults.ts";
 import {
   IDLE_CLOSE_SLACK_MS,
   MAX_IDLE_MARGIN_MS,
@@ -146,6 +147,11 @@ export class IdleTracker {
     }
     timeout.resetMs = nowMs;
     return kind;
+  }
+
+  /** Works like `onLost`, but takes and returns a fault. */
+  faultOnLost(fault: Fault, nowMs: number): Fault {
+    return this.onLost(fault.kind, nowMs) === "idle_close" ? IDLE_CLOSE : fault;
   }
 
   /** A close that crossed the request arrives within a round trip, and nothing else may speak against the target. */

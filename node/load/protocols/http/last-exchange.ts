@@ -46,6 +46,18 @@ export abstract class LastExchange implements Exchange {
     return this.last?.body ?? NO_BODY;
   }
 
+  reason(): string {
+    return this.last?.reason() ?? "no response";
+  }
+
+  sample(): Buffer {
+    return this.last?.sample() ?? NO_BODY;
+  }
+
+  headers(): readonly string[] {
+    return this.last?.headers?.() ?? [];
+  }
+
   header(name: string): string | null {
     return this.last?.header(name) ?? null;
   }

@@ -16,6 +16,12 @@ export const READ_BYTES = 64 * 1024;
  */
 export const FIRST_BODY_BYTES = 1024;
 
+/**
+ * This much of an error response is kept as a sample. A smaller value may not be enough to decompress the start of the
+ * body, and a larger one takes more memory for each failing request in flight.
+ */
+export const SAMPLE_BYTES = 4096;
+
 /** A cookie jar holds at most this many cookies and then evicts the oldest. Browsers keep 180 per site. */
 export const MAX_COOKIES = 180;
 

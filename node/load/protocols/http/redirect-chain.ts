@@ -3,9 +3,13 @@
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
+import { type Fault, fault, timedOut } from "../../base/faults.ts";
 import { LastExchange } from "./last-exchange.ts";
 import { isRedirect, redirected } from "./redirect.ts";
 import { siteUrlOf } from "./virtual-host.ts";
+
+const OUT_OF_TIME = timedOut("following redirects");
+const HELD_BACK = fault("other", "redirect not followed because the agent's lease had lapsed");
 
 /** Presents a chain of requests as one exchange, with the last response, the total duration and the total traffic. */
 export class RedirectChain extends LastExchange implements Call, Sink {
@@ -13,7 +17,9 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   readonly #sink: Sink;
   #request: PreparedRequest;
   #call: Call | null = null;
-  #error: ErrorKind | null = null;
+  /** The latest request as it was sent, with its cookies. */
+  #sent: PreparedRequest | null = null;
+  #fault: Fault | null = null;
   #sentBefore = 0;
   #receivedBefore = 0;
   #followed = 0;
@@ -28,7 +34,11 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   }
 
   override get error(): ErrorKind | null {
-    return this.#error ?? super.error;
+    return this.#fault?.kind ?? super.error;
+  }
+
+  override reason(): string {
+    return this.#fault?.reason ?? super.reason();
   }
 
   /** The origin of the latest request, which a redirect may have changed. */
@@ -55,13 +65,14 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   onSettled(exchange: Exchange): void {
     if (this.#isOver) return;
     this.#take(exchange);
+    this.#sink.onHop?.(this.#sent!, exchange);
     const next = exchange.error === null ? this.#next(exchange) : null;
     if (next === null) return this.#finish();
-    if (typeof next === "string") return this.#finish(next);
+    if ("reason" in next) return this.#finish(next);
     const remainingMs = Math.ceil(this.startMs + this.#request.timeoutMs - monotonicMs());
-    if (remainingMs <= 0) return this.#finish("timeout");
+    if (remainingMs <= 0) return this.#finish(OUT_OF_TIME);
     // If the next request cannot be sent now, it is not sent later, so the page that was asked for never arrives.
-    if (!this.#sink.mayBegin()) return this.#finish("other");
+    if (!this.#sink.mayBegin()) return this.#finish(HELD_BACK);
     this.#followed++;
     this.#request = next;
     this.#send(remainingMs);
@@ -73,7 +84,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
 
   onDeferred(): void {
     if (this.#isOver) return;
-    if (this.last !== null) return this.#finish("other");
+    if (this.last !== null) return this.#finish(HELD_BACK);
     this.#isOver = true;
     this.#sink.onDeferred();
   }
@@ -92,7 +103,8 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     const headers = cookie === null ? request.headers : withCookie(request.headers, cookie);
     const before = this.last;
     this.#call = null;
-    const call = this.#driver.send({ ...request, headers, timeoutMs }, this);
+    this.#sent = { ...request, headers, timeoutMs };
+    const call = this.#driver.send(this.#sent, this);
     // The call is only kept if it did not already settle inside `send`.
     if (this.last === before) this.#call = call;
   }
@@ -110,15 +122,15 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     if (values.length > 0) cookies.store(siteUrlOf(this.#request), values);
   }
 
-  #next(exchange: Exchange): PreparedRequest | ErrorKind | null {
+  #next(exchange: Exchange): PreparedRequest | Fault | null {
     const redirects = this.#request.http?.redirects;
     if (redirects === undefined || !isRedirect(exchange)) return null;
-    if (this.#followed >= redirects.max) return "protocol";
+    if (this.#followed >= redirects.max) return fault("protocol", `too many redirects (more than ${redirects.max})`);
     return redirected(this.#request, exchange, redirects.origins);
   }
 
-  #finish(error: ErrorKind | null = null): void {
-    this.#error = error;
+  #finish(cause: Fault | null = null): void {
+    this.#fault = cause;
     this.#isOver = true;
     this.#sink.onSettled(this);
   }

@@ -2,6 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import type { Exchange, PreparedRequest } from "../../base/driver.ts";
+import { type Fault, fault } from "../../base/faults.ts";
 import { siteUrlOf } from "./virtual-host.ts";
 
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
@@ -16,24 +17,26 @@ const BODY_HEADERS: ReadonlySet<string> = new Set([
 /** These headers are meant for one origin, so they are dropped when a redirect leads to another. */
 const ORIGIN_HEADERS: ReadonlySet<string> = new Set(["authorization", "cookie", "host", "proxy-authorization"]);
 
+const NO_LOCATION = fault("protocol", "redirect without a location header");
+const BAD_LOCATION = fault("blocked", "redirect to a location that is not a URL");
+const LEAVES_TARGETS = fault("blocked", "redirect to an origin that is not a target of the plan");
+
 export function isRedirect({ status }: Exchange): boolean {
   return REDIRECTS.has(status);
 }
 
-/**
- * Returns the request that follows a redirect, "protocol" if it has no location, or "blocked" if it leaves `origins`.
- */
+/** Returns the request that follows a redirect, or a fault if it has no location within `origins`. */
 export function redirected(
   request: PreparedRequest,
   response: Exchange,
   origins: ReadonlySet<string>,
-): PreparedRequest | "blocked" | "protocol" {
+): PreparedRequest | Fault {
   const location = response.values?.("location")[0] ?? response.header("location");
-  if (location === null) return "protocol";
+  if (location === null) return NO_LOCATION;
   const url = URL.parse(textOf(location), request.origin + request.path);
-  if (url === null) return "blocked";
+  if (url === null) return BAD_LOCATION;
   const origin = origins.has(url.origin) ? url.origin : dialledOriginOf(url, request);
-  if (origin === null || !origins.has(origin)) return "blocked";
+  if (origin === null || !origins.has(origin)) return LEAVES_TARGETS;
   const { method, headers, body } = request;
   const becomesGet =
     response.status === 303 ? method !== "GET" && method !== "HEAD" : response.status < 303 && method === "POST";

@@ -9,16 +9,18 @@ import type { Renewable } from "../../base/address-book.ts";
 import { Bag } from "../../base/bag.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../base/driver.ts";
+import { CLOSED, closedDuring, type Fault, TIMED_OUT } from "../../base/faults.ts";
 import type { TargetGuard } from "../../base/guard.ts";
-import { classify, RequestError } from "../../base/outcome.ts";
-import { type Endpoint, endpointOf, openSocket } from "../../base/socket.ts";
+import { classify, faultOf, RequestError } from "../../base/outcome.ts";
+import { type Endpoint, endpointOf, openingTimeoutOf, openSocket } from "../../base/socket.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { MAX_RESPONSE_BYTES } from "../../limits.ts";
-import { KeptBody } from "./body.ts";
+import { KeptBody, sizeFaultOf } from "./body.ts";
 import { ConnectTimings } from "./connect-timings.ts";
 import { type ReapableConnection, type Pool, IdleReaper } from "./idle-reaper.ts";
 import { IdleTimeout, IdleTracker, keepAliveSecondsOf } from "./idle-timeout.ts";
 import { Pools } from "./pools.ts";
+import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
 import { closesAfterResponse, StepCache } from "./step-cache.ts";
 import { withUserAgent } from "./user-agent.ts";
 
@@ -59,7 +61,7 @@ export class UndiciDriver implements Driver {
 
   send(request: PreparedRequest, sink: Sink): Call {
     const origin = this.#origins.of(request);
-    if (origin.refusal !== null) return new Unsent(origin.refusal.kind, sink);
+    if (origin.refusal !== null) return new Unsent(origin.refusal, sink);
     const startMs = monotonicMs();
     const connection = origin.take(startMs, request.http?.idleTimeoutMs);
     connection.load = 1;
@@ -224,6 +226,9 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   bytesReceived = 0;
   #headers: Headers = NO_HEADERS;
   readonly #body: KeptBody | null;
+  /** The first bytes of an error response whose body is not kept. */
+  #start: Buffer = NO_BODY;
+  #reason: string | null = null;
   #bodyBytes = 0;
   #sentBefore = 0;
   #receivedBefore = 0;
@@ -257,6 +262,18 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
     return this.#body === null ? NO_BODY : this.#body.bytes();
   }
 
+  reason(): string {
+    return this.#reason ?? reasonOfStatus(this.status, this.#body?.bytes() ?? this.#start);
+  }
+
+  sample(): Buffer {
+    return sampleOf(this.#body?.bytes() ?? this.#start, this);
+  }
+
+  headers(): string[] {
+    return Object.keys(this.#headers).flatMap((name) => this.values(name).flatMap((value) => [name, value]));
+  }
+
   header(name: string): string | null {
     const values = this.values(name);
     return values.length === 0 ? null : values.join(", ");
@@ -272,10 +289,17 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
     return this;
   }
 
+  expire(): void {
+    if (this.writtenMs > 0) return this.#fail(this.firstByteMs > 0 ? TIMED_OUT.reading : TIMED_OUT.waiting);
+    const { socket } = this.#connection;
+    this.#fail(socket === null ? TIMED_OUT.connecting : (openingTimeoutOf(socket) ?? TIMED_OUT.sending));
+  }
+
   /** Fails the request and notifies the sink. */
-  fail(kind: ErrorKind): void {
+  #fail(fault: Fault): void {
     if (this.#settled) return;
-    this.#end(kind);
+    this.#reason = (fault === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : fault).reason;
+    this.#end(fault.kind);
     this.#sink.onSettled(this);
   }
 
@@ -313,8 +337,11 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   onResponseData(_controller: unknown, chunk: Buffer): void {
     if (this.#settled) return;
     this.#bodyBytes += chunk.length;
+    if (this.#body === null && this.status >= FIRST_SAMPLED_STATUS) {
+      this.#start = extendedStart(this.#start, chunk, 0, chunk.length);
+    }
     const isTaken = this.#body === null || this.#body.append(chunk, 0, chunk.length);
-    if (!isTaken || this.#bodyBytes > MAX_RESPONSE_BYTES) this.fail("too_large");
+    if (!isTaken || this.#bodyBytes > MAX_RESPONSE_BYTES) this.#fail(sizeFaultOf(this.#body !== null, this.#body));
   }
 
   onResponseEnd(): void {
@@ -325,7 +352,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   }
 
   onResponseError(_controller: unknown, error: Error): void {
-    if (!this.#settled) this.fail(this.#connection.idle.onLost(classify(error), monotonicMs()));
+    if (!this.#settled) this.#fail(this.#connection.idle.faultOnLost(faultOf(error), monotonicMs()));
   }
 
   #end(kind: ErrorKind | null): void {
@@ -348,5 +375,5 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
 }
 
 function timeOut(call: UndiciCall): void {
-  call.fail("timeout");
+  call.expire();
 }

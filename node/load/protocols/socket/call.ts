@@ -2,10 +2,16 @@
 // when the reply arrives.
 
 import type { Exchange } from "../../base/driver.ts";
+import { type Fault, TIMED_OUT, timedOut } from "../../base/faults.ts";
 import { HttpCall } from "../http/call.ts";
+
+const UNACKNOWLEDGED = timedOut("waiting for the broker's acknowledgement");
+const NO_LINE_END = timedOut("waiting for the line feed that ends the reply");
 
 /** The channel that carries a message. It is notified when the message times out or is aborted. */
 export interface Carrier {
+  /** The fault of a message that times out before it is written, or null if the channel is open. */
+  readonly openingTimeout: Fault | null;
   abandon(): void;
 }
 
@@ -23,12 +29,19 @@ export class MessageCall extends HttpCall {
   }
 
   override expire(): void {
+    const fault = this.carrier?.openingTimeout ?? this.#timeoutFault();
     this.carrier?.abandon();
-    this.fail("timeout");
+    this.fail(fault);
   }
 
   override abort(): Exchange {
     if (this.settle(null)) this.carrier?.abandon();
     return this;
+  }
+
+  #timeoutFault(): Fault {
+    if (this.writtenMs === 0) return TIMED_OUT.sending;
+    if (this.request.message?.mqtt !== undefined) return UNACKNOWLEDGED;
+    return this.firstByteMs > 0 ? NO_LINE_END : TIMED_OUT.waiting;
   }
 }

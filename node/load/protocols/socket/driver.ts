@@ -47,10 +47,11 @@ export class MessageDriver implements Driver {
 
   send(request: PreparedRequest, sink: Sink, nowMs = monotonicMs()): Call {
     const mqtt = request.message?.mqtt;
-    if (mqtt !== undefined && !this.loadMqtt().isSendable(mqtt)) return new Unsent("other", sink);
+    const flaw = mqtt === undefined ? null : this.loadMqtt().unsendable(mqtt);
+    if (flaw !== null) return new Unsent(flaw, sink);
     const pool = this.#poolOf(`${sink.scenarioKey ?? ""} ${request.origin}`, request.origin);
     const refusal = this.#guard.refusalOfHost(pool.endpoint.host);
-    if (refusal !== null) return new Unsent(refusal.kind, sink);
+    if (refusal !== null) return new Unsent(refusal, sink);
     const call = new MessageCall(request, sink, this.#deadlines, nowMs);
     this.#channelOf(pool, sink.vu ?? 0, mqtt).send(call);
     return call;

@@ -5,7 +5,8 @@ import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import { generate, type Packet, parser as newParser, writeToStream } from "mqtt-packet";
 import type { MqttSettings } from "../../../plan/types.ts";
-import type { Endpoint } from "../../base/socket.ts";
+import { type Fault, fault, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../base/faults.ts";
+import { type Endpoint, openingTimeoutOf } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 import { openStream } from "./tcp-transport.ts";
@@ -18,14 +19,30 @@ const MAX_PACKET_ID = 65_535;
 /** MQTT limits strings such as topics and client ids to this size (MQTT 3.1.1, section 1.5.3). */
 const MAX_STRING_BYTES = 65_535;
 
+/** The index of an entry is its CONNACK return code (MQTT 3.1.1, section 3.2.2.3). */
+const REFUSALS = [
+  "accepted",
+  "unacceptable protocol version",
+  "client id rejected",
+  "server unavailable",
+  "bad user name or password",
+  "not authorized",
+];
+const AWAITING_CONNACK = timedOut("waiting for the broker's CONNACK");
+const NOT_MQTT = fault("protocol", "malformed response: not an MQTT packet");
+const SECOND_CONNACK = fault("protocol", "malformed response: a second CONNACK");
+const TOO_LARGE = fault("too_large", `the broker sent a packet larger than ${MAX_PACKET_BYTES / 1024} KiB`);
+
 // By default mqtt-packet precomputes all 16-bit numbers before its first packet, which costs each thread 74 ms and 21
 // MB.
 writeToStream.cacheNumbers = false;
 
-/** Returns true if the topic and credentials are valid in MQTT after their variables have been filled in. */
-export function isSendable({ topic, clientId = "", username = "", password = "" }: MqttSettings): boolean {
+/** Returns a fault if the topic or the credentials are not valid in MQTT after their variables have been filled in. */
+export function unsendable({ topic, clientId = "", username = "", password = "" }: MqttSettings): Fault | null {
   const isShort = [topic, clientId, username, password].every((text) => Buffer.byteLength(text) <= MAX_STRING_BYTES);
-  return isShort && topic !== "" && !/[+#\0]/.test(topic);
+  if (!isShort) return fault("other", "not sent: the MQTT topic, client id or login is longer than 65,535 bytes");
+  if (topic === "") return fault("other", "not sent: the MQTT topic is empty");
+  return /[+#\0]/.test(topic) ? fault("other", "not sent: the MQTT topic has a wildcard or a null character") : null;
 }
 
 export class MqttTransport implements Transport {
@@ -40,12 +57,17 @@ export class MqttTransport implements Transport {
     this.#events = events;
     const parser = newParser();
     parser.on("packet", (packet) => this.#onPacket(packet));
-    parser.on("error", () => events.onLost("protocol"));
+    parser.on("error", () => events.onLost(NOT_MQTT));
     this.#socket = openStream(endpoint, events, () => void this.#socket.write(connectPacket(login)));
     this.#socket.on("data", (bytes: Buffer) => {
       events.onBytes(bytes.length);
-      if (parser.parse(bytes) > MAX_PACKET_BYTES) events.onLost("too_large");
+      if (!this.#isAccepted && isTlsAlert(bytes)) return events.onLost(PLAIN_TO_TLS);
+      if (parser.parse(bytes) > MAX_PACKET_BYTES) events.onLost(TOO_LARGE);
     });
+  }
+
+  get openingTimeout(): Fault {
+    return openingTimeoutOf(this.#socket) ?? AWAITING_CONNACK;
   }
 
   get address(): string | undefined {
@@ -83,8 +105,9 @@ export class MqttTransport implements Transport {
   #onPacket(packet: Packet): void {
     if (packet.cmd === "connack") {
       // A second CONNACK is an error, because handling it would send the message twice.
-      if (this.#isAccepted) return this.#events.onLost("protocol");
-      if (packet.returnCode !== 0) return this.#events.onLost("refused");
+      if (this.#isAccepted) return this.#events.onLost(SECOND_CONNACK);
+      const code = packet.returnCode ?? -1;
+      if (code !== 0) return this.#events.onLost(fault("refused", `CONNACK ${code}: ${REFUSALS[code] ?? "refused"}`));
       this.#isAccepted = true;
       this.#events.onOpen();
     } else if (packet.messageId === this.#id && this.#events.inFlight !== null) this.#onAcknowledgement(packet);
@@ -95,7 +118,9 @@ export class MqttTransport implements Transport {
     // A repeated PUBREC is answered again. Any other packet out of turn does not give the guarantee of the message's
     // QoS.
     const isRepeated = cmd === "pubrec" && this.#awaited === "pubcomp";
-    if (cmd !== this.#awaited && !isRepeated) return this.#events.onLost("protocol");
+    if (cmd !== this.#awaited && !isRepeated) {
+      return this.#events.onLost(fault("protocol", `malformed response: ${cmd.toUpperCase()} out of turn`));
+    }
     this.#awaited = cmd === "pubrec" ? "pubcomp" : null;
     if (cmd === "pubrec") this.#socket.write(generate({ cmd: "pubrel", messageId: this.#id }));
     else this.#events.onReply();

@@ -2,8 +2,9 @@
 
 import type { Socket } from "node:net";
 import { monotonicMs } from "../../base/clock.ts";
-import { classify } from "../../base/outcome.ts";
-import { type Endpoint, openSocket } from "../../base/socket.ts";
+import { CLOSED, type Fault, TIMED_OUT } from "../../base/faults.ts";
+import { faultOf } from "../../base/outcome.ts";
+import { type Endpoint, openingTimeoutOf, openSocket } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 
@@ -25,8 +26,8 @@ export function openStream(endpoint: Endpoint, events: TransportEvents, opened: 
       opened();
     });
   });
-  socket.on("error", (error) => events.onLost(classify(error)));
-  socket.once("close", () => events.onLost("reset"));
+  socket.on("error", (error) => events.onLost(faultOf(error)));
+  socket.once("close", () => events.onLost(CLOSED));
   // Incoming data is still read for a while after the client's FIN. Closing with unread data would send a reset, which
   // discards whatever the target has not read yet.
   socket.once("finish", () => setTimeout(() => socket.destroy(), LINGER_MS).unref());
@@ -39,6 +40,10 @@ export class TcpTransport implements Transport {
   constructor(endpoint: Endpoint, events: TransportEvents) {
     this.#socket = openStream(endpoint, events, () => events.onOpen());
     this.#socket.on("data", (bytes: Buffer) => this.#read(bytes, events));
+  }
+
+  get openingTimeout(): Fault {
+    return openingTimeoutOf(this.#socket) ?? TIMED_OUT.connecting;
   }
 
   get address(): string | undefined {
@@ -64,7 +69,7 @@ export class TcpTransport implements Transport {
     const call = events.inFlight;
     if (call?.request.message?.awaitsReply !== true) return;
     const end = bytes.indexOf(LINE_FEED);
-    if (!call.receive(bytes, 0, end < 0 ? bytes.length : end)) events.onLost("too_large");
+    if (!call.receive(bytes, 0, end < 0 ? bytes.length : end)) events.onLost(call.sizeFault);
     else if (end >= 0) events.onReply();
   }
 }

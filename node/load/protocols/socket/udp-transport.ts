@@ -1,20 +1,23 @@
 // Sends each message as one UDP datagram. A reply is also one datagram.
 
 import { createSocket, type Socket } from "node:dgram";
-import { classify } from "../../base/outcome.ts";
+import { TIMED_OUT } from "../../base/faults.ts";
+import { faultOf } from "../../base/outcome.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
 
 export class UdpTransport implements Transport {
   address: string | undefined;
+  /** UDP has no handshake, so only the DNS lookup can take time. */
+  readonly openingTimeout = TIMED_OUT.resolving;
   #socket: Socket | null = null;
   #isClosed = false;
 
   constructor({ host, port, addresses }: Endpoint, events: TransportEvents) {
     addresses.lookup(host, {}, (error, address, family) => {
       if (this.#isClosed) return;
-      if (error !== null) return events.onLost(classify(error));
+      if (error !== null) return events.onLost(faultOf(error));
       this.#open(String(address), family === 6 ? "udp6" : "udp4", port, events);
     });
   }
@@ -39,16 +42,16 @@ export class UdpTransport implements Transport {
   #open(address: string, type: "udp4" | "udp6", port: number, events: TransportEvents): void {
     this.address = address;
     const socket = (this.#socket = createSocket(type));
-    socket.on("error", (error) => events.onLost(classify(error)));
+    socket.on("error", (error) => events.onLost(faultOf(error)));
     socket.on("message", (bytes) => {
       events.onBytes(bytes.length);
       const call = events.inFlight;
       if (call?.request.message?.awaitsReply !== true) return;
       if (call.receive(bytes)) events.onReply();
-      else events.onLost("too_large");
+      else events.onLost(call.sizeFault);
     });
     socket.connect(port, address, (error?: Error) =>
-      error === undefined ? events.onOpen() : events.onLost(classify(error)),
+      error === undefined ? events.onOpen() : events.onLost(faultOf(error)),
     );
   }
 }

@@ -73,6 +73,7 @@ describe("a call to the official gRPC server", { skip }, () => {
         [code, response.error, response.status, response.header("grpc-status")],
         [code, null, status, String(number)],
       );
+      assert.deepEqual([response.reason(), String(response.sample())], [`${code}: as asked`, "as asked"]);
     }
   });
 
@@ -130,6 +131,11 @@ describe("a call to a server", () => {
       await using target = await listen(server as never);
       const response = await settled(callTo(target.origin, {}));
       assert.deepEqual([response.error, response.status, String(response.body)], [error, status, body]);
+      if (error !== null) assert.match(response.reason(), /^malformed response: |too large/);
+      if (status === 503) {
+        assert.equal(response.reason(), "UNAVAILABLE: HTTP status 502 instead of a gRPC response");
+        assert.equal(String(response.sample()), "sorry");
+      }
     });
   }
 
@@ -151,5 +157,6 @@ describe("a call to a server", () => {
     await using target = await listen(server as never);
     const response = await settled(callTo(target.origin, { number: "many" }));
     assert.deepEqual([response.error, target.connections()], ["other", 0]);
+    assert.match(response.reason(), /^not sent: invalid gRPC message: test\.Word\.number: (?!.*many)/);
   });
 });

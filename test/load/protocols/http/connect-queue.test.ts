@@ -5,6 +5,7 @@ import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { describe, it } from "node:test";
 import { Deadlines } from "../../../../node/load/base/deadlines.ts";
+import { CLIENT_CLOSED } from "../../../../node/load/base/faults.ts";
 import { ConnectQueue } from "../../../../node/load/protocols/http/connect-queue.ts";
 import { Http1Call } from "../../../../node/load/protocols/http/h1/call.ts";
 import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, MAX_HANDSHAKES } from "../../../../node/load/protocols/http/limits.ts";
@@ -51,7 +52,7 @@ describe("the connect queue", () => {
     sockets[5]!.emit("close");
     sockets[7]!.emit("close");
     assert.deepEqual(opened, calls.slice(0, MAX_HANDSHAKES + 2));
-    queue.fail("reset");
+    queue.fail(CLIENT_CLOSED);
   });
 
   it("queues no request without TLS", () => {
@@ -90,7 +91,7 @@ describe("the connect queue", () => {
     for (const socket of sockets) socket.emit("close");
     join(queue, MAX_HANDSHAKES + 1);
     assert.equal(sockets.length, 4 * MAX_HANDSHAKES);
-    queue.fail("reset");
+    queue.fail(CLIENT_CLOSED);
   });
 
   it("fails all queued requests when the origin is closed", () => {
@@ -98,7 +99,7 @@ describe("the connect queue", () => {
     join(queue, MAX_HANDSHAKES);
     const kinds: unknown[] = [];
     queue.enqueue(callOf(kinds));
-    queue.fail("reset");
+    queue.fail(CLIENT_CLOSED);
     assert.deepEqual([kinds, sockets.length], [["reset"], MAX_HANDSHAKES]);
   });
 });

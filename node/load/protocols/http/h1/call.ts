@@ -2,6 +2,7 @@
 
 import type { Deadlines } from "../../../base/deadlines.ts";
 import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
+import { type Fault, TIMED_OUT } from "../../../base/faults.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
 import type { ResponseParser, ResponseSink } from "./parser.ts";
@@ -16,6 +17,8 @@ const FOLD = /\r?\n[\t ]+/g;
 
 /** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
+  /** The fault of a request that times out before it is written. */
+  readonly openingTimeout: Fault;
   abandon(call: Http1Call): void;
 }
 
@@ -43,6 +46,10 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return this.fields().flatMap(([field, value]) => (field.toLowerCase() === name ? [value] : []));
   }
 
+  headers(): string[] {
+    return this.fields().flat();
+  }
+
   /** Returns the response's header names and values in the order received. */
   fields(): (readonly [string, string])[] {
     // The slice drops the status line and the two empty strings left by the final line ends.
@@ -64,7 +71,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
   onHead(parser: ResponseParser): boolean {
     if (this.isSettled) return true;
     this.status = parser.status;
-    if (this.keepsHead) this.#head = parser.head;
+    this.#head = parser.head;
     return parser.length <= this.maxBodyBytes;
   }
 
@@ -77,13 +84,20 @@ export class Http1Call extends HttpCall implements ResponseSink {
   override expire(): void {
     if (this.isSettled) return;
     this.error = "timeout";
+    const fault = this.#timeoutFault();
     this.carrier?.abandon(this);
-    this.fail("timeout");
+    this.fail(fault);
   }
 
   override abort(): Exchange {
     const { carrier } = this;
     if (this.settle(null)) carrier?.abandon(this);
     return this;
+  }
+
+  #timeoutFault(): Fault {
+    if (this.firstByteMs > 0) return TIMED_OUT.reading;
+    if (this.writtenMs > 0) return this.isWritten ? TIMED_OUT.waiting : TIMED_OUT.sending;
+    return this.carrier?.openingTimeout ?? TIMED_OUT.queued;
   }
 }

@@ -2,14 +2,16 @@
 // pending requests when it closes.
 
 import type { OnReadOpts, Socket } from "node:net";
-import type { ErrorKind } from "../../../../metrics/results.ts";
 import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
-import { classify } from "../../../base/outcome.ts";
+import { CLOSED, type Fault, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from "../../../base/faults.ts";
+import { faultOf } from "../../../base/outcome.ts";
+import { openingTimeoutOf } from "../../../base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
 import type { Carrier, Http1Call } from "./call.ts";
+import { BEHIND_FAILED, malformed, UNSOLICITED } from "./faults.ts";
 import type { HeadCache } from "./head-cache.ts";
 import { BIG_REQUEST_BYTES } from "./limits.ts";
 import { ResponseParser } from "./parser.ts";
@@ -68,12 +70,16 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     this.#socket = socket;
     this.#timings = new ConnectTimings(socket, isTls, () => this.#ready());
     socket.once("end", () => this.#end());
-    socket.on("error", (error) => this.#onLost(classify(error)));
-    socket.once("close", () => this.#onLost("reset"));
+    socket.on("error", (error) => this.#onLost(faultOf(error)));
+    socket.once("close", () => this.#onLost(CLOSED));
   }
 
   get load(): number {
     return this.#calls.length;
+  }
+
+  get openingTimeout(): Fault {
+    return openingTimeoutOf(this.#socket) ?? TIMED_OUT.queued;
   }
 
   get address(): string | undefined {
@@ -193,13 +199,14 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
       if (this.isClosed) return;
       const call = this.#calls[0];
       // The target sent unsolicited data, which must not be mistaken for the response to the next request.
-      if (call === undefined || call.writtenMs === 0) return this.#onLost("protocol");
+      if (call === undefined || call.writtenMs === 0) return this.#onLost(UNSOLICITED);
       if (!this.#isReadingResponse) this.#begin(call, nowMs);
       call.bytesReceived += count - at;
       at = this.#parser.parse(bytes, at, count);
       call.bytesReceived -= count - at;
-      if (this.#parser.parseError !== null) return this.#onLost("protocol");
-      if (this.#parser.isRefused) return this.#onLost("too_large");
+      const { parseError } = this.#parser;
+      if (parseError !== null) return this.#onLost(isTlsAlert(bytes) ? PLAIN_TO_TLS : malformed(parseError, bytes));
+      if (this.#parser.isRefused) return this.#onLost(call.sizeFault);
       if (this.#parser.isEnd) this.#complete(call, nowMs, at < count);
     }
   }
@@ -222,7 +229,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     if (isOver) {
       const isAnnounced = this.#parser.saysClose || call.message.closes;
       this.close(call.request.http?.close === "rst");
-      this.#failOrRetryPending("reset", isAnnounced);
+      this.#failOrRetryPending(BEHIND_FAILED, isAnnounced);
     } else {
       this.#owner.hasRoom(this);
     }
@@ -233,18 +240,18 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   #end(): void {
     const [call] = this.#calls;
     if (this.isClosed || call === undefined || !this.#isReadingResponse || !this.#parser.close())
-      return this.#onLost("reset");
+      return this.#onLost(CLOSED);
     this.#complete(call, monotonicMs(), false);
   }
 
   /** Handles the loss of the connection by failing the response in progress and all requests behind it. */
-  #onLost(cause: ErrorKind): void {
-    const kind = this.idle.onLost(cause, monotonicMs());
+  #onLost(cause: Fault): void {
+    const fault = this.idle.faultOnLost(cause, monotonicMs());
     const hadResponseStarted = this.#isReadingResponse;
     this.#isReadingResponse = false;
     this.close();
-    if (hadResponseStarted) this.#calls.shift()?.fail(kind);
-    this.#failOrRetryPending(hadResponseStarted ? "reset" : kind, false);
+    if (hadResponseStarted) this.#calls.shift()?.fail(fault);
+    this.#failOrRetryPending(hadResponseStarted ? BEHIND_FAILED : fault, false);
   }
 
   /**
@@ -252,11 +259,11 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
    * processed it, and would then see more requests than are reported. The exception is an idempotent request behind a
    * `connection: close` response, which the target must not process (RFC 9112, 9.6).
    */
-  #failOrRetryPending(kind: ErrorKind, isUnread: boolean): void {
+  #failOrRetryPending(fault: Fault, isUnread: boolean): void {
     for (const call of this.#calls.splice(0)) {
       const mayRetry = isUnread && call.isIdempotent && !call.isRetry && call.writtenMs > 0;
       if (mayRetry && !call.isSettled) this.#owner.retry(call);
-      else call.fail(kind);
+      else call.fail(fault);
     }
   }
 }

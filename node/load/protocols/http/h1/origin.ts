@@ -4,6 +4,7 @@
 import type { OnReadOpts, Socket } from "node:net";
 import { Bag } from "../../../base/bag.ts";
 import { monotonicMs } from "../../../base/clock.ts";
+import { CLIENT_CLOSED } from "../../../base/faults.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";
@@ -67,7 +68,7 @@ export class Origin implements ConnectionOwner, Pool {
   }
 
   retry(call: Http1Call): void {
-    if (this.#isClosed) return call.fail("reset");
+    if (this.#isClosed) return call.fail(CLIENT_CLOSED);
     call.retry();
     this.#connectQueue.enqueue(call);
   }
@@ -99,7 +100,7 @@ export class Origin implements ConnectionOwner, Pool {
 
   close(): void {
     this.#isClosed = true;
-    this.#connectQueue.fail("reset");
+    this.#connectQueue.fail(CLIENT_CLOSED);
     for (const connection of this.#open.all()) connection.close();
   }
 

@@ -1,5 +1,6 @@
 // Parses HTTP/1.1 responses (head, body in any framing, and trailers) from input that may be split at any byte.
 
+import { FIRST_SAMPLED_STATUS } from "../response-text.ts";
 import { ChunkParser } from "./chunks.ts";
 import type { HeadCache } from "./head-cache.ts";
 import { type ParseError, HeadParser } from "./head.ts";
@@ -127,7 +128,9 @@ export class ResponseParser {
 
   #readHead(bytes: Buffer, from: number, to: number): number {
     const end = this.#head.parse(bytes, from, to);
-    if (this.#keepsHead) this.head += bytes.toString("latin1", from, end);
+    // The sample of an error needs `content-encoding`. Earlier reads can only have held a part of the status line.
+    const isKept = this.#keepsHead || this.#head.status >= FIRST_SAMPLED_STATUS;
+    if (isKept) this.head += bytes.toString("latin1", from, end);
     if (this.#head.parseError !== null) this.#fail(this.#head.parseError);
     else if (this.#head.isDone) this.#frame();
     return end;

@@ -1,13 +1,15 @@
 // Holds the state of one in-flight HTTP/2 request and of its stream.
 
-import type { ErrorKind } from "../../../../metrics/results.ts";
 import type { Deadlines } from "../../../base/deadlines.ts";
 import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
+import { type Fault, TIMED_OUT } from "../../../base/faults.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
+import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { FieldList } from "./headers-reader.ts";
 import { areRegular, type ResponseHeaders } from "./headers.ts";
 import { STREAM_WINDOW_BYTES } from "./limits.ts";
+import { malformed } from "./outcome.ts";
 import type { Message } from "./request.ts";
 
 const NO_CONTENT = 204;
@@ -15,6 +17,8 @@ const NOT_MODIFIED = 304;
 
 /** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
+  /** The fault of a request that times out before it has a stream. */
+  readonly openingTimeout: Fault;
   abandon(call: Http2Call, isTimeout: boolean): void;
 }
 
@@ -54,6 +58,11 @@ export class Http2Call extends HttpCall {
     return valuesIn(this.#headers?.fields ?? [], name);
   }
 
+  /** Returns the headers, followed by the trailers. */
+  headers(): string[] {
+    return [...(this.#headers?.fields ?? []), ...(this.#trailers ?? [])];
+  }
+
   trailer(name: string): string | null {
     const values = valuesIn(this.#trailers ?? [], name);
     return values.length === 0 ? null : values.join(", ");
@@ -71,34 +80,30 @@ export class Http2Call extends HttpCall {
     this.carrier = null;
   }
 
-  /** Handles response headers or trailers. Returns false if the fields are not valid at this point in the stream. */
-  onFields(list: FieldList, isEnd: boolean): boolean {
-    if (list.isTooLong) return false;
+  /** Handles response headers or trailers. Returns a fault if they are not valid at this point in the stream. */
+  onFields(list: FieldList, isEnd: boolean): Fault | null {
+    if (list.isTooLong) return malformed(`headers larger than ${MAX_HEADER_BYTES / 1024} KiB`);
     if (this.#headers !== null) {
-      if (this.#trailers !== null || !isEnd || !areRegular(list.fields)) return false;
+      if (this.#trailers !== null || !isEnd || !areRegular(list.fields)) return malformed("invalid trailers");
       this.#trailers = list.fields;
-      return true;
+      return null;
     }
     const { headers } = list;
-    if (headers === null) return false;
-    if (headers.status < 200) return !isEnd;
+    if (headers === null) return malformed("invalid status or header");
+    if (headers.status < 200) return isEnd ? malformed("no final status") : null;
     this.#headers = headers;
     this.status = headers.status;
-    return true;
+    return headers.contentLength > this.maxBodyBytes && !this.#isBodiless() ? this.sizeFault : null;
   }
 
-  /** True if the `content-length` header announces more than the request accepts. */
-  get isTooLong(): boolean {
-    return this.#headers !== null && !this.#isBodiless() && this.#headers.contentLength > this.maxBodyBytes;
-  }
-
-  /** Takes a piece of the response body. Returns the kind of error that it causes, or null if it is acceptable. */
-  onData(bytes: Buffer, from: number, to: number): ErrorKind | null {
-    if (this.#headers === null || this.#isBodiless()) return "protocol";
+  /** Takes a piece of the response body. Returns the fault that it causes, or null if it is acceptable. */
+  onData(bytes: Buffer, from: number, to: number): Fault | null {
+    if (this.#headers === null || this.#isBodiless()) return malformed("a body where none is allowed");
     this.#received += to - from;
     const { contentLength } = this.#headers;
-    if (contentLength >= 0 && this.#received > contentLength) return "protocol";
-    return this.acceptBody(bytes, from, to) ? null : "too_large";
+    if (contentLength >= 0 && this.#received > contentLength)
+      return malformed("the body is longer than content-length");
+    return this.acceptBody(bytes, from, to) ? null : this.sizeFault;
   }
 
   /** True if the stream may end here: the headers have arrived and the body has the announced length. */
@@ -110,14 +115,21 @@ export class Http2Call extends HttpCall {
 
   /** Handles a timeout. The connection is updated first, so that a new request from the sink sees its current state. */
   override expire(): void {
+    const fault = this.#timeoutFault();
     this.carrier?.abandon(this, true);
-    this.fail("timeout");
+    this.fail(fault);
   }
 
   override abort(): Exchange {
     const { carrier } = this;
     if (this.settle(null)) carrier?.abandon(this, false);
     return this;
+  }
+
+  #timeoutFault(): Fault {
+    if (this.firstByteMs > 0) return TIMED_OUT.reading;
+    if (this.stream !== 0) return this.isWritten ? TIMED_OUT.waiting : TIMED_OUT.sending;
+    return this.carrier?.openingTimeout ?? TIMED_OUT.queued;
   }
 
   #isBodiless(): boolean {

@@ -9,6 +9,7 @@ import { Unsent } from "../../../base/unsent-exchange.ts";
 import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
 import { Pools } from "../pools.ts";
+import { unsendable } from "../unsendable.ts";
 import { Http2Call } from "./call.ts";
 import { Origin } from "./origin.ts";
 
@@ -31,9 +32,9 @@ export class Http2Client implements Driver {
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
     const origin = this.#origins.of(request);
-    if (origin.refusal !== null) return new Unsent(origin.refusal.kind, sink);
+    if (origin.refusal !== null) return new Unsent(origin.refusal, sink);
     const message = origin.encoder.encode(request);
-    if (message === null) return new Unsent("other", sink);
+    if (message === null) return new Unsent(unsendable(request, true), sink);
     const call = new Http2Call(request, message, sink, this.#deadlines, nowMs);
     origin.send(call);
     return call;

@@ -3,9 +3,10 @@
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { ErrorKind } from "../../../../metrics/results.ts";
 import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
+import { CLOSED, type Fault, isTlsAlert, PLAIN_TO_TLS } from "../../../base/faults.ts";
+import { openingTimeoutOf } from "../../../base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
@@ -21,7 +22,18 @@ import {
 } from "./frames.ts";
 import type { FieldList } from "./headers-reader.ts";
 import { STREAM_WINDOW_BYTES, MAX_UNREAD_BYTES } from "./limits.ts";
-import { kindOfCode, kindOfSocketError } from "./outcome.ts";
+import {
+  AWAITING_SETTINGS,
+  AWAITING_STREAM,
+  faultOfSocketError,
+  goneAway,
+  HTTP_1_ONLY,
+  malformed,
+  NO_ALPN,
+  NO_STREAM,
+  streamReset,
+  violation,
+} from "./outcome.ts";
 import { type ReceiverEvents, Receiver } from "./receiver.ts";
 import { Sender } from "./sender.ts";
 import { Streams } from "./streams.ts";
@@ -39,8 +51,8 @@ export interface ConnectionOwner {
   hasRoom(connection: Connection): void;
   /** Records the target's limit of concurrent streams, and returns the lower of that and the plan's limit. */
   applyStreamLimit(streams: number): number;
-  /** Sends the request on another connection, or fails it with `kind` if it has been moved too often. */
-  move(call: Http2Call, kind: ErrorKind): void;
+  /** Sends the request on another connection, or fails it with `fault` if it has been moved too often. */
+  move(call: Http2Call, fault: Fault): void;
   /** Called when the connection has been closed. */
   forget(connection: Connection): void;
 }
@@ -94,9 +106,9 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#socket = socket;
     this.#sender = new Sender(socket, owner.streams > 1, () => this.#receiver.progress());
     this.#timings = new ConnectTimings(socket, isTls, () => this.#sendPreface());
-    socket.once("end", () => this.#onLost("reset"));
-    socket.on("error", (error) => this.#onLost(kindOfSocketError(error)));
-    socket.once("close", () => this.#onLost("reset"));
+    socket.once("end", () => this.#onLost(CLOSED));
+    socket.on("error", (error) => this.#onLost(faultOfSocketError(error)));
+    socket.once("close", () => this.#onLost(CLOSED));
   }
 
   /** The number of requests on this connection, whether they have a stream or are waiting for one. */
@@ -108,6 +120,10 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     const max = this.isReady ? this.#maxStreams : Math.min(this.#maxStreams, this.#owner.streams);
     // A request that waits behind one that closes the connection would never get a stream.
     return !this.isClosed && !this.isRetired && this.load < max && this.#waiting.at(-1)?.message.closes !== true;
+  }
+
+  get openingTimeout(): Fault {
+    return openingTimeoutOf(this.#socket) ?? (this.isReady ? AWAITING_STREAM : AWAITING_SETTINGS);
   }
 
   get address(): string | undefined {
@@ -192,8 +208,8 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     call.bytesReceived += sizeBytes;
     if (call.firstByteMs === 0) call.firstByteMs = this.#readMs;
     this.idle.onResponse(this.#readMs - call.writtenMs);
-    if (!call.onFields(list, isEnd)) this.#failStream(call, "protocol");
-    else if (call.isTooLong) this.#failStream(call, "too_large");
+    const fault = call.onFields(list, isEnd);
+    if (fault !== null) this.#failStream(call, fault);
     else if (isEnd) this.#complete(call);
     else if (call.status > 0) this.#receiver.progress();
     return true;
@@ -217,9 +233,9 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     if (call === null) return;
     call.bytesReceived += to - from;
     this.#receiver.overheadBytes -= to - from;
-    const kind = call.onData(bytes, from, to);
-    if (kind === null) this.#receiver.progress();
-    else this.#failStream(call, kind);
+    const fault = call.onData(bytes, from, to);
+    if (fault === null) this.#receiver.progress();
+    else this.#failStream(call, fault);
   }
 
   onBodyEnd(): void {
@@ -234,7 +250,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#remove(call);
     this.#owner.hasRoom(this);
     call.resetCode = code;
-    call.fail(kindOfCode(code));
+    call.fail(streamReset(code));
     this.#advance();
     return true;
   }
@@ -248,7 +264,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     const code = bytes === 0 ? PROTOCOL_ERROR : FLOW_CONTROL_ERROR;
     if (isValid) this.#sender.pump();
     else if (call === null) this.onConnectionError(code);
-    else this.#failStream(call, "protocol", code);
+    else this.#failStream(call, violation(code), code);
     return true;
   }
 
@@ -261,7 +277,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     // The frame says which requests the target has taken, so a close after it loses none to idleness.
     if (this.load === 0) this.idle.onLost("reset", this.#readMs);
     this.idle.onClosed();
-    const kind = code === NO_ERROR ? "refused" : kindOfCode(code);
+    const fault = code === NO_ERROR ? NO_STREAM : goneAway(code);
     const unprocessed = [...this.#streams.all].filter(({ stream }) => stream > lastStream);
     for (const call of unprocessed) this.#remove(call);
     const moved = [...unprocessed, ...this.#waiting.splice(0)];
@@ -269,7 +285,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     for (const call of moved) {
       // A target that processes some requests on every connection makes progress, so the move count starts again.
       if (lastStream > 0) call.moves = 0;
-      this.#owner.move(call, kind);
+      this.#owner.move(call, fault);
     }
   }
 
@@ -279,12 +295,12 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
 
   onConnectionError(code: number): void {
     this.close(code);
-    this.#onLost("protocol");
+    this.#onLost(violation(code));
   }
 
   /** Sends the connection preface once the socket is open. With TLS, ALPN must have selected HTTP/2. */
   #sendPreface(): void {
-    if (this.#isTls && (this.#socket as TLSSocket).alpnProtocol !== "h2") return this.#onLost("version");
+    if (this.#isTls && (this.#socket as TLSSocket).alpnProtocol !== "h2") return this.#onLost(NO_ALPN);
     this.#isPrefaceSent = true;
     this.idle.onConnected(this.#timings.handshakeMs);
     this.#sender.sendPreface();
@@ -297,7 +313,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     const surplus = this.#waiting.splice(Math.max(1, this.#maxStreams));
     const readyMs = monotonicMs();
     for (const call of this.#waiting) call.setup = this.#timings.setupOf(call.startMs, readyMs);
-    for (const call of surplus) this.#owner.move(call, "refused");
+    for (const call of surplus) this.#owner.move(call, NO_STREAM);
   }
 
   /** Opens streams for as many waiting requests as the stream limit allows. */
@@ -311,7 +327,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     if (this.isRetired) {
       const waiting = this.#waiting.splice(0);
       if (this.load === 0) this.close();
-      for (const call of waiting) this.#owner.move(call, "refused");
+      for (const call of waiting) this.#owner.move(call, NO_STREAM);
     }
     this.#owner.hasRoom(this);
     this.#sender.flushSoon();
@@ -342,7 +358,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
 
   /** Finishes a response. The stream is released before the sink is notified, so the next request finds room. */
   #complete(call: Http2Call): void {
-    if (!call.isWhole) return this.#failStream(call, "protocol");
+    if (!call.isWhole) return this.#failStream(call, malformed("the body is shorter than content-length"));
     this.#receiver.progress();
     if (!call.isWritten) this.#sender.reset(call, NO_ERROR);
     this.#remove(call);
@@ -352,17 +368,20 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   }
 
   /** Fails a malformed or oversized response by resetting its stream. The connection stays open. */
-  #failStream(call: Http2Call, kind: ErrorKind, code = kind === "protocol" ? PROTOCOL_ERROR : CANCEL): void {
+  #failStream(call: Http2Call, fault: Fault, code = fault.kind === "protocol" ? PROTOCOL_ERROR : CANCEL): void {
     this.#sender.reset(call, code);
     this.#remove(call);
     this.#advance();
-    call.fail(kind);
+    call.fail(fault);
   }
 
   #read(count: number, bytes: Buffer): void {
     if (this.isClosed) return;
     this.#readMs = monotonicMs();
-    if (!this.isReady && bytes.toString("latin1", 0, Math.min(count, 5)) === "HTTP/") return this.#onLost("version");
+    if (!this.isReady) {
+      if (bytes.toString("latin1", 0, Math.min(count, 5)) === "HTTP/") return this.#onLost(HTTP_1_ONLY);
+      if (count > 1 && isTlsAlert(bytes)) return this.#onLost(PLAIN_TO_TLS);
+    }
     this.#sender.isReading = true;
     this.#frames.read(bytes, 0, count);
     this.#sender.isReading = false;
@@ -375,8 +394,9 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   }
 
   /** Handles the loss of the connection: open streams fail, and waiting requests fail or move to another connection. */
-  #onLost(kind: ErrorKind): void {
-    const lost = this.idle.onLost(kind === "reset" ? kindOfCode(this.#goawayCode) : kind, monotonicMs());
+  #onLost(cause: Fault): void {
+    const isExplained = cause.kind === "reset" && this.#goawayCode !== NO_ERROR;
+    const lost = this.idle.faultOnLost(isExplained ? goneAway(this.#goawayCode) : cause, monotonicMs());
     this.close();
     const waiting = this.#waiting.splice(0);
     const open = [...this.#streams.all];
@@ -384,7 +404,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     // A written request is not retried, because the target may have processed it and would see more than is reported.
     for (const call of open) call.fail(lost);
     for (const call of waiting) {
-      if (this.isReady) this.#owner.move(call, lost === "idle_close" ? "reset" : lost);
+      if (this.isReady) this.#owner.move(call, lost.kind === "idle_close" ? CLOSED : lost);
       else call.fail(lost);
     }
   }

@@ -3,8 +3,8 @@
 
 import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { ErrorKind } from "../../../../metrics/results.ts";
 import { Bag } from "../../../base/bag.ts";
+import { CLIENT_CLOSED, type Fault } from "../../../base/faults.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";
@@ -15,6 +15,7 @@ import { IdleTimeout } from "../idle-timeout.ts";
 import type { Http2Call } from "./call.ts";
 import { Connection, type ConnectionOwner } from "./connection.ts";
 import { MAX_MOVES } from "./limits.ts";
+import { NO_ALPN } from "./outcome.ts";
 import { RequestEncoder } from "./request.ts";
 
 export interface OriginOptions {
@@ -65,9 +66,9 @@ export class Origin implements ConnectionOwner, Pool {
     else this.#assign(connection, call);
   }
 
-  move(call: Http2Call, kind: ErrorKind): void {
+  move(call: Http2Call, fault: Fault): void {
     if (call.isSettled) return;
-    if (this.#isClosed || call.moves >= MAX_MOVES) return call.fail(kind);
+    if (this.#isClosed || call.moves >= MAX_MOVES) return call.fail(fault);
     call.move();
     // The next connection may write the request at once, so the blocked time is recorded and `mayBegin` is checked
     // here.
@@ -81,7 +82,7 @@ export class Origin implements ConnectionOwner, Pool {
     // If the target declines HTTP/2, all queued requests fall back at once, before the queue starts another handshake.
     if (protocols.length > 1) {
       socket.once("secureConnect", () => {
-        if ((socket as TLSSocket).alpnProtocol !== "h2") this.#connectQueue.fail("version");
+        if ((socket as TLSSocket).alpnProtocol !== "h2") this.#connectQueue.fail(NO_ALPN);
       });
     }
     this.#connectQueue.trackHandshake(socket);
@@ -120,7 +121,7 @@ export class Origin implements ConnectionOwner, Pool {
 
   close(): void {
     this.#isClosed = true;
-    this.#connectQueue.fail("reset");
+    this.#connectQueue.fail(CLIENT_CLOSED);
     for (const connection of this.#open.all()) connection.close();
   }
 

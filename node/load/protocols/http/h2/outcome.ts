@@ -1,36 +1,56 @@
-// Maps the error codes with which a target ends a stream or connection (RFC 9113, 7) to error kinds.
+// Defines the faults of HTTP/2, including those for the error codes that end a stream or connection (RFC 9113, 7).
 
 import type { ErrorKind } from "../../../../metrics/results.ts";
-import { classify } from "../../../base/outcome.ts";
-import {
-  COMPRESSION_ERROR,
-  FLOW_CONTROL_ERROR,
-  FRAME_SIZE_ERROR,
-  HTTP_1_1_REQUIRED,
-  INADEQUATE_SECURITY,
-  PROTOCOL_ERROR,
-  REFUSED_STREAM,
-  STREAM_CLOSED,
-} from "./frames.ts";
+import { type Fault, fault, timedOut } from "../../../base/faults.ts";
+import { faultOf } from "../../../base/outcome.ts";
 
-const KINDS: ReadonlyMap<number, ErrorKind> = new Map([
-  [PROTOCOL_ERROR, "protocol"],
-  [FLOW_CONTROL_ERROR, "protocol"],
-  [STREAM_CLOSED, "protocol"],
-  [FRAME_SIZE_ERROR, "protocol"],
-  [COMPRESSION_ERROR, "protocol"],
-  [HTTP_1_1_REQUIRED, "protocol"],
+/** The index of an entry is its error code. */
+const CODES: readonly (readonly [string, ErrorKind])[] = [
+  ["NO_ERROR", "reset"],
+  ["PROTOCOL_ERROR", "protocol"],
+  ["INTERNAL_ERROR", "reset"],
+  ["FLOW_CONTROL_ERROR", "protocol"],
+  ["SETTINGS_TIMEOUT", "reset"],
+  ["STREAM_CLOSED", "protocol"],
+  ["FRAME_SIZE_ERROR", "protocol"],
   // REFUSED_STREAM means that the target has not processed the request and will not.
-  [REFUSED_STREAM, "refused"],
-  [INADEQUATE_SECURITY, "tls"],
-]);
+  ["REFUSED_STREAM", "refused"],
+  ["CANCEL", "reset"],
+  ["COMPRESSION_ERROR", "protocol"],
+  ["CONNECT_ERROR", "reset"],
+  ["ENHANCE_YOUR_CALM", "reset"],
+  ["INADEQUATE_SECURITY", "tls"],
+  ["HTTP_1_1_REQUIRED", "protocol"],
+];
+const UNKNOWN = ["UNKNOWN_ERROR", "reset"] as const;
 
-export function kindOfCode(code: number): ErrorKind {
-  return KINDS.get(code) ?? "reset";
+export const NO_ALPN = fault("version", "the target does not offer HTTP/2 in the TLS handshake");
+export const HTTP_1_ONLY = fault("version", "the target answered HTTP/2 with HTTP/1.1");
+export const NO_STREAM = fault("refused", "the target's HTTP/2 connections took no more streams");
+export const AWAITING_SETTINGS = timedOut("waiting for the target's HTTP/2 settings");
+export const AWAITING_STREAM = timedOut("waiting for a free HTTP/2 stream");
+
+export function streamReset(code: number): Fault {
+  const [name, kind] = CODES[code] ?? UNKNOWN;
+  return fault(kind, `${name}: the target reset the HTTP/2 stream`);
 }
 
-/** Classifies a socket error. A TLS alert that rejects ALPN means that the target does not support HTTP/2. */
-export function kindOfSocketError(error: Error): ErrorKind {
+export function goneAway(code: number): Fault {
+  const [name, kind] = CODES[code] ?? UNKNOWN;
+  return fault(kind, `${name}: the target closed the HTTP/2 connection with GOAWAY`);
+}
+
+/** Returns the fault for frames of the target that made this client end the connection or the stream with `code`. */
+export function violation(code: number): Fault {
+  return fault("protocol", `${(CODES[code] ?? UNKNOWN)[0]}: the target sent invalid HTTP/2 frames`);
+}
+
+export function malformed(flaw: string): Fault {
+  return fault("protocol", `malformed response: ${flaw}`);
+}
+
+/** A TLS alert that rejects ALPN means that the target does not support HTTP/2. */
+export function faultOfSocketError(error: Error): Fault {
   const { code } = error as { code?: unknown };
-  return code === "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL" ? "version" : classify(error);
+  return code === "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL" ? NO_ALPN : faultOf(error);
 }

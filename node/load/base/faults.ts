@@ -1,0 +1,69 @@
+// Defines the faults that several drivers share. A fault is the kind of an error together with its reason.
+
+import type { ErrorKind } from "../../metrics/results.ts";
+
+export interface Fault {
+  readonly kind: ErrorKind;
+  /**
+   * Failures are counted by this text, so it contains nothing that differs between requests, such as a port, a time or
+   * an id. If there is a standard code for the fault, the text has the form `CODE: description`.
+   */
+  readonly reason: string;
+}
+
+export function fault(kind: ErrorKind, reason: string): Fault {
+  return { kind, reason };
+}
+
+/** Returns the fault of a request whose timeout struck in this phase. */
+export function timedOut(phase: string): Fault {
+  return fault("timeout", `timed out ${phase}`);
+}
+
+export const TIMED_OUT = {
+  resolving: timedOut("resolving the host name"),
+  connecting: timedOut("connecting"),
+  handshaking: timedOut("in the TLS handshake"),
+  queued: timedOut("waiting for a free connection"),
+  sending: timedOut("sending the request"),
+  waiting: timedOut("waiting for the response"),
+  reading: timedOut("reading the response"),
+} as const;
+
+/** The target closed the connection without an error. `closedDuring` tells at which point of a request it did. */
+export const CLOSED = fault("reset", "connection closed without a response");
+const CLOSED_UNSENT = fault("reset", "connection closed before the request was sent");
+const CLOSED_NEW = fault("reset", "new connection closed without a response");
+const CLOSED_MIDWAY = fault("reset", "connection closed during the response");
+
+/** A close on a new connection is told apart, because a TLS port answers plain text in that way. */
+export function closedDuring(request: { writtenMs: number; firstByteMs: number }, isNewConnection: boolean): Fault {
+  if (request.firstByteMs > 0) return CLOSED_MIDWAY;
+  if (request.writtenMs === 0) return CLOSED_UNSENT;
+  return isNewConnection ? CLOSED_NEW : CLOSED;
+}
+
+export const IDLE_CLOSE = fault("idle_close", "idle connection closed just as the request was sent");
+export const CLIENT_CLOSED = fault("reset", "the load thread closed its connections");
+export const HELD_BACK = fault("reset", "not sent again because the agent's lease had lapsed");
+export const PLAIN_TO_TLS = fault("protocol", "plain text was sent to a TLS port");
+
+/** Returns true if the bytes start with a TLS alert, which is how some servers answer plain text (RFC 8446, 5.1). */
+export function isTlsAlert(bytes: Uint8Array): boolean {
+  return bytes[0] === 0x15 && bytes[1] === 0x03;
+}
+
+/** Text from a target or a library is cut to this length when it becomes part of a reason. */
+const MAX_TEXT_CHARS = 100;
+/** Only this much of a text is searched for values, which bounds the time that a failure takes. */
+const MAX_SEARCHED_CHARS = 4 * MAX_TEXT_CHARS;
+
+/** Matches quoted values, e-mail addresses, UUIDs, long words with a digit, numbers, and long runs of digits. */
+const VALUES =
+  /"[^"]*(?:"|$)|(?<!\w)'[^']*'|[\w.+-]+@[\w.-]+|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b|\b(?=[a-z]*\d)[a-z\d]{12,}\b|(?<![a-z\d])\d(?:[\w.:-]*\w)?|\d{3,}/gi;
+
+/** Makes a message fit for a reason: it becomes one short line, and `*` replaces whatever looks like a value. */
+export function withoutValues(message: string): string {
+  const line = message.slice(0, MAX_SEARCHED_CHARS).replace(VALUES, "*").replace(/\s+/g, " ").trim();
+  return (line.length > MAX_TEXT_CHARS ? `${line.slice(0, MAX_TEXT_CHARS - 1)}…` : line).toWellFormed();
+}

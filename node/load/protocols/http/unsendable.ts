@@ -1,0 +1,30 @@
+// Finds out why an encoder refused a request. The encoders only say that it is invalid, which keeps them fast.
+
+import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../plan/syntax/headers.ts";
+import type { PreparedRequest } from "../../base/driver.ts";
+import { type Fault, fault } from "../../base/faults.ts";
+import { IS_PATH, IS_TOKEN, listOf } from "./grammar.ts";
+
+export function unsendable(request: PreparedRequest, isHttp2: boolean): Fault {
+  return fault("other", `not sent: ${flawOf(request, isHttp2)}`);
+}
+
+function flawOf({ method, path, headers, body, binaryBody }: PreparedRequest, isHttp2: boolean): string {
+  if (!IS_TOKEN.test(method)) return "the method has a character that HTTP forbids";
+  if (!IS_PATH.test(path)) return "the path has a character that HTTP forbids";
+  for (let i = 0; i + 1 < headers.length; i += 2) {
+    const name = headers[i]!.toLowerCase();
+    const value = headers[i + 1]!;
+    if (!IS_TOKEN.test(name)) return "a header name has a character that HTTP forbids";
+    if (!HEADER_VALUE_PATTERN.test(value)) return `header ${name} has a character that HTTP forbids`;
+    if (REFUSED_HEADERS.has(name)) return `header ${name} is reserved for the client`;
+    if (name === "te" && isHttp2 && value.toLowerCase() !== "trailers") return "HTTP/2 allows only te: trailers";
+    if (name === "connection" && listOf(value).some((option) => option !== "close" && option !== "keep-alive")) {
+      return "header connection must be close or keep-alive";
+    }
+    if (name === "content-length" && (!/^\d+$/.test(value) || +value !== Buffer.byteLength(binaryBody ?? body ?? ""))) {
+      return "header content-length does not match the body";
+    }
+  }
+  return "the request is not valid HTTP";
+}

@@ -1,0 +1,265 @@
+// Tests the reason and the sample that each driver gives for a failure, against servers on loopback.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, it } from "node:test";
+import { createServer as createTlsServer, getCACertificates, setDefaultCACertificates } from "node:tls";
+import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
+import { withoutValues } from "../../../node/load/base/faults.ts";
+import { SAMPLE_BYTES } from "../../../node/load/protocols/http/limits.ts";
+import { Mosquitto, mosquittoMissing } from "../../support/mosquitto.ts";
+import { freePort } from "../../support/nginx.ts";
+import { CERTIFICATE, KEY } from "../certificate.ts";
+import { CLIENTS } from "./http/clients.ts";
+import { clientOf, listen, onRequest, requestTo, responding } from "./http/h1/servers.ts";
+import * as h2 from "./http/h2/servers.ts";
+
+async function settled(origin, more = {}, policy = undefined, resolve = undefined) {
+  using client = clientOf(policy, resolve);
+  return await client.settle(requestTo(origin, { keepBody: false, keepHeaders: false, ...more }));
+}
+
+async function faultAt(...all) {
+  const exchange = await settled(...all);
+  return `${exchange.error}, ${exchange.reason()}`;
+}
+
+const silent = () => createServer((socket) => socket.resume());
+const publish = (mqtt = {}) => ({
+  body: "x",
+  message: { awaitsReply: true, mqtt: { topic: "a", qos: 1, retain: false, ...mqtt } },
+});
+const ASK = { body: "x\n", message: { awaitsReply: true } };
+
+/** Creates a self-signed certificate for localhost that expired long ago. Only `openssl ca` takes both dates. */
+function expiredCertificate() {
+  const cwd = mkdtempSync(join(tmpdir(), "loadswarm-expired-"));
+  const openssl = (line) => execFileSync("openssl", line.split(" "), { cwd, stdio: "pipe" });
+  writeFileSync(join(cwd, "key"), KEY);
+  writeFileSync(join(cwd, "index"), "");
+  writeFileSync(
+    join(cwd, "conf"),
+    "[ca]\ndefault_ca=d\n[d]\ndatabase=index\nserial=serial\npolicy=p\n[p]\nCN=supplied\n",
+  );
+  openssl("req -new -key key -subj /CN=expired -out request");
+  const dates = "-startdate 20010101000000Z -enddate 20020101000000Z";
+  openssl(
+    `ca -batch -config conf -selfsign -keyfile key -in request -outdir . -create_serial -md sha256 -notext ${dates} -out cert`,
+  );
+  const cert = readFileSync(join(cwd, "cert"), "utf8");
+  rmSync(cwd, { recursive: true });
+  return cert;
+}
+
+const STREAMS = [
+  ...CLIENTS.map(({ name, http }) => ({ name, plain: "http", secure: "https", more: { http } })),
+  { name: "TCP", plain: "tcp", secure: "tls", more: ASK },
+  { name: "MQTT", plain: "mqtt", secure: "mqtts", more: publish() },
+];
+
+describe("a connection that cannot be opened", () => {
+  const expired = expiredCertificate();
+  for (const { name, plain, secure, more } of STREAMS) {
+    it(`names the errno or the guard's rule with ${name}`, async () => {
+      const port = await freePort();
+      assert.equal(await faultAt(`${plain}://127.0.0.1:${port}`, more), "refused, ECONNREFUSED: connection refused");
+      const unknown = (host, done) => done(Object.assign(new Error(`getaddrinfo ${host}`), { code: "ENOTFOUND" }), []);
+      assert.equal(
+        await faultAt(`${plain}://shop.test:${port}`, more, undefined, unknown),
+        "dns, ENOTFOUND: the host name does not resolve",
+      );
+      for (const host of ["127.0.0.1", "localhost"]) {
+        assert.equal(
+          await faultAt(`${plain}://${host}:${port}`, more, { allow: ["shop.test"] }),
+          "blocked, the address is not allowed by --allow-target",
+        );
+      }
+    });
+
+    it(`names the TLS error with ${name}`, async (t) => {
+      await using target = await listen(createTlsServer({ key: KEY, cert: CERTIFICATE }), secure, "localhost");
+      await using old = await listen(createTlsServer({ key: KEY, cert: expired }), secure, "localhost");
+      await using noTls = await listen(
+        createServer((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n")),
+        secure,
+      );
+      assert.equal(await faultAt(target.origin, more), "tls, DEPTH_ZERO_SELF_SIGNED_CERT: self-signed certificate");
+      assert.match(await faultAt(noTls.origin, more), /^tls, ERR_SSL_\w+: the target does not speak TLS on this port$/);
+      const trusted = getCACertificates("default");
+      t.after(() => setDefaultCACertificates(trusted));
+      setDefaultCACertificates([CERTIFICATE, expired]);
+      assert.equal(await faultAt(old.origin, more), "tls, CERT_HAS_EXPIRED: certificate has expired");
+      const here = (_, done) => done(null, [{ address: "127.0.0.1", family: 4 }]);
+      assert.equal(
+        await faultAt(`${secure}://shop.test:${target.port}`, more, undefined, here),
+        "tls, ERR_TLS_CERT_ALTNAME_INVALID: the certificate is for another host name",
+      );
+    });
+
+    it(`names the phase of a timeout with ${name}`, async () => {
+      await using target = await listen(silent(), secure);
+      const soon = { ...more, timeoutMs: 200 };
+      const faults = await Promise.all([
+        faultAt(`${plain}://shop.test:${target.port}`, soon, undefined, () => {}),
+        faultAt(target.origin, soon),
+        faultAt(`${plain}://127.0.0.1:${target.port}`, soon),
+      ]);
+      const awaited =
+        { "HTTP/2": "the target's HTTP/2 settings", MQTT: "the broker's CONNACK" }[name] ?? "the response";
+      const phases = ["resolving the host name", "in the TLS handshake", `waiting for ${awaited}`];
+      assert.deepEqual(
+        faults,
+        phases.map((phase) => `timeout, timed out ${phase}`),
+      );
+    });
+  }
+});
+
+for (const { name, http, plain } of CLIENTS) {
+  describe(`a response through ${name}`, () => {
+    it("has the standard phrase and a decompressed sample, even if no body is kept", async () => {
+      const noise = Array.from({ length: 4000 }, (_, i) => createHash("sha1").update(`${i}`).digest("hex")).join("");
+      const text = `out of stock ${noise}`;
+      const bodies = {
+        identity: text,
+        gzip: gzipSync(text),
+        deflate: deflateSync(text),
+        br: brotliCompressSync(text.slice(0, 20_000)),
+        zstd: zstdCompressSync(`out of stock ${" ".repeat(1_000_000)}`),
+      };
+      const server = plain(({ url }, response) => {
+        const [, status, coding] = url.split("/");
+        response.writeHead(Number(status), { "content-encoding": coding, "x-id": "7" }).end(bodies[coding]);
+      });
+      await using target = await listen(server);
+      for (const coding of Object.keys(bodies)) {
+        for (const keepBody of [false, true]) {
+          const exchange = await settled(target.origin, { http, path: `/409/${coding}`, keepBody });
+          assert.deepEqual(
+            [exchange.reason(), String(exchange.sample()).slice(0, 12)],
+            ["Conflict", "out of stock"],
+            coding,
+          );
+          assert.ok(exchange.sample().length <= SAMPLE_BYTES);
+        }
+      }
+      const success = await settled(target.origin, { http, path: "/200/identity", keepHeaders: true });
+      assert.equal(success.sample().length, 0);
+      assert.deepEqual(success.headers().slice(0, 4), ["content-encoding", "identity", "x-id", "7"]);
+    });
+
+    it("says why a redirect was not followed", async () => {
+      const server = plain(({ url }, response) => {
+        const location = { "/loop": "/loop", "/away": "http://shop.test/" }[url];
+        response.writeHead(302, location === undefined ? {} : { location }).end();
+      });
+      await using target = await listen(server);
+      const redirects = { max: 3, origins: new Set([target.origin]) };
+      const at = (path) => faultAt(target.origin, { path, http: { ...http, redirects } });
+      assert.equal(await at("/loop"), "protocol, too many redirects (more than 3)");
+      assert.equal(await at("/away"), "blocked, redirect to an origin that is not a target of the plan");
+      assert.equal(await at("/"), "protocol, redirect without a location header");
+    });
+
+    it("says that it timed out midway, or which header kept it from being sent", async () => {
+      await using target = await listen(plain((_, response) => response.write("a")));
+      assert.equal(await faultAt(target.origin, { http, timeoutMs: 300 }), "timeout, timed out reading the response");
+      assert.match(await faultAt(target.origin, { http, headers: ["x-user", "Łukasz"] }), /^other, .*x-user/);
+    });
+  });
+}
+
+describe("a broken target", () => {
+  const TLS_ALERT = Buffer.of(0x15, 3, 3, 0, 2, 2, 0x46);
+
+  it("is described by what was malformed or by when it closed the connection", async () => {
+    for (const [reply, own, undici = own] of [
+      ["SSH-2.0-OpenSSH\r\n", "protocol, malformed response: no HTTP status line", /^protocol, malformed response: \w/],
+      [
+        "HTTP/1.1 200 OK\r\ncontent-length: x\r\n\r\n",
+        "protocol, malformed response: invalid content-length",
+        /Content-Length/,
+      ],
+      ["HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nab", "reset, connection closed during the response"],
+      ["", "reset, new connection closed without a response"],
+      [TLS_ALERT, "protocol, plain text was sent to a TLS port", /^protocol, malformed response: \w/],
+    ]) {
+      await using target = await listen(onRequest((socket) => socket.end(reply)));
+      assert.equal(await faultAt(target.origin), own);
+      const fault = await faultAt(target.origin, { http: { client: "undici" } });
+      assert[typeof undici === "string" ? "equal" : "match"](fault, undici);
+    }
+  });
+
+  it("is recognised as a TLS port from the error page of a web server", async () => {
+    const page = "<title>400 The plain HTTP request was sent to HTTPS port</title>";
+    await using target = await listen(responding(`HTTP/1.1 400 No\r\ncontent-length: ${page.length}\r\n\r\n${page}`));
+    assert.equal(await faultAt(target.origin), "null, Bad Request: plain text was sent to a TLS port");
+    assert.equal(
+      await faultAt(target.origin, { http: { version: 2 } }),
+      "version, the target answered HTTP/2 with HTTP/1.1",
+    );
+  });
+
+  it("is described by its HTTP/2 error code", async () => {
+    for (const [respond, fault] of [
+      [(stream) => h2.reset(stream, 0xb), "reset, ENHANCE_YOUR_CALM: the target reset the HTTP/2 stream"],
+      [(stream) => h2.reset(stream, 999), "reset, UNKNOWN_ERROR: the target reset the HTTP/2 stream"],
+      [() => h2.goaway(0, 2), "reset, INTERNAL_ERROR: the target closed the HTTP/2 connection with GOAWAY"],
+      [() => h2.frame(h2.PING, 0, 0), "protocol, FRAME_SIZE_ERROR: the target sent invalid HTTP/2 frames"],
+      [(stream) => h2.data(stream, "x"), "protocol, malformed response: a body where none is allowed"],
+    ]) {
+      await using target = await listen(h2.responding(respond));
+      assert.equal(await faultAt(target.origin, { http: { version: 2 } }), fault);
+    }
+  });
+});
+
+describe("a message", () => {
+  const skip = process.env["CI"] === undefined && mosquittoMissing !== null ? mosquittoMissing : false;
+
+  it("has the CONNACK code of a real broker that refuses the password", { skip }, async () => {
+    await using broker = await Mosquitto.start("user", "right");
+    const origin = `mqtt://127.0.0.1:${broker.port}`;
+    assert.equal(
+      await faultAt(origin, publish({ username: "user", password: "wrong" })),
+      "refused, CONNACK 5: not authorized",
+    );
+    assert.equal(
+      await faultAt(origin, publish({ topic: "a/#" })),
+      "other, not sent: the MQTT topic has a wildcard or a null character",
+    );
+  });
+
+  it("has the errno of UDP, and says if a TCP reply lacks its line feed", async () => {
+    await using target = await listen(
+      createServer((socket) => socket.on("data", () => socket.write("ok"))),
+      "tcp",
+    );
+    const udp = `udp://127.0.0.1:${target.port}`;
+    assert.equal(await faultAt(udp, ASK), "refused, ECONNREFUSED: connection refused");
+    assert.equal(await faultAt(udp, { ...ASK, body: "x".repeat(70_000) }), "other, EMSGSIZE: message too long");
+    assert.equal(
+      await faultAt(target.origin, { ...ASK, timeoutMs: 300 }),
+      "timeout, timed out waiting for the line feed that ends the reply",
+    );
+  });
+});
+
+it("a message from a target loses its values and keeps its words", () => {
+  for (const [message, reason] of [
+    ["no such user 4711", "no such user *"],
+    ['user "alice" (a.b@shop.test) isn\'t known', "user * (*) isn't known"],
+    ["order f47ac10b-58cc-4372-a567-0e02b2c3d479 of user-7, trace ab12cd34ef56ab", "order * of user-*, trace *"],
+    ["dial 127.0.0.1:5432 at 2026-01-02T03:04:05Z\ntook 1.5s.", "dial * at * took *."],
+    ["int32 is not utf8", "int32 is not utf8"],
+    ["a ".repeat(100_000), `${"a ".repeat(49)}a…`],
+  ]) {
+    assert.equal(withoutValues(message), reason);
+  }
+});
