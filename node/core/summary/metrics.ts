@@ -6,9 +6,9 @@ import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metr
 import type { RequestStep, Threshold } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
-import { countOf, failedOf, type Reading, sketchOf } from "./readings.ts";
-import { compareText, type SeriesOf, tagOf } from "./series-table.ts";
-import { sumRates } from "./sums.ts";
+import { countOf, failedOf, type Quantile, quantileFor, type Reading, sketchOf } from "./readings.ts";
+import { compareText, tagOf } from "./series-table.ts";
+import { sum } from "./sums.ts";
 import { selectorOf } from "./thresholds.ts";
 
 /** Every summary lists these trends. */
@@ -51,12 +51,12 @@ export function metricsOf({ readings }: Merged, thresholds: readonly Threshold[]
     selectors.flatMap((selector) => {
       const type = readings.typeOf(selector.metric);
       const reading = readings.read(selector.metric, selector.tags) ?? (type && EMPTY[type]);
-      return reading === undefined ? [] : [[selectorOf(selector), metricOf(reading, seconds)]];
+      return reading === undefined ? [] : [[selectorOf(selector), metricOf(selector.metric, reading, seconds)]];
     }),
   );
 }
 
-function metricOf(reading: Reading, seconds: number): Metric {
+function metricOf(metric: string, reading: Reading, seconds: number): Metric {
   switch (reading.type) {
     case "counter":
       return { type: "counter", count: round(reading.sum), rate: seconds === 0 ? 0 : round(reading.sum / seconds) };
@@ -67,7 +67,7 @@ function metricOf(reading: Reading, seconds: number): Metric {
       return { type: "rate", rate: total === 0 ? 0 : round(hits / total), passes: hits, fails: total - hits };
     }
     case "trend":
-      return { type: "trend", ...trendOf(reading.sketch) };
+      return { type: "trend", ...trendOf(reading.sketch, quantileFor(metric)) };
   }
 }
 
@@ -100,8 +100,9 @@ export function checksOf({ planned, readings }: Merged): Summary["checks"] {
   const written = planned.flatMap(({ step }) => step.checks.map(({ name }) => name));
   return Object.fromEntries(
     namesOf(written, byName.keys()).map((name) => {
-      const { hits, total } = sumRates((byName.get(name) ?? []) as SeriesOf<Rate>[]);
-      return [name, { passes: hits, fails: total - hits }];
+      const rates = (byName.get(name) ?? []).map(({ value }) => value as Rate);
+      const passes = sum(rates.map(({ hits }) => hits));
+      return [name, { passes, fails: sum(rates.map(({ total }) => total)) - passes }];
     }),
   );
 }
@@ -130,9 +131,9 @@ export function overflowOf({ readings }: Merged): Pick<Summary, "overflow"> {
   return blamed === undefined ? {} : { overflow: { tag: blamed[0] } };
 }
 
-export function trendOf(sketch: SketchData): Trend {
+export function trendOf(sketch: SketchData, quantileOf: Quantile = quantile): Trend {
   const count = sketchCount(sketch);
-  const at = (q: number): number => round(quantile(sketch, q));
+  const at = (q: number): number => round(quantileOf(sketch, q));
   return {
     count,
     avg: count === 0 ? 0 : round(sketch.sum / count),

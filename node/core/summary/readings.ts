@@ -1,13 +1,16 @@
 // Computes the value of any metric, built-in or custom, over the series that a selector's tags match.
 
 import { PHASES, type ScenarioTotals } from "../../metrics/results.ts";
+import { addExactly, type ExactSum } from "../../metrics/series/exact-sum.ts";
+import { mergeValues } from "../../metrics/series/merge.ts";
 import type { Counter, Failures, Gauge, Rate, Requests, Series, Trend } from "../../metrics/series/series.ts";
-import { EMPTY_SKETCH, type SketchData } from "../../metrics/sketch.ts";
+import { trendQuantile } from "../../metrics/series/trend.ts";
+import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
 import { METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Protocol, Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
-import { mergeAll, sum, sumRates } from "./sums.ts";
+import { mergeAll, sum } from "./sums.ts";
 
 /** A reading is the sum of the series that a selector matches. */
 export type Reading = Counter | Gauge | Rate | Trend;
@@ -130,28 +133,23 @@ function builtInType(metric: string): Reading["type"] | undefined {
   return Object.hasOwn(METRICS, metric) ? METRICS[metric as keyof typeof METRICS] : undefined;
 }
 
+export type Quantile = (sketch: SketchData, q: number) => number;
+
+/** Returns the function that reads a trend's sketch. Built-in trends have the buckets of a latency, and others do not. */
+export function quantileFor(metric: string): Quantile {
+  return builtInType(metric) === undefined ? trendQuantile : quantile;
+}
+
 function isEmpty(reading: Reading): boolean {
   return reading.type === "rate" ? reading.total === 0 : reading.type === "trend" && reading.sketch.index.length === 0;
 }
 
-/** Adds up series that all have the same type. */
+/** Adds up series that all have the same type. The sums are exact, so they do not depend on which series were folded. */
 function sumOf(series: readonly SeriesOf<Reading>[]): Reading | null {
   const values = series.map(({ value }) => value);
-  switch (values[0]?.type) {
-    case undefined:
-      return null;
-    case "counter":
-      return counter(sum((values as Counter[]).map((value) => value.sum)));
-    case "gauge":
-      return (values as Gauge[]).reduce(mergeGauges);
-    case "rate":
-      return sumRates(series as SeriesOf<Rate>[]);
-    case "trend":
-      return trend(mergeAll((values as Trend[]).map(({ sketch }) => sketch)));
-  }
-}
-
-function mergeGauges(a: Gauge, b: Gauge): Gauge {
-  const latest = (a.atMs - b.atMs || a.value - b.value) > 0 ? a : b;
-  return { ...latest, min: Math.min(a.min, b.min), max: Math.max(a.max, b.max) };
+  if (values.length === 0) return null;
+  if (values[0]!.type !== "trend") return values.reduce(mergeValues);
+  const trends = values as Trend[];
+  const total = trends.map((one): ExactSum => ({ ...one, sum: one.sketch.sum })).reduce(addExactly);
+  return trend({ ...mergeAll(trends.map(({ sketch }) => sketch)), sum: total.sum });
 }

@@ -1,8 +1,6 @@
-// Adds up numbers, sketches and rates, in time that is linear in their size.
+// Adds up numbers and sketches, in time that is linear in their size.
 
-import type { Rate } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
-import type { SeriesOf } from "./series-table.ts";
 
 /** Up to this many sketches are merged in pairs, which is faster than counting in an array of all buckets. */
 const MAX_PAIRWISE = 8;
@@ -11,11 +9,6 @@ export function sum(values: readonly number[]): number {
   let total = 0;
   for (const value of values) total += value;
   return total;
-}
-
-export function sumRates(series: readonly SeriesOf<Rate>[]): Rate {
-  const [hits, total] = [sum(series.map(({ value }) => value.hits)), sum(series.map(({ value }) => value.total))];
-  return { type: "rate", hits, total };
 }
 
 /** Merges any number of sketches. Merging many in pairs would copy the growing result once for each of them. */

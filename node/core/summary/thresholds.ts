@@ -1,11 +1,19 @@
 // Evaluates thresholds against the merged results of the whole swarm.
 
-import { quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
+import { sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Tags } from "../../plan/requests.ts";
 import type { Aggregator, Threshold } from "../../plan/types.ts";
 import type { ThresholdResult } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
-import { countOf, failedOf, type Reading, type Readings, type RequestSeries } from "./readings.ts";
+import {
+  countOf,
+  failedOf,
+  type Quantile,
+  quantileFor,
+  type Reading,
+  type Readings,
+  type RequestSeries,
+} from "./readings.ts";
 
 /** The data against which a threshold is evaluated. */
 export interface ThresholdInput {
@@ -25,9 +33,9 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
   const reading = readings.read(metric, tags);
   // A custom metric that was never recorded has no known type, but a count of it is 0 in any case.
   const isCounter = (readings.typeOf(metric) ?? (aggregator === "count" ? "counter" : null)) === "counter";
-  const value = valueOf(reading ?? (isCounter ? { type: "counter", sum: 0 } : null), aggregator, input.seconds);
+  const value = valueOf(reading ?? (isCounter ? { type: "counter", sum: 0 } : null), threshold, input.seconds);
   // A threshold with an aggregator that the metric's type lacks can never be checked, so it must not pass.
-  const isMistyped = reading !== null && valueOf(reading, aggregator, 1) === null;
+  const isMistyped = reading !== null && value === null && valueOf(reading, threshold, 1) === null;
   const ok = !isMistyped && holds(threshold, value, isCounter, input);
   return { metric: selectorOf(threshold), expression, ok, value, ...(reading === null ? { noData: true } : {}) };
 }
@@ -91,7 +99,7 @@ function hasNoResponses(series: RequestSeries): boolean {
 }
 
 /** Returns the value that a threshold compares, or null if there is no data or the type lacks the aggregator. */
-function valueOf(reading: Reading | null, aggregator: Aggregator, seconds: number): number | null {
+function valueOf(reading: Reading | null, { metric, aggregator }: Threshold, seconds: number): number | null {
   switch (reading?.type) {
     case undefined:
       return null;
@@ -103,11 +111,11 @@ function valueOf(reading: Reading | null, aggregator: Aggregator, seconds: numbe
     case "rate":
       return aggregator === "rate" ? reading.hits / reading.total : null;
     case "trend":
-      return ofTrend(reading.sketch, aggregator);
+      return ofTrend(reading.sketch, aggregator, quantileFor(metric));
   }
 }
 
-function ofTrend(sketch: SketchData, aggregator: Aggregator): number | null {
+function ofTrend(sketch: SketchData, aggregator: Aggregator, quantile: Quantile): number | null {
   const count = sketchCount(sketch);
   if (typeof aggregator === "object") return quantile(sketch, aggregator.percentile / 100);
   switch (aggregator) {
