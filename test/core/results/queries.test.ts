@@ -208,11 +208,11 @@ describe("departed members", () => {
     assert.ok(tookMs < 100, `${tookMs} ms`);
   });
 
-  it("are reported as missing if no member holds their report", () => {
+  it("are reported as missing, and as lost once the run has closed, if no member holds their report", () => {
     const net = new GatherNet(20, 5);
     net.ids.slice(1).forEach((id) => net.report(reportOf(id, 1, net.random)));
     const { agents, iterations } = net.gather(net.ids[1]!).summary;
-    assert.deepEqual(agents, { planned: 20, reported: 19, lost: 0, coverage: 0.95 });
+    assert.deepEqual(agents, { planned: 20, reported: 19, lost: 1, coverage: 0.95 });
     assert.equal(iterations.started, 19);
   });
 });
