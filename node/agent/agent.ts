@@ -8,6 +8,7 @@ import type { MemberId, RunRecord } from "../core/records.ts";
 import { runStateAt } from "../core/runs/run-record.ts";
 import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
+import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { TargetGuard } from "../load/base/guard.ts";
 import { LoadEngine } from "../load/engine.ts";
 import type { Measured } from "../load/recording/report.ts";
@@ -15,10 +16,12 @@ import { vuLimitWarning } from "../load/vu-limit.ts";
 import { type Network, type NetworkEvents, SOLO } from "../mesh/network.ts";
 import type { Reading } from "../metrics/catalogue/reading.ts";
 import { Unmet } from "../metrics/unmet-rate.ts";
+import { newFeatures } from "../plan/compatibility.ts";
 import { notRunnable } from "../plan/runnable.ts";
 import type { Diagnostic, Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
-import { planHash } from "../wire/plan-hash.ts";
+import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
+import { withLevel } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
 import { createLog, type Logger } from "./log.ts";
 import { AgentMetrics } from "./metrics/agent-metrics.ts";
@@ -28,7 +31,17 @@ import { checkFactor, checkPublishRequest } from "./permission.ts";
 import { QuorumWarning } from "./quorum-warning.ts";
 import { readPlan } from "./read-plan.ts";
 import { RefusalWarning } from "./refusal-warning.ts";
-import { KEY_REUSED, KEY_SPENT, NoQuorumError, notScaled, TOO_MANY_RUNS, unexpected, unknownRun } from "./refusals.ts";
+import {
+  KEY_REUSED,
+  KEY_SPENT,
+  needsUpgrade,
+  NoQuorumError,
+  notScaled,
+  TOO_LARGE,
+  TOO_MANY_RUNS,
+  unexpected,
+  unknownRun,
+} from "./refusals.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell } from "./runtime/shell.ts";
 import { ownVersion } from "./version.ts";
@@ -43,7 +56,8 @@ const SOLO_START_LEAD_MS = 20;
 
 export type Published =
   | { readonly ok: true; readonly run: RunRecord; readonly created: boolean; readonly warnings: readonly Diagnostic[] }
-  | { readonly ok: false; readonly faults: readonly Diagnostic[] };
+  /** `needsUpgrade` is true if the plan is valid, but some members are too old for it. */
+  | { readonly ok: false; readonly faults: readonly Diagnostic[]; readonly needsUpgrade?: true };
 
 export interface MemberView {
   readonly id: MemberId;
@@ -54,6 +68,9 @@ export interface MemberView {
   readonly weight: number;
   readonly share: number;
   readonly api: string;
+  /** A member with a lower protocol level than this agent's is outdated, and cannot run every plan that this agent can. */
+  readonly protocolLevel: number;
+  readonly outdated: boolean;
 }
 
 export interface RunView {
@@ -122,6 +139,7 @@ export class Agent {
         api: apiUrl,
         weight: config.workers,
         startLeadMs: this.#startLeadMs,
+        level: PROTOCOL_LEVEL,
       },
       clock: this.#clock,
       network,
@@ -195,6 +213,10 @@ export class Agent {
     if (!parsed.ok) return parsed;
     const faults = [...notRunnable(parsed.plan), ...this.#forbidden(parsed.plan)];
     if (faults.length > 0) return { ok: false, faults };
+    const features = newFeatures(parsed.plan, parsed.document);
+    const level = features.length === 0 ? undefined : PROTOCOL_LEVEL;
+    if (Buffer.byteLength(withLevel(parsed.document, level)) > MAX_PLAN_BYTES)
+      return { ok: false, faults: [TOO_LARGE] };
     const warnings = [...parsed.warnings, ...this.#overVuLimit(parsed.plan)];
     const hash = planHash(parsed.document);
     const nowMs = this.#clock.nowMs();
@@ -217,11 +239,16 @@ export class Agent {
       keyHash: hashOfKey,
       leadMs: this.#engine.leadMs(parsed.plan),
       needsQuorum: true,
+      ...(level === undefined ? {} : { level }),
       ...(permit === null ? {} : { permit }),
     });
     if (reply.kind === "noQuorum") throw new NoQuorumError("the plan was not published");
     if (reply.kind === "tooManyRuns") return { ok: false, faults: [TOO_MANY_RUNS] };
     if (reply.kind === "keySpent") return { ok: false, faults: [KEY_SPENT] };
+    if (reply.kind === "needsUpgrade") {
+      const names = reply.members.map((id) => this.#shell.machine.members.get(id)?.name || id);
+      return { ok: false, faults: [needsUpgrade(features, names)], needsUpgrade: true };
+    }
     if (reply.kind !== "published") throw unexpected(reply);
     if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
     return { ok: true, run: reply.run, created: reply.created, warnings };
@@ -282,6 +309,8 @@ export class Agent {
       weight,
       share,
       api,
+      protocolLevel: machine.levelOf(id),
+      outdated: machine.levelOf(id) < PROTOCOL_LEVEL,
     }));
   }
 

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../common/errors.ts";
+import { newFeatures } from "../plan/compatibility.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Agent, Published } from "./agent.ts";
 import { keyAtStart } from "./permission.ts";
@@ -33,20 +34,32 @@ export function checkPlanAtStart({ plan }: PlanAtStart): void {
  * Publishes the plan once the swarm has `start.minAgents` members and this agent is the first of them, so that 200
  * agents starting together do not send it 200 times. An agent that becomes first later, or restarts, finds the existing
  * run. Resolves to the run's id, or to null if the swarm has forgotten that run or rejected the plan. A rejection is
- * logged. An agent without a quorum logs that once and keeps trying.
+ * logged. If there is no quorum, or if some members are too old for the plan, the agent logs that once and keeps trying,
+ * because exiting would hold up the very upgrade that the plan waits for.
  */
 export async function publishAtStart(
   agent: Pick<Agent, "member" | "members" | "publish" | "log">,
   { plan, document }: PlanAtStart,
   signal: AbortSignal,
 ): Promise<string | null> {
+  const isNew = newFeatures(plan, document).length > 0;
   const shouldPublish = () => {
     const members = agent.members();
-    return members.length >= plan.start.minAgents && members[0]?.id === agent.member;
+    // An outdated agent cannot have started with a plan that it does not know.
+    const first = members.find(({ outdated }) => !(outdated && isNew));
+    return members.length >= plan.start.minAgents && first?.id === agent.member;
   };
   let published: Published | null = null;
   let hasWarned = false;
-  while (published === null) {
+  while (published === null || (!published.ok && published.needsUpgrade)) {
+    if (published !== null) {
+      agent.log.error(
+        { faults: published.faults },
+        "the plan given with --publish waits until all agents are upgraded",
+      );
+      while (agent.members().some(({ outdated }) => outdated)) await sleep(POLL_MS, null, { signal });
+      published = null;
+    }
     while (!shouldPublish()) await sleep(POLL_MS, null, { signal });
     try {
       published = await agent.publish(document, keyAtStart(document));

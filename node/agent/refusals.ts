@@ -9,8 +9,25 @@ import type { Diagnostic } from "../plan/types.ts";
 export const TOO_MANY_RUNS = planDiagnostic(
   `too many active runs (limit ${MAX_ACTIVE_RUNS}), or their plans are too large in total; stop a run first`,
 );
+export const TOO_LARGE = planDiagnostic("the plan is a few bytes too large to send to other agents; reduce its data");
 export const KEY_REUSED = planDiagnostic("the idempotency key was used for another plan; use a new key");
 export const KEY_SPENT = planDiagnostic("the idempotency key was used for a run that ended long ago; use a new key");
+
+/** A message names at most this many agents or features, so that it stays readable in a swarm of thousands. */
+const MAX_NAMED = 10;
+
+/** Creates the error for a plan whose `features` the agents with these names do not know. */
+export function needsUpgrade(features: readonly string[], names: readonly string[]): Diagnostic {
+  const agents = names.length === 1 ? "1 agent is" : `${names.length} agents are`;
+  return planDiagnostic(
+    `${agents} too old for this plan, which uses ${firstOf(features)}; upgrade ${firstOf(names.toSorted())} (\`loadswarm status\` marks outdated agents), or remove those features`,
+  );
+}
+
+function firstOf(items: readonly string[]): string {
+  const more = items.length - MAX_NAMED;
+  return `${items.slice(0, MAX_NAMED).join(", ")}${more > 0 ? ` and ${more} more` : ""}`;
+}
 
 /** Creates a diagnostic that applies to the whole plan and not to a particular line. */
 function planDiagnostic(message: string): Diagnostic {

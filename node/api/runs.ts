@@ -41,6 +41,8 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
       if (!published.ok) {
         // `curl -d @plan.yaml` strips line breaks. A plan that is deliberately on one line starts with a brace.
         const isJoined = /^[^{\n][^\n]*$/.test(text.trim());
+        if (published.needsUpgrade)
+          return reply.code(422).send({ error: "some agents are too old for the plan", faults: published.faults });
         const error = isJoined
           ? "the plan is one line: send files with curl --data-binary, not -d"
           : "the plan has errors";

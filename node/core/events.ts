@@ -24,6 +24,8 @@ export interface SelfDescription {
    * for a standalone agent.
    */
   readonly startLeadMs: number;
+  /** This is the agent's protocol level (view/levels.ts). The default is 0. */
+  readonly level?: number;
 }
 
 /** This pairs a member of the agreed view with its current share of the rate, from 0 to 1. */
@@ -53,6 +55,8 @@ export type In =
        */
       readonly keyHash: string | null;
       readonly permit?: string;
+      /** The plan needs agents of at least this protocol level. */
+      readonly level?: number;
       /** The run starts at least this many milliseconds after publishing, so that the load engines can prepare. */
       readonly leadMs?: number;
       /** If this is set, a new run is created only after a quorum has responded, and is refused otherwise. */
@@ -80,7 +84,9 @@ export type Reply =
   | { readonly kind: "unknownRun" }
   | { readonly kind: "tooManyRuns" }
   /** The idempotency key belongs to a run that ended so long ago that its record was discarded. */
-  | { readonly kind: "keySpent" };
+  | { readonly kind: "keySpent" }
+  /** These members are too old for the plan. */
+  | { readonly kind: "needsUpgrade"; readonly members: readonly MemberId[] };
 
 export type Effect =
   /** The shell sends the frame to a linked peer or to any member, and dials first if there is no link. */

@@ -13,6 +13,7 @@ import type { Dropped } from "./dropped.ts";
 import type { Effect, In, MemberShare, SelfDescription } from "./events.ts";
 import type { Frame } from "./frame.ts";
 import { Gossip } from "./gossip/gossip.ts";
+import { OlderPeers } from "./gossip/older-peers.ts";
 import type { Peer } from "./gossip/peer.ts";
 import { TimeSync } from "./gossip/time-sync.ts";
 import { FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, startOf, windowOf } from "./limits.ts";
@@ -25,6 +26,7 @@ import { inBatches } from "./runs/batches.ts";
 import { isActive } from "./runs/run-record.ts";
 import { RunStates } from "./runs/run-states.ts";
 import { Runs } from "./runs/runs.ts";
+import { firstIncarnation, levelOf } from "./view/levels.ts";
 import type { AgreedView } from "./view/view.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -43,6 +45,7 @@ export class SwarmMachine {
   readonly #time = new TimeSync();
   readonly #membership: Membership;
   readonly #gossip: Gossip;
+  readonly #olderPeers: OlderPeers;
   readonly #publisher: Publisher;
   readonly #quorumGate: QuorumGate;
   readonly #abortMonitor: AbortMonitor;
@@ -60,10 +63,11 @@ export class SwarmMachine {
   #roundTripMs = 0;
 
   constructor(self: SelfDescription, localMs: number, tables?: Tables) {
-    const { startLeadMs, ...description } = self;
+    const { startLeadMs, level = 0, ...description } = self;
     this.self = self.id;
     this.#nowMs = this.#time.swarmMs(localMs);
-    const record = { ...description, incarnation: 0, state: "alive", view: 0, fromMs: NEVER, untilMs: NEVER } as const;
+    const incarnation = firstIncarnation(level);
+    const record = { ...description, incarnation, state: "alive", view: 0, fromMs: NEVER, untilMs: NEVER } as const;
     this.#membership = new Membership(record, this.#out, this.#nowMs, tables);
     this.members = this.#membership.members;
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
@@ -82,6 +86,7 @@ export class SwarmMachine {
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.id, self.weight, this.#membership, this.runs);
     this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving);
+    this.#olderPeers = new OlderPeers(self.id, this.#membership, this.runs);
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
       activity: () => this.runs.activity(this.#nowMs),
       runsDigest: () => this.runs.digest(),
@@ -101,7 +106,7 @@ export class SwarmMachine {
     // Membership frames are frequent, so only other inputs trigger a check of runs and results.
     if (!this.#dispatch(input, localMs)) this.#dueMs = Number.NEGATIVE_INFINITY;
     this.#turn(dueMs, localMs);
-    return this.#out.take();
+    return this.#olderPeers.outgoing(this.#out.take());
   }
 
   /** Returns the newest agreed view that this agent knows. */
@@ -129,6 +134,11 @@ export class SwarmMachine {
     });
   }
 
+  /** Returns the protocol level of a member of the agreed view. Unlike its record, the view is never missing. */
+  levelOf(member: MemberId): number {
+    return levelOf(this.#membership.agreement.view.memberOf(member) ?? { incarnation: 0 });
+  }
+
   /** Returns false while this agent misses the heartbeats of a quorum of its view. */
   hasQuorum(): boolean {
     return this.#membership.agreement.hasQuorum(this.#nowMs);
@@ -152,7 +162,7 @@ export class SwarmMachine {
         this.#results.linkDown(input.peer);
         return false;
       case "frame":
-        return this.#frame(input.from, input.frame, localMs);
+        return this.#frame(input.from, this.#olderPeers.incoming(input), localMs);
       case "wake":
         this.#wakeAtMs = NEVER;
         return true;

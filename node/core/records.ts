@@ -12,6 +12,7 @@ export type RunId = string;
  */
 export interface MemberRecord {
   readonly id: MemberId;
+  /** The upper bits hold the agent's protocol level (view/levels.ts). */
   readonly incarnation: number;
   readonly state: "alive" | "left" | "lost";
   readonly name: string;
@@ -57,6 +58,8 @@ export interface RunSpec {
    * node/wire.
    */
   readonly permit?: string;
+  /** Only agents of at least this protocol level take part in the run. It is absent if every release can. */
+  readonly level?: number;
 }
 
 /**

@@ -2,7 +2,8 @@
 
 import { LoadswarmError } from "../common/errors.ts";
 import type { ForgottenRun } from "../core/frame.ts";
-import type { RunControl, RunRecord } from "../core/records.ts";
+import type { RunControl, RunRecord, RunSpec } from "../core/records.ts";
+import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { parseCanonical } from "../plan/parse.ts";
 import { MAX_FACTOR, whyNotScaled } from "../plan/schedule/scaling.ts";
 import type { Plan } from "../plan/types.ts";
@@ -23,9 +24,34 @@ import { MAX_PLAN_BYTES, planHash } from "./plan-hash.ts";
 
 const STOP_REASONS = [null, "stopped", "aborted", "finished"] as const;
 
+const LEVEL_KEY = /^\{"protocolLevel":([1-9]\d{0,5}),/;
+
+/**
+ * Returns a document as it travels. The level is a key of the plan there, because the first release would ignore a new
+ * field and might run the plan wrongly, whereas it drops a run whose plan has an unknown key.
+ */
+export function withLevel(document: string, level: number | undefined): string {
+  return level === undefined ? document : `{"protocolLevel":${level},${document.slice(1)}`;
+}
+
+/** Reverses `withLevel`, and checks the hash. */
+function documentFromWire(wire: Loose): Pick<RunSpec, "document" | "planHash" | "level"> {
+  const sent = text(wire, "document", MAX_PLAN_BYTES);
+  const hash = identifier(wire, "planHash");
+  if (planHash(sent) !== hash) throw invalid("a plan does not match its hash");
+  const key = LEVEL_KEY.exec(sent);
+  if (key === null) return { document: sent, planHash: hash };
+  const level = Number(key[1]);
+  if (level > PROTOCOL_LEVEL) throw new UnknownPlan(`a plan needs agents of protocol level ${level}`);
+  const document = `{${sent.slice(key[0].length)}`;
+  return { document, planHash: planHash(document), level };
+}
+
 export function runToWire({ spec, control }: RunRecord): Loose {
-  const { plan: _parsed, ...sent } = spec;
-  return { ...sent, control: { ...control, stopReason: STOP_REASONS.indexOf(control.stopReason) } };
+  const { plan: _parsed, level, ...sent } = spec;
+  const document = withLevel(spec.document, level);
+  const marked = level === undefined ? {} : { document, planHash: planHash(document) };
+  return { ...sent, ...marked, control: { ...control, stopReason: STOP_REASONS.indexOf(control.stopReason) } };
 }
 
 /** Thrown for a plan that is invalid in this version but might be valid in a newer one. */
@@ -37,9 +63,8 @@ export class UnknownPlan extends LoadswarmError {
 
 export function runFromWire(wire: Loose): RunRecord {
   const control = controlFromWire(required(wire, "control"));
-  const document = text(wire, "document", MAX_PLAN_BYTES);
-  const hash = identifier(wire, "planHash");
-  const plan = planOf(document, hash);
+  const received = documentFromWire(wire);
+  const plan = planOf(received.document, received.planHash);
   const permit = text(wire, "permit");
   if (control.scaling !== undefined) {
     const maxFactor = Math.max(0, ...control.scaling.factors.map(({ factor }) => factor));
@@ -50,8 +75,7 @@ export function runFromWire(wire: Loose): RunRecord {
     spec: {
       id: identifier(wire, "id"),
       plan,
-      document,
-      planHash: hash,
+      ...received,
       author: identifier(wire, "author"),
       publishedAtMs: number(wire, "publishedAtMs", 0, MAX_TIME_MS),
       notAfterMs: number(wire, "notAfterMs", 0, MAX_TIME_MS),
@@ -99,7 +123,6 @@ const knownPlans = new Map<string, WeakRef<Plan>>();
 const MAX_KNOWN_PLANS = 64;
 
 function planOf(document: string, hash: string): Plan {
-  if (planHash(document) !== hash) throw invalid("a plan does not match its hash");
   const known = knownPlans.get(hash)?.deref();
   if (known !== undefined) return known;
   // Only canonical JSON is parsed, so that a peer cannot make this agent spend seconds on a megabyte of YAML.

@@ -281,7 +281,12 @@ describe("other routes", () => {
     const { json } = await send("GET", "/api/v1/members");
     const self = served.agent.member;
     const one = { id: self, name: "one", zone: "", state: "alive", weight: 1, share: 1, api: served.apiUrl };
-    assert.deepEqual(json, { self, quorum: true, view: { members: 1 }, members: [one] });
+    assert.deepEqual(json, {
+      self,
+      quorum: true,
+      view: { members: 1 },
+      members: [{ ...one, protocolLevel: 1, outdated: false }],
+    });
   });
 
   it("/api/v1/swarm returns the swarm's name and whether permits are required", async () => {

@@ -46,6 +46,8 @@ describe("two agents", () => {
       weight: 1,
       share: 0.5,
       api: agents[1]!.apiUrl,
+      protocolLevel: 1,
+      outdated: false,
     });
   });
 

@@ -10,6 +10,7 @@ import { textTable } from "../output/text-table.ts";
 const NO_QUORUM =
   "This agent sends no load, unless a plan has `onMinority: hold`, and it refuses new runs and rate changes.\n" +
   "That ends when enough members are back, or when it has no run left and forms a new swarm, about 10 s after the loss.\n";
+const OUTDATED = "run an older release\nPlans that use newer features are refused until those agents are upgraded.\n";
 
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
   const client = new FailoverClient(values.to);
@@ -20,10 +21,11 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     io.stdout.write(`${JSON.stringify({ ...swarm, runs }, null, 2)}\n`);
     return EXIT.pass;
   }
+  const outdated = new Set(swarm.members.filter((one) => "outdated" in one && one.outdated).map(({ id }) => id));
   const members = swarm.members.map(({ id, name, zone, state, weight, share, api }) => [
     `${id === swarm.self ? "*" : " "} ${name}`,
     zone || "-",
-    state,
+    outdated.has(id) ? `${state}, outdated` : state,
     trim(weight),
     percent(share),
     api || "-",
@@ -35,6 +37,7 @@ export async function command({ values, io }: Invocation<"status">): Promise<num
     const unreachable = swarm.members.filter(({ state }) => state === "unreachable").length;
     io.stdout.write(`\nno quorum: ${unreachable} of ${members.length} members are unreachable\n${NO_QUORUM}`);
   }
+  if (outdated.size > 0) io.stdout.write(`\noutdated: ${outdated.size} of ${members.length} members ${OUTDATED}`);
   io.stdout.write("\n");
   if (runs.length === 0) io.stdout.write("no runs\n");
   else {

@@ -6,12 +6,13 @@ import type { Plan } from "../../plan/types.ts";
 import type { Reply, In } from "../events.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
-import type { LineageId, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
+import type { LineageId, MemberId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
 import { endAtMs, firstControl, isActive, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom } from "../runs/scale-factors.ts";
+import { canRun, tooOldIn } from "../view/levels.ts";
 
-type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" }>;
+type Published = Extract<Reply, { kind: "published" | "tooManyRuns" | "keySpent" | "needsUpgrade" }>;
 
 export class Publisher {
   readonly #self: MemberId;
@@ -40,13 +41,15 @@ export class Publisher {
 
   /** Returns what `publish` would return, but stores no run. */
   draft(input: Extract<In, { kind: "publish" }>, nowMs: number, stays: boolean): Published {
-    const { plan, document, planHash, keyHash, permit } = input;
+    const { plan, document, planHash, keyHash, permit, level } = input;
     const startAtMs = nowMs + Math.max(this.#leadMs(plan), input.leadMs ?? 0);
     const id = this.#runs.idFor(plan.name, planHash, keyHash, nowMs);
     const known = this.#runs.get(id);
     if (known !== undefined) return { kind: "published", run: known, created: false };
     if (this.#runs.isForgotten(id)) return { kind: "keySpent" };
     if (!this.#runs.hasRoomFor(document, nowMs)) return { kind: "tooManyRuns" };
+    const tooOld = tooOldIn(this.#membership.agreement.view, input);
+    if (tooOld.length > 0) return { kind: "needsUpgrade", members: tooOld };
     const record: RunRecord = {
       spec: {
         id,
@@ -57,6 +60,7 @@ export class Publisher {
         publishedAtMs: nowMs,
         notAfterMs: notAfterOf(plan, startAtMs),
         ...(permit === undefined ? {} : { permit }),
+        ...(level === undefined ? {} : { level }),
       },
       // An agent that was never admitted cannot know whether any member remains in the lineage. It leaves the start to
       // a member that sees a majority.
@@ -64,7 +68,7 @@ export class Publisher {
         stays &&
         this.#membership.agreement.chain.remembers(this.#self) &&
         nowMs >= this.#mayStartMs() &&
-        this.#hasEnoughAgents(plan)
+        this.#hasEnoughAgents(input)
           ? firstControl(this.#self, startAtMs, this.#lineage())
           : firstControl(this.#self, null, null),
     };
@@ -114,14 +118,15 @@ export class Publisher {
 
   /**
    * Starts waiting runs that now have enough agents, and ends one of two duplicate runs of a plan. Returns the runs
-   * that changed. Only the first member in id order decides, and only while it sees a majority, so that two sides of a
-   * partition cannot set different start times.
+   * that changed. Of the members that can run a plan, only the first in id order decides, and only while it sees a
+   * majority, so that two sides of a partition cannot set different start times.
    */
   decide(nowMs: number): RunRecord[] {
     const { agreement } = this.#membership;
-    const first = agreement.view.members.find(({ id }) => !agreement.isExcluded(id));
-    if (first?.id !== this.#self || !agreement.hasLease(nowMs) || nowMs < this.#mayStartMs()) return [];
+    if (!agreement.hasLease(nowMs) || nowMs < this.#mayStartMs()) return [];
     return this.#runs.active(nowMs).flatMap((run) => {
+      const first = agreement.view.members.find((one) => !agreement.isExcluded(one.id) && canRun(one, run.spec));
+      if (first?.id !== this.#self) return [];
       const change = this.#changeOf(run, nowMs);
       return change === null ? [] : [this.#amend(run, change, nowMs)];
     });
@@ -134,7 +139,7 @@ export class Publisher {
     } = run;
     const isWaiting = startAtMs === null;
     // Before a duplicate starts, every agent that knows both runs withdraws it (see `Assignments`).
-    if (isWaiting ? !this.#hasEnoughAgents(plan) : nowMs < startAtMs) return null;
+    if (isWaiting ? !this.#hasEnoughAgents(run.spec) : nowMs < startAtMs) return null;
     if (this.#runs.duplicateToEnd(run, nowMs) === run)
       return isWaiting ? withdrawn(run).control : { stopAtMs: nowMs, stopReason: "stopped" };
     const nextStartMs = nowMs + this.#leadMs(plan);
@@ -175,7 +180,8 @@ export class Publisher {
     return Math.max(this.#startLeadMs, plan.start.delayMs);
   }
 
-  #hasEnoughAgents(plan: Plan): boolean {
-    return this.#membership.agreement.view.size >= plan.start.minAgents;
+  #hasEnoughAgents(spec: Pick<RunSpec, "plan" | "level">): boolean {
+    const { agreement } = this.#membership;
+    return agreement.view.size - tooOldIn(agreement.view, spec).length >= spec.plan.start.minAgents;
   }
 }

@@ -36,9 +36,11 @@ export class PendingQuery {
   }
 
   hold(report: Report): void {
-    const { run, member, sequence } = report.snapshot;
-    const known = this.held.get(member)?.snapshot.sequence ?? 0;
-    if (run === this.params.run && sequence > known) this.held.set(member, report);
+    const { run, member, sequence, totals } = report.snapshot;
+    const known = this.held.get(member)?.snapshot;
+    // An older agent's copy of a report lacks the series.
+    const isFuller = sequence === known?.sequence && (known.totals.series?.length ?? 0) < (totals.series?.length ?? 0);
+    if (run === this.params.run && (sequence > (known?.sequence ?? 0) || isFuller)) this.held.set(member, report);
   }
 }
 

@@ -5,10 +5,11 @@ import type { Snapshot } from "../../metrics/results.ts";
 import type { Frame } from "../frame.ts";
 import { Members } from "../membership/members.ts";
 import type { Outbox } from "../outbox.ts";
-import type { MemberId, RunId, RunRecord } from "../records.ts";
+import type { MemberId, MemberRecord, RunId, RunRecord } from "../records.ts";
 import type { Summary } from "../summary-type.ts";
 import { summarise } from "../summary/summary.ts";
 import { isWithin, listed } from "../view/bitset.ts";
+import { canRun, levelOf } from "../view/levels.ts";
 import { type Gather, Coordinator, type Deps } from "./coordinator.ts";
 import { FanOut } from "./fan-out.ts";
 import { PendingQueries } from "./pending-queries.ts";
@@ -40,8 +41,9 @@ export class Results {
   ) {
     this.#self = self;
     this.#membership = membership;
+    const level = levelOf(membership.members.get(self) ?? { incarnation: 0 });
     this.#pendingQueries = new PendingQueries(out);
-    const fanOut = new FanOut(self, out, this.#pendingQueries);
+    const fanOut = new FanOut(self, out, this.#pendingQueries, level);
     this.#coordinator = new Coordinator(self, membership, this.#pendingQueries, fanOut, roundTripMs);
     this.#responder = new Responder(self, membership, out, this.#reports, this.#pendingQueries, fanOut);
     this.#replication = new Replication(self, membership, out, this.#reports, isKnown);
@@ -161,10 +163,18 @@ export class Results {
 
   /**
    * Returns the members that may have taken part in a run. For a run of a lineage that this agent has left, the set is
-   * empty and only the reports show who took part.
+   * empty and only the reports show who took part. A member that is too old for the plan will never report, so it is
+   * lost to this run.
    */
-  #membersFor({ control: { lineage } }: RunRecord): Members {
+  #membersFor({ spec, control: { lineage } }: RunRecord): Members {
     const { agreement, members } = this.#membership;
-    return lineage === null || lineage === agreement.lineage.id ? members : new Members();
+    if (lineage !== null && lineage !== agreement.lineage.id) return new Members();
+    if (spec.level === undefined) return members;
+    const isTooOld = (record: MemberRecord): boolean => !canRun(agreement.view.memberOf(record.id) ?? record, spec);
+    const all = members.all();
+    if (!all.some(isTooOld)) return members;
+    const forRun = new Members();
+    for (const record of all) forRun.replace(isTooOld(record) ? { ...record, state: "lost" } : record);
+    return forRun;
   }
 }

@@ -128,14 +128,18 @@ export class Runs {
   }
 
   #digestsNow(): readonly [number, number] {
-    if (this.#digests !== null) return this.#digests;
+    return (this.#digests ??= this.digestsOf(this.#runs.values()));
+  }
+
+  /** Returns what some runs contribute to `digest` and to `lineageDigest`. */
+  digestsOf(runs: Iterable<RunRecord>): readonly [number, number] {
     let [digest, ours] = [0, 0];
-    for (const run of this.#runs.values()) {
+    for (const run of runs) {
       const { sequence, author, stopAtMs, stopReason } = run.control;
       digest ^= hash32(`${run.spec.id} ${author} ${stopAtMs} ${stopReason}`, sequence);
       if (this.isOurs(run)) ours ^= hash32(run.spec.id, sequence * 2 + (stopAtMs === null ? 0 : 1));
     }
-    return (this.#digests = [digest >>> 0, ours]);
+    return [digest >>> 0, ours];
   }
 
   #isOursOrCeded(run: RunRecord): boolean {

@@ -1,0 +1,108 @@
+// Hides a run from the peers that are too old for its plan.
+//
+// Such a peer drops the record, so its digests would never match this agent's, and both would pull each other's state
+// every second for as long as the run is kept. Digests are XORs over runs, so the hidden runs are taken out of the status
+// that the peer receives, and put into the status that it sends.
+
+import type { Effect, In } from "../events.ts";
+import type { Frame, PeerStatus } from "../frame.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { MemberId, RunRecord } from "../records.ts";
+import type { Runs } from "../runs/runs.ts";
+import { canRun, levelOf, tooOldIn } from "../view/levels.ts";
+
+export class OlderPeers {
+  readonly #self: MemberId;
+  readonly #level: number;
+  readonly #membership: Membership;
+  readonly #runs: Runs;
+
+  constructor(self: MemberId, membership: Membership, runs: Runs) {
+    this.#self = self;
+    this.#level = levelOf(membership.own());
+    this.#membership = membership;
+    this.#runs = runs;
+  }
+
+  /** Returns a frame as its sender would have written it if it knew the runs that are hidden from it. */
+  incoming({ from, frame }: Extract<In, { kind: "frame" }>): Frame {
+    if (frame.peerStatus === undefined) return frame;
+    const hidden = this.#hiddenFrom(from);
+    return hidden.length === 0 ? frame : { ...frame, peerStatus: this.#toggled(frame.peerStatus, hidden) };
+  }
+
+  /** Returns the effects without what older peers cannot read. */
+  outgoing(effects: Effect[]): Effect[] {
+    if (this.#level === 0) return effects;
+    const isAffected = (effect: Effect): boolean =>
+      effect.kind === "broadcast" || (effect.kind === "send" && this.#olderPeer(effect.to) !== null);
+    if (!effects.some(isAffected)) return effects;
+    return effects.flatMap((effect) => {
+      if (effect.kind === "broadcast") return this.#broadcast(effect.frame);
+      return effect.kind === "send" ? this.#send(effect.to, effect.frame) : [effect];
+    });
+  }
+
+  #send(to: MemberId, frame: Frame): Effect[] {
+    const hidden = this.#hiddenFrom(to);
+    if (hidden.length === 0) return [{ kind: "send", to, frame }];
+    const { runs = [], peerStatus, ...rest } = frame;
+    const shown = runs.filter((run) => !hidden.some(({ spec }) => spec.id === run.spec.id));
+    const adapted = {
+      ...rest,
+      ...(shown.length === 0 ? {} : { runs: shown }),
+      ...(peerStatus === undefined ? {} : { peerStatus: this.#toggled(peerStatus, hidden) }),
+    };
+    return Object.keys(adapted).length === 0 ? [] : [{ kind: "send", to, frame: adapted }];
+  }
+
+  /**
+   * Members that are too old do not forward a run, so they may cut others off from its stop. Instead of a broadcast,
+   * one member of each group that is cut off gets the frame directly, and spreads it over its links.
+   */
+  #broadcast(frame: Frame): Effect[] {
+    const { agreement } = this.#membership;
+    const { view } = agreement;
+    const reached = new Set((frame.runs ?? []).flatMap(({ spec }) => tooOldIn(view, spec)));
+    if (reached.size === 0) return [{ kind: "broadcast", frame }];
+    const effects: Effect[] = [];
+    for (const id of view.ids) if (agreement.isExcluded(id)) reached.add(id);
+    for (const first of [this.#self, ...view.ids]) {
+      if (reached.has(first)) continue;
+      if (first !== this.#self) effects.push({ kind: "send", to: first, frame });
+      const group = new Set([first]);
+      for (const id of group) {
+        reached.add(id);
+        const position = view.positionOf(id);
+        for (const next of position < 0 ? [] : view.neighboursOf(position))
+          if (!reached.has(view.ids[next]!)) group.add(view.ids[next]!);
+      }
+    }
+    return effects;
+  }
+
+  /**
+   * Returns null if the peer is not older, or if it is a newcomer whose record has not arrived. A newcomer needs the runs
+   * before it has a share, and it does no harm if an old one drops them once.
+   */
+  #olderPeer(id: MemberId): { readonly incarnation: number } | null {
+    const { agreement, members } = this.#membership;
+    const peer = agreement.view.memberOf(id) ?? members.get(id);
+    return peer !== undefined && levelOf(peer) < this.#level ? peer : null;
+  }
+
+  #hiddenFrom(id: MemberId): RunRecord[] {
+    const peer = this.#olderPeer(id);
+    return peer === null ? [] : this.#runs.all().filter(({ spec }) => !canRun(peer, spec));
+  }
+
+  /** Adds the runs to the digests of a status that lacks them, or removes them from one that has them. */
+  #toggled(status: PeerStatus, hidden: readonly RunRecord[]): PeerStatus {
+    const [all, ours] = this.#runs.digestsOf(hidden);
+    return {
+      ...status,
+      digest: status.lineage === this.#runs.lineage ? (status.digest ^ ours) >>> 0 : status.digest,
+      ...(status.runs === undefined ? {} : { runs: (status.runs ^ all) >>> 0 }),
+    };
+  }
+}

@@ -1,0 +1,46 @@
+// Tells which agents can run which plans. Each release that adds plan features has a higher protocol level.
+//
+// An agent states its level in the upper bits of its incarnation. A field of its own would not do, because the first
+// release drops unknown fields from the records that it relays. The incarnation is signed, every release relays it, and
+// each view lists it, so a member's level is known as soon as the member is.
+
+import type { Bitset, ViewMember } from "../frame.ts";
+import type { MemberId, RunSpec } from "../records.ts";
+import { emptyBitset, insert } from "./bitset.ts";
+import type { AgreedView } from "./view.ts";
+
+/** This is the level of this release. The first release has level 0. */
+export const PROTOCOL_LEVEL = 1;
+
+/**
+ * This is part of the protocol. An agent that renewed its record ten times a second would need 13 years to reach the
+ * next level.
+ */
+const INCARNATIONS_PER_LEVEL = 2 ** 32;
+
+export function firstIncarnation(level: number): number {
+  return level * INCARNATIONS_PER_LEVEL;
+}
+
+export function levelOf({ incarnation }: Pick<ViewMember, "incarnation">): number {
+  return Math.floor(incarnation / INCARNATIONS_PER_LEVEL);
+}
+
+export function canRun(agent: Pick<ViewMember, "incarnation">, { level = 0 }: Pick<RunSpec, "level">): boolean {
+  return levelOf(agent) >= level;
+}
+
+/** Returns the members of a view that cannot run a plan. */
+export function tooOldIn(view: AgreedView, spec: Pick<RunSpec, "level">): MemberId[] {
+  return view.members.filter((member) => !canRun(member, spec)).map(({ id }) => id);
+}
+
+/** Returns the positions of the members of a view whose level is below `level`. */
+export function olderIn(view: AgreedView, level: number): Bitset {
+  const older = emptyBitset(view.size);
+  if (level === 0) return older;
+  view.members.forEach((member, position) => {
+    if (levelOf(member) < level) insert(older, position);
+  });
+  return older;
+}
