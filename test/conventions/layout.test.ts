@@ -24,7 +24,7 @@ const LAYERS: Record<string, string[]> = {
   ],
   "node/core": ["machine.ts", "control", "gossip results", "summary", "membership runs", "agreement", "view", "."],
   "node/core/agreement": ["agreement.ts", "lease", "consensus", "failure-detector"],
-  "node/load": ["engine.ts", "threads", "executors", "flow", "protocols recording", "base", "."],
+  "node/load": ["engine.ts", "threads", "executors", "flow", "session", "protocols recording", "base", "."],
   "node/load/protocols": [".", "grpc socket", "http"],
   "node/load/protocols/http": ["driver.ts", "h1 h2", "."],
   "node/load/threads": [".", "warmup", "run.ts", "messages.ts"],

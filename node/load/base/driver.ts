@@ -128,7 +128,15 @@ export interface Exchange {
   readonly body: Buffer;
 }
 
+/** Records counters and trends of a driver's own, with the tags of the step from whose sink it was taken. */
+export interface DriverSeries {
+  add(metric: string, amount: number): void;
+  observe(metric: string, value: number): void;
+}
+
 export interface Sink {
+  /** A driver may keep this after the request has ended, to record messages that no request asked for. */
+  readonly series?: DriverSeries;
   /** The VU whose connection carries a TCP, UDP or MQTT message. Each VU of a scenario has its own connection. */
   readonly vu?: number;
   /** The key identifies the run and the scenario that `vu` belongs to. */

@@ -9,8 +9,8 @@ import { OwnArrivals, type Segment, stripeAt } from "../../plan/schedule/schedul
 import { ownedBelow, type Stripe } from "../../plan/schedule/stripe.ts";
 import type { ArrivalRateExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
-import type { Iteration } from "../flow/iteration.ts";
 import { MAX_IN_FLIGHT_PER_WORKER, LATE_LIMIT_MS, OVERDUE_MS } from "../limits.ts";
+import type { Iteration } from "../session/runner.ts";
 import { type ArrivalSink, Pacer } from "./pacer.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions } from "./scenario.ts";
 import { VuNumbers } from "./vu-numbers.ts";
@@ -48,10 +48,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const { executor, factors, span, segments, fromMs } = options;
     this.#options = options;
     const { connections } = executor;
-    this.#vus =
-      connections === undefined
-        ? new VuNumbers()
-        : new VuRoundRobin(connections, (vus) => options.inFlight.forget(vus));
+    const onGone = (vus: readonly number[]) => options.inFlight.release(vus);
+    this.#vus = connections === undefined ? new VuNumbers(onGone) : new VuRoundRobin(connections, onGone);
     this.#segments = segments;
     this.#endMs = span.endMs;
     const walkOf = connections === undefined ? undefined : (stripe: Stripe) => new RoundRobinWalk(stripe, connections);

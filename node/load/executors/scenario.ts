@@ -8,8 +8,8 @@ import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Scenario } from "../../plan/types.ts";
 import { Bag } from "../base/bag.ts";
 import type { Gate } from "../base/gate.ts";
-import { Iteration, type IterationContext, scenarioKeyOf } from "../flow/iteration.ts";
 import type { Arena } from "../recording/arena.ts";
+import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
 
 /** Counts a worker's iterations over all runs: those in flight now, and those started since the worker began. */
 export interface WorkerLoad {
@@ -83,7 +83,7 @@ export function nextChangeMs(segments: readonly Segment[], nowMs: number): numbe
 
 /** Starts and tracks the in-flight iterations of one scenario. */
 export class InFlight {
-  readonly #context: IterationContext;
+  readonly #runner: Runner;
   readonly #worker: WorkerLoad;
   readonly #active = new Bag<Iteration>();
   readonly #ended = (iteration: Iteration, endMs: number): void => {
@@ -92,8 +92,8 @@ export class InFlight {
     iteration.onEnded!(iteration, endMs);
   };
 
-  constructor(context: IterationContext, worker: WorkerLoad) {
-    this.#context = context;
+  constructor(runner: Runner, worker: WorkerLoad) {
+    this.#runner = runner;
     this.#worker = worker;
   }
 
@@ -105,25 +105,18 @@ export class InFlight {
    * Starts an iteration. `onEnded` is called when it ends, possibly before this method returns. `startMs` is the
    * current monotonic time.
    */
-  start(
-    k: number,
-    vu: number,
-    intendedMs: number | null,
-    onEnded: (iteration: Iteration, endMs: number) => void,
-    startMs: number,
-    row = k,
-  ): void {
-    const iteration = new Iteration(this.#context, k, vu, intendedMs, this.#ended, startMs, row);
+  start(k: number, vu: number, intendedMs: number | null, onEnded: OnEnded, startMs: number, row = k): void {
+    const iteration = this.#runner.iterationOf(k, vu, row, this.#ended);
     iteration.onEnded = onEnded;
     this.#active.add(iteration);
     this.#worker.inFlight++;
     this.#worker.starts++;
-    iteration.begin();
+    iteration.begin(intendedMs, startMs);
   }
 
-  /** Notifies the driver that these VUs have left this worker, so that it can close their connections. */
-  forget(vus: readonly number[]): void {
-    if (vus.length > 0) this.#context.driver.forget?.(scenarioKeyOf(this.#context), vus);
+  /** Tells the runner that these idle VUs have left this worker. */
+  release(vus: readonly number[]): void {
+    if (vus.length > 0) this.#runner.release(vus);
   }
 
   /** Returns the numbers of the VUs that have an iteration in flight. */

@@ -15,6 +15,14 @@ export class VuNumbers {
   readonly #free: number[] = [];
   /** The numbers of active VUs that predate the stripe. A Set of all active VUs would be expensive (see bag.ts). */
   #carriedOver = new Set<number>();
+  /** These numbers have been allocated and not reported as gone. */
+  readonly #known = new Set<number>();
+  readonly #onGone: (vus: readonly number[]) => void;
+
+  /** `onGone` receives the VUs that have moved to another worker, once they are idle in this one. */
+  constructor(onGone: (vus: readonly number[]) => void = () => {}) {
+    this.#onGone = onGone;
+  }
 
   /**
    * Switches to a new stripe. `inUse` returns the numbers of the active VUs. An empty stripe is ignored, so that a
@@ -27,6 +35,7 @@ export class VuNumbers {
     this.#next = this.#walk.seek(0);
     this.#free.length = 0;
     this.#carriedOver = new Set(inUse());
+    this.#leave([...this.#known].filter((vu) => !owns(stripe, vu) && !this.#carriedOver.has(vu)));
   }
 
   take(): number {
@@ -35,13 +44,20 @@ export class VuNumbers {
     while (this.#carriedOver.has(this.#next)) this.#next = this.#walk.next();
     const vu = this.#next;
     this.#next = this.#walk.next();
+    this.#known.add(vu);
     return vu;
   }
 
   /** Releases the number of a VU whose iteration has ended. */
   release(vu: number): void {
     this.#carriedOver.delete(vu);
-    // Any other number belongs to another worker, or will be reached by the stripe walk later.
-    if (vu < this.#next && owns(this.#stripe, vu)) this.#free.push(vu);
+    if (!owns(this.#stripe, vu)) this.#leave([vu]);
+    // A higher number will be reached by the stripe walk later.
+    else if (vu < this.#next) this.#free.push(vu);
+  }
+
+  #leave(vus: readonly number[]): void {
+    for (const vu of vus) this.#known.delete(vu);
+    if (vus.length > 0) this.#onGone(vus);
   }
 }

@@ -7,8 +7,8 @@ import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 import { scaledVus, vusAt, type VusExecutor } from "../../plan/schedule/vu-time.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
-import type { Iteration } from "../flow/iteration.ts";
 import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, REFUSED_RETRY_MS } from "../limits.ts";
+import type { Iteration } from "../session/runner.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 
 /** The number of VUs is adjusted to a ramp at this interval. */
@@ -186,7 +186,7 @@ export class VusLoad implements ScenarioLoad {
       this.#ready = this.#ready.filter(({ isReady }) => isReady);
       this.#rampDown(nowMs);
       if (moved)
-        this.#options.inFlight.forget(
+        this.#options.inFlight.release(
           [...this.#users.values()].flatMap(({ v, isBusy }) => (isBusy || this.#isOwned(v) ? [] : [v])),
         );
     }
@@ -274,7 +274,7 @@ export class VusLoad implements ScenarioLoad {
     if (isRefused) this.#refused.add(user);
     else if (this.#refused.size > 0) this.#refused.delete(user);
     if (nowMs >= this.#span.endMs) return;
-    if (!this.#isOwned(user.v)) return this.#options.inFlight.forget([user.v]);
+    if (!this.#isOwned(user.v)) return this.#options.inFlight.release([user.v]);
     if (isRefused) {
       this.#retryAtMs = Math.min(this.#retryAtMs, nowMs + REFUSED_RETRY_MS);
       return gate.wake();

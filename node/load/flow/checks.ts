@@ -1,10 +1,12 @@
 // Compiles the checks and captures of a step once per run, and evaluates them on each response.
 
+import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
 import { parseJsonPath } from "../../plan/syntax/json-path.ts";
 import type { Capture, Check, RequestStep } from "../../plan/types.ts";
 import type { Exchange } from "../base/driver.ts";
 import { decompressed } from "../protocols/http/content-coding.ts";
-import type { Scope } from "./variables.ts";
+import { decodedText } from "../session/decoded-text.ts";
+import { type CheckLabel, type Evaluation, NO_VALUE } from "../session/evaluation.ts";
 
 /** A capture fails if its value is longer than this, because captures are meant for identifiers and tokens. */
 const MAX_CAPTURE_CHARS = 65_536;
@@ -23,6 +25,9 @@ declare global {
     isRawJSON(value: unknown): value is { readonly rawJSON: string };
   }
 }
+
+const NOT_JSON = "(not JSON)";
+const EMPTY = "(empty)";
 
 const ABSENT = Symbol("absent");
 type Found = unknown | typeof ABSENT;
@@ -44,7 +49,7 @@ class ParsedResponse {
   }
 
   get text(): string {
-    return (this.#text ??= decoded(this.body));
+    return (this.#text ??= decodedText(this.body));
   }
 
   /**
@@ -75,16 +80,6 @@ class ParsedResponse {
   }
 }
 
-const UTF_16LE = new TextDecoder("utf-16le");
-const UTF_16BE = new TextDecoder("utf-16be");
-
-/** Decodes a body as browsers do: a byte order mark selects the encoding and is not part of the text. */
-function decoded(body: Buffer): string {
-  if (body[0] === 0xff && body[1] === 0xfe) return UTF_16LE.decode(body);
-  if (body[0] === 0xfe && body[1] === 0xff) return UTF_16BE.decode(body);
-  return body.toString("utf8", body[0] === 0xef && body[1] === 0xbb && body[2] === 0xbf ? 3 : 0);
-}
-
 /** This reviver keeps 64-bit ids as they are written, because converting them to doubles would change their values. */
 function withAllDigits(_: string, value: unknown, { source }: { source: string }): unknown {
   return Number.isInteger(value) && !Number.isSafeInteger(value) ? JSON.rawJSON(source) : value;
@@ -93,37 +88,16 @@ function withAllDigits(_: string, value: unknown, { source }: { source: string }
 type CompiledCheck = (response: ParsedResponse) => boolean;
 type CompiledCapture = (response: ParsedResponse) => string | null;
 
-/** Receives the result of each check and capture in order. A capture that found nothing has the value null. */
-export interface EvaluationSink {
-  onCheck(index: number, passed: boolean): void;
-  onCapture(index: number, value: string | null): void;
-}
-
-/** The compiled checks and captures of one step. */
-export interface Evaluation {
-  /** True if a check or capture reads the response body. */
-  readonly needsBody: boolean;
-  /** True if a check or capture reads response headers, or reads the body, which needs `content-encoding`. */
-  readonly needsHeaders: boolean;
-  /**
-   * Returns true if a complete response counts as a success. The step's status checks decide; without any, the status
-   * must be below 400.
-   */
-  isExpected(exchange: Exchange): boolean;
-  readonly checkCount: number;
-  evaluate(exchange: Exchange, sink: EvaluationSink): void;
-}
-
-export function compileEvaluation(step: RequestStep, scope: Scope): Evaluation {
+export function compileEvaluation(step: RequestStep): Evaluation {
   const checks = step.checks.map(compileCheck);
   const captures = step.captures.map(compileCapture);
-  const slots = step.captures.map((capture) => scope.captureIndex(capture.variable));
   const statuses = step.checks.flatMap((check) => (check.kind === "status" ? [compileStatusCheck(check)] : []));
   const needsBody =
     step.checks.some((check) => check.kind === "json" || check.kind === "body") ||
     step.captures.some((capture) => capture.source.kind !== "header");
   return {
-    checkCount: checks.length,
+    checks: step.checks.map(labelOf),
+    captures: step.captures.map(({ variable }) => variable),
     needsBody,
     needsHeaders:
       needsBody ||
@@ -138,9 +112,40 @@ export function compileEvaluation(step: RequestStep, scope: Scope): Evaluation {
       const response = new ParsedResponse(exchange);
       const isComplete = exchange.error === null;
       for (let i = 0; i < checks.length; i++) sink.onCheck(i, isComplete && checks[i]!(response));
-      for (let i = 0; i < captures.length; i++) sink.onCapture(slots[i]!, isComplete ? captures[i]!(response) : null);
+      for (let i = 0; i < captures.length; i++) sink.onCapture(i, isComplete ? captures[i]!(response) : null);
     },
+    actualOf: (check, exchange) => actualOf(step.checks[check]!, new ParsedResponse(exchange)),
   };
+}
+
+function labelOf(check: Check): CheckLabel {
+  const member = check.kind === "json" ? parseJsonPath(check.path)?.findLast((key) => typeof key === "string") : "";
+  const field = check.kind === "header" ? check.header : (member ?? "");
+  return { name: check.name, isOfStatus: check.kind === "status", field };
+}
+
+function actualOf(check: Check, response: ParsedResponse): string {
+  const { exchange } = response;
+  switch (check.kind) {
+    case "status": {
+      const code = check.grpc === undefined ? null : exchange.header("grpc-status");
+      return code === null ? String(exchange.status) : (GRPC_CODES[Number(code)]?.[0] ?? code);
+    }
+    case "json": {
+      const path = parseJsonPath(check.path);
+      const value = path === null ? ABSENT : response.at(path);
+      if (value === ABSENT) return response.at([]) === ABSENT ? `${NOT_JSON} ${response.text}`.trim() : NO_VALUE;
+      return jsonOf(value) ?? "(too large to show)";
+    }
+    case "body":
+      return response.text === "" ? EMPTY : response.text;
+    case "header": {
+      const value = exchange.header(check.header.toLowerCase());
+      return value === "" ? EMPTY : (value ?? NO_VALUE);
+    }
+    case "maxDuration":
+      return `${(exchange.endMs - exchange.startMs).toFixed(1)} ms`;
+  }
 }
 
 function compileStatusCheck({ anyOf, grpc }: Extract<Check, { kind: "status" }>): (exchange: Exchange) => boolean {

@@ -3,7 +3,7 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import { parseTemplate } from "../../plan/syntax/template.ts";
 import { type Escape, type EscapeContext, SLOT } from "./escape.ts";
-import type { Reader, Scope, Variables } from "./variables.ts";
+import type { Reader, Readers, Variables } from "./variables.ts";
 
 export interface Template {
   /** The whole text if the template uses no variable, and otherwise null. */
@@ -16,7 +16,7 @@ export interface Template {
  * Compiles a template. `context` chooses how the values of variables are escaped. Throws PLAN_INVALID for a template
  * that the plan parser would also reject.
  */
-export function compileTemplate(text: string, scope: Scope, context: EscapeContext): Template {
+export function compileTemplate(text: string, scope: Readers, context: EscapeContext): Template {
   const parsed = parseTemplate(text);
   if (!parsed.ok) throw new LoadswarmError("PLAN_INVALID", `template ${parsed.message}`, "Correct the template.");
   let before = "";
@@ -50,7 +50,7 @@ function escaped(read: Reader, escape: Escape | null): Reader {
   };
 }
 
-function readerOf(variable: string, scope: Scope): Reader {
+function readerOf(variable: string, scope: Readers): Reader {
   const reader = scope.reader(variable);
   if (reader !== null) return reader;
   const hint = "Capture the variable in an earlier step, or add it as a column of a data table.";

@@ -22,6 +22,8 @@ export interface Variables {
 /** Reads one variable. Returns null if the variable is a capture that has no value. */
 export type Reader = (variables: Variables) => string | null;
 
+export type Readers = Pick<Scope, "reader">;
+
 const READERS: Readonly<Record<Builtin, Reader>> = {
   iterationInTest: ({ k }) => String(k),
   vu: ({ vu }) => String(vu),

@@ -7,17 +7,18 @@ import { type Factor, factorsOf } from "../../plan/schedule/scaling.ts";
 import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
-import type { Driver } from "../base/driver.ts";
 import { Gate } from "../base/gate.ts";
-import type { OpenCount } from "../base/open-count.ts";
 import { ArrivalRateLoad } from "../executors/arrival-rate.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
 import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
 import { compileFlows, type Flow } from "../flow/flow.ts";
+import { FlowRunner } from "../flow/runner.ts";
 import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limits.ts";
+import type { Protocols } from "../protocols/protocols.ts";
 import { Arena } from "../recording/arena.ts";
+import { Targets } from "../session/targets.ts";
 import type { RetargetMessage, StartMessage } from "./messages.ts";
 
 /** After a scenario's end, the thread checks at this interval whether its last iterations have finished. */
@@ -25,8 +26,7 @@ const CLOSING_TICK_MS = 10;
 
 /** The dependencies that a run gets from its load thread. */
 export interface RunDeps {
-  readonly driver: Driver;
-  readonly counts: OpenCount;
+  readonly protocols: Protocols;
   readonly worker: WorkerLoad;
   readonly clock: SharedClock;
   /** Schedules a turn as soon as possible. */
@@ -58,13 +58,7 @@ export class RunLoad {
     this.#widthMs = intervalMs(durationMs(start.plan));
     const { clock, wake } = deps;
     this.#gate = new Gate(start.ignoresLease ? () => true : (monotonic) => clock.isLeased(monotonic), wake);
-    const flows = compileFlows(start.plan);
-    for (const step of flows.flatMap(({ steps }) => steps)) {
-      const rpc = step.kind === "request" ? step.protocol?.constant?.rpc : undefined;
-      rpc?.request.prepare();
-      rpc?.response.prepare();
-    }
-    this.#parts = flows.map((flow, scenario) => this.#part(scenario, flow));
+    this.#parts = compileFlows(start.plan).map((flow, scenario) => this.#part(scenario, flow));
   }
 
   get run(): string {
@@ -138,16 +132,14 @@ export class RunLoad {
 
   #part(index: number, flow: Flow): Part {
     const { plan, run, startAtMs, endAtMs, graceMs, segments } = this.#start;
-    const { driver, counts, worker, clock } = this.#deps;
+    const { protocols, worker, clock } = this.#deps;
     const arena = this.#arena;
     const gate = this.#gate;
     const intervalAt = (swarmMs: number) => Math.floor((swarmMs - startAtMs) / this.#widthMs);
     const intervalOf = (monotonicMs: number) => intervalAt(clock.swarmOf(monotonicMs));
-    const { targets } = plan;
-    const inFlight = new InFlight(
-      { scenario: index, run, flow, targets, arena, driver, counts, gate, intervalOf },
-      worker,
-    );
+    const targets = new Targets(plan.targets);
+    const context = { run, scenario: index, targets, arena, protocols, gate, observer: null, intervalOf };
+    const inFlight = new InFlight(new FlowRunner(flow, context), worker);
     const scenario = plan.scenarios[index]!;
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);

@@ -4,6 +4,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
+import { Protocols } from "../protocols/protocols.ts";
 import { Alarm } from "./alarm.ts";
 import type { FromWorker, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
@@ -23,18 +24,13 @@ const { clockBaseMs, clock: memory, guard, pulse, connections, index, alarms } =
 const clock = new SharedClock(clockBaseMs, memory);
 const now = () => clock.nowMs();
 
-// The protocol drivers are loaded only here, because the main thread does not need them.
-const { Protocols } = await import("../protocols/protocols.ts");
-const counts = new OpenCount(connections);
-const driver = new Protocols(new TargetGuard(guard), counts);
-const firstDriver = new Protocols(new TargetGuard({ loopbackOnly: true }));
-await warmUp(firstDriver);
-firstDriver.close();
+const protocols = new Protocols(new TargetGuard(guard), new OpenCount(connections));
+await warmUp();
 
 const pulses = new Int32Array(pulse);
 setInterval(() => pulses[0]!++, PULSE_MS).unref();
 
-const deps = { driver, counts, worker: { inFlight: 0, starts: 0 }, clock, wake };
+const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake };
 const runs = new Map<string, RunLoad>();
 const warmup = new WarmupRun({ clock, runs, wake });
 const alarm = new Alarm(alarms, index, loop);
@@ -78,14 +74,12 @@ function sleepMs(untilDueMs: number): number {
 function finish(run: RunLoad): void {
   if (run.run === WARMUP) return warmup.endPass();
   runs.delete(run.run);
-  driver.end(run.run);
-  if (runs.size === 0) driver.close();
+  protocols.end(run.run);
+  if (runs.size === 0) protocols.close();
   port.postMessage({ kind: "finished", run: run.run } satisfies FromWorker);
 }
 
 function start(message: StartMessage): void {
-  // The plan's drivers are loaded now, so that the first arrival does not have to wait for them.
-  driver.load(message.plan);
   runs.set(message.run, new RunLoad(message, deps));
   warmup.prepare(message);
 }

@@ -5,10 +5,10 @@ import { test } from "node:test";
 import { Gate } from "../../../node/load/base/gate.ts";
 import { ArrivalRateLoad } from "../../../node/load/executors/arrival-rate.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
-import type { Iteration } from "../../../node/load/flow/iteration.ts";
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
+import type { Iteration } from "../../../node/load/session/runner.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { type Lease, UNBOUNDED } from "../../../node/plan/schedule/lease.ts";
 import { cut, owns, type Stripe } from "../../../node/plan/schedule/stripe.ts";
@@ -53,7 +53,7 @@ function setUp(
     size: more.size ?? 0,
     start,
     vus: () => vus,
-    forget: (some: readonly number[]) => void gone.push(...some),
+    release: (some: readonly number[]) => void gone.push(...some),
   } as unknown as InFlight;
   const load = new ArrivalRateLoad({
     scenario: 0,

@@ -9,7 +9,12 @@ import { ALL, assignmentOf, planOf, rate, run, scenario, startEngine, step } fro
 
 const CONNECTIONS = 60;
 const PER_SECOND = 600;
-const MESSAGE = step("", { method: "SEND", body: "{{ iterationInTest }}\n", message: { awaitsReply: false } });
+const MESSAGE = step("", {
+  protocol: "socket",
+  method: "SEND",
+  body: "{{ iterationInTest }}\n",
+  message: { awaitsReply: false },
+});
 
 /**
  * Starts a TCP target that records the message numbers on each connection. `onMessage` also receives the number of open

@@ -5,10 +5,10 @@ import { test } from "node:test";
 import type { Gate } from "../../../node/load/base/gate.ts";
 import type { InFlight } from "../../../node/load/executors/scenario.ts";
 import { VusLoad } from "../../../node/load/executors/vus.ts";
-import type { Iteration } from "../../../node/load/flow/iteration.ts";
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../../node/load/limits.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
+import type { Iteration } from "../../../node/load/session/runner.ts";
 import { DROP_REASONS } from "../../../node/metrics/results.ts";
 import { cut, owns } from "../../../node/plan/schedule/stripe.ts";
 import { vusAt } from "../../../node/plan/schedule/vu-time.ts";
@@ -67,7 +67,7 @@ function setUp(executor: ConstantVusExecutor | RampingVusExecutor, gate: Gate) {
       rows.push(row);
       open.set(vu, onEnd);
     },
-    forget: (vus: readonly number[]) => void forgotten.push(...vus),
+    release: (vus: readonly number[]) => void forgotten.push(...vus),
     interrupt(which: (iteration: { vu: number }) => boolean) {
       for (const vu of Array.from(open.keys())) if (which({ vu })) end(vu);
     },

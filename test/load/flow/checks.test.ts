@@ -4,9 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Exchange } from "../../../node/load/base/driver.ts";
 import { compileEvaluation } from "../../../node/load/flow/checks.ts";
-import { Scope } from "../../../node/load/flow/variables.ts";
 import type { Capture, Check } from "../../../node/plan/types.ts";
-import { planOf, rate, scenario, step } from "../support.ts";
+import { step } from "../support.ts";
 
 interface FakeResponse extends Partial<Omit<Exchange, "body">> {
   readonly text?: string;
@@ -31,8 +30,7 @@ function exchangeOf({ text = "", headers = {}, ...more }: FakeResponse): Exchang
 
 function evaluate(response: FakeResponse, checks: readonly Check[], captures: readonly Capture[] = []) {
   const source = step("/", { checks, captures });
-  const plan = planOf("http://127.0.0.1", scenario(rate(1, 1, 1_000), [source]));
-  const evaluation = compileEvaluation(source, new Scope(plan, plan.scenarios[0]!));
+  const evaluation = compileEvaluation(source);
   const passed: boolean[] = [];
   const captured: (string | null)[] = [];
   evaluation.evaluate(exchangeOf(response), {

@@ -5,16 +5,12 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { TargetGuard } from "../../../node/load/base/guard.ts";
-import { OpenCount } from "../../../node/load/base/open-count.ts";
 import { type Escape, escapeComponent, escapeJson, escapePath, inBody, inUrl } from "../../../node/load/flow/escape.ts";
-import { compileFlows } from "../../../node/load/flow/flow.ts";
-import { Iteration } from "../../../node/load/flow/iteration.ts";
-import { HttpDriver } from "../../../node/load/protocols/http/driver.ts";
-import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
-import { shapeOf } from "../../../node/load/recording/shape.ts";
+import { runAlone } from "../../../node/load/flow/run-alone.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { forSeeds } from "../../support/random.ts";
-import { gateOf, startTarget } from "../support.ts";
+import { failuresOf } from "../session/support.ts";
+import { startTarget } from "../support.ts";
 
 /** Each row holds a value and its escaped forms for a path, for a query or form, and for JSON. */
 const VALUES: readonly (readonly [string, string, string, string])[] = [
@@ -142,22 +138,7 @@ test("a captured value with special characters reaches the target intact and nev
   await using target = await startTarget((request, response) => void handler(request, response));
   const parsed = parsePlan(planText(target.url));
   assert.ok(parsed.ok);
-  const { plan } = parsed;
-  const shape = shapeOf(plan);
-  const arena = new Arena(shape, allocateArena(shape));
-  const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }));
-  const context = {
-    scenario: 0,
-    run: "r",
-    flow: compileFlows(plan)[0]!,
-    arena,
-    driver,
-    counts: new OpenCount(),
-    gate: gateOf(),
-    intervalOf: () => 0,
-  };
-  await new Promise((ended) => new Iteration(context, 0, 0, null, ended).begin());
-  driver.close();
+  const memory = await runAlone(parsed.plan, 0, { guard: new TargetGuard({ loopbackOnly: true }) });
 
   const meant = NASTY.toWellFormed();
   const [, path, query, json, body, form, plain, next, ...more] = received;
@@ -179,9 +160,8 @@ test("a captured value with special characters reaches the target intact and nev
   assert.equal(next!.url, "/next?p=a%20b");
   assert.deepEqual(more, []);
   assert.deepEqual(new Set(received.map(({ host }) => host)), new Set([new URL(target.url).host]));
-  const totals = arena.totals();
   assert.deepEqual(
-    totals.steps.map(({ failed }) => failed),
-    [0, 0, 0, 0, 0, 0, 0, 1, 0],
+    failuresOf(memory).map(({ name, reason }) => [name, reason]),
+    [["GET /header", "not sent: header x-v has a character that HTTP forbids"]],
   );
 });

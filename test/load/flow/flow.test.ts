@@ -1,11 +1,24 @@
-// Tests how a flow renders URLs, headers and bodies, and how it numbers steps and checks.
+// Tests how a flow renders URLs, headers and bodies.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compileFlows } from "../../../node/load/flow/flow.ts";
+import { Targets } from "../../../node/load/session/targets.ts";
 import { planOf, rate, scenario, step } from "../support.ts";
 
 const BASE = "http://127.0.0.1:8080";
+const TARGETS = [BASE, "http://127.0.0.1:9090", "tcp://127.0.0.1:7000"];
+
+/** Renders a step with `{{ run }}` set to a value. */
+function prepare(source, run) {
+  const [flow] = compileFlows({ ...planOf(BASE, scenario(rate(1, 1, 1_000), [source])), targets: TARGETS });
+  return flow.steps[0].prepare({ k: 0, row: 0, vu: 0, run, captures: [] });
+}
+
+function destinationOf(url, run) {
+  const { origin, path } = prepare(step(url), run);
+  return new Targets(TARGETS).has(origin) ? [origin, path] : ["blocked", ""];
+}
 
 const ROWS: readonly (readonly [string, string, string])[] = [
   ["/plain?q=1", BASE, "/plain?q=1"],
@@ -23,17 +36,13 @@ const ROWS: readonly (readonly [string, string, string])[] = [
   ["/\\elsewhere.test/x", "blocked", ""],
   ["http://127.0.0.1:8080@elsewhere.test/", "blocked", ""],
   ["file:///etc/passwd", "blocked", ""],
+  ["tcp://127.0.0.1:7000", "blocked", ""],
   ["http://[", "blocked", ""],
 ];
 
 for (const [url, origin, path] of ROWS) {
   test(`${url} leads to ${origin}${path}`, () => {
-    const plan = planOf(BASE, scenario(rate(1, 1, 1_000), [step(url)]));
-    const [flow] = compileFlows({ ...plan, targets: [BASE, "http://127.0.0.1:9090"] });
-    const compiled = flow!.steps[0]!;
-    assert.ok(compiled.kind === "request");
-    const destination = compiled.destination({ k: 0, row: 0, vu: 0, run: "a b", captures: [] });
-    assert.deepEqual(destination, origin === "blocked" ? "blocked" : { origin, path });
+    assert.deepEqual(destinationOf(url, "a b"), [origin, path]);
   });
 }
 
@@ -68,12 +77,7 @@ const VALUES: readonly (readonly [string, string, string, string])[] = [
 
 for (const [url, value, origin, path] of VALUES) {
   test(`${url} with ${JSON.stringify(value)} leads to ${origin}${path}`, () => {
-    const plan = planOf(BASE, scenario(rate(1, 1, 1_000), [step(url)]));
-    const [flow] = compileFlows({ ...plan, targets: [BASE, "http://127.0.0.1:9090"] });
-    const compiled = flow!.steps[0]!;
-    assert.ok(compiled.kind === "request");
-    const destination = compiled.destination({ k: 0, row: 0, vu: 0, run: value, captures: [] });
-    assert.deepEqual(destination, origin === "blocked" ? "blocked" : { origin, path });
+    assert.deepEqual(destinationOf(url, value), [origin, path]);
   });
 }
 
@@ -97,12 +101,11 @@ for (const [what, value, sendable] of HEADERS) {
     test(`a header with ${what} ${where} is ${sendable ? "sent unchanged" : "not sent"}`, () => {
       const headers = { a: "1", x: template, z: "{{ vu }}" };
       for (const each of [headers, { a: "1", x: template }]) {
-        const [flow] = compileFlows(planOf(BASE, scenario(rate(1, 1, 1_000), [step("/", { headers: each })])));
-        const compiled = flow!.steps[0]!;
-        assert.ok(compiled.kind === "request");
-        const rendered = compiled.headers({ k: 0, row: 0, vu: 0, run: value, captures: [] });
+        const rendered = prepare(step("/", { headers: each }), value);
         const expected = ["a", "1", "x", value, ...("z" in each ? ["z", "0"] : [])];
-        assert.deepEqual(rendered, sendable ? expected : "unsendable");
+        if (sendable) assert.deepEqual(rendered.headers, expected);
+        else
+          assert.deepEqual(rendered, { kind: "other", reason: "not sent: header x has a character that HTTP forbids" });
       }
     });
   }
@@ -116,28 +119,6 @@ for (const [format, expected] of [
 ] as const) {
   test(`a value in a body of format ${format} is escaped for that format`, () => {
     const more = { method: "POST", body: '"{{ run }}"', ...(format === undefined ? {} : { bodyFormat: format }) };
-    const [flow] = compileFlows(planOf(BASE, scenario(rate(1, 1, 1_000), [step("/", more)])));
-    const compiled = flow!.steps[0]!;
-    assert.ok(compiled.kind === "request");
-    assert.equal(compiled.body!.render({ k: 0, row: 0, vu: 0, run: '"&\n', captures: [] }), expected);
+    assert.equal(prepare(step("/", more), '"&\n').body, expected);
   });
 }
-
-test("steps and checks are numbered over the whole plan", () => {
-  const check = { name: "c", kind: "body" as const, contains: "x" };
-  const flows = compileFlows(
-    planOf(
-      BASE,
-      scenario(rate(1, 1, 1_000), [step("/a", { checks: [check, check] }), { kind: "think", minMs: 1, maxMs: 2 }]),
-      scenario(rate(1, 1, 1_000), [step("/b", { checks: [check] }), step("/c", { checks: [check] })]),
-    ),
-  );
-  const numbers = flows
-    .flatMap(({ steps }) => steps)
-    .flatMap((each) => (each.kind === "request" ? [[each.step, each.firstCheck]] : []));
-  assert.deepEqual(numbers, [
-    [0, 0],
-    [1, 2],
-    [2, 3],
-  ]);
-});

@@ -3,14 +3,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { monotonicMs } from "../../../node/load/base/clock.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../../node/load/base/driver.ts";
-import { OpenCount } from "../../../node/load/base/open-count.ts";
 import { compileFlows } from "../../../node/load/flow/flow.ts";
-import { Iteration } from "../../../node/load/flow/iteration.ts";
-import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
-import { shapeOf } from "../../../node/load/recording/shape.ts";
+import { FlowRunner } from "../../../node/load/flow/runner.ts";
+import { toPositional } from "../../../node/load/recording/released-format.ts";
 import { ERROR_KINDS, type ErrorKind, type Totals } from "../../../node/metrics/results.ts";
+import { requestsOf } from "../../../node/plan/requests.ts";
 import type { Capture, Check, Step } from "../../../node/plan/types.ts";
+import { contextOf, exchangeOf, FakeProtocols, seriesOf } from "../session/support.ts";
 import { gateOf, planOf, rate, scenario, step } from "../support.ts";
 
 interface FakeResponse {
@@ -20,82 +19,23 @@ interface FakeResponse {
   readonly tookMs?: number;
 }
 
-/** Responds synchronously according to the request's path. A request for an unknown path stays in flight. */
-class FakeDriver implements Driver {
-  readonly requests: PreparedRequest[] = [];
-  readonly #responses: Readonly<Record<string, FakeResponse>>;
-
-  constructor(responses: Readonly<Record<string, FakeResponse>>) {
-    this.#responses = responses;
-  }
-
-  send(request: PreparedRequest, sink: Sink): Call {
-    this.requests.push(request);
-    const response = this.#responses[request.path];
-    const exchange = exchangeOf(response ?? {});
-    if (response !== undefined) sink.onSettled(exchange);
-    return { abort: () => exchange };
-  }
-
-  close(): void {}
-}
-
-function exchangeOf({ status = 200, error, text = "", tookMs = 10 }: FakeResponse): Exchange {
-  const startMs = monotonicMs();
-  return {
-    status: error === undefined ? status : 0,
-    error: error ?? null,
-    startMs,
-    writtenMs: startMs + 1,
-    firstByteMs: startMs + 3,
-    endMs: startMs + tookMs,
-    bytesSent: 50,
-    bytesReceived: 70,
-    header: () => null,
-    body: Buffer.from(text),
-  };
-}
-
-interface Outcome {
-  readonly totals: Totals;
-  readonly paths: readonly string[];
-  readonly iteration: Iteration;
-  readonly ended: boolean;
-  readonly inFlight: number;
-}
-
 /** Starts one iteration of a flow. In the open model it starts 5 ms after it was due. */
-function iterate(
-  flow: readonly Step[],
-  responses: Record<string, FakeResponse>,
-  open = true,
-  gate = gateOf(),
-): () => Outcome {
+function iterate(flow: readonly Step[], responses: Record<string, FakeResponse>, open = true, gate = gateOf()) {
   const plan = planOf("http://127.0.0.1:1", scenario(rate(1, 1, 1_000), flow));
-  const shape = shapeOf(plan);
-  const arena = new Arena(shape, allocateArena(shape));
-  const driver = new FakeDriver(responses);
-  const counts = new OpenCount();
-  const context = {
-    scenario: 0,
-    run: "r",
-    flow: compileFlows(plan)[0]!,
-    arena,
-    driver,
-    counts,
-    gate,
-    intervalOf: () => 0,
-  };
+  const driver = new FakeProtocols(responses);
+  const { counts } = driver;
+  const context = contextOf(plan, driver, gate);
   let ends = 0;
-  const iteration = new Iteration(context, 3, 1, open ? monotonicMs() - 5 : null, () => ends++);
-  iteration.begin();
+  const iteration = new FlowRunner(compileFlows(plan)[0]!, context).iterationOf(3, 1, 3, () => ends++);
+  iteration.begin(open ? monotonicMs() - 5 : null, monotonicMs());
   return () => {
     assert.ok(ends <= 1, "ended twice");
     if (ends === 1) assert.equal(counts.requests, 0, "requests in flight after the end");
     const inFlight = counts.requests;
     return {
       inFlight,
-      totals: arena.totals(),
+      totals: { ...context.arena.totals(), ...toPositional(requestsOf(plan), seriesOf(context.memory)) },
+      sink: driver.sinks.at(-1),
       paths: driver.requests.map(({ path }) => path),
       iteration,
       ended: ends === 1,
@@ -273,14 +213,14 @@ test("a request that the driver defers waits at the gate, is sent again and is c
   const gate = gateOf(() => open);
   const outcome = iterate([step("/open"), step("/b")], { "/b": {} }, true, gate);
   open = false;
-  assert.equal(outcome().iteration.mayBegin(), false);
-  outcome().iteration.onDeferred();
+  assert.equal(outcome().sink.mayBegin(), false);
+  outcome().sink.onDeferred();
   assert.equal(gate.waiting, 1);
   assert.equal(outcome().totals.steps[0]!.requests, 0);
   open = true;
   gate.release(9);
   assert.deepEqual(outcome().paths, ["/open", "/open"]);
-  outcome().iteration.onSettled(exchangeOf({}));
+  outcome().sink.onSettled(exchangeOf({}));
   assert.deepEqual(outcome().paths, ["/open", "/open", "/b"]);
   assert.deepEqual(
     outcome().totals.steps.map(({ requests }) => requests),
@@ -322,3 +262,22 @@ test("a request that the target never read, because it closed an idle connection
   assert.deepEqual([started, completed, interrupted], [1, 0, 1]);
   assert.deepEqual(totals.checks, [{ passed: 0, failed: 0 }]);
 });
+
+test("a request after an opening think step is not measured from the iteration's intended start", (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const outcome = iterate([{ kind: "think", minMs: 1, maxMs: 1 }, step("/a")], { "/a": { tookMs: 10 } });
+  t.mock.timers.tick(1);
+  assert.ok(Math.abs(outcome().totals.steps[0].latency.sum - 10) < 1e-6);
+});
+
+for (const [how, url, sent] of [
+  ["are answered at once", "/a", 5000],
+  ["are never sent", "http://127.0.0.1:2/", 0],
+]) {
+  test(`a flow of 5,000 steps that ${how} does not overflow the stack`, () => {
+    const flow = Array.from({ length: 5000 }, (_, i) => step(url, { name: `step ${i}` }));
+    const { paths, totals, ended } = iterate(flow, { "/a": {} })();
+    assert.deepEqual([paths.length, ended, totals.scenarios[0].completed], [sent, true, 1]);
+    assert.ok(totals.steps.every(({ requests }) => requests === 1));
+  });
+}

@@ -1,29 +1,49 @@
 // A new worker sends a few requests to itself, so that the request code is loaded and compiled before a run needs it.
 
-import type { Driver } from "../../base/driver.ts";
+import type { HttpStep, Plan } from "../../../plan/types.ts";
+import { TargetGuard } from "../../base/guard.ts";
+import { runAlone } from "../../flow/run-alone.ts";
 import { startStubServer } from "./stub-server.ts";
 
 /**
  * This many requests get the response parser and the request path compiled. More would slow start-up and gain little.
  */
 const REQUESTS = 32;
-const TIMEOUT_MS = 200;
+
+const GET: HttpStep = {
+  kind: "request",
+  protocol: "http",
+  name: "warm-up",
+  method: "GET",
+  url: "/",
+  headers: {},
+  body: null,
+  timeoutMs: 200,
+  checks: [],
+  captures: [],
+};
 
 /**
- * Sends a few requests through the driver to a stub server in this thread. Without this, the first requests of a run
- * were measured to take 30 to 60 ms longer, and arrivals that fall due meanwhile are dropped as late. Failures are
- * ignored, because a broken driver reports its errors during the real run.
+ * Sends a few requests to a stub server in this thread. Without this, the first requests of a run were measured to take
+ * 30 to 60 ms longer, and arrivals that fall due meanwhile are dropped as late. Failures are ignored, because a broken
+ * driver reports its errors during the real run.
  */
-export async function warmUp(driver: Driver): Promise<void> {
+export async function warmUp(): Promise<void> {
   const target = await startStubServer();
   if (target === null) return;
-  for (let i = 0; i < REQUESTS; i++) await once(driver, target.origin);
+  await runAlone(planOf(target.origin), 0, { guard: new TargetGuard({ loopbackOnly: true }), iterations: REQUESTS });
   target.close();
 }
 
-function once(driver: Driver, origin: string): Promise<void> {
-  const request = { origin, path: "/", method: "GET", headers: [], body: null, timeoutMs: TIMEOUT_MS, keepBody: false };
-  return new Promise((resolve) =>
-    driver.send(request, { onSettled: () => resolve(), mayBegin: () => true, onDeferred: resolve }),
-  );
+function planOf(origin: string): Plan {
+  const executor = { kind: "per-vu-iterations", vus: 1, iterations: REQUESTS, maxDurationMs: 1000 } as const;
+  return {
+    name: GET.name,
+    targets: [origin],
+    start: { minAgents: 1, delayMs: 0 },
+    onMinority: "stop",
+    scenarios: [{ name: GET.name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: [GET] }],
+    data: {},
+    thresholds: [],
+  };
 }

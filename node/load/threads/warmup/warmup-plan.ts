@@ -3,6 +3,7 @@
 
 import { curveOf } from "../../../plan/schedule/curve.ts";
 import type { ArrivalRateExecutor, HttpSettings, Plan, RequestStep, Scenario, Step } from "../../../plan/types.ts";
+import { rowOf, type Stub } from "../../protocols/table.ts";
 
 /**
  * The warm-up has two passes. In the first, V8 specializes the code for one run's objects; the second makes it general.
@@ -64,11 +65,12 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
     if (!flow.some(canWarmUp)) return [];
     const steps = flow
       .filter((step) => step.kind === "request")
-      .map((step) => toWarmupStep(step, plan.targets, origin));
+      .map((step) => toWarmupStep(step, { origin, targets: plan.targets }));
     const rest = http === undefined ? {} : { http: toWarmupSettings(http) };
     return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: steps, ...rest }];
   });
-  return { ...plan, targets: [origin], scenarios, thresholds: [] };
+  // Messages go to the same port as requests, under the scheme of their own protocol.
+  return { ...plan, targets: [origin, origin.replace("http:", "tcp:")], scenarios, thresholds: [] };
 }
 
 /** Returns the initial requests per second, summed over all scenarios and the whole swarm. */
@@ -77,52 +79,20 @@ function initialRequestRate({ scenarios }: Plan): number {
   return scenarios.reduce((sum, one) => sum + requests(one), 0);
 }
 
-/** The stub server does not support gRPC or MQTT, so those steps cannot be warmed up. */
-function canWarmUp(step: Step): step is RequestStep {
-  return step.kind === "request" && (step.protocol === "http" || step.protocol === "socket");
+function canWarmUp(step: Step): boolean {
+  return step.kind === "request" && rowOf(step.protocol).warmUp !== null;
 }
 
-/**
- * Redirects a step to the stub server, which reads messages but does not reply to them. A gRPC or MQTT step becomes a
- * plain GET, so that its captures remain defined for later steps.
- */
-function toWarmupStep(step: RequestStep, targets: readonly string[], origin: string): RequestStep {
-  switch (step.protocol) {
-    case "http":
-      return { ...step, url: toStubUrl(step, targets, origin) };
-    case "socket":
-      return { ...step, url: origin.replace("http:", "tcp:"), message: { awaitsReply: false } };
-    case "grpc":
-    case "mqtt": {
-      const { kind, name, timeoutMs, checks, captures } = step;
-      return {
-        kind,
-        protocol: "http",
-        name,
-        method: "GET",
-        url: "/",
-        headers: {},
-        body: null,
-        timeoutMs,
-        checks,
-        captures,
-      };
-    }
-  }
+/** A step that the stub server cannot serve becomes a plain GET, so that its captures remain defined for later steps. */
+function toWarmupStep(step: RequestStep, stub: Stub): RequestStep {
+  const { kind, name, timeoutMs, checks, captures } = step;
+  const get = { protocol: "http", method: "GET", url: "/", headers: {}, body: null } as const;
+  return rowOf(step.protocol).warmUp?.(step, stub) ?? { kind, name, timeoutMs, checks, captures, ...get };
 }
 
 function initialIterationRate({ executor }: Scenario): number {
   if (executor.kind !== "constant-arrival-rate" && executor.kind !== "ramping-arrival-rate") return 0;
   return curveOf(executor).firstAtOrAfter(BEGINNING_MS) / (BEGINNING_MS / 1000);
-}
-
-/**
- * Replaces the target in a URL with the stub server's origin. A URL that spells its target differently is left alone
- * and then fails as "blocked", like any URL outside the plan's targets.
- */
-function toStubUrl({ url }: Pick<RequestStep, "url">, targets: readonly string[], origin: string): string {
-  const target = targets.find((each) => url.startsWith(each) && /^(?:[/?#]|$)/.test(url.slice(each.length)));
-  return target === undefined ? url : origin + url.slice(target.length);
 }
 
 /**

@@ -5,7 +5,6 @@ import { stripeAt } from "../../../plan/schedule/schedule.ts";
 import { CIRCLE } from "../../../plan/schedule/stripe.ts";
 import type { SharedClock } from "../../base/clock.ts";
 import { TargetGuard } from "../../base/guard.ts";
-import { OpenCount } from "../../base/open-count.ts";
 import { Protocols } from "../../protocols/protocols.ts";
 import { allocateArena } from "../../recording/arena.ts";
 import { shapeOf } from "../../recording/shape.ts";
@@ -113,13 +112,13 @@ export class WarmupRun {
       shape,
       memory: allocateArena(shape),
     };
-    const driver = new Protocols(new TargetGuard({ loopbackOnly: true }));
-    const load = new RunLoad(own, { driver, counts: new OpenCount(), worker: { inFlight: 0, starts: 0 }, clock, wake });
+    const protocols = new Protocols(new TargetGuard({ loopbackOnly: true }));
+    const load = new RunLoad(own, { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake });
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#endPass = () => {
       runs.delete(WARMUP);
       load.interrupt();
-      driver.close();
+      protocols.close();
       resolve();
     };
     runs.set(WARMUP, load);

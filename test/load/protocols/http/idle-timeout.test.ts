@@ -6,7 +6,7 @@ import { connect, createServer } from "node:net";
 import { before, describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { safeParse } from "valibot";
-import { httpOptionsOf } from "../../../../node/load/flow/http-options.ts";
+import { httpOptionsOf } from "../../../../node/load/protocols/http-options.ts";
 import { IdleTimeout, IdleTracker } from "../../../../node/load/protocols/http/idle-timeout.ts";
 import { HTTP } from "../../../../node/plan/schema/http.ts";
 import { CLIENTS } from "./clients.ts";

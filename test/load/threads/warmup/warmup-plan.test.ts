@@ -54,7 +54,7 @@ it("the warm-up plan keeps the requests, and drops think steps, real targets and
   const open = { ...scenario(rate(40_000, 40_000, 60_000), flow, { http, startTimeMs: 500 }), name: "open" };
   const closed = { ...scenario(vus, flow), name: "closed" };
   const warmupPlan = warmupOf(planOf(TARGET, closed, open), 0.5, STUB);
-  assert.deepEqual(warmupPlan.targets, [STUB]);
+  assert.deepEqual(warmupPlan.targets, [STUB, STUB.replace("http:", "tcp:")]);
   assert.equal(warmupPlan.scenarios.length, 1);
   const [{ name, flow: steps, http: left, startTimeMs, gracefulStopMs, executor } = assert.fail()] =
     warmupPlan.scenarios;

@@ -7,8 +7,7 @@ import type { Socket } from "node:net";
 import { it } from "node:test";
 import { SharedClock } from "../../../../node/load/base/clock.ts";
 import { TargetGuard } from "../../../../node/load/base/guard.ts";
-import { OpenCount } from "../../../../node/load/base/open-count.ts";
-import { HttpDriver } from "../../../../node/load/protocols/http/driver.ts";
+import { Protocols } from "../../../../node/load/protocols/protocols.ts";
 import { allocateArena } from "../../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../../node/load/recording/shape.ts";
 import type { StartMessage } from "../../../../node/load/threads/messages.ts";
@@ -49,8 +48,9 @@ function worker() {
     else setTimeout(loop, 1);
   };
   const warmup = new WarmupRun({ clock, runs, wake: () => void setImmediate(loop) });
-  const driver = new HttpDriver(new TargetGuard({ loopbackOnly: true }));
-  const counts = new OpenCount();
+  const protocols = new Protocols(new TargetGuard({ loopbackOnly: true }));
+  // A real worker has loaded the driver before it receives a run.
+  protocols.driverOf("http");
   /** Adds a run that starts `inMs` from now, as a real worker does when it receives a start message. */
   const addRun = (plan: Plan, inMs: number, id = "run-1"): StartMessage => {
     const { startAtMs, endAtMs, segments } = assignmentOf(plan, inMs);
@@ -68,7 +68,7 @@ function worker() {
       ignoresLease: false,
     };
     const start: StartMessage = { kind: "start", ...common, shape, memory: allocateArena(shape) };
-    runs.set(id, new RunLoad(start, { driver, counts, worker: { inFlight: 0, starts: 0 }, clock, wake: () => {} }));
+    runs.set(id, new RunLoad(start, { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake: () => {} }));
     warmup.prepare(start);
     return start;
   };

@@ -79,7 +79,12 @@ export interface Client extends Driver, Disposable {
 }
 
 export function clientOf(policy: GuardPolicy = { loopbackOnly: true }, resolve?: Resolve): Client {
-  const driver = new Protocols(new TargetGuard(policy, resolve));
+  const protocols = new Protocols(new TargetGuard(policy, resolve));
+  const driver = {
+    send: (request, sink) =>
+      protocols.driverOf(request.rpc ? "grpc" : request.message ? "socket" : "http").send(request, sink),
+    close: () => protocols.close(),
+  };
   const start: Client["start"] = (request) => {
     const { promise, resolve: onSettled } = Promise.withResolvers<Exchange>();
     return { call: driver.send(request, { ...READY, onSettled }), settled: promise };

@@ -1,0 +1,41 @@
+// Runs the iterations of a scenario that is a flow. All that a VU keeps between them is its session.
+
+import { MAX_SERIES } from "../../metrics/series/series.ts";
+import { type SessionContext, scenarioKeyOf } from "../session/context.ts";
+import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
+import { Session } from "../session/session.ts";
+import { BoundRequest } from "./bound-request.ts";
+import type { Flow } from "./flow.ts";
+import { type BoundFlow, FlowIteration } from "./iteration.ts";
+
+export class FlowRunner implements Runner {
+  readonly #flow: BoundFlow;
+  readonly #context: SessionContext;
+  readonly #sessions = new Map<number, Session>();
+
+  /** This loads the flow's drivers, so that the first arrival does not have to wait for them. */
+  constructor(flow: Flow, context: SessionContext, skipsThinking = false) {
+    // Values beyond this many are folded in the arena, so remembering them would only let memory grow.
+    const budget = { left: MAX_SERIES };
+    const steps = flow.steps.map((step) =>
+      step.kind === "think" ? step : new BoundRequest(step, flow, context, budget),
+    );
+    this.#flow = { steps, captureCount: flow.captureCount, skipsThinking };
+    this.#context = context;
+  }
+
+  iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration {
+    return new FlowIteration(this.#flow, this.#sessions.get(vu) ?? this.#open(vu), k, row, onEnd);
+  }
+
+  release(vus: readonly number[]): void {
+    for (const vu of vus) this.#sessions.delete(vu);
+    this.#context.protocols.forget(scenarioKeyOf(this.#context), vus);
+  }
+
+  #open(vu: number): Session {
+    const session = new Session(this.#context, vu);
+    this.#sessions.set(vu, session);
+    return session;
+  }
+}

@@ -1,0 +1,25 @@
+// What all sessions of one scenario share within a load thread.
+
+import type { Gate } from "../base/gate.ts";
+import type { Protocols } from "../protocols/protocols.ts";
+import type { Arena } from "../recording/arena.ts";
+import type { Observer } from "./observer.ts";
+import type { Targets } from "./targets.ts";
+
+export interface SessionContext {
+  readonly run: string;
+  /** This is the index of the scenario in the plan. */
+  readonly scenario: number;
+  readonly targets: Targets;
+  readonly arena: Arena;
+  readonly protocols: Protocols;
+  readonly gate: Gate;
+  readonly observer: Observer | null;
+  /** Returns the index of the time series interval that contains a monotonic instant. */
+  intervalOf(monotonicMs: number): number;
+}
+
+/** Returns the key of a run and scenario. Drivers identify a VU by this key and the VU's number. */
+export function scenarioKeyOf({ run, scenario }: SessionContext): string {
+  return `${run}/${scenario}`;
+}

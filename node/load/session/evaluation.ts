@@ -1,0 +1,39 @@
+// The interface through which a session judges a response, whatever the checks and captures are written in.
+
+import type { Exchange } from "../base/driver.ts";
+
+/** This is the actual value of a check whose header or JSON member does not exist. */
+export const NO_VALUE = "(absent)";
+
+/** Receives the result of each check and capture by its position. A capture that found nothing has the value null. */
+export interface EvaluationSink {
+  onCheck(index: number, passed: boolean): void;
+  onCapture(index: number, value: string | null): void;
+}
+
+export interface CheckLabel {
+  readonly name: string;
+  /** A status check decides whether the request has failed, so its failure is the request's. */
+  readonly isOfStatus: boolean;
+  /** This is the name of the header or JSON member that the check reads, which tells if its value is a credential. */
+  readonly field: string;
+}
+
+/** The checks and captures of one step. */
+export interface Evaluation {
+  readonly checks: readonly CheckLabel[];
+  /** These are the names of the captured variables. */
+  readonly captures: readonly string[];
+  /** True if a check or capture reads the response body. */
+  readonly needsBody: boolean;
+  /** True if a check or capture reads response headers, or reads the body, which needs `content-encoding`. */
+  readonly needsHeaders: boolean;
+  /**
+   * Returns true if a complete response counts as a success. The step's status checks decide; without any, the status
+   * must be below 400.
+   */
+  isExpected(exchange: Exchange): boolean;
+  evaluate(exchange: Exchange, sink: EvaluationSink): void;
+  /** Returns the value that a check found in a complete response. It parses the response again, so it is slow. */
+  actualOf(check: number, exchange: Exchange): string;
+}

@@ -1,0 +1,106 @@
+// Records why the requests, checks and captures of one step fail. Text is masked and sampled only for the first failure
+// of its kind, so a run in which everything fails is about as fast as any other.
+
+import type { ErrorKind } from "../../metrics/results.ts";
+import { FAILURES, OTHER, type Tag } from "../../metrics/series/series.ts";
+import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
+import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import type { Recorder } from "../recording/recorder.ts";
+import { type Evaluation, NO_VALUE } from "./evaluation.ts";
+import { reservedTags, seriesKey } from "./keys.ts";
+import { bodyTextOf, shown } from "./sample.ts";
+
+type Kind = ErrorKind | "status" | "check" | "missing_capture";
+
+/**
+ * A step keeps this many reasons apart for each status and kind. A target that puts an id into every error message
+ * would otherwise use up the reasons of the whole run, and each of its messages would have to be masked.
+ */
+const MAX_REASONS_PER_CAUSE = 20;
+/** This many reasons are remembered as they were before masking. More would cost memory and rarely be seen again. */
+const MAX_REMEMBERED_REASONS = 100;
+
+/** These are the failures that share a status and a kind. */
+interface Cause {
+  readonly status: number;
+  readonly kind: Kind;
+  /** The slots are keyed by the reason before masking. */
+  readonly slots: Map<string, number>;
+  readonly distinctSlots: Set<number>;
+}
+
+export class StepFailures {
+  readonly #series: Recorder;
+  readonly #tags: readonly Tag[];
+  readonly #evaluation: Evaluation;
+  readonly #causes: Cause[] = [];
+
+  constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation) {
+    this.#series = series;
+    this.#tags = reservedTags({ scenario, name });
+    this.#evaluation = evaluation;
+  }
+
+  /** Counts a request that ended with an error or an unexpected status. */
+  request(request: PreparedRequest, exchange: Exchange): void {
+    const cause = this.#causeOf(exchange.status, exchange.error ?? "status");
+    const slot = this.#slotOfReason(cause, exchange.reason(), request);
+    if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
+  }
+
+  unsent(kind: ErrorKind, reason: string): void {
+    this.#series.failure(this.#slotOfReason(this.#causeOf(0, kind), reason, null));
+  }
+
+  check(index: number, request: PreparedRequest, exchange: Exchange): void {
+    const { name, field } = this.#evaluation.checks[index]!;
+    const slot = this.#slotOfName(this.#causeOf(exchange.status, "check"), name);
+    if (!this.#series.failure(slot)) return;
+    const actual = this.#evaluation.actualOf(index, exchange);
+    this.#sample(slot, isCredentialName(field) && actual !== NO_VALUE ? MASK : actual, request);
+  }
+
+  capture(index: number, request: PreparedRequest, exchange: Exchange): void {
+    const cause = this.#causeOf(exchange.status, "missing_capture");
+    const slot = this.#slotOfName(cause, this.#evaluation.captures[index]!);
+    if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
+  }
+
+  /** An empty body leaves the place free for a later response that says more. */
+  #sample(slot: number, text: string, request: PreparedRequest): void {
+    if (text !== "") this.#series.setSample(slot, shown(text, request));
+  }
+
+  #causeOf(status: number, kind: Kind): Cause {
+    const causes = this.#causes;
+    for (let i = 0; i < causes.length; i++)
+      if (causes[i]!.status === status && causes[i]!.kind === kind) return causes[i]!;
+    causes.push({ status, kind, slots: new Map(), distinctSlots: new Set() });
+    return causes.at(-1)!;
+  }
+
+  #slotOfReason(cause: Cause, reason: string, request: PreparedRequest | null): number {
+    const { slots, distinctSlots } = cause;
+    const known = slots.get(reason);
+    if (known !== undefined) return known;
+    if (distinctSlots.size >= MAX_REASONS_PER_CAUSE) return this.#slotOfName(cause, OTHER, false);
+    const slot = this.#intern(cause, shown(reason, request), false);
+    distinctSlots.add(slot);
+    if (slots.size < MAX_REMEMBERED_REASONS) slots.set(reason, slot);
+    return slot;
+  }
+
+  #slotOfName(cause: Cause, name: string, isReserved = true): number {
+    let slot = cause.slots.get(name);
+    if (slot === undefined) cause.slots.set(name, (slot = this.#intern(cause, name, isReserved)));
+    return slot;
+  }
+
+  #intern({ status, kind }: Cause, reason: string, isReserved: boolean): number {
+    const tags = [...this.#tags, ...reservedTags({ status: String(status), kind })];
+    return this.#series.intern(
+      seriesKey(FAILURES, [...tags, { name: "reason", value: reason, isReserved }]),
+      "failures",
+    );
+  }
+}

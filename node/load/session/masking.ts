@@ -1,0 +1,114 @@
+// Masks credentials in text that a target sent: those that look like one, and those of the request that it echoes.
+
+import { isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
+import type { PreparedRequest } from "../base/driver.ts";
+import { withCookies } from "./observer.ts";
+
+/** A shorter value would also match ordinary words and numbers. It is still masked where it follows its name. */
+const MIN_SECRET_CHARS = 4;
+/** The start of a secret is masked too if it has this length, because targets and drivers cut long values short. */
+const MIN_PREFIX_CHARS = 12;
+/** Only this much of a request's body is searched for credentials, which bounds the time that masking takes. */
+const MAX_SEARCHED_CHARS = 65_536;
+
+const JWT = /\beyJ[\w-]{8,}(?:\.[\w-]*){0,4}/g;
+/** A token differs from the prose in "Bearer token is missing" by its length, or by a character that is no letter. */
+const AFTER_SCHEME = /\b(Bearer|Basic)(\s+|%20)(?![a-z]{1,15}(?:[^\w.~+/-]|\.?$|\.\s))[\w.~+/-]{6,}=*/gi;
+/** Matches a member of JSON, or of the similar text that Python and JavaScript print, up to the start of its value. */
+const MEMBER = /(\\?["'])([\w.-]{1,100})\1\s*:\s*/g;
+/** Matches a string, also inside another string, a number or a list of these. The end may have been cut off. */
+const VALUE = /\\"(?:(?!\\").)*(?:\\")?|"(?:[^"\\]|\\.?)*"?|'(?:[^'\\]|\\.?)*'?|-?\d[\d.]*|\[[^\]{]*(?:\]|$)/sy;
+const HEADER_LINE = /^([\w-]{1,100})(:[ \t]*)(\S.*)$/gm;
+const XML_ELEMENT = /<((?:[\w-]{1,50}:)?([\w-]{1,100}))((?:\s[^<>]{0,200})?)>[^<]+/g;
+
+export function maskCredentials(text: string, request: PreparedRequest | null): string {
+  const secrets = request === null ? [] : secretsOf(request);
+  return maskText(maskMembers(secrets.reduce(maskEchoes, text)))
+    .replace(JWT, MASK)
+    .replace(AFTER_SCHEME, `$1$2${MASK}`)
+    .replace(HEADER_LINE, (line, name, colon) => (isCredentialName(name) ? name + colon + MASK : line))
+    .replace(XML_ELEMENT, (all, tag, name, rest) => (isCredentialName(name) ? `<${tag}${rest}>${MASK}` : all));
+}
+
+/** Yields the start and the text of each value whose member is named like a credential. */
+function* credentialMembers(text: string): Generator<readonly [at: number, value: string]> {
+  let end = 0;
+  for (const match of text.matchAll(MEMBER)) {
+    if (match.index < end || !isCredentialName(match[2]!)) continue;
+    const at = (VALUE.lastIndex = match.index + match[0].length);
+    const value = VALUE.exec(text)?.[0];
+    if (value === undefined) continue;
+    end = at + value.length;
+    // A list of sentences is a validation error about the field, and not its value.
+    if (value !== '""' && !/^\[\s*(?:\]|"[^"]* [^"]* )/.test(value)) yield [at, value];
+  }
+}
+
+function maskMembers(text: string): string {
+  let masked = "";
+  let end = 0;
+  for (const [at, value] of credentialMembers(text)) {
+    const quote = /^(?:\\"|')/.exec(value)?.[0] ?? '"';
+    masked += text.slice(end, at) + quote + MASK + quote;
+    end = at + value.length;
+  }
+  return masked + text.slice(end);
+}
+
+function maskEchoes(text: string, secret: string): string {
+  const prefix = secret.slice(0, MIN_PREFIX_CHARS);
+  let masked = "";
+  let end = 0;
+  for (let at = text.indexOf(prefix); at >= 0; at = text.indexOf(prefix, end)) {
+    masked += text.slice(end, at) + MASK;
+    for (end = at; end - at < secret.length && text[end] === secret[end - at];) end++;
+  }
+  return masked + text.slice(end);
+}
+
+/** Returns the credentials of a request in each spelling that a target may echo, the longest first. */
+function secretsOf(request: PreparedRequest): string[] {
+  const { headers, path, message } = withCookies(request);
+  const body = request.body?.slice(0, MAX_SEARCHED_CHARS) ?? "";
+  const values = [message?.mqtt?.password ?? "", ...parameterSecrets(path), ...parameterSecrets(body)];
+  for (let i = 0; i < headers.length; i += 2)
+    if (isCredentialName(headers[i]!)) values.push(...headerSecrets(headers[i]!.toLowerCase(), headers[i + 1]!));
+  for (const [, value] of credentialMembers(body)) values.push(unquoted(value));
+  const spellings = values
+    .filter((value) => value.length >= MIN_SECRET_CHARS && value !== "true" && value !== "false")
+    .flatMap((value) => [value, ...escapesOf(value)]);
+  return [...new Set(spellings)].sort((a, b) => b.length - a.length);
+}
+
+function escapesOf(value: string): string[] {
+  const json = JSON.stringify(value).slice(1, -1);
+  const html = value.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
+  return [json, json.replaceAll("/", "\\/"), html, encodeURIComponent(value.toWellFormed())];
+}
+
+function parameterSecrets(text: string): string[] {
+  return [...text.matchAll(/(?:^|[?&;])([\w.%[\]-]{1,100})=([^&]*)/g)].flatMap(([, name, value]) =>
+    isCredentialName(name!) ? [value!, new URLSearchParams(`v=${value}`).get("v")!] : [],
+  );
+}
+
+function headerSecrets(name: string, value: string): string[] {
+  // A short cookie is a setting such as a language, unless its name says otherwise.
+  if (name === "cookie")
+    return [...value.matchAll(/([^=;\s]+)="?([^;"]*)/g)].flatMap(([, key, text]) =>
+      isCredentialName(key!) || text!.length >= MIN_PREFIX_CHARS ? [text!] : [],
+    );
+  const [, scheme, token] = /^([A-Za-z][\w-]*) +(.+)$/.exec(value) ?? [];
+  if (token === undefined || !name.endsWith("authorization")) return [value];
+  if (scheme!.toLowerCase() !== "basic") return [token];
+  const pair = Buffer.from(token, "base64").toString();
+  return [token, pair.slice(pair.indexOf(":") + 1)];
+}
+
+function unquoted(value: string): string {
+  try {
+    return String(JSON.parse(value));
+  } catch {
+    return value.replace(/^\\?["']|\\?["']$/g, "");
+  }
+}

@@ -1,0 +1,120 @@
+// An operation stands for all requests that share a driver, checks and tags. It records them, and remembers the slots
+// of its series so that the hot path looks up nothing by name.
+
+import type { ErrorKind } from "../../metrics/results.ts";
+import { CHECKS, REQUESTS, type Tag } from "../../metrics/series/series.ts";
+import type { Protocol } from "../../plan/types.ts";
+import type { Driver, Exchange, PreparedRequest } from "../base/driver.ts";
+import type { SessionContext } from "./context.ts";
+import type { Evaluation } from "./evaluation.ts";
+import type { StepFailures } from "./failures.ts";
+import { reservedTags, seriesKey } from "./keys.ts";
+import { NamedSeries } from "./named-series.ts";
+import type { ObservedStep } from "./observer.ts";
+
+/** These are the parts of an operation that do not depend on the values of its tags. */
+export interface OperationBase extends ObservedStep {
+  readonly context: SessionContext;
+  readonly driver: Driver;
+  readonly evaluation: Evaluation;
+  readonly failures: StepFailures;
+}
+
+export class Operation implements ObservedStep {
+  readonly name: string;
+  readonly protocol: Protocol;
+  readonly driver: Driver;
+  readonly evaluation: Evaluation;
+  readonly #context: SessionContext;
+  readonly #failures: StepFailures;
+  readonly #tags: readonly Tag[];
+  /** These are pairs of an outcome (see `#slotOf`) and its slot. A step sees only a few outcomes. */
+  readonly #slots: number[] = [];
+  readonly #checkSlots: number[] = [];
+  #series: NamedSeries | null = null;
+
+  /** `tags` are all tags of the requests except `status` and `expected_response`. */
+  constructor({ name, protocol, driver, evaluation, context, failures }: OperationBase, tags: readonly Tag[]) {
+    this.name = name;
+    this.protocol = protocol;
+    this.driver = driver;
+    this.evaluation = evaluation;
+    this.#context = context;
+    this.#failures = failures;
+    this.#tags = tags;
+  }
+
+  /** These are further series with the tags of this operation. */
+  get series(): NamedSeries {
+    return (this.#series ??= new NamedSeries(this.#context.arena.series, this.#tags));
+  }
+
+  /** Records a request that has ended, and returns true if it failed. `intendedMs` is NaN if it had no scheduled time. */
+  record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
+    const { arena, scenario, intervalOf } = this.#context;
+    const { status, error, startMs, writtenMs, firstByteMs, endMs, setup } = exchange;
+    const isFailed = error !== null || !this.evaluation.isExpected(exchange);
+    const slot = this.#slotOf(status, isFailed);
+    arena.series.request(slot, exchange.bytesSent, exchange.bytesReceived);
+    arena.requestEnded(intervalOf(endMs), isFailed);
+    if (isFailed) this.#failures.request(request, exchange);
+    // A connection error says nothing about response times, so it is not timed. A timeout does, so it is.
+    if (error !== null && error !== "timeout") return true;
+    // Phases are recorded only if the driver reports the connection setup, because the sending time is derived from it.
+    if (writtenMs > 0 && setup !== undefined) {
+      const setupMs = setup === null ? 0 : setup.blockedMs + setup.connectingMs + setup.tlsMs;
+      arena.phases(scenario, setup, writtenMs - startMs - setupMs, firstByteMs > 0 ? endMs - firstByteMs : -1);
+    }
+    const waitingMs = firstByteMs > 0 && writtenMs > 0 ? firstByteMs - writtenMs : -1;
+    arena.series.timings(slot, endMs - startMs, endMs - (Number.isNaN(intendedMs) ? startMs : intendedMs), waitingMs);
+    return isFailed;
+  }
+
+  /** Counts a request that was never sent as failed, along with all of its checks. */
+  recordUnsent(kind: ErrorKind, reason: string, nowMs: number): void {
+    const { arena, intervalOf } = this.#context;
+    arena.series.request(this.#slotOf(0, true), 0, 0);
+    arena.requestEnded(intervalOf(nowMs), true);
+    this.#failures.unsent(kind, reason);
+    for (let i = 0; i < this.evaluation.checks.length; i++) arena.series.hit(this.#checkSlotOf(i), false);
+  }
+
+  recordUnanswered(bytesSent: number, bytesReceived: number): void {
+    this.#context.arena.series.unanswered(this.#slotOf(0, false), bytesSent, bytesReceived);
+  }
+
+  /** Records a request that the target never read. It has not failed, but the user should learn why it has no response. */
+  recordUnread(request: PreparedRequest, exchange: Exchange): void {
+    this.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
+    this.#failures.request(request, exchange);
+  }
+
+  /** A failed check is listed as a failure unless the failure of its request says the same. */
+  recordCheck(index: number, passed: boolean, request: PreparedRequest, exchange: Exchange): void {
+    this.#context.arena.series.hit(this.#checkSlotOf(index), passed);
+    if (passed || exchange.error !== null || this.evaluation.checks[index]!.isOfStatus) return;
+    this.#failures.check(index, request, exchange);
+  }
+
+  recordMissingCapture(index: number, request: PreparedRequest, exchange: Exchange): void {
+    if (exchange.error === null) this.#failures.capture(index, request, exchange);
+  }
+
+  #slotOf(status: number, isFailed: boolean): number {
+    const outcome = 2 * status + (isFailed ? 1 : 0);
+    const slots = this.#slots;
+    for (let i = 0; i < slots.length; i += 2) if (slots[i] === outcome) return slots[i + 1]!;
+    const tags = reservedTags({ status: String(status), expected_response: String(!isFailed) });
+    const slot = this.#context.arena.series.intern(seriesKey(REQUESTS, [...this.#tags, ...tags]), "requests");
+    slots.push(outcome, slot);
+    return slot;
+  }
+
+  /** Checks are always recorded in order, so the list of their slots has no holes. */
+  #checkSlotOf(index: number): number {
+    if (index < this.#checkSlots.length) return this.#checkSlots[index]!;
+    const tags = reservedTags({ check: this.evaluation.checks[index]!.name });
+    const slot = this.#context.arena.series.intern(seriesKey(CHECKS, [...this.#tags, ...tags]), "rate");
+    return (this.#checkSlots[index] = slot);
+  }
+}

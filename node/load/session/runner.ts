@@ -1,0 +1,26 @@
+// The interface through which executors start iterations, whatever an iteration does.
+
+import type { Bagged } from "../base/bag.ts";
+
+/** Receives an iteration that has ended, and the monotonic time of its end. */
+export type OnEnded = (iteration: Iteration, endMs: number) => void;
+
+export interface Iteration extends Bagged {
+  readonly vu: number;
+  /** True if the iteration ended because this agent refused a target of the plan. */
+  readonly isRefused: boolean;
+  /** The executor keeps its own callback here, so that it needs no closure for each iteration. */
+  onEnded: OnEnded | null;
+  /** Counts the iteration as started and runs it. It may end before this method returns. Times are monotonic. */
+  begin(intendedMs: number | null, startMs: number): void;
+  /** Ends the iteration immediately, unless it has ended already. */
+  interrupt(): void;
+}
+
+/** Runs the iterations of one scenario in one load thread, and holds what its VUs keep between their iterations. */
+export interface Runner {
+  /** Returns iteration `k` of the scenario, which reads the data row `row`. The VU must not be running another. */
+  iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration;
+  /** Discards the state and the connections of idle VUs that have left this thread. They start afresh if they return. */
+  release(vus: readonly number[]): void;
+}

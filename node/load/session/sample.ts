@@ -1,0 +1,32 @@
+// Turns what a target sent into a short text that is safe to keep in the results.
+
+import { MAX_SAMPLE_BYTES } from "../../metrics/series/series.ts";
+import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import { decodedText } from "./decoded-text.ts";
+import { maskCredentials } from "./masking.ts";
+
+/**
+ * Only this much of a text is examined. It exceeds a sample, because masks and collapsed white space make a text
+ * shorter.
+ */
+const MAX_EXAMINED = 16 * MAX_SAMPLE_BYTES;
+
+/** Matches the control characters that text does not contain. Escape is missing, because logs use it for colour. */
+// oxlint-disable-next-line no-control-regex
+const BINARY = /[\0-\x08\x0e-\x1a\x1c-\x1f]/;
+
+/** Returns the start of a response's body as text. It is empty if there was no body or the driver did not keep it. */
+export function bodyTextOf(exchange: Exchange): string {
+  const bytes = exchange.sample();
+  if (bytes.length === 0) return "";
+  const text = decodedText(bytes.subarray(0, MAX_EXAMINED));
+  return BINARY.test(text) ? "(binary data)" : text;
+}
+
+/** Masks a text, puts it on one line and cuts it to MAX_SAMPLE_BYTES. Masking comes first, so no secret is cut in two. */
+export function shown(text: string, request: PreparedRequest | null): string {
+  const line = maskCredentials(text.slice(0, MAX_EXAMINED), request).replace(/\s+/g, " ").trim();
+  const bytes = Buffer.allocUnsafe(MAX_SAMPLE_BYTES);
+  // `write` stops before a character that does not fit.
+  return bytes.toString("utf8", 0, bytes.write(line));
+}
