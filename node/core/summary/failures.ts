@@ -3,7 +3,7 @@
 import { OTHER } from "../../metrics/series/series.ts";
 import type { Failure, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
-import { failedOf } from "./readings.ts";
+import { countOf } from "./readings.ts";
 import { compareText, tagOf } from "./series-table.ts";
 import { addCount, sum } from "./sums.ts";
 
@@ -44,7 +44,7 @@ function unexplainedOf({ readings }: Merged): Failure[] {
   const failures = readings.failures.by("name");
   return [...readings.requests.by("name")].flatMap(([name, requests]) => {
     const causes = (failures.get(name) ?? []).filter((one) => !NOT_FAILED_REQUESTS.has(tagOf(one, "kind")));
-    const count = failedOf(requests) - sum(causes.map(({ value }) => value.count));
+    const count = countOf(requests, "failed") - sum(causes.map(({ value }) => value.count));
     return count > 0 ? [{ name, status: 0, kind: "unknown", reason: "no cause was reported", count }] : [];
   });
 }

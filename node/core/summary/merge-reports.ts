@@ -48,12 +48,9 @@ export interface Merged {
 
 /** Merges single snapshots into the already summed reports in `rest`. No member may be in both. */
 export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING_ADDED_UP): Merged {
-  const nothing = emptyTotals({ scenarios: plan.scenarios.length, steps: 0, checks: 0 });
-  const totals = snapshots.reduce<Totals>(
-    (all, snapshot) => mergeTotals(all, snapshot.totals),
-    mergeTotals(nothing, rest.totals),
-  );
-  const scenarios = plan.scenarios.map((scenario, index) => ({ scenario, totals: totals.scenarios[index]! }));
+  const totals = snapshots.reduce((all, snapshot) => mergeTotals(all, snapshot.totals), rest.totals);
+  const [nothing] = emptyTotals({ scenarios: 1, steps: 0, checks: 0 }).scenarios;
+  const scenarios = plan.scenarios.map((scenario, i) => ({ scenario, totals: totals.scenarios[i] ?? nothing! }));
   const planned = requestsOf(plan);
   const released = fromPositional(planned, totals);
   const readings = new Readings([

@@ -6,7 +6,7 @@ import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metr
 import type { RequestStep, Threshold } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
-import { countOf, failedOf, type Quantile, quantileFor, type Reading, sketchOf } from "./readings.ts";
+import { countOf, type Quantile, quantileFor, type Reading, sketchOf } from "./readings.ts";
 import { compareText, tagOf } from "./series-table.ts";
 import { sum } from "./sums.ts";
 import { selectorOf } from "./thresholds.ts";
@@ -33,7 +33,7 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
   const total = countOf(all, "count");
   return {
     total,
-    failed: failedOf(all),
+    failed: countOf(all, "failed"),
     unanswered: countOf(all, "unanswered"),
     rate: seconds === 0 ? 0 : round(total / seconds),
     bytesSent: countOf(all, "bytesSent"),
@@ -81,7 +81,7 @@ export function stepsOf({ planned, readings }: Merged): Summary["steps"] {
       const row = {
         protocol: protocols.get(name) ?? (tagOf(series[0]!, "protocol") || "http"),
         requests: countOf(series, "count"),
-        failed: failedOf(series),
+        failed: countOf(series, "failed"),
         duration: trendOf(sketchOf(series, "duration")),
         latency: trendOf(sketchOf(series, "latency")),
         waiting: trendOf(sketchOf(series, "waiting")),
@@ -133,7 +133,7 @@ export function overflowOf({ readings }: Merged): Pick<Summary, "overflow"> {
 
 export function trendOf(sketch: SketchData, quantileOf: Quantile = quantile): Trend {
   const count = sketchCount(sketch);
-  const at = (q: number): number => round(quantileOf(sketch, q));
+  const at = (q: number): number => round(quantileOf(sketch, q, count));
   return {
     count,
     avg: count === 0 ? 0 : round(sketch.sum / count),

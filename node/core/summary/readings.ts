@@ -3,7 +3,16 @@
 import { PHASES, type ScenarioTotals } from "../../metrics/results.ts";
 import { addExactly, type ExactSum } from "../../metrics/series/exact-sum.ts";
 import { mergeValues } from "../../metrics/series/merge.ts";
-import type { Counter, Failures, Gauge, Rate, Requests, Series, Trend } from "../../metrics/series/series.ts";
+import type {
+  Counter,
+  Failures,
+  Gauge,
+  Rate,
+  Requests,
+  Series,
+  SeriesKey,
+  Trend,
+} from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
@@ -15,7 +24,12 @@ import { mergeAll, sum } from "./sums.ts";
 /** A reading is the sum of the series that a selector matches. */
 export type Reading = Counter | Gauge | Rate | Trend;
 
-export type RequestSeries = readonly SeriesOf<Requests>[];
+/** This is a series of requests in one flat object, because thresholds may walk 15,000 of them a hundred times. */
+export interface RequestRow extends SeriesKey, Omit<Requests, "type"> {
+  readonly failed: number;
+}
+
+export type RequestSeries = readonly RequestRow[];
 
 interface RequestMetric {
   readonly read: (series: RequestSeries) => Reading;
@@ -23,16 +37,29 @@ interface RequestMetric {
   readonly protocols?: readonly Protocol[];
 }
 
-export function countOf(series: RequestSeries, field: "count" | "unanswered" | "bytesSent" | "bytesReceived"): number {
-  return sum(series.map(({ value }) => value[field]));
+function rowOf(series: SeriesOf<Requests>): RequestRow {
+  const { metric, tags } = series;
+  const { count, unanswered, bytesSent, bytesReceived, duration, latency, waiting } = series.value;
+  const failed = tagOf(series, "expected_response") === "false" ? count : 0;
+  return { metric, tags, count, failed, unanswered, bytesSent, bytesReceived, duration, latency, waiting };
 }
 
-export function failedOf(series: RequestSeries): number {
-  return sum(series.map((one) => (tagOf(one, "expected_response") === "false" ? one.value.count : 0)));
+type Count = "count" | "failed" | "unanswered" | "bytesSent" | "bytesReceived";
+
+export function countOf(series: RequestSeries, field: Count): number {
+  let total = 0;
+  for (let i = 0; i < series.length; i++) total += series[i]![field];
+  return total;
 }
 
-export function sketchOf(series: RequestSeries, field: "duration" | "latency" | "waiting"): SketchData {
-  return mergeAll(series.map(({ value }) => value[field]));
+const SKETCHES = {
+  duration: (row: RequestRow) => row.duration,
+  latency: (row: RequestRow) => row.latency,
+  waiting: (row: RequestRow) => row.waiting,
+};
+
+export function sketchOf(series: RequestSeries, field: keyof typeof SKETCHES): SketchData {
+  return mergeAll(series, SKETCHES[field]);
 }
 
 const counter = (total: number): Counter => ({ type: "counter", sum: total });
@@ -44,7 +71,10 @@ const REQUEST_METRICS = new Map<string, RequestMetric>([
   ["http_req_duration", { read: (all) => trend(sketchOf(all, "duration")) }],
   ["http_req_latency", { read: (all) => trend(sketchOf(all, "latency")) }],
   ["http_req_waiting", { read: (all) => trend(sketchOf(all, "waiting")) }],
-  ["http_req_failed", { read: (all) => ({ type: "rate", hits: failedOf(all), total: countOf(all, "count") }) }],
+  [
+    "http_req_failed",
+    { read: (all) => ({ type: "rate", hits: countOf(all, "failed"), total: countOf(all, "count") }) },
+  ],
   ["data_sent", { read: (all) => counter(countOf(all, "bytesSent")) }],
   ["data_received", { read: (all) => counter(countOf(all, "bytesReceived")) }],
   ["grpc_req_duration", { read: (all) => trend(sketchOf(all, "duration")), protocols: ["grpc"] }],
@@ -70,14 +100,14 @@ const TYPES = ["counter", "gauge", "rate", "trend"] as const;
 
 /** Holds all the series of a run, and remembers each reading, because thresholds and the summary share selectors. */
 export class Readings {
-  readonly requests: SeriesTable<Requests>;
-  readonly failures: SeriesTable<Failures>;
-  readonly #tables = new Map<string, SeriesTable<Reading>>();
-  readonly #known = new Map<string, Reading | null>();
+  readonly requests: SeriesTable<RequestRow>;
+  readonly failures: SeriesTable<SeriesOf<Failures>>;
+  readonly #tables = new Map<string, SeriesTable<SeriesOf<Reading>>>();
+  readonly #known = new Map<readonly SeriesKey[], Map<string, Reading | null>>();
 
   constructor(series: readonly Series[]) {
     const byType = Map.groupBy(series, ({ value }) => value.type);
-    this.requests = new SeriesTable((byType.get("requests") ?? []) as SeriesOf<Requests>[]);
+    this.requests = new SeriesTable(((byType.get("requests") ?? []) as SeriesOf<Requests>[]).map(rowOf));
     this.failures = new SeriesTable((byType.get("failures") ?? []) as SeriesOf<Failures>[]);
     for (const type of TYPES) {
       for (const [metric, all] of Map.groupBy(byType.get(type) ?? [], (one) => one.metric)) {
@@ -98,42 +128,48 @@ export class Readings {
   }
 
   /** Returns the series of a metric other than those that requests present. */
-  tableOf(metric: string): SeriesTable<Reading> {
+  tableOf(metric: string): SeriesTable<SeriesOf<Reading>> {
     return this.#tables.get(metric) ?? new SeriesTable([]);
   }
 
   /** Returns the requests that have the tags and, if the metric is that of a protocol, that protocol. */
   requestsOf(metric: string, tags: Tags): RequestSeries {
-    const protocols: readonly string[] | undefined = REQUEST_METRICS.get(metric)?.protocols;
-    const found = this.requests.select(tags);
-    return protocols === undefined ? found : found.filter((one) => protocols.includes(tagOf(one, "protocol")));
+    return ofProtocols(metric, this.requests.select(tags));
   }
 
   /** Returns the sum of a metric's series that have the tags, or null if they hold no data. */
   read(metric: string, tags: Tags = {}): Reading | null {
-    const key = JSON.stringify([metric, tags]);
-    if (!this.#known.has(key)) {
-      const reading = this.#sum(metric, tags);
-      this.#known.set(key, reading === null || isEmpty(reading) ? null : reading);
-    }
-    return this.#known.get(key)!;
+    const presented = REQUEST_METRICS.get(metric);
+    if (presented === undefined) return this.#once(metric, this.tableOf(metric).select(tags), sumOf);
+    return this.#once(metric, this.requests.select(tags), (selected) => {
+      const found = ofProtocols(metric, selected);
+      const reading = presented.read(found);
+      const isMade = found.some(({ count, unanswered }) => count + unanswered > 0);
+      return reading.type === "counter" && reading.sum === 0 && !isMade ? null : reading;
+    });
   }
 
-  #sum(metric: string, tags: Tags): Reading | null {
-    const presented = REQUEST_METRICS.get(metric);
-    if (presented === undefined) return sumOf(this.tableOf(metric).select(tags));
-    const found = this.requestsOf(metric, tags);
-    const reading = presented.read(found);
-    const isMade = found.some(({ value }) => value.count + value.unanswered > 0);
-    return reading.type === "counter" && reading.sum === 0 && !isMade ? null : reading;
+  #once<S extends readonly SeriesKey[]>(metric: string, selected: S, read: (all: S) => Reading | null): Reading | null {
+    const known = this.#known.get(selected) ?? new Map<string, Reading | null>();
+    this.#known.set(selected, known);
+    if (!known.has(metric)) {
+      const reading = read(selected);
+      known.set(metric, reading === null || isEmpty(reading) ? null : reading);
+    }
+    return known.get(metric)!;
   }
+}
+
+function ofProtocols(metric: string, series: RequestSeries): RequestSeries {
+  const protocols: readonly string[] | undefined = REQUEST_METRICS.get(metric)?.protocols;
+  return protocols === undefined ? series : series.filter((one) => protocols.includes(tagOf(one, "protocol")));
 }
 
 function builtInType(metric: string): Reading["type"] | undefined {
   return Object.hasOwn(METRICS, metric) ? METRICS[metric as keyof typeof METRICS] : undefined;
 }
 
-export type Quantile = (sketch: SketchData, q: number) => number;
+export type Quantile = (sketch: SketchData, q: number, count?: number) => number;
 
 /** Returns the function that reads a trend's sketch. Built-in trends have the buckets of a latency, and others do not. */
 export function quantileFor(metric: string): Quantile {
@@ -151,5 +187,5 @@ function sumOf(series: readonly SeriesOf<Reading>[]): Reading | null {
   if (values[0]!.type !== "trend") return values.reduce(mergeValues);
   const trends = values as Trend[];
   const total = trends.map((one): ExactSum => ({ ...one, sum: one.sketch.sum })).reduce(addExactly);
-  return trend({ ...mergeAll(trends.map(({ sketch }) => sketch)), sum: total.sum });
+  return trend({ ...mergeAll(trends, ({ sketch }) => sketch), sum: total.sum });
 }

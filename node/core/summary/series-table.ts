@@ -9,34 +9,41 @@ export interface SeriesOf<V extends SeriesValue> extends SeriesKey {
 }
 
 /** Holds the series of one metric. Each tag is indexed on first use, so a selection costs only what it may match. */
-export class SeriesTable<V extends SeriesValue> {
-  readonly all: readonly SeriesOf<V>[];
-  readonly #indexes = new Map<string, ReadonlyMap<string, readonly SeriesOf<V>[]>>();
+export class SeriesTable<S extends SeriesKey> {
+  readonly all: readonly S[];
+  readonly #indexes = new Map<string, ReadonlyMap<string, readonly S[]>>();
+  readonly #selections = new Map<string, readonly S[]>();
 
-  constructor(all: readonly SeriesOf<V>[]) {
+  constructor(all: readonly S[]) {
     this.all = all;
   }
 
   /** Returns the series grouped by their value of one tag. */
-  by(name: string): ReadonlyMap<string, readonly SeriesOf<V>[]> {
+  by(name: string): ReadonlyMap<string, readonly S[]> {
     const index = this.#indexes.get(name) ?? Map.groupBy(this.all, (series) => tagOf(series, name));
     this.#indexes.set(name, index);
     return index;
   }
 
-  /** Returns the series that have all the given tags. */
-  select(tags: Tags): readonly SeriesOf<V>[] {
+  /** Returns the series that have all the given tags. Equal selectors get the same list, which can thus key a cache. */
+  select(tags: Tags): readonly S[] {
     const [narrowest, ...others] = Object.entries(tags)
       .map(([name, value]) => ({ name, value, found: this.by(name).get(value) ?? [] }))
+      .filter(({ found }) => found.length < this.all.length)
       .sort((a, b) => a.found.length - b.found.length);
-    if (narrowest === undefined) return this.all;
-    return narrowest.found.filter((series) => others.every(({ name, value }) => tagOf(series, name) === value));
+    if (others.length === 0) return narrowest?.found ?? this.all;
+    const key = JSON.stringify(tags);
+    const selection =
+      this.#selections.get(key) ??
+      narrowest!.found.filter((series) => others.every(({ name, value }) => tagOf(series, name) === value));
+    this.#selections.set(key, selection);
+    return selection;
   }
 }
 
 /** Returns the value of a tag. As in k6, a tag that is absent has the empty value. */
 export function tagOf({ tags }: SeriesKey, name: string): string {
-  for (const tag of tags) if (tag.name === name) return tag.value;
+  for (let i = 0; i < tags.length; i++) if (tags[i]!.name === name) return tags[i]!.value;
   return "";
 }
 

@@ -337,7 +337,7 @@ function verdictInAll(merged: Merged, iterations: IterationCounts): GeneratorVer
   const exhausted = merged.errors.get("generator") ?? 0;
   const requests = countOf(merged.readings.requests.all, "count");
   if (exhausted > BOTTLENECK_DROPPED * requests) return "bottleneck";
-  const pacing = mergeAll(merged.scenarios.map((scenario) => scenario.totals.pacing));
+  const pacing = mergeAll(merged.scenarios, ({ totals }) => totals.pacing);
   return sum(pacing.count) > 0 && quantile(pacing, 0.99) > STRAINED_PACING_MS ? "strained" : "ok";
 }
 

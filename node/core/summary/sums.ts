@@ -11,32 +11,56 @@ export function sum(values: readonly number[]): number {
   return total;
 }
 
-/** Merges any number of sketches. Merging many in pairs would copy the growing result once for each of them. */
-export function mergeAll(sketches: readonly SketchData[]): SketchData {
-  const filled = sketches.filter(({ index }) => index.length > 0);
-  if (filled.length <= MAX_PAIRWISE) return filled.reduce(mergeSketch, EMPTY_SKETCH);
-  let [first, last, total, min, max] = [Infinity, -Infinity, 0, Infinity, -Infinity];
-  for (const sketch of filled) {
-    first = Math.min(first, sketch.index[0]!);
-    last = Math.max(last, sketch.index.at(-1)!);
-    total += sketch.sum;
-    min = Math.min(min, sketch.min);
-    max = Math.max(max, sketch.max);
-  }
-  const buckets = new Float64Array(last - first + 1);
-  for (const sketch of filled) addTo(buckets, first, sketch);
-  const index: number[] = [];
-  const count: number[] = [];
-  for (let i = 0; i < buckets.length; i++) {
-    if (buckets[i] === 0) continue;
-    index.push(first + i);
-    count.push(buckets[i]!);
-  }
-  return { index, count, sum: total, min, max };
+/**
+ * Merges the sketches of any number of items. Merging many in pairs would copy the growing result for each of them.
+ * Each sketch is visited only once, because fetching it from memory costs more than adding it.
+ */
+export function mergeAll<T>(items: readonly T[], sketchOf: (item: T) => SketchData): SketchData {
+  if (items.length <= MAX_PAIRWISE) return items.reduce((all, item) => mergeSketch(all, sketchOf(item)), EMPTY_SKETCH);
+  const total = new SketchSum();
+  for (const item of items) total.add(sketchOf(item));
+  return total.extract();
 }
 
-function addTo(buckets: Float64Array, first: number, { index, count }: SketchData): void {
-  for (let i = 0; i < index.length; i++) buckets[index[i]! - first]! += count[i]!;
+/** Counts observations in an array that grows to cover the buckets that it has seen. */
+class SketchSum {
+  #counts = new Float64Array(0);
+  /** This is the bucket that the array begins with. */
+  #first = 0;
+  readonly #stats = { sum: 0, min: Infinity, max: -Infinity };
+
+  add({ index, count, sum: total, min, max }: SketchData): void {
+    if (index.length === 0) return;
+    this.#cover(index[0]!, index[index.length - 1]!);
+    const counts = this.#counts;
+    const first = this.#first;
+    for (let i = 0; i < index.length; i++) counts[index[i]! - first]! += count[i]!;
+    this.#stats.sum += total;
+    this.#stats.min = Math.min(this.#stats.min, min);
+    this.#stats.max = Math.max(this.#stats.max, max);
+  }
+
+  /** Grows the array by at least its length on both sides, so that it is copied only a few times. */
+  #cover(low: number, high: number): void {
+    const old = this.#counts;
+    const from = old.length === 0 ? low : this.#first;
+    if (low >= from && high < from + old.length) return;
+    this.#first = Math.min(low, from) - old.length;
+    this.#counts = new Float64Array(Math.max(high + 1, from + old.length) + old.length - this.#first);
+    this.#counts.set(old, from - this.#first);
+  }
+
+  extract(): SketchData {
+    const counts = this.#counts;
+    const index: number[] = [];
+    const count: number[] = [];
+    for (let i = 0; i < counts.length; i++) {
+      if (counts[i] === 0) continue;
+      index.push(this.#first + i);
+      count.push(counts[i]!);
+    }
+    return index.length === 0 ? EMPTY_SKETCH : { index, count, ...this.#stats };
+  }
 }
 
 /** Adds `count` to the entry of `key`. */

@@ -5,15 +5,7 @@ import type { Tags } from "../../plan/requests.ts";
 import type { Aggregator, Threshold } from "../../plan/types.ts";
 import type { ThresholdResult } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
-import {
-  countOf,
-  failedOf,
-  type Quantile,
-  quantileFor,
-  type Reading,
-  type Readings,
-  type RequestSeries,
-} from "./readings.ts";
+import { countOf, type Quantile, quantileFor, type Reading, type Readings, type RequestSeries } from "./readings.ts";
 
 /** The data against which a threshold is evaluated. */
 export interface ThresholdInput {
@@ -93,9 +85,9 @@ function isUnanswered({ metric, tags }: Threshold, readings: Readings): boolean 
 
 /** Returns true if requests were made but none got a response: all were refused, timed out or were interrupted. */
 function hasNoResponses(series: RequestSeries): boolean {
-  if (series.some(({ value }) => value.waiting.index.length > 0)) return false;
+  if (series.some(({ waiting }) => waiting.index.length > 0)) return false;
   const count = countOf(series, "count");
-  return count + countOf(series, "unanswered") > 0 && count === failedOf(series);
+  return count + countOf(series, "unanswered") > 0 && count === countOf(series, "failed");
 }
 
 /** Returns the value that a threshold compares, or null if there is no data or the type lacks the aggregator. */
