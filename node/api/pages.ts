@@ -3,6 +3,7 @@
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import { printable } from "../common/printable.ts";
+import { withoutSamples } from "../summary/failures.ts";
 import { percent } from "../summary/format.ts";
 import { html } from "../summary/markup.ts";
 import { bad, pageOf, table } from "../summary/page-parts.ts";
@@ -17,6 +18,11 @@ const REFRESH_S = 5;
 /** Tables are cut off at this many rows. Rendering thousands would block the main thread and delay lease renewals. */
 const MAX_ROWS = 100;
 
+const REPORT_QUERY = {
+  type: "object",
+  properties: { samples: { type: "string", enum: ["yes", "no"], description: "With no, failures have no samples" } },
+} as const;
+
 const NO_QUORUM = "no quorum: this agent cannot reach a majority of the swarm";
 
 export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
@@ -27,11 +33,12 @@ export function pageRoutes(server: FastifyInstance, agent: () => Agent): void {
   });
 
   const report = "Show a run's summary as an HTML page that reloads while the run is active";
-  server.get<{ Params: { run: string } }>(
+  server.get<{ Params: { run: string }; Querystring: { samples?: string } }>(
     "/api/v1/runs/:run/report.html",
-    { schema: { summary: report, params: RUN_PARAMS } },
-    async ({ params }, reply) => {
-      return reply.type(HTML).send(summaryPage(await agent().summary(params.run), REFRESH_S));
+    { schema: { summary: report, params: RUN_PARAMS, querystring: REPORT_QUERY } },
+    async ({ params, query }, reply) => {
+      const whole = await agent().summary(params.run);
+      return reply.type(HTML).send(summaryPage(query.samples === "no" ? withoutSamples(whole) : whole, REFRESH_S));
     },
   );
 }

@@ -28,23 +28,42 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
     "The port does not seem to speak TLS. Use http:// instead of https://, or the target's TLS port.",
   ],
   [/^tls$/, /CERTIFICATE.REQUIRED/i, "The target requires a client certificate, which loadswarm cannot send."],
-  [/./, /\bE[MN]FILE\b/, "The agent has run out of file descriptors. Raise its limit (ulimit -n), or add agents."],
   [
-    /./,
+    /^generator$/,
+    /\bE[MN]FILE\b/,
+    "The agent has run out of file descriptors. Raise its limit (ulimit -n), or add agents.",
+  ],
+  [
+    /^generator$/,
     /\bEADDR(NOTAVAIL|INUSE)\b/,
     "The agent has run out of local ports. Reuse connections, widen net.ipv4.ip_local_port_range, or add agents.",
   ],
-  [/./, /\bE(HOST|NET)UNREACH\b/, "The agent has no route to the target. Check the address and the agents' network."],
   [
-    /^(other|generator|capture|protocol)$/,
-    /header.*(character|line break)|(character|line break).*header|ERR_INVALID_CHAR/i,
+    /^refused$/,
+    /\bE(HOST|NET)UNREACH\b/,
+    "The agent has no route to the target. Check the address and the agents' network.",
+  ],
+  [
+    /^other$/,
+    /character that HTTP forbids|invalid \S+ header/,
     "A header may not contain line breaks, control characters or characters beyond Latin-1. Check the data or the " +
       "capture that fills it in.",
   ],
+  [/./, /plain text was sent to a TLS port/, "The port speaks TLS. Use https:// instead of http://."],
   [
-    /^(protocol|reset)$/,
-    /\bTLS\b/,
-    "The port seems to speak TLS. Use https:// instead of http://, or the target's plain port.",
+    /^reset$/,
+    /^new connection closed/,
+    "The target closes new connections at once. If the port speaks TLS, use https:// instead of http://. Otherwise " +
+      "it may have reached its limit of connections.",
+  ],
+  [/^refused$/, /^CONNACK [45]\b/, "The broker rejects the credentials. Check the user name and the password."],
+  [/^refused$/, /^CONNACK/, "The broker rejects the connection. Its log should say why."],
+  [/^refused$/, /HTTP\/2/, "The target takes no more streams. Lower `http.streams`, or raise the target's limit."],
+  [/^blocked$/, /--allow-target/, "Allow the address on every agent with --allow-target."],
+  [
+    /^timeout$/,
+    /timed out connecting|^ETIMEDOUT/,
+    "The target does not accept connections in time. A firewall may drop them, or its listen queue is full.",
   ],
 ];
 
@@ -55,8 +74,29 @@ const BY_KIND: Readonly<Record<string, string>> = {
   reset:
     "The target closed the connection. It may be overloaded or restarting, or the port may speak TLS and need https://.",
   capture: "The request was not sent, because an earlier step did not capture a variable. Fix that step first.",
+  unknown: "Agents of an earlier release ran these requests or forwarded their results. Upgrade all agents.",
   missing_capture: "The response lacks the value to capture. Look at the whole response with `loadswarm debug`.",
 };
+
+/** Explanations for the error kinds that point to a problem in the plan rather than to overload. */
+const ADVICE: Readonly<Record<string, string>> = {
+  blocked: "not sent, because a URL or a redirect leads outside the plan's targets",
+  idle_close:
+    "the target closed idle connections just as requests were sent; it did not receive them, and they are not its " +
+    "failures; set `http.idleTimeout` below its keep-alive timeout",
+  capture: "not sent, because it needs a variable that could not be captured from an earlier response",
+  version: "the target offers only HTTP/1.1; set `http: { version: auto }` to let it choose, or use version 1.1",
+};
+
+/** Returns the explanation of an error kind, or null if it has none. */
+export function adviceFor(kind: string): string | null {
+  return Object.hasOwn(ADVICE, kind) ? ADVICE[kind]! : null;
+}
+
+/** Returns an error kind with its explanation in parentheses, if it has one. */
+export function explained(kind: string): string {
+  return Object.hasOwn(ADVICE, kind) ? `${kind} (${ADVICE[kind]})` : kind;
+}
 
 const PROXY = "This status often comes from a proxy or load balancer whose backend is down, overloaded or too slow.";
 
@@ -71,16 +111,16 @@ const BY_STATUS: Readonly<Record<number, string>> = {
   504: PROXY,
 };
 
-/** nginx, Apache and Go's server explain in the body of a 400 that plain HTTP was sent to a TLS port. */
-const PLAIN_TO_TLS = /HTTP request (was sent )?to (an )?HTTPS|plain HTTP to an SSL/i;
-
 /** Returns what to do about a failure, or null if its cause is not a common one. */
-export function hintFor({ kind, status, reason, sample = "" }: Cause & Pick<Failure, "sample">): string | null {
+export function hintFor({ kind, status, reason }: Cause): string | null {
   if (kind === "check") return null;
-  if (kind === "status") {
-    if (status === 400 && PLAIN_TO_TLS.test(sample)) return "The port speaks TLS. Use https:// instead of http://.";
-    return BY_STATUS[status] ?? null;
-  }
-  const match = kind === "missing_capture" ? undefined : BY_REASON.find(([a, b]) => a.test(kind) && b.test(reason));
-  return match?.[2] ?? (Object.hasOwn(BY_KIND, kind) ? BY_KIND[kind]! : null);
+  const match = BY_REASON.find(([kinds, text]) => kind !== "missing_capture" && kinds.test(kind) && text.test(reason));
+  if (kind === "status" && match === undefined) return BY_STATUS[status] ?? null;
+  if (match !== undefined) return match[2];
+  if (Object.hasOwn(BY_KIND, kind)) return BY_KIND[kind]!;
+  return (
+    adviceFor(kind)
+      ?.replace(/^./, (first) => first.toUpperCase())
+      .concat(".") ?? null
+  );
 }

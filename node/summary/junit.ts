@@ -1,11 +1,14 @@
-// Renders a summary as JUnit XML for CI systems, with one test case per threshold and check. The report contains a
-// failure exactly when the run's exit code is not 0, or when the run has not ended and so has no exit code yet.
+// Renders a summary as JUnit XML for CI systems, with one test case per threshold, check and cause of failure. A case
+// fails exactly when the run's exit code is not 0, or when the run has not ended and so has no exit code yet.
 
 import type { Summary } from "../core/summary-type.ts";
 import { hasEnded } from "./exit-code.ts";
+import { causeOf, sampleOf, timesText } from "./failures.ts";
+import { adviceFor, explained, hintFor } from "./hints.ts";
 import { lostVuSpans } from "./lost-vus.ts";
 import { escaped } from "./markup.ts";
-import { adviceFor, thresholdValue, vuTimeText } from "./text.ts";
+import { measuredText } from "./metrics.ts";
+import { vuTimeText } from "./text.ts";
 import { type Warning, warningsOf, warningText } from "./warnings.ts";
 
 interface Case {
@@ -20,9 +23,12 @@ export function junit(summary: Summary): string {
   const warnings = warningsOf(summary);
   const thresholds = [...thresholdCases(summary), endCase(summary, warnings), rateCase(summary, warnings)];
   const checks = [...checkCases(summary), ...captureCases(summary)];
+  const failures = failureCases(summary);
   const suites =
-    suite("thresholds", thresholds, summary, notesOf(summary, warnings)) + suite("checks", checks, summary, []);
-  const cases = [...thresholds, ...checks];
+    suite("thresholds", thresholds, summary, notesOf(summary, warnings)) +
+    suite("checks", checks, summary, []) +
+    (failures.length === 0 ? "" : suite("failures", failures, summary, []));
+  const cases = [...thresholds, ...checks, ...failures];
   const counts = `tests="${cases.length}" failures="${cases.filter((each) => each.failure !== null).length}"`;
   const root = `<testsuites name="${escaped(summary.plan)}" ${counts}>\n${suites}</testsuites>`;
   return `<?xml version="1.0" encoding="UTF-8"?>\n${root}\n`;
@@ -30,8 +36,9 @@ export function junit(summary: Summary): string {
 
 function thresholdCases(summary: Summary): Case[] {
   const isFinal = hasEnded(summary) && !summary.partial;
-  return summary.thresholds.map(({ metric, expression, ok, value }) => {
-    const actual = `actual value ${thresholdValue(metric, expression, value)}`;
+  return summary.thresholds.map((result) => {
+    const { metric, expression, ok } = result;
+    const actual = `actual value ${measuredText(result, summary)}`;
     const skipped = ok && !isFinal ? `${actual} so far, but the final value is unknown` : null;
     return { name: `${metric}: ${expression}`, failure: ok ? null : actual, skipped };
   });
@@ -81,14 +88,23 @@ function captureCases({ failedCaptures = {} }: Summary): Case[] {
   }));
 }
 
+/** A failure changes the exit code only through a threshold, so it is reported as skipped. */
+function failureCases({ failures = [] }: Summary): Case[] {
+  return failures.map((failure) => {
+    const hint = hintFor(failure);
+    const parts = [`failed ${timesText(failure.count)}`, sampleOf(failure), hint && `hint: ${hint}`];
+    return { name: `${failure.name}: ${causeOf(failure)}`, failure: null, skipped: parts.filter(Boolean).join("; ") };
+  });
+}
+
 /** Returns the lines for `system-out`, which hold what belongs to no test case. */
 function notesOf(summary: Summary, warnings: readonly Warning[]): string[] {
   const lostVUs = lostVuSpans(summary);
-  const explained = summary.errors.filter(({ kind }) => adviceFor(kind) !== "");
+  const advised = summary.errors.filter(({ kind }) => adviceFor(kind) !== null);
   return [
     ...(summary.vuTime === undefined ? [] : [vuTimeText(summary.vuTime)]),
     ...(lostVUs.length === 0 ? [] : [`VUs lost: ${lostVUs.join(", ")}`]),
-    ...explained.map(({ kind, count }) => `errors: ${count} ${kind}${adviceFor(kind)}`),
+    ...advised.map(({ kind, count }) => `errors: ${count} ${explained(kind)}`),
     ...warnings.map(warningText),
   ];
 }

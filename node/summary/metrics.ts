@@ -1,18 +1,97 @@
-// Sorts the metrics of a summary by their type, and tells k6's built-in metrics from the user's own.
+// Sorts the metrics of a summary by type and protocol, and formats their values in the right unit.
 
-import type { Metric, Summary, Trend } from "../core/summary-type.ts";
+import type { Metric, Summary, ThresholdResult, Trend } from "../core/summary-type.ts";
+import { METRICS } from "../plan/syntax/thresholds.ts";
+import { bytes, duration, failureShare, percent, trim } from "./format.ts";
 
 export function isTrend(metric: Metric): metric is Trend & { type?: "trend" } {
   return metric.type === undefined || metric.type === "trend";
 }
 
+function metricOf({ metrics }: Pick<Summary, "metrics">, name: string): Metric | undefined {
+  return Object.hasOwn(metrics, name) ? metrics[name] : undefined;
+}
+
 /** Returns the trend with this name, or null if the summary has none. */
-export function trendOf({ metrics }: Summary, name: string): Trend | null {
-  const metric: Metric | undefined = Object.hasOwn(metrics, name) ? metrics[name] : undefined;
+export function trendOf(summary: Summary, name: string): Trend | null {
+  const metric = metricOf(summary, name);
   return metric !== undefined && isTrend(metric) ? metric : null;
 }
 
-/** Returns all trends of the summary with their names. */
-export function trendsOf({ metrics }: Summary): [string, Trend][] {
-  return Object.entries<Metric>(metrics).filter((entry): entry is [string, Trend] => isTrend(entry[1]));
+/** Returns the metric of a selector, which is `orders` for `orders{kind:odd}`. */
+export function baseName(selector: string): string {
+  return selector.replace(/\s*\{.*/s, "");
+}
+
+export function isCustom(selector: string): boolean {
+  return !Object.hasOwn(METRICS, baseName(selector));
+}
+
+/** Built-in trends are times, while the unit of a custom trend is known only to its author. */
+export function trendValue(selector: string, value: number): string {
+  return isCustom(selector) ? trim(value) : duration(value);
+}
+
+/** Returns the figures of a counter, gauge or rate as k6 prints them. */
+export function figuresOf(selector: string, metric: Exclude<Metric, Trend>): string[] {
+  switch (metric.type) {
+    case "counter": {
+      const format = baseName(selector).startsWith("data_") && !isCustom(selector) ? bytes : trim;
+      return [format(metric.count), `${format(metric.rate)}/s`];
+    }
+    case "gauge":
+      return [trim(metric.value), `min=${trim(metric.min)}`, `max=${trim(metric.max)}`];
+    case "rate":
+      return [percent(metric.rate), `${metric.passes} out of ${metric.passes + metric.fails}`];
+  }
+}
+
+export function aggregatorOf(expression: string): string {
+  return /^\s*([a-z]+\s*(?:\([^)]*\))?)/.exec(expression)?.[1] ?? "value";
+}
+
+/**
+ * Formats a threshold's measured value in the unit of its metric and aggregation. A null value becomes `no data`. The
+ * summary tells the type of a custom metric.
+ */
+export function thresholdValue(
+  metric: string,
+  expression: string,
+  value: number | null,
+  summary: Pick<Summary, "metrics"> = { metrics: {} },
+): string {
+  if (value === null) return "no data";
+  const name = baseName(metric);
+  const aggregator = aggregatorOf(expression);
+  if (isCustom(name)) {
+    if (aggregator !== "rate") return trim(value);
+    return (metricOf(summary, metric) ?? metricOf(summary, name))?.type === "rate"
+      ? percent(value)
+      : `${trim(value)}/s`;
+  }
+  if (aggregator === "rate" && name === "http_req_failed") return failureShare(value, 1);
+  if (aggregator === "rate") return name === "checks" ? percent(value) : `${trim(value)}/s`;
+  if (aggregator === "count") return name.startsWith("data_") ? bytes(value) : trim(value);
+  return duration(value);
+}
+
+/** Formats what a threshold measured. A counter that matched nothing has the value 0, but must not look measured. */
+export function measuredText({ metric, expression, value, noData }: ThresholdResult, summary: Summary): string {
+  return thresholdValue(metric, expression, noData ? null : value, summary);
+}
+
+const PROTOCOL_LABELS: ReadonlyMap<string, string> = new Map([
+  ["grpc", "gRPC"],
+  ["socket", "TCP/UDP"],
+]);
+
+/** Returns the protocol of a step as people write it. Summaries of 0.1.0 name none, and called every step HTTP. */
+export function protocolOf({ protocol = "http" }: Summary["steps"][string]): string {
+  return PROTOCOL_LABELS.get(protocol) ?? protocol.toUpperCase();
+}
+
+/** Returns the protocols of a run in the order of their first steps. */
+export function protocolsOf({ steps }: Summary): string[] {
+  const all = [...new Set(Object.values(steps).map(protocolOf))];
+  return all.length === 0 ? ["HTTP"] : all;
 }

@@ -14,6 +14,7 @@ dl{display:flex;flex-wrap:wrap;gap:.8rem 2.2rem;margin:0}dt{color:var(--faint);f
 table{border-collapse:collapse;width:100%;display:block;overflow-x:auto}tbody,thead{width:100%}
 td,th{text-align:right;padding:.25rem .7rem;border-bottom:1px solid var(--line);font-variant-numeric:tabular-nums;white-space:nowrap}
 th{color:var(--faint);font-weight:400;font-size:.85rem}td:first-child,th:first-child{text-align:left;padding-left:0;width:100%;white-space:normal}
+td:first-child{overflow-wrap:anywhere;min-width:12rem}td p{margin:0}code{color:var(--faint);white-space:pre-wrap}
 figure{margin:1.6rem 0 0;overflow-x:auto}figure>svg{min-width:40rem}figcaption span{color:var(--faint);margin-left:1rem;white-space:nowrap}figcaption svg{width:20px;height:8px;vertical-align:middle}
 svg{width:100%;font:11px system-ui,sans-serif;fill:var(--faint)}.value{text-anchor:end}.time{text-anchor:middle}
 path{fill:none;stroke-width:1.6;stroke-linejoin:round;stroke-linecap:round}.grid{stroke:var(--line);stroke-width:1}

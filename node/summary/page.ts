@@ -2,30 +2,46 @@
 // archive and show it.
 
 import { EXIT } from "../common/errors.ts";
-import type { SeriesPoint, Summary, Trend } from "../core/summary-type.ts";
+import type { Metric, SeriesPoint, Summary } from "../core/summary-type.ts";
 import { intervalS, lineChart } from "./chart.ts";
 import { exitCode, hasEnded } from "./exit-code.ts";
+import { causeOf, sampleOf } from "./failures.ts";
 import { bytes, duration, failureShare, perSecond, trim } from "./format.ts";
+import { explained, hintFor } from "./hints.ts";
 import { html, type Markup } from "./markup.ts";
-import { trendOf, trendsOf } from "./metrics.ts";
+import { figuresOf, isCustom, isTrend, measuredText, protocolOf, protocolsOf, trendOf, trendValue } from "./metrics.ts";
 import { bad, good, pageOf, table } from "./page-parts.ts";
-import { adviceFor, thresholdValue } from "./text.ts";
+import {
+  leftOutText,
+  select,
+  selectCaptures,
+  selectChecks,
+  selectFailures,
+  type Selection,
+  selectSteps,
+} from "./selection.ts";
 import { warningsOf, warningText } from "./warnings.ts";
+
+/** A table shows this many rows. An agent renders the page on the thread that also renews its lease. */
+const MAX_ROWS = 100;
 
 /**
  * Returns the page of a run. Until the run ends, the browser reloads it every `refreshS` seconds unless that is null.
+ * Long tables are cut down to the rows that matter most, unless `listsAll` is set.
  */
-export function summaryPage(summary: Summary, refreshS: number | null = null): string {
+export function summaryPage(summary: Summary, refreshS: number | null = null, listsAll = false): string {
+  const limit = listsAll ? Number.POSITIVE_INFINITY : MAX_ROWS;
   const { text, className } = outcome(summary);
   const title = html`${summary.plan} <span class="outcome ${className}">${text}</span>`;
   const sections = [
     head(summary, title),
     thresholds(summary),
     charts(summary),
-    requests(summary),
-    checks(summary),
-    failedCaptures(summary),
-    times(summary),
+    failures(summary, limit),
+    requests(summary, limit),
+    checks(summary, limit),
+    failedCaptures(summary, limit),
+    metrics(summary, limit),
     ledger(summary),
   ];
   return pageOf(`${summary.plan}: ${text}`, hasEnded(summary) || summary.partial ? null : refreshS, sections.flat());
@@ -92,8 +108,9 @@ function ticked(name: string, isGood: boolean): Markup {
 
 function thresholds(summary: Summary): Markup[] {
   const isFinal = hasEnded(summary) && !summary.partial;
-  const rows = summary.thresholds.map(({ metric, expression, ok, value }) => {
-    const actual = thresholdValue(metric, expression, value);
+  const rows = summary.thresholds.map((result) => {
+    const { metric, expression, ok } = result;
+    const actual = measuredText(result, summary);
     return [ok && !isFinal ? `? ${metric}` : ticked(metric, ok), expression, ok ? actual : bad(actual)];
   });
   return table("Thresholds", ["metric", "must be", "is"], rows);
@@ -165,44 +182,87 @@ function charts(summary: Summary): Markup[] {
 
 const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)", "p(99.9)"] as const;
 
-function requests({ steps, durationSeconds }: Summary): Markup[] {
-  const rows = Object.entries(steps).map(([name, { requests, failed, duration: trend, latency }]) => {
+/** Returns the table of the selected entries, and says how many were left out. */
+function tableOf<T>(
+  title: string,
+  noun: string,
+  columns: readonly string[],
+  { shown, leftOut }: Selection<T>,
+  rowOf: (entry: T) => (string | Markup)[],
+): Markup[] {
+  const note = leftOut === 0 ? [] : [html`<p class="run">${leftOutText(leftOut, noun)}</p>`];
+  return [...table(title, columns, shown.map(rowOf)), ...note];
+}
+
+function failures(summary: Summary, limit: number): Markup[] {
+  const given = new Set<string | null>([null]);
+  return tableOf("Failures", "failure", ["step and cause", "count"], selectFailures(summary, limit), (failure) => {
+    const [sample, hint] = [sampleOf(failure), hintFor(failure)];
+    const notes = [
+      ...(sample === null ? [] : [html`<p><code>${sample}</code></p>`]),
+      ...(given.has(hint) ? [] : [html`<p class="warn">${hint!}</p>`]),
+    ];
+    given.add(hint);
+    return [html`${failure.name}: ${bad(causeOf(failure))}${notes}`, String(failure.count)];
+  });
+}
+
+function requests(summary: Summary, limit: number): Markup[] {
+  const hasProtocol = protocolsOf(summary).some((protocol) => protocol !== "HTTP");
+  const figures = ["count", "rate", "failed", "med", "p(95)", "p(99)", "max", "latency p(99)"];
+  const columns = ["name", ...(hasProtocol ? ["protocol"] : []), ...figures];
+  return tableOf("Requests", "step", columns, selectSteps(summary, limit), ([name, step]) => {
+    const { requests, failed, duration: trend, latency } = step;
     const share = failed === 0 ? "-" : bad(failureShare(failed, requests));
     const texts = [trend.med, trend["p(95)"], trend["p(99)"], trend.max, latency["p(99)"]].map((ms) =>
       trend.count === 0 ? "-" : duration(ms),
     );
-    return [name, String(requests), perSecond(requests, durationSeconds), share, ...texts];
+    const protocol = hasProtocol ? [protocolOf(step)] : [];
+    return [name, ...protocol, String(requests), perSecond(requests, summary.durationSeconds), share, ...texts];
   });
-  return table("Requests", ["name", "count", "rate", "failed", "med", "p(95)", "p(99)", "max", "latency p(99)"], rows);
 }
 
-function checks({ checks }: Summary): Markup[] {
-  const rows = Object.entries(checks).map(([name, { passes, fails }]) => {
+function checks(summary: Summary, limit: number): Markup[] {
+  const selection = selectChecks(summary, limit);
+  return tableOf("Checks", "check", ["check", "passed", "failed"], selection, ([name, { passes, fails }]) => {
     if (passes + fails === 0) return [name, "never ran", "-"];
     return [ticked(name, fails === 0), String(passes), fails === 0 ? "-" : bad(String(fails))];
   });
-  return table("Checks", ["check", "passed", "failed"], rows);
 }
 
-function failedCaptures({ failedCaptures = {} }: Summary): Markup[] {
-  const rows = Object.entries(failedCaptures).map(([name, count]) => [ticked(name, false), bad(String(count))]);
-  return table("Failed captures", ["step: variable", "found nothing"], rows);
+function failedCaptures(summary: Summary, limit: number): Markup[] {
+  const columns = ["step: variable", "found nothing"];
+  return tableOf("Failed captures", "capture", columns, selectCaptures(summary, limit), ([name, count]) => [
+    ticked(name, false),
+    bad(String(count)),
+  ]);
 }
 
-function times(summary: Summary): Markup[] {
-  const trends = trendsOf(summary);
-  const each = Object.entries(summary.scenarios);
-  if (each.length > 1)
-    trends.push(
-      ...each.map(([name, scenario]): [string, Trend] => [
-        `iteration_duration{scenario:${name}}`,
-        scenario.iteration_duration,
-      ]),
-    );
-  const rows = trends
-    .filter(([, trend]) => trend.count > 0)
-    .map(([name, trend]) => [name, ...STATISTICS.map((one) => duration(trend[one]))]);
-  return table("Times", ["metric", ...STATISTICS], rows);
+/** Returns the tables of the built-in trends, of the custom ones, and of the metrics of the other types. */
+function metrics(summary: Summary, limit: number): Markup[] {
+  const all = Object.entries<Metric>(summary.metrics);
+  const scenarios = Object.entries(summary.scenarios);
+  if (scenarios.length > 1)
+    for (const [name, scenario] of scenarios) {
+      const selector = `iteration_duration{scenario:${name}}`;
+      if (!Object.hasOwn(summary.metrics, selector)) all.push([selector, scenario.iteration_duration]);
+    }
+  const trends = all.flatMap(([name, metric]) =>
+    isTrend(metric) && metric.count > 0 ? [[name, ...STATISTICS.map((one) => trendValue(name, metric[one]))]] : [],
+  );
+  const others = all.flatMap(([name, metric]) =>
+    isTrend(metric) ? [] : [[name, metric.type, figuresOf(name, metric).join(", ")]],
+  );
+  const listed = (title: string, columns: readonly string[], rows: string[][]): Markup[] => {
+    const selection = select(rows, limit, ([name]) => Number(!name!.includes("{")));
+    return tableOf(title, "metric", ["metric", ...columns], selection, (row) => row);
+  };
+  const { times = [], custom = [] } = Object.groupBy(trends, ([name]) => (isCustom(name!) ? "custom" : "times"));
+  return [
+    ...listed("Times", STATISTICS, times),
+    ...listed("Custom trends", STATISTICS, custom),
+    ...listed("Counters, gauges and rates", ["type", "value"], others),
+  ];
 }
 
 /** Returns the table of the remaining counts: iterations, VU time, status codes, errors and bytes. */
@@ -222,7 +282,7 @@ function ledger({ iterations, vuTime, status, errors, requests }: Summary): Mark
           ["VU-seconds lost", trim(vuTime.lostSeconds)] as const,
         ]),
     ...Object.entries(status).map(([code, count]) => [`responses with status ${code}`, count] as const),
-    ...errors.map(({ kind, count }) => [`errors: ${kind}${adviceFor(kind)}`, count] as const),
+    ...errors.map(({ kind, count }) => [`errors: ${explained(kind)}`, count] as const),
     ...(requests.unanswered === 0 ? [] : [["requests unanswered", requests.unanswered] as const]),
     ["received", bytes(requests.bytesReceived)],
     ["sent", bytes(requests.bytesSent)],

@@ -26,6 +26,21 @@ const trend = v.object({
   "p(99.9)": v.number(),
 });
 
+const metric = v.variant("type", [
+  v.object({ type: v.exactOptional(v.literal("trend")), ...trend.entries }),
+  v.object({ type: v.literal("counter"), count: v.number(), rate: v.number() }),
+  v.object({ type: v.literal("gauge"), value: v.number(), min: v.number(), max: v.number() }),
+  v.object({ type: v.literal("rate"), rate: amount, passes: amount, fails: amount }),
+]);
+const failure = v.object({
+  name: v.string(),
+  status: amount,
+  kind: v.string(),
+  reason: v.string(),
+  count: amount,
+  sample: v.exactOptional(v.string()),
+});
+
 const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   schema: v.literal("loadswarm.summary/1"),
   run: v.string(),
@@ -50,21 +65,36 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
     bytesSent: v.number(),
     bytesReceived: v.number(),
   }),
-  metrics: v.record(v.string(), trend),
+  metrics: v.record(v.string(), metric),
   scenarios: v.record(
     v.string(),
     v.object({ executor: v.string(), progress: v.number(), target: v.number(), iterations, iteration_duration: trend }),
   ),
   steps: v.record(
     v.string(),
-    v.object({ requests: v.number(), failed: v.number(), duration: trend, latency: trend, waiting: trend }),
+    v.object({
+      protocol: v.exactOptional(v.string()),
+      requests: v.number(),
+      failed: v.number(),
+      duration: trend,
+      latency: trend,
+      waiting: trend,
+    }),
   ),
   checks: v.record(v.string(), v.object({ passes: v.number(), fails: v.number() })),
   failedCaptures: v.exactOptional(counts),
   status: counts,
   errors: v.array(v.object({ kind: v.string(), count: v.number() })),
+  failures: v.exactOptional(v.array(failure)),
+  overflow: v.exactOptional(v.object({ tag: v.string() })),
   thresholds: v.array(
-    v.object({ metric: v.string(), expression: v.string(), ok: v.boolean(), value: v.nullable(v.number()) }),
+    v.object({
+      metric: v.string(),
+      expression: v.string(),
+      ok: v.boolean(),
+      value: v.nullable(v.number()),
+      noData: v.exactOptional(v.literal(true)),
+    }),
   ),
   generator: v.object({ verdict, unmet: v.exactOptional(v.number()) }),
   series: v.array(

@@ -1,45 +1,45 @@
-// Renders the end-of-run summary in k6's layout (thresholds, checks, HTTP, execution, network), followed by the ledger,
-// the errors and the warnings.
+// Renders the end-of-run summary in k6's layout (thresholds, checks, custom metrics, requests, execution, network),
+// followed by the failures, the ledger, the errors and the warnings.
 
 import { printable } from "../common/printable.ts";
-import type { Summary, Trend } from "../core/summary-type.ts";
+import type { Metric, Summary } from "../core/summary-type.ts";
+import { packed, wrapped } from "./columns.ts";
 import { hasEnded } from "./exit-code.ts";
-import { bytes, duration, failureShare, percent, perSecond, trim } from "./format.ts";
+import { bytes, duration, percent, perSecond, trim } from "./format.ts";
+import { adviceFor } from "./hints.ts";
 import { lostVuSpans } from "./lost-vus.ts";
-import { trendsOf } from "./metrics.ts";
+import { aggregatorOf, baseName, isCustom, measuredText, protocolsOf } from "./metrics.ts";
+import { select } from "./selection.ts";
+import { captureLines, checkLines, failureLines, stepLines } from "./text-lists.ts";
+import { leftOutLines, line, metricLines, type NamedMetric, type Style, styleOf } from "./text-parts.ts";
 import { warningsOf, warningText } from "./warnings.ts";
 
-/** Metric names are padded with dots to this width. */
-const NAME_WIDTH = 30;
-const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)"] as const;
-
-interface Paint {
-  good(text: string): string;
-  bad(text: string): string;
-  strong(text: string): string;
-  faint(text: string): string;
-}
-
-/** Returns the text of the summary, ending with a line feed. `colour` enables ANSI colours. */
-export function summaryText(untrusted: Summary, colour: boolean): string {
+/**
+ * Returns the text of the summary, ending with a line feed. `colour` enables ANSI colours. Long lists are cut down to
+ * the entries that matter most, unless `listsAll` is set.
+ */
+export function summaryText(untrusted: Summary, colour: boolean, listsAll = false): string {
   const summary = withPrintableNames(untrusted);
-  const ansi = (code: number) => (text: string) => (colour ? `\u001b[${code}m${text}\u001b[0m` : text);
-  const paint: Paint = { good: ansi(32), bad: ansi(31), strong: ansi(1), faint: ansi(2) };
+  const style = styleOf(colour, listsAll);
   const sections = [
-    header(summary, paint),
-    thresholds(summary, paint),
-    [`  ${paint.strong("█ TOTAL RESULTS")}`],
-    checks(summary, paint),
-    http(summary, paint),
-    execution(summary, paint),
-    network(summary, paint),
-    ledger(summary, paint),
-    errors(summary, paint),
-    failedCaptures(summary, paint),
+    header(summary, style),
+    thresholds(summary, style),
+    [`  ${style.strong("█ TOTAL RESULTS")}`],
+    checks(summary, style),
+    custom(summary, style),
+    requests(summary, style),
+    stepLines(summary, style),
+    execution(summary, style),
+    network(summary, style),
+    failureLines(untrusted, style),
+    ledger(summary, style),
+    errors(summary, style),
+    captureLines(summary, style),
   ];
-  const text = sections.filter((lines) => lines.length > 0).map((lines) => `${lines.join("\n")}\n`);
-  const warnings = warningsOf(summary).map((warning) => `${paint.bad(warningText(warning))}\n`);
-  return `\n${text.join("\n")}\n${warnings.join("")}`;
+  const textOf = (lines: readonly string[]): string => lines.map((each) => `${wrapped(each).join("\n")}\n`).join("");
+  const text = sections.filter((lines) => lines.length > 0).map(textOf);
+  const warnings = warningsOf(summary).map((warning) => style.bad(warningText(warning)));
+  return `\n${text.join("\n")}\n${textOf(warnings)}`;
 }
 
 /** Returns a copy in which every string and key is printable, so that the only controls in the text are our own. */
@@ -57,128 +57,117 @@ function withPrintableNames<T>(value: T): T {
   return Object.fromEntries(entries) as T;
 }
 
-function header(summary: Summary, paint: Paint): string[] {
+function header(summary: Summary, style: Style): string[] {
   const { planned, reported, lost, coverage } = summary.agents;
   const agents = `agents ${reported} of ${planned} reported`;
   const notes = [lost > 0 ? `${lost} lost` : "", coverage < 1 ? `coverage ${percent(coverage)}` : ""].filter(Boolean);
-  const fully = notes.length === 0 ? agents : paint.bad([agents, ...notes].join(", "));
+  const fully = notes.length === 0 ? agents : style.bad([agents, ...notes].join(", "));
   const lasted = duration(summary.durationSeconds * 1000);
-  const state = summary.partial ? `${paint.bad("partial")}, last seen ${summary.state}` : summary.state;
-  return [`  run ${paint.strong(summary.run)}   plan ${summary.plan}   ${state} after ${lasted}   ${fully}`];
+  const state = summary.partial ? `${style.bad("partial")}, last seen ${summary.state}` : summary.state;
+  return packed("  ", [`run ${style.strong(summary.run)}`, `plan ${summary.plan}`, `${state} after ${lasted}`, fully]);
 }
 
-function thresholds(summary: Summary, paint: Paint): string[] {
+function thresholds(summary: Summary, style: Style): string[] {
   if (summary.thresholds.length === 0) return [];
-  const lines = [`  ${paint.strong("█ THRESHOLDS")}`];
-  const held = hasEnded(summary) && !summary.partial ? paint.good("✓") : "?";
-  for (const [metric, results] of Map.groupBy(summary.thresholds, (threshold) => threshold.metric)) {
-    lines.push("", `    ${metric}`);
-    for (const { ok, expression, value } of results) {
-      const actual = `${aggregatorOf(expression)}=${thresholdValue(metric, expression, value)}`;
-      lines.push(`    ${ok ? held : paint.bad("✗")} '${expression}' ${paint.faint(actual)}`);
+  const lines = [`  ${style.strong("█ THRESHOLDS")}`];
+  const held = hasEnded(summary) && !summary.partial ? style.good("✓") : "?";
+  // Every failed threshold is shown, because each is a reason for the exit code.
+  const limit = 2 * style.limit + summary.thresholds.filter(({ ok }) => !ok).length;
+  const selection = select(summary.thresholds, limit, ({ ok }) => Number(!ok));
+  for (const [metric, results] of Map.groupBy(selection.shown, (threshold) => threshold.metric)) {
+    lines.push("", `    ${style.name(metric)}`);
+    for (const result of results) {
+      const { ok, expression } = result;
+      const actual = `${aggregatorOf(expression)}=${measuredText(result, summary)}`;
+      lines.push(`    ${ok ? held : style.bad("✗")} '${expression}' ${style.faint(actual)}`);
     }
   }
-  return lines;
+  return [...lines, ...leftOutLines(selection, "passed threshold", style)];
 }
 
-function aggregatorOf(expression: string): string {
-  return /^\s*([a-z]+\s*(?:\([^)]*\))?)/.exec(expression)?.[1] ?? "value";
+/** Returns the entries of `metrics` whose metric, without any tags, matches. */
+function metricsOf({ metrics }: Summary, matches: (name: string) => boolean): NamedMetric[] {
+  return Object.entries<Metric>(metrics).filter(([selector]) => matches(baseName(selector)));
 }
 
-/** Formats a threshold's measured value in the unit of its metric and aggregation. A null value becomes `no data`. */
-export function thresholdValue(metric: string, expression: string, value: number | null): string {
-  if (value === null) return "no data";
-  const name = metric.replace(/\{.*/, "");
-  const aggregator = aggregatorOf(expression);
-  if (aggregator === "rate" && name === "http_req_failed") return failureShare(value, 1);
-  if (aggregator === "rate") return name === "checks" ? percent(value) : `${trim(value)}/s`;
-  if (aggregator === "count") return name.startsWith("data_") ? bytes(value) : trim(value);
-  return duration(value);
+/** Returns the lines of a total that has a field of its own in the summary, and of its selections by tags. */
+function total(summary: Summary, style: Style, name: string, ...figures: string[]): string[] {
+  const tagged = metricsOf(summary, (each) => each === name).filter(([selector]) => selector !== name);
+  return [...line(name, ...figures), ...metricLines(tagged, style, name)];
 }
 
-function checks(summary: Summary, paint: Paint): string[] {
-  const all = Object.entries(summary.checks);
+function checks(summary: Summary, style: Style): string[] {
+  const all = Object.values(summary.checks);
   if (all.length === 0) return [];
-  const passes = all.reduce((sum, [, check]) => sum + check.passes, 0);
-  const total = all.reduce((sum, [, check]) => sum + check.passes + check.fails, 0);
-  const lines = [
-    line("checks_total", `${total}   ${perSecond(total, summary.durationSeconds)}`),
-    line("checks_succeeded", shareOf(passes, total)),
-    line("checks_failed", shareOf(total - passes, total)),
-    "",
-  ];
-  for (const [name, check] of all) {
-    if (check.passes + check.fails === 0) {
-      lines.push(`    - ${name}  ${paint.faint("never ran")}`);
-      continue;
-    }
-    lines.push(`    ${check.fails === 0 ? paint.good("✓") : paint.bad("✗")} ${name}`);
-    if (check.fails === 0) continue;
-    const share = percent(check.passes / (check.passes + check.fails));
-    lines.push(paint.bad(`      ↳  ${share} — ✓ ${check.passes} / ✗ ${check.fails}`));
-  }
-  return lines;
-}
-
-function http(summary: Summary, paint: Paint): string[] {
-  const { total, failed, unanswered } = summary.requests;
-  const trends: [string, Trend][] = trendsOf(summary).filter(([name]) => name.startsWith("http_"));
-  const steps = Object.entries(summary.steps);
-  if (steps.length > 1) {
-    const at = trends.findIndex(([name]) => name === "http_req_duration") + 1;
-    trends.splice(at, 0, ...steps.map(([name, step]): [string, Trend] => [`  { name:${name} }`, step.duration]));
-  }
-  const status = Object.entries(summary.status).map(([code, count]) => `${code}: ${count}`);
-  const failures = shareOf(failed, total);
+  const passes = all.reduce((sum, check) => sum + check.passes, 0);
+  const count = all.reduce((sum, check) => sum + check.passes + check.fails, 0);
+  const tagged = metricsOf(summary, (name) => name === "checks").filter(([selector]) => selector !== "checks");
   return [
-    `    ${paint.strong("HTTP")}`,
-    ...trendLines(trends),
-    line("http_req_failed", failed > 0 ? paint.bad(failures) : failures),
-    line("http_reqs", `${total}   ${perSecond(total, summary.durationSeconds)}`),
-    ...(unanswered === 0 ? [] : [line("http_reqs_unanswered", paint.bad(String(unanswered)))]),
-    ...(status.length === 0 ? [] : [line("http_status", status.join("   "))]),
+    ...line("checks_total", String(count), perSecond(count, summary.durationSeconds)),
+    ...line("checks_succeeded", shareOf(passes, count)),
+    ...metricLines(tagged, style, "checks"),
+    ...line("checks_failed", shareOf(count - passes, count)),
+    "",
+    ...checkLines(summary, style),
   ];
 }
 
-function execution(summary: Summary, paint: Paint): string[] {
+function custom(summary: Summary, style: Style): string[] {
+  const lines = metricLines(metricsOf(summary, isCustom), style);
+  return lines.length === 0 ? [] : [`    ${style.strong("CUSTOM")}`, ...lines];
+}
+
+/** The heading names the run's protocols, while the metrics keep their `http_` names, as they do in thresholds. */
+function requests(summary: Summary, style: Style): string[] {
+  const { total: count, failed, unanswered } = summary.requests;
+  const isListed = (name: string): boolean => !isCustom(name) && /^(http_req_(?!failed)|grpc_|messages)/.test(name);
+  const status = Object.entries(summary.status).map(([code, each]) => `${code}: ${each}`);
+  const failures = shareOf(failed, count);
+  return [
+    `    ${style.strong(protocolsOf(summary).join(", "))}`,
+    ...metricLines(metricsOf(summary, isListed), style),
+    ...total(summary, style, "http_req_failed", failed > 0 ? style.bad(failures) : failures),
+    ...total(summary, style, "http_reqs", String(count), perSecond(count, summary.durationSeconds)),
+    ...(unanswered === 0 ? [] : line("http_reqs_unanswered", style.bad(String(unanswered)))),
+    ...(status.length === 0 ? [] : line("http_status", ...status)),
+  ];
+}
+
+function execution(summary: Summary, style: Style): string[] {
   const { started, completed, dropped } = summary.iterations;
   const droppedTotal = Object.values(dropped).reduce((sum, count) => sum + count, 0);
-  const droppedText = `${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`;
+  const droppedText = style.bad(`${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`);
   const { verdict } = summary.generator;
   const lostVUs = lostVuSpans(summary);
-  const trends = trendsOf(summary).filter(([name]) => !name.startsWith("http_"));
+  const trends = metricsOf(summary, (name) => name === "iteration_duration" || name === "pacing_error");
   return [
-    `    ${paint.strong("EXECUTION")}`,
-    ...(droppedTotal === 0 ? [] : [line("dropped_iterations", paint.bad(droppedText))]),
-    ...trendLines(trends),
-    line("iterations", `${completed}   ${perSecond(completed, summary.durationSeconds)}`),
-    ...(started > completed ? [line("iterations_interrupted", String(started - completed))] : []),
-    ...(lostVUs.length === 0 ? [] : [line("vus_lost", paint.bad(lostVUs.join(", ")))]),
-    line("generator", verdict === "ok" ? paint.good(verdict) : paint.bad(verdict)),
+    `    ${style.strong("EXECUTION")}`,
+    ...(droppedTotal === 0 ? [] : total(summary, style, "dropped_iterations", droppedText)),
+    ...metricLines(trends, style),
+    ...total(summary, style, "iterations", String(completed), perSecond(completed, summary.durationSeconds)),
+    ...(started > completed ? line("iterations_interrupted", String(started - completed)) : []),
+    ...(lostVUs.length === 0 ? [] : line("vus_lost", style.bad(lostVUs.join(", ")))),
+    ...line("generator", verdict === "ok" ? style.good(verdict) : style.bad(verdict)),
   ];
 }
 
-function network(summary: Summary, paint: Paint): string[] {
+function network(summary: Summary, style: Style): string[] {
   const { bytesReceived, bytesSent } = summary.requests;
-  const text = (sizeBytes: number): string => {
+  const lines = (name: string, sizeBytes: number): string[] => {
     const rate = summary.durationSeconds === 0 ? 0 : sizeBytes / summary.durationSeconds;
-    return `${bytes(sizeBytes)}   ${bytes(rate)}/s`;
+    return total(summary, style, name, bytes(sizeBytes), `${bytes(rate)}/s`);
   };
-  return [
-    `    ${paint.strong("NETWORK")}`,
-    line("data_received", text(bytesReceived)),
-    line("data_sent", text(bytesSent)),
-  ];
+  return [`    ${style.strong("NETWORK")}`, ...lines("data_received", bytesReceived), ...lines("data_sent", bytesSent)];
 }
 
 /** Prints scheduled = started + dropped + lost with the drop reasons, so that every due iteration is accounted for. */
-function ledger(summary: Summary, paint: Paint): string[] {
+function ledger(summary: Summary, style: Style): string[] {
   const { scheduled, started, dropped, lost } = summary.iterations;
   const reasons = Object.entries(dropped).filter(([, count]) => count > 0);
   const sum = reasons.reduce((total, [, count]) => total + count, 0);
   const named = reasons.length === 0 ? "" : ` (${reasons.map(([reason, count]) => `${count} ${reason}`).join(", ")})`;
   return [
-    `  ${paint.strong("ledger")}  scheduled ${scheduled} = started ${started} + dropped ${sum}${named} + lost ${lost}`,
+    `  ${style.strong("ledger")}  scheduled ${scheduled} = started ${started} + dropped ${sum}${named} + lost ${lost}`,
     ...(summary.vuTime === undefined ? [] : [`          ${vuTimeText(summary.vuTime)}`]),
   ];
 }
@@ -188,51 +177,16 @@ export function vuTimeText({ plannedSeconds, lostSeconds }: NonNullable<Summary[
   return `VU-seconds planned ${trim(plannedSeconds)} = run ${trim(plannedSeconds - lostSeconds)} + lost ${trim(lostSeconds)}`;
 }
 
-function failedCaptures({ failedCaptures = {} }: Summary, paint: Paint): string[] {
-  const lines = Object.entries(failedCaptures).map(
-    ([name, count]) => `    ${paint.bad("✗")} ${name}  found nothing ${count === 1 ? "once" : `${count} times`}`,
-  );
-  return lines.length === 0 ? [] : [`  ${paint.bad("failed captures")}`, ...lines];
-}
-
-/** Explanations for the error kinds that point to a problem in the plan rather than to overload. */
-const ADVICE: Readonly<Record<string, string>> = {
-  blocked: "not sent, because a URL or a redirect leads outside the plan's targets",
-  idle_close:
-    "the target closed idle connections just as requests were sent; it did not receive them, and they are not its " +
-    "failures; set `http.idleTimeout` below its keep-alive timeout",
-  capture: "not sent, because it needs a variable that could not be captured from an earlier response",
-  version: "the target offers only HTTP/1.1; set `http: { version: auto }` to let it choose, or use version 1.1",
-};
-
-/** Returns the explanation of an error kind in parentheses, or an empty string if there is none. */
-export function adviceFor(kind: string): string {
-  return Object.hasOwn(ADVICE, kind) ? ` (${ADVICE[kind]})` : "";
-}
-
-function errors(summary: Summary, paint: Paint): string[] {
+function errors(summary: Summary, style: Style): string[] {
   if (summary.errors.length === 0) return [];
   const all = summary.errors.toSorted((a, b) => b.count - a.count).map(({ kind, count }) => `${kind}: ${count}`);
-  const advice = summary.errors.flatMap(({ kind }) =>
-    Object.hasOwn(ADVICE, kind) ? [`          ${kind}: ${ADVICE[kind]}`] : [],
-  );
-  return [`  ${paint.bad("errors")}  ${all.join("   ")}`, ...advice];
-}
-
-/** Formats one line per trend, with the statistics aligned in columns. */
-function trendLines(trends: readonly (readonly [string, Trend])[]): string[] {
-  const measured = trends.filter(([, trend]) => trend.count > 0);
-  const widths = STATISTICS.map((name) => Math.max(0, ...measured.map(([, trend]) => duration(trend[name]).length)));
-  return measured.map(([name, trend]) => {
-    const columns = STATISTICS.map((each, i) => `${each}=${duration(trend[each]).padEnd(widths[i]!)}`);
-    return line(name, columns.join(" ").trimEnd());
+  const advice = summary.errors.flatMap(({ kind }) => {
+    const text = adviceFor(kind);
+    return text === null ? [] : [`          ${kind}: ${text}`];
   });
+  return [...packed(`  ${style.bad("errors")}  `, all), ...advice];
 }
 
-function shareOf(part: number, total: number): string {
-  return `${percent(total === 0 ? 0 : part / total)}   ${part} out of ${total}`;
-}
-
-function line(name: string, value: string): string {
-  return `    ${name.padEnd(NAME_WIDTH, ".")}: ${value}`;
+function shareOf(part: number, whole: number): string {
+  return `${percent(whole === 0 ? 0 : part / whole)}   ${part} out of ${whole}`;
 }

@@ -2,6 +2,7 @@
 
 import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
+import { OTHER } from "../metrics/series/series.ts";
 import { hasEnded } from "./exit-code.ts";
 import { duration, percent } from "./format.ts";
 import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
@@ -17,6 +18,7 @@ const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_c
 /** Each function explains one topic, or returns nothing if the topic does not apply. The gravest topics come last. */
 const EXPLAINERS = {
   "load changed": loadChanges,
+  "too many series": overflow,
   "limited by the plan": planLimits,
   "not sent": unsentRequests,
   "no success": noSuccess,
@@ -42,6 +44,14 @@ export function factorText(factor: number): string {
 function loadChanges({ changes = [] }: Summary): string[] {
   const all = changes.map(({ atSeconds, factor }) => `${factorText(factor)} at ${duration(atSeconds * 1000)}`);
   return all.length === 0 ? [] : [all.join(", ")];
+}
+
+function overflow({ overflow }: Summary): string[] {
+  if (overflow === undefined) return [];
+  return [
+    `the tag "${overflow.tag}" has too many values, so some are counted together as ${OTHER}; totals and thresholds ` +
+      "are still exact",
+  ];
 }
 
 function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {

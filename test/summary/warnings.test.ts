@@ -10,12 +10,13 @@ import { summaryPage } from "../../node/summary/page.ts";
 import { readSummary } from "../../node/summary/read.ts";
 import { summaryText } from "../../node/summary/text.ts";
 import { HOSTILE, RAW_CONTROL, SHOWN } from "../support/controls.ts";
+import { unwrapped } from "../support/unwrapped.ts";
 import { fullSummary } from "./summaries.ts";
 
 const FULL = fullSummary();
 const passing = (change: Partial<Summary>) =>
   fullSummary({ verdict: "pass", thresholds: FULL.thresholds.filter(({ ok }) => ok), ...change });
-const outputsOf = (summary: Summary) => [summaryText(summary, false), summaryPage(summary), junit(summary)];
+const outputsOf = (summary: Summary) => [unwrapped(summaryText(summary, false)), summaryPage(summary), junit(summary)];
 const isGreen = (summary: Summary) => summaryPage(summary).includes('class="outcome good"');
 const claimsRate = (summary: Summary) => junit(summary).includes('name="the generator met the rate"/>');
 
@@ -117,5 +118,5 @@ test("names from agents and plans are shown as text in every output", () => {
     assert.doesNotMatch(output, RAW_CONTROL);
     assert.ok(output.includes(`agent ${SHOWN} refused the target ${SHOWN}`));
   }
-  assert.match(summaryText(summary, false), /found nothing once\n.*found nothing 2 times/);
+  assert.match(outputsOf(summary)[0], /found nothing once\n.*found nothing 2 times/);
 });

@@ -15,6 +15,10 @@ const POLL_MS = 1000;
 /** Polling speeds up once the local agent has finished its part, because the run is then about to end. */
 const ENDING_POLL_MS = 200;
 
+/** A summary is polled one interval later for each this many steps and checks. 5,000 steps make it about 3 MB. */
+const ROWS_PER_POLL = 2000;
+const MAX_POLL_INTERVALS = 5;
+
 /** A run source polls and stops a run, either through an agent in this process or through an agent's HTTP API. */
 export interface RunSource {
   /** This is the id of the run. */
@@ -95,6 +99,14 @@ function asLost(run: string, error: unknown): unknown {
   return new LoadswarmError("UNREACHABLE", `lost run ${printable(run)} before its end: ${why}`, hint, error);
 }
 
+/** Returns the time until the next poll. A large summary is fetched less often, except near the planned end. */
+export function pollIntervalMs({ steps, checks, scenarios, durationSeconds }: Summary, pollMs: number): number {
+  const intervals = Math.ceil((Object.keys(steps).length + Object.keys(checks).length) / ROWS_PER_POLL);
+  const done = Math.min(1, ...Object.values(scenarios).map(({ progress }) => progress));
+  const leftMs = done > 0 ? durationSeconds * 1000 * (1 / done - 1) : 0;
+  return Math.max(pollMs, Math.min(pollMs * Math.min(intervals, MAX_POLL_INTERVALS), Math.ceil(leftMs)));
+}
+
 /** Polls the run until it ends. Returns the final summary, or null if the user exits first. */
 async function untilEnded(
   source: RunSource,
@@ -118,8 +130,10 @@ async function untilEnded(
     if (hasEnded(summary)) return summary;
     // Each poll takes a few milliseconds of CPU from the load. A local run signals its end, so it is polled only when
     // the progress display needs an update.
-    const nextMs = source.ending === undefined ? pollMs : Math.max(pollMs, Math.ceil(progress.untilNextMs()));
-    if (isStopping || !interrupts.shouldStop) await interrupts.wait(isEnding ? ENDING_POLL_MS : nextMs);
+    const pacedMs = pollIntervalMs(summary, pollMs);
+    const nextMs = source.ending === undefined ? pacedMs : Math.max(pacedMs, Math.ceil(progress.untilNextMs()));
+    if (isStopping || !interrupts.shouldStop)
+      await interrupts.wait(isEnding ? ENDING_POLL_MS : isStopping ? pollMs : nextMs);
     if (interrupts.shouldStop && !isStopping) {
       isStopping = true;
       progress.note("stopping; press Ctrl-C again to exit immediately");

@@ -5,7 +5,7 @@ import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { type Change, compare, MIN_INTERVALS } from "../../summary/comparison.ts";
 import { duration, trim } from "../../summary/format.ts";
-import { thresholdValue } from "../../summary/text.ts";
+import { thresholdValue } from "../../summary/metrics.ts";
 import { warningsOf, warningText } from "../../summary/warnings.ts";
 import { summaryOf } from "../client/summary-source.ts";
 import type { Invocation } from "../invocation.ts";

@@ -42,10 +42,7 @@ export async function command({ values, positionals, io }: Invocation<"publish">
     return EXIT.pass;
   }
   const inputs = [file, ...plan.files, ...inputFiles(values)];
-  const { note, finish } = await follower(
-    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop", inputs },
-    io,
-  );
+  const { note, finish } = await follower({ ...values, onInterrupt: "stop", inputs }, io);
   const client = watchingClient(values.to, note);
   const published = await publishPlan(client, publication, io);
   const { run, startsAt, members } = published.response;

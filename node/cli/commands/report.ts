@@ -8,8 +8,7 @@ import { checkOutputs, writeOutputs } from "../output/outputs.ts";
 
 /** Exits with 0 even if the run failed. Only the commands that follow a run reflect its outcome in their exit code. */
 export async function command({ values, positionals, io }: Invocation<"report">): Promise<number> {
-  const options = { json: values.json, junit: values.junit, html: values.html };
-  checkOutputs(options, [...positionals, ...inputFiles(values)], io);
-  await writeOutputs(await summaryOf(positionals[0], values.to), options, io);
+  checkOutputs(values, [...positionals, ...inputFiles(values)], io);
+  await writeOutputs(await summaryOf(positionals[0], values.to), values, io);
   return EXIT.pass;
 }

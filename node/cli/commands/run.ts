@@ -23,10 +23,7 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   const { plan, document, files } = planOf(source, invocation);
   warnAboutVus(plan, values.agents * (values.workers ?? (values.agents === 1 ? usableCores() : 1)), io);
   const inputs = [source, ...files, ...inputFiles(values)];
-  const { note, finish } = await follower(
-    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "stop", inputs },
-    io,
-  );
+  const { note, finish } = await follower({ ...values, onInterrupt: "stop", inputs }, io);
   const others = values.agents === 1 ? null : new (await import("../local/spawn-agents.ts")).AgentProcesses();
   let agent: RunningAgent | null = null;
   // Until the run is published there is nothing to stop, so Ctrl-C simply shuts everything down.

@@ -6,10 +6,7 @@ import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 
 export async function command({ values, positionals, io }: Invocation<"watch">): Promise<number> {
-  const { note, finish } = await follower(
-    { json: values.json, junit: values.junit, html: values.html, onInterrupt: "detach", inputs: inputFiles(values) },
-    io,
-  );
+  const { note, finish } = await follower({ ...values, onInterrupt: "detach", inputs: inputFiles(values) }, io);
   const client = watchingClient(values.to, note);
   if (positionals[0] !== undefined) return finish(swarmSource(client, positionals[0]));
   const { run, plan } = await latestRun(client);

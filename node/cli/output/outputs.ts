@@ -3,6 +3,7 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { withoutSamples } from "../../summary/failures.ts";
 import { junit } from "../../summary/junit.ts";
 import { summaryText } from "../../summary/text.ts";
 import { type Io, wantsColour } from "../io.ts";
@@ -10,22 +11,28 @@ import { unguarded } from "./guarded-stream.ts";
 import { checkFiles, type OutputFile, standardStream, writeFiles } from "./output-files.ts";
 
 /** Each option names the file to write. `-` means stdout, and null means that the format is not wanted. */
-export interface OutputOptions {
+interface OutputFiles {
   readonly json: string | null;
   readonly junit: string | null;
   readonly html: string | null;
+}
+
+/** The options have the names of their flags, so that a command can pass on its parsed values. */
+export interface OutputOptions extends OutputFiles {
+  readonly "no-samples"?: boolean;
+  readonly "all-steps"?: boolean;
 }
 
 const FORMATS = {
   json: (summary) => printableLines(`${JSON.stringify(summary, null, 2)}\n`),
   junit,
   // The HTML renderer is imported on demand, so that it does not delay the start of a run.
-  html: async (summary) => (await import("../../summary/page.ts")).summaryPage(summary),
-} as const satisfies Record<keyof OutputOptions, (summary: Summary) => string | Promise<string>>;
+  html: async (summary, listsAll) => (await import("../../summary/page.ts")).summaryPage(summary, null, listsAll),
+} as const satisfies Record<keyof OutputFiles, (summary: Summary, listsAll: boolean) => string | Promise<string>>;
 
 /** Returns the requested formats, each with its file. */
-function requested(options: OutputOptions): (OutputFile & { format: keyof OutputOptions })[] {
-  return (Object.keys(FORMATS) as (keyof OutputOptions)[]).flatMap((format) => {
+function requested(options: OutputOptions): (OutputFile & { format: keyof OutputFiles })[] {
+  return (Object.keys(FORMATS) as (keyof OutputFiles)[]).flatMap((format) => {
     const file = options[format];
     return file === null ? [] : [{ format, flag: `--${format}`, file }];
   });
@@ -54,8 +61,13 @@ export function checkOutputs(options: OutputOptions, inputs: readonly string[], 
 }
 
 /** Writes the text summary and each requested format, even if some fail. @throws LoadswarmError OUTPUT_FAILED */
-export async function writeOutputs(summary: Summary, options: OutputOptions, io: Io): Promise<void> {
+export async function writeOutputs(whole: Summary, options: OutputOptions, io: Io): Promise<void> {
+  const summary = options["no-samples"] ? withoutSamples(whole) : whole;
+  const listsAll = options["all-steps"] ?? false;
   const text = textStream(options, io);
-  const outputs = requested(options).map((output) => ({ ...output, render: () => FORMATS[output.format](summary) }));
-  await writeFiles(outputs, () => unguarded(text).write(summaryText(summary, wantsColour(text, io.env))), io);
+  const outputs = requested(options).map((output) => ({
+    ...output,
+    render: () => FORMATS[output.format](summary, listsAll),
+  }));
+  await writeFiles(outputs, () => unguarded(text).write(summaryText(summary, wantsColour(text, io.env), listsAll)), io);
 }

@@ -2,9 +2,10 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { follower, type RunSource } from "../../../node/cli/client/follow.ts";
+import { pollIntervalMs, follower, type RunSource } from "../../../node/cli/client/follow.ts";
 import type { Summary } from "../../../node/core/summary-type.ts";
 import { fullSummary } from "../../summary/summaries.ts";
+import { unwrapped } from "../../support/unwrapped.ts";
 import { FakeIo } from "../fake-io.ts";
 
 const OPTIONS = { json: null, junit: null, html: null, onInterrupt: "stop", pollMs: 1 } as const;
@@ -105,7 +106,15 @@ it("a run that lost too many iterations prints the reason and exits with 111", a
   const code = await finish({ ...source(1), summary: async () => fullSummary({ iterations, thresholds: [] }) });
   assert.equal(code, 111);
   assert.match(
-    io.stdout.text,
+    unwrapped(io.stdout.text),
     /\nrate not met: 10 of 100 iterations \(10\.00%\) were dropped or lost by the generator; lost iterations belonged to agents that crashed or had no quorum .*\n$/,
   );
+});
+
+it("a large summary is polled less often, but the end of its run is not noticed later", () => {
+  const full = fullSummary();
+  const steps = Object.fromEntries(Array.from({ length: 5000 }, (_, i) => [i, full.steps["search"]]));
+  const at = (progress, change) =>
+    pollIntervalMs({ ...full, scenarios: { a: { ...full.scenarios["browse"], progress } }, ...change }, 1000);
+  assert.deepEqual([at(0.5, {}), at(0.5, { steps }), at(0.999, { steps }), at(1, { steps })], [1000, 3000, 1000, 1000]);
 });

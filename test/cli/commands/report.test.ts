@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { fullSummary } from "../../summary/summaries.ts";
 import { temporaryFolder } from "../../support/cli.ts";
+import { unwrapped } from "../../support/unwrapped.ts";
 import { FakeAgent } from "../fake-agent.ts";
 import { runCli } from "../fake-io.ts";
 
@@ -31,7 +32,7 @@ test('watch and report both print "rate not met", but only watch exits with 111'
   ];
   assert.deepEqual([shown.code, followed.code], [0, 111]);
   assert.match(
-    shown.out,
+    unwrapped(shown.out),
     /\nrate not met: 50 of 100 iterations \(50\.00%\) were dropped or lost by the generator; .*\n$/,
   );
   assert.ok(followed.out.endsWith(shown.out), followed.out);

@@ -1,0 +1,77 @@
+// Measures, shortens and wraps text by the columns that it takes in a terminal.
+
+/** No line of the text summary is wider than this. */
+export const MAX_COLUMNS = 100;
+
+/** These are the emoji and the wide characters of East Asian scripts (Unicode Standard Annex 11). */
+const WIDE =
+  /[\p{Emoji_Presentation}\u1100-\u115f\u2329\u232a\u2630-\u2637\u268a-\u268f\u2e80-\ua4cf\ua960-\ua97f\uac00-\ud7a3\uf900-\ufaff\ufe10-\ufe19\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{16fe0}-\u{1b2ff}\u{1d300}-\u{1d376}\u{1f000}-\u{1faff}\u{20000}-\u{3fffd}]/u;
+
+/** A unit is a colour code or one character. Lines never break inside one. */
+const UNITS = /\u001b\[\d+m|./gsu;
+const ASCII = /^[ -~]*$/;
+
+/** Terminals differ on combining marks and joiners, so each counts as one column, which is never too little. */
+function unitWidth(unit: string): number {
+  if (unit.startsWith("\u001b")) return 0;
+  return WIDE.test(unit) ? 2 : 1;
+}
+
+export function widthOf(text: string): number {
+  if (ASCII.test(text)) return text.length;
+  return (text.match(UNITS) ?? []).reduce((sum, unit) => sum + unitWidth(unit), 0);
+}
+
+export function padded(text: string, columns: number, filler = " "): string {
+  return text + filler.repeat(Math.max(0, columns - widthOf(text)));
+}
+
+/** Shortens a text to `columns`. It cuts out the middle, because names such as URLs often differ only at their end. */
+export function clipped(text: string, columns: number): string {
+  if (widthOf(text) <= columns) return text;
+  const units = text.match(UNITS)!;
+  const half = Math.floor((columns - 1) / 2);
+  const end = leading(units.toReversed(), half).reverse();
+  return `${leading(units, half).join("")}…${end.join("")}`;
+}
+
+function leading(units: readonly string[], columns: number): string[] {
+  let used = 0;
+  const end = units.findIndex((unit) => (used += unitWidth(unit)) > columns);
+  return units.slice(0, end < 0 ? undefined : end);
+}
+
+/**
+ * Breaks a line at spaces, and inside words that fit no line. Further lines start with `indent` spaces, by default two
+ * more than the first, so that no text from a target can pass for a line of our own.
+ */
+export function wrapped(line: string, indent = line.search(/[^ ]|$/) + 2): string[] {
+  if (widthOf(line) <= MAX_COLUMNS) return [line];
+  const margin = " ".repeat(Math.min(indent, MAX_COLUMNS / 2));
+  const lines: string[] = [];
+  let current = "";
+  let used = 0;
+  const add = (gap: string, text: string, width: number): void => {
+    const fits = used + gap.length + width <= MAX_COLUMNS;
+    if (!fits) lines.push(current);
+    current = (fits ? current + gap : margin) + text;
+    used = (fits ? used + gap.length : margin.length) + width;
+  };
+  for (const [, gap, word] of line.matchAll(/( *)([^ ]+)/g)) {
+    const width = widthOf(word!);
+    if (margin.length + width <= MAX_COLUMNS) add(gap!, word!, width);
+    else word!.match(UNITS)!.forEach((unit, i) => add(i === 0 ? gap! : "", unit, unitWidth(unit)));
+  }
+  return [...lines, current];
+}
+
+/** Joins fields after `start`, and begins a new line below the first field where the next one does not fit. */
+export function packed(start: string, fields: readonly string[], gap = "   "): string[] {
+  const lines = [start + (fields[0] ?? "")];
+  for (const field of fields.slice(1)) {
+    const longer = lines.at(-1)! + gap + field;
+    if (widthOf(longer) <= MAX_COLUMNS) lines[lines.length - 1] = longer;
+    else lines.push(" ".repeat(widthOf(start)) + field);
+  }
+  return lines;
+}

@@ -1,0 +1,29 @@
+// Describes failures in the words that all outputs share.
+
+import type { Failure, Summary } from "../core/summary-type.ts";
+import { OTHER } from "../metrics/series/series.ts";
+
+/** Returns the cause in a few words, such as `status 503 Service Unavailable` or `refused: ECONNREFUSED`. */
+export function causeOf({ kind, status, reason: text }: Failure): string {
+  const reason = text === OTHER ? "(other reasons)" : text;
+  if (kind === "status") return `status ${status === 0 ? "" : `${status} `}${reason}`.trimEnd();
+  const answered = status === 0 ? "" : ` (status ${status})`;
+  if (kind === "check") return `check failed: ${reason}${answered}`;
+  if (kind === "missing_capture") return `capture found nothing: ${reason}${answered}`;
+  return `${kind}${reason === "" || reason === kind ? "" : `: ${reason}`}${answered}`;
+}
+
+/** Returns the labelled sample, or null if there is none. A body is put on one line, while a value stays exact. */
+export function sampleOf({ kind, sample }: Failure): string | null {
+  if (sample === undefined || sample === "") return null;
+  return kind === "check" ? `actual: ${sample}` : `body: ${sample.replace(/[ \t\r\n]+/g, " ").trim()}`;
+}
+
+export function timesText(count: number): string {
+  return count === 1 ? "once" : `${count} times`;
+}
+
+export function withoutSamples(summary: Summary): Summary {
+  if (summary.failures === undefined) return summary;
+  return { ...summary, failures: summary.failures.map(({ sample: _sample, ...failure }) => failure) };
+}

@@ -1,0 +1,56 @@
+// Chooses the steps, checks and failures that matter most, when a summary has more than a person can read.
+
+import type { Failure, Summary } from "../core/summary-type.ts";
+
+export interface Selection<T> {
+  readonly shown: readonly T[];
+  /** This is the number of entries that are not shown. */
+  readonly leftOut: number;
+}
+
+/**
+ * Keeps `limit` entries in their given order. The rankings take turns to name their best entry, and each ignores the
+ * entries that it scores with 0. Any places left go to the first entries.
+ */
+export function select<T>(all: readonly T[], limit: number, ...scores: ((entry: T) => number)[]): Selection<T> {
+  if (all.length <= limit) return { shown: all, leftOut: 0 };
+  const rankings = scores.map((score) => all.filter((each) => score(each) > 0).sort((a, b) => score(b) - score(a)));
+  const turns = Array.from({ length: limit }, (_, rank) => rankings.flatMap((each) => each.slice(rank, rank + 1)));
+  const chosen = new Set([...new Set([...turns.flat(), ...all.slice(0, limit)])].slice(0, limit));
+  return { shown: all.filter((each) => chosen.has(each)), leftOut: all.length - limit };
+}
+
+export type NamedStep = [name: string, step: Summary["steps"][string]];
+
+/** Selects the steps that failed most, the slowest and the busiest. */
+export function selectSteps({ steps }: Summary, limit: number): Selection<NamedStep> {
+  return select(
+    Object.entries(steps),
+    limit,
+    ([, step]) => step.failed,
+    ([, step]) => step.duration["p(95)"],
+    ([, step]) => step.requests,
+  );
+}
+
+/** Selects the checks that failed most, and then those that ran most. */
+export function selectChecks({ checks }: Summary, limit: number): Selection<[string, Summary["checks"][string]]> {
+  return select(Object.entries(checks), limit, ([, { passes, fails }]) => fails + passes / (passes + 1));
+}
+
+/** Selects the most frequent failures, but first one of each cause, so that a common cause cannot hide a rare one. */
+export function selectFailures({ failures = [] }: Summary, limit: number): Selection<Failure> {
+  const sorted = failures.toSorted((a, b) => b.count - a.count);
+  const causes = Map.groupBy(sorted, ({ kind, status }) => `${kind} ${status}`);
+  const firsts = new Set([...causes.values()].map(([first]) => first));
+  return select(sorted, limit, (failure) => (firsts.has(failure) ? failure.count : 0));
+}
+
+export function selectCaptures({ failedCaptures = {} }: Summary, limit: number): Selection<[string, number]> {
+  return select(Object.entries(failedCaptures), limit, ([, count]) => count);
+}
+
+/** Says how many entries were left out and how to see them. `noun` is in the singular. */
+export function leftOutText(count: number, noun: string): string {
+  return `… and ${count} more ${noun}${count === 1 ? "" : "s"}; --all-steps lists everything`;
+}

@@ -1,0 +1,87 @@
+// Renders the parts of the text summary that grow with the plan: steps, checks, failures and failed captures.
+
+import { printable } from "../common/printable.ts";
+import type { Failure, Summary } from "../core/summary-type.ts";
+import { MAX_COLUMNS, padded, widthOf, wrapped } from "./columns.ts";
+import { causeOf, sampleOf, timesText } from "./failures.ts";
+import { duration, failureShare, percent } from "./format.ts";
+import { adviceFor, hintFor } from "./hints.ts";
+import { protocolOf, protocolsOf } from "./metrics.ts";
+import { selectCaptures, selectChecks, selectFailures, selectSteps } from "./selection.ts";
+import { leftOutLines, type Style } from "./text-parts.ts";
+
+const STEP_STATISTICS = ["avg", "med", "p(95)", "p(99)", "max"] as const;
+
+/** Returns a table with a row for each step. A single step needs none, because the totals are its figures. */
+export function stepLines(summary: Summary, style: Style): string[] {
+  if (Object.keys(summary.steps).length < 2) return [];
+  const selection = selectSteps(summary, style.limit);
+  const isMixed = protocolsOf(summary).length > 1;
+  const head = [...(isMixed ? ["protocol"] : []), "count", "failed", ...STEP_STATISTICS];
+  const rows = selection.shown.map(([, step]) => [
+    ...(isMixed ? [protocolOf(step)] : []),
+    String(step.requests),
+    step.failed === 0 ? "-" : style.bad(failureShare(step.failed, step.requests)),
+    ...STEP_STATISTICS.map((name) => (step.duration.count === 0 ? "-" : duration(step.duration[name]))),
+  ]);
+  const widths = head.map((title, i) => rows.reduce((most, row) => Math.max(most, widthOf(row[i]!)), title.length));
+  const figures = (row: readonly string[]): string =>
+    row.map((cell, i) => " ".repeat(2 + widths[i]! - widthOf(cell)) + cell).join("");
+  const names = selection.shown.map(([name]) => style.name(name));
+  const widest = names.reduce((most, name) => Math.max(most, widthOf(name)), "STEPS".length);
+  const room = Math.min(widest, MAX_COLUMNS - 4 - widthOf(figures(head)));
+  const rowLines = (name: string, row: string): string[] =>
+    widthOf(name) <= room ? [`    ${padded(name, room)}${row}`] : [`    ${name}`, `    ${padded("", room)}${row}`];
+  return [
+    ...rowLines(style.strong("STEPS"), style.faint(figures(head))),
+    ...names.flatMap((name, i) => rowLines(name, figures(rows[i]!))),
+    ...leftOutLines(selection, "step", style),
+  ];
+}
+
+export function checkLines(summary: Summary, style: Style): string[] {
+  const selection = selectChecks(summary, style.limit);
+  const lines = selection.shown.flatMap(([fullName, { passes, fails }]) => {
+    const name = style.name(fullName);
+    if (passes + fails === 0) return [`    - ${name}  ${style.faint("never ran")}`];
+    if (fails === 0) return [`    ${style.good("✓")} ${name}`];
+    const share = percent(passes / (passes + fails));
+    return [`    ${style.bad("✗")} ${name}`, `      ${style.bad(`↳  ${share} — ✓ ${passes} / ✗ ${fails}`)}`];
+  });
+  return [...lines, ...leftOutLines(selection, "check", style)];
+}
+
+/** Lists the failures by step. The summary is the untrusted one, because a sample's line feeds become spaces here. */
+export function failureLines(untrusted: Summary, style: Style): string[] {
+  const selection = selectFailures(untrusted, style.limit);
+  if (selection.shown.length === 0) return [];
+  const given = new Set<string>();
+  const newHint = (failure: Failure): string | null => {
+    const [hint, advice] = [hintFor(failure), adviceFor(failure.kind)];
+    // The line of errors explains some kinds already.
+    if (hint === null || given.has(hint) || (advice !== null && hint.includes(advice.slice(1)))) return null;
+    given.add(hint);
+    return hint;
+  };
+  const steps = [...Map.groupBy(selection.shown, ({ name }) => name)].flatMap(([name, failures]) => [
+    `    ${style.name(printable(name))}`,
+    ...failures.flatMap((failure) => {
+      const [sample, hint] = [sampleOf(failure), newHint(failure)];
+      return [
+        ...wrapped(`      ${style.bad("✗")} ${printable(causeOf(failure))}, ${timesText(failure.count)}`, 10),
+        ...(sample === null ? [] : [`        ${style.faint(printable(sample))}`]),
+        ...(hint === null ? [] : [`        hint: ${hint}`]),
+      ];
+    }),
+  ]);
+  return [`  ${style.strong("█ FAILURES")}`, "", ...steps, ...leftOutLines(selection, "failure", style)];
+}
+
+export function captureLines(summary: Summary, style: Style): string[] {
+  const selection = selectCaptures(summary, style.limit);
+  const lines = selection.shown.map(
+    ([name, count]) => `    ${style.bad("✗")} ${style.name(name)}  found nothing ${timesText(count)}`,
+  );
+  if (lines.length === 0) return [];
+  return [`  ${style.bad("failed captures")}`, ...lines, ...leftOutLines(selection, "capture", style)];
+}
