@@ -2,10 +2,11 @@
 
 import * as v from "valibot";
 import { LIMITS } from "./defaults.ts";
+import { excessSteps } from "./document/flow.ts";
+import { PLAN } from "./document/schema.ts";
 import { type Normalised, normalise } from "./normalise/normalise.ts";
 import { retarget } from "./normalise/retarget.ts";
 import { chooseTarget, type TargetOptions } from "./normalise/target-options.ts";
-import { PLAN } from "./schema/schema.ts";
 import { canonical } from "./syntax/canonical.ts";
 import { type Path, type Position, type Problem, pathText, toDiagnostics } from "./syntax/diagnostics.ts";
 import { isMap } from "./syntax/schema-kit.ts";
@@ -14,7 +15,7 @@ import { didYouMean } from "./syntax/suggest.ts";
 import type { Diagnostic, Plan } from "./types.ts";
 import { neverHolding } from "./warnings/never-holds.ts";
 import { withoutEffect } from "./warnings/no-effect.ts";
-import { bareDurations, leftoverVariables } from "./warnings/written.ts";
+import { bareDurations, leftoverVariables, uniqueTags } from "./warnings/written.ts";
 
 export interface ParseOptions extends TargetOptions {
   /** The name of the plan's file. Diagnostics do not contain it, because `formatDiagnostics` adds it as a prefix. */
@@ -74,6 +75,8 @@ function parseYaml(source: Source, options: ParseOptions): ParsedPlan {
 function parseValue(value: unknown, options: ParseOptions, locate: (problem: Problem) => Position): ParsedPlan {
   const failed = (problems: readonly Problem[]): ParsedPlan => ({ ok: false, faults: toDiagnostics(problems, locate) });
   if (!isMap(value)) return failed([{ path: [], message: "must be a map with name, target and scenarios" }]);
+  const excess = excessSteps(value["scenarios"]);
+  if (excess.length > 0) return failed(excess);
   const chosen = chooseTarget(value, options);
   const written = validate(chosen.values);
   if (chosen.problems.length + written.problems.length > 0) return failed([...chosen.problems, ...written.problems]);
@@ -89,6 +92,7 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
     ...(moved?.warnings ?? []),
     ...written.warnings,
     ...bareDurations(written.values),
+    ...uniqueTags(written.values),
     ...neverHolding(written.plan),
     ...withoutEffect(written.values, written.plan),
     ...leftoverVariables(chosen.replacement === null ? written.values : { ...written.values, target: options.target }),
@@ -120,6 +124,7 @@ function toProblem(issue: v.BaseIssue<unknown>): Problem {
 
 /** Returns a predicate that is true for every path with no problem at or below it. */
 function validPaths(problems: readonly Problem[]): (path: Path) => boolean {
+  if (problems.length === 0) return () => true;
   const invalid = new Set<string>();
   for (const { path } of problems) {
     for (let length = 0; length <= path.length; length++) invalid.add(pathText(path.slice(0, length)));

@@ -29,7 +29,14 @@ const LAYERS: Record<string, string[]> = {
   "node/load/protocols/http": ["driver.ts", "h1 h2", "."],
   "node/load/threads": [".", "warmup", "run.ts", "messages.ts"],
   "node/metrics": ["otlp remote-write", "catalogue histograms", ".", "series", "sketch.ts"],
-  "node/plan": ["compatibility.ts parse.ts runnable.ts", "normalise warnings", "schema schedule", "syntax", "."],
+  "node/plan": [
+    "compatibility.ts parse.ts runnable.ts",
+    "document normalise warnings",
+    "protocols",
+    "schema schedule",
+    "syntax",
+    ".",
+  ],
   sim: [".", "histories", "checks", "scenarios", "world", "network", "agent", "base"],
 };
 

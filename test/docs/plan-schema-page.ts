@@ -2,7 +2,7 @@
 
 import { toJsonSchema } from "@valibot/to-json-schema";
 import type * as v from "valibot";
-import { PLAN } from "../../node/plan/schema/schema.ts";
+import { PLAN } from "../../node/plan/document/schema.ts";
 
 export const FILE = "docs/plan.schema.json";
 

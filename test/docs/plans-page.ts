@@ -1,7 +1,7 @@
 // Generates the tables of docs/plans.md from the plan schema, the built-in variables, the metrics and the limits.
 
 import { LIMITS } from "../../node/plan/defaults.ts";
-import { METHODS } from "../../node/plan/schema/request.ts";
+import { METHODS } from "../../node/plan/protocols/http.ts";
 import { BUILTINS } from "../../node/plan/syntax/template.ts";
 import { AGGREGATORS, BY_SCENARIO_ONLY, type MetricName, METRICS } from "../../node/plan/syntax/thresholds.ts";
 import { DURATION_PATTERN, formatDuration, RATE_PATTERN } from "../../node/plan/syntax/units.ts";

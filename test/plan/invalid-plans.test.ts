@@ -4,13 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { HEAD, errorsOf, flow, plan } from "./plan-text.ts";
 
-const ninety = {
-  executor: "constant-arrival-rate",
-  rate: 10,
-  duration: "1s",
-  flow: Array.from({ length: 90 }, (_, i) => ({ get: `/${i}` })),
-};
-
 /** Each row holds the text of a plan, the path of its error and the expected message. */
 const INVALID: readonly (readonly [text: string, path: string, message: RegExp])[] = [
   ["", "", /must be a map with name, target and scenarios/],
@@ -44,12 +37,7 @@ const INVALID: readonly (readonly [text: string, path: string, message: RegExp])
   [plan({ flow: undefined }), "scenarios.a.flow", /is missing/],
   [plan({ flow: [] }), "scenarios.a.flow", /at least 1 item/],
   [plan({ flow: [{ think: "1s" }] }), "scenarios.a.flow", /at least one request/],
-  [flow(...new Array(101).fill({ get: "/" })), "scenarios.a.flow", /at most 100 items, but has 101/],
-  [
-    plan({}, { scenarios: Object.fromEntries(["a", "b", "c", "d", "e", "f"].map((name) => [name, ninety])) }),
-    "scenarios",
-    /at most 500 requests in total, but have 540/,
-  ],
+  [plan({}, { scenarios: Object.values(JSON.parse(plan({})).scenarios) }), "scenarios", /must be a map.*is a list/],
   [flow({ gett: "/" }), "scenarios.a.flow[0].gett", /did you mean get/],
   [flow({ name: "n" }), "scenarios.a.flow[0]", /exactly one of get, .*has none/],
   [flow({ get: "/", post: "/" }), "scenarios.a.flow[0]", /has get and post/],

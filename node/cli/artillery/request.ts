@@ -1,6 +1,6 @@
 // Converts one request of an Artillery flow to a step of a plan.
 
-import { METHODS } from "../../plan/schema/request.ts";
+import { METHODS } from "../../plan/protocols/http.ts";
 import { isMap } from "../../plan/syntax/schema-kit.ts";
 import type { Notes } from "./notes.ts";
 import { template, templates } from "./templates.ts";

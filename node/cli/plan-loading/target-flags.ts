@@ -1,8 +1,8 @@
 // Validates --target, so that an error in it is not reported as an error in the plan.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { readTarget } from "../../plan/protocols/protocols.ts";
 import { maskText } from "../../plan/syntax/secrets.ts";
-import { readTarget } from "../../plan/syntax/url.ts";
 
 /** The values of `--target`, which replaces a plan's target, and of `--target-url`, which supplies a missing one. */
 export interface TargetValues {

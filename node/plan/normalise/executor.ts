@@ -3,7 +3,7 @@
 import { DEFAULTS, LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { type Read, bad, good, shown, valid } from "../syntax/read-result.ts";
-import { formatDuration, readDuration, readPerSecond, readRate } from "../syntax/units.ts";
+import { formatDuration, ms, readPerSecond, readRate } from "../syntax/units.ts";
 import type { Executor } from "../types.ts";
 
 interface StageOptions {
@@ -30,11 +30,6 @@ export interface ScenarioOptions {
   readonly gracefulRampDown?: unknown;
   readonly iterations?: number;
   readonly maxDuration?: unknown;
-}
-
-/** Converts an already validated duration to milliseconds. Returns `fallback` if the duration is absent. */
-export function ms(input: unknown, fallback: number): number {
-  return input === undefined ? fallback : valid(readDuration(input));
 }
 
 /** Returns the executor, or null after adding the reasons to `problems`. */

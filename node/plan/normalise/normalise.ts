@@ -2,28 +2,35 @@
 // failed schema validation are skipped, so that a single parse reports both kinds of error.
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
+import { readTarget, usesKey } from "../protocols/protocols.ts";
 import { executorDurationMs } from "../schedule/duration.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
-import { maskUrl } from "../syntax/secrets.ts";
-import { didYouMean } from "../syntax/suggest.ts";
-import { PROTOCOL_METRICS, type Selector, readExpression, readSelector } from "../syntax/thresholds.ts";
-import { formatDuration } from "../syntax/units.ts";
-import { isHttpTarget, readTarget } from "../syntax/url.ts";
-import type { DataTable, Descriptor, HttpSettings, OnMinority, Plan, Scenario, Step, Threshold } from "../types.ts";
-import { type ScenarioOptions, ms, normaliseExecutor } from "./executor.ts";
+import type { Selector } from "../syntax/thresholds.ts";
+import { formatDuration, ms } from "../syntax/units.ts";
+import { isHttpTarget } from "../syntax/url.ts";
+import type { DataTable, Descriptor, HttpSettings, OnMinority, Plan, Scenario, Step } from "../types.ts";
+import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
 import { type FlowContext, normaliseFlow, readTags } from "./flow.ts";
-import type { MqttLogin } from "./message.ts";
 import { StepNames } from "./step-names.ts";
+import { readThresholds } from "./thresholds.ts";
 
 type Values = Readonly<Record<string, unknown>>;
+
+/** These keys of a scenario are errors if none of its steps uses them. */
+const ONLY_FOR_SOME_STEPS = [
+  ["connections", "is only for flows with send or publish steps; for requests, use maxVUs and http"],
+  ["mqtt", "is only for flows with a publish step"],
+] as const;
 
 export interface Normalised {
   readonly plan: Plan;
   readonly names: StepNames;
+  /** Maps each key under `thresholds` to its selector, with the names in it as they are written. */
+  readonly selectors: ReadonlyMap<string, Selector>;
   readonly problems: Problem[];
   readonly warnings: Problem[];
 }
@@ -38,12 +45,15 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
   const targets = readTargets(document["target"], problems, isValid);
   const protos = readProtos(document["protos"], problems, isValid);
   const scenarioMap = isMap(document["scenarios"]) ? document["scenarios"] : {};
+  // The schema reads a list as a map of its indexes, which would give a plan without any load.
+  if (Array.isArray(document["scenarios"]) && document["scenarios"].length > 0)
+    problems.push({ path: ["scenarios"], message: "must be a map from names to scenarios, but is a list" });
   const context: FlowContext = {
     targets,
     fields: knownFields(data, isValid),
     names: new StepNames(explicitNames(scenarioMap, problems)),
     protos,
-    mqtt: {},
+    scenario: {},
     tags: {},
     problems,
     warnings: [],
@@ -51,7 +61,14 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
   };
   const flows = new Map(Object.entries(scenarioMap).map(([name, options]) => [name, flowOf(name, options, context)]));
   const scenarios = [...flows].flatMap(([name, flow]) => scenarioOf(name, scenarioMap[name], flow, context));
-  const known = { flows, complete: isValid(["scenarios"]), names: context.names };
+  const isComplete = isValid(["scenarios"]) && flows.size > 0 && scenarios.length === flows.size;
+  const known = {
+    scenarioNames: [...flows.keys()],
+    scenarios: isComplete ? scenarios : null,
+    data,
+    names: context.names,
+  };
+  const { thresholds, selectors } = readThresholds(document["thresholds"], known, problems, isValid);
   const start = isValid(["start"]) && isMap(document["start"]) ? document["start"] : {};
   const plan: Plan = {
     name: typeof document["name"] === "string" ? document["name"] : "",
@@ -67,18 +84,9 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
     ...(document["protos"] === undefined
       ? {}
       : { protos: isMap(document["protos"]) ? (document["protos"] as unknown as Descriptor) : { nested: {} } }),
-    thresholds: readThresholds(document["thresholds"], known, problems, isValid),
+    thresholds,
   };
-  checkRequests(scenarios, problems);
-  return { plan, names: context.names, problems, warnings: context.warnings };
-}
-
-/** Limits the number of request steps, because each one needs its own histograms in every load thread. */
-function checkRequests(scenarios: readonly Scenario[], problems: Problem[]): void {
-  const requests = scenarios.flatMap((scenario) => scenario.flow).filter((step) => step.kind === "request").length;
-  if (requests <= LIMITS.requests) return;
-  const message = `must have at most ${LIMITS.requests} requests in total, but have ${requests}; split the plan`;
-  problems.push({ path: ["scenarios"], message, atKey: true });
+  return { plan, names: context.names, selectors, problems, warnings: context.warnings };
 }
 
 function readTargets(target: unknown, problems: Problem[], isValid: (path: Path) => boolean): string[] | null {
@@ -151,15 +159,10 @@ function explicitNames(scenarios: Values, problems: Problem[]): Set<string> {
 }
 
 function flowOf(name: string, written: unknown, context: FlowContext): Step[] {
-  const flow = isMap(written) ? written["flow"] : null;
-  if (!Array.isArray(flow)) return [];
+  if (!isMap(written) || !Array.isArray(written["flow"])) return [];
   const path = ["scenarios", name];
-  const mqtt =
-    isMap(written) && isMap(written["mqtt"]) && context.isValid([...path, "mqtt"])
-      ? (written["mqtt"] as MqttLogin)
-      : {};
-  const tags = isMap(written) && context.isValid([...path, "tags"]) ? readTags(written["tags"]) : {};
-  return normaliseFlow(flow, [...path, "flow"], { ...context, mqtt, tags });
+  const scenario = Object.fromEntries(Object.entries(written).filter(([key]) => context.isValid([...path, key])));
+  return normaliseFlow(written["flow"], [...path, "flow"], { ...context, scenario, tags: readTags(scenario["tags"]) });
 }
 
 function scenarioOf(name: string, written: unknown, flow: readonly Step[], context: FlowContext): Scenario[] {
@@ -171,22 +174,10 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   const options = written as unknown as ScenarioOptions;
   const executor = normaliseExecutor(options, path, context.problems);
   if (executor === null) return [];
-  const isKnown = context.isValid([...path, "flow"]);
-  if (isKnown && "connections" in executor && !flow.some((step) => step.kind === "request" && "message" in step)) {
-    context.problems.push({
-      path: [...path, "connections"],
-      message: "is only for flows with send or publish steps; for requests, use maxVUs and http",
-    });
-  }
-  if (
-    isKnown &&
-    written["mqtt"] !== undefined &&
-    !flow.some((step) => step.kind === "request" && step.protocol === "mqtt")
-  ) {
-    context.problems.push({
-      path: [...path, "mqtt"],
-      message: "is only for flows with a publish step",
-    });
+  for (const [key, message] of ONLY_FOR_SOME_STEPS) {
+    if (written[key] === undefined || !context.isValid([...path, "flow"])) continue;
+    if (!flow.some((step) => step.kind === "request" && usesKey(step, key)))
+      context.problems.push({ path: [...path, key], message });
   }
   const startTimeMs = ms(options.startTime, 0);
   if (startTimeMs + executorDurationMs(executor) > LIMITS.durationMs) {
@@ -203,77 +194,4 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
 function lacksRequiredOption(path: Path, written: Values, context: FlowContext): boolean {
   const options = ["rate", "duration", "stages", "vus", "iterations", "executor"];
   return options.some((key) => !Object.hasOwn(written, key) && !context.isValid([...path, key]));
-}
-
-interface KnownSteps {
-  /** The steps of each scenario, keyed by scenario name. */
-  readonly flows: ReadonlyMap<string, readonly Step[]>;
-  /** True if all steps are valid, so that a threshold which names any other step is an error. */
-  readonly complete: boolean;
-  readonly names: StepNames;
-}
-
-function readThresholds(
-  written: unknown,
-  known: KnownSteps,
-  problems: Problem[],
-  isValid: (path: Path) => boolean,
-): Threshold[] {
-  const thresholds: Threshold[] = [];
-  for (const [text, list] of Object.entries(isMap(written) ? written : {})) {
-    const path = ["thresholds", text];
-    const selector = readSelector(text);
-    const message = selector.ok ? tagError(selector.value, known) : selector.message;
-    if (message !== null) problems.push({ path, message, atKey: true });
-    if (!selector.ok || !Array.isArray(list)) continue;
-    const { metric, tags } = selector.value;
-    const step = tags["name"] === undefined ? {} : { name: known.names.resolve(tags["name"]) };
-    for (const [i, item] of list.entries()) {
-      if (!isValid([...path, i])) continue;
-      const threshold = thresholdOf(item, { metric, tags: { ...tags, ...step } }, [...path, i], problems);
-      if (threshold !== null) thresholds.push(threshold);
-    }
-  }
-  return thresholds;
-}
-
-function tagError({ metric, tags }: Selector, known: KnownSteps): string | null {
-  const { scenario, name } = tags;
-  const names = [...known.flows.keys()];
-  if (scenario !== undefined && !names.includes(scenario)) {
-    return `names the scenario ${scenario}, which the plan does not have${didYouMean(scenario, names)}`;
-  }
-  if (!known.complete) return null;
-  const flows = scenario === undefined ? [...known.flows.values()].flat() : (known.flows.get(scenario) ?? []);
-  const protocol = PROTOCOL_METRICS[metric];
-  const requests = flows.flatMap((step) => (step.kind === "request" && protocol?.has(step) !== false ? [step] : []));
-  const where = scenario === undefined ? "the plan" : `scenario ${scenario}`;
-  if (protocol !== undefined && requests.length === 0) return `measures ${protocol.what}, but ${where} has none`;
-  if (name === undefined) return null;
-  const steps = requests.map((step) => step.name);
-  const meant = known.names.resolve(name);
-  const masked = maskUrl(name);
-  const same = known.names.sharing(name, steps);
-  if (same.length > 1 && same.includes(meant))
-    return `would apply only to the first of ${same.length} requests named ${masked} in ${where}; give each a name of its own`;
-  if (steps.includes(meant)) return null;
-  const among = protocol === undefined ? "" : ` among its ${protocol.what}`;
-  return `names the step ${masked}, which ${where} does not have${among}${didYouMean(masked, steps)}`;
-}
-
-function thresholdOf(item: unknown, selector: Selector, path: Path, problems: Problem[]): Threshold | null {
-  const options: Values = isMap(item) ? item : { threshold: item };
-  const text = options["threshold"] as string;
-  const expression = readExpression(text, selector.metric);
-  if (!expression.ok) {
-    problems.push({ path: isMap(item) ? [...path, "threshold"] : path, message: expression.message });
-    return null;
-  }
-  return {
-    ...selector,
-    expression: text,
-    ...expression.value,
-    abortOnFail: options["abortOnFail"] === true,
-    delayAbortEvalMs: ms(options["delayAbortEval"], DEFAULTS.delayAbortEvalMs),
-  };
 }

@@ -1,7 +1,8 @@
 // Decides between a plan's own target and those given with --target and --target-url.
 
+import { readTarget } from "../protocols/protocols.ts";
 import type { Problem } from "../syntax/diagnostics.ts";
-import { type Target, readTarget } from "../syntax/url.ts";
+import type { Target } from "../syntax/url.ts";
 
 type Values = Record<string, unknown>;
 

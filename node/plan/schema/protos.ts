@@ -5,7 +5,6 @@ import type { Method, NamespaceBase, Root } from "protobufjs";
 import { type Read, bad, good } from "../syntax/read-result.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import type { Descriptor } from "../types.ts";
-import { methodCalled } from "./grpc.ts";
 import { type MessageType, messageType } from "./proto-json.ts";
 
 /** protobufjs is loaded lazily, so that only plans with gRPC calls pay for it. */
@@ -14,6 +13,14 @@ const protobuf = (): typeof import("protobufjs") => require("protobufjs");
 
 /** The error message for an unknown method lists at most this many known methods. */
 const SUGGESTIONS = 20;
+
+/** Matches `package.Service/Method`, optionally preceded by the origin of a target. */
+export const CALLED = /^(https?:\/\/[^/?#]+\/)?((?:[A-Za-z_]\w*\.)*[A-Za-z_]\w*\/[A-Za-z_]\w*)$/;
+
+/** Returns the `package.Service/Method` part of a step's `grpc` value. */
+export function methodCalled(written: string): string {
+  return CALLED.exec(written)![2]!;
+}
 
 export interface Rpc {
   readonly request: MessageType;

@@ -48,5 +48,3 @@ export function tags(description: string): Schema {
   const value = leaf(readValue, scalarJson, "The value of the tag, as a template.");
   return dictionary(description, readName, value, { min: 1, max: LIMITS.tags });
 }
-
-export const STEP_TAGS = tags("Tags for the results of the step. The values are templates.");

@@ -48,9 +48,12 @@ export function maskText(text: string): string {
   );
 }
 
-/** Masks the credentials in the step name of a threshold's selector, such as `http_reqs{name:GET /?key=…}`. */
+/** Masks the credentials in the step or check name of a selector, such as `http_reqs{name:GET /?key=…}`. */
 export function maskSelector(selector: string): string {
-  return selector.replace(/(name\s*:)(.*?)(?=,\s*scenario\s*:|\}\s*$|$)/s, (_, tag, name) => tag + maskUrl(name));
+  return selector.replace(
+    /((?:name|check)["']?\s*:)(.*?)(?=,\s*scenario\s*:|\}\s*$|$)/gs,
+    (_, tag, name) => tag + maskUrl(name),
+  );
 }
 
 /** `value` is a sticky pattern that matches the value of a parameter. */

@@ -13,8 +13,9 @@ export function nearest(word: string, known: Iterable<string>): string | null {
   let fewest = Number.POSITIVE_INFINITY;
   for (const candidate of known) {
     if (candidate.length > 64) continue;
-    const edits = distance(word.toLowerCase(), candidate.toLowerCase());
-    if (edits < fewest && edits <= Math.max(1, Math.floor(Math.max(candidate.length, word.length) / 3))) {
+    const allowed = Math.min(fewest - 1, Math.max(1, Math.floor(Math.max(candidate.length, word.length) / 3)));
+    const edits = distance(word.toLowerCase(), candidate.toLowerCase(), allowed);
+    if (edits <= allowed) {
       fewest = edits;
       best = candidate;
     }
@@ -24,8 +25,10 @@ export function nearest(word: string, known: Iterable<string>): string | null {
 
 /**
  * Returns the optimal string alignment distance. Each insertion, deletion, substitution or adjacent swap counts as 1.
+ * The search gives up above `allowed`, because a plan can have thousands of names to compare.
  */
-function distance(a: string, b: string): number {
+function distance(a: string, b: string, allowed: number): number {
+  if (Math.abs(a.length - b.length) > allowed) return Number.POSITIVE_INFINITY;
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, i) => i);
   for (let i = 1; i <= a.length; i++) {
@@ -36,6 +39,7 @@ function distance(a: string, b: string): number {
       if (swapped) edits = Math.min(edits, beforeLast[j - 2]! + 1);
       row.push(edits);
     }
+    if (Math.min(...row) > allowed) return Number.POSITIVE_INFINITY;
     beforeLast = last;
     last = row;
   }

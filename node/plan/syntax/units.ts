@@ -1,7 +1,7 @@
 // Parses durations into milliseconds and rates into events per second, and formats durations as text.
 
 import { LIMITS } from "../defaults.ts";
-import { type Read, bad, good, shown } from "./read-result.ts";
+import { type Read, bad, good, shown, valid } from "./read-result.ts";
 
 const MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 const DURATION = /^(?:\d{1,15}(?:\.\d{1,9})?(?:ms|s|m|h|d))+$/;
@@ -91,4 +91,9 @@ export function formatDuration(ms: number): string {
   }
   const seconds = wholeMicroseconds(rest) / 1000;
   return seconds > 0 ? `${text}${Number(seconds.toFixed(6))}s` : text;
+}
+
+/** Converts an already validated duration to milliseconds. Returns `fallback` if the duration is absent. */
+export function ms(input: unknown, fallback: number): number {
+  return input === undefined ? fallback : valid(readDuration(input));
 }

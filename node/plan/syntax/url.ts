@@ -4,33 +4,27 @@ import { type Read, bad, good, shown } from "./read-result.ts";
 import { didYouMean } from "./suggest.ts";
 import { type TemplatePart, mapLiterals } from "./template.ts";
 
-const SCHEMES = ["http:", "https:"];
-/** The default port of each message scheme. An empty string means that the target must name its port. */
-const MESSAGE_PORTS: Readonly<Record<string, string>> = {
-  "tcp:": "",
-  "tls:": "",
-  "udp:": "",
-  "mqtt:": "1883",
-  "mqtts:": "8883",
-};
-export const MESSAGE_SCHEMES = { send: ["tcp:", "tls:", "udp:"], publish: ["mqtt:", "mqtts:"] } as const;
+/** Maps each scheme, with its colon, to its default port. The port is null if a target must name its own. */
+export type Schemes = ReadonlyMap<string, number | null>;
+
+export const HTTP_SCHEMES: Schemes = new Map([
+  ["http:", 80],
+  ["https:", 443],
+]);
 const SCHEME = /^([A-Za-z][A-Za-z0-9+.-]*):/;
 
 /**
  * Reads an origin such as `http://127.0.0.1:8080` or `tcp://127.0.0.1:18000`, normalised by the WHATWG URL standard.
  */
-export function readOrigin(input: unknown): Read<string> {
+export function readOrigin(input: unknown, schemes: Schemes): Read<string> {
   const help = `must be an origin such as http://127.0.0.1:8080, but is ${shown(input)}`;
   if (typeof input !== "string" || input.length > 1_000) return bad(help);
   const url = URL.parse(input);
   if (url === null) return bad(help);
-  const defaultPort = MESSAGE_PORTS[url.protocol];
-  if (!SCHEMES.includes(url.protocol) && defaultPort === undefined) {
-    return bad(
-      `must begin with http://, https://, ${Object.keys(MESSAGE_PORTS)
-        .map((scheme) => `${scheme}//`)
-        .join(", ")}, but is ${shown(input)}`,
-    );
+  const defaultPort = schemes.get(url.protocol);
+  if (defaultPort === undefined) {
+    const starts = Array.from(schemes.keys(), (scheme) => `${scheme}//`);
+    return bad(`must begin with ${starts.join(", ")}, but is ${shown(input)}`);
   }
   if (url.username !== "" || url.password !== "") {
     return bad("must not contain credentials: send them in a header of the step instead");
@@ -40,7 +34,7 @@ export function readOrigin(input: unknown): Read<string> {
       `must end after the port (${url.protocol}//${url.host}), but is ${shown(input)}; put the path in the steps`,
     );
   }
-  return defaultPort === undefined ? good(url.origin) : readMessageTarget(url, defaultPort);
+  return HTTP_SCHEMES.has(url.protocol) ? good(url.origin) : readMessageTarget(url, defaultPort);
 }
 
 /** A target of a plan. `basePath` is empty, or begins with a slash and does not end with one. */
@@ -50,14 +44,14 @@ export interface Target {
 }
 
 /** Reads an origin like `readOrigin`. An HTTP origin may be followed by a base path for the steps' relative URLs. */
-export function readTarget(input: unknown): Read<Target> {
+export function readTargetOf(input: unknown, schemes: Schemes): Read<Target> {
   const url = typeof input === "string" && input.length <= 1_000 ? URL.parse(input) : null;
-  const isHttp = url !== null && SCHEMES.includes(url.protocol);
+  const isHttp = url !== null && HTTP_SCHEMES.has(url.protocol);
   if (isHttp && (url.search !== "" || url.hash !== ""))
     return bad(`must not have a query or a #fragment, but is ${shown(input)}; put the query in the steps`);
   if (isHttp && url.pathname.includes("%7B%7B"))
     return bad(`must not have a variable in its path, but is ${shown(input)}; put that part in the steps`);
-  const origin = readOrigin(isHttp ? new URL("/", url).href : input);
+  const origin = readOrigin(isHttp ? new URL("/", url).href : input, schemes);
   if (!origin.ok) return origin;
   return good({ origin: origin.value, basePath: isHttp ? url.pathname.replace(/\/+$/, "") : "" });
 }
@@ -67,11 +61,11 @@ export function isHttpTarget(target: string): boolean {
   return /^https?:/.test(target);
 }
 
-function readMessageTarget({ protocol, host, port }: URL, defaultPort: string): Read<string> {
+function readMessageTarget({ protocol, host, port }: URL, defaultPort: number | null): Read<string> {
   // The URL standard normalises hosts only for schemes that it knows, so the host is parsed again as HTTP.
   const hostname = URL.parse(`http://${host}`)?.hostname ?? "";
   if (hostname === "") return bad(`must name a host, such as ${protocol}//127.0.0.1:18000`);
-  if (port === "0" || (port === "" && defaultPort === ""))
+  if (port === "0" || (port === "" && defaultPort === null))
     return bad(`must name its port, such as ${protocol}//${hostname}:18000`);
   return good(`${protocol}//${hostname}:${port || defaultPort}`);
 }
@@ -96,7 +90,7 @@ export function readStepUrl(parts: readonly TemplatePart[], targets: readonly st
     if (first.startsWith("/") && !first.startsWith("//")) return good(encoded);
     return bad(`must be an absolute URL or begin with one "/", but is ${shown(first)}`);
   }
-  if (!SCHEMES.includes(`${scheme.toLowerCase()}:`))
+  if (!HTTP_SCHEMES.has(`${scheme.toLowerCase()}:`))
     return bad(`must begin with / or http:// or https://, but is ${shown(first)}`);
   return checkOrigin(first, parts.length === 1, targets) ?? good(encoded);
 }

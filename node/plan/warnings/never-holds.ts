@@ -1,5 +1,6 @@
 // Warns about checks and captures that no response can satisfy.
 
+import { requestsOf } from "../requests.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { HEADER_VALUE_PATTERN } from "../syntax/headers.ts";
 import type { Plan, RequestStep } from "../types.ts";
@@ -7,12 +8,9 @@ import type { Plan, RequestStep } from "../types.ts";
 /** Responses with these statuses never have a body (RFC 9110, 6.4.1 and 15.3.6). */
 const WITHOUT_BODY = [204, 205, 304];
 
-export function* neverHolding({ scenarios }: Plan): Generator<Problem> {
-  for (const { name, flow } of scenarios) {
-    for (const [i, step] of flow.entries()) {
-      if (step.kind === "request") yield* ofStep(step, ["scenarios", name, "flow", i]);
-    }
-  }
+export function* neverHolding(plan: Plan): Generator<Problem> {
+  for (const { step, scenario, flowIndex } of requestsOf(plan))
+    yield* ofStep(step, ["scenarios", scenario.name, "flow", flowIndex]);
 }
 
 function* ofStep(step: RequestStep, path: Path): Generator<Problem> {

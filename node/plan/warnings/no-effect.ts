@@ -1,12 +1,14 @@
 // Warns about keys that are valid but change nothing about the run or its verdict.
 
+import { readTarget, usesKey } from "../protocols/protocols.ts";
+import { type PlannedRequest, requestsOf } from "../requests.ts";
 import { durationMs } from "../schedule/duration.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
 import { METRICS, type MetricName } from "../syntax/thresholds.ts";
-import { isHttpTarget, readTarget } from "../syntax/url.ts";
-import type { Plan, RequestStep, Scenario, Threshold } from "../types.ts";
+import { isHttpTarget } from "../syntax/url.ts";
+import type { Plan, Scenario, Threshold } from "../types.ts";
 
 type Values = Readonly<Record<string, unknown>>;
 
@@ -14,16 +16,26 @@ type Values = Readonly<Record<string, unknown>>;
 const NOT_FOR_CALLS = ["client", "pipelining", "redirects", "cookies"];
 
 export function* withoutEffect(document: Values, plan: Plan): Generator<Problem> {
-  yield* unusedTargets(document["target"], plan);
+  const requests = requestsOf(plan);
+  yield* unusedTargets(document["target"], plan, requests);
   yield* unusedTables(document["scenarios"], plan);
-  for (const scenario of plan.scenarios) yield* unusedSettings(scenario);
-  if (plan.protos !== undefined && plan.scenarios.flatMap(requestsOf).every((step) => step.protocol !== "grpc"))
+  for (const [scenario, own] of Map.groupBy(requests, (request) => request.scenario))
+    yield* unusedSettings(scenario, own);
+  if (plan.protos !== undefined && requests.every(({ step }) => step.protocol !== "grpc"))
     yield noEffect(["protos"], "the plan has no gRPC call");
   // The plan lists the thresholds in the order of the document.
   let next = 0;
   for (const [selector, list] of Object.entries((document["thresholds"] ?? {}) as Record<string, unknown[]>)) {
-    for (const [i, written] of list.entries())
-      yield* idleThreshold(written, plan.thresholds[next++]!, plan, ["thresholds", selector, i]);
+    const isUnchecked = coversNoCheck(plan.thresholds[next]!, requests);
+    for (const [i, written] of list.entries()) {
+      const path = ["thresholds", selector, i];
+      yield* idleThreshold(written, plan.thresholds[next++]!, plan, path);
+      if (isUnchecked)
+        yield {
+          path,
+          message: "always passes, because none of the steps that it covers has a check; add expect to them",
+        };
+    }
   }
 }
 
@@ -31,13 +43,13 @@ function noEffect(path: Path, reason: string): Problem {
   return { path, atKey: true, message: `has no effect, because ${reason}` };
 }
 
-function requestsOf({ flow }: Scenario): RequestStep[] {
-  return flow.filter((step) => step.kind === "request");
-}
-
-function* unusedTargets(written: unknown, { targets, scenarios }: Plan): Generator<Problem> {
+function* unusedTargets(
+  written: unknown,
+  { targets, scenarios }: Plan,
+  requests: readonly PlannedRequest[],
+): Generator<Problem> {
   if (!Array.isArray(written)) return;
-  const urls = scenarios.flatMap(requestsOf).map((step) => step.url);
+  const urls = requests.map(({ step }) => step.url);
   // A redirect, or a variable in the origin of a URL, can lead to any HTTP target.
   const isOpen =
     scenarios.some(({ http }) => (http?.redirects ?? 0) > 0) ||
@@ -65,10 +77,10 @@ function* unusedTables(scenarios: unknown, { data }: Plan): Generator<Problem> {
   }
 }
 
-function* unusedSettings(scenario: Scenario): Generator<Problem> {
+function* unusedSettings(scenario: Scenario, own: readonly PlannedRequest[]): Generator<Problem> {
   if (scenario.http === undefined) return;
   const path = ["scenarios", scenario.name, "http"];
-  const requests = requestsOf(scenario).filter((step) => !("message" in step));
+  const requests = own.map(({ step }) => step).filter((step) => usesKey(step, "http"));
   if (requests.length === 0) return yield noEffect(path, "the flow has no HTTP request");
   if (requests.some((step) => step.protocol !== "grpc")) return;
   for (const [key, value] of Object.entries(scenario.http)) {
@@ -77,19 +89,20 @@ function* unusedSettings(scenario: Scenario): Generator<Problem> {
   }
 }
 
+/** With other tags than these two, such a selector is an error. The first release accepted it, so it stays valid. */
+function coversNoCheck({ metric, tags }: Threshold, requests: readonly PlannedRequest[]): boolean {
+  const isCovered = ({ scenario, step }: PlannedRequest): boolean =>
+    (tags["scenario"] ?? scenario.name) === scenario.name && (tags["name"] ?? step.name) === step.name;
+  return metric === "checks" && !requests.some((request) => isCovered(request) && request.step.checks.length > 0);
+}
+
 function* idleThreshold(written: unknown, threshold: Threshold, plan: Plan, path: Path): Generator<Problem> {
-  const { metric, tags, comparison, bound, abortOnFail, delayAbortEvalMs } = threshold;
+  const { metric, comparison, bound, abortOnFail, delayAbortEvalMs } = threshold;
   if (isMap(written) && written["delayAbortEval"] !== undefined) {
     if (!abortOnFail) yield noEffect([...path, "delayAbortEval"], "abortOnFail is not true");
     else if (delayAbortEvalMs >= durationMs(plan))
       yield noEffect([...path, "abortOnFail"], "the scenarios end before delayAbortEval is over");
   }
-  const steps = plan.scenarios
-    .filter(({ name }) => (tags["scenario"] ?? name) === name)
-    .flatMap(requestsOf)
-    .filter(({ name }) => (tags["name"] ?? name) === name);
-  if (metric === "checks" && steps.every((step) => step.checks.length === 0))
-    yield { path, message: "always passes, because none of the steps that it covers has a check; add expect to them" };
   const isFraction = METRICS[metric as MetricName] === "rate";
   if (comparison === "<" && bound <= 0)
     yield { path, message: `can never pass, because ${metric} is never below 0; to allow none, compare with ==0` };

@@ -1,7 +1,7 @@
-// Warns about values that are valid but were probably written by mistake: durations without a unit, and environment
-// variables that were not substituted.
+// Warns about values that are valid but were probably written by mistake: durations without a unit, tags that
+// never repeat, and environment variables that were not substituted.
 
-import { METHODS } from "../schema/request.ts";
+import { METHODS } from "../protocols/http.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 
 /** The places of a plan that hold a duration and accept a bare number. `*` stands for any key or index. */
@@ -25,6 +25,22 @@ export function* bareDurations(document: unknown): Generator<Problem> {
     for (const [path, value] of valuesAt(document, pattern.split("."), [])) {
       if (typeof value !== "number" || value === 0) continue;
       yield { path, message: `has no unit, so it means ${value} ms; write ${value}s for seconds, or ${value}ms` };
+    }
+  }
+}
+
+/** Matches the built-in variables that have a new value in every iteration. */
+const UNIQUE = /\{\{\s*(uuid|randomInt|iterationInTest)\s*\}\}/;
+
+export function* uniqueTags(document: unknown): Generator<Problem> {
+  for (const pattern of ["scenarios.*.tags.*", "scenarios.*.flow.*.tags.*"]) {
+    for (const [path, value] of valuesAt(document, pattern.split("."), [])) {
+      const variable = UNIQUE.exec(String(value))?.[1];
+      if (variable === undefined) continue;
+      yield {
+        path,
+        message: `uses {{ ${variable} }}, which never repeats, so most of its values will be summed as __other__`,
+      };
     }
   }
 }

@@ -71,12 +71,7 @@ describe("a message step", () => {
         /flow\[0\]: has no matching target: .*mqtt:\/\/ or mqtts:\/\//,
         "tcp://h:1",
       ],
-      [
-        "it names a target of another protocol",
-        { send: "x", to: "mqtt://broker" },
-        {},
-        /\.to: must be a target of the plan that begins with tcp/,
-      ],
+      ["it names a target of another protocol", { send: "x", to: "mqtt://broker" }, {}, /\.to: must begin with tcp/],
       [
         "it is an HTTP request and the plan has only message targets",
         { get: "/" },

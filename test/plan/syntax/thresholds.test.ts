@@ -57,17 +57,14 @@ for (const [text, expected] of [
 
 for (const [text, reason] of [
   ["http_req_duraton", /did you mean http_req_duration/],
-  ["http_req_connecting{name:x}", /counted by scenario/],
   ["grpc_streams", /not measured/],
   ["ws_connecting", /not measured/],
   ["toString", /must be one of/],
   ["", /must be a metric/],
   ["http_reqs{", /must be a metric/],
   ["http_reqs{}", /must have tags/],
-  ["http_reqs{status:200}", /only have the tags scenario and name/],
   ["http_reqs{scenario:}", /must have tags/],
   ["http_reqs{name:a,name:b}", /twice/],
-  ["dropped_iterations{name:a}", /by scenario, not by step/],
 ] as const) {
   test(`the selector ${JSON.stringify(text)} is rejected`, () => {
     const read = readSelector(text);

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SCHEMES } from "../../../node/plan/protocols/protocols.ts";
 import { parseTemplate } from "../../../node/plan/syntax/template.ts";
 import { readOrigin, readStepUrl } from "../../../node/plan/syntax/url.ts";
 
@@ -11,7 +12,8 @@ for (const [input, origin] of [
   ["https://Example.com:443", "https://example.com"],
   ["http://[::1]:80", "http://[::1]"],
 ] as const) {
-  test(`the origin of ${input} is ${origin}`, () => assert.deepEqual(readOrigin(input), { ok: true, value: origin }));
+  test(`the origin of ${input} is ${origin}`, () =>
+    assert.deepEqual(readOrigin(input, SCHEMES), { ok: true, value: origin }));
 }
 
 for (const [input, reason] of [
@@ -31,7 +33,7 @@ for (const [input, reason] of [
   ["file:///etc/passwd", /must begin with http/],
 ] as const) {
   test(`${input} is rejected as a target`, () => {
-    const read = readOrigin(input);
+    const read = readOrigin(input, SCHEMES);
     assert.ok(!read.ok);
     assert.match(read.message, reason);
   });

@@ -1,47 +1,23 @@
-// Defines the schema of message steps: `send` for TCP, TLS and UDP, and `publish` for MQTT.
+// Defines the `publish` step, which sends a message to an MQTT broker and is counted like a request, and the MQTT login
+// of a scenario.
 
 import { LIMITS } from "../defaults.ts";
+import { CHECKS } from "../schema/expect.ts";
+import { COMMON_KEYS, nameOfStep, template } from "../schema/step.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { leaf, optional, present, readText, struct } from "../syntax/schema-kit.ts";
 import { parseTemplate } from "../syntax/template.ts";
-import { readOrigin } from "../syntax/url.ts";
-import { CHECKS, captures } from "./expect.ts";
-import { TIMEOUT, nameOfStep, template } from "./request.ts";
-import { STEP_TAGS } from "./tags.ts";
+import type { Schemes } from "../syntax/url.ts";
+import type { MqttSettings, MqttStep } from "../types.ts";
+import { checksOf } from "./checks.ts";
+import { checkedTargetOf, toKey } from "./destination.ts";
+import { type ProtocolDefinition, templatesAt } from "./protocol.ts";
 
+const SCHEMES: Schemes = new Map([
+  ["mqtt:", 1883],
+  ["mqtts:", 8883],
+]);
 const MAX_TEXT = 1_000;
-
-const TO = leaf(
-  readOrigin,
-  { type: "string", format: "uri" },
-  "The target to send to, which must be listed in `target`. Default: the first target with a matching scheme.",
-);
-
-export const SEND = struct("A message sent over a persistent TCP or TLS connection, or as a UDP datagram.", {
-  send: template(
-    "The message, as a template. Nothing is appended, so a line must end with `\\n`. Without `expect` or " +
-      "`capture`, the step ends when the " +
-      "operating system accepts the data, which does not prove that it arrived.",
-    LIMITS.textBytes,
-  ),
-  to: optional(TO),
-  name: optional(nameOfStep("`SEND` and the target")),
-  expect: optional(
-    struct(
-      "Checks on the reply, which is one line or one datagram. The step then waits for the reply. Set this " +
-        "whenever the target " +
-        "replies, or the reply is mistaken for that of the next message.",
-      {
-        json: CHECKS.json,
-        body: CHECKS.body,
-        maxDuration: CHECKS.maxDuration,
-      },
-    ),
-  ),
-  capture: optional(captures(["json", "regex"])),
-  timeout: optional(TIMEOUT),
-  tags: optional(STEP_TAGS),
-});
 
 function readTopic(input: unknown): Read<unknown> {
   const text = readText(MAX_TEXT)(input);
@@ -60,7 +36,7 @@ function readFlag(input: unknown): Read<unknown> {
   return typeof input === "boolean" ? good(input) : bad(`must be true or false, but is ${shown(input)}`);
 }
 
-export const PUBLISH = struct("A message published to an MQTT 3.1.1 broker over a persistent connection.", {
+const PUBLISH = struct("A message published to an MQTT 3.1.1 broker over a persistent connection.", {
   publish: leaf(readTopic, { type: "string", minLength: 1 }, "The topic, as a template. Wildcards are not allowed."),
   message: optional(template("The payload, as a template. Default: an empty payload.", LIMITS.textBytes)),
   qos: optional(
@@ -78,11 +54,10 @@ export const PUBLISH = struct("A message published to an MQTT 3.1.1 broker over 
       "If true, the broker keeps the message for later subscribers. Default: `false`.",
     ),
   ),
-  to: optional(TO),
+  to: optional(toKey(SCHEMES)),
   name: optional(nameOfStep("`PUBLISH` and the topic")),
   expect: optional(struct("Checks on the step. Only `maxDuration` is available.", { maxDuration: CHECKS.maxDuration })),
-  timeout: optional(TIMEOUT),
-  tags: optional(STEP_TAGS),
+  ...COMMON_KEYS,
 });
 
 function readClientId(input: unknown): Read<unknown> {
@@ -94,7 +69,7 @@ function readClientId(input: unknown): Read<unknown> {
   );
 }
 
-export const MQTT = struct(
+export const MQTT_LOGIN = struct(
   "The MQTT login of the scenario's VUs. Each VU has its own connection.",
   {
     clientId: optional(
@@ -115,3 +90,42 @@ export const MQTT = struct(
   },
   (input) => (present(input, ["username", "password"]).join() === "password" ? ["has a password but no username"] : []),
 );
+
+type Login = Pick<MqttSettings, "clientId" | "username" | "password">;
+
+interface PublishOptions {
+  readonly publish: string;
+  readonly message?: string;
+  readonly qos?: 0 | 1 | 2;
+  readonly retain?: boolean;
+}
+
+export const MQTT: ProtocolDefinition<MqttStep> = {
+  keys: ["publish"],
+  schemes: SCHEMES,
+  destination: "to",
+  scenarioKeys: ["connections", "mqtt"],
+  metrics: ["messages"],
+  noun: "messages",
+  hasStatus: false,
+  schema: PUBLISH,
+  defaultName: (step) => [`PUBLISH ${step["publish"] as string}`],
+  templates: (step) => templatesAt(step, ["publish", "message"]),
+  normalise(step, common, path, context) {
+    const { publish: topic, qos = 0, retain = false, message: body = "" } = step as unknown as PublishOptions;
+    return {
+      ...common,
+      protocol: "mqtt",
+      method: "PUBLISH",
+      url: checkedTargetOf(step, SCHEMES, path, context),
+      headers: {},
+      body,
+      checks: checksOf(common.name, step["expect"] ?? {}),
+      captures: [],
+      message: {
+        awaitsReply: qos > 0,
+        mqtt: { topic, qos, retain, ...(context.scenario["mqtt"] as Login | undefined) },
+      },
+    };
+  },
+};

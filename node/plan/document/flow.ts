@@ -1,12 +1,11 @@
 // Defines the schema of a flow, which is the list of steps in one iteration.
 
 import { LIMITS } from "../defaults.ts";
+import { DEFINITIONS, PROTOCOLS, definitionOf } from "../protocols/protocols.ts";
+import type { Problem } from "../syntax/diagnostics.ts";
 import { type Read, bad } from "../syntax/read-result.ts";
 import { type Schema, choice, isMap, leaf, list, struct } from "../syntax/schema-kit.ts";
 import { DURATION_PATTERN, readDuration, readPositiveDuration } from "../syntax/units.ts";
-import { CALL } from "./grpc.ts";
-import { PUBLISH, SEND } from "./message.ts";
-import { REQUEST } from "./request.ts";
 
 /**
  * Defines a think time, which must have a unit. A bare number would be ambiguous: it means milliseconds in k6's options
@@ -31,15 +30,12 @@ const THINK = struct("A pause between two steps.", {
   ),
 });
 
-/** The step types other than HTTP requests, indexed by the key that identifies each type. */
-const KINDS = { think: THINK, grpc: CALL, send: SEND, publish: PUBLISH } as const;
-
 const STEP = choice(
   "An HTTP request, a gRPC call, a message or a pause.",
-  [REQUEST, ...Object.values(KINDS)],
+  [...DEFINITIONS.map(({ schema }) => schema), THINK],
   (input) => {
-    const key = isMap(input) ? Object.keys(KINDS).find((each) => Object.hasOwn(input, each)) : undefined;
-    return key === undefined ? REQUEST : KINDS[key as keyof typeof KINDS];
+    if (isMap(input) && Object.hasOwn(input, "think")) return THINK;
+    return ((isMap(input) ? definitionOf(input) : null) ?? PROTOCOLS.http).schema;
   },
 );
 
@@ -49,3 +45,19 @@ export const FLOW = list(
   1,
   LIMITS.steps,
 );
+
+/** Counts the steps before any of them is validated, so that a plan with too many is refused at once. */
+export function excessSteps(scenarios: unknown): Problem[] {
+  let requests = 0;
+  for (const [name, scenario] of Object.entries(isMap(scenarios) ? scenarios : {})) {
+    const flow: unknown[] = isMap(scenario) && Array.isArray(scenario["flow"]) ? scenario["flow"] : [];
+    if (flow.length > LIMITS.steps) {
+      const message = `must have at most ${LIMITS.steps} steps, but has ${flow.length}; split the plan`;
+      return [{ path: ["scenarios", name, "flow"], message, atKey: true }];
+    }
+    requests += flow.filter((step) => isMap(step) && !Object.hasOwn(step, "think")).length;
+  }
+  if (requests <= LIMITS.requests) return [];
+  const message = `must have at most ${LIMITS.requests} requests in total, but have ${requests}; split the plan`;
+  return [{ path: ["scenarios"], message, atKey: true }];
+}

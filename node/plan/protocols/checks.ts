@@ -2,9 +2,8 @@
 
 import { parseJsonPath } from "../syntax/json-path.ts";
 import { MASK, isCredentialName, maskText, maskValue } from "../syntax/secrets.ts";
-import { formatDuration } from "../syntax/units.ts";
+import { formatDuration, ms } from "../syntax/units.ts";
 import type { Capture, Check } from "../types.ts";
-import { ms } from "./executor.ts";
 
 type Scalar = string | number | boolean;
 
@@ -18,7 +17,7 @@ export interface ExpectOptions {
 }
 
 /** The `capture` key as the user wrote it, after schema validation. Each entry has exactly one source. */
-export type CaptureOptions = Readonly<
+type CaptureOptions = Readonly<
   Record<string, { readonly json?: string; readonly header?: string; readonly regex?: string }>
 >;
 
@@ -65,8 +64,8 @@ function clipped(value: Scalar | null): string {
   return text.length > 64 ? `${text.slice(0, 61)}...` : text;
 }
 
-export function capturesOf(capture: CaptureOptions): Capture[] {
-  return Object.entries(capture).map(([variable, { json, header, regex }]) => {
+export function capturesOf(capture: unknown): Capture[] {
+  return Object.entries((capture ?? {}) as CaptureOptions).map(([variable, { json, header, regex }]) => {
     if (json !== undefined) return { variable, source: { kind: "json", path: json } };
     if (header !== undefined) return { variable, source: { kind: "header", header: header.toLowerCase() } };
     return { variable, source: { kind: "regex", pattern: regex! } };

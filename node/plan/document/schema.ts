@@ -2,6 +2,12 @@
 // normalise.ts. The descriptions also appear in docs/plans.md, which reads a final "Default: …" sentence into a column.
 
 import { LIMITS } from "../defaults.ts";
+import { MQTT_LOGIN } from "../protocols/mqtt.ts";
+import { SCHEMES, readTarget } from "../protocols/protocols.ts";
+import { readDescriptor } from "../schema/descriptor.ts";
+import { duration, positiveDuration, readIdentifier } from "../schema/expect.ts";
+import { HTTP } from "../schema/http.ts";
+import { tags } from "../schema/tags.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
@@ -18,13 +24,7 @@ import {
 } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { RATE_PATTERN, readRate } from "../syntax/units.ts";
-import { readTarget } from "../syntax/url.ts";
-import { readDescriptor } from "./descriptor.ts";
-import { duration, positiveDuration, readIdentifier } from "./expect.ts";
 import { FLOW } from "./flow.ts";
-import { HTTP } from "./http.ts";
-import { MQTT } from "./message.ts";
-import { tags } from "./tags.ts";
 
 const NAME = /^[A-Za-z0-9._-]{1,64}$/;
 const readName = readMatch(NAME, "1 to 64 letters, digits, '.', '_' or '-'");
@@ -65,7 +65,7 @@ const COMMON = {
     ),
   ),
   http: optional(HTTP),
-  mqtt: optional(MQTT),
+  mqtt: optional(MQTT_LOGIN),
   tags: optional(tags("Tags for the results of all steps. The values are templates, and a step's own tag wins.")),
   weight: optional(
     leaf(readWeight, { const: 1 }, "Only 1 is accepted. Scenarios are not weighted, because each has its own rate."),
@@ -224,10 +224,12 @@ const SCENARIO = choice("A flow of steps and the schedule on which it runs.", Ob
   return (typeof name === "string" && Object.hasOwn(EXECUTORS, name) ? EXECUTORS[name] : null) ?? ANY_SCENARIO;
 });
 
+const SCHEME_NAMES = Array.from(SCHEMES.keys(), (scheme) => scheme.slice(0, -1));
 const TARGET = leaf(
   readTarget,
   { type: "string", format: "uri" },
-  "An origin such as http://127.0.0.1:8080. The scheme is http, https, tcp, tls, udp, mqtt or mqtts. The first " +
+  "An origin such as http://127.0.0.1:8080. The scheme is " +
+    `${SCHEME_NAMES.slice(0, -1).join(", ")} or ${SCHEME_NAMES.at(-1)}. The first ` +
     "HTTP target may have a base path, such as http://127.0.0.1:8080/api.",
 );
 const TARGETS = list("A list of origins. Relative URLs resolve against the first.", TARGET, 1, LIMITS.targets);

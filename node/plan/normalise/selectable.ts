@@ -1,0 +1,229 @@
+// Compares the selector of a threshold with the tags that a plan's results can have. A threshold without data passes,
+// so a selector that can never match is an error.
+
+import { PROTOCOLS, definitionsFor } from "../protocols/protocols.ts";
+import { type PlannedRequest, type Tags, builtInTags, requestsOf, scenarioTags } from "../requests.ts";
+import { GRPC_CODES } from "../schema/grpc-codes.ts";
+import { BUILT_IN_TAGS } from "../schema/tags.ts";
+import { type Read, bad, good } from "../syntax/read-result.ts";
+import { maskUrl } from "../syntax/secrets.ts";
+import { didYouMean } from "../syntax/suggest.ts";
+import { BY_SCENARIO_ONLY, type Selector } from "../syntax/thresholds.ts";
+import type { DataTable, RequestStep, Scenario } from "../types.ts";
+import type { StepNames } from "./step-names.ts";
+import { TagValues } from "./tag-values.ts";
+
+export interface KnownSteps {
+  readonly scenarioNames: readonly string[];
+  /** The scenarios are null if any of them is invalid, because a selector may then mean a step that is missing. */
+  readonly scenarios: readonly Scenario[] | null;
+  readonly data: Readonly<Record<string, DataTable>>;
+  readonly names: StepNames;
+}
+
+/** These are the steps that the tags so far have selected, and how an error message refers to them. */
+interface Selection {
+  readonly requests: readonly PlannedRequest[];
+  readonly where: string;
+}
+
+/** These tags describe a response, so their values do not stand in the plan. */
+const OUTCOME_TAGS = ["status", "expected_response"];
+/** k6 has these tags and loadswarm does not. Each maps to the tag that comes closest. */
+const K6_TAGS = new Map([
+  ["url", "name"],
+  ["proto", "protocol"],
+  ["error", "expected_response"],
+  ["error_code", "expected_response"],
+]);
+/** An error message lists at most this many values. */
+const MAX_LISTED = 8;
+
+export class Selectable {
+  readonly #known: KnownSteps;
+  readonly #requests: readonly PlannedRequest[];
+  readonly #values: TagValues;
+  /** Maps each tag that the plan can have to the values and templates that stand in the plan for it. */
+  readonly #written = new Map([...BUILT_IN_TAGS.keys(), "group"].map((tag) => [tag, new Set<string>()]));
+
+  constructor(known: KnownSteps) {
+    this.#known = known;
+    this.#requests = requestsOf({ scenarios: known.scenarios ?? [] });
+    this.#values = new TagValues(known.data);
+    const add = (tag: string, value: string): unknown =>
+      this.#written.set(tag, (this.#written.get(tag) ?? new Set<string>()).add(value));
+    for (const { tags } of known.scenarios ?? [])
+      for (const [tag, value] of Object.entries(tags ?? {})) add(tag, value);
+    for (const { step } of this.#requests) {
+      add("name", step.name);
+      for (const [tag, value] of Object.entries(step.tags ?? {})) add(tag, value);
+      for (const { name } of step.checks) for (const each of [name, shortName(step, name)]) add("check", each);
+    }
+  }
+
+  /** Returns true if the value stands in the plan for this tag. */
+  isKnown(tag: string, value: string): boolean {
+    return this.#written.get(tag)?.has(tag === "name" ? this.#known.names.resolve(value) : value) === true;
+  }
+
+  /** Returns the selector's tags with the names of a step and a check as results list them, or why nothing matches. */
+  resolve({ metric, tags }: Selector): Read<Tags> {
+    const { scenarioNames, scenarios, names } = this.#known;
+    const { scenario, name, check } = tags;
+    if (scenario !== undefined && !scenarioNames.includes(scenario))
+      return bad(`names the scenario ${scenario}, which the plan does not have${didYouMean(scenario, scenarioNames)}`);
+    const misplaced = Object.keys(tags).flatMap((tag) => notKeptBy(metric, tag) ?? []);
+    if (misplaced.length > 0) return bad(misplaced[0]!);
+    if (scenarios === null) return good(tags);
+    const unknown = Object.keys(tags).find((tag) => !this.#written.has(tag));
+    if (unknown !== undefined) return bad(this.#unknownTag(unknown));
+    if (BY_SCENARIO_ONLY.includes(metric)) return this.#selectScenarios(metric, tags, scenarios);
+    const selection = this.#selectSteps(metric, tags);
+    if (!selection.ok) return selection;
+    const error = outcomeError(tags, selection.value) ?? noCheckError(metric, tags, selection.value);
+    if (error !== null) return bad(error);
+    const resolved = name === undefined ? tags : { ...tags, name: names.resolve(name) };
+    if (check === undefined) return good(resolved);
+    const found = findCheck(check, selection.value);
+    return found.ok ? good({ ...resolved, check: found.value }) : found;
+  }
+
+  #unknownTag(tag: string): string {
+    const known = [...this.#written.keys()];
+    const instead = K6_TAGS.get(tag);
+    const hint = instead === undefined ? didYouMean(tag, known) : ` (use ${instead} instead)`;
+    return `selects by the tag ${tag}, which no step has${hint}; the tags are ${known.slice(0, 4 * MAX_LISTED).join(", ")}`;
+  }
+
+  #selectScenarios(metric: string, tags: Tags, scenarios: readonly Scenario[]): Read<Tags> {
+    const has = (own: Tags): boolean => Object.entries(tags).every(([tag, value]) => valueOf(own, tag) === value);
+    const selected = new Set(scenarios.filter((scenario) => has(scenarioTags(scenario))));
+    const counted = `${metric} is counted by scenario, not by step`;
+    if (selected.size === 0) {
+      const [tag, value] = Object.entries(tags).findLast(([each]) => each !== "scenario")!;
+      const hint = hintFor(value, new Set(scenarios.map((scenario) => valueOf(scenarioTags(scenario), tag))));
+      return bad(`${counted}, and no scenario has these tags with constant values${hint}`);
+    }
+    // The phases of a scenario's requests are summed, so they cannot follow a step that has other tags.
+    const differs = ({ scenario, step }: PlannedRequest): boolean =>
+      has({ ...step.tags, scenario: scenario.name }) !== selected.has(scenario);
+    const other = metric.startsWith("http_req_") ? this.#requests.find(differs) : undefined;
+    if (other === undefined) return good(tags);
+    return bad(`${counted}, but the step ${other.step.name} differs from its scenario in these tags; use {scenario:…}`);
+  }
+
+  #selectSteps(metric: string, tags: Tags): Read<Selection> {
+    const { scenario, name } = tags;
+    let where = scenario === undefined ? "the plan" : `scenario ${scenario}`;
+    let requests = this.#requests.filter((request) => (scenario ?? request.scenario.name) === request.scenario.name);
+    const definitions = definitionsFor(metric);
+    const noun = definitions[0]?.noun;
+    if (noun !== undefined) requests = requests.filter(({ step }) => definitions.includes(PROTOCOLS[step.protocol]));
+    if (noun !== undefined && requests.length === 0) return bad(`measures ${noun}, but ${where} has none`);
+    if (name !== undefined) {
+      const named = this.#selectName(name, { requests, where }, noun === undefined ? "" : ` among its ${noun}`);
+      if (!named.ok) return named;
+      [requests, where] = [[named.value], `the step ${named.value.step.name}`];
+    } else if (noun !== undefined) where += `, among its ${noun},`;
+    for (const [tag, value] of Object.entries(tags)) {
+      if (["scenario", "name", "check", ...OUTCOME_TAGS].includes(tag)) continue;
+      const templateOf = ({ scenario: own, step }: PlannedRequest): string =>
+        valueOf(BUILT_IN_TAGS.has(tag) ? builtInTags(own, step) : (step.tags ?? {}), tag);
+      const matching = requests.filter((request) => this.#values.canGive(templateOf(request), value));
+      if (matching.length === 0) {
+        const examples = [...new Set(requests.map(templateOf))].flatMap((each) => [...this.#values.examplesOf(each)]);
+        return bad(`selects ${tag}:${value}, which ${where} never has${hintFor(value, new Set(examples))}`);
+      }
+      [requests, where] = [matching, `${where} with ${tag}:${value}`];
+    }
+    return good({ requests, where });
+  }
+
+  #selectName(name: string, { requests, where }: Selection, among: string): Read<PlannedRequest> {
+    const steps = requests.map(({ step }) => step.name);
+    const meant = this.#known.names.resolve(name);
+    const masked = maskUrl(name);
+    const same = this.#known.names.sharing(name, steps);
+    if (same.length > 1 && same.includes(meant)) {
+      return bad(
+        `would apply only to the first of ${same.length} requests named ${masked} in ${where}; give each a name of its own`,
+      );
+    }
+    const request = requests[steps.indexOf(meant)];
+    if (request !== undefined) return good(request);
+    return bad(`names the step ${masked}, which ${where} does not have${among}${didYouMean(masked, steps)}`);
+  }
+}
+
+/** A tag that is absent has the empty value. */
+function valueOf(tags: Tags, tag: string): string {
+  return Object.hasOwn(tags, tag) ? tags[tag]! : "";
+}
+
+/** Suggests the closest of the values, or else lists some of them. k6 puts `::` before the name of a group. */
+function hintFor(value: string, values: ReadonlySet<string>): string {
+  const others = [...values].filter((each) => each !== "");
+  const near = didYouMean(value.replace(/^::/, ""), others);
+  if (near !== "" || others.length === 0) return near;
+  return `; the values are ${others.slice(0, MAX_LISTED).join(", ")}${others.length > MAX_LISTED ? " and more" : ""}`;
+}
+
+/** Returns why a metric is not kept by a built-in tag, or null if it is. */
+function notKeptBy(metric: string, tag: string): string | null {
+  if (BY_SCENARIO_ONLY.includes(metric) && BUILT_IN_TAGS.has(tag) && tag !== "scenario")
+    return `${metric} is counted by scenario, not by step or ${tag}: use {scenario:…} or a constant tag of the scenario`;
+  if (metric === "checks" && OUTCOME_TAGS.includes(tag))
+    return `checks is not counted by ${tag}: use {check:…} or {name:…}, or count responses with http_reqs{${tag}:…}`;
+  return metric !== "checks" && tag === "check" ? `${metric} is not counted by check: use checks{check:…}` : null;
+}
+
+function outcomeError({ status, expected_response: expected }: Tags, { requests, where }: Selection): string | null {
+  if (expected !== undefined && expected !== "true" && expected !== "false")
+    return `selects expected_response:${expected}, but its values are true and false`;
+  if (status === undefined) return null;
+  const code = requests.some(({ step }) => step.protocol === "grpc")
+    ? GRPC_CODES.find(([name], number) => name === status || (number > 0 && String(number) === status))
+    : undefined;
+  if (code !== undefined) return `selects status:${status}, but the gRPC code ${code[0]} counts as status:${code[1]}`;
+  if (!/^(?:0|[2-9]\d\d)$/.test(status))
+    return `selects status:${status}, but a status is one final code such as 200, or 0 for none; expected_response selects many`;
+  const steps = requests.map(({ step }) => step).filter((step) => status === "0" || PROTOCOLS[step.protocol].hasStatus);
+  if (steps.length === 0)
+    return `selects status:${status}, but the steps of ${where} have no status; use expected_response`;
+  if (expected !== "true" || steps.some((step) => expects(step, Number(status)))) return null;
+  return `selects status:${status} as an expected response, which it never is for ${where}; list it under expect.status`;
+}
+
+function expects({ protocol, checks }: RequestStep, status: number): boolean {
+  if (!PROTOCOLS[protocol].hasStatus) return true;
+  return checks.find((check) => check.kind === "status")?.anyOf.includes(status) ?? (status > 0 && status < 400);
+}
+
+/** The first release accepted such a selector with the tags `scenario` and `name`, so that only gets a warning. */
+function noCheckError(metric: string, tags: Tags, { requests, where }: Selection): string | null {
+  if (metric !== "checks" || requests.some(({ step }) => step.checks.length > 0)) return null;
+  const isReleased = Object.keys(tags).every((tag) => tag === "scenario" || tag === "name");
+  return isReleased ? null : `selects checks, but ${where} has none; add expect to its steps`;
+}
+
+/** Returns the name of a check without that of its step, as in `status is 200`. */
+function shortName(step: RequestStep, check: string): string {
+  return check.slice(`${step.name}: `.length);
+}
+
+/** Returns the full name of the check that a selector means. The short name is enough if it fits only one check. */
+function findCheck(written: string, { requests, where }: Selection): Read<string> {
+  const checks = requests.flatMap(({ step }) =>
+    step.checks.map(({ name }) => ({ name, short: shortName(step, name) })),
+  );
+  if (checks.some(({ name }) => name === written)) return good(written);
+  const found = checks.filter(({ short }) => short === written).map(({ name }) => name);
+  if (found.length === 1) return good(found[0]!);
+  if (found.length > 1)
+    return bad(
+      `names ${found.length} checks of ${where}; choose one, as in {check:${found[0]}}, or select their steps by a tag`,
+    );
+  const hint = didYouMean(written, new Set(checks.map(({ short }) => short)));
+  const names = new Set(checks.map(({ name }) => name));
+  return bad(`names the check ${maskUrl(written)}, which ${where} does not have${hint || hintFor(written, names)}`);
+}

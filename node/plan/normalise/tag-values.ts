@@ -1,0 +1,62 @@
+// Decides whether the template of a tag can ever give a certain value.
+
+import { LIMITS } from "../defaults.ts";
+import { valid } from "../syntax/read-result.ts";
+import { type TemplatePart, parseTemplate } from "../syntax/template.ts";
+import type { DataTable } from "../types.ts";
+
+/** The values of a data column are known in advance. Any other variable is assumed to take any value. */
+export class TagValues {
+  readonly #tables: readonly DataTable[];
+  readonly #columns = new Map<string, ReadonlySet<string> | null>();
+  readonly #parts = new Map<string, readonly TemplatePart[]>();
+
+  constructor(data: Readonly<Record<string, DataTable>>) {
+    this.#tables = Object.values(data);
+  }
+
+  canGive(template: string, value: string): boolean {
+    if (!template.includes("{{")) return template === value;
+    // A value of the greatest length may have been cut anywhere.
+    if (value.length >= LIMITS.tagValueLength) return value.length === LIMITS.tagValueLength;
+    const parts = this.#partsOf(template);
+    const [prefix, suffix] = [literal(parts[0]), literal(parts.at(-1))];
+    if (!value.startsWith(prefix) || !value.slice(prefix.length).endsWith(suffix)) return false;
+    const middle = value.slice(prefix.length, value.length - suffix.length);
+    const inner = parts.slice(prefix === "" ? 0 : 1, suffix === "" ? undefined : -1);
+    if (inner.length === 1) return this.#columnOf(inner[0]!)?.has(middle) ?? true;
+    let at = 0;
+    for (const text of inner.map(literal)) {
+      const found = middle.indexOf(text, at);
+      if (found < 0) return false;
+      at = found + text.length;
+    }
+    return true;
+  }
+
+  /** Returns the values to suggest for a template: those of its data column, or else the template itself. */
+  examplesOf(template: string): Iterable<string> {
+    const parts = this.#partsOf(template);
+    return (parts.length === 1 ? this.#columnOf(parts[0]!) : null) ?? [template];
+  }
+
+  #partsOf(template: string): readonly TemplatePart[] {
+    if (!this.#parts.has(template)) this.#parts.set(template, valid(parseTemplate(template)));
+    return this.#parts.get(template)!;
+  }
+
+  #columnOf(part: TemplatePart): ReadonlySet<string> | null {
+    if (typeof part === "string") return null;
+    const { variable } = part;
+    if (!this.#columns.has(variable)) {
+      const table = this.#tables.find(({ fields }) => fields.includes(variable));
+      const column = table?.fields.indexOf(variable) ?? -1;
+      this.#columns.set(variable, table === undefined ? null : new Set(table.rows.map((row) => row[column]!)));
+    }
+    return this.#columns.get(variable) ?? null;
+  }
+}
+
+function literal(part: TemplatePart | undefined): string {
+  return typeof part === "string" ? part : "";
+}

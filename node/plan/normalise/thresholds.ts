@@ -1,0 +1,55 @@
+// Converts the `thresholds` key of a document into thresholds.
+
+import { DEFAULTS, LIMITS } from "../defaults.ts";
+import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { isMap } from "../syntax/schema-kit.ts";
+import { type Selector, readExpression, readSelector } from "../syntax/thresholds.ts";
+import { ms } from "../syntax/units.ts";
+import type { Threshold } from "../types.ts";
+import { type KnownSteps, Selectable } from "./selectable.ts";
+
+type Values = Readonly<Record<string, unknown>>;
+
+export function readThresholds(
+  written: unknown,
+  known: KnownSteps,
+  problems: Problem[],
+  isValid: (path: Path) => boolean,
+): { thresholds: Threshold[]; selectors: Map<string, Selector> } {
+  const thresholds: Threshold[] = [];
+  const selectors = new Map<string, Selector>();
+  if (!isMap(written)) return { thresholds, selectors };
+  const selectable = new Selectable(known);
+  // Each selector is compared with every step, so those beyond the limit, which the schema reports, are left out.
+  for (const [text, list] of Object.entries(written).slice(0, LIMITS.thresholds)) {
+    const path = ["thresholds", text];
+    const selector = readSelector(text, { isKnown: (tag, value) => selectable.isKnown(tag, value) });
+    const tags = selector.ok ? selectable.resolve(selector.value) : selector;
+    if (!tags.ok) problems.push({ path, message: tags.message, atKey: true });
+    if (!selector.ok || !Array.isArray(list)) continue;
+    selectors.set(text, selector.value);
+    const resolved = tags.ok ? { ...selector.value, tags: tags.value } : selector.value;
+    for (const [i, item] of list.entries()) {
+      const threshold = isValid([...path, i]) ? thresholdOf(item, resolved, [...path, i], problems) : null;
+      if (threshold !== null) thresholds.push(threshold);
+    }
+  }
+  return { thresholds, selectors };
+}
+
+function thresholdOf(item: unknown, selector: Selector, path: Path, problems: Problem[]): Threshold | null {
+  const options: Values = isMap(item) ? item : { threshold: item };
+  const text = options["threshold"] as string;
+  const expression = readExpression(text, selector.metric);
+  if (!expression.ok) {
+    problems.push({ path: isMap(item) ? [...path, "threshold"] : path, message: expression.message });
+    return null;
+  }
+  return {
+    ...selector,
+    expression: text,
+    ...expression.value,
+    abortOnFail: options["abortOnFail"] === true,
+    delayAbortEvalMs: ms(options["delayAbortEval"], DEFAULTS.delayAbortEvalMs),
+  };
+}
