@@ -32,6 +32,7 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   stop: () => import("./commands/stop.ts"),
   scale: () => import("./commands/scale.ts"),
   validate: () => import("./commands/validate.ts"),
+  debug: () => import("./commands/debug.ts"),
   convert: () => import("./commands/convert.ts"),
   "plan-capacity": () => import("./commands/plan-capacity.ts"),
   target: () => import("./commands/target.ts"),

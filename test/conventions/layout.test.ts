@@ -17,7 +17,7 @@ const LAYERS: Record<string, string[]> = {
     "cli.ts",
     "commands",
     "invocation.ts",
-    "artillery capacity local",
+    "artillery capacity debug local",
     "client",
     "args output plan-loading",
     ".",

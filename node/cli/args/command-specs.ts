@@ -2,7 +2,17 @@
 // table.
 
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
-import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, TARGET, TARGET_URL, TO } from "./common-options.ts";
+import {
+  ALLOW_TARGET,
+  API_DEFAULT,
+  ENGINE,
+  JSON_FLAG,
+  logLevel,
+  OUTPUTS,
+  TARGET,
+  TARGET_URL,
+  TO,
+} from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
 
@@ -217,6 +227,25 @@ export const COMMAND_SPECS = {
     summary: "check a plan and describe the load it will generate",
     positionals: [{ name: "PLAN", required: true }],
     options: [TARGET, TARGET_URL, JSON_FLAG],
+  },
+  debug: {
+    summary: "run one iteration of each scenario and print every request and response",
+    positionals: [{ name: "PLAN|URL", required: true }],
+    options: [
+      {
+        name: "scenario",
+        type: "list",
+        default: [],
+        value: "NAME,…",
+        help: "run only these scenarios (default: all)",
+        flagOnly: true,
+      },
+      TARGET,
+      TARGET_URL,
+      ALLOW_TARGET,
+      { name: "full-bodies", type: "boolean", default: false, help: "print bodies and values in full, however long" },
+      { name: "show-secrets", type: "boolean", default: false, help: "print credentials instead of masking them" },
+    ],
   },
   convert: {
     summary: "convert an Artillery script to a plan and print it",

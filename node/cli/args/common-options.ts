@@ -26,6 +26,13 @@ export const TARGET_URL = {
   value: "URL",
   help: "target for plans that do not set one",
 } as const satisfies OptionSpec;
+export const ALLOW_TARGET = {
+  name: "allow-target",
+  type: "list",
+  default: [],
+  value: "HOST,…",
+  help: "hosts, addresses and CIDR blocks that may receive load (default: loopback only)",
+} as const satisfies OptionSpec;
 export const JSON_FLAG = {
   name: "json",
   type: "boolean",
@@ -73,13 +80,7 @@ export const ENGINE = [
     value: "FILE",
     help: "swarm key file from keygen; required to listen beyond loopback",
   },
-  {
-    name: "allow-target",
-    type: "list",
-    default: [],
-    value: "HOST,…",
-    help: "hosts, addresses and CIDR blocks that may receive load (default: loopback only)",
-  },
+  ALLOW_TARGET,
 ] as const satisfies readonly OptionSpec[];
 export const logLevel = <D extends string>(level: D) =>
   ({

@@ -1,0 +1,41 @@
+// Words the result of a check for `debug`, with its expected and its actual value.
+
+import { NO_VALUE } from "../../load/session/evaluation.ts";
+import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
+import type { Check } from "../../plan/types.ts";
+import type { Style } from "./body-lines.ts";
+
+/** A value is cut to this length. The response above it shows more. */
+const MAX_VALUE_CHARS = 200;
+/** Only this much of a value is masked before the cut, which is enough to recognise a credential there. */
+const MAX_MASKED_CHARS = 4096;
+
+/** `actual` is null if no complete response arrived. */
+export function checkLine(check: Check, passed: boolean, actual: string | null, style: Style): string {
+  const field = check.kind === "json" ? check.path : check.kind === "header" ? check.header : "";
+  const shown = (value: string): string => shortened(value, (start) => style.masking.value(field, start), style);
+  const found = actual === null ? "no response" : actual === NO_VALUE ? actual : shown(actual);
+  return `${passed ? "✓" : "✗"} check ${check.name}: expected ${shown(expectedOf(check))}, actual ${found}`;
+}
+
+/** Masks a value and cuts it short, unless bodies are shown in full. */
+export function shortened(value: string, mask: (text: string) => string, { hasFullBodies }: Style): string {
+  if (hasFullBodies) return mask(value);
+  const masked = mask(value.slice(0, MAX_MASKED_CHARS));
+  return masked.length > MAX_VALUE_CHARS ? `${masked.slice(0, MAX_VALUE_CHARS).toWellFormed()}…` : masked;
+}
+
+function expectedOf(check: Check): string {
+  switch (check.kind) {
+    case "status":
+      return (check.grpc?.map((code) => GRPC_CODES[code]![0]) ?? check.anyOf).join(" or ");
+    case "json":
+      return JSON.stringify(check.equals);
+    case "body":
+      return `a body with ${JSON.stringify(check.contains)}`;
+    case "header":
+      return check.equals;
+    case "maxDuration":
+      return `at most ${check.maxMs} ms`;
+  }
+}

@@ -1,0 +1,79 @@
+// Formats requests, responses and their timings for `debug`. All lines are masked, but not escaped yet.
+
+import type { Exchange, PreparedRequest } from "../../load/base/driver.ts";
+import { decompressed } from "../../load/protocols/http/content-coding.ts";
+import { METHODS_WITH_BODY } from "../../load/protocols/http/grammar.ts";
+import { reasonOfStatus } from "../../load/protocols/http/response-text.ts";
+import { withUserAgent } from "../../load/protocols/http/user-agent.ts";
+import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
+import type { Protocol } from "../../plan/types.ts";
+import { bodyLines, type Style } from "./body-lines.ts";
+
+const NO_BODY = Buffer.alloc(0);
+
+export function requestLines(protocol: Protocol, request: PreparedRequest, style: Style): string[] {
+  const body = Buffer.from(request.body ?? "");
+  const [start, fields] = requestHeadOf(protocol, request, body.length);
+  return messageLines(style.masking.text(start), fields, bodyLines(body, style), style);
+}
+
+/** Returns the first line of a request, and its headers or settings as alternating names and values. */
+function requestHeadOf(protocol: Protocol, request: PreparedRequest, bodyBytes: number): [string, readonly string[]] {
+  const { method, origin, path, headers } = request;
+  switch (protocol) {
+    case "http": {
+      const has = (name: string): boolean => headers.some((each, i) => i % 2 === 0 && each.toLowerCase() === name);
+      const host = has("host") ? [] : ["host", new URL(origin).host];
+      const addsLength = !has("content-length") && (bodyBytes > 0 || METHODS_WITH_BODY.has(method));
+      const length = addsLength ? ["content-length", String(bodyBytes)] : [];
+      return [`${method} ${origin}${path}`, [...host, ...withUserAgent(headers), ...length]];
+    }
+    case "grpc":
+      return [`gRPC ${origin}${path}`, withUserAgent(headers)];
+    case "socket":
+      return [`send ${bodyBytes} bytes to ${origin}`, []];
+    case "mqtt": {
+      const settings = Object.entries(request.message!.mqtt!).flatMap(([name, value]) => [name, String(value)]);
+      return [`publish to ${origin}`, settings];
+    }
+  }
+}
+
+/** Returns as much of a response as has arrived, which is nothing after most errors. */
+export function responseLines(protocol: Protocol, exchange: Exchange, style: Style): string[] {
+  const body = bodyLines(decompressed(exchange.body, exchange.header("content-encoding")), style);
+  const headers = exchange.headers?.() ?? [];
+  switch (protocol) {
+    case "http":
+      if (exchange.status === 0) return [];
+      return messageLines(`${exchange.status} ${reasonOfStatus(exchange.status, NO_BODY)}`, headers, body, style);
+    case "grpc": {
+      if (headers.length === 0) return [];
+      const [code] = GRPC_CODES[Number(exchange.header("grpc-status"))] ?? ["UNKNOWN"];
+      // Without a message, the sample is the status message or the error page of a proxy.
+      return messageLines(code, headers, body.length > 0 ? body : bodyLines(exchange.sample(), style), style);
+    }
+    case "socket":
+    case "mqtt":
+      return body;
+  }
+}
+
+function messageLines(start: string, fields: readonly string[], body: string[], { masking }: Style): string[] {
+  const head = fields.flatMap((name, i) => (i % 2 === 0 ? [`${name}: ${masking.value(name, fields[i + 1]!)}`] : []));
+  return body.length === 0 ? [start, ...head] : [start, ...head, "", ...body];
+}
+
+/** Lists the phases that the request went through. Some drivers cannot tell connecting from sending. */
+export function timingsOf({ setup, startMs, writtenMs, firstByteMs, endMs }: Exchange): string {
+  const phases: [string, number][] = [];
+  if (setup) phases.push(["blocked", setup.blockedMs], ["connecting", setup.connectingMs]);
+  if (setup && setup.tlsMs > 0) phases.push(["TLS", setup.tlsMs]);
+  const setupMs = phases.reduce((sum, [, ms]) => sum + ms, 0);
+  if (writtenMs > 0)
+    phases.push([setup === undefined ? "connecting and sending" : "sending", writtenMs - startMs - setupMs]);
+  if (writtenMs > 0 && firstByteMs > 0)
+    phases.push(["waiting", firstByteMs - writtenMs], ["receiving", endMs - firstByteMs]);
+  const parts = phases.map(([name, ms]) => `${name} ${Math.max(0, ms).toFixed(1)}`).join(", ");
+  return `${(endMs - startMs).toFixed(1)} ms${parts === "" ? "" : ` (${parts})`}`;
+}

@@ -1,0 +1,115 @@
+// Masks credentials in the output of `debug`. A value that was a credential in one place is masked wherever it recurs.
+
+import type { PreparedRequest } from "../../load/base/driver.ts";
+import { maskCredentials } from "../../load/session/masking.ts";
+import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
+import type { Capture, Plan } from "../../plan/types.ts";
+
+export interface Masking {
+  /** Learns the credentials of a request. This must precede the masking of the request and of its response. */
+  learnRequest(request: PreparedRequest): void;
+  /** Learns the credentials in a response's alternating header names and values. */
+  learnHeaders(headers: readonly string[]): void;
+  learnCapture(variable: string, value: string): void;
+  text(text: string): string;
+  /** Masks the value of a header, a JSON member or a setting with this name. */
+  value(name: string, value: string): string;
+  capture(variable: string, value: string): string;
+}
+
+export const NO_MASKING: Masking = {
+  learnRequest() {},
+  learnHeaders() {},
+  learnCapture() {},
+  text: (text) => text,
+  value: (_, value) => value,
+  capture: (_, value) => value,
+};
+
+/** Only this many of the latest credentials are remembered, because every text is searched for each of them. */
+const MAX_REMEMBERED = 100;
+
+const NO_REQUEST: PreparedRequest = {
+  method: "",
+  origin: "",
+  path: "",
+  headers: [],
+  body: null,
+  timeoutMs: 0,
+  keepBody: false,
+};
+
+/** Matches a variable that a template assigns to a query parameter, a form field or a JSON member. */
+const ASSIGNMENT = /([\w.-]{1,100})(?:=|"\s*:\s*"?)\{\{\s*(\w+)\s*\}\}/g;
+const VARIABLE = /\{\{\s*(\w+)\s*\}\}/g;
+
+export class Secrets implements Masking {
+  readonly #variables: ReadonlySet<string>;
+  /** Maps each credential that has been seen to the name of a header that would carry it. */
+  readonly #seen = new Map<string, string>();
+  #request = NO_REQUEST;
+
+  constructor(plan: Plan) {
+    this.#variables = new Set(secretVariablesOf(plan));
+  }
+
+  learnRequest(request: PreparedRequest): void {
+    this.#request = request;
+    this.learnHeaders(request.headers);
+  }
+
+  learnHeaders(headers: readonly string[]): void {
+    for (let i = 0; i < headers.length; i += 2) {
+      const [name, value] = [headers[i]!.toLowerCase(), headers[i + 1]!];
+      if (name === "set-cookie") this.#remember("cookie", value.split(";", 1)[0]!);
+      else if (isCredentialName(name)) this.#remember(name, value);
+    }
+  }
+
+  learnCapture(variable: string, value: string): void {
+    if (this.#variables.has(variable)) this.#remember("secret", value);
+  }
+
+  text(text: string): string {
+    const headers = [...this.#seen].flatMap(([value, name]) => [name, value]);
+    return maskCredentials(text, { ...this.#request, headers });
+  }
+
+  /** The names of cookies and the scheme of `authorization` stay, because they are often what is wrong. */
+  value(name: string, value: string): string {
+    const key = name.toLowerCase();
+    if (key === "cookie") return value.replace(/(^|;\s*)([^=;]*=)?[^;]+/g, `$1$2${MASK}`);
+    if (key === "set-cookie") return value.replace(/^([^=;]*=)?[^;]*/, `$1${MASK}`);
+    if (!isCredentialName(name) || value === "") return this.text(value);
+    return `${/^(?:Basic|Bearer|Digest|Token) /i.exec(value)?.[0] ?? ""}${MASK}`;
+  }
+
+  capture(variable: string, value: string): string {
+    return this.#variables.has(variable) ? MASK : this.text(value);
+  }
+
+  #remember(name: string, value: string): void {
+    this.#seen.delete(value);
+    this.#seen.set(value, name);
+    if (this.#seen.size > MAX_REMEMBERED) this.#seen.delete(this.#seen.keys().next().value!);
+  }
+}
+
+/** A variable holds a credential if its name or its source says so, or if any step sends it as one. */
+function* secretVariablesOf({ scenarios }: Plan): Generator<string> {
+  for (const step of scenarios.flatMap(({ flow }) => flow)) {
+    if (step.kind !== "request") continue;
+    for (const capture of step.captures) if (isSecret(capture)) yield capture.variable;
+    for (const [name, template] of Object.entries(step.headers)) {
+      if (isCredentialName(name)) for (const [, variable] of template.matchAll(VARIABLE)) yield variable!;
+    }
+    for (const [, name, variable] of `${step.url} ${step.body ?? ""}`.matchAll(ASSIGNMENT)) {
+      if (isCredentialName(name!)) yield variable!;
+    }
+  }
+}
+
+function isSecret({ variable, source }: Capture): boolean {
+  const field = source.kind === "json" ? source.path : source.kind === "header" ? source.header : "";
+  return isCredentialName(variable) || isCredentialName(field);
+}
