@@ -200,10 +200,7 @@ describe("a broken target", () => {
     const page = "<title>400 The plain HTTP request was sent to HTTPS port</title>";
     await using target = await listen(responding(`HTTP/1.1 400 No\r\ncontent-length: ${page.length}\r\n\r\n${page}`));
     assert.equal(await faultAt(target.origin), "null, Bad Request: plain text was sent to a TLS port");
-    assert.equal(
-      await faultAt(target.origin, { http: { version: 2 } }),
-      "version, the target answered HTTP/2 with HTTP/1.1",
-    );
+    assert.equal(await faultAt(target.origin, { http: { version: 2 } }), "version, plain text was sent to a TLS port");
   });
 
   it("is described by its HTTP/2 error code", async () => {

@@ -18,8 +18,12 @@ export function reasonOfStatus(status: number, bodyStart: Buffer): string {
   if (status === 0) return "no response";
   // The module is loaded by the first failure, because the built-in clients have no other use for it.
   const phrase = process.getBuiltinModule("node:http").STATUS_CODES[status] ?? "Nonstandard Status";
-  const isTlsPort = status === BAD_REQUEST && SAYS_TLS_PORT.test(bodyStart.toString("latin1", 0, SEARCHED_BYTES));
-  return isTlsPort ? `${phrase}: ${PLAIN_TO_TLS.reason}` : phrase;
+  return status === BAD_REQUEST && saysTlsPort(bodyStart) ? `${phrase}: ${PLAIN_TO_TLS.reason}` : phrase;
+}
+
+/** Returns true if the start of a response says that plain text was sent to a TLS port. */
+export function saysTlsPort(bytes: Buffer): boolean {
+  return SAYS_TLS_PORT.test(bytes.toString("latin1", 0, SEARCHED_BYTES));
 }
 
 /** Returns `start` with as much of the next piece of a body as a sample needs. The bytes are copied. */

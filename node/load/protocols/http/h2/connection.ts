@@ -5,7 +5,7 @@ import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
-import { CLOSED, type Fault, isTlsAlert, PLAIN_TO_TLS } from "../../../base/faults.ts";
+import { CLOSED, type Fault } from "../../../base/faults.ts";
 import { openingTimeoutOf } from "../../../base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
@@ -25,9 +25,9 @@ import { STREAM_WINDOW_BYTES, MAX_UNREAD_BYTES } from "./limits.ts";
 import {
   AWAITING_SETTINGS,
   AWAITING_STREAM,
+  faultOfGreeting,
   faultOfSocketError,
   goneAway,
-  HTTP_1_ONLY,
   malformed,
   NO_ALPN,
   NO_STREAM,
@@ -378,10 +378,8 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   #read(count: number, bytes: Buffer): void {
     if (this.isClosed) return;
     this.#readMs = monotonicMs();
-    if (!this.isReady) {
-      if (bytes.toString("latin1", 0, Math.min(count, 5)) === "HTTP/") return this.#onLost(HTTP_1_ONLY);
-      if (count > 1 && isTlsAlert(bytes)) return this.#onLost(PLAIN_TO_TLS);
-    }
+    const foreign = this.isReady ? null : faultOfGreeting(bytes.subarray(0, count));
+    if (foreign !== null) return this.#onLost(foreign);
     this.#sender.isReading = true;
     this.#frames.read(bytes, 0, count);
     this.#sender.isReading = false;

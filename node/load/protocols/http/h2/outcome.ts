@@ -1,8 +1,9 @@
 // Defines the faults of HTTP/2, including those for the error codes that end a stream or connection (RFC 9113, 7).
 
 import type { ErrorKind } from "../../../../metrics/results.ts";
-import { type Fault, fault, timedOut } from "../../../base/faults.ts";
+import { type Fault, fault, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../../base/faults.ts";
 import { faultOf } from "../../../base/outcome.ts";
+import { saysTlsPort } from "../response-text.ts";
 
 /** The index of an entry is its error code. */
 const CODES: readonly (readonly [string, ErrorKind])[] = [
@@ -25,10 +26,16 @@ const CODES: readonly (readonly [string, ErrorKind])[] = [
 const UNKNOWN = ["UNKNOWN_ERROR", "reset"] as const;
 
 export const NO_ALPN = fault("version", "the target does not offer HTTP/2 in the TLS handshake");
-export const HTTP_1_ONLY = fault("version", "the target answered HTTP/2 with HTTP/1.1");
+const HTTP_1_ONLY = fault("version", "the target answered HTTP/2 with HTTP/1.1");
 export const NO_STREAM = fault("refused", "the target's HTTP/2 connections took no more streams");
 export const AWAITING_SETTINGS = timedOut("waiting for the target's HTTP/2 settings");
 export const AWAITING_STREAM = timedOut("waiting for a free HTTP/2 stream");
+
+/** Returns a fault if the target's first bytes belong to another protocol, and otherwise null. */
+export function faultOfGreeting(bytes: Buffer): Fault | null {
+  if (bytes.toString("latin1", 0, 5) !== "HTTP/") return isTlsAlert(bytes) ? PLAIN_TO_TLS : null;
+  return saysTlsPort(bytes) ? fault("version", PLAIN_TO_TLS.reason) : HTTP_1_ONLY;
+}
 
 export function streamReset(code: number): Fault {
   const [name, kind] = CODES[code] ?? UNKNOWN;
