@@ -20,6 +20,9 @@ const MAX_REASONS_PER_CAUSE = 20;
 /** This many reasons are remembered as they were before masking. More would cost memory and rarely be seen again. */
 const MAX_REMEMBERED_REASONS = 100;
 
+/** A check on a credential may show these actual values, which give nothing away. */
+const NO_SECRETS: ReadonlySet<string> = new Set([NO_VALUE, "null", "true", "false", '""']);
+
 /** These are the failures that share a status and a kind. */
 interface Cause {
   readonly status: number;
@@ -57,7 +60,7 @@ export class StepFailures {
     const slot = this.#slotOfName(this.#causeOf(exchange.status, "check"), name);
     if (!this.#series.failure(slot)) return;
     const actual = this.#evaluation.actualOf(index, exchange);
-    this.#sample(slot, isCredentialName(field) && actual !== NO_VALUE ? MASK : actual, request);
+    this.#sample(slot, isCredentialName(field) && !NO_SECRETS.has(actual) ? MASK : actual, request);
   }
 
   capture(index: number, request: PreparedRequest, exchange: Exchange): void {

@@ -32,3 +32,18 @@ test("a worker with an empty stripe can still allocate VU numbers", () => {
   numbers.follow({ low: 7, width: 0 }, () => []);
   assert.deepEqual([numbers.take(), numbers.take()], [0, 1]);
 });
+
+test("a VU whose number leaves the stripe is reported as gone once it is idle", () => {
+  const gone = [];
+  const numbers = new VuNumbers((vus) => gone.push(...vus));
+  const taken = Array.from({ length: 20 }, () => numbers.take());
+  const [idle, busy] = [taken.slice(0, 10), taken.slice(10)];
+  for (const vu of idle) numbers.release(vu);
+  const half = { low: 0, width: 2 ** 31 };
+  numbers.follow(half, () => busy);
+  const moved = (vus) => vus.filter((vu) => !owns(half, vu));
+  assert.ok(gone.length > 0);
+  assert.deepEqual(gone, moved(idle));
+  for (const vu of busy) numbers.release(vu);
+  assert.deepEqual(gone, moved(taken));
+});

@@ -1,0 +1,148 @@
+// Tests what a session does for any caller: several calls at once, the target check, the gate and the state of a VU.
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { monotonicMs } from "../../../node/load/base/clock.ts";
+import { TargetGuard } from "../../../node/load/base/guard.ts";
+import { BoundRequest } from "../../../node/load/flow/bound-request.ts";
+import { compileFlows } from "../../../node/load/flow/flow.ts";
+import { runAlone } from "../../../node/load/flow/run-alone.ts";
+import { FlowRunner } from "../../../node/load/flow/runner.ts";
+import { Protocols } from "../../../node/load/protocols/protocols.ts";
+import { Session } from "../../../node/load/session/session.ts";
+import { gateOf, planOf, rate, scenario, startTarget, step } from "../support.ts";
+import { contextOf, exchangeOf, failuresOf, FakeProtocols, rowsOf } from "./support.ts";
+
+const ORIGIN = "http://127.0.0.1:1";
+const guard = new TargetGuard({ loopbackOnly: true });
+const planWith = (origin, flow, more) => planOf(origin, scenario(rate(1, 1, 1000), flow, more));
+
+/** Begins an iteration in a session, and returns a function that sends a request without any flow. */
+function begin(origin, protocols, gate) {
+  const plan = planWith(origin, [step("/")]);
+  const context = contextOf(plan, protocols, gate);
+  const [flow] = compileFlows(plan);
+  const operation = new BoundRequest(flow.steps[0], flow, context, { left: 0 }).operationOf();
+  const session = new Session(context, 0);
+  session.begin(null, monotonicMs());
+  const send = (changes) =>
+    new Promise((resolve) => {
+      const caller = { onDone: () => resolve("done"), onCutShort: () => resolve("cut short") };
+      session.send(operation, { ...flow.steps[0].constant, ...changes }, caller, monotonicMs());
+    });
+  return { session, send, context };
+}
+
+test("a session has several calls in flight at once, and sends none outside the plan's targets", async (t) => {
+  const held = [];
+  // The target responds only once it has all three requests.
+  await using target = await startTarget((_, response) => held.push(response) === 3 && held.map((one) => one.end()));
+  await using other = await startTarget();
+  const protocols = new Protocols(guard);
+  t.after(() => protocols.close());
+  const { send, context } = begin(target.url, protocols);
+  await Promise.all([send({ path: "/a" }), send({ origin: other.url }), send({ path: "/b" }), send({ path: "/c" })]);
+  assert.deepEqual([target.seen.toSorted(), other.seen], [["/a", "/b", "/c"], []]);
+  assert.equal(rowsOf(context.memory, "http_reqs").find(({ status }) => status === "200").count, 3);
+  const [{ kind, reason, count }] = failuresOf(context.memory);
+  assert.deepEqual([kind, reason, count], ["blocked", `not sent: ${other.url} is not a target of the plan`, 1]);
+  assert.equal(protocols.counts.requests, 0);
+});
+
+test("an interruption aborts every call in flight, and those at the gate are never sent", () => {
+  let isOpen = true;
+  const gate = gateOf(() => isOpen);
+  const protocols = new FakeProtocols({});
+  const { session, send, context } = begin(ORIGIN, protocols, gate);
+  for (const path of ["/a", "/b"]) void send({ path });
+  isOpen = false;
+  void send({ path: "/held" });
+  assert.deepEqual([protocols.counts.requests, gate.waiting], [2, 1]);
+  session.interrupt();
+  // A driver that reports an aborted call anyway is ignored.
+  protocols.sinks[0].onSettled(exchangeOf({}));
+  assert.deepEqual([protocols.counts.requests, gate.waiting, protocols.requests.length], [0, 0, 2]);
+  assert.deepEqual(
+    rowsOf(context.memory, "http_reqs").map(({ count, unanswered }) => [count, unanswered]),
+    [[0, 2]],
+  );
+});
+
+test("a request that the target never read cuts the iteration short, along with its other calls", async () => {
+  const protocols = new FakeProtocols({ "/unread": { error: "idle_close" } });
+  const { send, context } = begin(ORIGIN, protocols);
+  void send({ path: "/open" });
+  assert.equal(await send({ path: "/unread" }), "cut short");
+  assert.equal(protocols.counts.requests, 0);
+  assert.equal(rowsOf(context.memory, "http_reqs")[0].unanswered, 2);
+  assert.equal(context.arena.totals().scenarios[0].interrupted, 1);
+});
+
+test("a driver can record series of its own after its request has ended", async () => {
+  const protocols = new FakeProtocols({ "/": {} });
+  const { send, context } = begin(ORIGIN, protocols);
+  await send({});
+  const { series } = protocols.sinks[0];
+  series.add("pushed", 2);
+  series.add("pushed", 3);
+  series.observe("lag", -4);
+  const tags = { scenario: "test", name: "/", protocol: "http", method: "GET" };
+  assert.deepEqual(rowsOf(context.memory, "pushed"), [{ ...tags, type: "counter", sum: 5 }]);
+  assert.equal(rowsOf(context.memory, "lag")[0].sketch.min, -4);
+});
+
+test("a VU keeps its session between iterations, and starts afresh once it has been released", () => {
+  const plan = planWith(ORIGIN, [step("/")]);
+  const protocols = new FakeProtocols({ "/": {} });
+  const runner = new FlowRunner(compileFlows(plan)[0], contextOf(plan, protocols));
+  const sinkOf = (vu) => {
+    runner.iterationOf(0, vu, 0, () => {}).begin(null, monotonicMs());
+    return protocols.sinks.at(-1);
+  };
+  const [first, other] = [sinkOf(1), sinkOf(2)];
+  assert.deepEqual([first.vu, other.vu, sinkOf(1) === first], [1, 2, true]);
+  runner.release([1]);
+  assert.deepEqual([sinkOf(1) === first, sinkOf(2) === other], [false, true]);
+  assert.deepEqual(protocols.forgotten, [["r/0", [1]]]);
+});
+
+test("an observer sees each request with its cookies, and each response, check, capture and pause", async () => {
+  const cookies = [];
+  await using target = await startTarget((request, response) => {
+    cookies.push(request.headers.cookie);
+    response.setHeader("set-cookie", "sid=abc").end('{"id":7}');
+  });
+  const flow = [
+    step("/login", {
+      checks: [{ name: "id is 8", kind: "json", path: "$.id", equals: 8 }],
+      captures: ["id", "none"].map((variable) => ({ variable, source: { kind: "json", path: `$.${variable}` } })),
+    }),
+    { kind: "think", minMs: 60_000, maxMs: 60_000 },
+    step("/cart", { method: "POST", body: "id={{ id }}" }),
+    step("/{{ none }}"),
+  ];
+  const events = [];
+  const observer = {
+    onRequest: (_, { method, path, headers, body }) => events.push([method, path, headers, body]),
+    onResponse: ({ name }, exchange) => events.push([name, exchange.header("set-cookie"), String(exchange.body)]),
+    onUnsent: (_, kind, reason) => events.push([kind, reason]),
+    onCheck: (...all) => events.push(all),
+    onCapture: (...all) => events.push(all),
+    onThink: (durationMs) => events.push(durationMs),
+  };
+  const plan = planWith(target.url, flow, { http: { cookies: true } });
+  await runAlone(plan, 0, { guard, observer, skipsThinking: true, iterations: 2 });
+  const iteration = [
+    ["GET", "/login", [], null],
+    ["/login", "sid=abc", '{"id":7}'],
+    ["id is 8", false, "7"],
+    ["id", "7"],
+    ["none", null],
+    60_000,
+    ["POST", "/cart", ["cookie", "sid=abc"], "id=7"],
+    ["/cart", "sid=abc", '{"id":7}'],
+    ["capture", "not sent: {{ none }} has no value"],
+  ];
+  assert.deepEqual(events, [...iteration, ...iteration]);
+  assert.deepEqual(cookies, [undefined, "sid=abc", undefined, "sid=abc"]);
+});
