@@ -2,7 +2,7 @@
 // of its kind, so a run in which everything fails is about as fast as any other.
 
 import type { ErrorKind } from "../../metrics/results.ts";
-import { FAILURES, OTHER, type Tag } from "../../metrics/series/series.ts";
+import { FAILURES, MAX_REASONS_PER_STEP, OTHER, type Tag } from "../../metrics/series/series.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
@@ -12,11 +12,6 @@ import { bodyTextOf, shown } from "./sample.ts";
 
 type Kind = ErrorKind | "status" | "check" | "missing_capture";
 
-/**
- * A step keeps this many reasons apart for each status and kind. A target that puts an id into every error message
- * would otherwise use up the reasons of the whole run, and each of its messages would have to be masked.
- */
-const MAX_REASONS_PER_CAUSE = 20;
 /** This many reasons are remembered as they were before masking. More would cost memory and rarely be seen again. */
 const MAX_REMEMBERED_REASONS = 100;
 
@@ -29,7 +24,8 @@ interface Cause {
   readonly kind: Kind;
   /** The slots are keyed by the reason before masking. */
   readonly slots: Map<string, number>;
-  readonly distinctSlots: Set<number>;
+  /** These slots are keyed by the masked reason. */
+  readonly masked: Map<string, number>;
 }
 
 export class StepFailures {
@@ -78,17 +74,19 @@ export class StepFailures {
     const causes = this.#causes;
     for (let i = 0; i < causes.length; i++)
       if (causes[i]!.status === status && causes[i]!.kind === kind) return causes[i]!;
-    causes.push({ status, kind, slots: new Map(), distinctSlots: new Set() });
+    causes.push({ status, kind, slots: new Map(), masked: new Map() });
     return causes.at(-1)!;
   }
 
   #slotOfReason(cause: Cause, reason: string, request: PreparedRequest | null): number {
-    const { slots, distinctSlots } = cause;
+    const { slots, masked } = cause;
     const known = slots.get(reason);
     if (known !== undefined) return known;
-    if (distinctSlots.size >= MAX_REASONS_PER_CAUSE) return this.#slotOfName(cause, OTHER, false);
-    const slot = this.#intern(cause, shown(reason, request), false);
-    distinctSlots.add(slot);
+    // A target may put an id into every message. Those that would be folded anyway are not masked first.
+    if (masked.size >= MAX_REASONS_PER_STEP) return this.#slotOfName(cause, OTHER, false);
+    const text = shown(reason, request);
+    const slot = masked.get(text) ?? this.#intern(cause, text, false);
+    masked.set(text, slot);
     if (slots.size < MAX_REMEMBERED_REASONS) slots.set(reason, slot);
     return slot;
   }

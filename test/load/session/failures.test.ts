@@ -8,7 +8,7 @@ import { TargetGuard } from "../../../node/load/base/guard.ts";
 import { compileFlows } from "../../../node/load/flow/flow.ts";
 import { runAlone } from "../../../node/load/flow/run-alone.ts";
 import { FlowRunner } from "../../../node/load/flow/runner.ts";
-import { MAX_SAMPLE_BYTES, MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
+import { MAX_REASONS_PER_STEP, MAX_SAMPLE_BYTES, MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { startTarget } from "../support.ts";
 import { contextOf, failuresOf, FakeProtocols, rowsOf, seriesOf } from "./support.ts";
@@ -84,7 +84,9 @@ test("each failure is listed once, with its reason and a sample of what the targ
 
 test("a header that one data row makes unsendable is named, and the other row is sent", async () => {
   const users = [];
-  await using target = await startTarget((request, response) => (users.push(request.headers["x-user"]), response.end()));
+  await using target = await startTarget(
+    (request, response) => (users.push(request.headers["x-user"]), response.end()),
+  );
   const data = { d: { fields: ["u"], rows: [["José"], ["Łukasz"]] } };
   const plan = parsed(target.url, [{ name: "h", get: "/", headers: { a: "1", "x-user": "{{ u }}" } }], { data });
   const memory = await runAlone(plan, 0, { guard, iterations: 2 });
@@ -129,7 +131,10 @@ test("reasons that differ only in a credential are one, and endless reasons are 
   const failures = failuresOf(iterate(300, responses, flow).memory);
   const of = (step) => failures.filter(({ name }) => name === step).map(({ reason, count }) => [reason, count]);
   assert.deepEqual(of("token"), [["*** has expired", 300]]);
-  assert.deepEqual([of("id").length, of("id").find(([reason]) => reason === OTHER)], [21, [OTHER, 280]]);
+  assert.deepEqual(
+    [of("id").length, of("id").find(([reason]) => reason === OTHER)],
+    [MAX_REASONS_PER_STEP + 1, [OTHER, 300 - MAX_REASONS_PER_STEP]],
+  );
 });
 
 test("a tag value from a variable overflows, unless a threshold names it", () => {

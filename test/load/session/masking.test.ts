@@ -52,7 +52,7 @@ test("a sample of any text is bounded and well formed, and has no part of the re
   const token = "ZQ7".repeat(9);
   const pieces = [token, '"', "\\", ":", "'", "token", "=", "[", "<a", ">", " ", "\n", "€", "\ud800", "x".repeat(40)];
   forSeeds(300, (random) => {
-    const text = Array.from({ length: random.int(200) }, () => random.pick(pieces)).join("");
+    const text = Array.from({ length: random.integer(0, 200) }, () => random.pick(pieces)).join("");
     const sample = shown(text, requestOf({ headers: ["x-token", token] }));
     assert.ok(Buffer.byteLength(sample) <= MAX_SAMPLE_BYTES && sample.isWellFormed());
     assert.doesNotMatch(sample, /[ZQ7\n]/);
