@@ -1,9 +1,10 @@
 // Formats readings as OpenMetrics text with prom-client. The text format supports only classic histograms.
 
 import type { Metric, OpenMetricsContentType } from "prom-client";
+import { Cardinality } from "../metrics/catalogue/cardinality.ts";
 import type { Meter } from "../metrics/catalogue/meters.ts";
-import { type Reading, without } from "../metrics/catalogue/reading.ts";
-import { classicHistogram } from "../metrics/histograms/classic.ts";
+import { labelsOf, type Reading, without } from "../metrics/catalogue/reading.ts";
+import { CLASSIC_SERIES, classicHistogram } from "../metrics/histograms/classic.ts";
 
 interface Value {
   readonly metricName?: string;
@@ -11,27 +12,34 @@ interface Value {
   readonly value: number;
 }
 
-export async function exposition(readings: readonly Reading[]): Promise<{ type: string; text: string }> {
+/**
+ * A scrape has at most this many series. That is enough for 500 requests that each fail and have a check. Rendering
+ * more would hold up the thread that renews the agent's lease.
+ */
+export const MAX_SCRAPED_SERIES = 3000;
+
+/** Returns a function that renders readings. It remembers which series it has admitted, so that no counter falls. */
+export function createExposition(): (readings: readonly Reading[]) => Promise<{ type: string; text: string }> {
+  const cardinality = new Cardinality(MAX_SCRAPED_SERIES);
+  const weightOf = ({ meter }: Reading): number => (meter.type === "histogram" ? CLASSIC_SERIES : 1);
+  // A classic histogram takes 14 series, so histograms are exposed per scenario and not per request.
+  return (readings) => render(cardinality.admit(without(readings, ["request"], "histogram"), weightOf));
+}
+
+async function render(readings: readonly Reading[]): Promise<{ type: string; text: string }> {
   const { Registry } = await import("prom-client");
   const registry = new Registry<OpenMetricsContentType>();
   registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE);
-  const byMeter = new Map<Meter, Value[]>();
-  // A classic histogram takes 14 series, so histograms are exposed per scenario and not per request.
-  for (const reading of without(readings, ["request"], "histogram")) {
-    const values = byMeter.get(reading.meter) ?? [];
-    values.push(...valuesOf(reading));
-    byMeter.set(reading.meter, values);
-  }
-  for (const [meter, values] of byMeter) registry.registerMetric(asMetric(meter, values));
+  for (const same of Map.groupBy(readings, ({ meter }) => meter.name).values())
+    registry.registerMetric(asMetric(same[0]!.meter, same.flatMap(valuesOf)));
   return { type: registry.contentType, text: await registry.metrics() };
 }
 
-function valuesOf({ meter, labels, value }: Reading): Value[] {
-  const named = Object.fromEntries(
-    meter.labels.map((name, i) => [name, labels[i] ?? ""]).filter(([, text]) => text !== ""),
-  );
+function valuesOf(reading: Reading): Value[] {
+  const { meter, value } = reading;
+  const named = Object.fromEntries(labelsOf(reading));
   if (typeof value === "number") return [{ labels: named, value }];
-  return classicHistogram(value).map(({ suffix, le, value }) => ({
+  return classicHistogram(value, meter.isCustom).map(({ suffix, le, value }) => ({
     metricName: meter.name + suffix,
     labels: le === null ? named : { ...named, le },
     value,
@@ -54,3 +62,5 @@ function asMetric({ name, help, type }: Meter, values: readonly Value[]): Metric
   };
   return metric as unknown as Metric;
 }
+
+export const exposition = createExposition();

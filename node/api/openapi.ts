@@ -36,7 +36,17 @@ const HITS = {
 };
 const RUN = { run: TEXT, plan: TEXT, startsAt: TIME };
 const CREATED = { type: "boolean", description: "False if the run already existed" };
-const MEMBER = { id: TEXT, name: TEXT, zone: TEXT, state: TEXT, weight: NUMBER, share: NUMBER, api: TEXT };
+const MEMBER = {
+  id: TEXT,
+  name: TEXT,
+  zone: TEXT,
+  state: TEXT,
+  weight: NUMBER,
+  share: NUMBER,
+  api: TEXT,
+  protocolLevel: NUMBER,
+  outdated: { type: "boolean", description: "Whether the member runs an older release than this agent" },
+};
 const SWARM = shape("Information about the swarm", {
   self: TEXT,
   quorum: { type: "boolean", description: "Whether this agent reaches a majority of the members" },

@@ -17,7 +17,8 @@ const MAX_BOTTLENECK_DROPPED_FRACTION = 0.001;
  */
 export const PLAN_LIMIT_REASONS: ReadonlySet<string> = new Set(["max_vus", "max_duration"]);
 
-const LOST_CAUSES = "agents that crashed or had no quorum (could not reach a majority of the swarm)";
+const LOST_CAUSES =
+  "agents that crashed, were too old for the plan or had no quorum (could not reach a majority of the swarm)";
 
 /** Returns one explanation for each way in which the generator missed more load than is tolerated. */
 export function missingLoad(summary: Summary): string[] {

@@ -9,14 +9,13 @@ import type { NetworkCounters } from "../../mesh/network.ts";
 import { type Meter, RUN_METERS, SWARM_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
-import { type Detail, runReadings } from "../../metrics/catalogue/run-readings.ts";
+import { type Detail, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../metrics/catalogue/thread-readings.ts";
 import { Sketch } from "../../metrics/sketch.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { usersOf } from "../../plan/schedule/round-robin.ts";
 import { withRates } from "../../plan/schedule/scaling.ts";
 import { stripeAt } from "../../plan/schedule/schedule.ts";
-import { runNames } from "./run-names.ts";
 import { SwarmMetrics, type SwarmResults } from "./swarm-metrics.ts";
 
 /** The agent supplies the values of its metrics through these functions. */
@@ -156,13 +155,14 @@ export class AgentMetrics {
     ];
   }
 
-  #runReadings({ assignment, totals, details }: Measured, members: number): Reading[] {
+  #runReadings({ assignment, totals, series }: Measured, members: number): Reading[] {
     const { run, plan, startAtMs } = assignment;
     const wanted =
       this.#sources.detail === "auto" ? (members > LEAN_ABOVE_MEMBERS ? "lean" : "full") : this.#sources.detail;
     const detail = this.#details.get(run) ?? wanted;
     this.#details.set(run, detail);
-    return runReadings(runNames(run, plan), totals, details, startAtMs, detail);
+    const names = { run, plan: plan.name, scenarios: plan.scenarios.map(({ name }) => name) };
+    return readingsOfRun(names, totals.scenarios, series, startAtMs, detail);
   }
 
   #versionOf(run: string, startMs: number): Reading[] {

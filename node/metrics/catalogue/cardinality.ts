@@ -1,10 +1,10 @@
 // Limits the number of series that an agent exports. Names beyond the limit are counted together as `__other__`.
 
+import { OTHER } from "../series/series.ts";
+import { overflowMeter } from "./custom.ts";
 import { type Meter, METERS } from "./meters.ts";
 import { addUp, type Reading, readingKey } from "./reading.ts";
-
-/** This label value replaces the names that do not fit within the series limit. */
-export const OTHER = "__other__";
+import { TagBudget } from "./tag-budget.ts";
 
 /**
  * The maximum number of series per agent. A plan with 20 requests produces about 210, so it takes about a hundred
@@ -26,6 +26,7 @@ const OPEN_METERS: ReadonlySet<Meter> = new Set(
 export class Cardinality {
   readonly #maxSeries: number;
   readonly #maxNamedSeries: number;
+  readonly #tags = new TagBudget();
   /** The keys of the admitted series that carry a name from the plan. */
   readonly #admitted = new Set<string>();
   /** The keys of the series that did not fit within the limit. */
@@ -51,7 +52,7 @@ export class Cardinality {
 
   /** Returns the number of readings that are currently counted under `__other__`, plus the omitted gauges. */
   get refused(): number {
-    return this.#refused.size + this.#omittedGauges;
+    return this.#refused.size + this.#tags.refused + this.#omittedGauges;
   }
 
   /**
@@ -63,12 +64,12 @@ export class Cardinality {
     let used = 0;
     const admitted: Reading[] = [];
     const open: [key: string, reading: Reading][] = [];
-    for (const reading of readings) {
-      if (!OPEN_METERS.has(reading.meter)) {
+    for (const reading of this.#tags.admit(readings, weightOf)) {
+      if (!OPEN_METERS.has(reading.meter) && !reading.meter.isCustom) {
         admitted.push(reading);
         continue;
       }
-      const key = readingKey(reading.meter, reading.labels);
+      const key = readingKey(reading.meter, reading.labels, reading.tags);
       present.add(key);
       if (this.#admitted.has(key)) {
         used += weightOf(reading);
@@ -83,8 +84,7 @@ export class Cardinality {
       if (fits) used += weight;
       (fits ? this.#admitted : this.#refused).add(key);
       if (fits) admitted.push(reading);
-      else if (!reading.meter.labels.includes("quantile"))
-        admitted.push({ ...reading, labels: withOtherNames(reading) });
+      else if (isSummable(reading.meter)) admitted.push(asOther(reading));
     }
     // The series of runs that have ended free their slots.
     for (const known of [this.#admitted, this.#refused])
@@ -126,7 +126,7 @@ export class Cardinality {
   #combineRuns(readings: readonly Reading[]): Reading[] {
     const counted = new Map<string, Reading>();
     const all = readings.map((one) => {
-      if (!one.labels.includes(OTHER)) return one;
+      if (!one.labels.includes(OTHER) || one.tags !== undefined) return one;
       const acrossRuns = { ...one, labels: withoutRun(one) };
       if (one.meter.type !== "gauge") counted.set(readingKey(one.meter, one.labels), acrossRuns);
       return acrossRuns;
@@ -138,8 +138,17 @@ export class Cardinality {
   }
 }
 
-function withOtherNames({ meter, labels }: Reading): string[] {
-  return labels.map((value, i) => (value !== "" && OPEN_LABELS.includes(meter.labels[i]!) ? OTHER : value));
+/** A sum of quantiles or of unrelated gauges would mean nothing, so those that do not fit are omitted. */
+function isSummable({ labels, type, isCustom }: Meter): boolean {
+  return !labels.includes("quantile") && !(isCustom && type === "gauge");
+}
+
+/** Returns a reading without its tags, and with `__other__` for each name that a user chose. */
+function asOther({ meter, labels, value, startMs }: Reading): Reading {
+  const others = labels.map((text, i) =>
+    (text !== "" || meter.isCustom) && OPEN_LABELS.includes(meter.labels[i]!) ? OTHER : text,
+  );
+  return { meter: meter.isCustom ? overflowMeter(meter) : meter, labels: others, value, startMs };
 }
 
 function withoutRun({ meter, labels }: Reading): string[] {

@@ -11,6 +11,8 @@ export interface Meter {
   /** The label names, in the order in which a reading lists their values. COMMON_LABELS are not included. */
   readonly labels: readonly string[];
   readonly help: string;
+  /** This is present for a metric that a run defines itself. Such a metric is not in the catalogue. */
+  readonly isCustom?: true;
 }
 
 /** Every pushed series has these labels, unless their value is empty. On /metrics the scraper adds its own instead. */

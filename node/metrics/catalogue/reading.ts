@@ -3,11 +3,18 @@
 import { mergeSketch, type SketchData } from "../sketch.ts";
 import type { Meter } from "./meters.ts";
 
+export type Label = readonly [name: string, value: string];
+
 export interface Reading {
   readonly meter: Meter;
   /** The label values, in the order of the meter's label names. An empty string omits that label. */
   readonly labels: readonly string[];
-  /** The value is a sketch in milliseconds for a histogram, and a number for a counter or gauge. */
+  /** These further labels come from the user's tags. */
+  readonly tags?: readonly Label[];
+  /**
+   * The value is a number for a counter or gauge. For a histogram it is a sketch in milliseconds, or the sketch of a
+   * trend if the meter is custom.
+   */
   readonly value: number | SketchData;
   /** The time at which a counter or histogram started counting, in milliseconds since the Unix epoch. */
   readonly startMs: number;
@@ -23,15 +30,22 @@ export function labelValue(text: string): string {
   return text.length <= MAX_LABEL_LENGTH ? text.toWellFormed() : `${text.slice(0, MAX_LABEL_LENGTH).toWellFormed()}…`;
 }
 
-export function readingKey(meter: Meter, labels: readonly string[]): string {
-  return `${meter.name}\u0000${labels.join("\u0000")}`;
+export function readingKey(meter: Meter, labels: readonly string[], tags: readonly Label[] = []): string {
+  // A plan's names and a run's values may contain any character, so the parts are quoted.
+  return meter.name + JSON.stringify(tags.length === 0 ? labels : [labels, tags]);
+}
+
+/** Returns all labels of a reading that have a value. */
+export function labelsOf({ meter, labels, tags = [] }: Reading): Label[] {
+  const own = meter.labels.map((name, i): Label => [name, labels[i] ?? ""]);
+  return [...own.filter(([, value]) => value !== ""), ...tags];
 }
 
 /** Sums the readings that have the same meter and labels, and returns one reading for each combination. */
 export function addUp(readings: Iterable<Reading>): Reading[] {
   const byKey = new Map<string, Reading>();
   for (const reading of readings) {
-    const key = readingKey(reading.meter, reading.labels);
+    const key = readingKey(reading.meter, reading.labels, reading.tags);
     const other = byKey.get(key);
     byKey.set(key, other === undefined ? reading : { ...other, value: sum(other.value, reading.value) });
   }

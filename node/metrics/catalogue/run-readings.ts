@@ -1,34 +1,143 @@
-// Converts an agent's totals for a run into readings of the metric catalogue.
+// Converts an agent's results for a run into readings: those of the metric catalogue, and the run's custom metrics.
 
 import {
   DROP_REASONS,
   ERROR_KINDS,
   PHASES,
+  type ScenarioTotals,
   STATUS_CLASSES,
   type StepDetail,
   type StepTotals,
   type Totals,
 } from "../results.ts";
+import { CHECKS, type Series, type Tag } from "../series/series.ts";
 import { differenceOf, EMPTY_SKETCH, type SketchData } from "../sketch.ts";
+import { customMeter, tagLabels } from "./custom.ts";
 import { type Meter, RUN_METERS as M } from "./meters.ts";
-import { addUp, labelValue, type Reading } from "./reading.ts";
+import { addUp, type Label, labelValue, type Reading, readingKey } from "./reading.ts";
 
-/** Holds the names of a plan's scenarios, steps and checks, indexed in the same way as the totals. */
 export interface RunNames {
   readonly run: string;
   readonly plan: string;
+  /** The scenarios are in the order of their totals. */
   readonly scenarios: readonly string[];
-  /** The `scenario` of a step is an index into `scenarios`. */
-  readonly steps: readonly { readonly scenario: number; readonly name: string }[];
-  readonly checks: readonly { readonly scenario: number; readonly name: string }[];
 }
 
-/** The "lean" level is for large swarms. It omits request and check names and combines the phases of all scenarios. */
+/**
+ * The "lean" level is for large swarms. It omits tags and the names of requests and checks, and combines the phases of
+ * all scenarios.
+ */
 export type Detail = "full" | "lean";
 
+type Add = (meter: Meter, labels: readonly string[], value: number | SketchData, tags?: readonly Label[]) => void;
+
+/** Requests and checks have these tags by themselves. The catalogue has labels for them, or leaves them out. */
+const BUILT_IN_TAGS = new Set(["scenario", "name", "protocol", "method", "status", "expected_response", "check"]);
+const SCENARIO_TAG = new Set(["scenario"]);
+const ERRORS: ReadonlySet<string> = new Set(ERROR_KINDS);
+
 /** Returns the readings of one run. `startMs` is the start of the run in milliseconds since the Unix epoch. */
-export function runReadings(
+export function readingsOfRun(
   names: RunNames,
+  scenarios: readonly ScenarioTotals[],
+  series: readonly Series[],
+  startMs: number,
+  detail: Detail = "full",
+): Reading[] {
+  const { run } = names;
+  const readings: Reading[] = [];
+  const add: Add = (meter, labels, value, tags = []) => {
+    // A counter or histogram has no series until it counts something. The export then puts a zero before its first
+    // value. A custom counter may return to zero, and must not end there.
+    const isZero = meter.type === "counter" && value === 0 && !meter.isCustom;
+    if (typeof value === "number" ? isZero : value.index.length === 0) return;
+    readings.push({
+      meter,
+      labels: [run, ...labels.map(labelValue)],
+      value,
+      startMs,
+      ...(tags.length > 0 && { tags }),
+    });
+  };
+  add(M.runInfo, [names.plan], 1);
+  scenarios.forEach((scenario, i) => {
+    const name = names.scenarios[i]!;
+    readings.push({ meter: M.iterations, labels: [run, labelValue(name)], value: scenario.started, startMs });
+    add(M.iterationsCompleted, [name], scenario.completed);
+    add(M.iterationsInFlight, [name], Math.max(0, scenario.started - scenario.completed - scenario.interrupted));
+    DROP_REASONS.forEach((reason, r) => add(M.iterationsDropped, [name, reason], scenario.dropped[r] ?? 0));
+    add(M.startDelay, [name], scenario.pacing);
+    const phaseOf = detail === "full" ? name : "";
+    PHASES.forEach((phase, p) => add(M.requestPhase, [phaseOf, phase], scenario.phases[p] ?? EMPTY_SKETCH));
+  });
+  // Earlier readings get the places in an export first, so a large plan loses check names before anything else.
+  const isFull = detail === "full";
+  addCustom(add, series, isFull);
+  for (const one of series) addRequests(add, one, isFull);
+  for (const one of series) addErrors(add, one, isFull);
+  for (const one of series) addChecks(add, one, isFull);
+  return addUp(readings);
+}
+
+function valueOf(tags: readonly Tag[], name: string): string {
+  return tags.find((tag) => tag.name === name)?.value ?? "";
+}
+
+/** Requests without a response, and those whose status is not one of HTTP, have the class "none". */
+function statusClass(status: string): string {
+  return /^[1-5]\d\d$/.test(status) ? `${status[0]}xx` : "none";
+}
+
+function addRequests(add: Add, { tags, value }: Series, isFull: boolean): void {
+  if (value.type !== "requests") return;
+  const scenario = valueOf(tags, "scenario");
+  const request = isFull ? valueOf(tags, "name") : "";
+  const outcome = valueOf(tags, "expected_response") === "false" ? "fail" : "ok";
+  const own = isFull ? tagLabels(tags, BUILT_IN_TAGS) : [];
+  add(M.sentBytes, [scenario], value.bytesSent);
+  add(M.receivedBytes, [scenario], value.bytesReceived);
+  add(M.requestPhase, [scenario, "waiting"], value.waiting);
+  add(M.requests, [scenario, request, statusClass(valueOf(tags, "status")), outcome], value.count, own);
+  add(M.requestDuration, [scenario, request, outcome], value.duration, own);
+}
+
+function addErrors(add: Add, { tags, value }: Series, isFull: boolean): void {
+  if (value.type !== "failures" || !ERRORS.has(valueOf(tags, "kind"))) return;
+  add(M.errors, [valueOf(tags, "scenario"), isFull ? valueOf(tags, "name") : "", valueOf(tags, "kind")], value.count);
+}
+
+function addChecks(add: Add, { metric, tags, value }: Series, isFull: boolean): void {
+  if (metric !== CHECKS || value.type !== "rate") return;
+  const check = [valueOf(tags, "scenario"), isFull ? valueOf(tags, "check") : ""];
+  const own = isFull ? tagLabels(tags, BUILT_IN_TAGS) : [];
+  add(M.checks, [...check, "pass"], value.hits, own);
+  add(M.checks, [...check, "fail"], value.total - value.hits, own);
+}
+
+function addCustom(add: Add, series: readonly Series[], isFull: boolean): void {
+  // Several gauges can end up with the same labels. The latest one stands for them, because their sum means nothing.
+  const gauges = new Map<string, { atMs: number; add(): void }>();
+  for (const { metric, tags, value } of series) {
+    if (value.type === "requests" || value.type === "failures" || metric === CHECKS) continue;
+    const meter = customMeter(metric, value.type);
+    const scenario = valueOf(tags, "scenario");
+    const own = isFull ? tagLabels(tags, SCENARIO_TAG) : [];
+    if (value.type === "counter") add(meter, [scenario], value.sum, own);
+    else if (value.type === "trend") add(meter, [scenario], value.sketch, own);
+    else if (value.type === "rate") {
+      add(meter, [scenario, "pass"], value.hits, own);
+      add(meter, [scenario, "fail"], value.total - value.hits, own);
+    } else {
+      const key = readingKey(meter, [labelValue(scenario)], own);
+      if (value.atMs >= (gauges.get(key)?.atMs ?? value.atMs))
+        gauges.set(key, { atMs: value.atMs, add: () => add(meter, [scenario], value.value, own) });
+    }
+  }
+  for (const gauge of gauges.values()) gauge.add();
+}
+
+export function runReadings(
+  names: RunNames & Record<"steps" | "checks", readonly { scenario: number; name: string }[]>,
   totals: Totals,
   details: readonly StepDetail[],
   startMs: number,

@@ -2,45 +2,52 @@
 // them densely, so the limit applies to the span from the first bucket to the last.
 // https://opentelemetry.io/docs/specs/otel/metrics/data-model/#exponentialhistogram
 
-import { sketchCount, type SketchData } from "../sketch.ts";
-import { finestIndex, FINEST } from "./native.ts";
+import type { SketchData } from "../sketch.ts";
+import { bucketsOf, FINEST, type Side } from "./buckets.ts";
 
 /** The maximum number of buckets matches the default of the OpenTelemetry SDK's own instruments. */
 export const MAX_SPAN = 160;
 
-export interface ExponentialHistogram {
+export interface ExponentialHistogram extends DenseBuckets {
   /** Each doubling of the value is divided into 2^scale buckets. */
   readonly scale: number;
-  /** The number of observations below one microsecond. */
+  /** The number of latencies below one microsecond, or of zeros in a trend. */
   readonly zeroCount: number;
   readonly count: number;
-  /** The sum, the minimum and the maximum are in seconds. */
+  /** The sum, the minimum and the maximum of latencies are in seconds. */
   readonly sum: number;
   readonly min: number;
   readonly max: number;
+  /** The inherited buckets are those of the positive values. */
+  readonly negative: DenseBuckets;
+}
+
+export interface DenseBuckets {
   /** Bucket i of `counts` holds the values in (base^(offset + i), base^(offset + i + 1)], base = 2^(2^-scale). */
   readonly offset: number;
   readonly counts: number[];
 }
 
-export function exponentialHistogram(sketch: SketchData): ExponentialHistogram {
-  const first = sketch.index[0] === 0 ? 1 : 0;
-  // Prometheus indexes a bucket by its upper bound, and OpenTelemetry by its lower bound.
-  const at = (i: number): number => finestIndex(sketch.index[i]!) - 1;
-  const last = sketch.index.length - 1;
+export function exponentialHistogram(sketch: SketchData, isTrend = false): ExponentialHistogram {
+  const { positive, negative, zeroCount, count, sum, min, max } = bucketsOf(sketch, isTrend);
   let steps = 0;
-  if (last >= first) while ((at(last) >> steps) - (at(first) >> steps) >= MAX_SPAN) steps++;
-  const offset = last >= first ? at(first) >> steps : 0;
-  const counts: number[] = last >= first ? new Array((at(last) >> steps) - offset + 1).fill(0) : [];
-  for (let i = first; i <= last; i++) counts[(at(i) >> steps) - offset]! += sketch.count[i]!;
-  return {
-    scale: FINEST - steps,
-    zeroCount: first === 1 ? sketch.count[0]! : 0,
-    count: sketchCount(sketch),
-    sum: sketch.sum / 1000,
-    min: sketch.min / 1000,
-    max: sketch.max / 1000,
-    offset,
-    counts,
-  };
+  while (Math.max(spanOf(positive, steps), spanOf(negative, steps)) > MAX_SPAN) steps++;
+  const sides = { ...dense(positive, steps), negative: dense(negative, steps) };
+  return { scale: FINEST - steps, zeroCount, count, sum, min, max, ...sides };
+}
+
+/** Prometheus indexes a bucket by its upper bound, and OpenTelemetry by its lower bound. Each step merges pairs. */
+function positionOf(index: number, steps: number): number {
+  return (index - 1) >> steps;
+}
+
+function spanOf({ index }: Side, steps: number): number {
+  return index.length === 0 ? 0 : positionOf(index.at(-1)!, steps) - positionOf(index[0]!, steps) + 1;
+}
+
+function dense(side: Side, steps: number): DenseBuckets {
+  const offset = side.index.length === 0 ? 0 : positionOf(side.index[0]!, steps);
+  const counts = new Array<number>(spanOf(side, steps)).fill(0);
+  side.index.forEach((index, i) => (counts[positionOf(index, steps) - offset]! += side.count[i]!));
+  return { offset, counts };
 }

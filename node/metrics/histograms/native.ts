@@ -1,16 +1,21 @@
 // Converts sketches to Prometheus native histograms, lowering the resolution until the buckets fit within the limit.
 
-import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../sketch.ts";
+import type { SketchData } from "../sketch.ts";
+import { bucketsOf, FINEST, type Side } from "./buckets.ts";
 
-export interface NativeHistogram {
+export interface NativeHistogram extends NativeBuckets {
   /** Each doubling of the value is divided into 2^schema buckets. */
   readonly schema: number;
-  /** This value is in seconds. */
   readonly zeroThreshold: number;
   readonly zeroCount: number;
   readonly count: number;
-  /** This value is in seconds. */
+  /** The sum of latencies is in seconds. */
   readonly sum: number;
+  /** The inherited buckets are those of the positive values. These are absent if no value was negative. */
+  readonly negative?: NativeBuckets;
+}
+
+export interface NativeBuckets {
   /**
    * Each span is a sequence of adjacent buckets. `offset` is the gap after the previous span, or the index of the first
    * bucket in the case of the first span.
@@ -23,45 +28,26 @@ export interface NativeHistogram {
 /** Receivers limit the number of buckets (160 in Mimir and Grafana Cloud), as do Prometheus' own client libraries. */
 export const MAX_BUCKETS = 160;
 
-/** Sketches use this schema, so it is the finest resolution that can be exported. */
-export const FINEST = 6;
 /** This is the lowest schema that receivers support. */
 const COARSEST = -4;
-/**
- * Sketches count milliseconds and metrics count seconds. A factor of 1000 is 637.81 buckets at schema 6, so rounding to
- * 638 shifts every bucket by a fifth of its width, which is 0.2 % of its values.
- */
-const TO_SECONDS = -638;
-/** Converts the index of a sketch bucket to the index of a native bucket at schema 6 in seconds. */
-export const finestIndex = (bucket: number): number => bucket + PROMETHEUS_OFFSET + TO_SECONDS;
-
-/**
- * The zero threshold lies below the second bucket of every sketch and is a bucket bound in all non-negative schemas.
- */
-const ZERO_THRESHOLD = 2 ** -20;
 
 /**
  * Converts a sketch to a native histogram with at most `maxBuckets` non-empty buckets. The count of a bucket never
  * decreases as the sketch grows.
  */
-export function nativeHistogram(sketch: SketchData, maxBuckets = MAX_BUCKETS): NativeHistogram {
-  // The lowest bucket of a sketch holds all values below one microsecond.
-  const hasZero = sketch.index[0] === 0;
-  const zeroCount = hasZero ? sketch.count[0]! : 0;
-  const first = hasZero ? 1 : 0;
-  const finest: number[] = [];
-  for (let i = first; i < sketch.index.length; i++) finest.push(finestIndex(sketch.index[i]!));
-  const counts = hasZero ? sketch.count.slice(1) : sketch.count;
-  let schema = FINEST;
-  while (schema > COARSEST && distinct(finest, FINEST - schema) > maxBuckets) schema--;
-  const sum = sketch.sum / 1000;
+export function nativeHistogram(sketch: SketchData, maxBuckets = MAX_BUCKETS, isTrend = false): NativeHistogram {
+  const { positive, negative, zeroThreshold, zeroCount, count, sum } = bucketsOf(sketch, isTrend);
+  let steps = 0;
+  while (FINEST - steps > COARSEST && distinct(positive.index, steps) + distinct(negative.index, steps) > maxBuckets)
+    steps++;
   return {
-    schema,
-    zeroThreshold: ZERO_THRESHOLD,
+    schema: FINEST - steps,
+    zeroThreshold,
     zeroCount,
-    count: sketchCount(sketch),
+    count,
     sum,
-    ...layOut(finest, counts, FINEST - schema),
+    ...layOut(positive, steps),
+    ...(negative.index.length > 0 && { negative: layOut(negative, steps) }),
   };
 }
 
@@ -81,11 +67,7 @@ function distinct(ascending: readonly number[], steps: number): number {
   return count;
 }
 
-function layOut(
-  ascending: readonly number[],
-  counts: readonly number[],
-  steps: number,
-): Pick<NativeHistogram, "spans" | "deltas"> {
+function layOut({ index: ascending, count: counts }: Side, steps: number): NativeBuckets {
   const spans: { offset: number; length: number }[] = [];
   const deltas: number[] = [];
   let last = 0;

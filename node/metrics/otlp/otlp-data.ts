@@ -1,10 +1,10 @@
 // Converts readings to the data model of the OpenTelemetry exporter. Names, units, labels and counts stay the same as
 // in the other exports.
 
-import { type Attributes, type HrTime, ValueType } from "@opentelemetry/api";
+import { type HrTime, ValueType } from "@opentelemetry/api";
 import { AggregationTemporality, type DataPoint, DataPointType, type MetricData } from "@opentelemetry/sdk-metrics";
 import type { Meter } from "../catalogue/meters.ts";
-import type { Reading } from "../catalogue/reading.ts";
+import { labelsOf, type Reading } from "../catalogue/reading.ts";
 import { exponentialHistogram } from "../histograms/exponential.ts";
 import type { SketchData } from "../sketch.ts";
 
@@ -16,13 +16,8 @@ const UNITS: Readonly<Record<Meter["unit"], string>> = { "": "", seconds: "s", b
 
 /** Groups readings into OpenTelemetry metrics. `atMs` is the time of reading in milliseconds since the Unix epoch. */
 export function otlpData(readings: readonly Reading[], atMs: number): MetricData[] {
-  const byMeter = new Map<Meter, Reading[]>();
-  for (const reading of readings) {
-    const of = byMeter.get(reading.meter);
-    if (of === undefined) byMeter.set(reading.meter, [reading]);
-    else of.push(reading);
-  }
-  return [...byMeter].map(([meter, readings]) => metricOf(meter, readings, atMs));
+  const byName = Map.groupBy(readings, ({ meter }) => meter.name);
+  return [...byName.values()].map((same) => metricOf(same[0]!.meter, same, atMs));
 }
 
 function metricOf(meter: Meter, readings: readonly Reading[], atMs: number): MetricData {
@@ -35,25 +30,22 @@ function metricOf(meter: Meter, readings: readonly Reading[], atMs: number): Met
     readings.map((reading) => {
       // The start time is clamped because the clock may have stepped back since the series started.
       const startTime = timeOf(Math.min(reading.startMs, atMs));
-      return { startTime, endTime: timeOf(atMs), attributes: attributesOf(reading), value: valueOf(reading) };
+      const attributes = Object.fromEntries(labelsOf(reading));
+      return { startTime, endTime: timeOf(atMs), attributes, value: valueOf(reading) };
     });
   const number = ({ value }: Reading) => value as number;
   if (type === "gauge") return { ...base, dataPointType: DataPointType.GAUGE, dataPoints: points(number) };
   if (type === "counter")
     return { ...base, dataPointType: DataPointType.SUM, isMonotonic: true, dataPoints: points(number) };
   const histogram = ({ value }: Reading) => {
-    const { offset, counts, ...rest } = exponentialHistogram(value as SketchData);
-    return { ...rest, positive: { offset, bucketCounts: counts }, negative: { offset: 0, bucketCounts: [] } };
+    const { offset, counts, negative, ...rest } = exponentialHistogram(value as SketchData, meter.isCustom);
+    return {
+      ...rest,
+      positive: { offset, bucketCounts: counts },
+      negative: { offset: negative.offset, bucketCounts: negative.counts },
+    };
   };
   return { ...base, dataPointType: DataPointType.EXPONENTIAL_HISTOGRAM, dataPoints: points(histogram) };
-}
-
-function attributesOf({ meter, labels }: Reading): Attributes {
-  const attributes: Attributes = {};
-  meter.labels.forEach((name, i) => {
-    if (labels[i] !== undefined && labels[i] !== "") attributes[name] = labels[i];
-  });
-  return attributes;
 }
 
 /** Converts milliseconds to a pair of seconds and nanoseconds. */

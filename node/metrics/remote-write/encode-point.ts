@@ -1,7 +1,7 @@
 // Encodes samples, native histograms and stale markers as protobuf. Both versions of remote write share this code.
 
 import { Writer } from "protobufjs/minimal.js";
-import type { NativeHistogram } from "../histograms/native.ts";
+import type { NativeBuckets, NativeHistogram } from "../histograms/native.ts";
 import { type Entry, type Point, STALE } from "./series-table.ts";
 
 /** These are the protobuf wire types, which form the low three bits of a field's tag. */
@@ -76,13 +76,19 @@ function writeBuckets(writer: Writer, histogram: NativeHistogram): void {
   writer.uint32(tag(4, VARINT)).sint32(histogram.schema);
   writeNumber(writer, 5, histogram.zeroThreshold);
   writer.uint32(tag(6, VARINT)).uint64(histogram.zeroCount);
-  for (const { offset, length } of histogram.spans) {
-    writer.uint32(tag(11, BYTES)).fork();
+  if (histogram.negative !== undefined) writeSide(writer, 8, histogram.negative);
+  writeSide(writer, 11, histogram);
+}
+
+/** Writes the buckets of one sign. The field of their deltas follows that of their spans. */
+function writeSide(writer: Writer, spansField: number, { spans, deltas }: NativeBuckets): void {
+  for (const { offset, length } of spans) {
+    writer.uint32(tag(spansField, BYTES)).fork();
     writer.uint32(tag(1, VARINT)).sint32(offset).uint32(tag(2, VARINT)).uint32(length).ldelim();
   }
-  if (histogram.deltas.length === 0) return;
-  writer.uint32(tag(12, BYTES)).fork();
-  for (const delta of histogram.deltas) {
+  if (deltas.length === 0) return;
+  writer.uint32(tag(spansField + 1, BYTES)).fork();
+  for (const delta of deltas) {
     if (delta >= -0x4000_0000 && delta < 0x4000_0000) writer.sint32(delta);
     else writer.sint64(delta);
   }

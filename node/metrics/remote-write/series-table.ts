@@ -1,9 +1,9 @@
 // Turns successive readings into batches and tracks which series are new, which continue and which have ended.
 
 import { COMMON_LABELS, type Meter } from "../catalogue/meters.ts";
-import { type Reading, readingKey } from "../catalogue/reading.ts";
+import { labelsOf, type Reading, readingKey } from "../catalogue/reading.ts";
 import { CLASSIC_SERIES, classicHistogram } from "../histograms/classic.ts";
-import { type NativeHistogram, nativeHistogram } from "../histograms/native.ts";
+import { MAX_BUCKETS, type NativeHistogram, nativeHistogram } from "../histograms/native.ts";
 import { EMPTY_SKETCH } from "../sketch.ts";
 
 /**
@@ -55,8 +55,6 @@ interface Known {
   atMs: number;
 }
 
-const ZERO_HISTOGRAM = nativeHistogram(EMPTY_SKETCH);
-
 export class SeriesTable {
   readonly #common: readonly (readonly [string, string])[];
   #mode: HistogramMode;
@@ -97,12 +95,12 @@ export class SeriesTable {
     const entries: Entry[] = [];
     for (const reading of readings) {
       const { meter, labels, value } = reading;
-      const key = readingKey(meter, labels);
+      const key = readingKey(meter, labels, reading.tags);
       if (typeof value === "number") this.#add(entries, atMs, key, reading, meter.name, null, value);
       else if (this.#mode === "native")
-        this.#add(entries, atMs, key, reading, meter.name, null, nativeHistogram(value));
+        this.#add(entries, atMs, key, reading, meter.name, null, nativeHistogram(value, MAX_BUCKETS, meter.isCustom));
       else
-        for (const { suffix, le, value: number } of classicHistogram(value))
+        for (const { suffix, le, value: number } of classicHistogram(value, meter.isCustom))
           this.#add(entries, atMs, `${key}\u0000${suffix}${le ?? ""}`, reading, meter.name + suffix, le, number);
     }
     for (const [key, known] of this.#known) {
@@ -140,7 +138,7 @@ export class SeriesTable {
     const series = this.#begin(reading, name, le, typeof value !== "number");
     this.#known.set(key, { series, atMs });
     const zeroMs = reading.meter.type === "gauge" ? null : this.#zeroMs(reading.startMs, atMs);
-    const zero = series.isHistogram ? ZERO_HISTOGRAM : 0;
+    const zero = series.isHistogram ? nativeHistogram(EMPTY_SKETCH, MAX_BUCKETS, reading.meter.isCustom) : 0;
     entries.push({ series, points: zeroMs === null ? [point] : [{ atMs: zeroMs, value: zero }, point] });
   }
 
@@ -156,8 +154,7 @@ export class SeriesTable {
 
   #begin(reading: Reading, name: string, le: string | null, isHistogram: boolean): Series {
     const { meter } = reading;
-    const own = meter.labels.map((label, i) => [label, reading.labels[i] ?? ""] as const);
-    const all = [["__name__", name] as const, ["le", le ?? ""] as const, ...this.#common, ...own];
+    const all = [["__name__", name] as const, ["le", le ?? ""] as const, ...this.#common, ...labelsOf(reading)];
     const labels = all.filter(([, value]) => value !== "").sort(([a], [b]) => (a < b ? -1 : 1));
     const startMs = meter.type === "gauge" ? 0 : Math.max(0, Math.floor(reading.startMs));
     return { meter, labels, isHistogram, startMs };

@@ -10,9 +10,10 @@ import type { RunRecord } from "../../../node/core/records.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import { type Measured, RunReport } from "../../../node/load/recording/report.ts";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
-import { sketchCount, type SketchData } from "../../../node/metrics/sketch.ts";
+import { EMPTY_SKETCH, sketchCount, type SketchData } from "../../../node/metrics/sketch.ts";
 import type { Threshold } from "../../../node/plan/types.ts";
 import { planOf, rate, scenario, step } from "../../load/support.ts";
+import { requestSeries, seriesWith } from "../../metrics/series.ts";
 
 const START = 1_795_000_000_000;
 const UPTIME_MS = 10_000;
@@ -42,10 +43,14 @@ const stepOf = (requests: number, failed: number): SwarmResults["steps"][string]
 
 function measured(run: string): Measured {
   const report = new RunReport(run, "me", plan, START);
-  const { arena } = report.addArena();
-  for (let i = 0; i < 7; i++) arena.request(0, 0, false, 10, 100, 200);
-  arena.request(1, 0, true, 10, 0);
-  return report.measure({ run, plan, startAtMs: START, endAtMs: START + 20_000, segments: [] });
+  report.addArena();
+  const tags = { scenario: plan.scenarios[0].name };
+  const [one, two] = plan.scenarios[0].flow.map(({ name }) => name);
+  const series = [
+    requestSeries({ ...tags, name: one }, 7, EMPTY_SKETCH),
+    requestSeries({ ...tags, name: two, status: "0" }, 1, EMPTY_SKETCH),
+  ];
+  return { ...report.measure({ run, plan, startAtMs: START, endAtMs: START + 20_000, segments: [] }), series };
 }
 
 beforeEach(() => {
@@ -301,22 +306,21 @@ it("an agent exports at most 250 series for a run of 20 requests, a quarter of w
     arena.started(i, 0, 0.1);
     arena.completed(i, 5);
   }
-  for (let i = 0; i < 20; i++) {
-    arena.request(i, 0, false, 10, 100, 200);
-    arena.timings(i, 5, 5, 4, false);
-    arena.check(i, true);
-    if (i % 4 !== 0) continue;
-    arena.request(i, 0, true, 10, 100, 0);
-    arena.error(0, i);
-    arena.timings(i, 5, 5, 4, true);
-    arena.check(i, false);
-  }
+  const recorded = Array.from({ length: 20 }, (_, i) => {
+    const tags = { scenario: `s${i % 3}`, name: `step ${i}` };
+    const failures = [
+      requestSeries({ ...tags, status: "0" }, 1),
+      seriesWith("failures", { ...tags, kind: "timeout" }, { type: "failures", count: 1, sample: "" }),
+    ];
+    const check = seriesWith("checks", { ...tags, check: `up ${i}` }, { type: "rate", hits: 1, total: i % 4 ? 1 : 2 });
+    return [requestSeries(tags, 1), check, ...(i % 4 ? [] : failures)];
+  });
   const busy = report.measure({ run: "large", plan: large, startAtMs: START, endAtMs: START + 20_000, segments: [] });
   const threads = Array.from({ length: 4 }, () => ({
     verdict: "ok",
     utilization: 0.1,
   })) as unknown as Measured["threads"];
-  running = [{ ...busy, threads }];
+  running = [{ ...busy, series: recorded.flat(), threads }];
   records.set("large", record("m1", START, 2));
   for (const type of ["joined", "left", "lost"] as const)
     metrics.event({ type, atMs: START, member: "m9", name: "nine" });

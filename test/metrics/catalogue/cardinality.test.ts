@@ -2,24 +2,21 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Cardinality, MAX_SERIES, OTHER } from "../../../node/metrics/catalogue/cardinality.ts";
+import { Cardinality, MAX_SERIES } from "../../../node/metrics/catalogue/cardinality.ts";
 import { METERS, RUN_METERS } from "../../../node/metrics/catalogue/meters.ts";
 import { type Reading, readingKey, without } from "../../../node/metrics/catalogue/reading.ts";
-import { runReadings, type RunNames } from "../../../node/metrics/catalogue/run-readings.ts";
+import { readingsOfRun } from "../../../node/metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../../node/metrics/catalogue/thread-readings.ts";
 import { CLASSIC_SERIES } from "../../../node/metrics/histograms/classic.ts";
 import { type HistogramMode, seriesOf } from "../../../node/metrics/remote-write/series-table.ts";
-import { ERROR_KINDS, OUTCOMES, type StepDetail, type Totals } from "../../../node/metrics/results.ts";
+import { OTHER } from "../../../node/metrics/series/series.ts";
 import { reading, share, SKETCH, START } from "../readings.ts";
+import { requestSeries, seriesWith } from "../series.ts";
 
 /**
  * Builds a run in which every request has both succeeded and failed, with two status classes and two kinds of error.
  */
-function busyRun(
-  scenarios: number,
-  requests: number,
-  checks: number,
-): { names: RunNames; totals: Totals; details: StepDetail[] } {
+function busyRun(scenarios: number, requests: number, checks: number) {
   const of = <T>(length: number, make: (i: number) => T) => Array.from({ length }, (_, i) => make(i));
   const names = {
     run: "r-1",
@@ -28,41 +25,37 @@ function busyRun(
     steps: of(requests, (i) => ({ scenario: i % scenarios, name: `request-${i}` })),
     checks: of(checks, (i) => ({ scenario: i % scenarios, name: `check-${i}` })),
   };
-  const totals: Totals = {
-    scenarios: of(scenarios, () => ({
-      scheduled: 9,
-      started: 8,
-      completed: 7,
-      interrupted: 0,
-      dropped: [1, 0, 0, 0],
-      iterationDuration: SKETCH,
-      pacing: SKETCH,
-      phases: [SKETCH, SKETCH, SKETCH, SKETCH, SKETCH],
-    })),
-    steps: of(requests, () => ({
-      requests: 6,
-      failed: 1,
-      unanswered: 0,
-      bytesSent: 10,
-      bytesReceived: 20,
-      duration: SKETCH,
-      latency: SKETCH,
-      waiting: SKETCH,
-    })),
-    checks: of(checks, () => ({ passed: 5, failed: 1 })),
-    status: [],
-    errors: [],
-  };
-  const details = of(requests, () => ({
-    outcomes: of(OUTCOMES, (i) => (i === 4 ? 5 : i === 11 ? 1 : 0)),
-    errors: ERROR_KINDS.map((_, i) => (i < 2 ? 1 : 0)),
-    failedDuration: { ...SKETCH, index: SKETCH.index.slice(-1), count: SKETCH.count.slice(-1) },
+  const totals = of(scenarios, () => ({
+    scheduled: 9,
+    started: 8,
+    completed: 7,
+    interrupted: 0,
+    dropped: [1, 0, 0, 0],
+    iterationDuration: SKETCH,
+    pacing: SKETCH,
+    phases: [SKETCH, SKETCH, SKETCH, SKETCH, SKETCH],
   }));
-  return { names, totals, details };
+  return { names, totals };
 }
 
-const read = (run: ReturnType<typeof busyRun>, detail: "full" | "lean" = "full") =>
-  runReadings(run.names, run.totals, run.details, START, detail);
+function read({ names, totals }: ReturnType<typeof busyRun>, detail: "full" | "lean" = "full") {
+  const part = (from, to) => ({ ...SKETCH, index: SKETCH.index.slice(from, to), count: SKETCH.count.slice(from, to) });
+  const requests = names.steps.flatMap(({ scenario, name }) => {
+    const tags = { scenario: names.scenarios[scenario], name };
+    return [
+      requestSeries(tags, 5, part(0, -1)),
+      requestSeries({ ...tags, status: "503" }, 1, part(-1)),
+      ...["timeout", "refused", "status"].map((kind) =>
+        seriesWith("failures", { ...tags, kind, status: "0", reason: "a" }, { type: "failures", count: 1, sample: "" }),
+      ),
+    ];
+  });
+  const checks = names.checks.map(({ scenario, name }) =>
+    seriesWith("checks", { scenario: names.scenarios[scenario], check: name }, { type: "rate", hits: 5, total: 6 }),
+  );
+  return readingsOfRun(names, totals, [...checks, ...requests], START, detail);
+}
+
 const countOf = (readings: readonly Reading[], mode: HistogramMode = "native") =>
   readings.reduce((sum, one) => sum + seriesOf(one, mode), 0);
 const admit = (cardinality: Cardinality, readings: readonly Reading[]) =>

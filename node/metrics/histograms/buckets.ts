@@ -1,0 +1,63 @@
+// Converts both kinds of sketch, latencies and custom trends, to the buckets that native and exponential histograms
+// are made from.
+
+import { TREND_BUCKET_OF_ONE } from "../series/trend.ts";
+import { PROMETHEUS_OFFSET, sketchCount, type SketchData } from "../sketch.ts";
+
+/** Sketches use this schema, so it is the finest resolution that can be exported. */
+export const FINEST = 6;
+
+/** `count[i]` values have a magnitude of at most 2^(index[i] / 64), and above the bound before. Indexes ascend. */
+export interface Side {
+  readonly index: readonly number[];
+  readonly count: readonly number[];
+}
+
+export interface Buckets {
+  readonly positive: Side;
+  readonly negative: Side;
+  /** `zeroCount` values have at most this magnitude. */
+  readonly zeroThreshold: number;
+  readonly zeroCount: number;
+  readonly count: number;
+  readonly sum: number;
+  readonly min: number;
+  readonly max: number;
+}
+
+/**
+ * Sketches count milliseconds and metrics count seconds. A factor of 1000 is 637.81 buckets at schema 6, so rounding to
+ * 638 shifts every bucket by a fifth of its width, which is 0.2 % of its values.
+ */
+const TO_SECONDS = -638;
+
+/**
+ * The zero threshold lies below the second bucket of every sketch and is a bucket bound in all non-negative schemas.
+ */
+const ZERO_THRESHOLD = 2 ** -20;
+
+/** A latency sketch is converted to seconds, while a trend keeps its unit. */
+export function bucketsOf(sketch: SketchData, isTrend: boolean): Buckets {
+  const offset = isTrend ? -TREND_BUCKET_OF_ONE : PROMETHEUS_OFFSET + TO_SECONDS;
+  const unit = isTrend ? 1 : 1000;
+  const positive = { index: [] as number[], count: [] as number[] };
+  const negative = { index: [] as number[], count: [] as number[] };
+  // Bucket 0 holds a trend's zeros, and the latencies below one microsecond.
+  let zeroCount = 0;
+  sketch.index.forEach((bucket, i) => {
+    if (bucket === 0) return void (zeroCount = sketch.count[i]!);
+    const side = bucket > 0 ? positive : negative;
+    side.index.push(Math.abs(bucket) + offset);
+    side.count.push(sketch.count[i]!);
+  });
+  return {
+    positive,
+    negative: { index: negative.index.reverse(), count: negative.count.reverse() },
+    zeroThreshold: isTrend ? 0 : ZERO_THRESHOLD,
+    zeroCount,
+    count: sketchCount(sketch),
+    sum: sketch.sum / unit,
+    min: sketch.min / unit,
+    max: sketch.max / unit,
+  };
+}
