@@ -97,6 +97,7 @@ class Run {
     this.#random = new Random(seed ^ 0xa77ac);
     this.#world = new World(seed, {
       ...scenario.clocks,
+      users: Math.ceil((scenario.users ?? 0) / agents),
       ...(make === undefined ? {} : { make }),
       fidelity: this.#hasArrivals ? "arrivals" : "shares",
       event: (agent, event) => {

@@ -11,7 +11,8 @@ import { CIRCLE } from "../../node/plan/schedule/stripe.ts";
 import { hasVuTime } from "../../node/plan/schedule/vu-time.ts";
 import { EPOCH_MS, type LocalClock } from "./clock.ts";
 import { FixedIterationsWork } from "./fixed-iterations.ts";
-import { snapshotOf } from "./snapshot.ts";
+import { type Recorded, recordedBy } from "./recorded.ts";
+import { type Counts, snapshotOf } from "./snapshot.ts";
 import type { Target } from "./target.ts";
 import { VusWork } from "./vus.ts";
 
@@ -38,6 +39,10 @@ interface Work {
 
 export interface EngineOptions {
   readonly member: string;
+  /** The agent's number decides which series it records. */
+  readonly index: number;
+  /** The agent records this many values of the tag `user`. */
+  readonly users: number;
   readonly clock: LocalClock;
   /** The target that receives the arrivals. With null, only shares are simulated. */
   readonly target: Target | null;
@@ -51,6 +56,7 @@ export class SimulatedEngine {
   readonly #work = new Map<string, Work>();
   readonly #fixedWork = new Map<string, FixedIterationsWork>();
   readonly #vusWork = new Map<string, VusWork>();
+  readonly #recorded = new Map<string, Recorded[]>();
   /** Swarm time minus local time, as last reported by the state machine. */
   #offsetMs = 0;
   /** The current lease, whose times are in local time. */
@@ -170,7 +176,7 @@ export class SimulatedEngine {
       const { sequence, done } = work;
       const [started, late] = [Math.round(work.started), Math.round(work.late)];
       reports.push(
-        snapshotOf({ run: assignment.run, member: this.#options.member, sequence, atMs: nowMs, done, started, late }),
+        this.#report({ run: assignment.run, member: this.#options.member, sequence, atMs: nowMs, done, started, late }),
       );
     }
     for (const [run, work] of this.#fixedWork) {
@@ -180,7 +186,16 @@ export class SimulatedEngine {
       work.isDoneReported = done;
       const sequence = ++work.sequence;
       reports.push(
-        snapshotOf({ run, member: this.#options.member, sequence, atMs: nowMs, done, started, late: 0, stopped: left }),
+        this.#report({
+          run,
+          member: this.#options.member,
+          sequence,
+          atMs: nowMs,
+          done,
+          started,
+          late: 0,
+          stopped: left,
+        }),
       );
     }
     for (const [run, work] of this.#vusWork) {
@@ -188,9 +203,22 @@ export class SimulatedEngine {
       work.isDoneReported = nowMs >= work.assignment.endAtMs;
       const head = { run, member: this.#options.member, sequence: ++work.sequence, atMs: nowMs };
       const counts = { started: work.started, late: 0, vuPoints: work.takePoints() };
-      reports.push(snapshotOf({ ...head, ...counts, done: work.isDoneReported }));
+      reports.push(this.#report({ ...head, ...counts, done: work.isDoneReported }));
     }
     return reports;
+  }
+
+  /** Returns what each report on a run held, oldest first. The checks may read this even after the process has ended. */
+  recorded(run: string): readonly Recorded[] {
+    return this.#recorded.get(run) ?? [];
+  }
+
+  #report(counts: Counts): Snapshot {
+    const { run, sequence, atMs, started } = counts;
+    const recorded = recordedBy(this.#options.index, this.#options.users, sequence, atMs, started);
+    if (!this.#recorded.has(run)) this.#recorded.set(run, []);
+    this.#recorded.get(run)!.push(recorded);
+    return snapshotOf(counts, recorded);
   }
 
   /** Accepts an assignment of constant or ramping VUs. Returns false if the assignment has another kind of executor. */

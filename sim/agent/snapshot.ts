@@ -1,6 +1,7 @@
-// Builds the report of a simulated engine, in which every request succeeds and takes no time.
+// Builds the report of a simulated engine.
 
 import type { Snapshot } from "../../node/metrics/results.ts";
+import { type Recorded, totalsOf } from "./recorded.ts";
 
 const NO_SKETCH = { index: [], count: [], sum: 0, min: 0, max: 0 };
 
@@ -24,23 +25,18 @@ export interface Counts {
   readonly vuPoints?: readonly VuPoint[];
 }
 
-export function snapshotOf({ started, late, stopped = 0, vuPoints, ...head }: Counts): Snapshot {
+export function snapshotOf({ started, late, stopped = 0, vuPoints, ...head }: Counts, recorded: Recorded): Snapshot {
   const sketches = { iterationDuration: NO_SKETCH, pacing: NO_SKETCH, phases: [] };
   const iterations = { scheduled: started + late + stopped, started, completed: started, interrupted: 0 };
   const metered = vuPoints === undefined ? {} : { meteredStarts: started };
   const healthy = { dropped: 0, failed: 0, duration: NO_SKETCH, judged: 0, strained: 0, bottleneck: 0 };
-  const bytes = { bytesSent: 0, bytesReceived: 0 };
-  const times = { duration: NO_SKETCH, latency: NO_SKETCH, waiting: NO_SKETCH };
   return {
     ...head,
     totals: {
       scenarios: [
         { ...iterations, ...metered, dropped: late + stopped === 0 ? [] : [late, 0, 0, stopped], ...sketches },
       ],
-      steps: [{ requests: started, failed: 0, unanswered: 0, ...bytes, ...times }],
-      checks: [],
-      status: [[200, started]],
-      errors: [],
+      ...totalsOf(recorded),
     },
     points: (vuPoints ?? []).map((point) => ({ ...point, ...healthy, requests: point.started })),
   };

@@ -5,6 +5,7 @@ import { VU_ITERATION_MS } from "../agent/vus.ts";
 import type { Mark, Guarantee, GuaranteeName } from "../scenarios/scenario.ts";
 import type { World } from "../world/world.ts";
 import { minAverage, type Meter, SAMPLE_MS, type Series, maxAverage } from "./rate-meter.ts";
+import { differenceFromRecorded } from "./recorded-results.ts";
 import type { SummaryReply } from "./summary-queries.ts";
 import type { ViewWatch } from "./view-watch.ts";
 
@@ -303,10 +304,13 @@ function runsOrRefuses(
   return { held: worst <= withinMs && missing === 0, worst, bound: withinMs, unit: "ms", detail };
 }
 
-function sameSummary(_: unknown, { replies }: Observations): CheckResult {
+function sameSummary(_: unknown, { replies, world }: Observations): CheckResult {
   const texts = new Set(replies.map(({ summary }) => JSON.stringify(summary)));
   const silent = replies.filter(({ summary }) => summary === null).length;
   const differing = Math.max(0, texts.size - 1) + silent;
+  const summary = differing === 0 ? replies[0]?.summary : null;
+  const difference = summary ? differenceFromRecorded(summary, world.agents) : null;
+  if (difference !== null) return none(1, `the summary differs from the reports: ${difference}`);
   return none(differing, `${texts.size} different summaries of ${replies.length}, ${silent} without a reply`);
 }
 

@@ -21,6 +21,7 @@ import { endAtMs } from "../../node/core/runs/run-record.ts";
 import type { Summary } from "../../node/core/summary-type.ts";
 import { hasFixedIterations } from "../../node/plan/schedule/iteration-shares.ts";
 import { EPOCH_MS } from "../agent/clock.ts";
+import { differenceFromRecorded } from "../checks/recorded-results.ts";
 import { ADMISSION_MS, type Execution, type Run } from "./run.ts";
 
 export interface Finding {
@@ -142,9 +143,9 @@ function unknown({ record: { spec } }: Run, execution: Execution): Verdict {
   return author.isRunning || (wasAdmitted && execution.disturbances.length === 0) ? "no agent knows the run" : null;
 }
 
-function sameSummary({ replies }: Run, summary: Summary): Verdict {
+function sameSummary({ replies }: Run, summary: Summary, { world }: Execution): Verdict {
   const other = replies.find((one) => JSON.stringify(one.summary) !== JSON.stringify(summary));
-  if (other === undefined) return null;
+  if (other === undefined) return differenceFromRecorded(summary, world.agents);
   if (other.summary === null) return "some agents do not know the run";
   const keys = Object.keys(summary) as (keyof Summary)[];
   const pairs = keys.map((key) => [key, JSON.stringify(summary[key]), JSON.stringify(other.summary![key])] as const);

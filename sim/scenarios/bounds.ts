@@ -1,6 +1,7 @@
 // Defines the bounds that the scenarios check. They are those of docs/guarantees.md, or are derived from them.
 
 import { ZOMBIE_LINK_MS } from "../../node/core/limits.ts";
+import { MAX_SERIES } from "../../node/metrics/series/series.ts";
 import type { MarkKind, Guarantee } from "./scenario.ts";
 
 /** The takeover bound if the other agents see the failed agent's connections close. */
@@ -38,6 +39,8 @@ export const AFTER_RESUME = takesOver("resume", RESUMED_MS);
 export const SEAMLESS: Guarantee = { name: "seamless", within: 0.01 };
 export const NEWCOMERS: Guarantee = { name: "newcomers", withinMs: 5000 };
 export const CONSERVES: Guarantee = { name: "conserves" };
+/** A run with this many tag values overflows even if a quarter of the agents report nothing. */
+export const TOO_MANY_USERS = 1.4 * MAX_SERIES;
 export const SAME_SUMMARY: Guarantee = { name: "same summary" };
 export const NO_FALSE_STOPS: Guarantee = { name: "no false stops" };
 export const NO_FALSE_LOSSES: Guarantee = { name: "no false losses" };

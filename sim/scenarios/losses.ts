@@ -1,6 +1,14 @@
 // Defines scenarios in which agents are killed, lose power or are restarted.
 
-import { CLOSED_IN_CHURN_MS, CLOSED_MS, NEWCOMERS, SAME_SUMMARY, SILENT_MS, takesOver } from "./bounds.ts";
+import {
+  CLOSED_IN_CHURN_MS,
+  CLOSED_MS,
+  NEWCOMERS,
+  SAME_SUMMARY,
+  SILENT_MS,
+  takesOver,
+  TOO_MANY_USERS,
+} from "./bounds.ts";
 import type { HowMany, Scenario } from "./scenario.ts";
 
 const QUARTER: HowMany = { part: 0.25 };
@@ -31,6 +39,11 @@ export const LOSSES: readonly Scenario[] = [
   crash("crash-one", "one agent", { count: 1 }),
   crash("crash-quarter", "a quarter", QUARTER),
   crash("crash-minority", "all but a bare majority", "minority"),
+  {
+    ...crash("crash-overflow", "a quarter, in a run with too many series", QUARTER),
+    seconds: 12,
+    users: TOO_MANY_USERS,
+  },
   unplug("silent-one", "one agent", { count: 1 }),
   unplug("silent-quarter", "a quarter", QUARTER),
   unplug("silent-minority", "all but a bare majority", "minority"),

@@ -48,6 +48,15 @@ export const PARTITIONS: readonly Scenario[] = [
   ),
   partitionScenario("split-three-ways", "40 | 30 | 30, silently: no side has a majority", [40, 30, 30], [AFTER_HEAL]),
   {
+    ...partitionScenario(
+      "split-series",
+      "60 | 40, silently, and all summaries agree afterwards",
+      [60, 40],
+      [...MAJORITY_CONTINUES, SAME_SUMMARY],
+    ),
+    minAgents: 3,
+  },
+  {
     name: "split-one-way",
     description: "asymmetric partition: 60 % receive from the rest but cannot send to them",
     minAgents: 3,

@@ -96,7 +96,7 @@ export type Guarantee =
   | { readonly name: "vu time"; readonly within: number }
   /** Each publish request is answered within `withinMs`, and the target receives all of the run that is accepted. */
   | { readonly name: "runs or refuses"; readonly withinMs: number }
-  /** Every agent returns the same summary. */
+  /** Every agent returns the same summary, and its series add up to what the agents recorded. */
   | { readonly name: "same summary" }
   /**
    * Every agent returns a summary within `withinMs` that covers all agents that have not crashed. On a lossy network it
@@ -156,6 +156,8 @@ export interface Scenario {
   readonly needsQuorum?: true;
   /** Sets the arrivals per second for each agent. If set, only shares are simulated, even in a small swarm. */
   readonly ratePerAgent?: number;
+  /** The agents together record this many values of one tag, each of which is a series. */
+  readonly users?: number;
   readonly clocks?: { readonly skewMs?: number; readonly driftPpm?: number };
   /** These network conditions apply from the start of the simulation. */
   readonly network?: Partial<Conditions>;

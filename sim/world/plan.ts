@@ -1,6 +1,7 @@
 // Builds the plans that simulated swarms run, which have one request per iteration.
 
 import type { Plan } from "../../node/plan/types.ts";
+import { STEP } from "../agent/recorded.ts";
 import { VU_ITERATION_MS } from "../agent/vus.ts";
 
 export function constantRate(name: string, ratePerSecond: number, seconds: number): Plan {
@@ -12,7 +13,7 @@ export function constantRate(name: string, ratePerSecond: number, seconds: numbe
   const request = {
     kind: "request",
     protocol: "http",
-    name: "hit",
+    name: STEP,
     method: "GET",
     url: "/",
     headers: {},

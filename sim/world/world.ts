@@ -33,6 +33,8 @@ export interface WorldOptions {
   /** Each clock starts with an error of up to `skewMs` and drifts by up to `driftPpm`. */
   readonly skewMs: number;
   readonly driftPpm: number;
+  /** Each agent records this many tag values that no other agent has. */
+  readonly users: number;
   event(agent: Agent, event: SwarmEvent): void;
 }
 
@@ -41,6 +43,7 @@ const DEFAULTS: WorldOptions = {
   fidelity: "arrivals",
   skewMs: 0,
   driftPpm: 0,
+  users: 0,
   event: () => {},
 };
 
@@ -286,7 +289,7 @@ export class World {
   }
 
   #start(realm: number): Agent {
-    const { make, fidelity, skewMs, driftPpm } = this.#options;
+    const { make, fidelity, skewMs, driftPpm, users } = this.#options;
     const index = this.agents.length;
     const id = interned(`${this.#random.seed().toString(16)}-${index}`);
     const clock = new LocalClock(this.#random.between(-skewMs, skewMs), this.#random.between(-driftPpm, driftPpm));
@@ -294,7 +297,7 @@ export class World {
     const startedAtMs = this.#queue.nowMs;
     const machine = make(self, clock.at(startedAtMs), this.#tables);
     const target = fidelity === "arrivals" ? this.#target : null;
-    const engine = new SimulatedEngine({ member: id, clock, target, needsLease: givesLeases(machine) });
+    const engine = new SimulatedEngine({ member: id, index, users, clock, target, needsLease: givesLeases(machine) });
     const agent = new Agent({ index, id, realm, clock, machine, engine, startedAtMs });
     this.#directory.add(agent);
     this.#processes.started(agent);

@@ -98,6 +98,34 @@ const MUTATIONS: readonly Mutation[] = [
     scenario: "reject",
     breaks: /never more/,
   },
+  // All agents make these errors alike, so only the comparison with what they recorded can find them.
+  {
+    name: "series that overflow are dropped instead of folded",
+    file: "../metrics/series/merge.ts",
+    from: "else folded.push(",
+    to: "else void (",
+    scenario: "crash-overflow",
+    agents: 4,
+    breaks: /same summary/,
+  },
+  {
+    name: "a merge keeps the greatest sample",
+    file: "../metrics/series/merge.ts",
+    from: "a.sample < b.sample",
+    to: "a.sample > b.sample",
+    scenario: "crash-one",
+    breaks: /same summary/,
+  },
+  {
+    name: "a gauge keeps its earliest value",
+    file: "../metrics/series/merge.ts",
+    from: "a.atMs > b.atMs ?",
+    to: "a.atMs < b.atMs ?",
+    also: ["Math.max(a.atMs, b.atMs)", "Math.min(a.atMs, b.atMs)"],
+    scenario: "crash-one",
+    agents: 5,
+    breaks: /same summary/,
+  },
 ];
 
 describe("the simulator catches a deliberately broken core", () => {

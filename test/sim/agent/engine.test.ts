@@ -31,7 +31,7 @@ function engine(
 ): { engine: SimulatedEngine; target: Target; at: (ms: number) => number } {
   const clock = new LocalClock(skewMs, 0);
   const target = new Target();
-  const engine = new SimulatedEngine({ member: "a", clock, target, needsLease: true });
+  const engine = new SimulatedEngine({ member: "a", index: 0, users: 0, clock, target, needsLease: true });
   engine.clock(-skewMs, clock.at(-5000));
   engine.assign(assignment(more), clock.at(-5000));
   return { engine, target, at: (ms) => clock.at(ms) };
