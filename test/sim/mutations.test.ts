@@ -114,6 +114,7 @@ const MUTATIONS: readonly Mutation[] = [
     from: "a.sample < b.sample",
     to: "a.sample > b.sample",
     scenario: "crash-one",
+    agents: 16,
     breaks: /same summary/,
   },
   {

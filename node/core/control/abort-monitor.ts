@@ -10,6 +10,7 @@ import type { MemberId, RunId, RunRecord } from "../records.ts";
 import { endAtMs } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import type { Summary } from "../summary-type.ts";
+import { canRun } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 
 export class AbortMonitor {
@@ -76,10 +77,13 @@ export class AbortMonitor {
     return this.#runs.active(nowMs).filter(({ control, spec }) => control.startAtMs !== null && mayEndEarly(spec.plan));
   }
 
-  /** Returns whether this agent is one of the members that monitor the run. */
+  /** Returns whether this agent is one of the members that monitor the run. An agent that is too old for it never is. */
   isMonitor(run: RunId): boolean {
     const { agreement } = this.#membership;
-    const ids = agreement.view.members.map(({ id }) => id).filter((id) => !agreement.isExcluded(id));
+    const spec = this.#runs.get(run)?.spec ?? {};
+    const ids = agreement.view.members
+      .filter((one) => !agreement.isExcluded(one.id) && canRun(one, spec))
+      .map(({ id }) => id);
     return firstInHashOrder(run, ids, ABORT_MONITORS).includes(this.#self);
   }
 }

@@ -15,9 +15,10 @@ import type {
 } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
+import { PROTOCOLS } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
-import { METRICS } from "../../plan/syntax/thresholds.ts";
-import type { Protocol, Scenario } from "../../plan/types.ts";
+import { type MetricName, METRICS } from "../../plan/syntax/thresholds.ts";
+import type { Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
 import { mergeAll, sum } from "./sums.ts";
 
@@ -30,12 +31,6 @@ export interface RequestRow extends SeriesKey, Omit<Requests, "type"> {
 }
 
 export type RequestSeries = readonly RequestRow[];
-
-interface RequestMetric {
-  readonly read: (series: RequestSeries) => Reading;
-  /** gRPC calls and messages count as ordinary requests. A metric with protocols counts only those. */
-  readonly protocols?: readonly Protocol[];
-}
 
 function rowOf(series: SeriesOf<Requests>): RequestRow {
   const { metric, tags } = series;
@@ -66,19 +61,16 @@ const counter = (total: number): Counter => ({ type: "counter", sum: total });
 const trend = (sketch: SketchData): Trend => ({ type: "trend", sketch });
 
 /** A series of requests presents these metrics. */
-const REQUEST_METRICS = new Map<string, RequestMetric>([
-  ["http_reqs", { read: (all) => counter(countOf(all, "count")) }],
-  ["http_req_duration", { read: (all) => trend(sketchOf(all, "duration")) }],
-  ["http_req_latency", { read: (all) => trend(sketchOf(all, "latency")) }],
-  ["http_req_waiting", { read: (all) => trend(sketchOf(all, "waiting")) }],
-  [
-    "http_req_failed",
-    { read: (all) => ({ type: "rate", hits: countOf(all, "failed"), total: countOf(all, "count") }) },
-  ],
-  ["data_sent", { read: (all) => counter(countOf(all, "bytesSent")) }],
-  ["data_received", { read: (all) => counter(countOf(all, "bytesReceived")) }],
-  ["grpc_req_duration", { read: (all) => trend(sketchOf(all, "duration")), protocols: ["grpc"] }],
-  ["messages", { read: (all) => counter(countOf(all, "count")), protocols: ["socket", "mqtt"] }],
+const REQUEST_METRICS = new Map<string, (all: RequestSeries) => Reading>([
+  ["http_reqs", (all) => counter(countOf(all, "count"))],
+  ["http_req_duration", (all) => trend(sketchOf(all, "duration"))],
+  ["http_req_latency", (all) => trend(sketchOf(all, "latency"))],
+  ["http_req_waiting", (all) => trend(sketchOf(all, "waiting"))],
+  ["http_req_failed", (all) => ({ type: "rate", hits: countOf(all, "failed"), total: countOf(all, "count") })],
+  ["data_sent", (all) => counter(countOf(all, "bytesSent"))],
+  ["data_received", (all) => counter(countOf(all, "bytesReceived"))],
+  ["grpc_req_duration", (all) => trend(sketchOf(all, "duration"))],
+  ["messages", (all) => counter(countOf(all, "count"))],
 ]);
 
 /** Returns the metrics that are kept by scenario as series, so that selectors treat them like all others. */
@@ -143,7 +135,7 @@ export class Readings {
     if (presented === undefined) return this.#once(metric, this.tableOf(metric).select(tags), sumOf);
     return this.#once(metric, this.requests.select(tags), (selected) => {
       const found = ofProtocols(metric, selected);
-      const reading = presented.read(found);
+      const reading = presented(found);
       const isMade = found.some(({ count, unanswered }) => count + unanswered > 0);
       return reading.type === "counter" && reading.sum === 0 && !isMade ? null : reading;
     });
@@ -160,9 +152,12 @@ export class Readings {
   }
 }
 
+/** gRPC calls and messages count as ordinary requests, but a metric that protocols claim counts only theirs. */
 function ofProtocols(metric: string, series: RequestSeries): RequestSeries {
-  const protocols: readonly string[] | undefined = REQUEST_METRICS.get(metric)?.protocols;
-  return protocols === undefined ? series : series.filter((one) => protocols.includes(tagOf(one, "protocol")));
+  const protocols = Object.entries(PROTOCOLS)
+    .filter(([, { metrics }]) => metrics.includes(metric as MetricName))
+    .map(([name]) => name);
+  return protocols.length === 0 ? series : series.filter((one) => protocols.includes(tagOf(one, "protocol")));
 }
 
 function builtInType(metric: string): Reading["type"] | undefined {

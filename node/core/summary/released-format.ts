@@ -2,7 +2,7 @@
 // the only file of the summary that knows positions.
 
 import { ERROR_KINDS, type StepTotals, type Totals } from "../../metrics/results.ts";
-import { CHECKS, FAILURES, REQUESTS, type Series } from "../../metrics/series/series.ts";
+import { CHECKS, REQUESTS, type Series } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH } from "../../metrics/sketch.ts";
 import { builtInTags, type PlannedRequest, type Tags } from "../../plan/requests.ts";
 import { reservedTags } from "./series-table.ts";
@@ -23,12 +23,6 @@ export function fromPositional(requests: readonly PlannedRequest[], totals: Tota
   for (const { scenario, step, index, firstCheck } of requests) {
     const counts = totals.steps[index];
     if (counts !== undefined) series.push(...requestSeries(builtInTags(scenario, step), counts));
-    step.captures.forEach(({ variable: reason }, position) => {
-      const count = counts?.failedCaptures?.[position] ?? 0;
-      if (count === 0 || totals.series?.some(({ metric }) => metric === FAILURES)) return;
-      const tags = reservedTags({ name: step.name, status: "0", kind: "missing_capture", reason });
-      series.push({ metric: FAILURES, tags, value: { type: "failures", count, sample: "" } });
-    });
     step.checks.forEach(({ name }, position) => {
       const check = totals.checks[firstCheck + position];
       if (check === undefined) return;
