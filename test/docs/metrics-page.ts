@@ -71,10 +71,35 @@ The collector decides when the gauges of a departed agent expire. Prometheus 3 (
 - **Gauges** of a crashed agent disappear after 15 seconds with the query above, instead of five minutes. An agent that
   leaves gracefully marks its series as stale.
 
+## Tags and custom metrics
+
+A tag \`area\` becomes the label \`tag_area\` on \`loadswarm_requests_total\`, \`loadswarm_request_duration_seconds\`,
+\`loadswarm_checks_total\` and custom metrics. The prefix keeps tags apart from all other labels. A series has labels for
+its first 16 tags in alphabetical order.
+
+| custom metric | exported as | type |
+|---|---|---|
+| counter \`orders\` | \`loadswarm_counter_orders_total\` | counter; after a negative amount it stays at its highest value |
+| gauge \`depth\` | \`loadswarm_gauge_depth\` | gauge, with the agent's latest value |
+| rate \`hits\` | \`loadswarm_rate_hits_total\` | counter, with the label \`result\`, which is \`pass\` or \`fail\` |
+| trend \`profit\` | \`loadswarm_trend_profit\` | histogram, in the unit in which it was recorded |
+
+All of them have the labels \`run_id\` and \`scenario\`. In the name of a metric or a tag, anything but ASCII letters,
+digits and \`_\` becomes \`_\`, and such a name ends in eight hexadecimal digits of its SHA-256, so that no two collide.
+
+Native and exponential histograms have buckets for a trend's negative values, which also lower its sum. The classic
+buckets of a trend end at 0, 1, 5, 10, 50, 100, 500, 1,000, 5,000, 10,000 and 100,000.
+
 ## Series and cost
 
-An agent has about 250 series for a plan with 20 requests, and never more than 1,000. Names beyond that limit are
-counted together as \`__other__\`. Above 500 agents, request and check names are omitted (\`--metrics-detail\`).
+An agent has about 250 series for a plan with 20 requests. It never pushes more than 1,000, and never serves more than
+3,000 on \`/metrics\`. The summary has limits of its own, which are higher.
+
+- **Tags** add at most 400 series, and constant tags add none. Further values are counted together as \`__other__\`.
+- **Names** beyond the limit are counted together as \`__other__\` too, without their tags. So are custom metrics, as in
+  \`loadswarm_counter___other___total\`. Custom gauges that do not fit are omitted.
+- A series keeps its place until its run ends, so no counter goes backwards and sums stay exact.
+- Above 500 agents, tags and the names of requests and checks are omitted (\`--metrics-detail\`).
 
 | measurement | result | command |
 |---|---|---|
