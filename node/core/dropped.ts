@@ -6,7 +6,7 @@
  * - roll_calls: heartbeats with one more distinct set of excluded members.
  * - members: member records, mostly of agents that left long ago.
  * - runs: ended runs that were forgotten.
- * - reports: results from non-members, or for unknown runs.
+ * - reports: results from non-members, for unknown runs, or too large for a link.
  * - gathers: queries for other agents' results that got only the local results in response.
  */
 export const DROPPABLE = ["ballots", "roll_calls", "members", "runs", "reports", "gathers"] as const;

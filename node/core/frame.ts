@@ -1,6 +1,7 @@
 // Defines the frames that two agents exchange over a link. Frames are plain data, and a receiver never modifies one.
 
 import type { Interval, Snapshot, Totals } from "../metrics/results.ts";
+import type { Series } from "../metrics/series/series.ts";
 import type { LineageId, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
 
 /**
@@ -165,6 +166,15 @@ export interface Echo {
 export interface Report {
   readonly since: number;
   readonly snapshot: Snapshot;
+  /** This is true if the snapshot has only the series that changed after `since`. Otherwise it has all or none. */
+  readonly isSeriesDelta?: boolean;
+}
+
+/** This is a piece of a long list of series. The report or part that the list belongs to comes with the last piece. */
+export interface SeriesSlice {
+  /** This many series of the list came in earlier frames on the same link. */
+  readonly offset: number;
+  readonly series: readonly Series[];
 }
 
 /** A scope says which members of which view a query covers, and how to reach them. */
@@ -267,4 +277,5 @@ export interface Frame {
   readonly echo?: Echo;
   readonly query?: Query;
   readonly queryResponse?: QueryResponse;
+  readonly seriesSlice?: SeriesSlice;
 }

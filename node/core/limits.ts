@@ -425,16 +425,42 @@ export const RINGS = 5;
 export const REPLICAS = 4;
 
 /**
- * An agent sends each replica at most this many numbers of a report per second. Reading a million takes 0.1 s. A plan
- * of 30 requests is replicated every second. One of 500 requests is replicated only every 10 to 20 s, so a crash loses
- * that much more of its results.
+ * An agent sends its replicas this many bytes of reports on one run per second, in total. Larger reports go to one
+ * replica after another, so a crash loses more than a second of results once a report exceeds this size.
  */
-export const MAX_REPLICATED_PER_SECOND = 100_000;
+export const MAX_REPLICATED_BYTES_PER_SECOND = 90_000;
 /**
- * A leaving agent hands over at most this many numbers. That is about 15 MB, of the 32 MB that may queue on a link
- * before the link is closed.
+ * A leaving agent hands over at most this many bytes besides its newest own report. A peer reads 16 MiB at full speed
+ * (node/mesh/peer-limits.ts), and the agent exits before the peer has read much more.
  */
-export const MAX_HANDOVER_NUMBERS = 8_000_000;
+export const MAX_HANDOVER_BYTES = 15_000_000;
+
+/** Series travel in slices of about this size. A larger slice blocks the main thread for longer at both ends. */
+export const SLICE_BYTES = 256 * 1024;
+/** A link gets at most one slice in this time. A shorter time lets slices queue up in front of heartbeats. */
+export const SLICE_EVERY_MS = 25;
+/**
+ * After a burst of `TRANSFER_BURST_BYTES`, a link gets slices at this rate. Both values must stay below what a peer reads
+ * without pausing (node/mesh/peer-limits.ts).
+ */
+export const TRANSFER_BYTES_PER_SECOND = 1_200_000;
+export const TRANSFER_BURST_BYTES = 8_000_000;
+/**
+ * At most this many bytes of slices wait for one link, or are held from one link. Results beyond that are dropped, and
+ * their members count as missing. A decoded byte takes up to 16 bytes of memory.
+ */
+export const MAX_TRANSFER_BYTES = 32_000_000;
+/** A series takes at least 32 bytes of a transfer, so no complete report has more than this many. */
+export const MAX_HELD_SERIES = MAX_TRANSFER_BYTES / 32;
+/**
+ * The timeouts of a gather grow by this many times the transfer of its results, for several hops on links that other
+ * gathers share. A larger value only delays the gathers in which a member is silent.
+ */
+export const TIMEOUT_TRANSFERS = 4;
+/** A timeout grows by at most this much. A gather has two such timeouts, and the command line waits for a minute. */
+export const MAX_TRANSFER_TIMEOUT_MS = 25_000;
+/** Until results have been seen, a request step is assumed to add this many bytes to them. */
+export const ASSUMED_STEP_BYTES = 500;
 
 /**
  * An agent keeps this many ended runs besides the active ones, and forgets the oldest first. Each may hold megabytes of

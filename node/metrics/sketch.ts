@@ -144,7 +144,7 @@ export class Sketch {
 /** Returns the number of observations in a sketch. */
 export function sketchCount(data: SketchData): number {
   let count = 0;
-  for (const n of data.count) count += n;
+  for (let i = 0; i < data.count.length; i++) count += data.count[i]!;
   return count;
 }
 
@@ -203,10 +203,10 @@ export function differenceOf(later: SketchData, earlier: SketchData): SketchData
  * Returns the q-quantile (0 <= q <= 1) in milliseconds by nearest rank, or 0 for an empty sketch. The error is at most
  * 0.54 % for values between 1 us and 18.6 hours.
  */
-export function quantile(data: SketchData, q: number): number {
-  if (sketchCount(data) === 0) return 0;
+export function quantile(data: SketchData, q: number, total = sketchCount(data)): number {
+  if (total === 0) return 0;
   if (q <= 0) return data.min;
-  const position = positionOfQuantile(data, q);
+  const position = positionOfQuantile(data, q, total);
   if (position < 0) return data.max;
   // The first bucket extends down to 0, so the minimum represents it. This is exact for phases that took no time.
   if (data.index[position] === 0) return data.min;
@@ -214,12 +214,14 @@ export function quantile(data: SketchData, q: number): number {
 }
 
 /** Returns the position in `index` of the bucket that holds the q-quantile, or -1 if the quantile is the maximum. */
-export function positionOfQuantile(data: SketchData, q: number): number {
-  const total = sketchCount(data);
+export function positionOfQuantile(data: SketchData, q: number, total = sketchCount(data)): number {
   // The product is reduced slightly because 99.9 / 100 is a little more than 0.999, which would give the next rank.
   const rank = Math.max(1, Math.ceil(q * total * (1 - 1e-12)));
   let seen = 0;
-  return rank >= total ? -1 : data.count.findIndex((count) => (seen += count) >= rank);
+  if (rank >= total) return -1;
+  let position = 0;
+  while ((seen += data.count[position]!) < rank) position++;
+  return position;
 }
 
 export function isSameSketch(a: SketchData, b: SketchData): boolean {

@@ -23,9 +23,6 @@ export const MAX_ADDRESSES = 16;
 /** The maximum number of intervals in a time series. */
 const MAX_POINTS = 1000;
 
-/** The maximum number of captures of one step. No plan that fits into a frame has more. */
-const MAX_CAPTURES = 100_000;
-
 /** The maximum number of series in one message. Longer lists travel in slices. */
 const MAX_LISTED_SERIES = 10_000;
 
@@ -85,7 +82,6 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Scenario.dropped": 2 * DROP_REASONS.length,
   // The limit is doubled because a newer version may have more request phases.
   "Scenario.phases": 2 * PHASES.length,
-  "Step.failedCaptures": MAX_CAPTURES,
   "SeriesList.strings": MAX_STRINGS,
   "SeriesList.series": MAX_LISTED_SERIES,
   "Series.tags": 2 * MAX_TAGS,
@@ -154,7 +150,7 @@ export function shapeOf(type: protobuf.Type, known = new Map<protobuf.Type, Shap
       counter: shape.counters++,
       wireType: (protobuf.types.basic as Readonly<Record<string, number>>)[field.type] ?? DELIMITED,
       numbers: field.repeated && varint,
-      expands: name === "PackedSketch.buckets" || name === "SeriesList.strings",
+      expands: name === "PackedSketch.buckets",
       shape: nested instanceof protobuf.Type ? shapeOf(nested, known) : null,
     };
   }
@@ -194,9 +190,8 @@ function walk(reader: protobuf.Reader, end: number, shape: Shape, tally: Tally):
       countNumbers(tally, entries);
     } else {
       count(field, seen, 1);
-      const from = reader.pos;
-      reader.skipType(wireType);
-      if (field.expands) countNumbers(tally, reader.pos - from);
+      if (field.expands) countNumbers(tally, skipBytes(reader));
+      else reader.skipType(wireType);
     }
   }
   if (reader.pos !== end) throw invalid("a message does not end at its declared length");
@@ -212,6 +207,13 @@ function count(field: Field, seen: number[], entries: number): void {
   const total = seen[field.counter]! + entries;
   if (total > field.limit) throw invalid(`${field.name} has more than ${field.limit} entries`);
   seen[field.counter] = total;
+}
+
+/** Skips a length-delimited field and returns its length. */
+function skipBytes(reader: protobuf.Reader): number {
+  const length = reader.size();
+  reader.skip(length);
+  return length;
 }
 
 /** Skips a packed list of varints and returns how many it has. Each varint ends with a byte below 128. */

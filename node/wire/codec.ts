@@ -3,13 +3,14 @@
 import { LoadswarmError } from "../common/errors.ts";
 import type { Frame } from "../core/frame.ts";
 import type { RunRecord } from "../core/records.ts";
-import { invalid, type Loose, message, messages } from "./check.ts";
+import { count, invalid, type Loose, message, messages } from "./check.ts";
 import { memberToWire, membersFromWire } from "./members.ts";
 import type { Operators } from "./permit.ts";
 import { queryResponseFromWire, queryResponseToWire, queryFromWire, queryToWire } from "./queries.ts";
 import { reportFromWire, reportToWire } from "./reports.ts";
 import { forgottenFromWire, runFromWire, runToWire, UnknownPlan } from "./runs.ts";
 import { readFrame, writeFrame } from "./schema.ts";
+import { seriesFromWire, seriesToWire } from "./series.ts";
 import type { Authority } from "./signing.ts";
 import {
   suspicionFromWire,
@@ -49,6 +50,7 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     reports: frame.reports?.map(reportToWire),
     query: frame.query && queryToWire(frame.query),
     queryResponse: frame.queryResponse && queryResponseToWire(frame.queryResponse),
+    seriesSlice: frame.seriesSlice && { ...frame.seriesSlice, series: seriesToWire(frame.seriesSlice.series) },
     pull: frame.pull || undefined,
     goodbye: frame.goodbye || undefined,
     peerStatus: frame.peerStatus,
@@ -149,4 +151,7 @@ function addRuns(frame: Draft, wire: Loose, operators: Operators | null): void {
   if (query !== null) frame.query = queryFromWire(query);
   const queryResponse = message(wire, "queryResponse");
   if (queryResponse !== null) frame.queryResponse = queryResponseFromWire(queryResponse);
+  const slice = message(wire, "seriesSlice");
+  if (slice !== null)
+    frame.seriesSlice = { offset: count(slice, "offset"), series: seriesFromWire(message(slice, "series")) };
 }

@@ -34,10 +34,11 @@ import { seriesFromWire, seriesToWire } from "./series.ts";
  */
 const REFUSED_TARGET = DROP_REASONS.indexOf("refused_target");
 
-export function reportToWire({ since, snapshot }: Report): Loose {
+export function reportToWire({ since, snapshot, isSeriesDelta }: Report): Loose {
   const { run, member, sequence, atMs, done, totals, points } = snapshot;
   return {
     since,
+    seriesDelta: isSeriesDelta || undefined,
     run,
     member,
     sequence,
@@ -86,7 +87,7 @@ export function reportFromWire(wire: Loose): Report {
     totals: totalsFromWire(wire),
     points: messages(wire, "points").map(pointFromWire),
   };
-  return { since: count(wire, "since"), snapshot };
+  return { since: count(wire, "since"), snapshot, ...(wire["seriesDelta"] === true && { isSeriesDelta: true }) };
 }
 
 export function totalsFromWire(wire: Loose): Totals {
@@ -135,7 +136,6 @@ function stepFromWire(wire: Loose): StepTotals {
     duration: sketchFromWire(message(wire, "duration")),
     latency: sketchFromWire(message(wire, "latency")),
     waiting: sketchFromWire(message(wire, "waiting")),
-    ...nonEmpty({ failedCaptures: counts(wire, "failedCaptures") }),
   };
 }
 

@@ -50,6 +50,7 @@ function countDecoded(type: protobuf.Type, message: object, tally: Tally): Tally
     if (repeated) assert.ok(values.length <= LIMITS[`${type.name}.${name}`]!, `${type.name}.${name}`);
     if (resolvedType instanceof protobuf.Type)
       for (const one of values) countDecoded(resolvedType, one as object, tally);
+    else if (name === "buckets") tally.numbers += value.length;
     else if (repeated && typeof values[0] === "number") tally.numbers += values.length;
   }
   return tally;
@@ -112,6 +113,9 @@ describe("lists are limited", () => {
     ["16,385 gaps in a query's scope", at("query.scope.askGaps", new Uint8Array(16_385)), /Scope.askGaps/],
     ["1,001 intervals in a query response", at("queryResponse.part", times(1001, field(15))), /Part.intervals/],
     ["2,305 buckets", at("reports.points.duration.gap", new Uint8Array(2305)), /Sketch.gap/],
+    ["10,001 series", at("reports.series", times(10_001, field(2))), /SeriesList.series/],
+    ["100,001 texts of series", at("queryResponse.part.series", times(100_001, field(1))), /SeriesList.strings/],
+    ["129 tags", at("seriesSlice.series.series.tags", new Uint8Array(258)), /Series.tags/],
     ["a singular sub-message that occurs twice", times(2, at("echo", NOTHING)), /Frame.echo/],
     ["a singular value that occurs twice", at("members", times(2, field(4))), /Member.name/],
     [
@@ -168,6 +172,8 @@ describe("a frame of the maximum size is cheap to reject when it holds", () => {
     ["empty addresses", () => at("members", fill(field(6)))],
     ["gaps", () => fill(at("heartbeats.presentGaps", new Uint8Array(16_384)))],
     ["numbers in one sketch", () => at("reports.points.duration.gap", new Uint8Array(MAX_FRAME_BYTES - 64).fill(1))],
+    ["empty series", () => at("seriesSlice.series", fill(field(2)))],
+    ["buckets in many series", () => at("reports.series", fill(field(2, field(9, field(1, new Uint8Array(2304))))))],
     ["numbers in many sketches", () => fill(at("reports.points.duration.count", new Uint8Array(2304)))],
   ];
   for (const [name, make] of bombs) {

@@ -60,6 +60,7 @@ describe("the decoder of each part survives mutated bytes", () => {
       query: true,
       queryResponse: true,
       forgotten: true,
+      seriesSlice: true,
     };
     assert.deepEqual([...BY_PART.keys()].sort(), Object.keys(all).sort());
   });

@@ -15,7 +15,9 @@ import type {
   ViewMember,
 } from "../../node/core/frame.ts";
 import type { MemberRecord, RunRecord } from "../../node/core/records.ts";
+import { nonEmpty } from "../../node/metrics/results.ts";
 import type { SketchData } from "../../node/metrics/sketch.ts";
+import { randomSeries } from "../metrics/series/random-series.ts";
 import type { Random } from "../support/random.ts";
 import { positions, REPORT, RUN, WINDOW } from "./frames.ts";
 
@@ -29,6 +31,7 @@ export function randomFrame(random: Random): Frame {
     ...maybe(() => ({ members: some(random, 4, () => randomMember(random)) })),
     ...maybe(() => ({ runs: some(random, 2, () => run(random)) })),
     ...maybe(() => ({ forgotten: some(random, 4, () => ({ id: name(random, 1), endedMs: ms(random) })) })),
+    ...maybe(() => ({ seriesSlice: { offset: random.integer(0, 9999), series: randomSeries(random, 3, 5) } })),
     ...maybe(() => ({ reports: some(random, 2, () => report(random)) })),
     ...maybe(() => ({ hello: true })),
     ...maybe(() => ({ pull: true })),
@@ -115,6 +118,7 @@ function report(random: Random): Report {
     atMs: ms(random),
     done: random.next() < 0.5,
     totals: {
+      ...nonEmpty({ series: randomSeries(random, random.integer(0, 3), 5) }),
       scenarios: upTo(random, 2, () => ({ ...scenario!, scheduled: whole(random), pacing: sketch(random) })),
       steps: upTo(random, 3, () => ({ ...step!, bytesSent: whole(random), latency: sketch(random) })),
       checks: upTo(random, 3, () => ({ passed: whole(random), failed: whole(random) })),

@@ -5,7 +5,7 @@ import { it } from "node:test";
 import { DROP_REASONS } from "../../node/metrics/results.ts";
 import { reportFromWire, reportToWire } from "../../node/wire/reports.ts";
 import { readFrame, writeFrame } from "../../node/wire/schema.ts";
-import { point, scenarioTotals, snapshot, stepTotals, totals } from "../core/support.ts";
+import { point, scenarioTotals, snapshot, totals } from "../core/support.ts";
 
 const dropped = DROP_REASONS.map((reason) => (reason === "refused_target" ? 3 : 0));
 const REPORT = {
@@ -13,7 +13,6 @@ const REPORT = {
   snapshot: snapshot("a", 1, {
     totals: totals({
       scenarios: [scenarioTotals({ scheduled: 10, started: 7, meteredStarts: 7, dropped })],
-      steps: [stepTotals({ failedCaptures: [0, 2] })],
       refusals: [{ member: "a", target: 0 }],
     }),
     points: [{ ...point(0, 7), vuMs: 1500, missedVuMs: 500 }],
@@ -21,7 +20,7 @@ const REPORT = {
 };
 const [WIRE] = readFrame(writeFrame({ reports: [reportToWire(REPORT)] })).reports;
 
-it("VU time, refusals and failed captures arrive as they were sent", () => {
+it("VU time and refusals arrive as they were sent", () => {
   assert.deepEqual(reportFromWire(WIRE), REPORT);
 });
 

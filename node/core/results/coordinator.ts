@@ -59,6 +59,8 @@ export interface Gather extends Retries {
   readonly wanted: Bitset;
   readonly askedAtMs: number;
   readonly deadlineMs: number;
+  /** Every timeout is longer by this much, because large results travel in paced slices. */
+  readonly extraMs: number;
   /** From this time on, missing members may be retried by other routes, even if some queries are still open. */
   retryFromMs: number;
   /** The tokens of the summary requests that are waiting for this gather. */
@@ -102,7 +104,7 @@ export class Coordinator {
     return undefined;
   }
 
-  open(params: QueryParams, withSeries: boolean, nowMs: number): Gather {
+  open(params: QueryParams, withSeries: boolean, extraMs: number, nowMs: number): Gather {
     const { view, lineage } = this.#membership.agreement;
     const lost = this.#lost();
     const wanted = complement(lost, view.size);
@@ -116,7 +118,9 @@ export class Coordinator {
         wanted,
         askedAtMs: nowMs,
         retryFromMs: LONG_AGO,
-        deadlineMs: nowMs + GATHER_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS),
+        extraMs,
+        deadlineMs:
+          nowMs + GATHER_TIMEOUT_MS + 2 * extraMs + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS + DIAL_ROUND_TRIPS),
         ...noRetries(view.size),
         tokens: [],
         forAbortMonitor: false,
@@ -128,7 +132,8 @@ export class Coordinator {
   /** Sends a new query to the members that responded to the gather `before`, extending its deadline if necessary. */
   again(before: Gather, params: QueryParams, nowMs: number): void {
     const { heard } = before.pendingQuery.collected;
-    const deadlineMs = Math.max(before.deadlineMs, nowMs + RETRY_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS));
+    const timeoutMs = RETRY_TIMEOUT_MS + before.extraMs + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS);
+    const deadlineMs = Math.max(before.deadlineMs, nowMs + timeoutMs);
     const { view } = before.pendingQuery;
     const pendingQuery = new PendingQuery(view, params);
     const unsure = complement(fullyResponded(before.pendingQuery.collected), view.size);
@@ -191,10 +196,11 @@ export class Coordinator {
   }
 
   #begin(gather: Gather, avoid: Bitset): Gather {
-    const { pendingQuery, lineage, wanted, askedAtMs, deadlineMs } = gather;
+    const { pendingQuery, lineage, wanted, askedAtMs, deadlineMs, extraMs } = gather;
+    const firstMs = QUERY_TIMEOUT_MS + extraMs;
     this.#open.add(gather);
-    gather.retryFromMs = askedAtMs + QUERY_TIMEOUT_MS + this.#roundTripsMs(RETRY_ROUND_TRIPS);
-    const timeoutMs = Math.min(QUERY_TIMEOUT_MS + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS), deadlineMs - askedAtMs);
+    gather.retryFromMs = askedAtMs + firstMs + this.#roundTripsMs(RETRY_ROUND_TRIPS);
+    const timeoutMs = Math.min(firstMs + this.#roundTripsMs(TIMEOUT_ROUND_TRIPS), deadlineMs - askedAtMs);
     this.#fanOut.overLinks(pendingQuery, lineage, { ask: wanted, avoid, silent: EMPTY_BITSET, timeoutMs }, askedAtMs);
     return gather;
   }
@@ -213,7 +219,10 @@ export class Coordinator {
     removeAll(missing, collected.heard);
     const silent = copyOf(missing, view.size);
     if (isEmpty(dialled)) removeAll(silent, complement(collected.failed, view.size));
-    const timeoutMs = Math.min(RETRY_TIMEOUT_MS + this.#roundTripsMs(DIAL_ROUND_TRIPS), gather.deadlineMs - nowMs);
+    const timeoutMs = Math.min(
+      RETRY_TIMEOUT_MS + gather.extraMs + this.#roundTripsMs(DIAL_ROUND_TRIPS),
+      gather.deadlineMs - nowMs,
+    );
     gather.retryFromMs = nowMs + timeoutMs;
     const others = copyOf(collected.heard, view.size);
     // A member that was already queried about all the silent members has nothing new to report.

@@ -1,11 +1,13 @@
 // Tracks the result queries that this agent has sent, for itself or on behalf of a peer, and the responses so far.
 
 import type { Query, QueryResponse, Part, Report, Scope } from "../frame.ts";
+import { MEMBERS_KEPT } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId } from "../records.ts";
 import { copyOf, has, insert, isEmpty, removeAll } from "../view/bitset.ts";
 import type { AgreedView } from "../view/view.ts";
 import { PartialAggregate } from "./partial-aggregate.ts";
+import { hasAllSeries } from "./reports.ts";
 
 /** The parameters of a query that are the same for every recipient. */
 export type QueryParams = Required<Pick<Query, "run" | "have" | "fromPoint" | "sinceMs">>;
@@ -37,10 +39,23 @@ export class PendingQuery {
 
   hold(report: Report): void {
     const { run, member, sequence, totals } = report.snapshot;
-    const known = this.held.get(member)?.snapshot;
+    const held = this.held.get(member);
+    const known = held?.snapshot;
     // An older agent's copy of a report lacks the series.
     const isFuller = sequence === known?.sequence && (known.totals.series?.length ?? 0) < (totals.series?.length ?? 0);
-    if (run === this.params.run && (sequence > (known?.sequence ?? 0) || isFuller)) this.held.set(member, report);
+    if (run !== this.params.run || (sequence <= (known?.sequence ?? 0) && !isFuller)) return;
+    if (held === undefined || report.since <= held.since) return void this.held.set(member, report);
+    // This responds to a retry, so it lacks the points that the held report has.
+    const points = new Map([...held.snapshot.points, ...report.snapshot.points].map((point) => [point.index, point]));
+    this.held.set(member, { since: held.since, snapshot: { ...report.snapshot, points: [...points.values()] } });
+  }
+
+  /** Returns the reports that need not be sent. A retry adds those that arrived with series, as they may be large. */
+  have(): Query["have"] {
+    const arrived = [...this.held.values()].filter(hasAllSeries).map(({ snapshot }) => snapshot);
+    if (arrived.length === 0) return this.params.have;
+    const sequences = new Map([...this.params.have, ...arrived].map(({ member, sequence }) => [member, sequence]));
+    return [...sequences].slice(0, MEMBERS_KEPT).map(([member, sequence]) => ({ member, sequence }));
   }
 }
 
@@ -69,7 +84,7 @@ export class PendingQueries {
     const left = copyOf(scope.ask, pendingQuery.view.size);
     this.#tasks.set(id, { pendingQuery, to, left, deadlineMs: nowMs + scope.timeoutMs, isOpen: true });
     pendingQuery.open++;
-    this.#out.send(to, { query: { id, ...pendingQuery.params, scope } });
+    this.#out.send(to, { query: { id, ...pendingQuery.params, have: pendingQuery.have(), scope } });
   }
 
   onResponse(from: MemberId, { id, more, part }: QueryResponse, reports: readonly Report[], nowMs: number): void {

@@ -1,16 +1,22 @@
 // Replicates this agent's reports to linked neighbours, which respond for it if it crashes. A replica that has missed a
 // report requests it again.
 
-import type { Snapshot } from "../../metrics/results.ts";
 import type { Report } from "../frame.ts";
-import { MAX_ACTIVE_RUNS, MAX_HANDOVER_NUMBERS, MAX_REPLICATED_PER_SECOND, REPLICAS } from "../limits.ts";
+import { MAX_ACTIVE_RUNS, MAX_HANDOVER_BYTES, MAX_REPLICATED_BYTES_PER_SECOND, REPLICAS } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, RunId } from "../records.ts";
+import { levelOf } from "../view/levels.ts";
 import { firstInHashOrder } from "../view/rings.ts";
 import type { Deps } from "./coordinator.ts";
 import type { Reports } from "./reports.ts";
+import { reportBytes } from "./size.ts";
+import type { Transfers } from "./transfers.ts";
 
-type Replicated = Pick<Snapshot, "sequence" | "atMs">;
+/** A budget is the number of bytes that could be replicated at a time. A large report leaves it negative. */
+interface Budget {
+  bytes: number;
+  readonly atMs: number;
+}
 
 /** The id of a query that only requests reports. No pending query waits for the end of its response. */
 const NO_QUERY = 0;
@@ -19,10 +25,12 @@ export class Replication {
   readonly #self: MemberId;
   readonly #membership: Deps;
   readonly #out: Outbox;
+  readonly #transfers: Transfers;
   readonly #reports: Reports;
   readonly #isKnown: (run: RunId) => boolean;
-  /** The last report of this agent that was sent to each linked peer, by peer and then by run. */
-  readonly #replicated = new Map<MemberId, Map<RunId, Replicated>>();
+  /** The sequence of the last report of this agent that was sent to each linked peer, by peer and then by run. */
+  readonly #replicated = new Map<MemberId, Map<RunId, number>>();
+  readonly #budgets = new Map<RunId, Budget>();
   /**
    * True if a report was sent while this agent had no share. Peers may have rejected it as coming from a non-member.
    */
@@ -30,25 +38,41 @@ export class Replication {
   /** The peers that sent reports on a run before this agent knew that run, by run. */
   readonly #missed = new Map<RunId, Set<MemberId>>();
 
-  constructor(self: MemberId, membership: Deps, out: Outbox, reports: Reports, isKnown: (run: RunId) => boolean) {
+  constructor(
+    self: MemberId,
+    membership: Deps,
+    out: Outbox,
+    transfers: Transfers,
+    reports: Reports,
+    isKnown: (run: RunId) => boolean,
+  ) {
     this.#self = self;
     this.#membership = membership;
     this.#out = out;
+    this.#transfers = transfers;
     this.#reports = reports;
     this.#isKnown = isKnown;
   }
 
-  /** Sends this agent's newest report on a run to its replicas, unless the previous one was sent too recently. */
+  /**
+   * Sends this agent's newest report on a run to as many replicas as the budget allows, beginning with the one that is
+   * furthest behind. A gather takes the newest replica, so taking turns loses less than updating all of them rarely. A
+   * final report is never delayed.
+   */
   replicate(run: RunId): void {
-    for (const peer of this.#replicas()) {
-      const replicated = this.#replicated.get(peer) ?? new Map<RunId, Replicated>();
-      const last = replicated.get(run);
-      const delta = this.#reports.after(run, this.#self, last?.sequence ?? 0);
-      if (delta === null || (last !== undefined && isTooSoon(delta.snapshot, last))) continue;
-      replicated.set(run, { sequence: delta.snapshot.sequence, atMs: delta.snapshot.atMs });
-      this.#replicated.set(peer, replicated);
+    const own = this.#reports.after(run, this.#self, 0);
+    if (own === null) return;
+    const { sequence, atMs, done } = own.snapshot;
+    const budget = this.#budgetAt(run, atMs);
+    const sinceOf = (peer: MemberId): number => this.#replicated.get(peer)?.get(run) ?? 0;
+    for (const peer of this.#replicas().toSorted((a, b) => sinceOf(a) - sinceOf(b))) {
+      if (budget.bytes <= 0 && !done) return;
+      const delta = this.#reports.changesAfter(run, this.#self, sinceOf(peer));
+      if (delta === null) continue;
+      budget.bytes -= reportBytes(delta.snapshot);
+      this.#replicated.set(peer, (this.#replicated.get(peer) ?? new Map<RunId, number>()).set(run, sequence));
       this.#sentWithoutShare ||= !this.#hasShare();
-      this.#out.send(peer, { reports: [delta] });
+      this.#transfers.send(peer, { reports: [delta] });
     }
   }
 
@@ -77,10 +101,13 @@ export class Replication {
     } of gone)
       lastMs.set(run, Math.max(atMs, lastMs.get(run) ?? 0));
     gone.sort((a, b) => lastMs.get(b.snapshot.run)! - lastMs.get(a.snapshot.run)!);
-    let budget = MAX_HANDOVER_NUMBERS;
-    const reports = gone.filter(({ snapshot }) => (budget -= numbersIn(snapshot)) >= 0);
-    this.#out.dropped.reports += gone.length - reports.length;
-    for (const peer of this.#replicas()) for (const report of reports) this.#out.send(peer, { reports: [report] });
+    // The agent's own newest report is sent whatever its size, since its last results may exist nowhere else.
+    const own = gone.find(({ snapshot }) => snapshot.member === this.#self);
+    let budget = MAX_HANDOVER_BYTES - (own === undefined ? 0 : reportBytes(own.snapshot));
+    const others = gone.filter((report) => report !== own && (budget -= reportBytes(report.snapshot)) >= 0);
+    const frames = (own === undefined ? others : [own, ...others]).map((report) => ({ reports: [report] }));
+    this.#out.dropped.reports += gone.length - frames.length;
+    this.#transfers.flush(this.#replicas(), frames);
   }
 
   /**
@@ -121,6 +148,16 @@ export class Replication {
 
   forget(run: RunId): void {
     for (const replicated of this.#replicated.values()) replicated.delete(run);
+    this.#budgets.delete(run);
+  }
+
+  /** Returns a run's budget, which saves up for at most one second. */
+  #budgetAt(run: RunId, atMs: number): Budget {
+    const last = this.#budgets.get(run) ?? { bytes: MAX_REPLICATED_BYTES_PER_SECOND, atMs };
+    const earnedBytes = (Math.abs(atMs - last.atMs) * MAX_REPLICATED_BYTES_PER_SECOND) / 1000;
+    const budget = { bytes: Math.min(MAX_REPLICATED_BYTES_PER_SECOND, last.bytes + earnedBytes), atMs };
+    this.#budgets.set(run, budget);
+    return budget;
   }
 
   #hasShare(): boolean {
@@ -155,24 +192,11 @@ export class Replication {
     const { members, neighbours } = this.#membership;
     const linked = [...this.#out.links].filter((peer) => members.get(peer)?.state === "alive");
     const lasting = linked.filter((peer) => neighbours.includes(peer));
-    return firstInHashOrder(this.#self, lasting.length > 0 ? lasting : linked, REPLICAS);
+    const peers = lasting.length > 0 ? lasting : linked;
+    // An older agent drops the series of a report, so it holds one only if there are too few other peers.
+    const level = levelOf(members.get(this.#self) ?? { incarnation: 0 });
+    const isOlder = (peer: MemberId): boolean => levelOf(members.get(peer)!) < level;
+    const groups = [peers.filter((peer) => !isOlder(peer)), peers.filter(isOlder)];
+    return groups.flatMap((group) => firstInHashOrder(this.#self, group, REPLICAS)).slice(0, REPLICAS);
   }
-}
-
-/**
- * Limits the replication rate by size: the larger a report, the less often it is sent. A final report is never delayed.
- */
-function isTooSoon(snapshot: Snapshot, last: Replicated): boolean {
-  return (
-    !snapshot.done && Math.abs(snapshot.atMs - last.atMs) < (1000 * numbersIn(snapshot)) / MAX_REPLICATED_PER_SECOND
-  );
-}
-
-/** Estimates how many numbers a report contains. Nearly all of them are in sketches, which have two per bucket. */
-function numbersIn({ totals, points }: Snapshot): number {
-  let buckets = 0;
-  for (const { duration, latency, waiting } of totals.steps)
-    buckets += duration.index.length + latency.index.length + waiting.index.length;
-  for (const { duration } of points) buckets += duration.index.length;
-  return 2 * buckets;
 }

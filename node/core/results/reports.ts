@@ -1,11 +1,14 @@
 // Stores the newest report of each agent on each run: this agent's own, replicas for neighbours, and gathered reports.
 
-import type { Point, Snapshot, Totals } from "../../metrics/results.ts";
+import { nonEmpty, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import type { Report } from "../frame.ts";
+import { MAX_HELD_SERIES } from "../limits.ts";
 import type { MemberId, RunId } from "../records.ts";
+import { SeriesChanges } from "./series-changes.ts";
 
 interface Held {
   latest: Snapshot;
+  readonly series: SeriesChanges;
   /** Maps each series interval to its newest value and to the sequence and swarm time of the report that carried it. */
   readonly points: Map<number, { readonly point: Point; readonly sequence: number; readonly atMs: number }>;
 }
@@ -22,6 +25,10 @@ export interface OwnReport {
   readonly atMs: number;
 }
 
+export function hasAllSeries({ snapshot, isSeriesDelta }: Report): boolean {
+  return isSeriesDelta !== true && (snapshot.totals.series?.length ?? 0) > 0;
+}
+
 export class Reports {
   readonly #runs = new Map<RunId, Map<MemberId, Held>>();
 
@@ -34,12 +41,21 @@ export class Reports {
     const members = this.#runs.get(snapshot.run) ?? new Map<MemberId, Held>();
     const held = members.get(snapshot.member);
     const known = held?.latest.sequence ?? 0;
-    if (snapshot.sequence <= known || since > known) return false;
+    // The stored copy of the same report lacks its series if it came through an agent of the first release.
+    const isFuller = snapshot.sequence === known && held?.series.all.length === 0 && hasAllSeries(report);
+    if ((snapshot.sequence <= known && !isFuller) || since > known) return false;
+    const series = held?.series ?? new SeriesChanges();
+    const reported = snapshot.totals.series ?? [];
+    // A report has no series if none changed, or if an agent of the first release forwarded it.
+    const isDelta = !hasAllSeries(report);
+    if (isDelta && series.all.length + reported.length > MAX_HELD_SERIES) return false;
+    series.apply(reported, isDelta, snapshot.sequence);
+    const latest = { ...snapshot, totals: { ...snapshot.totals, ...nonEmpty({ series: series.all }) } };
     const points = held?.points ?? new Map();
     for (const point of snapshot.points)
       points.set(point.index, { point, sequence: snapshot.sequence, atMs: snapshot.atMs });
-    if (held === undefined) members.set(snapshot.member, { latest: snapshot, points });
-    else held.latest = snapshot;
+    if (held === undefined) members.set(snapshot.member, { latest, series, points });
+    else held.latest = latest;
     this.#runs.set(snapshot.run, members);
     return true;
   }
@@ -60,6 +76,19 @@ export class Reports {
     const points: Point[] = [];
     for (const { point, sequence } of held.points.values()) if (sequence > since) points.push(point);
     return { since, snapshot: { ...held.latest, points } };
+  }
+
+  /**
+   * Returns a report like `after`, but with only the series that changed. Only its author may send such a report,
+   * because a replica has not seen every report, and so does not know every series that the receiver may hold.
+   */
+  changesAfter(run: RunId, self: MemberId, since: number): Report | null {
+    const report = this.after(run, self, since);
+    if (report?.snapshot.totals.series === undefined || since === 0) return report;
+    const series = this.#runs.get(run)!.get(self)!.series.after(since);
+    if (series === null) return report;
+    const { snapshot } = report;
+    return { since, snapshot: { ...snapshot, totals: { ...snapshot.totals, series } }, isSeriesDelta: true };
   }
 
   /**

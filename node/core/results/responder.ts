@@ -11,6 +11,8 @@ import type { Deps } from "./coordinator.ts";
 import type { FanOut } from "./fan-out.ts";
 import { PendingQuery, type PendingQueries } from "./pending-queries.ts";
 import type { Reports } from "./reports.ts";
+import { listBytes } from "./size.ts";
+import { transferMs, type Transfers } from "./transfers.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 
@@ -34,6 +36,7 @@ export class Responder {
   readonly #self: MemberId;
   readonly #membership: Deps;
   readonly #out: Outbox;
+  readonly #transfers: Transfers;
   readonly #reports: Reports;
   readonly #pendingQueries: PendingQueries;
   readonly #fanOut: FanOut;
@@ -43,6 +46,7 @@ export class Responder {
     self: MemberId,
     membership: Deps,
     out: Outbox,
+    transfers: Transfers,
     reports: Reports,
     pendingQueries: PendingQueries,
     fanOut: FanOut,
@@ -50,6 +54,7 @@ export class Responder {
     this.#self = self;
     this.#membership = membership;
     this.#out = out;
+    this.#transfers = transfers;
     this.#reports = reports;
     this.#pendingQueries = pendingQueries;
     this.#fanOut = fanOut;
@@ -116,8 +121,8 @@ export class Responder {
     for (const report of this.#reportsFor(served)) pendingQuery.hold(report);
     // Each report gets its own frame, because the reports of many dead members might not fit into one.
     for (const report of pendingQuery.held.values())
-      this.#out.send(from, { reports: [report], queryResponse: { id: query.id, more: true } });
-    this.#out.send(from, { queryResponse: { id: query.id, part: pendingQuery.takePart() } });
+      this.#transfers.send(from, { reports: [report], queryResponse: { id: query.id, more: true } });
+    this.#transfers.send(from, { queryResponse: { id: query.id, part: pendingQuery.takePart() } });
   }
 
   /**
@@ -128,8 +133,8 @@ export class Responder {
     const { pendingQuery, from, query, sentMembers } = served;
     const part = pendingQuery.takePart();
     insertAll(sentMembers, part.heard);
-    served.nextPartMs = nowMs + PART_EVERY_MS;
-    this.#out.send(from, { queryResponse: { id: query.id, more: true, part } });
+    served.nextPartMs = nowMs + PART_EVERY_MS + transferMs(listBytes(part.totals.series ?? []));
+    this.#transfers.send(from, { queryResponse: { id: query.id, more: true, part } });
   }
 
   #end(served: ServedQuery): void {
@@ -167,8 +172,9 @@ export class Responder {
     const own = this.#reports.after(query.run, this.#self, known);
     const held = this.#heldFor(query, (member) => members.get(member)?.state !== "alive");
     const tag = isTagged ? { queryResponse: { id: query.id, more: true } } : {};
-    for (const report of own === null ? held : [own, ...held]) this.#out.send(from, { reports: [report], ...tag });
-    this.#out.send(from, { queryResponse: { id: query.id } });
+    for (const report of own === null ? held : [own, ...held])
+      this.#transfers.send(from, { reports: [report], ...tag });
+    this.#transfers.send(from, { queryResponse: { id: query.id } });
   }
 
   /** Returns the view that a scope refers to, or null if this agent does not know that view. */

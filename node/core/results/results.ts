@@ -2,7 +2,9 @@
 // and gathers them on request.
 
 import type { Snapshot } from "../../metrics/results.ts";
+import { requestsOf } from "../../plan/requests.ts";
 import type { Frame } from "../frame.ts";
+import { ASSUMED_STEP_BYTES, MAX_TRANSFER_TIMEOUT_MS, TIMEOUT_TRANSFERS } from "../limits.ts";
 import { Members } from "../membership/members.ts";
 import type { Outbox } from "../outbox.ts";
 import type { MemberId, MemberRecord, RunId, RunRecord } from "../records.ts";
@@ -17,6 +19,8 @@ import { Replication } from "./replication.ts";
 import { Reports } from "./reports.ts";
 import { Responder } from "./responder.ts";
 import { NO_SERIES, Series } from "./series.ts";
+import { listBytes } from "./size.ts";
+import { transferMs, Transfers } from "./transfers.ts";
 
 export class Results {
   readonly #self: MemberId;
@@ -27,6 +31,9 @@ export class Results {
   readonly #responder: Responder;
   readonly #series = new Series();
   readonly #replication: Replication;
+  readonly #transfers: Transfers;
+  /** This holds the size of the series that each run's last gather collected, and the time at which it ended. */
+  readonly #gathered = new Map<RunId, { readonly sizeBytes: number; readonly atMs: number }>();
 
   /**
    * `isKnown` checks whether this agent knows a run; reports on unknown runs are not kept. `roundTripMs` returns the
@@ -44,9 +51,18 @@ export class Results {
     const level = levelOf(membership.members.get(self) ?? { incarnation: 0 });
     this.#pendingQueries = new PendingQueries(out);
     const fanOut = new FanOut(self, out, this.#pendingQueries, level);
+    this.#transfers = new Transfers(out);
     this.#coordinator = new Coordinator(self, membership, this.#pendingQueries, fanOut, roundTripMs);
-    this.#responder = new Responder(self, membership, out, this.#reports, this.#pendingQueries, fanOut);
-    this.#replication = new Replication(self, membership, out, this.#reports, isKnown);
+    this.#responder = new Responder(
+      self,
+      membership,
+      out,
+      this.#transfers,
+      this.#reports,
+      this.#pendingQueries,
+      fanOut,
+    );
+    this.#replication = new Replication(self, membership, out, this.#transfers, this.#reports, isKnown);
   }
 
   /**
@@ -76,7 +92,12 @@ export class Results {
    * Processes the reports, query and query response of a frame, whose runs must already have been applied. Returns true
    * if the frame had any of them.
    */
-  hear(from: MemberId, { runs, reports, query, queryResponse }: Frame, nowMs: number): boolean {
+  hear(from: MemberId, frame: Frame, nowMs: number): boolean {
+    // Slices take memory until their list is complete, so only those of known members are kept.
+    if (frame.seriesSlice !== undefined && this.#membership.members.get(from) === undefined) return true;
+    const whole = this.#transfers.join(from, frame);
+    if (whole === null) return true;
+    const { runs, reports, query, queryResponse } = whole;
     for (const { spec } of runs ?? []) this.#replication.onRunKnown(spec.id);
     if (queryResponse !== undefined) this.#pendingQueries.onResponse(from, queryResponse, reports ?? [], nowMs);
     else if (reports !== undefined) this.#replication.take(reports, from);
@@ -86,6 +107,7 @@ export class Results {
 
   /** Stops waiting for a peer that is disconnected or unreachable, and picks another replica in its place. */
   linkDown(peer: MemberId): void {
+    this.#transfers.linkDown(peer);
     this.#pendingQueries.lost(peer);
     this.#replication.linkDown(peer);
   }
@@ -102,6 +124,13 @@ export class Results {
     this.#reports.forget(run);
     this.#series.forget(run);
     this.#replication.forget(run);
+    this.#gathered.delete(run);
+  }
+
+  /** Returns true while a periodic gather should be skipped, because large results would keep the links busy. */
+  isResting(run: RunId, nowMs: number): boolean {
+    const last = this.#gathered.get(run);
+    return last !== undefined && Math.abs(nowMs - last.atMs) < TIMEOUT_TRANSFERS * transferMs(last.sizeBytes);
   }
 
   /** Queries all members for a run's results, or joins a gather of that run that is already in progress. */
@@ -113,18 +142,34 @@ export class Results {
     const gone = this.#reports.members(id).filter((member) => view.positionOf(member) < 0);
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
-    return this.#coordinator.open({ run: id, have, ...series }, withSeries, nowMs);
+    return this.#coordinator.open({ run: id, have, ...series }, withSeries, this.#extraMs(run, nowMs), nowMs);
+  }
+
+  /** Returns the time that a gather is given for the transfer of its results, judging by what is known of their size. */
+  #extraMs({ spec: { id, plan }, control }: RunRecord, nowMs: number): number {
+    if (control.startAtMs === null || nowMs < control.startAtMs) return 0;
+    const sizeBytes = Math.max(
+      this.#gathered.get(id)?.sizeBytes ?? ASSUMED_STEP_BYTES * requestsOf(plan).length,
+      listBytes(this.#reports.own(id, this.#self, NO_SERIES, 0)?.totals.series ?? []),
+    );
+    return Math.min(MAX_TRANSFER_TIMEOUT_MS, TIMEOUT_TRANSFERS * transferMs(sizeBytes));
   }
 
   /** Handles timeouts and sends the responses that are due. Returns this agent's gathers that have finished. */
   turn(nowMs: number): Gather[] {
     this.#pendingQueries.expire(nowMs);
     this.#responder.turn(nowMs);
+    this.#transfers.turn(nowMs);
     return this.#coordinator.finished(nowMs);
   }
 
   nextMs(): number {
-    return Math.min(this.#pendingQueries.nextMs(), this.#responder.nextMs(), this.#coordinator.nextMs());
+    return Math.min(
+      this.#pendingQueries.nextMs(),
+      this.#responder.nextMs(),
+      this.#coordinator.nextMs(),
+      this.#transfers.nextMs(),
+    );
   }
 
   /**
@@ -156,6 +201,7 @@ export class Results {
     // A series that lacks some members would not match the next response, and all members would be queried twice.
     if (!isWithin(wanted, collected.heard)) this.#series.forget(run.spec.id);
     const { totals, atMs } = collected;
+    if (reported.size > 0) this.#gathered.set(run.spec.id, { sizeBytes: listBytes(totals.series ?? []), atMs: nowMs });
     const others = { totals, intervals: all, reported, done: idsOf(collected.done), atMs };
     const single = this.#reports.of(run.spec.id).filter(({ member }) => !reported.has(member));
     return summarise(run, this.#membersFor(run), single, nowMs, others, askedAtMs);

@@ -115,7 +115,7 @@ export class GatherNet {
   gather(id: string, run = RUN): { readonly summary: Summary; readonly tookMs: number } {
     const fromMs = this.nowMs;
     const found = this.ask(id, run);
-    while (found.length === 0 && this.nowMs < fromMs + 10_000) this.pass(1);
+    while (found.length === 0 && this.nowMs < fromMs + 60_000) this.pass(1);
     if (found[0] === undefined) throw new Error(`${id} gave no summary`);
     return { summary: found[0], tookMs: this.nowMs - fromMs };
   }
@@ -136,6 +136,12 @@ export class GatherNet {
     const node = this.of(id);
     node.state = "crashed";
     for (const peer of node.out.links) this.closeLink(id, peer);
+  }
+
+  /** Makes an agent hand over its reports and exit. */
+  leave(id: string): void {
+    this.#act(this.of(id), (node) => node.results.flushReplicas());
+    this.at(100, () => this.crash(id));
   }
 
   /** Pauses an agent like SIGSTOP, which leaves its links open. */

@@ -5,13 +5,14 @@ import { describe, it } from "node:test";
 import type { Frame, Query, Report } from "../../../node/core/frame.ts";
 import {
   MAX_ACTIVE_RUNS,
-  MAX_HANDOVER_NUMBERS,
-  MAX_REPLICATED_PER_SECOND,
+  MAX_HANDOVER_BYTES,
+  MAX_REPLICATED_BYTES_PER_SECOND,
   REPLICAS,
 } from "../../../node/core/limits.ts";
 import { Outbox } from "../../../node/core/outbox.ts";
 import { Replication } from "../../../node/core/results/replication.ts";
 import { Reports } from "../../../node/core/results/reports.ts";
+import { Transfers } from "../../../node/core/results/transfers.ts";
 import { Chain } from "../../../node/core/view/chain.ts";
 import { firstInHashOrder } from "../../../node/core/view/rings.ts";
 import { member, membersOf, NOW, point, snapshot, stepTotals, totals } from "../support.ts";
@@ -28,9 +29,23 @@ function agent(known: Set<string> = new Set(["r"])) {
   const agreement = { lineage: { id: "l", bornMs: 0 }, view, chain: new Chain(view), isExcluded: () => false };
   for (const id of IDS.slice(1)) out.links.add(id);
   const neighbours = IDS.slice(1);
-  const replication = new Replication("a", { agreement, members, neighbours }, out, reports, (run) => known.has(run));
+  const replication = new Replication(
+    "a",
+    { agreement, members, neighbours },
+    out,
+    new Transfers(out),
+    reports,
+    (run) => known.has(run),
+  );
   const sent = (): [string, Frame][] => out.take().flatMap((one) => (one.kind === "send" ? [[one.to, one.frame]] : []));
   return { out, reports, members, replication, sent, known };
+}
+
+/** Returns steps that take about this many bytes on the wire. */
+function stepsOf(sizeBytes: number) {
+  const index = Array.from({ length: 2000 }, (_, i) => i);
+  const duration = { index, count: index.map(() => 1), sum: 0, min: 0, max: 0 };
+  return new Array(Math.floor(sizeBytes / 4140)).fill(stepTotals({ duration }));
 }
 
 const delta = (of: string, since: number, sequence: number, run = "r"): Report => ({
@@ -72,7 +87,14 @@ it("after a change of lineage, a former member may still update its own report, 
   one.replication.take([delta("b", 0, 1)], "b");
   const [view, members] = [viewOf(["a", "x"], 1), membersOf(member("a"), member("x"))];
   const agreement = { lineage: { id: "other", bornMs: 0 }, view, chain: new Chain(view), isExcluded: () => false };
-  const later = new Replication("a", { agreement, members, neighbours: [] }, one.out, one.reports, () => true);
+  const later = new Replication(
+    "a",
+    { agreement, members, neighbours: [] },
+    one.out,
+    new Transfers(one.out),
+    one.reports,
+    () => true,
+  );
   later.take([delta("b", 1, 2)], "c");
   later.take([delta("c", 0, 1)], "c");
   assert.deepEqual(
@@ -97,29 +119,22 @@ describe("an agent's own report", () => {
     assert.deepEqual(one.sent(), [], "nothing is new");
   });
 
-  it("is sent less often the larger it is, but immediately when it is final", () => {
+  it("goes to one replica after another if it is large, but to all at once when it is final", () => {
     const one = agent();
-    const duration = {
-      index: Array.from({ length: 1000 }, (_, i) => i),
-      count: new Array(1000).fill(1),
-      sum: 0,
-      min: 0,
-      max: 0,
-    };
-    const steps = new Array(100).fill(stepTotals({ duration }));
-    const sentAtSeconds: number[] = [];
+    const steps = stepsOf(1.9 * MAX_REPLICATED_BYTES_PER_SECOND);
+    const sent: string[] = [];
     for (let second = 1; second <= 10; second++) {
-      const snapshotThen = snapshot("a", second, {
-        totals: totals({ steps }),
-        atMs: NOW + 1000 * second,
-        done: second === 10,
-      });
-      one.reports.add({ since: second - 1, snapshot: snapshotThen });
+      const more = { totals: totals({ steps }), atMs: NOW + 1000 * second, done: second === 10 };
+      one.reports.add({ since: second - 1, snapshot: snapshot("a", second, more) });
       one.replication.replicate("r");
-      if (one.sent().length === REPLICAS) sentAtSeconds.push(second);
+      sent.push(
+        one
+          .sent()
+          .map(([to]) => replicas.indexOf(to))
+          .join(""),
+      );
     }
-    assert.equal((2 * 100 * 1000) / MAX_REPLICATED_PER_SECOND, 2, "seconds between two reports");
-    assert.deepEqual(sentAtSeconds, [1, 3, 5, 7, 9, 10]);
+    assert.deepEqual(sent, ["0", "1", "", "2", "", "3", "", "0", "", "1230"]);
   });
 
   it("is sent in full to another peer when the link to a replica closes", () => {
@@ -172,22 +187,13 @@ describe("an agent's own report", () => {
     const to = firstInHashOrder("a", IDS.slice(1, -1), REPLICAS);
     assert.deepEqual(
       one.sent().flatMap(describeReports),
-      to.flatMap((peer) => [`${peer} a 0-3`, `${peer} g 0-5`]),
+      ["a 0-3", "g 0-5"].flatMap((report) => to.map((peer) => `${peer} ${report}`)),
     );
   });
 
   it("is accompanied by as many replicas as a link can queue, newest runs first", () => {
     const one = agent(new Set(["old", "new"]));
-    const duration = {
-      index: Array.from({ length: 2000 }, (_, i) => i),
-      count: new Array(2000).fill(1),
-      sum: 0,
-      min: 0,
-      max: 0,
-    };
-    const steps = new Array(Math.floor(MAX_HANDOVER_NUMBERS / 3 / (3 * 2 * 2000))).fill(
-      stepTotals({ duration, latency: duration, waiting: duration }),
-    );
+    const steps = stepsOf(MAX_HANDOVER_BYTES / 3.5);
     one.members.merge(member("g", { incarnation: 2, state: "lost" }));
     one.members.merge(member("f", { incarnation: 2, state: "lost" }));
     for (const [run, atMs] of [

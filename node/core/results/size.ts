@@ -1,0 +1,86 @@
+// Estimates how many bytes results take on the wire, so that they can be paced and sliced without being encoded. The
+// estimates are a little too high.
+
+import type { Snapshot } from "../../metrics/results.ts";
+import type { Series, SeriesValue } from "../../metrics/series/series.ts";
+import type { SketchData } from "../../metrics/sketch.ts";
+
+/** These are the sizes of the fields that a report, a series, a tag and a sketch always have. */
+const REPORT_BYTES = 200;
+const SERIES_BYTES = 32;
+const TAG_BYTES = 4;
+const SKETCH_BYTES = 36;
+
+export function reportBytes({ totals, points }: Snapshot): number {
+  let bytes = REPORT_BYTES + listBytes(totals.series ?? []) + 8 * (totals.checks.length + totals.status.length);
+  for (const { iterationDuration, pacing, phases } of totals.scenarios)
+    bytes += fixedBytes(iterationDuration, pacing, ...phases);
+  for (const { duration, latency, waiting } of totals.steps) bytes += fixedBytes(duration, latency, waiting);
+  for (const { duration } of points) bytes += fixedBytes(duration);
+  return bytes;
+}
+
+export function listBytes(list: readonly Series[]): number {
+  const table = new Set<string>();
+  let bytes = 0;
+  for (const series of list) bytes += seriesBytes(series, table);
+  return bytes;
+}
+
+/** Returns what a series adds to a list whose string table is `table`, and adds its texts to that table. */
+export function seriesBytes({ metric, tags, value }: Series, table: Set<string>): number {
+  let bytes = SERIES_BYTES + textBytes(metric, table) + valueBytes(value, table);
+  for (const tag of tags) bytes += TAG_BYTES + textBytes(tag.name, table) + textBytes(tag.value, table);
+  return bytes;
+}
+
+function valueBytes(value: SeriesValue, table: Set<string>): number {
+  switch (value.type) {
+    case "counter":
+      return value.exact?.length ?? 0;
+    case "gauge":
+      return SKETCH_BYTES;
+    case "rate":
+      return 0;
+    case "trend":
+      return packedBytes(value.sketch) + (value.exact?.length ?? 0);
+    case "requests": {
+      const { duration, latency, waiting } = value;
+      return packedBytes(duration) + (latency === duration ? 0 : packedBytes(latency)) + packedBytes(waiting);
+    }
+    case "failures":
+      return textBytes(value.sample, table);
+  }
+}
+
+function textBytes(text: string, table: Set<string>): number {
+  if (table.has(text)) return 0;
+  table.add(text);
+  return 3 + text.length * (/^[ -~]*$/.test(text) ? 1 : 3);
+}
+
+/** Returns the size of a series' sketch, which spends no byte on the distance between adjacent buckets. */
+function packedBytes({ index, count }: SketchData): number {
+  let bytes = SKETCH_BYTES;
+  for (let i = 0; i < index.length; i++) {
+    bytes += count[i]! < 64 ? 1 : varintBytes(2 * count[i]!);
+    if (i > 0 && index[i]! > index[i - 1]! + 1) bytes += varintBytes(index[i]! - index[i - 1]!);
+  }
+  return bytes;
+}
+
+/** Returns the size of a scenario, a step or a point that has these sketches. */
+function fixedBytes(...sketches: SketchData[]): number {
+  let bytes = SERIES_BYTES;
+  for (const { count } of sketches) {
+    bytes += SKETCH_BYTES + count.length;
+    for (const times of count) bytes += varintBytes(times);
+  }
+  return bytes;
+}
+
+function varintBytes(value: number): number {
+  let bytes = 1;
+  for (let limit = 128; value >= limit; limit *= 128) bytes++;
+  return bytes;
+}

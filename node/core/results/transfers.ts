@@ -1,0 +1,163 @@
+// Sends the reports and parts that have too many series for one frame in slices, and joins the slices that arrive.
+//
+// Slices are paced, because a link carries heartbeats in the same queue. A backlog on it would look like silence.
+
+import type { Series } from "../../metrics/series/series.ts";
+import type { Frame } from "../frame.ts";
+import {
+  MAX_TRANSFER_BYTES,
+  SLICE_BYTES,
+  SLICE_EVERY_MS,
+  TRANSFER_BURST_BYTES,
+  TRANSFER_BYTES_PER_SECOND,
+} from "../limits.ts";
+import type { Outbox } from "../outbox.ts";
+import type { MemberId } from "../records.ts";
+import { listBytes, seriesBytes } from "./size.ts";
+
+interface Slice {
+  readonly frame: Frame;
+  readonly sizeBytes: number;
+  /** Frames with the same subject must arrive in order. Any other frame that is small may overtake. */
+  readonly subject: number | string | undefined;
+}
+
+interface Outgoing {
+  readonly queue: Slice[];
+  /** This many bytes could be sent at once at the time `sentAtMs`, when the last slice left. */
+  creditBytes: number;
+  sentAtMs: number;
+}
+
+interface Incoming {
+  readonly series: Series[];
+  sizeBytes: number;
+}
+
+export class Transfers {
+  readonly #out: Outbox;
+  readonly #outgoing = new Map<MemberId, Outgoing>();
+  readonly #incoming = new Map<MemberId, Incoming>();
+
+  constructor(out: Outbox) {
+    this.#out = out;
+  }
+
+  /** Sends a frame that has at most one report or part. A small one leaves at once, and a large one in later turns. */
+  send(to: MemberId, frame: Frame): void {
+    const slices = sliced(frame);
+    const link = this.#outgoing.get(to) ?? { queue: [], creditBytes: 0, sentAtMs: Number.NEGATIVE_INFINITY };
+    const { queue } = link;
+    if (slices.length === 1 && !queue.some(({ subject }) => subject === slices[0]!.subject))
+      return this.#out.send(to, frame);
+    if (bytesOf(queue) + bytesOf(slices) > MAX_TRANSFER_BYTES) {
+      this.#out.dropped.reports++;
+      // The requester must learn that no part will come, so that it can count these members as missing.
+      const { queryResponse } = frame;
+      if (queryResponse !== undefined && queryResponse.more !== true)
+        this.#out.send(to, { queryResponse: { id: queryResponse.id } });
+      return;
+    }
+    queue.push(...slices);
+    this.#outgoing.set(to, link);
+  }
+
+  /** Sends frames without pacing, in place of all that is queued. Only an agent that is about to exit may do that. */
+  flush(peers: readonly MemberId[], frames: readonly Frame[]): void {
+    this.#outgoing.clear();
+    // A slice goes to all peers in a row, so that it is encoded only once.
+    for (const { frame } of frames.flatMap(sliced)) for (const peer of peers) this.#out.send(peer, frame);
+  }
+
+  turn(nowMs: number): void {
+    for (const [peer, link] of this.#outgoing) {
+      // Swarm time can jump back when this agent follows another lineage.
+      link.sentAtMs = Math.min(link.sentAtMs, nowMs);
+      if (nowMs < dueMs(link)) continue;
+      const { frame, sizeBytes } = link.queue.shift()!;
+      const earnedBytes = ((nowMs - link.sentAtMs) * TRANSFER_BYTES_PER_SECOND) / 1000;
+      link.creditBytes = Math.min(TRANSFER_BURST_BYTES, link.creditBytes + earnedBytes) - sizeBytes;
+      link.sentAtMs = nowMs;
+      this.#out.send(peer, frame);
+    }
+  }
+
+  nextMs(): number {
+    let next = Number.POSITIVE_INFINITY;
+    for (const link of this.#outgoing.values()) next = Math.min(next, dueMs(link));
+    return next;
+  }
+
+  /**
+   * Returns a frame with all the series of its report or part. Returns null if that is yet to come, or if a slice is
+   * missing, because results that lack some series must not be used.
+   */
+  join(from: MemberId, frame: Frame): Frame | null {
+    if (frame.seriesSlice === undefined) return frame;
+    const { offset, series } = frame.seriesSlice;
+    if (offset === 0) this.#incoming.set(from, { series: [], sizeBytes: 0 });
+    const held = this.#incoming.get(from);
+    const isLast = frame.reports !== undefined || frame.queryResponse !== undefined;
+    if (held?.series.length !== offset || (held.sizeBytes += listBytes(series)) > MAX_TRANSFER_BYTES) {
+      if (isLast) this.#out.dropped.reports++;
+      return null;
+    }
+    for (const one of series) held.series.push(one);
+    if (!isLast) return null;
+    this.#incoming.delete(from);
+    return withSeries(frame, held.series);
+  }
+
+  linkDown(peer: MemberId): void {
+    this.#outgoing.delete(peer);
+    this.#incoming.delete(peer);
+  }
+}
+
+/** Returns how long a link needs for results of this size when it has no credit. Results of one slice are not paced. */
+export function transferMs(sizeBytes: number): number {
+  return sizeBytes <= SLICE_BYTES ? 0 : (1000 * sizeBytes) / TRANSFER_BYTES_PER_SECOND;
+}
+
+function dueMs({ queue, creditBytes, sentAtMs }: Outgoing): number {
+  if (queue.length === 0) return Number.POSITIVE_INFINITY;
+  return sentAtMs + Math.max(SLICE_EVERY_MS, (-1000 * creditBytes) / TRANSFER_BYTES_PER_SECOND);
+}
+
+function bytesOf(slices: readonly Slice[]): number {
+  return slices.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+}
+
+/** Splits a frame into frames of about `SLICE_BYTES` of series. The last of them has the report or part. */
+function sliced(frame: Frame): Slice[] {
+  const snapshot = frame.reports?.[0]?.snapshot;
+  const subject = frame.queryResponse?.id ?? snapshot?.run;
+  const all = (snapshot ?? frame.queryResponse?.part)?.totals.series ?? [];
+  const slices: Slice[] = [];
+  const table = new Set<string>();
+  let offset = 0;
+  let sizeBytes = 0;
+  all.forEach((series, i) => {
+    if (sizeBytes >= SLICE_BYTES) {
+      slices.push({ frame: { seriesSlice: { offset, series: all.slice(offset, i) } }, sizeBytes, subject });
+      table.clear();
+      offset = i;
+      sizeBytes = 0;
+    }
+    sizeBytes += seriesBytes(series, table);
+  });
+  if (offset === 0) return [{ frame, sizeBytes, subject }];
+  const last = { ...withSeries(frame, []), seriesSlice: { offset, series: all.slice(offset) } };
+  return [...slices, { frame: last, sizeBytes, subject }];
+}
+
+function withSeries(frame: Frame, series: readonly Series[]): Frame {
+  const { reports: [report] = [], queryResponse } = frame;
+  if (report !== undefined) {
+    const snapshot = { ...report.snapshot, totals: { ...report.snapshot.totals, series } };
+    return { ...frame, reports: [{ ...report, snapshot }] };
+  }
+  if (queryResponse?.part === undefined) return frame;
+  const { part } = queryResponse;
+  return { ...frame, queryResponse: { ...queryResponse, part: { ...part, totals: { ...part.totals, series } } } };
+}
