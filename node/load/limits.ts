@@ -84,3 +84,9 @@ export const PROTOS_LEAD_MS = 300;
  * makes them, within MAX_KEY_TEXT_LENGTH.
  */
 export const MAX_TAG_VALUE_LENGTH = 256;
+
+/**
+ * A thread keeps this many folded series, apart from failures. A further one keeps only its reserved tags, which bounds
+ * memory even if the names of tags are made up during the run. Totals and verdicts are exact either way.
+ */
+export const MAX_FOLDED_SERIES = 20_000;

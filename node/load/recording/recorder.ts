@@ -11,6 +11,7 @@ import {
 } from "../../metrics/series/series.ts";
 import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
+import { MAX_FOLDED_SERIES } from "../limits.ts";
 import { parseKey, spellKey } from "./series-key.ts";
 import * as layout from "./series-layout.ts";
 import { SeriesView } from "./series-view.ts";
@@ -32,10 +33,11 @@ export class Recorder {
   readonly #slots = new Map<string, number>();
   /** This is the index of the word that will hold the position of the next record. */
   #link = 2 * FIRST;
-  /** These count the evictable series against their budgets. Reserved and folded keys have none, and are always kept. */
+  /** These count series against their budgets. A series whose tags are all reserved has none, and is always kept. */
   #others = 0;
   #reasons = 0;
   readonly #reasonsByStep = new Map<string, number>();
+  #folded = 0;
 
   constructor(memory: SharedArrayBuffer) {
     this.#memory = memory;
@@ -53,6 +55,8 @@ export class Recorder {
     const known = this.#slots.get(text);
     if (known !== undefined) return known;
     if (isEvictable(key) && !this.#hasRoom(key, type)) return this.intern(foldedKey(key), type);
+    if (this.#folded >= MAX_FOLDED_SERIES && isFolded(key, type))
+      return this.intern({ metric: key.metric, tags: key.tags.filter(({ isReserved }) => isReserved) }, type);
     const { fields, extremes } = RECORDS[type];
     const keyAt = this.#store(text);
     const slot = this.#allocate(fields);
@@ -206,6 +210,7 @@ export class Recorder {
   #remember(text: string, key: SeriesKey, type: SeriesType, slot: number): void {
     this.#slots.set(text, slot);
     this.#link = 2 * slot + NEXT;
+    if (isFolded(key, type)) this.#folded++;
     if (!isEvictable(key)) return;
     if (type === "failures") {
       const step = keyOf(foldedKey(key));
@@ -236,4 +241,9 @@ export class Recorder {
     this.#numbers = new Float64Array(this.#memory, 0, byteLength / 8);
     this.#words = new Uint32Array(this.#memory, 0, byteLength / 4);
   }
+}
+
+/** Folded failures are left out, because their tags have fixed names and so the plan bounds their number. */
+function isFolded(key: SeriesKey, type: SeriesType): boolean {
+  return type !== "failures" && !isEvictable(key) && key.tags.some(({ isReserved }) => !isReserved);
 }

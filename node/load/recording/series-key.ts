@@ -1,6 +1,12 @@
 // Bounds the keys of series, and spells them for shared memory.
 
-import type { SeriesKey, SeriesType, Tag } from "../../metrics/series/series.ts";
+import {
+  MAX_KEY_TEXT_LENGTH,
+  MAX_TAGS,
+  type SeriesKey,
+  type SeriesType,
+  type Tag,
+} from "../../metrics/series/series.ts";
 import { MAX_TAG_VALUE_LENGTH } from "../limits.ts";
 
 export interface TypedKey extends SeriesKey {
@@ -9,11 +15,16 @@ export interface TypedKey extends SeriesKey {
 
 type Spelling = [SeriesType, string, ...[string, string, number][]];
 
-/** Returns the text of a key. It includes the type, because the type decides the size of the record. */
+/**
+ * Returns the text of a key, cut to the size that can be sent to other agents. It includes the type, because the type
+ * decides the size of the record.
+ */
 export function spellKey({ metric, tags }: SeriesKey, type: SeriesType): string {
-  const spelling: Spelling = [type, metric];
-  for (const { name, value, isReserved } of tags)
-    spelling.push(isReserved ? [name, value, 1] : [name, clipped(value), 0]);
+  const spelling: Spelling = [type, clipped(metric, MAX_KEY_TEXT_LENGTH)];
+  for (const { name, value, isReserved } of tags.length > MAX_TAGS ? fewer(tags) : tags) {
+    const maxLength = isReserved ? MAX_KEY_TEXT_LENGTH : MAX_TAG_VALUE_LENGTH;
+    spelling.push([clipped(name, MAX_KEY_TEXT_LENGTH), clipped(value, maxLength), Number(isReserved)]);
+  }
   return JSON.stringify(spelling);
 }
 
@@ -22,7 +33,13 @@ export function parseKey(text: string): TypedKey {
   return { type, metric, tags: tags.map(([name, value, flag]): Tag => ({ name, value, isReserved: flag === 1 })) };
 }
 
+/** Unreserved tags are left out first, because verdicts depend on the reserved ones. */
+function fewer(tags: readonly Tag[]): Tag[] {
+  let room = MAX_TAGS - tags.filter(({ isReserved }) => isReserved).length;
+  return tags.filter(({ isReserved }) => isReserved || room-- > 0).slice(0, MAX_TAGS);
+}
+
 /** Half a surrogate pair is replaced, because it would not survive the way to another agent. */
-function clipped(value: string): string {
-  return (value.length > MAX_TAG_VALUE_LENGTH ? `${value.slice(0, MAX_TAG_VALUE_LENGTH - 1)}…` : value).toWellFormed();
+function clipped(text: string, maxLength: number): string {
+  return (text.length > maxLength ? `${text.slice(0, maxLength - 1)}…` : text).toWellFormed();
 }
