@@ -32,7 +32,7 @@ const durations = Float64Array.from({ length: VALUES }, () => {
 export function measureRecording(): RecordingCost {
   const memory = new SharedArrayBuffer(BUCKETS * 4 + STATS * 8);
   const sketch = new Sketch(new Uint32Array(memory, STATS * 8, BUCKETS), new Float64Array(memory, 0, STATS));
-  const shape = { scenarios: 1, steps: 1, checks: 0, intervals: 10 };
+  const shape = { scenarios: 1, intervals: 10 };
   const arena = new Arena(shape, allocateArena(shape));
   const slot = arena.series.intern({ metric: REQUESTS, tags: [] }, "requests");
   const sketches: number[] = [];

@@ -118,7 +118,14 @@ function fill(arena: Arena, seed: number): void {
   for (let i = 0; i < OBSERVATIONS * 3; i++) {
     const hasFailed = i % 50 === 0;
     const ms = Math.exp(1 + (i % 3) + uniform() + uniform() + uniform());
-    arena.request(i % REQUESTS, 0, hasFailed, 100, 200, hasFailed ? 500 : 200);
-    arena.timings(i % REQUESTS, ms, ms, ms * 0.8, hasFailed);
+    const tags = Object.entries({
+      expected_response: String(!hasFailed),
+      name: `GET /items/${i % REQUESTS}`,
+      scenario: "browse",
+      status: hasFailed ? "500" : "200",
+    }).map(([name, value]) => ({ name, value, isReserved: true }));
+    const slot = arena.series.intern({ metric: "http_reqs", tags }, "requests");
+    arena.series.request(slot, 100, 200);
+    arena.series.timings(slot, ms, ms, ms * 0.8);
   }
 }

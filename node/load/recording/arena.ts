@@ -1,24 +1,14 @@
 // An arena holds one worker's counts for one run in shared memory. The worker writes, and the main thread reads at any
 // time.
 
-import {
-  DROP_REASONS,
-  ERROR_KINDS,
-  outcomeIndex,
-  PHASES,
-  type ScenarioTotals,
-  type StepDetail,
-  type StepTotals,
-  type Totals,
-} from "../../metrics/results.ts";
-import { bucketOf, BUCKETS, EMPTY_SKETCH, mergeSketch, Sketch, type SketchData, STATS } from "../../metrics/sketch.ts";
+import { NO_TOTALS } from "../../metrics/merge.ts";
+import { DROP_REASONS, PHASES, type ScenarioTotals, type Totals } from "../../metrics/results.ts";
+import { BUCKETS, EMPTY_SKETCH, mergeSketch, Sketch, type SketchData, STATS } from "../../metrics/sketch.ts";
 import type { Setup } from "../base/driver.ts";
 import {
   type ArenaShape,
   COMPLETED,
   DROPPED,
-  ERROR,
-  FAILED,
   CLAIMED,
   INTERRUPTED,
   INTERVAL_DROPPED,
@@ -32,16 +22,9 @@ import {
   type Layout,
   layoutOf,
   METERED_UNTIL,
-  OUTCOME,
-  RECEIVED,
-  REQUESTS,
   RESUME_AT,
   SCENARIO_FIELDS,
-  SENT,
   STARTED,
-  STATUS_CODES,
-  STEP_FIELDS,
-  UNANSWERED,
   SINGLE_CHUNK_RESPONSES,
 } from "./arena-layout.ts";
 import { Recorder } from "./recorder.ts";
@@ -95,11 +78,6 @@ export class Arena {
   readonly #scenarioSketches: readonly (readonly [Sketch, Sketch])[];
   /** The sketches of request phases, indexed by scenario and then by position in PHASES. */
   readonly #phases: readonly (readonly Sketch[])[];
-  /**
-   * Each step has four sketches: duration of successful requests, latency, waiting time and duration of failed
-   * requests.
-   */
-  readonly #stepSketches: readonly (readonly [Sketch, Sketch, Sketch, Sketch])[];
 
   constructor(shape: ArenaShape, { fixed: memory, series }: ArenaMemory) {
     const layout = layoutOf(shape);
@@ -115,7 +93,6 @@ export class Arena {
     };
     this.#scenarioSketches = Array.from({ length: shape.scenarios }, () => [sketch(), sketch()] as const);
     this.#phases = Array.from({ length: shape.scenarios }, () => PHASES.map(sketch));
-    this.#stepSketches = Array.from({ length: shape.steps }, () => [sketch(), sketch(), sketch(), sketch()] as const);
   }
 
   /** Counts an iteration that started `pacingMs` after it was due. `pacingMs` is null in the closed model. */
@@ -150,7 +127,7 @@ export class Arena {
 
   /** Returns the indices of the plan's targets that this worker has refused. */
   refusedTargets(): number[] {
-    const flags = this.#numbers.subarray(this.#layout.refusals, this.#layout.captures[0]);
+    const flags = this.#numbers.subarray(this.#layout.refusals, this.#layout.intervals);
     return [...flags.keys()].filter((target) => flags[target] === 1);
   }
 
@@ -184,40 +161,6 @@ export class Arena {
     if (failed) this.#count(interval, INTERVAL_FAILED);
   }
 
-  /** Counts a request that has succeeded or failed. A `status` of 0 means that there was no response. */
-  request(step: number, interval: number, failed: boolean, bytesSent: number, bytesReceived: number, status = 0): void {
-    const at = this.#layout.steps + step * STEP_FIELDS;
-    const numbers = this.#numbers;
-    numbers[at + REQUESTS]!++;
-    numbers[at + OUTCOME + outcomeIndex(status, failed)]!++;
-    numbers[at + SENT]! += bytesSent;
-    numbers[at + RECEIVED]! += bytesReceived;
-    this.#count(interval, INTERVAL_REQUESTS);
-    if (!failed) return;
-    numbers[at + FAILED]!++;
-    this.#count(interval, INTERVAL_FAILED);
-  }
-
-  /** Counts a request that was aborted because its iteration was interrupted. */
-  unanswered(step: number, bytesSent: number, bytesReceived: number): void {
-    const at = this.#layout.steps + step * STEP_FIELDS;
-    this.#numbers[at + UNANSWERED]!++;
-    this.#numbers[at + SENT]! += bytesSent;
-    this.#numbers[at + RECEIVED]! += bytesReceived;
-  }
-
-  /** Records the timings of a request. `waitingMs` is negative if no byte of a response arrived. */
-  timings(step: number, durationMs: number, latencyMs: number, waitingMs: number, failed = false): void {
-    const [okDuration, latency, waiting, failedDuration] = this.#stepSketches[step]!;
-    const tookMs = durationMs > 0 ? durationMs : 0;
-    const bucket = bucketOf(tookMs);
-    (failed ? failedDuration : okDuration).recordIn(bucket, tookMs);
-    // Latency equals duration in the closed model, so the bucket need not be computed twice.
-    if (latencyMs === durationMs) latency.recordIn(bucket, tookMs);
-    else latency.record(latencyMs);
-    if (waitingMs >= 0) waiting.record(waitingMs);
-  }
-
   /**
    * Records all phases of a written request except waiting. `setup` is null if the connection was reused, and
    * `receivingMs` is negative if no byte of a response arrived.
@@ -230,25 +173,6 @@ export class Arena {
     sketches[SENDING]!.record(sendingMs);
     if (receivingMs === 0) this.#numbers[at + SINGLE_CHUNK_RESPONSES]!++;
     else if (receivingMs > 0) sketches[RECEIVING]!.record(receivingMs);
-  }
-
-  check(check: number, passed: boolean): void {
-    this.#numbers[this.#layout.checks + check * 2 + (passed ? 0 : 1)]!++;
-  }
-
-  /** Counts a response in which the capture at position `capture` of a step found nothing. */
-  failedCapture(step: number, capture: number): void {
-    this.#numbers[this.#layout.captures[step]! + capture]!++;
-  }
-
-  status(code: number): void {
-    this.#numbers[this.#layout.status + (code > 0 && code < STATUS_CODES ? code : 0)]!++;
-  }
-
-  /** Counts a request error. `kind` is an index into ERROR_KINDS. */
-  error(kind: number, step: number): void {
-    this.#numbers[this.#layout.errors + kind]!++;
-    this.#numbers[this.#layout.steps + step * STEP_FIELDS + ERROR + kind]!++;
   }
 
   /**
@@ -287,16 +211,10 @@ export class Arena {
     }
   }
 
-  /** Returns the request durations (actual start to last byte), merged over all steps. */
-  overall(): SketchData {
-    const durations = this.#stepSketches.flatMap(([ok, , , failed]) => [ok.extract(), failed.extract()]);
-    return durations.reduce(mergeSketch, EMPTY_SKETCH);
-  }
-
   ledger(): Ledger {
     const numbers = this.#numbers;
     let [started, dropped, missed] = [0, 0, 0];
-    for (let at = 0; at < this.#layout.steps; at += SCENARIO_FIELDS) {
+    for (let at = 0; at < this.#layout.refusals; at += SCENARIO_FIELDS) {
       started += numbers[at + STARTED]!;
       for (let reason = 0; reason < DROP_REASONS.length; reason++) dropped += numbers[at + DROPPED + reason]!;
       for (const reason of MISSED) missed += numbers[at + DROPPED + reason]!;
@@ -326,36 +244,9 @@ export class Arena {
     return { ranMs: this.#numbers[at + INTERVAL_VU_MS]!, missedMs: this.#numbers[at + INTERVAL_MISSED_VU_MS]! };
   }
 
-  /**
-   * Returns the totals. A caller that also needs the details reads them first and passes them in. The totals then
-   * contain exactly the failed durations that the details do, even though the worker keeps counting.
-   */
-  totals(details?: readonly StepDetail[]): Totals {
-    const { scenarios, steps, checks } = this.shape;
-    const numbers = this.#numbers;
-    const status: [number, number][] = [];
-    for (let code = 0; code < STATUS_CODES; code++) {
-      const count = numbers[this.#layout.status + code]!;
-      if (count > 0) status.push([code, count]);
-    }
-    const check = (i: number) => numbers[this.#layout.checks + i]!;
-    return {
-      scenarios: Array.from({ length: scenarios }, (_, i) => this.#scenario(i)),
-      steps: Array.from({ length: steps }, (_, i) => this.#step(i, details?.[i]?.failedDuration)),
-      checks: Array.from({ length: checks }, (_, i) => ({ passed: check(2 * i), failed: check(2 * i + 1) })),
-      status,
-      errors: Array.from(numbers.subarray(this.#layout.errors, this.#layout.errors + ERROR_KINDS.length)),
-    };
-  }
-
-  /** Returns each step's breakdown by outcome and error kind, which the totals do not include. */
-  details(): StepDetail[] {
-    return this.#stepSketches.map(([, , , failedDuration], step) => {
-      const at = this.#layout.steps + step * STEP_FIELDS;
-      const errors = Array.from(this.#numbers.subarray(at + ERROR, at + STEP_FIELDS));
-      const outcomes = Array.from(this.#numbers.subarray(at + OUTCOME, at + ERROR));
-      return { outcomes, errors, failedDuration: failedDuration.extract() };
-    });
+  /** Returns the totals of the scenarios. Requests, checks and failures are series, which a `SeriesReader` reads. */
+  totals(): Totals {
+    return { ...NO_TOTALS, scenarios: Array.from({ length: this.shape.scenarios }, (_, i) => this.#scenario(i)) };
   }
 
   #scenario(index: number): ScenarioTotals {
@@ -371,24 +262,6 @@ export class Arena {
     const iterationDuration = duration.extract();
     const phases = this.#phases[index]!.map((sketch, phase) => withZeros(sketch.extract(), this.#zerosOf(at, phase)));
     return { scheduled, started, completed, interrupted, dropped, iterationDuration, pacing: pacing.extract(), phases };
-  }
-
-  #step(index: number, failedDuration = this.#stepSketches[index]![3].extract()): StepTotals {
-    const at = this.#layout.steps + index * STEP_FIELDS;
-    const numbers = this.#numbers;
-    const [okDuration, latency, waiting] = this.#stepSketches[index]!;
-    const failedCaptures = Array.from(numbers.subarray(this.#layout.captures[index], this.#layout.captures[index + 1]));
-    return {
-      failed: numbers[at + FAILED]!,
-      requests: numbers[at + REQUESTS]!,
-      unanswered: numbers[at + UNANSWERED]!,
-      bytesSent: numbers[at + SENT]!,
-      bytesReceived: numbers[at + RECEIVED]!,
-      duration: mergeSketch(okDuration.extract(), failedDuration),
-      latency: latency.extract(),
-      waiting: waiting.extract(),
-      ...(failedCaptures.some((count) => count > 0) ? { failedCaptures } : {}),
-    };
   }
 
   #setUp(scenario: number, { blockedMs, connectingMs, tlsMs }: Setup): void {

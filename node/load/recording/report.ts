@@ -1,6 +1,6 @@
 // Merges the arenas of an agent's workers into that agent's report on one run.
 
-import { emptyTotals, mergeDetails, mergeRefusals, mergeTotals } from "../../metrics/merge.ts";
+import { emptyTotals, mergeRefusals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import {
   intervalMs,
   nonEmpty,
@@ -94,7 +94,7 @@ export class RunReport {
    */
   sample(atMs: number): { busy: number; last: number } {
     const last = this.#intervalAt(atMs);
-    const overall = this.#arenas.reduce((sum, arena) => mergeSketch(sum, arena.overall()), this.#series.overall());
+    const overall = this.#series.overall();
     const since = differenceOf(overall, this.#overall);
     let busy = last;
     while (busy > this.#reported && this.#point(busy).requests === 0) busy--;
@@ -126,22 +126,18 @@ export class RunReport {
       this.#sent[index] = events;
     }
     this.#reported = last;
-    const series = this.#series.bounded(done);
-    const sent = this.#needsSeries ? series : series.filter(({ value }) => value.type === "failures");
-    const positional = this.#needsSeries ? this.#totals() : this.#projected(this.#totals(), series);
-    const totals = { ...positional, ...nonEmpty({ series: sent }) };
+    const totals = { ...this.#totals(), ...this.#results(this.#series.bounded(done)) };
     return { run: this.#run, member: this.#member, sequence: ++this.#sequence, atMs, done, totals, points };
   }
 
   /** Returns everything that has been counted so far, for the agent's metrics. */
   measure(assignment: Assignment): Measured {
-    const details = this.#arenas.map((arena) => arena.details());
     const series = this.#series.all();
     return {
       assignment,
-      totals: this.#neverFalling(this.#projected(this.#totals(details), series)),
+      totals: { ...this.#neverFalling(this.#totals()), ...toPositional(this.#requests, series) },
       series,
-      details: details.reduce(mergeDetails, detailsOf(this.#requests, series)),
+      details: detailsOf(this.#requests, series),
       threads: this.#threads,
     };
   }
@@ -158,8 +154,11 @@ export class RunReport {
     return { ...totals, scenarios };
   }
 
-  #projected(totals: Totals, series: readonly Series[]): Totals {
-    return mergeTotals(totals, { scenarios: [], ...toPositional(this.#requests, series) });
+  /** Agents of the first release may take part in any plan that does not need series, so it is reported in their format. */
+  #results(series: readonly Series[]): Partial<Totals> {
+    if (this.#needsSeries) return nonEmpty({ series });
+    const failures = series.filter(({ value }) => value.type === "failures");
+    return { ...toPositional(this.#requests, series), ...nonEmpty({ series: failures }) };
   }
 
   #intervalAt(atMs: number): number {
@@ -167,12 +166,10 @@ export class RunReport {
     return Math.min(this.shape.intervals - 1, Math.max(0, current));
   }
 
-  /** Merges the totals of all arenas. `details` holds each arena's step details, if the caller has read them. */
-  #totals(details: readonly StepDetail[][] = []): Totals {
-    const totals = this.#arenas.reduce(
-      (sum, arena, i) => mergeTotals(sum, arena.totals(details[i])),
-      emptyTotals(this.shape),
-    );
+  /** Merges the scenarios and the refusals of all arenas. */
+  #totals(): Totals {
+    const none = { ...NO_TOTALS, scenarios: emptyTotals({ ...this.shape, steps: 0, checks: 0 }).scenarios };
+    const totals = this.#arenas.reduce((sum, arena) => mergeTotals(sum, arena.totals()), none);
     const scenarios = totals.scenarios.map((one, i) =>
       hasVuTime(this.#plan.scenarios[i]!.executor) ? { ...one, ...nonZero({ meteredStarts: one.started }) } : one,
     );

@@ -1,4 +1,4 @@
-// Computes the arena dimensions for a plan: the numbers of scenarios, steps, checks, captures and time series intervals.
+// Computes the arena dimensions for a plan: the numbers of scenarios and of time series intervals.
 
 import { intervalMs } from "../../metrics/results.ts";
 import { durationMs, endMs } from "../../plan/schedule/duration.ts";
@@ -11,19 +11,8 @@ import type { ArenaShape } from "./arena-layout.ts";
 const MAX_CLOSING_INTERVALS = 120;
 
 export function shapeOf(plan: Plan): ArenaShape {
-  let steps = 0;
-  let checks = 0;
-  const captures: number[] = [];
-  for (const scenario of plan.scenarios) {
-    for (const step of scenario.flow) {
-      if (step.kind !== "request") continue;
-      steps++;
-      checks += step.checks.length;
-      captures.push(step.captures.length);
-    }
-  }
   const widthMs = intervalMs(durationMs(plan));
   const closing = Math.min(MAX_CLOSING_INTERVALS, Math.ceil((endMs(plan) - durationMs(plan)) / widthMs));
   const intervals = Math.max(1, Math.ceil(durationMs(plan) / widthMs)) + closing + 1;
-  return { scenarios: plan.scenarios.length, steps, checks, captures, intervals };
+  return { scenarios: plan.scenarios.length, intervals };
 }

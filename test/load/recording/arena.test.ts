@@ -6,11 +6,11 @@ import type { ArenaShape } from "../../../node/load/recording/arena-layout.ts";
 import { allocateArena, Arena } from "../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../node/load/recording/shape.ts";
 import { emptyTotals } from "../../../node/metrics/merge.ts";
-import { ERROR_KINDS } from "../../../node/metrics/results.ts";
 import { sketchCount } from "../../../node/metrics/sketch.ts";
 import { planOf, rate, scenario, step } from "../support.ts";
 
-const SHAPE: ArenaShape = { scenarios: 2, steps: 3, checks: 2, intervals: 4 };
+const SHAPE: ArenaShape = { scenarios: 2, intervals: 4 };
+const EMPTY = emptyTotals({ scenarios: 2, steps: 0, checks: 0 }).scenarios;
 
 /** Returns a writer and a reader on the same memory. */
 function setUp() {
@@ -19,7 +19,7 @@ function setUp() {
 }
 
 test("a new arena reads as empty totals", () => {
-  assert.deepEqual(setUp().reader.totals(), emptyTotals(SHAPE));
+  assert.deepEqual(setUp().reader.totals().scenarios, EMPTY);
 });
 
 test("the reader sees every count of the writer in the right field", () => {
@@ -30,27 +30,12 @@ test("the reader sees every count of the writer in the right field", () => {
   writer.interrupted(1);
   writer.dropped(0, 2, 0);
   writer.dropped(0, 2, 3);
-  writer.request(2, 1, false, 100, 2 ** 33, 200);
-  writer.request(2, 1, true, 100, 1);
-  writer.timings(2, 30, 31, 25);
-  writer.timings(2, 40, 41, -1, true);
+  writer.requestEnded(1, false);
+  writer.requestEnded(1, true);
   writer.phases(1, { blockedMs: 1, connectingMs: 2, tlsMs: 3 }, 4, 5);
   writer.phases(1, null, 6, 0);
   writer.phases(1, null, 7, -1);
-  writer.check(0, true);
-  writer.check(1, false);
-  writer.status(200);
-  writer.status(200);
-  writer.status(999);
-  writer.error(4, 2);
   const totals = reader.totals();
-  const [untouched, , detail] = reader.details();
-  assert.deepEqual(detail!.outcomes, [0, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0]);
-  assert.deepEqual(
-    detail!.errors.flatMap((count, kind) => (count > 0 ? [[kind, count]] : [])),
-    [[4, 1]],
-  );
-  assert.deepEqual([detail!.failedDuration.sum, untouched!.failedDuration.sum], [40, 0]);
   const [first, second] = totals.scenarios;
   assert.deepEqual([first!.scheduled, first!.started, first!.dropped], [2, 0, [1, 0, 0, 1, 0, 0]]);
   assert.deepEqual([second!.scheduled, second!.started, second!.dropped], [2, 2, [0, 0, 0, 0, 0, 0]]);
@@ -61,26 +46,7 @@ test("the reader sees every count of the writer in the right field", () => {
     [1, 2, 3, 17, 5],
   );
   assert.deepEqual(second!.phases.map(sketchCount), [3, 3, 3, 3, 2]);
-  assert.deepEqual(first!.phases, emptyTotals(SHAPE).scenarios[0]!.phases);
-  const counted = totals.steps[2]!;
-  assert.deepEqual([counted.requests, counted.failed, counted.bytesSent], [2, 1, 200]);
-  assert.equal(counted.bytesReceived, 2 ** 33 + 1);
-  assert.deepEqual([counted.duration.sum, counted.latency.sum, counted.waiting.sum], [70, 72, 25]);
-  assert.equal(sketchCount(counted.waiting), 1);
-  assert.deepEqual(totals.steps.slice(0, 2), emptyTotals(SHAPE).steps.slice(0, 2));
-  assert.deepEqual(totals.checks, [
-    { passed: 1, failed: 0 },
-    { passed: 0, failed: 1 },
-  ]);
-  assert.deepEqual(totals.status, [
-    [0, 1],
-    [200, 2],
-  ]);
-  assert.deepEqual(
-    totals.errors,
-    ERROR_KINDS.map((kind) => (kind === "tls" ? 1 : 0)),
-  );
-  assert.equal(reader.overall().sum, 70);
+  assert.deepEqual(first!.phases, EMPTY[0]!.phases);
   assert.deepEqual(
     [0, 1, 2].map((index) => reader.interval(index)),
     [
@@ -129,11 +95,10 @@ test("after a crash, a claimed arrival counts once as started and interrupted, u
   }
 });
 
-test("an arena fits every step, check and interval of the plan, and its size is bounded for long runs", () => {
-  const check = { name: "c", kind: "body" as const, contains: "x" };
-  const flow = [step("/a", { checks: [check, check] }), { kind: "think" as const, minMs: 1, maxMs: 1 }, step("/b")];
+test("an arena fits every interval of the plan, and its size is bounded for long runs", () => {
+  const flow = [step("/a")];
   const of = (durationMs: number, gracefulStopMs: number) =>
     shapeOf(planOf("http://x", scenario(rate(1, 1, durationMs), flow, { gracefulStopMs })));
-  assert.deepEqual(of(10_000, 3_000), { scenarios: 1, steps: 2, checks: 2, captures: [0, 0], intervals: 14 });
+  assert.deepEqual(of(10_000, 3_000), { scenarios: 1, intervals: 14 });
   assert.ok(of(7 * 86_400_000, 86_400_000).intervals <= 721);
 });

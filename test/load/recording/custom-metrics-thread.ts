@@ -3,11 +3,9 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { Arena } from "../../../node/load/recording/arena.ts";
 
-await import("../../../node/load/threads/worker.ts");
-
 const { life, index } = workerData;
 
-parentPort.prependListener("message", (message) => {
+function record(message) {
   if (message.kind !== "start" || message.run === "warm-up") return;
   const { series } = new Arena(message.shape, message.memory);
   const slot = (metric, type) => series.intern({ metric, tags: [{ name: "k", value: "v", isReserved: false }] }, type);
@@ -16,4 +14,9 @@ parentPort.prependListener("message", (message) => {
   series.hit(slot("paid", "rate"), life === 0);
   for (const value of [-3e9, 0, 1e-12, 7]) series.observe(slot("profit", "trend"), value);
   if (life === 0 && index === 0) throw new Error("This thread crashes on purpose.");
-});
+}
+
+// The metrics are recorded before the thread sees the message, because it may report the run as finished at once.
+const on = parentPort.on.bind(parentPort);
+parentPort.on = (event, listener) => on(event, record).on(event, listener);
+await import("../../../node/load/threads/worker.ts");

@@ -3,9 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RunReport } from "../../../node/load/recording/report.ts";
-import { runReadings } from "../../../node/metrics/catalogue/run-readings.ts";
 import type { Snapshot } from "../../../node/metrics/results.ts";
-import { Sketch, sketchCount } from "../../../node/metrics/sketch.ts";
+import { sketchCount } from "../../../node/metrics/sketch.ts";
 import { planOf, rate, scenario, step } from "../support.ts";
 
 const START = 1_000_000;
@@ -13,7 +12,6 @@ const plan = planOf("http://127.0.0.1", scenario(rate(1, 1, 20_000), [step("/")]
 
 const setUp = () => new RunReport("run", "agent", plan, START);
 const indices = ({ points }: Snapshot) => points.map(({ index }) => index);
-const NAMES = { run: "run", plan: "p", scenarios: ["s"], steps: [{ scenario: 0, name: "/" }], checks: [] };
 const durations = ({ points }: Snapshot) => points.map(({ duration }) => sketchCount(duration));
 
 test("a report holds the last two intervals, and the final report holds all of them", () => {
@@ -44,11 +42,12 @@ test("an earlier interval that has changed is sent again", () => {
 test("durations are attributed to the interval in which requests ended since the previous report", () => {
   const report = setUp();
   const { arena } = report.addArena();
-  arena.request(0, 0, false, 1, 1);
-  arena.timings(0, 5, 5, 5);
+  const slot = arena.series.intern({ metric: "http_reqs", tags: [] }, "requests");
+  arena.requestEnded(0, false);
+  arena.series.timings(slot, 5, 5, 5);
   assert.deepEqual(durations(report.snapshot(START + 999, false)), [1]);
-  arena.request(0, 1, false, 1, 1);
-  arena.timings(0, 6, 6, 6);
+  arena.requestEnded(1, false);
+  arena.series.timings(slot, 6, 6, 6);
   // This snapshot is late: the second interval has ended, and no request has ended in the third.
   assert.deepEqual(durations(report.snapshot(START + 2_003, true)), [1, 1, 0]);
 });
@@ -67,23 +66,4 @@ test("the counts of all workers are added up, including those of a crashed worke
   assert.equal(points[0]!.started, 2);
   assert.equal(sequence, 1);
   assert.equal(report.snapshot(START + 1_999, true).sequence, 2);
-});
-
-test("requests that fail while the arenas are read never count as successful ones", (t) => {
-  const report = setUp();
-  const { arena } = report.addArena();
-  arena.timings(0, 5, 5, 5);
-  const extract = Sketch.prototype.extract;
-  t.mock.method(Sketch.prototype, "extract", function (this: Sketch) {
-    arena.timings(0, 5, 5, 5, true);
-    return extract.call(this);
-  });
-  for (let push = 0; push < 2; push++) {
-    const { totals, details } = report.measure({} as never);
-    const took = runReadings(NAMES, totals, details, START).filter(
-      ({ meter }) => meter.name === "loadswarm_request_duration_seconds",
-    );
-    const successful = took.find(({ labels }) => labels.at(-1) === "ok")!.value;
-    assert.equal(typeof successful === "number" ? successful : sketchCount(successful), 1);
-  }
 });
