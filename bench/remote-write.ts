@@ -6,7 +6,7 @@ import { RunReport } from "../node/load/recording/report.ts";
 import { Cardinality } from "../node/metrics/catalogue/cardinality.ts";
 import { RUN_METERS } from "../node/metrics/catalogue/meters.ts";
 import type { Reading } from "../node/metrics/catalogue/reading.ts";
-import { runReadings } from "../node/metrics/catalogue/run-readings.ts";
+import { readingsOfRun } from "../node/metrics/catalogue/run-readings.ts";
 import { encodeV1 } from "../node/metrics/remote-write/encode-v1.ts";
 import { encodeV2 } from "../node/metrics/remote-write/encode-v2.ts";
 import { SeriesTable } from "../node/metrics/remote-write/series-table.ts";
@@ -95,17 +95,14 @@ export function measureReading(): { readonly cpuMs: number; readonly series: num
   const { plan } = parsed;
   const report = new RunReport("shop-1f2e3d", "me", plan, 1);
   for (let thread = 0; thread < THREADS; thread++) fill(report.addArena().arena, thread);
-  const steps = plan.scenarios[0]!.flow.flatMap((step) =>
-    step.kind === "request" ? [{ scenario: 0, name: step.name }] : [],
-  );
-  const names = { run: "shop-1f2e3d", plan: "bench", scenarios: ["browse"], steps, checks: [] };
+  const names = { run: "shop-1f2e3d", plan: "bench", scenarios: ["browse"] };
   const assignment = { run: names.run, plan, startAtMs: 1, endAtMs: 600_001, segments: [] };
   const costs: number[] = [];
   let series = 0;
   for (let i = 0; i < READS; i++) {
     const before = process.cpuUsage();
-    const { totals, details } = report.measure(assignment);
-    series = runReadings(names, totals, details, 1).length;
+    const measured = report.measure(assignment);
+    series = readingsOfRun(names, measured.totals.scenarios, measured.series, 1).length;
     const { user, system } = process.cpuUsage(before);
     costs.push((user + system) / 1000);
   }

@@ -12,7 +12,6 @@ import {
   type Point,
   type Refusal,
   type ScenarioTotals,
-  type StepDetail,
   type StepTotals,
   type Totals,
 } from "./results.ts";
@@ -48,8 +47,6 @@ const NO_STEP: StepTotals = {
   latency: EMPTY_SKETCH,
   waiting: EMPTY_SKETCH,
 };
-
-const NO_DETAIL: StepDetail = { outcomes: [], errors: [], failedDuration: EMPTY_SKETCH };
 
 const NO_CHECK: CheckTotals = { passed: 0, failed: 0 };
 
@@ -101,15 +98,6 @@ export function mergeRefusals(a: readonly Refusal[], b: readonly Refusal[]): Ref
     .sort(order)
     .filter((one, i, all) => i === 0 || order(all[i - 1]!, one) !== 0)
     .slice(0, MAX_REFUSALS);
-}
-
-/** Sums the step details that two workers counted for the same plan. */
-export function mergeDetails(a: readonly StepDetail[], b: readonly StepDetail[]): StepDetail[] {
-  return pairwise(a, b, NO_DETAIL, (left, right) => ({
-    outcomes: addAll(left.outcomes, right.outcomes),
-    errors: addAll(left.errors, right.errors),
-    failedDuration: mergeSketch(left.failedDuration, right.failedDuration),
-  }));
 }
 
 /** Converts one agent's time series into intervals that can be merged with those of other agents. */

@@ -87,27 +87,6 @@ export interface StepTotals {
   readonly failedCaptures?: readonly number[];
 }
 
-/** The status classes are indexed by `floor(status / 100)`. The first is for requests without a response status. */
-export const STATUS_CLASSES = ["none", "1xx", "2xx", "3xx", "4xx", "5xx"] as const;
-/** `StepDetail.outcomes` has two entries for every status class, one for successes and one for failures. */
-export const OUTCOMES = STATUS_CLASSES.length * 2;
-
-/** Returns the index in `StepDetail.outcomes` for a request with this status and outcome. */
-export function outcomeIndex(status: number, failed: boolean): number {
-  const index = Math.floor(status / 100);
-  return (index >= 1 && index < STATUS_CLASSES.length ? index : 0) * 2 + (failed ? 1 : 0);
-}
-
-/** Holds the per-step counts that an agent exports as metrics but does not send to other agents. */
-export interface StepDetail {
-  /** The number of requests for each `outcomeIndex`. */
-  readonly outcomes: readonly number[];
-  /** The number of errors of each kind, indexed like ERROR_KINDS. */
-  readonly errors: readonly number[];
-  /** The durations of the failed requests, which are a subset of `StepTotals.duration`. */
-  readonly failedDuration: SketchData;
-}
-
 export interface CheckTotals {
   readonly passed: number;
   readonly failed: number;

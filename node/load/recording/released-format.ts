@@ -43,7 +43,7 @@ export function toPositional(requests: readonly PlannedRequest[], series: readon
   return { steps, checks, status: [...status].sort(([a], [b]) => a - b), errors };
 }
 
-export function tagOf({ tags }: Series, name: string): string {
+function tagOf({ tags }: Series, name: string): string {
   return tags.find((tag) => tag.name === name)?.value ?? "";
 }
 

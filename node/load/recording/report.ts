@@ -1,15 +1,7 @@
 // Merges the arenas of an agent's workers into that agent's report on one run.
 
 import { emptyTotals, mergeRefusals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
-import {
-  intervalMs,
-  nonEmpty,
-  nonZero,
-  type Point,
-  type Snapshot,
-  type StepDetail,
-  type Totals,
-} from "../../metrics/results.ts";
+import { intervalMs, nonEmpty, nonZero, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.ts";
 import type { Series } from "../../metrics/series/series.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
@@ -21,7 +13,6 @@ import { hasVuTime } from "../../plan/schedule/vu-time.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { ArenaShape } from "./arena-layout.ts";
 import { allocateArena, Arena, type ArenaMemory } from "./arena.ts";
-import { detailsOf } from "./details.ts";
 import { type MonitoredThread, type ThreadDiagnosis, RunDiagnosis } from "./diagnosis.ts";
 import { toPositional } from "./released-format.ts";
 import { SeriesReader } from "./series-reader.ts";
@@ -33,10 +24,10 @@ const TIME_ERROR_MS = 0.01;
 /** This agent's cumulative counts for a run, which it exports as its own metrics. */
 export interface Measured {
   readonly assignment: Assignment;
+  /** These totals have only the scenarios and the refusals. */
   readonly totals: Totals;
   /** These are all series of all threads, whichever format the reports have. No count ever moves to another key. */
   readonly series: readonly Series[];
-  readonly details: readonly StepDetail[];
   /** The diagnosis of each load thread for the latest second of the run. */
   readonly threads: readonly ThreadDiagnosis[];
 }
@@ -132,14 +123,8 @@ export class RunReport {
 
   /** Returns everything that has been counted so far, for the agent's metrics. */
   measure(assignment: Assignment): Measured {
-    const series = this.#series.all();
-    return {
-      assignment,
-      totals: { ...this.#neverFalling(this.#totals()), ...toPositional(this.#requests, series) },
-      series,
-      details: detailsOf(this.#requests, series),
-      threads: this.#threads,
-    };
+    const totals = this.#neverFalling(this.#totals());
+    return { assignment, totals, series: this.#series.all(), threads: this.#threads };
   }
 
   /**

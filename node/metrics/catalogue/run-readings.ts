@@ -1,17 +1,8 @@
 // Converts an agent's results for a run into readings: those of the metric catalogue, and the run's custom metrics.
 
-import {
-  DROP_REASONS,
-  ERROR_KINDS,
-  PHASES,
-  type ScenarioTotals,
-  STATUS_CLASSES,
-  type StepDetail,
-  type StepTotals,
-  type Totals,
-} from "../results.ts";
+import { DROP_REASONS, ERROR_KINDS, PHASES, type ScenarioTotals } from "../results.ts";
 import { CHECKS, type Series, type Tag } from "../series/series.ts";
-import { differenceOf, EMPTY_SKETCH, type SketchData } from "../sketch.ts";
+import { EMPTY_SKETCH, type SketchData } from "../sketch.ts";
 import { customMeter, tagLabels } from "./custom.ts";
 import { type Meter, RUN_METERS as M } from "./meters.ts";
 import { addUp, type Label, labelValue, type Reading, readingKey } from "./reading.ts";
@@ -134,62 +125,4 @@ function addCustom(add: Add, series: readonly Series[], isFull: boolean): void {
     }
   }
   for (const gauge of gauges.values()) gauge.add();
-}
-
-export function runReadings(
-  names: RunNames & Record<"steps" | "checks", readonly { scenario: number; name: string }[]>,
-  totals: Totals,
-  details: readonly StepDetail[],
-  startMs: number,
-  detail: Detail = "full",
-): Reading[] {
-  const { run } = names;
-  const readings: Reading[] = [];
-  const add = (meter: Meter, labels: readonly string[], value: number | SketchData) => {
-    // A counter or histogram has no series until it counts something. The export then puts a zero before its first
-    // value.
-    const isEmpty = typeof value === "number" ? meter.type === "counter" && value === 0 : value.index.length === 0;
-    if (!isEmpty) readings.push({ meter, labels: [run, ...labels.map(labelValue)], value, startMs });
-  };
-  add(M.runInfo, [names.plan], 1);
-  totals.scenarios.forEach((scenario, i) => {
-    const name = names.scenarios[i]!;
-    readings.push({ meter: M.iterations, labels: [run, labelValue(name)], value: scenario.started, startMs });
-    add(M.iterationsCompleted, [name], scenario.completed);
-    add(M.iterationsInFlight, [name], Math.max(0, scenario.started - scenario.completed - scenario.interrupted));
-    DROP_REASONS.forEach((reason, r) => add(M.iterationsDropped, [name, reason], scenario.dropped[r] ?? 0));
-    add(M.startDelay, [name], scenario.pacing);
-    const phaseOf = detail === "full" ? name : "";
-    PHASES.forEach((phase, p) => add(M.requestPhase, [phaseOf, phase], scenario.phases[p] ?? EMPTY_SKETCH));
-  });
-  totals.steps.forEach((step, i) => {
-    const { scenario, name } = names.steps[i]!;
-    addStep(add, names.scenarios[scenario]!, detail === "full" ? name : "", step, details[i]);
-  });
-  totals.checks.forEach(({ passed, failed }, i) => {
-    const { scenario, name } = names.checks[i]!;
-    const check = [names.scenarios[scenario]!, detail === "full" ? name : ""];
-    add(M.checks, [...check, "pass"], passed);
-    add(M.checks, [...check, "fail"], failed);
-  });
-  return addUp(readings);
-}
-
-function addStep(
-  add: (meter: Meter, labels: readonly string[], value: number | SketchData) => void,
-  scenario: string,
-  request: string,
-  step: StepTotals,
-  detail: StepDetail | undefined,
-): void {
-  add(M.sentBytes, [scenario], step.bytesSent);
-  add(M.receivedBytes, [scenario], step.bytesReceived);
-  add(M.requestPhase, [scenario, "waiting"], step.waiting);
-  if (detail === undefined) return;
-  detail.outcomes.forEach((count, i) => {
-    add(M.requests, [scenario, request, STATUS_CLASSES[i >> 1]!, (i & 1) === 0 ? "ok" : "fail"], count);
-  });
-  ERROR_KINDS.forEach((kind, i) => add(M.errors, [scenario, request, kind], detail.errors[i] ?? 0));
-  add(M.requestDuration, [scenario, request, "ok"], differenceOf(step.duration, detail.failedDuration));
-  add(M.requestDuration, [scenario, request, "fail"], detail.failedDuration);
 }

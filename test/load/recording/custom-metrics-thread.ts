@@ -18,5 +18,5 @@ function record(message) {
 
 // The metrics are recorded before the thread sees the message, because it may report the run as finished at once.
 const on = parentPort.on.bind(parentPort);
-parentPort.on = (event, listener) => on(event, record).on(event, listener);
+parentPort.on = (event, listener) => on(event, (message) => (record(message), listener(message)));
 await import("../../../node/load/threads/worker.ts");
