@@ -1,5 +1,6 @@
 // Measures what an agent sends to its replicas, and how far they fall behind, by encoding reports in simulated time.
 
+import type { Frame } from "../node/core/frame.ts";
 import { Members } from "../node/core/membership/members.ts";
 import { Outbox } from "../node/core/outbox.ts";
 import { Results } from "../node/core/results/results.ts";
@@ -9,7 +10,6 @@ import { NO_TOTALS } from "../node/metrics/merge.ts";
 import { sortSeries } from "../node/metrics/series/merge.ts";
 import { CHECKS, REQUESTS, type Series, type Tag } from "../node/metrics/series/series.ts";
 import { BOUNDS, onGrid, type SketchData, sketchCount } from "../node/metrics/sketch.ts";
-import { encodeFrame } from "../node/wire/codec.ts";
 
 const START_MS = 1_700_000_000_000;
 const SECONDS = 180;
@@ -55,7 +55,7 @@ export function busySeries(names: number, peak: number): readonly Series[] {
 }
 
 /** Reports once a second for three minutes. All of the request names change in every report. */
-export function measureReplication(names: number): ReplicationCost {
+export function measureReplication(names: number, encode: (frame: Frame) => Uint8Array): ReplicationCost {
   const ids = ["a", "b", "c", "d", "e"];
   const members = new Members();
   const out = new Outbox();
@@ -99,7 +99,7 @@ export function measureReplication(names: number): ReplicationCost {
     for (let nowMs = atMs; nowMs < atMs + 1000; nowMs = Math.max(nowMs, results.nextMs())) results.turn(nowMs);
     for (const effect of out.take()) {
       if (effect.kind !== "send") continue;
-      bytes += encodeFrame(effect.frame).length;
+      bytes += encode(effect.frame).length;
       for (const { snapshot } of effect.frame.reports ?? []) held.set(effect.to, snapshot.sequence);
     }
   }

@@ -155,7 +155,6 @@ function mergeStep(a: StepTotals, b: StepTotals): StepTotals {
     duration: mergeSketch(a.duration, b.duration),
     latency: mergeSketch(a.latency, b.latency),
     waiting: mergeSketch(a.waiting, b.waiting),
-    ...nonEmpty({ failedCaptures: addAll(a.failedCaptures ?? [], b.failedCaptures ?? []) }),
   };
 }
 

@@ -83,8 +83,6 @@ export interface StepTotals {
   readonly latency: SketchData;
   /** The time from the end of writing the request to the first byte of the response. */
   readonly waiting: SketchData;
-  /** The number of responses in which each capture of the step found nothing. It is absent if no capture failed. */
-  readonly failedCaptures?: readonly number[];
 }
 
 export interface CheckTotals {

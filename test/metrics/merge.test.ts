@@ -37,7 +37,6 @@ function totals(n: number, sketch: SketchData): Totals {
         duration: sketch,
         latency: sketch,
         waiting: sketch,
-        failedCaptures: [0, n],
       },
     ],
     checks: [{ passed: n, failed: 2 * n }],

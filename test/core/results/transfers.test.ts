@@ -24,7 +24,7 @@ const reportWith = (series, of = "a", sequence = 1) => ({
 const framesOf = (out) => out.take().map(({ frame }) => frame);
 
 it("1,000 busy request names cost less than 100 kB/s, and a crash loses at most 10 s of them", () => {
-  const { bytesPerSecond, newestBehindSeconds } = measureReplication(1000);
+  const { bytesPerSecond, newestBehindSeconds } = measureReplication(1000, encodeFrame);
   assert.ok(bytesPerSecond < 100_000, `${bytesPerSecond} bytes per second`);
   assert.ok(newestBehindSeconds <= 10, `${newestBehindSeconds} s`);
 });
