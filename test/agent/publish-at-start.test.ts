@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Agent } from "../../node/agent/agent.ts";
 import { checkPlanAtStart, type PlanAtStart, publishAtStart } from "../../node/agent/publish-at-start.ts";
-import { KEY_SPENT, NoQuorumError } from "../../node/agent/refusals.ts";
+import { KEY_SPENT, needsUpgrade, NoQuorumError } from "../../node/agent/refusals.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import type { Diagnostic } from "../../node/plan/types.ts";
 
-function planOf(minAgents: number): PlanAtStart {
-  const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/" }] };
+function planOf(minAgents: number, step = {}): PlanAtStart {
+  const hits = { executor: "constant-arrival-rate", rate: 1, duration: "1s", flow: [{ get: "/", ...step }] };
   const text = JSON.stringify({ name: "p", target: "http://127.0.0.1:9", start: { minAgents }, scenarios: { hits } });
   const parsed = parsePlan(text);
   assert.ok(parsed.ok);
@@ -43,6 +43,30 @@ describe("a plan given with --publish", () => {
     const { agent, published } = agentThatSees([["me"], ["me", "you"]]);
     assert.equal(await publishAtStart(agent, planOf(2), new AbortController().signal), "p-1");
     assert.equal(published.length, 1);
+  });
+
+  it("is refused once while an agent is too old for it, even if that agent is first, and published later", async () => {
+    const errors = [];
+    let members = [{ id: "elder", outdated: true }, { id: "me" }];
+    const faults = [
+      needsUpgrade(
+        ["tags"],
+        Array.from({ length: 300 }, (_, i) => `agent-${100 + i}`),
+      ),
+    ];
+    const agent = {
+      member: "me",
+      log: { info: () => {}, error: (what) => errors.push(what) },
+      members: () => members,
+      publish: async () => {
+        if (!members[0].outdated) return { ok: true, run: { spec: { id: "p-1" } }, created: true };
+        setTimeout(() => (members = [{ id: "me" }, { id: "you" }]), 10);
+        return { ok: false, faults, needsUpgrade: true };
+      },
+    };
+    assert.equal(await publishAtStart(agent, planOf(2, { tags: { a: "b" } }), new AbortController().signal), "p-1");
+    assert.deepEqual(errors, [{ faults }]);
+    assert.match(faults[0].message, /^300 agents are too old .* uses tags; upgrade agent-100, .*-109 and 290 more /);
   });
 
   it("gets the same key on every agent, and a different key than other plans", async () => {

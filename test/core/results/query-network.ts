@@ -82,12 +82,12 @@ export class GatherNet {
   #about = RUN;
 
   /** `without` lists members that took part in the run but are no longer in the view. */
-  constructor(size: number, seed: number, without: readonly string[] = []) {
+  constructor(size: number, seed: number, without: readonly string[] = [], incarnationOf = (_id: string) => 1) {
     this.random = new Random(seed);
     this.ids = Array.from({ length: size }, (_, i) => `m${String(i).padStart(4, "0")}`);
-    for (const id of this.ids) this.members.merge(member(id));
+    for (const id of this.ids) this.members.merge(member(id, { incarnation: incarnationOf(id) }));
     for (const id of without) this.members.merge(member(id, { state: "lost", untilMs: NOW + 5000 }));
-    const view = viewOf(this.ids, 7);
+    const view = viewOf(this.ids, 7, incarnationOf);
     for (const id of this.ids) this.nodes.set(id, new Node(id, view, this.members, () => this.roundTripMs));
     view.members.forEach(({ id }, position) => {
       for (const neighbour of view.neighboursOf(position)) this.of(id).out.links.add(view.members[neighbour]!.id);
@@ -255,8 +255,8 @@ export class GatherNet {
   }
 }
 
-export function viewOf(ids: readonly string[], number: number): AgreedView {
-  const members = ids.map((id) => ({ id, incarnation: 1, weight: 1, fromWindow: 0 }));
+export function viewOf(ids: readonly string[], number: number, incarnationOf = (_id: string) => 1): AgreedView {
+  const members = ids.map((id) => ({ id, incarnation: incarnationOf(id), weight: 1, fromWindow: 0 }));
   return AgreedView.of({ number, fromWindow: 0, members });
 }
 
