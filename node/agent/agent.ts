@@ -21,7 +21,7 @@ import { notRunnable } from "../plan/runnable.ts";
 import type { Diagnostic, Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
 import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
-import { withLevel } from "../wire/runs.ts";
+import { rememberPlan, withLevel } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
 import { createLog, type Logger } from "./log.ts";
 import { AgentMetrics } from "./metrics/agent-metrics.ts";
@@ -251,6 +251,7 @@ export class Agent {
     }
     if (reply.kind !== "published") throw unexpected(reply);
     if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
+    rememberPlan(hash, reply.run.spec.plan);
     return { ok: true, run: reply.run, created: reply.created, warnings };
   }
 

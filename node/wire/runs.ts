@@ -129,7 +129,13 @@ function planOf(document: string, hash: string): Plan {
   const parsed = parseCanonical(document);
   if (parsed === null) throw invalid("a plan is not in canonical form");
   if (!parsed.ok) throw new UnknownPlan(`a plan is invalid: ${parsed.faults[0]?.path} ${parsed.faults[0]?.message}`);
-  if (knownPlans.size >= MAX_KNOWN_PLANS) knownPlans.delete(knownPlans.keys().next().value!);
-  knownPlans.set(hash, new WeakRef(parsed.plan));
+  rememberPlan(hash, parsed.plan);
   return parsed.plan;
+}
+
+/** An agent calls this for a plan that it publishes, so that it does not parse it again when a peer sends it back. */
+export function rememberPlan(hash: string, plan: Plan): void {
+  if (knownPlans.get(hash)?.deref() !== undefined) return;
+  if (knownPlans.size >= MAX_KNOWN_PLANS) knownPlans.delete(knownPlans.keys().next().value!);
+  knownPlans.set(hash, new WeakRef(plan));
 }

@@ -113,7 +113,7 @@ describe("a swarm that an agent of the first release joins", { skip }, () => {
   });
 
   it("exits with 111 for a run that was published earlier and in which the old agent has a share", async () => {
-    const { code, stdout } = await loadswarm("watch", runs.waiting, "--json", "--to", b.apiUrl);
+    const { code, stdout } = await loadswarm("watch", runs.waiting, "--json", "-", "--to", b.apiUrl);
     const { iterations } = JSON.parse(stdout);
     assert.deepEqual([code, iterations.started], [111, received["/waiting"]]);
     assert.ok(iterations.lost > 0 && iterations.lost + iterations.started <= 40, stdout);
@@ -123,17 +123,14 @@ describe("a swarm that an agent of the first release joins", { skip }, () => {
     await until("all shares are equal", async () =>
       (await call(a, "/members")).json.members.every(({ share }) => share > 0.33),
     );
-    const { json } = await publish(planOf("plain", { executor: "shared-iterations", vus: 3, iterations: 30 }));
+    const { json } = await publish(planOf("plain", { executor: "shared-iterations", vus: 30, iterations: 30 }));
     for (const agent of [a, b, old]) {
       const { requests, agents, iterations, failures } = await ended(agent, json.run);
       assert.deepEqual([requests.failed, received["/plain"], agents.reported, iterations.lost], [30, 30, 3, 0]);
       if (agent === old) continue;
-      const explained = failures.filter(({ name, status }) => name.includes("/plain") && status === 503);
-      assert.equal(
-        explained.reduce((sum, { count }) => sum + count, 0),
-        20,
-        JSON.stringify(failures),
-      );
+      // The old agent's stripe has 10 of the 30 VUs, give or take two.
+      const { status, unknown } = Object.fromEntries(failures.map(({ kind, count }) => [kind, count]));
+      assert.ok(status + unknown === 30 && Math.abs(unknown - 10) <= 2, JSON.stringify(failures));
     }
   });
 
