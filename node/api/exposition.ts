@@ -62,5 +62,3 @@ function asMetric({ name, help, type }: Meter, values: readonly Value[]): Metric
   };
   return metric as unknown as Metric;
 }
-
-export const exposition = createExposition();

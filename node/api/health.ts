@@ -2,7 +2,7 @@
 
 import type { FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
-import { exposition } from "./exposition.ts";
+import { createExposition } from "./exposition.ts";
 import { singleFlight } from "./single-flight.ts";
 
 /** Registers the read-only routes, which are safe to expose to other machines. `now` returns milliseconds. */
@@ -15,6 +15,7 @@ export function healthRoutes(server: FastifyInstance, agent: () => Agent, now = 
       member: agent().member,
     }));
   }
+  const exposition = createExposition();
   // Rendering 1,000 series takes 100 ms on the thread that also renews the agent's lease, so scrapes share the result.
   const metrics = singleFlight(async () => exposition(agent().readings()), now);
   server.get(

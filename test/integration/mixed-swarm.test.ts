@@ -120,17 +120,17 @@ describe("a swarm that an agent of the first release joins", { skip }, () => {
   });
 
   it("shares a plan that the release knows, and explains the failures of the new agents", async () => {
-    await until("all shares are equal", async () =>
-      (await call(a, "/members")).json.members.every(({ share }) => share > 0.33),
-    );
     const { json } = await publish(planOf("plain", { executor: "shared-iterations", vus: 30, iterations: 30 }));
     for (const agent of [a, b, old]) {
       const { requests, agents, iterations, failures } = await ended(agent, json.run);
       assert.deepEqual([requests.failed, received["/plain"], agents.reported, iterations.lost], [30, 30, 3, 0]);
       if (agent === old) continue;
-      // The old agent's stripe has 10 of the 30 VUs, give or take two.
-      const { status, unknown } = Object.fromEntries(failures.map(({ kind, count }) => [kind, count]));
-      assert.ok(status + unknown === 30 && Math.abs(unknown - 10) <= 2, JSON.stringify(failures));
+      const metrics = await (await fetch(`${old.apiUrl}/metrics`)).text();
+      const sentByOld = Number(
+        new RegExp(`^loadswarm_requests_total.*${json.run}.*"fail".* (\\d+)$`, "m").exec(metrics)[1],
+      );
+      const byKind = Object.fromEntries(failures.map(({ kind, count }) => [kind, count]));
+      assert.deepEqual(byKind, { status: 30 - sentByOld, unknown: sentByOld });
     }
   });
 
