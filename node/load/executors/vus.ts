@@ -8,7 +8,7 @@ import { owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 import { scaledVus, vusAt, type VusExecutor } from "../../plan/schedule/vu-time.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, REFUSED_RETRY_MS } from "../limits.ts";
-import type { Iteration } from "../session/runner.ts";
+import type { OnEnded } from "../session/runner.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
 
 /** The number of VUs is adjusted to a ramp at this interval. */
@@ -36,6 +36,8 @@ interface User {
   isReady: boolean;
   /** The time at which the iteration of a ramped-down VU is interrupted, or Infinity for any other VU. */
   leavesAtMs: number;
+  /** Each VU has its own callback, so that the end of an iteration need not look the VU up. */
+  readonly onEnd: OnEnded;
 }
 
 /**
@@ -68,7 +70,6 @@ export class VusLoad implements ScenarioLoad {
   #ready: User[] = [];
   /** The VUs that were ramped down during an iteration. Some of them may have finished since. */
   #leaving: User[] = [];
-  readonly #onEnd = (iteration: Iteration): void => this.#ended(this.#users.get(iteration.vu)!, iteration.isRefused);
   /** The VUs whose latest iteration needed a target that this agent refuses. They try again at `#retryAtMs`. */
   readonly #refused = new Set<User>();
   #retryAtMs = Number.POSITIVE_INFINITY;
@@ -208,7 +209,16 @@ export class VusLoad implements ScenarioLoad {
   #userOf(v: number): User {
     let user = this.#users.get(v);
     if (user === undefined) {
-      user = { v, lastStartUs: -1, starts: 0, isBusy: false, isReady: false, leavesAtMs: Number.POSITIVE_INFINITY };
+      const onEnd: OnEnded = ({ isRefused }) => this.#ended(user!, isRefused);
+      user = {
+        v,
+        onEnd,
+        lastStartUs: -1,
+        starts: 0,
+        isBusy: false,
+        isReady: false,
+        leavesAtMs: Number.POSITIVE_INFINITY,
+      };
       this.#users.set(v, user);
     }
     return user;
@@ -261,7 +271,7 @@ export class VusLoad implements ScenarioLoad {
     this.#starts++;
     this.#starting = true;
     const row = user.v + this.#rowStride * user.starts++;
-    this.#options.inFlight.start(user.v + this.#maxVus * user.lastStartUs, user.v, null, this.#onEnd, startMs, row);
+    this.#options.inFlight.start(user.v + this.#maxVus * user.lastStartUs, user.v, null, user.onEnd, startMs, row);
     this.#starting = false;
   }
 

@@ -108,7 +108,6 @@ export function compileEvaluation(step: RequestStep): Evaluation {
         ? ({ status }) => status < 400
         : (exchange) => statuses.every((matches) => matches(exchange)),
     evaluate(exchange, sink) {
-      if (checks.length === 0 && captures.length === 0) return;
       const response = new ParsedResponse(exchange);
       const isComplete = exchange.error === null;
       for (let i = 0; i < checks.length; i++) sink.onCheck(i, isComplete && checks[i]!(response));

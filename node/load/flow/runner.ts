@@ -8,10 +8,14 @@ import { BoundRequest } from "./bound-request.ts";
 import type { Flow } from "./flow.ts";
 import { type BoundFlow, FlowIteration } from "./iteration.ts";
 
+/** VUs with a lower number are kept in an array, because a lookup in a Map is measurable for each iteration. */
+const INDEXED_VUS = 16_384;
+
 export class FlowRunner implements Runner {
   readonly #flow: BoundFlow;
   readonly #context: SessionContext;
   readonly #sessions = new Map<number, Session>();
+  readonly #indexed: (Session | null)[] = [];
 
   /** This loads the flow's drivers, so that the first arrival does not have to wait for them. */
   constructor(flow: Flow, context: SessionContext, skipsThinking = false) {
@@ -25,17 +29,25 @@ export class FlowRunner implements Runner {
   }
 
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration {
-    return new FlowIteration(this.#flow, this.#sessions.get(vu) ?? this.#open(vu), k, row, onEnd);
+    const session = vu < this.#indexed.length ? this.#indexed[vu] : this.#sessions.get(vu);
+    return new FlowIteration(this.#flow, session ?? this.#open(vu), k, row, onEnd);
   }
 
   release(vus: readonly number[]): void {
-    for (const vu of vus) this.#sessions.delete(vu);
+    for (const vu of vus) {
+      if (vu < this.#indexed.length) this.#indexed[vu] = null;
+      else this.#sessions.delete(vu);
+    }
     this.#context.protocols.forget(scenarioKeyOf(this.#context), vus);
   }
 
   #open(vu: number): Session {
     const session = new Session(this.#context, vu);
-    this.#sessions.set(vu, session);
+    if (vu >= INDEXED_VUS) this.#sessions.set(vu, session);
+    else {
+      while (this.#indexed.length < vu) this.#indexed.push(null);
+      this.#indexed[vu] = session;
+    }
     return session;
   }
 }

@@ -121,9 +121,11 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     const operation = this.#operation!;
     const isFailed = operation.record(this.#request!, exchange, this.#intendedMs);
     this.#context.observer?.onResponse(operation, exchange, isFailed);
-    this.#exchange = exchange;
-    operation.evaluation.evaluate(exchange, this);
-    this.#exchange = null;
+    if (operation.isEvaluated) {
+      this.#exchange = exchange;
+      operation.evaluation.evaluate(exchange, this);
+      this.#exchange = null;
+    }
     this.#clear().onDone(exchange.endMs);
   }
 

@@ -25,6 +25,8 @@ export class Operation implements ObservedStep {
   readonly protocol: Protocol;
   readonly driver: Driver;
   readonly evaluation: Evaluation;
+  /** This is false if there is no check and no capture. */
+  readonly isEvaluated: boolean;
   readonly #context: SessionContext;
   readonly #failures: StepFailures;
   readonly #tags: readonly Tag[];
@@ -39,6 +41,7 @@ export class Operation implements ObservedStep {
     this.protocol = protocol;
     this.driver = driver;
     this.evaluation = evaluation;
+    this.isEvaluated = evaluation.checks.length + evaluation.captures.length > 0;
     this.#context = context;
     this.#failures = failures;
     this.#tags = tags;

@@ -100,10 +100,13 @@ test("a VU keeps its session between iterations, and starts afresh once it has b
     return protocols.sinks.at(-1);
   };
   const [first, other] = [sinkOf(1), sinkOf(2)];
+  const high = sinkOf(1_000_000);
   assert.deepEqual([first.vu, other.vu, sinkOf(1) === first], [1, 2, true]);
-  runner.release([1]);
+  assert.equal(sinkOf(1_000_000), high);
+  runner.release([1, 1_000_000]);
+  assert.notEqual(sinkOf(1_000_000), high);
   assert.deepEqual([sinkOf(1) === first, sinkOf(2) === other], [false, true]);
-  assert.deepEqual(protocols.forgotten, [["r/0", [1]]]);
+  assert.deepEqual(protocols.forgotten, [["r/0", [1, 1_000_000]]]);
 });
 
 test("an observer sees each request with its cookies, and each response, check, capture and pause", async () => {
