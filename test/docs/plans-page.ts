@@ -59,8 +59,11 @@ const LIMIT_DESCRIPTIONS: Partial<Record<keyof typeof LIMITS, string>> = {
   keyLength: "Characters in a key",
   targets: "Targets",
   scenarios: "Scenarios",
-  steps: "Steps in one flow",
+  steps: "Steps in one flow, including pauses",
   requests: "Requests, calls and messages in all flows together",
+  tags: "Tags of one step, including its scenario's",
+  tagNameLength: "Characters in the name of a tag",
+  tagValueLength: "Characters in the value of a tag",
   stages: "Stages in one scenario",
   rows: "Rows in all data tables together",
   fields: "Columns in one data table",
@@ -182,13 +185,19 @@ export function render(): string {
       Object.entries(METRICS).map(([name, type]) => [
         code(name),
         type,
-        BY_SCENARIO_ONLY.includes(name) ? "`scenario`" : "`scenario`, `name`",
+        BY_SCENARIO_ONLY.includes(name)
+          ? "of the scenario"
+          : name === "checks"
+            ? "of the step, and `check`"
+            : "of the step and the response",
         METRIC_DESCRIPTIONS[name as MetricName],
       ]),
     ),
     aggregations: table(
       ["Type", "Aggregations"],
-      Object.entries(AGGREGATORS).map(([type, names]) => [type, names.map(code).join(", ")]),
+      Object.entries(AGGREGATORS)
+        .filter(([type]) => Object.values(METRICS).includes(type))
+        .map(([type, names]) => [type, names.map(code).join(", ")]),
     ),
     limits: table(
       ["Limit", "Maximum"],

@@ -1,6 +1,9 @@
 // Converts an Artillery script to a plan and lists the parts that have no equivalent.
 
+import { Document, Scalar, visit } from "yaml";
 import { LoadswarmError } from "../../common/errors.ts";
+import { printableLines } from "../../common/printable.ts";
+import { LIMITS } from "../../plan/defaults.ts";
 import { isMap } from "../../plan/syntax/schema-kit.ts";
 import { dataOf, rangesOf, type ReadFile } from "./data.ts";
 import { thresholdsOf } from "./ensure.ts";
@@ -13,6 +16,8 @@ import { durationOf, merged, type Values } from "./values.ts";
 
 export interface Converted {
   readonly plan: Values;
+  /** This is the plan in YAML. */
+  readonly text: string;
   /** Each note has the form `place: message`. */
   readonly notes: readonly string[];
 }
@@ -41,8 +46,46 @@ export function isArtillery(script: unknown): script is Values {
   return isMap(script) && isMap(script["config"]) && Array.isArray(script["scenarios"]);
 }
 
-/** Converts a script to a plan called `name`. @throws LoadswarmError USAGE if the script lacks the environment */
+/**
+ * Converts a script to a plan called `name`. Loops are unrolled as far as the limits of a plan allow.
+ * @throws LoadswarmError USAGE if the script lacks the environment
+ */
 export function convertArtillery(script: Values, name: string, environment: string | null, read: ReadFile): Converted {
+  let maxLoopSteps: number = LIMITS.steps;
+  for (let attempt = 0; ; attempt++) {
+    const { plan, notes } = convertWith(script, name, environment, read, maxLoopSteps);
+    const flows = Object.values(plan["scenarios"] as Record<string, { flow: Values[] }>).map(({ flow }) => flow);
+    const longest = Math.max(0, ...flows.map((flow) => flow.length));
+    const requests = flows.flat().filter((step) => !("think" in step)).length;
+    let usage = Math.max(longest / LIMITS.steps, requests / LIMITS.requests);
+    if (usage <= 1 || maxLoopSteps === 0) {
+      const text = yamlOf(plan);
+      usage = Buffer.byteLength(text) / LIMITS.textBytes;
+      if (usage <= 1 || maxLoopSteps === 0) return { plan, text, notes };
+    }
+    // The minimum grows with each attempt, so that the search also ends soon if loops are not the cause.
+    maxLoopSteps = Math.floor(Math.min(maxLoopSteps, longest) / Math.max(usage, 1 + 0.01 * 2 ** attempt));
+  }
+}
+
+/** Strings with control characters get double quotes, because YAML reads escapes only there. */
+function yamlOf(plan: unknown): string {
+  const document = new Document(plan, { aliasDuplicateObjects: false });
+  visit(document, {
+    Scalar(_key, node) {
+      if (typeof node.value === "string" && printableLines(node.value) !== node.value) node.type = Scalar.QUOTE_DOUBLE;
+    },
+  });
+  return printableLines(document.toString({ lineWidth: 0 }));
+}
+
+function convertWith(
+  script: Values,
+  name: string,
+  environment: string | null,
+  read: ReadFile,
+  maxLoopSteps: number,
+): Omit<Converted, "text"> {
   const notes = new Notes();
   const at = notes.below("config");
   const config = configOf(script["config"] as Values, environment, at);
@@ -70,7 +113,7 @@ export function convertArtillery(script: Values, name: string, environment: stri
   const scenarios = scenariosOf(
     script["scenarios"] as unknown[],
     loadOf(config["phases"], at.below("phases")),
-    user,
+    () => ({ defaults: user(), maxLoopSteps }),
     notes,
   );
   const tables = { ...data, ...rangesOf(notes) };

@@ -1,10 +1,9 @@
 // Converts Artillery's scenarios, which share one arrival rate by weight, to scenarios that each have their own rate.
 
 import { isMap } from "../../plan/syntax/schema-kit.ts";
-import { flowOf } from "./flow.ts";
+import { type FlowSettings, flowOf } from "./flow.ts";
 import type { Notes } from "./notes.ts";
 import type { Load } from "./phases.ts";
-import type { UserDefaults } from "./request.ts";
 import { numberOf, type Values } from "./values.ts";
 
 const HOOKS = ["beforeScenario", "afterScenario", "beforeRequest", "afterResponse", "onError"];
@@ -15,12 +14,12 @@ const DECIMALS = 6;
 export function scenariosOf(
   scenarios: readonly unknown[],
   load: Load,
-  user: () => UserDefaults,
+  user: () => FlowSettings,
   notes: Notes,
 ): { byName: Values; haveChecks: boolean } {
   const weightOf = (scenario: unknown): number => (isMap(scenario) ? (numberOf(scenario["weight"] ?? 1) ?? 1) : 0);
   const sum = scenarios.reduce((total: number, scenario) => total + weightOf(scenario), 0);
-  const [names, stepNames] = [new Set<string>(), new Set<string>()];
+  const [names, stepNames] = [new Map<string, number>(), new Map<string, number>()];
   const byName: Values = {};
   let haveChecks = false;
   for (const [i, scenario] of scenarios.entries()) {
@@ -50,11 +49,12 @@ export function scenariosOf(
   return { byName, haveChecks };
 }
 
-/** Returns the wanted name, with a number appended if it is taken, and adds the result to `taken`. */
-function unique(wanted: string, before: string, taken: Set<string>): string {
+/** Returns the wanted name, with a number appended if it is taken. `taken` maps each name to the next number to try. */
+function unique(wanted: string, before: string, taken: Map<string, number>): string {
   let name = wanted;
-  for (let number = 2; taken.has(name); number++) name = `${wanted}${before}${number}`;
-  taken.add(name);
+  let number = taken.get(wanted) ?? 2;
+  for (; taken.has(name); number++) name = `${wanted}${before}${number}`;
+  taken.set(name, 2).set(wanted, number);
   return name;
 }
 

@@ -1,6 +1,7 @@
 // Estimates how many agents a plan needs, which resources they will use, and which limit is reached first.
 
 import { MAX_IN_FLIGHT_PER_WORKER } from "../../load/limits.ts";
+import { MAX_SERIES } from "../../metrics/catalogue/cardinality.ts";
 import type { Demand } from "./demand.ts";
 
 export interface Machines {
@@ -70,20 +71,32 @@ const OWN_FILES = 300;
 const AGENT_MIB = 130;
 const WORKER_MIB = 17;
 const ITERATION_KIB = 10;
+/**
+ * A request step takes this much in the agent and in each load thread. Both were measured with 5,000 checked steps,
+ * and the thread's 13 kB is rounded up, because sketches grow with the spread of the response times.
+ */
+const AGENT_STEP_KIB = 42;
+const WORKER_STEP_KIB = 20;
 /** An agent pushes about this many series by remote write, and fewer in swarms above `LEAN_ABOVE_AGENTS`. */
 const SERIES = 250;
+/** A large plan gives about this many series for each request step, up to the limit of a push. */
+const STEP_SERIES = 10;
 const LEAN_SERIES = 100;
 const LEAN_ABOVE_AGENTS = 500;
 const PUSH_EVERY_S = 5;
 /** One series takes this many bytes in a compressed push. */
 const SERIES_BYTES = 36;
 
-export function capacityFor(demand: Demand, machines: Machines): Capacity {
+/** `steps` is the number of request steps in the plan. */
+export function capacityFor(demand: Demand, machines: Machines, steps = 1): Capacity {
   const workers = Math.max(1, machines.nodeCores - RESERVED_CORES);
   const agents = machines.nodes ?? minAgentsFor(demand, machines, workers);
   const limits = limitsOf(demand, machines, workers, agents).sort((a, b) => b.used - a.used);
-  const memoryMiB = AGENT_MIB + WORKER_MIB * workers + (ITERATION_KIB * demand.iterationsInFlight) / agents / 1024;
-  const seriesPerAgent = agents > LEAN_ABOVE_AGENTS ? LEAN_SERIES : SERIES;
+  const stepsKiB = steps * (AGENT_STEP_KIB + WORKER_STEP_KIB * workers);
+  const iterationsKiB = (ITERATION_KIB * demand.iterationsInFlight) / agents;
+  const memoryMiB = AGENT_MIB + WORKER_MIB * workers + (stepsKiB + iterationsKiB) / 1024;
+  const namedSeries = Math.min(MAX_SERIES, Math.max(SERIES, STEP_SERIES * steps));
+  const seriesPerAgent = agents > LEAN_ABOVE_AGENTS ? LEAN_SERIES : namedSeries;
   const samplesPerSecond = (seriesPerAgent * agents) / PUSH_EVERY_S;
   return {
     agents,

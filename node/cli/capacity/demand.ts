@@ -1,5 +1,6 @@
 // Computes a plan's peak demand on the whole swarm: requests, iterations, open connections and closed connections.
 
+import { requestsOf } from "../../plan/requests.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Executor, Plan, Scenario } from "../../plan/types.ts";
@@ -33,8 +34,12 @@ const JUST_BEFORE_MS = 1e-3;
 /** Returns the peak demand of a plan, assuming that every response takes `latencyMs`. */
 export function peakDemand(plan: Plan, latencyMs: number): Demand {
   const moments = plan.scenarios.flatMap((scenario) => momentsOf(scenario)).sort((a, b) => a - b);
+  const iterations = Array.from(
+    Map.groupBy(requestsOf(plan), ({ scenario }) => scenario),
+    ([scenario, { length }]) => iterationOf(scenario, length, latencyMs),
+  );
   const demands = moments.map((atMs) =>
-    plan.scenarios.map((one) => demandAt(one, atMs, latencyMs)).reduce(sum, { ...NONE, atMs }),
+    iterations.map((one) => demandAt(one, atMs, latencyMs)).reduce(sum, { ...NONE, atMs }),
   );
   return demands.reduce(maxOf, NONE);
 }
@@ -73,13 +78,22 @@ function sum(a: Demand, b: Demand): Demand {
   };
 }
 
-function demandAt(scenario: Scenario, atMs: number, latencyMs: number): Demand {
-  const requests = scenario.flow.filter((step) => step.kind === "request").length;
+/** This describes one iteration of a scenario at the assumed latency. */
+interface Iteration {
+  readonly scenario: Scenario;
+  readonly requests: number;
+  readonly iterationMs: number;
+}
+
+function iterationOf(scenario: Scenario, requests: number, latencyMs: number): Iteration {
   const thinkMs = scenario.flow.reduce(
     (total, step) => total + (step.kind === "think" ? (step.minMs + step.maxMs) / 2 : 0),
     0,
   );
-  const iterationMs = Math.max(requests * latencyMs + thinkMs, 1);
+  return { scenario, requests, iterationMs: Math.max(requests * latencyMs + thinkMs, 1) };
+}
+
+function demandAt({ scenario, requests, iterationMs }: Iteration, atMs: number, latencyMs: number): Demand {
   const elapsedMs = atMs - scenario.startTimeMs;
   const iterationsPerSecond = iterationRate(scenario.executor, elapsedMs, iterationMs);
   const requestsPerSecond = iterationsPerSecond * requests;

@@ -2,9 +2,8 @@
 
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { Document, Scalar, visit } from "yaml";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
-import { printable, printableLines } from "../../common/printable.ts";
+import { printable } from "../../common/printable.ts";
 import type { IsOnlyInComments } from "../../common/text-encoding.ts";
 import { LIMITS } from "../../plan/defaults.ts";
 import { parsePlan } from "../../plan/parse.ts";
@@ -41,28 +40,16 @@ export async function command({ values, positionals, io }: Invocation<"convert">
       .replace(/\.\w+$/, "")
       .replace(/[^A-Za-z0-9._-]+/g, "-")
       .slice(0, 64) || "converted";
-  const { plan, notes } = convertArtillery(script, name, values.environment, (path) => {
+  const { text, notes } = convertArtillery(script, name, values.environment, (path) => {
     const beside = resolve(dirname(file), path);
     return existsSync(beside) ? readScript(beside) : null;
   });
-  const text = yamlOf(plan);
   io.stdout.write(text);
   for (const note of notes) io.stderr.write(`${printable(`${file}: ${note}`)}\n`);
   const parsed = parsePlan(text);
   if (parsed.ok) return EXIT.pass;
   io.stderr.write(`the plan needs to be corrected:\n${formatDiagnostics("plan", parsed.faults)}\n`);
   return EXIT.invalid;
-}
-
-/** Strings with control characters get double quotes, because YAML reads escapes only there. */
-function yamlOf(plan: unknown): string {
-  const document = new Document(plan, { aliasDuplicateObjects: false });
-  visit(document, {
-    Scalar(_key, node) {
-      if (typeof node.value === "string" && printableLines(node.value) !== node.value) node.type = Scalar.QUOTE_DOUBLE;
-    },
-  });
-  return printableLines(document.toString({ lineWidth: 0 }));
 }
 
 function readScript(file: string, isOnlyInComments?: IsOnlyInComments): string {

@@ -2,6 +2,7 @@
 
 import { EXIT } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
+import { requestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import { bytes } from "../../summary/format.ts";
 import { type Capacity, capacityFor, type Limit } from "../capacity/capacity.ts";
@@ -11,8 +12,9 @@ import { loadPlanFor } from "../plan-loading/plan-file.ts";
 
 export async function command({ values, positionals, io }: Invocation<"plan-capacity">): Promise<number> {
   const [file] = positionals as [string];
-  const demand = peakDemand(loadPlanFor(file, values, io).plan, values.latency);
-  const capacity = capacityFor(demand, {
+  const { plan } = loadPlanFor(file, values, io);
+  const demand = peakDemand(plan, values.latency);
+  const machines = {
     nodeCores: values["node-cores"],
     nodes: values.nodes,
     requestsPerCore: values["requests-per-core"],
@@ -21,7 +23,8 @@ export async function command({ values, positionals, io }: Invocation<"plan-capa
     nodeGbps: values["node-gbps"],
     ports: values.ports,
     conntrack: values.conntrack,
-  });
+  };
+  const capacity = capacityFor(demand, machines, requestsOf(plan).length);
   io.stdout.write(
     values.json ? `${JSON.stringify({ demand, ...capacity })}\n` : text(file, demand, capacity, values["node-cores"]),
   );

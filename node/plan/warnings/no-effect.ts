@@ -97,12 +97,14 @@ function coversNoCheck({ metric, tags }: Threshold, requests: readonly PlannedRe
 }
 
 function* idleThreshold(written: unknown, threshold: Threshold, plan: Plan, path: Path): Generator<Problem> {
-  const { metric, comparison, bound, abortOnFail, delayAbortEvalMs } = threshold;
+  const { metric, tags, comparison, bound, abortOnFail, delayAbortEvalMs } = threshold;
   if (isMap(written) && written["delayAbortEval"] !== undefined) {
     if (!abortOnFail) yield noEffect([...path, "delayAbortEval"], "abortOnFail is not true");
     else if (delayAbortEvalMs >= durationMs(plan))
       yield noEffect([...path, "abortOnFail"], "the scenarios end before delayAbortEval is over");
   }
+  if (tags["status"] === "0" && (metric === "grpc_req_duration" || tags["protocol"] === "grpc"))
+    yield { path, message: "covers only the calls without a response; the gRPC code OK counts as status:200" };
   const isFraction = METRICS[metric as MetricName] === "rate";
   if (comparison === "<" && bound <= 0)
     yield { path, message: `can never pass, because ${metric} is never below 0; to allow none, compare with ==0` };

@@ -175,7 +175,18 @@ describe("a flow", () => {
       ],
     );
     const { a, notes } = convert({}, [GET, { loop: [GET], count: 500 }]);
-    assert.deepEqual([a["flow"].length, notes.length], [100, 1]);
+    assert.deepEqual([a["flow"].length, notes], [501, []]);
+  });
+
+  it("shortens loops until the whole plan is within the limits, and says how many rounds were kept", () => {
+    const loop = (request: Values) => ({ loop: [request], count: 1_000_000 });
+    const named = { get: { url: "/", name: "same" } };
+    const scenarios = ["a", "b"].map((name) => ({ name, flow: [loop(named), loop(named)] }));
+    const many = convert({}, [], { scenarios });
+    assert.equal(many.a["flow"].length, 2500);
+    assert.match(many.notes.join(), /only 1250 of the 1000000 loop rounds fit/);
+    const large = convert({}, [GET, { loop: [{ post: { url: "/", body: "x".repeat(20_000) } }], count: 100 }]);
+    assert.match(large.notes.join(), /only 5\d of the 100 loop rounds fit/);
   });
 
   it("keeps sending the cookies that earlier requests set", () => {

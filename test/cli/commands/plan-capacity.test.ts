@@ -177,6 +177,12 @@ describe("capacity", () => {
     assert.ok(memoryMiB(2e7) - memoryMiB(0) >= 1000);
   });
 
+  it("the steps of a large plan count towards memory and series", () => {
+    const [small, large] = [1, 5000].map((steps) => capacityFor(demand, { ...machines, nodes: 200 }, steps));
+    assert.deepEqual([small.perAgent.memoryMiB, large.perAgent.memoryMiB], [640, 2944]);
+    assert.deepEqual([small.metrics.seriesPerAgent, large.metrics.seriesPerAgent], [250, 1000]);
+  });
+
   it("a swarm of a thousand agents pushes fewer series per agent", () => {
     assert.equal(capacityFor(demand, { ...machines, nodes: 200 }).metrics.samplesPerSecond, 10_000);
     assert.equal(capacityFor(demand, { ...machines, nodes: 1000 }).metrics.seriesPerAgent, 100);
