@@ -113,7 +113,8 @@ const BY_STATUS: Readonly<Record<number, string>> = {
 
 /** Returns what to do about a failure, or null if its cause is not a common one. */
 export function hintFor({ kind, status, reason }: Cause): string | null {
-  if (kind === "check") return null;
+  // A gRPC call that ends with NOT_FOUND has the status 404, but its method exists.
+  if (kind === "check" || (kind === "status" && /^NOT_FOUND\b/.test(reason))) return null;
   const match = BY_REASON.find(([kinds, text]) => kind !== "missing_capture" && kinds.test(kind) && text.test(reason));
   if (kind === "status" && match === undefined) return BY_STATUS[status] ?? null;
   if (match !== undefined) return match[2];

@@ -76,6 +76,7 @@ test("common causes have a hint, and a name or a check never triggers one", () =
     ...[401, 403, 404, 415, 429, 502, 503, 504].map((code) => ["status", code, "", /\.$/]),
   ])
     assert.match(hintFor({ kind, status, reason }) ?? "", hint, `${kind} ${status} ${reason}`);
+  assert.equal(hintFor({ kind: "status", status: 404, reason: "NOT_FOUND: no such user *" }), null);
   for (const kind of ["check", "constructor", "status"])
     assert.equal(hintFor({ kind, status: 500, reason: "EMFILE" }), null);
 });

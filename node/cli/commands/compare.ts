@@ -6,10 +6,14 @@ import type { Summary } from "../../core/summary-type.ts";
 import { type Change, compare, MIN_INTERVALS } from "../../summary/comparison.ts";
 import { duration, trim } from "../../summary/format.ts";
 import { thresholdValue } from "../../summary/metrics.ts";
+import { select } from "../../summary/selection.ts";
 import { warningsOf, warningText } from "../../summary/warnings.ts";
 import { summaryOf } from "../client/summary-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
+
+/** The table has this many rows: the five of the whole run, and the steps that changed most. */
+const MAX_ROWS = 25;
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {
   const maxWorse = values["max-worse"];
@@ -55,7 +59,11 @@ function isWorseBy({ change, isWorse, isChance }: Change, maxWorse: number): boo
 }
 
 function text(before: Summary, after: Summary, changes: readonly Change[]): string {
-  const rows = changes.map(({ metric, statistic, before, after, change, noise, isWorse, isChance }) => [
+  const { shown, leftOut } = select(changes, MAX_ROWS, ({ metric, change }) =>
+    metric.includes("{") ? Math.abs(Math.log1p(change ?? 0)) : Number.MAX_VALUE,
+  );
+  const rest = leftOut === 0 ? "" : `… and ${leftOut} more steps that changed less; --json lists everything\n`;
+  const rows = shown.map(({ metric, statistic, before, after, change, noise, isWorse, isChance }) => [
     `${metric} ${statistic}`,
     thresholdValue(metric, statistic, before),
     thresholdValue(metric, statistic, after),
@@ -63,7 +71,7 @@ function text(before: Summary, after: Summary, changes: readonly Change[]): stri
     noise === null ? "-" : `±${trim(noise * 100)}%`,
     isChance === false ? (isWorse ? "worse" : "better") : "",
   ]);
-  return `${headOf("before", before)}${headOf("after", after)}\n${textTable(["", "before", "after", "change", "noise", ""], rows)}`;
+  return `${headOf("before", before)}${headOf("after", after)}\n${textTable(["", "before", "after", "change", "noise", ""], rows)}${rest}`;
 }
 
 function headOf(name: string, summary: Summary): string {

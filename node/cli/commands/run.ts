@@ -1,18 +1,17 @@
 // `loadswarm run` runs a plan or a URL on an agent in this process, and on child agents if --agents is above 1.
 
 import { usableCores } from "../../agent/config/cores.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { EXIT } from "../../common/errors.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { pushConfig, pushEnvironment } from "../args/push-options.ts";
 import { follower } from "../client/follow.ts";
 import type { Invocation } from "../invocation.ts";
-import type { Io } from "../io.ts";
 import type { AgentProcesses } from "../local/spawn-agents.ts";
 import { type RunningAgent, startAgent } from "../local/start-agent.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { type LoadedPlan, loadPlanFor, parseOrThrow, warn, warnAboutVus } from "../plan-loading/plan-file.ts";
-import { type Overrides, planOfUrl, startingWith, withOverrides } from "../plan-loading/plan-from-flags.ts";
-import type { TargetValues } from "../plan-loading/target-flags.ts";
+import { startingWith, withOverrides } from "../plan-loading/plan-from-flags.ts";
+import { loadUrlPlan } from "../plan-loading/url-plan.ts";
 
 /** The agents have this long to agree on a view before the plan is published. */
 const JOIN_TIMEOUT_MS = 20_000;
@@ -51,8 +50,8 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
 /** Builds the plan from the arguments. Any error in them is thrown here, before an agent is started. */
 function planOf(source: string, { values, io }: Invocation<"run">): LoadedPlan {
   const overrides = { rate: values.rate, durationMs: values.duration, vus: values.vus };
-  const url = /^https?:\/\//.test(source) ? URL.parse(source) : null;
-  if (url !== null) return urlPlan(url, overrides, values, io);
+  const ofUrl = loadUrlPlan(source, overrides, values, io);
+  if (ofUrl !== null) return ofUrl;
   const loaded = loadPlanFor(source, values, io);
   const changed = parseOrThrow(withOverrides(loaded, source, overrides), source, null);
   const unchanged = loaded.plan.scenarios.filter(({ executor }) => !("curve" in executor)).map(({ name }) => name);
@@ -62,18 +61,6 @@ function planOf(source: string, { values, io }: Invocation<"run">): LoadedPlan {
       io,
     );
   return { ...loaded, plan: changed.plan, document: startingWith(values.agents, changed) };
-}
-
-function urlPlan(url: URL, overrides: Overrides, values: TargetValues, io: Io): LoadedPlan {
-  if (values.target !== null) {
-    const hint = "Give only the URL. --target may also come from LOADSWARM_TARGET or --config.";
-    throw new LoadswarmError("USAGE", "--target can only be used with a plan, because a URL is its own target", hint);
-  }
-  const loaded = parseOrThrow(planOfUrl(url, overrides), maskUrl(url.href), null);
-  if (values["target-url"] !== null)
-    warn("--target-url (LOADSWARM_TARGET_URL) is ignored, because a URL was given", io);
-  for (const { message } of loaded.warnings) warn(`the URL ${message}`, io);
-  return loaded;
 }
 
 async function start({ values, io }: Invocation<"run">, others: AgentProcesses | null): Promise<RunningAgent> {
