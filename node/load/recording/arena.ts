@@ -5,30 +5,16 @@ import { NO_TOTALS } from "../../metrics/merge.ts";
 import { DROP_REASONS, PHASES, type ScenarioTotals, type Totals } from "../../metrics/results.ts";
 import { BUCKETS, EMPTY_SKETCH, mergeSketch, Sketch, type SketchData, STATS } from "../../metrics/sketch.ts";
 import type { Setup } from "../base/driver.ts";
-import {
-  type ArenaShape,
-  COMPLETED,
-  DROPPED,
-  CLAIMED,
-  INTERRUPTED,
-  INTERVAL_DROPPED,
-  INTERVAL_FAILED,
-  INTERVAL_FIELDS,
-  INTERVAL_MISSED_VU_MS,
-  INTERVAL_REQUESTS,
-  INTERVAL_STARTED,
-  INTERVAL_VU_MS,
-  REUSED_CONNECTIONS,
-  type Layout,
-  layoutOf,
-  METERED_UNTIL,
-  RESUME_AT,
-  SCENARIO_FIELDS,
-  STARTED,
-  SINGLE_CHUNK_RESPONSES,
-} from "./arena-layout.ts";
+import type { ArenaShape, Layout } from "./arena-layout.ts";
+import * as fields from "./arena-layout.ts";
 import { Recorder } from "./recorder.ts";
 import { allocateSeries } from "./series-layout.ts";
+
+// V8 folds local constants into the optimized code, but loads imported ones on every use.
+const { CLAIMED, COMPLETED, DROPPED, INTERRUPTED, METERED_UNTIL, RESUME_AT } = fields;
+const { REUSED_CONNECTIONS, SCENARIO_FIELDS, SINGLE_CHUNK_RESPONSES, STARTED, layoutOf } = fields;
+const { INTERVAL_DROPPED, INTERVAL_FAILED, INTERVAL_FIELDS, INTERVAL_MISSED_VU_MS } = fields;
+const { INTERVAL_REQUESTS, INTERVAL_STARTED, INTERVAL_VU_MS } = fields;
 
 const SENDING = PHASES.indexOf("sending");
 const RECEIVING = PHASES.indexOf("receiving");

@@ -80,9 +80,11 @@ export class Recorder {
   /** Sets a gauge at the swarm time `atMs`. */
   set(slot: number, value: number, atMs: number): void {
     if (!Number.isFinite(value)) return;
-    this.#widen(slot + VALUE, value);
-    this.#numbers[slot + VALUE] = value;
-    this.#numbers[slot + SET_AT] = atMs;
+    const numbers = this.#numbers;
+    if (value < numbers[slot + VALUE + MIN]!) numbers[slot + VALUE + MIN] = value;
+    if (value > numbers[slot + VALUE + MAX]!) numbers[slot + VALUE + MAX] = value;
+    numbers[slot + VALUE] = value;
+    numbers[slot + SET_AT] = atMs;
     this.#words[2 * slot + VERSION]!++;
   }
 
@@ -97,8 +99,7 @@ export class Recorder {
     if (!Number.isFinite(value)) return;
     const bucket = trendBucketOf(value);
     const page = this.#trendPage(slot, bucket >> PAGE_BITS);
-    this.#widen(slot + VALUE, value);
-    this.#numbers[slot + VALUE + SUM]! += value;
+    include(this.#numbers, slot + VALUE, value);
     this.#words[2 * page + (bucket & (PAGE_BUCKETS - 1))]!++;
     this.#words[2 * slot + VERSION]!++;
   }
@@ -125,15 +126,31 @@ export class Recorder {
   timings(slot: number, durationMs: number, latencyMs: number, waitingMs: number): void {
     // Clock rounding can make a duration slightly negative.
     const tookMs = durationMs > 0 ? durationMs : 0;
-    const bucket = bucketOf(tookMs);
-    this.#record(slot + DURATION, bucket, tookMs);
-    // The sketch of all durations spares the main thread from merging every series for the results over time.
-    this.#record(OVERALL, bucket, tookMs);
-    // Latency equals duration in the closed model, so the bucket need not be computed twice.
     const sinceDueMs = latencyMs > 0 ? latencyMs : 0;
-    this.#record(slot + LATENCY, sinceDueMs === tookMs ? bucket : bucketOf(sinceDueMs), sinceDueMs);
-    if (waitingMs >= 0) this.#record(slot + WAITING, bucketOf(waitingMs), waitingMs);
-    this.#words[2 * slot + VERSION]!++;
+    const bucket = bucketOf(tookMs);
+    // Latency equals duration in the closed model, so the bucket need not be computed twice.
+    const latencyBucket = sinceDueMs === tookMs ? bucket : bucketOf(sinceDueMs);
+    const waitingBucket = bucketOf(waitingMs);
+    // All counts are located before the first store, which measures faster than alternating between the two.
+    const duration = this.#locate(slot + DURATION, bucket);
+    // The sketch of all durations spares the main thread from merging every series for the results over time.
+    const overall = this.#locate(OVERALL, bucket);
+    const latency = this.#locate(slot + LATENCY, latencyBucket);
+    const waiting = waitingMs >= 0 ? this.#locate(slot + WAITING, waitingBucket) : 0;
+    const numbers = this.#numbers;
+    const words = this.#words;
+    // A bucket is counted after the extremes, so that a reader who sees it also sees extremes that include the value.
+    include(numbers, slot + DURATION, tookMs);
+    include(numbers, OVERALL, tookMs);
+    include(numbers, slot + LATENCY, sinceDueMs);
+    if (waiting !== 0) {
+      include(numbers, slot + WAITING, waitingMs);
+      words[waiting]!++;
+    }
+    words[duration]!++;
+    words[overall]!++;
+    words[latency]!++;
+    words[2 * slot + VERSION]!++;
   }
 
   /** Counts a failure, and returns true if `setSample` has not been called for its series yet. */
@@ -151,21 +168,11 @@ export class Recorder {
     this.#words[2 * slot + VERSION]!++;
   }
 
-  /** The bucket is counted last, so that a reader who sees it also sees extremes that include the value. */
-  #record(sketch: number, bucket: number, valueMs: number): void {
+  /** Returns the index of the word that counts a bucket, and adds its page if necessary. */
+  #locate(sketch: number, bucket: number): number {
     const link = 2 * (sketch + PAGES) + (bucket >> PAGE_BITS);
     const page = this.#words[link]! || this.#addPage(link);
-    const numbers = this.#numbers;
-    numbers[sketch + SUM]! += valueMs;
-    if (valueMs < numbers[sketch + MIN]!) numbers[sketch + MIN] = valueMs;
-    if (valueMs > numbers[sketch + MAX]!) numbers[sketch + MAX] = valueMs;
-    this.#words[2 * page + (bucket & (PAGE_BUCKETS - 1))]!++;
-  }
-
-  #widen(at: number, value: number): void {
-    const numbers = this.#numbers;
-    if (value < numbers[at + MIN]!) numbers[at + MIN] = value;
-    if (value > numbers[at + MAX]!) numbers[at + MAX] = value;
+    return 2 * page + (bucket & (PAGE_BUCKETS - 1));
   }
 
   #addPage(link: number): number {
@@ -246,4 +253,11 @@ export class Recorder {
 /** Folded failures are left out, because their tags have fixed names and so the plan bounds their number. */
 function isFolded(key: SeriesKey, type: SeriesType): boolean {
   return type !== "failures" && !isEvictable(key) && key.tags.some(({ isReserved }) => !isReserved);
+}
+
+/** Adds a value to the sum and the extremes of a sketch. */
+function include(numbers: Float64Array, sketch: number, value: number): void {
+  numbers[sketch + SUM]! += value;
+  if (value < numbers[sketch + MIN]!) numbers[sketch + MIN] = value;
+  if (value > numbers[sketch + MAX]!) numbers[sketch + MAX] = value;
 }

@@ -122,6 +122,7 @@ function readRequests(sources: readonly Source[]): Requests {
 
 /** The threads' buckets are added up here, which is much cheaper than building a sketch for each and merging those. */
 const sums = new Float64Array(PAGES_PER_SKETCH * PAGE_BUCKETS);
+const filled = new Uint16Array(sums.length);
 const isPageUsed = new Uint8Array(PAGES_PER_SKETCH);
 
 /** Returns the sum of the sketches at `field` in several records. It touches only pages that have been written. */
@@ -133,26 +134,37 @@ export function readSketch(sources: readonly Source[], field: number): SketchDat
     const at = slot + field;
     for (let page = 0; page < PAGES_PER_SKETCH; page++) {
       const from = 2 * view.follow(2 * (at + PAGES) + page, PAGE_FIELDS);
-      if (from === 0) continue;
-      isPageUsed[page] = 1;
-      const { words } = view;
-      for (let i = 0; i < PAGE_BUCKETS; i++) sums[page * PAGE_BUCKETS + i]! += words[from + i]!;
+      if (from !== 0) addPage(view.words, from, page);
     }
     sum += onGrid(view.numbers[at + SUM]!);
     min = Math.min(min, view.numbers[at + MIN]!);
     max = Math.max(max, view.numbers[at + MAX]!);
   }
-  const index: number[] = [];
-  const count: number[] = [];
+  const { index, count } = takeSums();
+  return index.length === 0 ? EMPTY_SKETCH : { index, count, sum, min: Math.min(min, max), max };
+}
+
+function addPage(words: Uint32Array, from: number, page: number): void {
+  const first = page * PAGE_BUCKETS;
+  for (let i = 0; i < PAGE_BUCKETS; i++) sums[first + i]! += words[from + i]!;
+  isPageUsed[page] = 1;
+}
+
+/** Returns the buckets that are not empty, and clears them. Lists of the right size spare the garbage of growing ones. */
+function takeSums(): Pick<SketchData, "index" | "count"> {
+  let length = 0;
   for (let page = 0; page < PAGES_PER_SKETCH; page++) {
     if (isPageUsed[page] === 0) continue;
     isPageUsed[page] = 0;
-    for (let bucket = page * PAGE_BUCKETS; bucket < (page + 1) * PAGE_BUCKETS; bucket++) {
-      if (sums[bucket] === 0) continue;
-      index.push(bucket);
-      count.push(sums[bucket]!);
-      sums[bucket] = 0;
-    }
+    for (let bucket = page * PAGE_BUCKETS; bucket < (page + 1) * PAGE_BUCKETS; bucket++)
+      if (sums[bucket] !== 0) filled[length++] = bucket;
   }
-  return index.length === 0 ? EMPTY_SKETCH : { index, count, sum, min: Math.min(min, max), max };
+  const index = new Array<number>(length);
+  const count = new Array<number>(length);
+  for (let i = 0; i < length; i++) {
+    const bucket = (index[i] = filled[i]!);
+    count[i] = sums[bucket]!;
+    sums[bucket] = 0;
+  }
+  return { index, count };
 }
