@@ -1,10 +1,12 @@
 // Implements `npm run bench -- figures`, which measures the costs of splitting, recording, starting, idling, gathering
 // and pushing on this machine.
 
+import { encodeFrame } from "../node/wire/codec.ts";
 import { measureFirstRequest, measureIdle } from "./agent.ts";
 import { measureGather } from "./gather.ts";
 import { measureRecording } from "./recording.ts";
 import { measurePush, measureReading } from "./remote-write.ts";
+import { measureReplication } from "./replication.ts";
 import { measureSplit } from "./split.ts";
 
 export async function printFigures(): Promise<void> {
@@ -29,6 +31,10 @@ export async function printFigures(): Promise<void> {
       `${name} ${simulatedMs} ms simulated, results of ${reported}, ${frames} frames, ${cpuMs.toFixed(0)} ms CPU of all`,
     );
   }
+  const { bytesPerSecond, newestBehindSeconds } = measureReplication(1000, encodeFrame);
+  console.log(
+    `reports of 1,000 names      ${(bytesPerSecond / 1000).toFixed(0)} kB/s to all replicas, the newest at most ${newestBehindSeconds} s behind`,
+  );
   const reading = measureReading();
   console.log(
     `adding up 4 threads' counts  ${reading.cpuMs.toFixed(2)} ms CPU for ${reading.series} series of 20 requests`,

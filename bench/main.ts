@@ -1,6 +1,7 @@
 // Implements `npm run bench`, which compares loadswarm with other load generators or runs one of the other benchmarks.
 
 import { parseArgs } from "node:util";
+import { runBaseline } from "./baseline.ts";
 import { printFigures } from "./figures.ts";
 import { runGarbage } from "./garbage.ts";
 import { runMemory } from "./memory.ts";
@@ -13,6 +14,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   peers       Compare requests per CPU-second with every installed load generator. This is the default.
               --only bare,tls,open,h2  --tools loadswarm,wrk,…  --rounds 5  --seconds 10  --json FILE
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
+  baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET and a three-step flow.
+              --rounds 5  --seconds 10
   steady      Check counts and pacing at a constant rate against nginx's log.
               --rate 20000  --seconds 60  --precision normal|high
   memory      Measure how resident memory grows at a constant rate.
@@ -40,6 +43,7 @@ const [what = "peers", file] = positionals;
 if (values.help) console.log(USAGE);
 else if (what === "peers") await runPeers(values as PeersFlags);
 else if (what === "docs" && file !== undefined) writeDocs(file);
+else if (what === "baseline" && file !== undefined) await runBaseline(file, values);
 else if (what === "steady") process.exitCode = (await runSteady(values)) ? 0 : 1;
 else if (what === "memory") process.exitCode = (await runMemory(values)) ? 0 : 1;
 else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 : 1;

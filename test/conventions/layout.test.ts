@@ -42,7 +42,7 @@ const LAYERS: Record<string, string[]> = {
 
 /** What the code outside `node/` may import from other parts of the repository. Tests may import anything. */
 const MAY_IMPORT: Record<string, string[]> = {
-  bench: ["node/load/", "node/metrics/", "node/core/", "node/plan/", "node/common/", "node/main.ts"],
+  bench: ["node/wire/", "node/load/", "node/metrics/", "node/core/", "node/plan/", "node/common/", "node/main.ts"],
   dashboards: [],
   examples: [],
   k8s: [],

@@ -160,7 +160,11 @@ it("an agent whose join address is unreachable warns, serves its API, and joins 
       join: [],
       flags: ["--workers", "1", "--listen", place],
     });
-    for (let tries = 0; (await members(lonely.apiUrl)).length < 2; tries++) {
+    for (
+      let tries = 0;
+      Math.min((await members(lonely.apiUrl)).length, (await members(late.apiUrl)).length) < 2;
+      tries++
+    ) {
       assert.ok(tries < 100, "they never met");
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
