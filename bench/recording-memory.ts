@@ -51,17 +51,26 @@ async function growthOfThread(names: number, origin: string): Promise<number> {
   return after - before;
 }
 
+/** Returns the growth of live memory. Resident memory swings by 30 MB with the cycles of the garbage collector. */
 function growthOverTagValues(from: number, to: number): number {
-  const recorder = new Recorder(allocateSeries());
+  const memory = allocateSeries();
+  const recorder = new Recorder(memory);
+  const liveBytes = (): number => {
+    globalThis.gc!();
+    return process.memoryUsage().heapUsed + memory.byteLength;
+  };
   let before = 0;
   for (let i = 0; i < to; i++) {
-    if (i === from) before = process.memoryUsage.rss();
+    if (i === from) before = liveBytes();
     const tags = [{ name: "user", value: `user-${i}`, isReserved: false }];
     const slot = recorder.intern({ metric: REQUESTS, tags }, "requests");
     recorder.request(slot, 90, 220);
     recorder.timings(slot, 1 + (i % 100), 1 + (i % 100), 1);
   }
-  return process.memoryUsage.rss() - before;
+  const after = liveBytes();
+  // The recorder is used once more, so that it cannot be collected before it has been measured.
+  recorder.intern({ metric: REQUESTS, tags: [] }, "requests");
+  return after - before;
 }
 
 const probe = JSON.parse(process.argv[2]!) as MemoryProbe;

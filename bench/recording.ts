@@ -67,7 +67,7 @@ function nsEach(record: (ms: number) => void): number {
 export interface SeriesMemory {
   /** A load thread that runs 1,000 request names has this much more resident memory than one that runs a single name. */
   readonly namesMB: number;
-  /** Resident memory grows by this much between the first 200,000 distinct tag values and the millionth. */
+  /** Live memory grows by this much between the first 10,000 distinct tag values and the millionth. */
   readonly tagValuesMB: number;
 }
 
@@ -81,12 +81,12 @@ export async function measureSeriesMemory(): Promise<SeriesMemory> {
   const origin = `http://127.0.0.1:${(target.address() as AddressInfo).port}`;
   const oneMB = await probeMB({ kind: "names", names: 1, origin });
   const namesMB = (await probeMB({ kind: "names", names: 1000, origin })) - oneMB;
-  return { namesMB, tagValuesMB: await probeMB({ kind: "tag-values", from: 200_000, to: 1_000_000 }) };
+  return { namesMB, tagValuesMB: await probeMB({ kind: "tag-values", from: 10_000, to: 1_000_000 }) };
 }
 
 /** Each probe has a process of its own, because resident memory is known only for a whole process. */
 async function probeMB(probe: MemoryProbe): Promise<number> {
   const script = `${import.meta.dirname}/recording-memory.ts`;
-  const { stdout } = await promisify(execFile)(process.execPath, [script, JSON.stringify(probe)]);
+  const { stdout } = await promisify(execFile)(process.execPath, ["--expose-gc", script, JSON.stringify(probe)]);
   return Number(stdout) / 1e6;
 }
