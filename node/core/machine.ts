@@ -337,7 +337,7 @@ export class SwarmMachine {
     }
     if (!this.#gossip.isSwitchingLineage(localMs)) this.#assignments.announce(this.#publisher.decide(this.#nowMs));
     for (const run of this.#abortMonitor.due(this.#nowMs))
-      if (!this.#results.isResting(run.spec.id, this.#nowMs))
+      if (!this.#results.shouldSkipGather(run.spec.id, this.#nowMs))
         this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
     const wasAtMs = this.#leaving.atMs();
     const mayExit = this.#leaving.turn(this.#nowMs);

@@ -65,11 +65,19 @@ export class Replication {
     const { sequence, atMs, done } = own.snapshot;
     const budget = this.#budgetAt(run, atMs);
     const sinceOf = (peer: MemberId): number => this.#replicated.get(peer)?.get(run) ?? 0;
-    for (const peer of this.#replicas().toSorted((a, b) => sinceOf(a) - sinceOf(b))) {
-      if (budget.bytes <= 0 && !done) return;
+    const replicas = this.#replicas();
+    const deltas = new Map<MemberId, Report>();
+    for (const peer of replicas.toSorted((a, b) => sinceOf(a) - sinceOf(b))) {
+      if (budget.bytes <= 0 && !done) break;
       const delta = this.#reports.changesAfter(run, this.#self, sinceOf(peer));
       if (delta === null) continue;
       budget.bytes -= reportBytes(delta.snapshot);
+      deltas.set(peer, delta);
+    }
+    // The frames go out in the replicas' own order, so that the budget changes nothing while it suffices.
+    for (const peer of replicas) {
+      const delta = deltas.get(peer);
+      if (delta === undefined) continue;
       this.#replicated.set(peer, (this.#replicated.get(peer) ?? new Map<RunId, number>()).set(run, sequence));
       this.#sentWithoutShare ||= !this.#hasShare();
       this.#transfers.send(peer, { reports: [delta] });
@@ -104,8 +112,8 @@ export class Replication {
     // The agent's own newest report is sent whatever its size, since its last results may exist nowhere else.
     const own = gone.find(({ snapshot }) => snapshot.member === this.#self);
     let budget = MAX_HANDOVER_BYTES - (own === undefined ? 0 : reportBytes(own.snapshot));
-    const others = gone.filter((report) => report !== own && (budget -= reportBytes(report.snapshot)) >= 0);
-    const frames = (own === undefined ? others : [own, ...others]).map((report) => ({ reports: [report] }));
+    const fitting = gone.filter((report) => report === own || (budget -= reportBytes(report.snapshot)) >= 0);
+    const frames = fitting.map((report) => ({ reports: [report] }));
     this.#out.dropped.reports += gone.length - frames.length;
     this.#transfers.flush(this.#replicas(), frames);
   }

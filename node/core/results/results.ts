@@ -128,7 +128,7 @@ export class Results {
   }
 
   /** Returns true while a periodic gather should be skipped, because large results would keep the links busy. */
-  isResting(run: RunId, nowMs: number): boolean {
+  shouldSkipGather(run: RunId, nowMs: number): boolean {
     const last = this.#gathered.get(run);
     return last !== undefined && Math.abs(nowMs - last.atMs) < TIMEOUT_TRANSFERS * transferMs(last.sizeBytes);
   }

@@ -134,7 +134,7 @@ describe("an agent's own report", () => {
           .join(""),
       );
     }
-    assert.deepEqual(sent, ["0", "1", "", "2", "", "3", "", "0", "", "1230"]);
+    assert.deepEqual(sent, ["0", "1", "", "2", "", "3", "", "0", "", "0123"]);
   });
 
   it("is sent in full to another peer when the link to a replica closes", () => {

@@ -131,5 +131,8 @@ it("a gather of 5,000 steps counts every agent once, including one that crashed 
   net.pass(200);
   const { summary } = net.gather(asker, run);
   assert.equal(summary.requests.total, 7 * 5000 * LARGE.at(-1).value.count);
-  assert.ok(net.of(asker).results.isResting(run.spec.id, net.nowMs), "the abort monitor pauses after such a gather");
+  assert.ok(
+    net.of(asker).results.shouldSkipGather(run.spec.id, net.nowMs),
+    "the abort monitor pauses after such a gather",
+  );
 });
