@@ -4,7 +4,7 @@
 import { encodeFrame } from "../node/wire/codec.ts";
 import { measureFirstRequest, measureIdle } from "./agent.ts";
 import { measureGather } from "./gather.ts";
-import { measureRecording } from "./recording.ts";
+import { measureRecording, measureSeriesMemory } from "./recording.ts";
 import { measurePush, measureReading } from "./remote-write.ts";
 import { measureReplication } from "./replication.ts";
 import { measureSplit } from "./split.ts";
@@ -18,6 +18,8 @@ export async function printFigures(): Promise<void> {
   console.log(
     `recording a duration        ${recording.sketchNs.toFixed(1)} ns; all that is counted of a request ${recording.requestNs.toFixed(0)} ns`,
   );
+  const memory = await measureSeriesMemory();
+  console.log(`memory of series            ${memory.namesMB.toFixed(1)} MB per thread for 1,000 names, ${memory.tagValuesMB.toFixed(1)} MB over a million tag values`);
   const first = await measureFirstRequest();
   console.log(`run URL to first request    ${first.medianMs.toFixed(0)} ms median, ${first.bestMs.toFixed(0)} ms best`);
   const idle = await measureIdle();

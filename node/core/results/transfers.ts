@@ -65,8 +65,8 @@ export class Transfers {
   /** Sends frames without pacing, in place of all that is queued. Only an agent that is about to exit may do that. */
   flush(peers: readonly MemberId[], frames: readonly Frame[]): void {
     this.#outgoing.clear();
-    // A slice goes to all peers in a row, so that it is encoded only once.
-    for (const { frame } of frames.flatMap(sliced)) for (const peer of peers) this.#out.send(peer, frame);
+    const slices = frames.flatMap(sliced);
+    for (const peer of peers) for (const { frame } of slices) this.#out.send(peer, frame);
   }
 
   turn(nowMs: number): void {

@@ -43,6 +43,8 @@ export class Http1Call extends HttpCall implements ResponseSink {
   }
 
   override values(name: string): string[] {
+    // Every check of a body looks for `content-encoding`, which is usually absent. That is far cheaper to see without splitting the head.
+    if (!this.#head.toLowerCase().includes(name)) return [];
     return this.fields().flatMap(([field, value]) => (field.toLowerCase() === name ? [value] : []));
   }
 
