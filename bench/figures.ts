@@ -19,7 +19,9 @@ export async function printFigures(): Promise<void> {
     `recording a duration        ${recording.sketchNs.toFixed(1)} ns; all that is counted of a request ${recording.requestNs.toFixed(0)} ns`,
   );
   const memory = await measureSeriesMemory();
-  console.log(`memory of series            ${memory.namesMB.toFixed(1)} MB per thread for 1,000 names, ${memory.tagValuesMB.toFixed(1)} MB over a million tag values`);
+  console.log(
+    `memory of series            ${memory.namesMB.toFixed(1)} MB per thread for 1,000 names, ${memory.tagValuesMB.toFixed(1)} MB over a million tag values`,
+  );
   const first = await measureFirstRequest();
   console.log(`run URL to first request    ${first.medianMs.toFixed(0)} ms median, ${first.bestMs.toFixed(0)} ms best`);
   const idle = await measureIdle();

@@ -2,10 +2,10 @@
 
 import { getSystemErrorMessage } from "node:util";
 import { ERROR_KINDS, type ErrorKind } from "../../metrics/results.ts";
-import { CLOSED, type Fault, fault, withoutValues } from "./faults.ts";
+import { CLOSED, type ErrorDetail, errorDetail, withoutValues } from "./error-details.ts";
 
 /** An error whose kind and reason are already known where it is thrown. */
-export class RequestError extends Error implements Fault {
+export class RequestError extends Error implements ErrorDetail {
   readonly kind: ErrorKind;
   readonly reason: string;
 
@@ -101,10 +101,10 @@ const DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Returns the kind and the reason of an error from Node or undici. */
-export function faultOf(error: unknown): Fault {
+export function errorOf(error: unknown): ErrorDetail {
   if (error instanceof RequestError) return error;
   if ((error as { code?: unknown } | null)?.code === "UND_ERR_SOCKET") return CLOSED;
-  return fault(classify(error), reasonOf(error));
+  return errorDetail(classify(error), reasonOf(error));
 }
 
 function reasonOf(error: unknown, depth = 0): string {

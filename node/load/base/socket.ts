@@ -10,7 +10,7 @@ import {
   TLSSocket,
 } from "node:tls";
 import { AddressBook, type Renewable } from "./address-book.ts";
-import { type Fault, TIMED_OUT } from "./faults.ts";
+import { type ErrorDetail, TIMED_OUT } from "./error-details.ts";
 import type { TargetGuard } from "./guard.ts";
 
 const HTTP_1_1 = ["http/1.1"];
@@ -100,8 +100,8 @@ function watchLookup(socket: Socket, host: string): Socket {
   return socket.once("lookup", () => resolving.delete(socket));
 }
 
-/** Returns the fault of a request that times out while this socket is being opened, or null if the socket is open. */
-export function openingTimeoutOf(socket: Socket): Fault | null {
+/** Returns the error of a request that times out while this socket is being opened, or null if the socket is open. */
+export function openingTimeoutOf(socket: Socket): ErrorDetail | null {
   if (socket.connecting) return resolving.has(socket) ? TIMED_OUT.resolving : TIMED_OUT.connecting;
   return socket instanceof TLSSocket && !socket.authorized ? TIMED_OUT.handshaking : null;
 }

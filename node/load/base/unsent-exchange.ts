@@ -3,7 +3,7 @@
 import type { ErrorKind } from "../../metrics/results.ts";
 import { monotonicMs } from "./clock.ts";
 import type { Call, Exchange, Sink } from "./driver.ts";
-import type { Fault } from "./faults.ts";
+import type { ErrorDetail } from "./error-details.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -20,7 +20,7 @@ export class Unsent implements Call, Exchange {
   readonly body = NO_BODY;
   readonly #reason: string;
 
-  constructor({ kind, reason }: Fault, sink: Sink) {
+  constructor({ kind, reason }: ErrorDetail, sink: Sink) {
     this.error = kind;
     this.#reason = reason;
     sink.onSettled(this);

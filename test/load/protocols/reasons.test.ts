@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { createServer as createTlsServer, getCACertificates, setDefaultCACertificates } from "node:tls";
 import { brotliCompressSync, deflateSync, gzipSync, zstdCompressSync } from "node:zlib";
-import { withoutValues } from "../../../node/load/base/faults.ts";
+import { withoutValues } from "../../../node/load/base/error-details.ts";
 import { SAMPLE_BYTES } from "../../../node/load/protocols/http/limits.ts";
 import { Mosquitto, mosquittoMissing } from "../../support/mosquitto.ts";
 import { freePort } from "../../support/nginx.ts";
@@ -24,7 +24,7 @@ async function settled(origin, more = {}, policy = undefined, resolve = undefine
   return await client.settle(requestTo(origin, { keepBody: false, keepHeaders: false, ...more }));
 }
 
-async function faultAt(...all) {
+async function errorAt(...all) {
   const exchange = await settled(...all);
   return `${exchange.error}, ${exchange.reason()}`;
 }
@@ -67,15 +67,15 @@ describe("a connection that cannot be opened", () => {
   for (const { name, plain, secure, more } of STREAMS) {
     it(`names the errno or the guard's rule with ${name}`, async () => {
       const port = await freePort();
-      assert.equal(await faultAt(`${plain}://127.0.0.1:${port}`, more), "refused, ECONNREFUSED: connection refused");
+      assert.equal(await errorAt(`${plain}://127.0.0.1:${port}`, more), "refused, ECONNREFUSED: connection refused");
       const unknown = (host, done) => done(Object.assign(new Error(`getaddrinfo ${host}`), { code: "ENOTFOUND" }), []);
       assert.equal(
-        await faultAt(`${plain}://shop.test:${port}`, more, undefined, unknown),
+        await errorAt(`${plain}://shop.test:${port}`, more, undefined, unknown),
         "dns, ENOTFOUND: the host name does not resolve",
       );
       for (const host of ["127.0.0.1", "localhost"]) {
         assert.equal(
-          await faultAt(`${plain}://${host}:${port}`, more, { allow: ["shop.test"] }),
+          await errorAt(`${plain}://${host}:${port}`, more, { allow: ["shop.test"] }),
           "blocked, the address is not allowed by --allow-target",
         );
       }
@@ -88,15 +88,15 @@ describe("a connection that cannot be opened", () => {
         createServer((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n")),
         secure,
       );
-      assert.equal(await faultAt(target.origin, more), "tls, DEPTH_ZERO_SELF_SIGNED_CERT: self-signed certificate");
-      assert.match(await faultAt(noTls.origin, more), /^tls, ERR_SSL_\w+: the target does not speak TLS on this port$/);
+      assert.equal(await errorAt(target.origin, more), "tls, DEPTH_ZERO_SELF_SIGNED_CERT: self-signed certificate");
+      assert.match(await errorAt(noTls.origin, more), /^tls, ERR_SSL_\w+: the target does not speak TLS on this port$/);
       const trusted = getCACertificates("default");
       t.after(() => setDefaultCACertificates(trusted));
       setDefaultCACertificates([CERTIFICATE, expired]);
-      assert.equal(await faultAt(old.origin, more), "tls, CERT_HAS_EXPIRED: certificate has expired");
+      assert.equal(await errorAt(old.origin, more), "tls, CERT_HAS_EXPIRED: certificate has expired");
       const here = (_, done) => done(null, [{ address: "127.0.0.1", family: 4 }]);
       assert.equal(
-        await faultAt(`${secure}://shop.test:${target.port}`, more, undefined, here),
+        await errorAt(`${secure}://shop.test:${target.port}`, more, undefined, here),
         "tls, ERR_TLS_CERT_ALTNAME_INVALID: the certificate is for another host name",
       );
     });
@@ -105,9 +105,9 @@ describe("a connection that cannot be opened", () => {
       await using target = await listen(silent(), secure);
       const soon = { ...more, timeoutMs: 200 };
       const faults = await Promise.all([
-        faultAt(`${plain}://shop.test:${target.port}`, soon, undefined, () => {}),
-        faultAt(target.origin, soon),
-        faultAt(`${plain}://127.0.0.1:${target.port}`, soon),
+        errorAt(`${plain}://shop.test:${target.port}`, soon, undefined, () => {}),
+        errorAt(target.origin, soon),
+        errorAt(`${plain}://127.0.0.1:${target.port}`, soon),
       ]);
       const awaited =
         { "HTTP/2": "the target's HTTP/2 settings", MQTT: "the broker's CONNACK" }[name] ?? "the response";
@@ -160,7 +160,7 @@ for (const { name, http, plain } of CLIENTS) {
       });
       await using target = await listen(server);
       const redirects = { max: 3, origins: new Set([target.origin]) };
-      const at = (path) => faultAt(target.origin, { path, http: { ...http, redirects } });
+      const at = (path) => errorAt(target.origin, { path, http: { ...http, redirects } });
       assert.equal(await at("/loop"), "protocol, too many redirects (more than 3)");
       assert.equal(await at("/away"), "blocked, redirect to an origin that is not a target of the plan");
       assert.equal(await at("/"), "protocol, redirect without a location header");
@@ -168,8 +168,8 @@ for (const { name, http, plain } of CLIENTS) {
 
     it("says that it timed out midway, or which header kept it from being sent", async () => {
       await using target = await listen(plain((_, response) => response.write("a")));
-      assert.equal(await faultAt(target.origin, { http, timeoutMs: 300 }), "timeout, timed out reading the response");
-      assert.match(await faultAt(target.origin, { http, headers: ["x-user", "Łukasz"] }), /^other, .*x-user/);
+      assert.equal(await errorAt(target.origin, { http, timeoutMs: 300 }), "timeout, timed out reading the response");
+      assert.match(await errorAt(target.origin, { http, headers: ["x-user", "Łukasz"] }), /^other, .*x-user/);
     });
   });
 }
@@ -190,21 +190,21 @@ describe("a broken target", () => {
       [TLS_ALERT, "protocol, plain text was sent to a TLS port", /^protocol, malformed response: \w/],
     ]) {
       await using target = await listen(onRequest((socket) => socket.end(reply)));
-      assert.equal(await faultAt(target.origin), own);
-      const fault = await faultAt(target.origin, { http: { client: "undici" } });
-      assert[typeof undici === "string" ? "equal" : "match"](fault, undici);
+      assert.equal(await errorAt(target.origin), own);
+      const errorDetail = await errorAt(target.origin, { http: { client: "undici" } });
+      assert[typeof undici === "string" ? "equal" : "match"](errorDetail, undici);
     }
   });
 
   it("is recognised as a TLS port from the error page of a web server", async () => {
     const page = "<title>400 The plain HTTP request was sent to HTTPS port</title>";
     await using target = await listen(responding(`HTTP/1.1 400 No\r\ncontent-length: ${page.length}\r\n\r\n${page}`));
-    assert.equal(await faultAt(target.origin), "null, Bad Request: plain text was sent to a TLS port");
-    assert.equal(await faultAt(target.origin, { http: { version: 2 } }), "version, plain text was sent to a TLS port");
+    assert.equal(await errorAt(target.origin), "null, Bad Request: plain text was sent to a TLS port");
+    assert.equal(await errorAt(target.origin, { http: { version: 2 } }), "version, plain text was sent to a TLS port");
   });
 
   it("is described by its HTTP/2 error code", async () => {
-    for (const [respond, fault] of [
+    for (const [respond, errorDetail] of [
       [(stream) => h2.reset(stream, 0xb), "reset, ENHANCE_YOUR_CALM: the target reset the HTTP/2 stream"],
       [(stream) => h2.reset(stream, 999), "reset, UNKNOWN_ERROR: the target reset the HTTP/2 stream"],
       [() => h2.goaway(0, 2), "reset, INTERNAL_ERROR: the target closed the HTTP/2 connection with GOAWAY"],
@@ -212,7 +212,7 @@ describe("a broken target", () => {
       [(stream) => h2.data(stream, "x"), "protocol, malformed response: a body where none is allowed"],
     ]) {
       await using target = await listen(h2.responding(respond));
-      assert.equal(await faultAt(target.origin, { http: { version: 2 } }), fault);
+      assert.equal(await errorAt(target.origin, { http: { version: 2 } }), errorDetail);
     }
   });
 });
@@ -224,11 +224,11 @@ describe("a message", () => {
     await using broker = await Mosquitto.start("user", "right");
     const origin = `mqtt://127.0.0.1:${broker.port}`;
     assert.equal(
-      await faultAt(origin, publish({ username: "user", password: "wrong" })),
+      await errorAt(origin, publish({ username: "user", password: "wrong" })),
       "refused, CONNACK 5: not authorized",
     );
     assert.equal(
-      await faultAt(origin, publish({ topic: "a/#" })),
+      await errorAt(origin, publish({ topic: "a/#" })),
       "other, not sent: the MQTT topic has a wildcard or a null character",
     );
   });
@@ -239,10 +239,10 @@ describe("a message", () => {
       "tcp",
     );
     const udp = `udp://127.0.0.1:${target.port}`;
-    assert.equal(await faultAt(udp, ASK), "refused, ECONNREFUSED: connection refused");
-    assert.equal(await faultAt(udp, { ...ASK, body: "x".repeat(70_000) }), "other, EMSGSIZE: message too long");
+    assert.equal(await errorAt(udp, ASK), "refused, ECONNREFUSED: connection refused");
+    assert.equal(await errorAt(udp, { ...ASK, body: "x".repeat(70_000) }), "other, EMSGSIZE: message too long");
     assert.equal(
-      await faultAt(target.origin, { ...ASK, timeoutMs: 300 }),
+      await errorAt(target.origin, { ...ASK, timeoutMs: 300 }),
       "timeout, timed out waiting for the line feed that ends the reply",
     );
   });

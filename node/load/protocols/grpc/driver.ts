@@ -6,7 +6,7 @@ import { GRPC_CODES, type GrpcCode, numberOfCode, statusOfCode } from "../../../
 import type { MessageType } from "../../../plan/schema/proto-json.ts";
 import type { Rpc } from "../../../plan/schema/protos.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
-import { type Fault, fault, withoutValues } from "../../base/faults.ts";
+import { type ErrorDetail, errorDetail, withoutValues } from "../../base/error-details.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { codeOfError, codeOfHttpStatus } from "./status.ts";
 
@@ -20,10 +20,10 @@ const MAX_DECODED_BYTES = 1024 * 1024;
 const OK = numberOfCode("OK");
 const NO_BODY = Buffer.alloc(0);
 
-const NO_STATUS = fault("protocol", "malformed response: no grpc-status");
-const NOT_ONE_MESSAGE = fault("protocol", "malformed response: not exactly one uncompressed gRPC message");
-const WRONG_TYPE = fault("protocol", "malformed response: the message does not have the method's response type");
-const TOO_LARGE = fault("too_large", "the gRPC message is too large for checks and captures");
+const NO_STATUS = errorDetail("protocol", "malformed response: no grpc-status");
+const NOT_ONE_MESSAGE = errorDetail("protocol", "malformed response: not exactly one uncompressed gRPC message");
+const WRONG_TYPE = errorDetail("protocol", "malformed response: the message does not have the method's response type");
+const TOO_LARGE = errorDetail("too_large", "the gRPC message is too large for checks and captures");
 
 export class GrpcDriver implements Driver {
   /** The HTTP/2 driver is shared, so the gRPC driver does not close it. */
@@ -38,7 +38,7 @@ export class GrpcDriver implements Driver {
   /** Sends a call. The request body is the message as JSON, and so is the response body if `keepBody` is set. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
     const { keepBody, rpc, expectedCodes } = request;
-    if (rpc === undefined) return new Unsent(fault("other", "not sent: the call has no gRPC method"), sink);
+    if (rpc === undefined) return new Unsent(errorDetail("other", "not sent: the call has no gRPC method"), sink);
     const bytes = this.#encode(request, rpc);
     if (!Buffer.isBuffer(bytes)) return new Unsent(bytes, sink);
     const grpcSink: Sink = {
@@ -52,8 +52,8 @@ export class GrpcDriver implements Driver {
 
   close(): void {}
 
-  /** Returns a fault if the body, with its variables filled in, is not a valid message of the request type. */
-  #encode({ body, step }: PreparedRequest, rpc: Rpc): Buffer | Fault {
+  /** Returns an error if the body, with its variables filled in, is not a valid message of the request type. */
+  #encode({ body, step }: PreparedRequest, rpc: Rpc): Buffer | ErrorDetail {
     const known = step === undefined ? undefined : this.#encoded.get(step);
     if (known !== undefined && known.body === body) return known.bytes;
     try {
@@ -68,7 +68,7 @@ export class GrpcDriver implements Driver {
       // The JSON parser quotes its input, and protobufjs puts a dot in front of type names.
       const flaw =
         error instanceof SyntaxError ? "not JSON" : withoutValues((error as Error).message.replace(/^\./, ""));
-      return fault("other", `not sent: invalid gRPC message: ${flaw}`);
+      return errorDetail("other", `not sent: invalid gRPC message: ${flaw}`);
     }
   }
 }
@@ -82,7 +82,7 @@ class GrpcExchange implements Exchange {
   /** This is the code that the client derived, if the server sent none or the call failed in spite of an OK. */
   #derivedCode: number | null = null;
   /** This is set if the HTTP response is complete but is not a valid gRPC response. */
-  #fault: Fault | null = null;
+  #errorDetail: ErrorDetail | null = null;
 
   /** `type` is the type of the response message, or null if the message does not need to be decoded. */
   constructor(http: Exchange, type: MessageType | null, expectedCodes: readonly number[] | undefined) {
@@ -111,7 +111,7 @@ class GrpcExchange implements Exchange {
       this.body = read;
       return null;
     }
-    this.#fault = read;
+    this.#errorDetail = read;
     this.error = read.kind;
     return code === null ? "UNKNOWN" : codeOfError(read.kind, undefined);
   }
@@ -145,7 +145,7 @@ class GrpcExchange implements Exchange {
   }
 
   reason(): string {
-    if (this.#fault !== null) return this.#fault.reason;
+    if (this.#errorDetail !== null) return this.#errorDetail.reason;
     if (this.#http.error !== null) return this.#http.reason();
     const [name] = GRPC_CODES[Number(this.header("grpc-status"))] ?? ["UNKNOWN"];
     const isFromProxy = this.#derivedCode !== null && this.#http.status !== 200;
@@ -175,8 +175,8 @@ class GrpcExchange implements Exchange {
   }
 }
 
-/** Decodes the single message in a response body to JSON, or returns the fault that prevents it. */
-function decodeMessage(body: Buffer, type: MessageType | null): Buffer | Fault {
+/** Decodes the single message in a response body to JSON, or returns the error that prevents it. */
+function decodeMessage(body: Buffer, type: MessageType | null): Buffer | ErrorDetail {
   const isWhole = body.length >= PREFIX_BYTES && body[0] === 0 && body.readUInt32BE(1) === body.length - PREFIX_BYTES;
   if (!isWhole) return NOT_ONE_MESSAGE;
   if (type === null) return NO_BODY;

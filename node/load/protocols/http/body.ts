@@ -1,25 +1,25 @@
 // Buffers response bodies for checks and captures. A buffer grows with the bytes received, whatever length was
 // announced, and all buffers of a thread share one memory budget.
 
-import { type Fault, fault } from "../../base/faults.ts";
+import { type ErrorDetail, errorDetail } from "../../base/error-details.ts";
 import { MAX_KEPT_BODIES_BYTES, MAX_KEPT_BODY_BYTES, MAX_RESPONSE_BYTES } from "../../limits.ts";
 import { FIRST_BODY_BYTES } from "./limits.ts";
 
 const NOTHING = Buffer.alloc(0);
 
 const MIB = 1024 * 1024;
-const TOO_LARGE = fault("too_large", `the response is larger than ${MAX_RESPONSE_BYTES / MIB} MiB`);
-const TOO_LARGE_TO_KEEP = fault(
+const TOO_LARGE = errorDetail("too_large", `the response is larger than ${MAX_RESPONSE_BYTES / MIB} MiB`);
+const TOO_LARGE_TO_KEEP = errorDetail(
   "too_large",
   `the body is larger than the ${MAX_KEPT_BODY_BYTES / MIB} MiB that checks and captures can read`,
 );
-const OVER_BUDGET = fault(
+const OVER_BUDGET = errorDetail(
   "too_large",
   `the bodies in flight exceed the ${MAX_KEPT_BODIES_BYTES / MIB} MiB that a load thread can keep`,
 );
 
-/** Returns the fault of a response that exceeded a size limit. `body` holds what has been kept of it, if anything. */
-export function sizeFaultOf(keepBody: boolean, body: KeptBody | null): Fault {
+/** Returns the error of a response that exceeded a size limit. `body` holds what has been kept of it, if anything. */
+export function sizeErrorOf(keepBody: boolean, body: KeptBody | null): ErrorDetail {
   if (!keepBody) return TOO_LARGE;
   return body?.isOverBudget === true ? OVER_BUDGET : TOO_LARGE_TO_KEEP;
 }

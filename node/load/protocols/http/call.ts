@@ -5,9 +5,9 @@ import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../base/deadlines.ts";
 import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
-import { CLOSED, closedDuring, type Fault, HELD_BACK } from "../../base/faults.ts";
+import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK } from "../../base/error-details.ts";
 import { MAX_KEPT_BODY_BYTES, MAX_RESPONSE_BYTES } from "../../limits.ts";
-import { KeptBody, sizeFaultOf } from "./body.ts";
+import { KeptBody, sizeErrorOf } from "./body.ts";
 import { extendedStart, FIRST_SAMPLED_STATUS, reasonOfStatus, sampleOf } from "./response-text.ts";
 
 const NO_BODY = Buffer.alloc(0);
@@ -50,9 +50,9 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     return this.#body === null ? NO_BODY : this.#body.bytes();
   }
 
-  /** The fault to report when the response has exceeded a size limit. */
-  get sizeFault(): Fault {
-    return sizeFaultOf(this.request.keepBody, this.#body);
+  /** The error to report when the response has exceeded a size limit. */
+  get sizeError(): ErrorDetail {
+    return sizeErrorOf(this.request.keepBody, this.#body);
   }
 
   reason(): string {
@@ -90,9 +90,11 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
     if (this.settle(null, endMs)) this.#sink.onSettled(this);
   }
 
-  fail(fault: Fault): void {
-    if (!this.settle(fault.kind)) return;
-    this.#reason = (fault === CLOSED ? closedDuring(this, (this.setup?.connectingMs ?? 0) > 0) : fault).reason;
+  fail(errorDetail: ErrorDetail): void {
+    if (!this.settle(errorDetail.kind)) return;
+    this.#reason = (
+      errorDetail === CLOSED ? closedDuring(this, (this.setup?.connectingMs ?? 0) > 0) : errorDetail
+    ).reason;
     this.#sink.onSettled(this);
   }
 

@@ -4,7 +4,7 @@
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import { monotonicMs } from "../../base/clock.ts";
-import type { Fault } from "../../base/faults.ts";
+import type { ErrorDetail } from "../../base/error-details.ts";
 import type { HttpCall } from "./call.ts";
 import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, MAX_HANDSHAKES } from "./limits.ts";
 
@@ -84,11 +84,11 @@ export class ConnectQueue<C extends HttpCall> {
     return null;
   }
 
-  /** Fails all queued requests with the given fault. */
-  fail(fault: Fault): void {
+  /** Fails all queued requests with the given error. */
+  fail(errorDetail: ErrorDetail): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
-    for (const call of this.#waiting.splice(0)) call.fail(fault);
+    for (const call of this.#waiting.splice(0)) call.fail(errorDetail);
   }
 
   #mayOpen(): boolean {

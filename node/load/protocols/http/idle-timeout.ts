@@ -2,7 +2,7 @@
 // lost to such a close all the same.
 
 import type { ErrorKind } from "../../../metrics/results.ts";
-import { type Fault, IDLE_CLOSE } from "../../base/faults.ts";
+import { type ErrorDetail, IDLE_CLOSE } from "../../base/error-details.ts";
 import {
   IDLE_CLOSE_SLACK_MS,
   MAX_IDLE_MARGIN_MS,
@@ -149,9 +149,9 @@ export class IdleTracker {
     return kind;
   }
 
-  /** Works like `onLost`, but takes and returns a fault. */
-  faultOnLost(fault: Fault, nowMs: number): Fault {
-    return this.onLost(fault.kind, nowMs) === "idle_close" ? IDLE_CLOSE : fault;
+  /** Works like `onLost`, but takes and returns an error. */
+  errorOnLost(errorDetail: ErrorDetail, nowMs: number): ErrorDetail {
+    return this.onLost(errorDetail.kind, nowMs) === "idle_close" ? IDLE_CLOSE : errorDetail;
   }
 
   /** A close that crossed the request arrives within a round trip, and nothing else may speak against the target. */

@@ -3,13 +3,13 @@
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
-import { type Fault, fault, timedOut } from "../../base/faults.ts";
+import { type ErrorDetail, errorDetail, timedOut } from "../../base/error-details.ts";
 import { LastExchange } from "./last-exchange.ts";
 import { isRedirect, redirected } from "./redirect.ts";
 import { siteUrlOf } from "./virtual-host.ts";
 
 const OUT_OF_TIME = timedOut("following redirects");
-const HELD_BACK = fault("other", "redirect not followed because the agent's lease had lapsed");
+const HELD_BACK = errorDetail("other", "redirect not followed because the agent's lease had lapsed");
 
 /** Presents a chain of requests as one exchange, with the last response, the total duration and the total traffic. */
 export class RedirectChain extends LastExchange implements Call, Sink {
@@ -19,7 +19,7 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   #call: Call | null = null;
   /** The latest request as it was sent, with its cookies. */
   #sent: PreparedRequest | null = null;
-  #fault: Fault | null = null;
+  #errorDetail: ErrorDetail | null = null;
   #sentBefore = 0;
   #receivedBefore = 0;
   #followed = 0;
@@ -34,11 +34,11 @@ export class RedirectChain extends LastExchange implements Call, Sink {
   }
 
   override get error(): ErrorKind | null {
-    return this.#fault?.kind ?? super.error;
+    return this.#errorDetail?.kind ?? super.error;
   }
 
   override reason(): string {
-    return this.#fault?.reason ?? super.reason();
+    return this.#errorDetail?.reason ?? super.reason();
   }
 
   /** The origin of the latest request, which a redirect may have changed. */
@@ -122,15 +122,16 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     if (values.length > 0) cookies.store(siteUrlOf(this.#request), values);
   }
 
-  #next(exchange: Exchange): PreparedRequest | Fault | null {
+  #next(exchange: Exchange): PreparedRequest | ErrorDetail | null {
     const redirects = this.#request.http?.redirects;
     if (redirects === undefined || !isRedirect(exchange)) return null;
-    if (this.#followed >= redirects.max) return fault("protocol", `too many redirects (more than ${redirects.max})`);
+    if (this.#followed >= redirects.max)
+      return errorDetail("protocol", `too many redirects (more than ${redirects.max})`);
     return redirected(this.#request, exchange, redirects.origins);
   }
 
-  #finish(cause: Fault | null = null): void {
-    this.#fault = cause;
+  #finish(cause: ErrorDetail | null = null): void {
+    this.#errorDetail = cause;
     this.#isOver = true;
     this.#sink.onSettled(this);
   }

@@ -2,7 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import type { Exchange, PreparedRequest } from "../../base/driver.ts";
-import { type Fault, fault } from "../../base/faults.ts";
+import { type ErrorDetail, errorDetail } from "../../base/error-details.ts";
 import { siteUrlOf } from "./virtual-host.ts";
 
 const REDIRECTS: ReadonlySet<number> = new Set([301, 302, 303, 307, 308]);
@@ -17,20 +17,20 @@ const BODY_HEADERS: ReadonlySet<string> = new Set([
 /** These headers are meant for one origin, so they are dropped when a redirect leads to another. */
 const ORIGIN_HEADERS: ReadonlySet<string> = new Set(["authorization", "cookie", "host", "proxy-authorization"]);
 
-const NO_LOCATION = fault("protocol", "redirect without a location header");
-const BAD_LOCATION = fault("blocked", "redirect to a location that is not a URL");
-const LEAVES_TARGETS = fault("blocked", "redirect to an origin that is not a target of the plan");
+const NO_LOCATION = errorDetail("protocol", "redirect without a location header");
+const BAD_LOCATION = errorDetail("blocked", "redirect to a location that is not a URL");
+const LEAVES_TARGETS = errorDetail("blocked", "redirect to an origin that is not a target of the plan");
 
 export function isRedirect({ status }: Exchange): boolean {
   return REDIRECTS.has(status);
 }
 
-/** Returns the request that follows a redirect, or a fault if it has no location within `origins`. */
+/** Returns the request that follows a redirect, or an error if it has no location within `origins`. */
 export function redirected(
   request: PreparedRequest,
   response: Exchange,
   origins: ReadonlySet<string>,
-): PreparedRequest | Fault {
+): PreparedRequest | ErrorDetail {
   const location = response.values?.("location")[0] ?? response.header("location");
   if (location === null) return NO_LOCATION;
   const url = URL.parse(textOf(location), request.origin + request.path);

@@ -1,7 +1,7 @@
 // Explains a complete response that counts as a failure: it gives the reason for its status and a sample of its body.
 
 import type { Exchange } from "../../base/driver.ts";
-import { PLAIN_TO_TLS } from "../../base/faults.ts";
+import { PLAIN_TO_TLS } from "../../base/error-details.ts";
 import { decompressedStart } from "./content-coding.ts";
 import { SAMPLE_BYTES } from "./limits.ts";
 

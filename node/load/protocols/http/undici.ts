@@ -9,13 +9,13 @@ import type { Renewable } from "../../base/address-book.ts";
 import { Bag } from "../../base/bag.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../base/driver.ts";
-import { CLOSED, closedDuring, type Fault, TIMED_OUT } from "../../base/faults.ts";
+import { CLOSED, closedDuring, type ErrorDetail, TIMED_OUT } from "../../base/error-details.ts";
 import type { TargetGuard } from "../../base/guard.ts";
-import { classify, faultOf, RequestError } from "../../base/outcome.ts";
+import { classify, errorOf, RequestError } from "../../base/outcome.ts";
 import { type Endpoint, endpointOf, openingTimeoutOf, openSocket } from "../../base/socket.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { MAX_RESPONSE_BYTES } from "../../limits.ts";
-import { KeptBody, sizeFaultOf } from "./body.ts";
+import { KeptBody, sizeErrorOf } from "./body.ts";
 import { ConnectTimings } from "./connect-timings.ts";
 import { type ReapableConnection, type Pool, IdleReaper } from "./idle-reaper.ts";
 import { IdleTimeout, IdleTracker, keepAliveSecondsOf } from "./idle-timeout.ts";
@@ -296,10 +296,10 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   }
 
   /** Fails the request and notifies the sink. */
-  #fail(fault: Fault): void {
+  #fail(errorDetail: ErrorDetail): void {
     if (this.#settled) return;
-    this.#reason = (fault === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : fault).reason;
-    this.#end(fault.kind);
+    this.#reason = (errorDetail === CLOSED ? closedDuring(this, this.#receivedBefore === 0) : errorDetail).reason;
+    this.#end(errorDetail.kind);
     this.#sink.onSettled(this);
   }
 
@@ -341,7 +341,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
       this.#start = extendedStart(this.#start, chunk, 0, chunk.length);
     }
     const isTaken = this.#body === null || this.#body.append(chunk, 0, chunk.length);
-    if (!isTaken || this.#bodyBytes > MAX_RESPONSE_BYTES) this.#fail(sizeFaultOf(this.#body !== null, this.#body));
+    if (!isTaken || this.#bodyBytes > MAX_RESPONSE_BYTES) this.#fail(sizeErrorOf(this.#body !== null, this.#body));
   }
 
   onResponseEnd(): void {
@@ -352,7 +352,7 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
   }
 
   onResponseError(_controller: unknown, error: Error): void {
-    if (!this.#settled) this.#fail(this.#connection.idle.faultOnLost(faultOf(error), monotonicMs()));
+    if (!this.#settled) this.#fail(this.#connection.idle.errorOnLost(errorOf(error), monotonicMs()));
   }
 
   #end(kind: ErrorKind | null): void {

@@ -2,11 +2,11 @@
 
 import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../base/driver.ts";
-import { type Fault, fault } from "../../base/faults.ts";
+import { type ErrorDetail, errorDetail } from "../../base/error-details.ts";
 import { IS_PATH, IS_TOKEN, listOf } from "./grammar.ts";
 
-export function unsendable(request: PreparedRequest, isHttp2: boolean): Fault {
-  return fault("other", `not sent: ${flawOf(request, isHttp2)}`);
+export function unsendable(request: PreparedRequest, isHttp2: boolean): ErrorDetail {
+  return errorDetail("other", `not sent: ${flawOf(request, isHttp2)}`);
 }
 
 function flawOf({ method, path, headers, body, binaryBody }: PreparedRequest, isHttp2: boolean): string {

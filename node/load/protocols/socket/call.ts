@@ -2,7 +2,7 @@
 // when the reply arrives.
 
 import type { Exchange } from "../../base/driver.ts";
-import { type Fault, TIMED_OUT, timedOut } from "../../base/faults.ts";
+import { type ErrorDetail, TIMED_OUT, timedOut } from "../../base/error-details.ts";
 import { HttpCall } from "../http/call.ts";
 
 const UNACKNOWLEDGED = timedOut("waiting for the broker's acknowledgement");
@@ -10,8 +10,8 @@ const NO_LINE_END = timedOut("waiting for the line feed that ends the reply");
 
 /** The channel that carries a message. It is notified when the message times out or is aborted. */
 export interface Carrier {
-  /** The fault of a message that times out before it is written, or null if the channel is open. */
-  readonly openingTimeout: Fault | null;
+  /** The error of a message that times out before it is written, or null if the channel is open. */
+  readonly openingTimeout: ErrorDetail | null;
   abandon(): void;
 }
 
@@ -29,9 +29,9 @@ export class MessageCall extends HttpCall {
   }
 
   override expire(): void {
-    const fault = this.carrier?.openingTimeout ?? this.#timeoutFault();
+    const errorDetail = this.carrier?.openingTimeout ?? this.#timeoutError();
     this.carrier?.abandon();
-    this.fail(fault);
+    this.fail(errorDetail);
   }
 
   override abort(): Exchange {
@@ -39,7 +39,7 @@ export class MessageCall extends HttpCall {
     return this;
   }
 
-  #timeoutFault(): Fault {
+  #timeoutError(): ErrorDetail {
     if (this.writtenMs === 0) return TIMED_OUT.sending;
     if (this.request.message?.mqtt !== undefined) return UNACKNOWLEDGED;
     return this.firstByteMs > 0 ? NO_LINE_END : TIMED_OUT.waiting;

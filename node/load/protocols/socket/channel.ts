@@ -3,16 +3,16 @@
 
 import type { Renewable } from "../../base/address-book.ts";
 import { monotonicMs } from "../../base/clock.ts";
-import type { Fault } from "../../base/faults.ts";
-import { faultOf } from "../../base/outcome.ts";
+import type { ErrorDetail } from "../../base/error-details.ts";
+import { errorOf } from "../../base/outcome.ts";
 import type { Carrier, MessageCall } from "./call.ts";
 
 /** The protocol-specific part of a channel: TCP, TLS, UDP or MQTT. */
 export interface Transport {
   /** The address that the transport is connected to, or undefined if it is not connected. */
   readonly address: string | undefined;
-  /** The fault of a message that times out before the transport is ready. */
-  readonly openingTimeout: Fault;
+  /** The error of a message that times out before the transport is ready. */
+  readonly openingTimeout: ErrorDetail;
   /** Sends the call's message. `done` is called when the operating system has taken it or the write has failed. */
   write(call: MessageCall, done: (error?: Error | null) => void): void;
   /** Closes the connection gracefully, so that data already sent still arrives. */
@@ -34,7 +34,7 @@ export interface TransportEvents {
   /** Called when the reply to the message in flight is complete. */
   onReply(): void;
   /** Called when the transport has failed or closed and cannot be used any more. */
-  onLost(fault: Fault): void;
+  onLost(errorDetail: ErrorDetail): void;
 }
 
 export class Channel implements Carrier, TransportEvents, Renewable {
@@ -61,7 +61,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     return this.#call;
   }
 
-  get openingTimeout(): Fault | null {
+  get openingTimeout(): ErrorDetail | null {
     return this.#isOpen ? null : this.#transport.openingTimeout;
   }
 
@@ -111,10 +111,10 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     call?.succeed(monotonicMs());
   }
 
-  onLost(fault: Fault): void {
+  onLost(errorDetail: ErrorDetail): void {
     const call = this.#call;
     this.#close((transport) => transport.destroy());
-    call?.fail(fault);
+    call?.fail(errorDetail);
   }
 
   /** Closes the connection after a timeout or abort, because a late reply would be mistaken for the next message's. */
@@ -141,7 +141,7 @@ export class Channel implements Carrier, TransportEvents, Renewable {
     this.#unsolicitedBytes = 0;
     this.#transport.write(call, (error) => {
       if (call.isSettled || this.#call !== call) return;
-      if (error !== undefined && error !== null) return this.onLost(faultOf(error));
+      if (error !== undefined && error !== null) return this.onLost(errorOf(error));
       call.writtenMs = monotonicMs();
       if (call.request.message?.awaitsReply !== true) this.onReply();
     });

@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
 import { generate, type Packet, parser as newParser, writeToStream } from "mqtt-packet";
 import type { MqttSettings } from "../../../plan/types.ts";
-import { type Fault, fault, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../base/faults.ts";
+import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../base/error-details.ts";
 import { type Endpoint, openingTimeoutOf } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
@@ -29,20 +29,22 @@ const REFUSALS = [
   "not authorized",
 ];
 const AWAITING_CONNACK = timedOut("waiting for the broker's CONNACK");
-const NOT_MQTT = fault("protocol", "malformed response: not an MQTT packet");
-const SECOND_CONNACK = fault("protocol", "malformed response: a second CONNACK");
-const TOO_LARGE = fault("too_large", `the broker sent a packet larger than ${MAX_PACKET_BYTES / 1024} KiB`);
+const NOT_MQTT = errorDetail("protocol", "malformed response: not an MQTT packet");
+const SECOND_CONNACK = errorDetail("protocol", "malformed response: a second CONNACK");
+const TOO_LARGE = errorDetail("too_large", `the broker sent a packet larger than ${MAX_PACKET_BYTES / 1024} KiB`);
 
 // By default mqtt-packet precomputes all 16-bit numbers before its first packet, which costs each thread 74 ms and 21
 // MB.
 writeToStream.cacheNumbers = false;
 
-/** Returns a fault if the topic or the credentials are not valid in MQTT after their variables have been filled in. */
-export function unsendable({ topic, clientId = "", username = "", password = "" }: MqttSettings): Fault | null {
+/** Returns an error if the topic or the credentials are not valid in MQTT after their variables have been filled in. */
+export function unsendable({ topic, clientId = "", username = "", password = "" }: MqttSettings): ErrorDetail | null {
   const isShort = [topic, clientId, username, password].every((text) => Buffer.byteLength(text) <= MAX_STRING_BYTES);
-  if (!isShort) return fault("other", "not sent: the MQTT topic, client id or login is longer than 65,535 bytes");
-  if (topic === "") return fault("other", "not sent: the MQTT topic is empty");
-  return /[+#\0]/.test(topic) ? fault("other", "not sent: the MQTT topic has a wildcard or a null character") : null;
+  if (!isShort) return errorDetail("other", "not sent: the MQTT topic, client id or login is longer than 65,535 bytes");
+  if (topic === "") return errorDetail("other", "not sent: the MQTT topic is empty");
+  return /[+#\0]/.test(topic)
+    ? errorDetail("other", "not sent: the MQTT topic has a wildcard or a null character")
+    : null;
 }
 
 export class MqttTransport implements Transport {
@@ -66,7 +68,7 @@ export class MqttTransport implements Transport {
     });
   }
 
-  get openingTimeout(): Fault {
+  get openingTimeout(): ErrorDetail {
     return openingTimeoutOf(this.#socket) ?? AWAITING_CONNACK;
   }
 
@@ -107,7 +109,8 @@ export class MqttTransport implements Transport {
       // A second CONNACK is an error, because handling it would send the message twice.
       if (this.#isAccepted) return this.#events.onLost(SECOND_CONNACK);
       const code = packet.returnCode ?? -1;
-      if (code !== 0) return this.#events.onLost(fault("refused", `CONNACK ${code}: ${REFUSALS[code] ?? "refused"}`));
+      if (code !== 0)
+        return this.#events.onLost(errorDetail("refused", `CONNACK ${code}: ${REFUSALS[code] ?? "refused"}`));
       this.#isAccepted = true;
       this.#events.onOpen();
     } else if (packet.messageId === this.#id && this.#events.inFlight !== null) this.#onAcknowledgement(packet);
@@ -119,7 +122,7 @@ export class MqttTransport implements Transport {
     // QoS.
     const isRepeated = cmd === "pubrec" && this.#awaited === "pubcomp";
     if (cmd !== this.#awaited && !isRepeated) {
-      return this.#events.onLost(fault("protocol", `malformed response: ${cmd.toUpperCase()} out of turn`));
+      return this.#events.onLost(errorDetail("protocol", `malformed response: ${cmd.toUpperCase()} out of turn`));
     }
     this.#awaited = cmd === "pubrec" ? "pubcomp" : null;
     if (cmd === "pubrec") this.#socket.write(generate({ cmd: "pubrel", messageId: this.#id }));

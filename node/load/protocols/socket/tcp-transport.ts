@@ -2,8 +2,8 @@
 
 import type { Socket } from "node:net";
 import { monotonicMs } from "../../base/clock.ts";
-import { CLOSED, type Fault, TIMED_OUT } from "../../base/faults.ts";
-import { faultOf } from "../../base/outcome.ts";
+import { CLOSED, type ErrorDetail, TIMED_OUT } from "../../base/error-details.ts";
+import { errorOf } from "../../base/outcome.ts";
 import { type Endpoint, openingTimeoutOf, openSocket } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
@@ -26,7 +26,7 @@ export function openStream(endpoint: Endpoint, events: TransportEvents, opened: 
       opened();
     });
   });
-  socket.on("error", (error) => events.onLost(faultOf(error)));
+  socket.on("error", (error) => events.onLost(errorOf(error)));
   socket.once("close", () => events.onLost(CLOSED));
   // Incoming data is still read for a while after the client's FIN. Closing with unread data would send a reset, which
   // discards whatever the target has not read yet.
@@ -42,7 +42,7 @@ export class TcpTransport implements Transport {
     this.#socket.on("data", (bytes: Buffer) => this.#read(bytes, events));
   }
 
-  get openingTimeout(): Fault {
+  get openingTimeout(): ErrorDetail {
     return openingTimeoutOf(this.#socket) ?? TIMED_OUT.connecting;
   }
 
@@ -69,7 +69,7 @@ export class TcpTransport implements Transport {
     const call = events.inFlight;
     if (call?.request.message?.awaitsReply !== true) return;
     const end = bytes.indexOf(LINE_FEED);
-    if (!call.receive(bytes, 0, end < 0 ? bytes.length : end)) events.onLost(call.sizeFault);
+    if (!call.receive(bytes, 0, end < 0 ? bytes.length : end)) events.onLost(call.sizeError);
     else if (end >= 0) events.onReply();
   }
 }

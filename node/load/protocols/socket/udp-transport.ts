@@ -1,8 +1,8 @@
 // Sends each message as one UDP datagram. A reply is also one datagram.
 
 import { createSocket, type Socket } from "node:dgram";
-import { TIMED_OUT } from "../../base/faults.ts";
-import { faultOf } from "../../base/outcome.ts";
+import { TIMED_OUT } from "../../base/error-details.ts";
+import { errorOf } from "../../base/outcome.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
@@ -17,7 +17,7 @@ export class UdpTransport implements Transport {
   constructor({ host, port, addresses }: Endpoint, events: TransportEvents) {
     addresses.lookup(host, {}, (error, address, family) => {
       if (this.#isClosed) return;
-      if (error !== null) return events.onLost(faultOf(error));
+      if (error !== null) return events.onLost(errorOf(error));
       this.#open(String(address), family === 6 ? "udp6" : "udp4", port, events);
     });
   }
@@ -42,16 +42,16 @@ export class UdpTransport implements Transport {
   #open(address: string, type: "udp4" | "udp6", port: number, events: TransportEvents): void {
     this.address = address;
     const socket = (this.#socket = createSocket(type));
-    socket.on("error", (error) => events.onLost(faultOf(error)));
+    socket.on("error", (error) => events.onLost(errorOf(error)));
     socket.on("message", (bytes) => {
       events.onBytes(bytes.length);
       const call = events.inFlight;
       if (call?.request.message?.awaitsReply !== true) return;
       if (call.receive(bytes)) events.onReply();
-      else events.onLost(call.sizeFault);
+      else events.onLost(call.sizeError);
     });
     socket.connect(port, address, (error?: Error) =>
-      error === undefined ? events.onOpen() : events.onLost(faultOf(error)),
+      error === undefined ? events.onOpen() : events.onLost(errorOf(error)),
     );
   }
 }

@@ -5,7 +5,7 @@ import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { describe, it } from "node:test";
 import { Deadlines } from "../../../../node/load/base/deadlines.ts";
-import { CLIENT_CLOSED } from "../../../../node/load/base/faults.ts";
+import { CLIENT_CLOSED } from "../../../../node/load/base/error-details.ts";
 import { ConnectQueue } from "../../../../node/load/protocols/http/connect-queue.ts";
 import { Http1Call } from "../../../../node/load/protocols/http/h1/call.ts";
 import { HANDSHAKE_IDLE_MS, HANDSHAKE_MS, MAX_HANDSHAKES } from "../../../../node/load/protocols/http/limits.ts";

@@ -2,7 +2,7 @@
 
 import type { Deadlines } from "../../../base/deadlines.ts";
 import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
-import { type Fault, TIMED_OUT } from "../../../base/faults.ts";
+import { type ErrorDetail, TIMED_OUT } from "../../../base/error-details.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
 import type { ResponseParser, ResponseSink } from "./parser.ts";
@@ -17,8 +17,8 @@ const FOLD = /\r?\n[\t ]+/g;
 
 /** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
-  /** The fault of a request that times out before it is written. */
-  readonly openingTimeout: Fault;
+  /** The error of a request that times out before it is written. */
+  readonly openingTimeout: ErrorDetail;
   abandon(call: Http1Call): void;
 }
 
@@ -86,9 +86,9 @@ export class Http1Call extends HttpCall implements ResponseSink {
   override expire(): void {
     if (this.isSettled) return;
     this.error = "timeout";
-    const fault = this.#timeoutFault();
+    const errorDetail = this.#timeoutError();
     this.carrier?.abandon(this);
-    this.fail(fault);
+    this.fail(errorDetail);
   }
 
   override abort(): Exchange {
@@ -97,7 +97,7 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return this;
   }
 
-  #timeoutFault(): Fault {
+  #timeoutError(): ErrorDetail {
     if (this.firstByteMs > 0) return TIMED_OUT.reading;
     if (this.writtenMs > 0) return this.isWritten ? TIMED_OUT.waiting : TIMED_OUT.sending;
     return this.carrier?.openingTimeout ?? TIMED_OUT.queued;

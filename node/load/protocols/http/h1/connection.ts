@@ -4,14 +4,14 @@
 import type { OnReadOpts, Socket } from "node:net";
 import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
-import { CLOSED, type Fault, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from "../../../base/faults.ts";
-import { faultOf } from "../../../base/outcome.ts";
+import { CLOSED, type ErrorDetail, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from "../../../base/error-details.ts";
+import { errorOf } from "../../../base/outcome.ts";
 import { openingTimeoutOf } from "../../../base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
 import type { Carrier, Http1Call } from "./call.ts";
-import { BEHIND_FAILED, malformed, UNSOLICITED } from "./faults.ts";
+import { BEHIND_FAILED, malformed, UNSOLICITED } from "./error-details.ts";
 import type { HeadCache } from "./head-cache.ts";
 import { BIG_REQUEST_BYTES } from "./limits.ts";
 import { ResponseParser } from "./parser.ts";
@@ -70,7 +70,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     this.#socket = socket;
     this.#timings = new ConnectTimings(socket, isTls, () => this.#ready());
     socket.once("end", () => this.#end());
-    socket.on("error", (error) => this.#onLost(faultOf(error)));
+    socket.on("error", (error) => this.#onLost(errorOf(error)));
     socket.once("close", () => this.#onLost(CLOSED));
   }
 
@@ -78,7 +78,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     return this.#calls.length;
   }
 
-  get openingTimeout(): Fault {
+  get openingTimeout(): ErrorDetail {
     return openingTimeoutOf(this.#socket) ?? TIMED_OUT.queued;
   }
 
@@ -206,7 +206,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
       call.bytesReceived -= count - at;
       const { parseError } = this.#parser;
       if (parseError !== null) return this.#onLost(isTlsAlert(bytes) ? PLAIN_TO_TLS : malformed(parseError, bytes));
-      if (this.#parser.isRefused) return this.#onLost(call.sizeFault);
+      if (this.#parser.isRefused) return this.#onLost(call.sizeError);
       if (this.#parser.isEnd) this.#complete(call, nowMs, at < count);
     }
   }
@@ -245,13 +245,13 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   }
 
   /** Handles the loss of the connection by failing the response in progress and all requests behind it. */
-  #onLost(cause: Fault): void {
-    const fault = this.idle.faultOnLost(cause, monotonicMs());
+  #onLost(cause: ErrorDetail): void {
+    const errorDetail = this.idle.errorOnLost(cause, monotonicMs());
     const hadResponseStarted = this.#isReadingResponse;
     this.#isReadingResponse = false;
     this.close();
-    if (hadResponseStarted) this.#calls.shift()?.fail(fault);
-    this.#failOrRetryPending(hadResponseStarted ? BEHIND_FAILED : fault, false);
+    if (hadResponseStarted) this.#calls.shift()?.fail(errorDetail);
+    this.#failOrRetryPending(hadResponseStarted ? BEHIND_FAILED : errorDetail, false);
   }
 
   /**
@@ -259,11 +259,11 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
    * processed it, and would then see more requests than are reported. The exception is an idempotent request behind a
    * `connection: close` response, which the target must not process (RFC 9112, 9.6).
    */
-  #failOrRetryPending(fault: Fault, isUnread: boolean): void {
+  #failOrRetryPending(errorDetail: ErrorDetail, isUnread: boolean): void {
     for (const call of this.#calls.splice(0)) {
       const mayRetry = isUnread && call.isIdempotent && !call.isRetry && call.writtenMs > 0;
       if (mayRetry && !call.isSettled) this.#owner.retry(call);
-      else call.fail(fault);
+      else call.fail(errorDetail);
     }
   }
 }

@@ -4,7 +4,7 @@
 import type { OnReadOpts, Socket } from "node:net";
 import { Bag } from "../../../base/bag.ts";
 import { monotonicMs } from "../../../base/clock.ts";
-import { CLIENT_CLOSED } from "../../../base/faults.ts";
+import { CLIENT_CLOSED } from "../../../base/error-details.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";

@@ -2,7 +2,7 @@
 
 import type { Deadlines } from "../../../base/deadlines.ts";
 import type { Exchange, PreparedRequest, Sink } from "../../../base/driver.ts";
-import { type Fault, TIMED_OUT } from "../../../base/faults.ts";
+import { type ErrorDetail, TIMED_OUT } from "../../../base/error-details.ts";
 import { HttpCall } from "../call.ts";
 import { trimmed } from "../grammar.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
@@ -17,8 +17,8 @@ const NOT_MODIFIED = 304;
 
 /** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
-  /** The fault of a request that times out before it has a stream. */
-  readonly openingTimeout: Fault;
+  /** The error of a request that times out before it has a stream. */
+  readonly openingTimeout: ErrorDetail;
   abandon(call: Http2Call, isTimeout: boolean): void;
 }
 
@@ -80,8 +80,8 @@ export class Http2Call extends HttpCall {
     this.carrier = null;
   }
 
-  /** Handles response headers or trailers. Returns a fault if they are not valid at this point in the stream. */
-  onFields(list: FieldList, isEnd: boolean): Fault | null {
+  /** Handles response headers or trailers. Returns an error if they are not valid at this point in the stream. */
+  onFields(list: FieldList, isEnd: boolean): ErrorDetail | null {
     if (list.isTooLong) return malformed(`headers larger than ${MAX_HEADER_BYTES / 1024} KiB`);
     if (this.#headers !== null) {
       if (this.#trailers !== null || !isEnd || !areRegular(list.fields)) return malformed("invalid trailers");
@@ -93,17 +93,17 @@ export class Http2Call extends HttpCall {
     if (headers.status < 200) return isEnd ? malformed("no final status") : null;
     this.#headers = headers;
     this.status = headers.status;
-    return headers.contentLength > this.maxBodyBytes && !this.#isBodiless() ? this.sizeFault : null;
+    return headers.contentLength > this.maxBodyBytes && !this.#isBodiless() ? this.sizeError : null;
   }
 
-  /** Takes a piece of the response body. Returns the fault that it causes, or null if it is acceptable. */
-  onData(bytes: Buffer, from: number, to: number): Fault | null {
+  /** Takes a piece of the response body. Returns the error that it causes, or null if it is acceptable. */
+  onData(bytes: Buffer, from: number, to: number): ErrorDetail | null {
     if (this.#headers === null || this.#isBodiless()) return malformed("a body where none is allowed");
     this.#received += to - from;
     const { contentLength } = this.#headers;
     if (contentLength >= 0 && this.#received > contentLength)
       return malformed("the body is longer than content-length");
-    return this.acceptBody(bytes, from, to) ? null : this.sizeFault;
+    return this.acceptBody(bytes, from, to) ? null : this.sizeError;
   }
 
   /** True if the stream may end here: the headers have arrived and the body has the announced length. */
@@ -115,9 +115,9 @@ export class Http2Call extends HttpCall {
 
   /** Handles a timeout. The connection is updated first, so that a new request from the sink sees its current state. */
   override expire(): void {
-    const fault = this.#timeoutFault();
+    const errorDetail = this.#timeoutError();
     this.carrier?.abandon(this, true);
-    this.fail(fault);
+    this.fail(errorDetail);
   }
 
   override abort(): Exchange {
@@ -126,7 +126,7 @@ export class Http2Call extends HttpCall {
     return this;
   }
 
-  #timeoutFault(): Fault {
+  #timeoutError(): ErrorDetail {
     if (this.firstByteMs > 0) return TIMED_OUT.reading;
     if (this.stream !== 0) return this.isWritten ? TIMED_OUT.waiting : TIMED_OUT.sending;
     return this.carrier?.openingTimeout ?? TIMED_OUT.queued;

@@ -5,7 +5,7 @@ import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
-import { CLOSED, type Fault } from "../../../base/faults.ts";
+import { CLOSED, type ErrorDetail } from "../../../base/error-details.ts";
 import { openingTimeoutOf } from "../../../base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
@@ -25,8 +25,8 @@ import { STREAM_WINDOW_BYTES, MAX_UNREAD_BYTES } from "./limits.ts";
 import {
   AWAITING_SETTINGS,
   AWAITING_STREAM,
-  faultOfGreeting,
-  faultOfSocketError,
+  errorOfGreeting,
+  errorOfSocketError,
   goneAway,
   malformed,
   NO_ALPN,
@@ -51,8 +51,8 @@ export interface ConnectionOwner {
   hasRoom(connection: Connection): void;
   /** Records the target's limit of concurrent streams, and returns the lower of that and the plan's limit. */
   applyStreamLimit(streams: number): number;
-  /** Sends the request on another connection, or fails it with `fault` if it has been moved too often. */
-  move(call: Http2Call, fault: Fault): void;
+  /** Sends the request on another connection, or fails it with `error` if it has been moved too often. */
+  move(call: Http2Call, errorDetail: ErrorDetail): void;
   /** Called when the connection has been closed. */
   forget(connection: Connection): void;
 }
@@ -107,7 +107,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     this.#sender = new Sender(socket, owner.streams > 1, () => this.#receiver.progress());
     this.#timings = new ConnectTimings(socket, isTls, () => this.#sendPreface());
     socket.once("end", () => this.#onLost(CLOSED));
-    socket.on("error", (error) => this.#onLost(faultOfSocketError(error)));
+    socket.on("error", (error) => this.#onLost(errorOfSocketError(error)));
     socket.once("close", () => this.#onLost(CLOSED));
   }
 
@@ -122,7 +122,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     return !this.isClosed && !this.isRetired && this.load < max && this.#waiting.at(-1)?.message.closes !== true;
   }
 
-  get openingTimeout(): Fault {
+  get openingTimeout(): ErrorDetail {
     return openingTimeoutOf(this.#socket) ?? (this.isReady ? AWAITING_STREAM : AWAITING_SETTINGS);
   }
 
@@ -208,8 +208,8 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     call.bytesReceived += sizeBytes;
     if (call.firstByteMs === 0) call.firstByteMs = this.#readMs;
     this.idle.onResponse(this.#readMs - call.writtenMs);
-    const fault = call.onFields(list, isEnd);
-    if (fault !== null) this.#failStream(call, fault);
+    const errorDetail = call.onFields(list, isEnd);
+    if (errorDetail !== null) this.#failStream(call, errorDetail);
     else if (isEnd) this.#complete(call);
     else if (call.status > 0) this.#receiver.progress();
     return true;
@@ -233,9 +233,9 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     if (call === null) return;
     call.bytesReceived += to - from;
     this.#receiver.overheadBytes -= to - from;
-    const fault = call.onData(bytes, from, to);
-    if (fault === null) this.#receiver.progress();
-    else this.#failStream(call, fault);
+    const errorDetail = call.onData(bytes, from, to);
+    if (errorDetail === null) this.#receiver.progress();
+    else this.#failStream(call, errorDetail);
   }
 
   onBodyEnd(): void {
@@ -277,7 +277,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     // The frame says which requests the target has taken, so a close after it loses none to idleness.
     if (this.load === 0) this.idle.onLost("reset", this.#readMs);
     this.idle.onClosed();
-    const fault = code === NO_ERROR ? NO_STREAM : goneAway(code);
+    const errorDetail = code === NO_ERROR ? NO_STREAM : goneAway(code);
     const unprocessed = [...this.#streams.all].filter(({ stream }) => stream > lastStream);
     for (const call of unprocessed) this.#remove(call);
     const moved = [...unprocessed, ...this.#waiting.splice(0)];
@@ -285,7 +285,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
     for (const call of moved) {
       // A target that processes some requests on every connection makes progress, so the move count starts again.
       if (lastStream > 0) call.moves = 0;
-      this.#owner.move(call, fault);
+      this.#owner.move(call, errorDetail);
     }
   }
 
@@ -368,17 +368,21 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   }
 
   /** Fails a malformed or oversized response by resetting its stream. The connection stays open. */
-  #failStream(call: Http2Call, fault: Fault, code = fault.kind === "protocol" ? PROTOCOL_ERROR : CANCEL): void {
+  #failStream(
+    call: Http2Call,
+    errorDetail: ErrorDetail,
+    code = errorDetail.kind === "protocol" ? PROTOCOL_ERROR : CANCEL,
+  ): void {
     this.#sender.reset(call, code);
     this.#remove(call);
     this.#advance();
-    call.fail(fault);
+    call.fail(errorDetail);
   }
 
   #read(count: number, bytes: Buffer): void {
     if (this.isClosed) return;
     this.#readMs = monotonicMs();
-    const foreign = this.isReady ? null : faultOfGreeting(bytes.subarray(0, count));
+    const foreign = this.isReady ? null : errorOfGreeting(bytes.subarray(0, count));
     if (foreign !== null) return this.#onLost(foreign);
     this.#sender.isReading = true;
     this.#frames.read(bytes, 0, count);
@@ -392,9 +396,9 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   }
 
   /** Handles the loss of the connection: open streams fail, and waiting requests fail or move to another connection. */
-  #onLost(cause: Fault): void {
+  #onLost(cause: ErrorDetail): void {
     const isExplained = cause.kind === "reset" && this.#goawayCode !== NO_ERROR;
-    const lost = this.idle.faultOnLost(isExplained ? goneAway(this.#goawayCode) : cause, monotonicMs());
+    const lost = this.idle.errorOnLost(isExplained ? goneAway(this.#goawayCode) : cause, monotonicMs());
     this.close();
     const waiting = this.#waiting.splice(0);
     const open = [...this.#streams.all];

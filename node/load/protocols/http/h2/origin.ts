@@ -4,7 +4,7 @@
 import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { Bag } from "../../../base/bag.ts";
-import { CLIENT_CLOSED, type Fault } from "../../../base/faults.ts";
+import { CLIENT_CLOSED, type ErrorDetail } from "../../../base/error-details.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";
@@ -66,9 +66,9 @@ export class Origin implements ConnectionOwner, Pool {
     else this.#assign(connection, call);
   }
 
-  move(call: Http2Call, fault: Fault): void {
+  move(call: Http2Call, errorDetail: ErrorDetail): void {
     if (call.isSettled) return;
-    if (this.#isClosed || call.moves >= MAX_MOVES) return call.fail(fault);
+    if (this.#isClosed || call.moves >= MAX_MOVES) return call.fail(errorDetail);
     call.move();
     // The next connection may write the request at once, so the blocked time is recorded and `mayBegin` is checked
     // here.

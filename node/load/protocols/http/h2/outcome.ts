@@ -1,8 +1,8 @@
-// Defines the faults of HTTP/2, including those for the error codes that end a stream or connection (RFC 9113, 7).
+// Defines the errors of HTTP/2, including those for the error codes that end a stream or connection (RFC 9113, 7).
 
 import type { ErrorKind } from "../../../../metrics/results.ts";
-import { type Fault, fault, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../../base/faults.ts";
-import { faultOf } from "../../../base/outcome.ts";
+import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../../base/error-details.ts";
+import { errorOf } from "../../../base/outcome.ts";
 import { saysTlsPort } from "../response-text.ts";
 
 /** The index of an entry is its error code. */
@@ -25,39 +25,39 @@ const CODES: readonly (readonly [string, ErrorKind])[] = [
 ];
 const UNKNOWN = ["UNKNOWN_ERROR", "reset"] as const;
 
-export const NO_ALPN = fault("version", "the target does not offer HTTP/2 in the TLS handshake");
-const HTTP_1_ONLY = fault("version", "the target answered HTTP/2 with HTTP/1.1");
-export const NO_STREAM = fault("refused", "the target's HTTP/2 connections took no more streams");
+export const NO_ALPN = errorDetail("version", "the target does not offer HTTP/2 in the TLS handshake");
+const HTTP_1_ONLY = errorDetail("version", "the target answered HTTP/2 with HTTP/1.1");
+export const NO_STREAM = errorDetail("refused", "the target's HTTP/2 connections took no more streams");
 export const AWAITING_SETTINGS = timedOut("waiting for the target's HTTP/2 settings");
 export const AWAITING_STREAM = timedOut("waiting for a free HTTP/2 stream");
 
-/** Returns a fault if the target's first bytes belong to another protocol, and otherwise null. */
-export function faultOfGreeting(bytes: Buffer): Fault | null {
+/** Returns an error if the target's first bytes belong to another protocol, and otherwise null. */
+export function errorOfGreeting(bytes: Buffer): ErrorDetail | null {
   if (bytes.toString("latin1", 0, 5) !== "HTTP/") return isTlsAlert(bytes) ? PLAIN_TO_TLS : null;
-  return saysTlsPort(bytes) ? fault("version", PLAIN_TO_TLS.reason) : HTTP_1_ONLY;
+  return saysTlsPort(bytes) ? errorDetail("version", PLAIN_TO_TLS.reason) : HTTP_1_ONLY;
 }
 
-export function streamReset(code: number): Fault {
+export function streamReset(code: number): ErrorDetail {
   const [name, kind] = CODES[code] ?? UNKNOWN;
-  return fault(kind, `${name}: the target reset the HTTP/2 stream`);
+  return errorDetail(kind, `${name}: the target reset the HTTP/2 stream`);
 }
 
-export function goneAway(code: number): Fault {
+export function goneAway(code: number): ErrorDetail {
   const [name, kind] = CODES[code] ?? UNKNOWN;
-  return fault(kind, `${name}: the target closed the HTTP/2 connection with GOAWAY`);
+  return errorDetail(kind, `${name}: the target closed the HTTP/2 connection with GOAWAY`);
 }
 
-/** Returns the fault for frames of the target that made this client end the connection or the stream with `code`. */
-export function violation(code: number): Fault {
-  return fault("protocol", `${(CODES[code] ?? UNKNOWN)[0]}: the target sent invalid HTTP/2 frames`);
+/** Returns the error for frames of the target that made this client end the connection or the stream with `code`. */
+export function violation(code: number): ErrorDetail {
+  return errorDetail("protocol", `${(CODES[code] ?? UNKNOWN)[0]}: the target sent invalid HTTP/2 frames`);
 }
 
-export function malformed(flaw: string): Fault {
-  return fault("protocol", `malformed response: ${flaw}`);
+export function malformed(flaw: string): ErrorDetail {
+  return errorDetail("protocol", `malformed response: ${flaw}`);
 }
 
 /** A TLS alert that rejects ALPN means that the target does not support HTTP/2. */
-export function faultOfSocketError(error: Error): Fault {
+export function errorOfSocketError(error: Error): ErrorDetail {
   const { code } = error as { code?: unknown };
-  return code === "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL" ? NO_ALPN : faultOf(error);
+  return code === "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL" ? NO_ALPN : errorOf(error);
 }

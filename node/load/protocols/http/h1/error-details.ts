@@ -1,6 +1,6 @@
-// Defines the faults of HTTP/1.1 responses and connections.
+// Defines the errors of HTTP/1.1 responses and connections.
 
-import { type Fault, fault } from "../../../base/faults.ts";
+import { type ErrorDetail, errorDetail } from "../../../base/error-details.ts";
 import { MAX_HEADER_BYTES } from "../limits.ts";
 import type { ParseError } from "./head.ts";
 
@@ -21,13 +21,13 @@ const FLAWS: Readonly<Record<ParseError, string>> = {
   "switching protocols": "status 101 without a request to upgrade",
 };
 
-export const UNSOLICITED = fault("protocol", "malformed response: data arrived before the request was sent");
-export const BEHIND_FAILED = fault("reset", "connection closed after an earlier response in the pipeline");
-const HTTP_2_ONLY = fault("protocol", "the target answered HTTP/1.1 with HTTP/2");
+export const UNSOLICITED = errorDetail("protocol", "malformed response: data arrived before the request was sent");
+export const BEHIND_FAILED = errorDetail("reset", "connection closed after an earlier response in the pipeline");
+const HTTP_2_ONLY = errorDetail("protocol", "the target answered HTTP/1.1 with HTTP/2");
 
 /** `bytes` is the read in which the parser found the error. */
-export function malformed(error: ParseError, bytes: Buffer): Fault {
+export function malformed(error: ParseError, bytes: Buffer): ErrorDetail {
   // An HTTP/2 server begins with a SETTINGS frame, whose length is short and whose type is 4.
   if (error === "status line" && bytes[0] === 0 && bytes[1] === 0 && bytes[3] === 4) return HTTP_2_ONLY;
-  return fault("protocol", `malformed response: ${FLAWS[error]}`);
+  return errorDetail("protocol", `malformed response: ${FLAWS[error]}`);
 }

@@ -1,23 +1,23 @@
-// Defines the faults that several drivers share. A fault is the kind of an error together with its reason.
+// Defines the errors that several drivers share. The detail of an error is its kind together with its reason.
 
 import type { ErrorKind } from "../../metrics/results.ts";
 
-export interface Fault {
+export interface ErrorDetail {
   readonly kind: ErrorKind;
   /**
    * Failures are counted by this text, so it contains nothing that differs between requests, such as a port, a time or
-   * an id. If there is a standard code for the fault, the text has the form `CODE: description`.
+   * an id. If there is a standard code for the error, the text has the form `CODE: description`.
    */
   readonly reason: string;
 }
 
-export function fault(kind: ErrorKind, reason: string): Fault {
+export function errorDetail(kind: ErrorKind, reason: string): ErrorDetail {
   return { kind, reason };
 }
 
-/** Returns the fault of a request whose timeout struck in this phase. */
-export function timedOut(phase: string): Fault {
-  return fault("timeout", `timed out ${phase}`);
+/** Returns the error of a request whose timeout struck in this phase. */
+export function timedOut(phase: string): ErrorDetail {
+  return errorDetail("timeout", `timed out ${phase}`);
 }
 
 export const TIMED_OUT = {
@@ -31,22 +31,25 @@ export const TIMED_OUT = {
 } as const;
 
 /** The target closed the connection without an error. `closedDuring` tells at which point of a request it did. */
-export const CLOSED = fault("reset", "connection closed without a response");
-const CLOSED_UNSENT = fault("reset", "connection closed before the request was sent");
-const CLOSED_NEW = fault("reset", "new connection closed without a response");
-const CLOSED_MIDWAY = fault("reset", "connection closed during the response");
+export const CLOSED = errorDetail("reset", "connection closed without a response");
+const CLOSED_UNSENT = errorDetail("reset", "connection closed before the request was sent");
+const CLOSED_NEW = errorDetail("reset", "new connection closed without a response");
+const CLOSED_MIDWAY = errorDetail("reset", "connection closed during the response");
 
 /** A close on a new connection is told apart, because a TLS port answers plain text in that way. */
-export function closedDuring(request: { writtenMs: number; firstByteMs: number }, isNewConnection: boolean): Fault {
+export function closedDuring(
+  request: { writtenMs: number; firstByteMs: number },
+  isNewConnection: boolean,
+): ErrorDetail {
   if (request.firstByteMs > 0) return CLOSED_MIDWAY;
   if (request.writtenMs === 0) return CLOSED_UNSENT;
   return isNewConnection ? CLOSED_NEW : CLOSED;
 }
 
-export const IDLE_CLOSE = fault("idle_close", "idle connection closed just as the request was sent");
-export const CLIENT_CLOSED = fault("reset", "the load thread closed its connections");
-export const HELD_BACK = fault("reset", "not sent again because the agent's lease had lapsed");
-export const PLAIN_TO_TLS = fault("protocol", "plain text was sent to a TLS port");
+export const IDLE_CLOSE = errorDetail("idle_close", "idle connection closed just as the request was sent");
+export const CLIENT_CLOSED = errorDetail("reset", "the load thread closed its connections");
+export const HELD_BACK = errorDetail("reset", "not sent again because the agent's lease had lapsed");
+export const PLAIN_TO_TLS = errorDetail("protocol", "plain text was sent to a TLS port");
 
 /** Returns true if the bytes start with a TLS alert, which is how some servers answer plain text (RFC 8446, 5.1). */
 export function isTlsAlert(bytes: Uint8Array): boolean {
