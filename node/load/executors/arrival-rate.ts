@@ -48,7 +48,8 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     const { executor, factors, span, segments, fromMs } = options;
     this.#options = options;
     const { connections } = executor;
-    const onGone = (vus: readonly number[]) => options.inFlight.release(vus);
+    // Without `connections`, a VU is only a slot for an iteration, so it loses nothing by moving.
+    const onGone = (vus: readonly number[]) => options.inFlight.release(vus, connections !== undefined);
     this.#vus = connections === undefined ? new VuNumbers(onGone) : new VuRoundRobin(connections, onGone);
     this.#segments = segments;
     this.#endMs = span.endMs;

@@ -114,9 +114,9 @@ export class InFlight {
     iteration.begin(intendedMs, startMs);
   }
 
-  /** Tells the runner that these idle VUs have left this worker. */
-  release(vus: readonly number[]): void {
-    if (vus.length > 0) this.#runner.release(vus);
+  /** Tells the runner that these idle VUs have left this worker, and whether they run elsewhere now. */
+  release(vus: readonly number[], haveMoved: boolean): void {
+    if (vus.length > 0) this.#runner.release(vus, haveMoved);
   }
 
   /** Returns the numbers of the VUs that have an iteration in flight. */

@@ -189,6 +189,7 @@ export class VusLoad implements ScenarioLoad {
       if (moved)
         this.#options.inFlight.release(
           [...this.#users.values()].flatMap(({ v, isBusy }) => (isBusy || this.#isOwned(v) ? [] : [v])),
+          true,
         );
     }
     this.#interruptLeaving(nowMs);
@@ -284,7 +285,7 @@ export class VusLoad implements ScenarioLoad {
     if (isRefused) this.#refused.add(user);
     else if (this.#refused.size > 0) this.#refused.delete(user);
     if (nowMs >= this.#span.endMs) return;
-    if (!this.#isOwned(user.v)) return this.#options.inFlight.release([user.v]);
+    if (!this.#isOwned(user.v)) return this.#options.inFlight.release([user.v], user.v < this.#vus);
     if (isRefused) {
       this.#retryAtMs = Math.min(this.#retryAtMs, nowMs + REFUSED_RETRY_MS);
       return gate.wake();

@@ -1,6 +1,6 @@
 // Runs the iterations of a scenario that is a flow. All that a VU keeps between them is its session.
 
-import { MAX_SERIES } from "../../metrics/series/series.ts";
+import { MAX_SERIES, type SeriesKey, VUS_MOVED } from "../../metrics/series/series.ts";
 import { type SessionContext, scenarioKeyOf } from "../session/context.ts";
 import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
 import { Session } from "../session/session.ts";
@@ -14,6 +14,7 @@ const INDEXED_VUS = 16_384;
 export class FlowRunner implements Runner {
   readonly #flow: BoundFlow;
   readonly #context: SessionContext;
+  readonly #movedKey: SeriesKey;
   readonly #sessions = new Map<number, Session>();
   readonly #indexed: (Session | null)[] = [];
 
@@ -26,19 +27,28 @@ export class FlowRunner implements Runner {
     );
     this.#flow = { steps, captureCount: flow.captureCount, skipsThinking };
     this.#context = context;
+    this.#movedKey = { metric: VUS_MOVED, tags: [{ name: "scenario", value: flow.scenario.name, isReserved: true }] };
   }
 
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration {
-    const session = vu < this.#indexed.length ? this.#indexed[vu] : this.#sessions.get(vu);
-    return new FlowIteration(this.#flow, session ?? this.#open(vu), k, row, onEnd);
+    return new FlowIteration(this.#flow, this.#sessionOf(vu) ?? this.#open(vu), k, row, onEnd);
   }
 
-  release(vus: readonly number[]): void {
-    for (const vu of vus) {
+  release(vus: readonly number[], haveMoved: boolean): void {
+    const open = vus.filter((vu) => this.#sessionOf(vu) !== null);
+    for (const vu of open) {
       if (vu < this.#indexed.length) this.#indexed[vu] = null;
       else this.#sessions.delete(vu);
     }
+    if (haveMoved && open.length > 0) {
+      const { series } = this.#context.arena;
+      series.add(series.intern(this.#movedKey, "counter"), open.length);
+    }
     this.#context.protocols.forget(scenarioKeyOf(this.#context), vus);
+  }
+
+  #sessionOf(vu: number): Session | null {
+    return (vu < this.#indexed.length ? this.#indexed[vu] : this.#sessions.get(vu)) ?? null;
   }
 
   #open(vu: number): Session {

@@ -3,7 +3,7 @@
 import { emptyTotals, mergeRefusals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
 import { intervalMs, nonEmpty, nonZero, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
 import { GENERATOR_VERDICTS, worstVerdict } from "../../metrics/self-diagnosis.ts";
-import type { Series } from "../../metrics/series/series.ts";
+import { CHECKS, REQUESTS, type Series } from "../../metrics/series/series.ts";
 import { differenceOf, EMPTY_SKETCH, mergeSketch, type SketchData } from "../../metrics/sketch.ts";
 import { needsSeries } from "../../plan/compatibility.ts";
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
@@ -142,8 +142,8 @@ export class RunReport {
   /** Agents of the first release may take part in any plan that does not need series, so it is reported in their format. */
   #results(series: readonly Series[]): Partial<Totals> {
     if (this.#needsSeries) return nonEmpty({ series });
-    const failures = series.filter(({ value }) => value.type === "failures");
-    return { ...toPositional(this.#requests, series), ...nonEmpty({ series: failures }) };
+    const others = series.filter(({ metric }) => metric !== REQUESTS && metric !== CHECKS);
+    return { ...toPositional(this.#requests, series), ...nonEmpty({ series: others }) };
   }
 
   #intervalAt(atMs: number): number {

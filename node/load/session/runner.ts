@@ -21,6 +21,9 @@ export interface Iteration extends Bagged {
 export interface Runner {
   /** Returns iteration `k` of the scenario, which reads the data row `row`. The VU must not be running another. */
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration;
-  /** Discards the state and the connections of idle VUs that have left this thread. They start afresh if they return. */
-  release(vus: readonly number[]): void;
+  /**
+   * Discards the state and the connections of idle VUs that have left this thread. They start afresh if they return.
+   * With `haveMoved`, those that had state are counted in the metric `vus_moved`.
+   */
+  release(vus: readonly number[], haveMoved: boolean): void;
 }

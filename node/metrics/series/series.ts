@@ -119,5 +119,8 @@ export const CHECKS = "checks";
  */
 export const FAILURES = "failures";
 
+/** This counter has the tag `scenario`. It counts the VUs that moved to another thread or agent and started afresh. */
+export const VUS_MOVED = "vus_moved";
+
 /** A sample has at most this many bytes of UTF-8. */
 export const MAX_SAMPLE_BYTES = 256;

@@ -60,6 +60,7 @@ suite("closed model", { concurrency: 3 }, () => {
     assert.equal(scheduled, started);
     assert.equal(completed, started);
     assert.equal(interrupted, 0);
+    assert.equal(last.totals.series, undefined, "no VU counts as moved");
     assert.equal(new Set(numbersOf(target.seen)).size, target.seen.length);
   });
 
@@ -81,6 +82,8 @@ suite("closed model", { concurrency: 3 }, () => {
     const [kept, moved] = (await Promise.all([left.done, right.done])).map(({ totals }) => totals.scenarios[0]!);
     assert.equal(kept!.started + moved!.started, target.seen.length);
     assert.ok(moved!.started > 0, "no VU moved");
+    const counted = (await left.done).totals.series.find(({ metric }) => metric === "vus_moved");
+    assert.equal(counted.value.sum, [...usersOf(target.seen)].filter((v) => owns(other!, v)).length);
     assert.ok([...usersOf(target.seen)].some((v) => owns(half!, v)));
     assert.equal(new Set(numbersOf(target.seen)).size, target.seen.length);
     // A VU's last iteration on the old agent may overlap with its first on the new agent.

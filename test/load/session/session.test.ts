@@ -103,7 +103,7 @@ test("a VU keeps its session between iterations, and starts afresh once it has b
   const high = sinkOf(1_000_000);
   assert.deepEqual([first.vu, other.vu, sinkOf(1) === first], [1, 2, true]);
   assert.equal(sinkOf(1_000_000), high);
-  runner.release([1, 1_000_000]);
+  runner.release([1, 1_000_000], true);
   assert.notEqual(sinkOf(1_000_000), high);
   assert.deepEqual([sinkOf(1) === first, sinkOf(2) === other], [false, true]);
   assert.deepEqual(protocols.forgotten, [["r/0", [1, 1_000_000]]]);
