@@ -41,7 +41,7 @@ export const LOSSES: readonly Scenario[] = [
   crash("crash-minority", "all but a bare majority", "minority"),
   {
     ...crash("crash-overflow", "a quarter, in a run with too many series", QUARTER),
-    seconds: 12,
+    seconds: 20,
     users: TOO_MANY_USERS,
   },
   unplug("silent-one", "one agent", { count: 1 }),

@@ -20,7 +20,7 @@ it("the blocks of docs/getting-started.md work when they are pasted whole", asyn
   const { code, stdout, stderr } = await shell(`timeout 180 bash ${script}`);
   assert.equal(code, 0, stdout + stderr);
   assert.equal(stdout.match(/ alive /g)?.length, 3, stdout);
-  assert.deepEqual(stdout.match(/scheduled \d+/g), ["scheduled 150", "scheduled 600", "scheduled 18000"]);
+  assert.deepEqual(stdout.match(/(?<=ledger +)scheduled \d+/g), ["scheduled 150", "scheduled 600", "scheduled 18000"]);
 });
 
 it("every command in the manual exists and has the options that are shown", async () => {

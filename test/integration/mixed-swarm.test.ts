@@ -84,6 +84,8 @@ describe("a swarm that an agent of the first release joins", { skip }, () => {
     // This agent learns of the others through the old one.
     b = await start("b", [old.listen]);
     for (const { apiUrl } of [a, b]) await untilMembers(apiUrl, 3, 60_000);
+    // The old agent cannot pass on the runs that are too new for it, so they arrive a moment later from `a`.
+    await until("the new agent knows all runs", async () => (await call(b, "/runs")).json.runs.length === 4);
   });
 
   after(async () => {
@@ -113,7 +115,8 @@ describe("a swarm that an agent of the first release joins", { skip }, () => {
   });
 
   it("exits with 111 for a run that was published earlier and in which the old agent has a share", async () => {
-    const { code, stdout } = await loadswarm("watch", runs.waiting, "--json", "-", "--to", b.apiUrl);
+    const { code, stdout, stderr } = await loadswarm("watch", runs.waiting, "--json", "-", "--to", b.apiUrl);
+    assert.match(stdout, /^\{/, stderr);
     const { iterations } = JSON.parse(stdout);
     assert.deepEqual([code, iterations.started], [111, received["/waiting"]]);
     assert.ok(iterations.lost > 0 && iterations.lost + iterations.started <= 40, stdout);

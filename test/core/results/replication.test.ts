@@ -187,7 +187,7 @@ describe("an agent's own report", () => {
     const to = firstInHashOrder("a", IDS.slice(1, -1), REPLICAS);
     assert.deepEqual(
       one.sent().flatMap(describeReports),
-      ["a 0-3", "g 0-5"].flatMap((report) => to.map((peer) => `${peer} ${report}`)),
+      to.flatMap((peer) => [`${peer} a 0-3`, `${peer} g 0-5`]),
     );
   });
 
