@@ -26,10 +26,14 @@ export const latest = (selector: string): string => `last_over_time(${selector}[
 
 /**
  * Queries the planned rate of a run, summed over its agents. A crashed agent's part stays visible for 15 s after other
- * agents have taken it over, and dividing by the sum of all shares cancels that double count.
+ * agents have taken it over, and dividing by the sum of all shares cancels that double count. An agent that has left
+ * reports a share of zero, so its last rate is left out.
  */
-export const plannedRate = (run: string): string =>
-  `sum(${latest(`loadswarm_target_rate{${run}}`)}) / (sum(${latest("loadswarm_swarm_share_ratio")} and on(instance) ${latest(`loadswarm_run_info{${run}}`)}) > 0)`;
+export function plannedRate(run: string): string {
+  const share = latest("loadswarm_swarm_share_ratio");
+  const rates = `${latest(`loadswarm_target_rate{${run}}`)} unless on(instance) (${share} == 0)`;
+  return `sum(${rates}) / (sum(${share} and on(instance) ${latest(`loadswarm_run_info{${run}}`)}) > 0)`;
+}
 
 export interface Query {
   readonly expr: string;

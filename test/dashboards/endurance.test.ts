@@ -1,4 +1,4 @@
-// Evaluates a query of the endurance dashboard with promtool against synthetic runs.
+// Evaluates queries of the endurance dashboard with promtool against synthetic runs.
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { endurance } from "../../dashboards/endurance.ts";
+import { plannedRate } from "../../dashboards/panels.ts";
 import { queriesOf, resolve } from "./queries.ts";
 
 const isMissing = spawnSync("promtool", ["--version"]).error !== undefined;
@@ -38,6 +39,14 @@ function series(fromS: number, toS: number, missed: number): object[] {
   ];
 }
 
+function assertValue(expr: string, input_series: object[], eval_time: string, value: number): void {
+  const file = join(folder, "test.yaml");
+  const promql_expr_test = [{ expr, eval_time, exp_samples: [{ labels: "{}", value }] }];
+  writeFileSync(file, JSON.stringify({ tests: [{ interval: `${PUSH_S}s`, input_series, promql_expr_test }] }));
+  const { status, stdout, stderr } = spawnSync("promtool", ["test", "rules", file], { encoding: "utf8" });
+  assert.equal(status, 0, stdout + stderr);
+}
+
 describe("the count of steps below the planned rate", { skip }, () => {
   const { expr } = queriesOf(endurance()).find(({ panel }) => panel === "Steps below the planned rate")!;
   for (const [name, fromS, toS, missed, expected] of [
@@ -47,14 +56,24 @@ describe("the count of steps below the planned rate", { skip }, () => {
     ["is 1 for a run that missed two seconds of iterations", 85, 700, 2 * RATE, 1],
   ] as const) {
     it(name, () => {
-      const file = join(folder, "test.yaml");
-      const promql_expr_test = [
-        { expr: resolve(expr, VARIABLES), eval_time: "20m", exp_samples: [{ labels: "{}", value: expected }] },
-      ];
-      const test = { interval: `${PUSH_S}s`, input_series: series(fromS, toS, missed), promql_expr_test };
-      writeFileSync(file, JSON.stringify({ tests: [test] }));
-      const { status, stdout, stderr } = spawnSync("promtool", ["test", "rules", file], { encoding: "utf8" });
-      assert.equal(status, 0, stdout + stderr);
+      assertValue(resolve(expr, VARIABLES), series(fromS, toS, missed), "20m", expected);
+    });
+  }
+});
+
+describe("the planned rate", { skip }, () => {
+  const agent = (instance: string, shares: string, rates: string) => [
+    { series: `loadswarm_swarm_share_ratio{instance="${instance}"}`, values: shares },
+    { series: `loadswarm_run_info{instance="${instance}",run_id="r"}`, values: "1 1 1" },
+    { series: `loadswarm_target_rate{instance="${instance}",run_id="r"}`, values: rates },
+  ];
+  for (const [what, shares, rates] of [
+    ["leaves", "0.5 0 stale", "50 stale _"],
+    ["crashes", "0.5 _ _", "50 _ _"],
+  ] as const) {
+    it(`stays the same when an agent ${what}`, () => {
+      const both = [...agent("a", "0.5 1 1", "50 100 100"), ...agent("b", shares, rates)];
+      assertValue(plannedRate('run_id="r"'), both, "10s", RATE);
     });
   }
 });
