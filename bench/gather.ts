@@ -13,6 +13,7 @@ import { emptyTotals, mergeTotals, NO_TOTALS } from "../node/metrics/merge.ts";
 import type { Snapshot } from "../node/metrics/results.ts";
 import { Sketch } from "../node/metrics/sketch.ts";
 import type { Plan } from "../node/plan/types.ts";
+import { aliveMember } from "./member.ts";
 
 const STARTED_MS = 1_700_000_000_000;
 const SECONDS = 60;
@@ -160,20 +161,7 @@ class Swarm {
 }
 
 function recordOf(id: string): MemberRecord {
-  const [fromMs, untilMs] = [STARTED_MS - 60_000, Number.POSITIVE_INFINITY];
-  return {
-    id,
-    incarnation: 1,
-    state: "alive",
-    name: id,
-    zone: "",
-    addresses: [],
-    api: "",
-    weight: 1,
-    view: 1,
-    fromMs,
-    untilMs,
-  };
+  return aliveMember(id, 1, STARTED_MS - 60_000);
 }
 
 /**

@@ -10,6 +10,7 @@ import { NO_TOTALS } from "../node/metrics/merge.ts";
 import { sortSeries } from "../node/metrics/series/merge.ts";
 import { CHECKS, REQUESTS, type Series, type Tag } from "../node/metrics/series/series.ts";
 import { BOUNDS, onGrid, type SketchData, sketchCount } from "../node/metrics/sketch.ts";
+import { aliveMember } from "./member.ts";
 
 const START_MS = 1_700_000_000_000;
 const SECONDS = 180;
@@ -60,19 +61,7 @@ export function measureReplication(names: number, encode: (frame: Frame) => Uint
   const members = new Members();
   const out = new Outbox();
   for (const id of ids) {
-    const times = { fromMs: START_MS, untilMs: Number.POSITIVE_INFINITY };
-    members.merge({
-      id,
-      incarnation: 1,
-      state: "alive",
-      name: id,
-      zone: "",
-      addresses: [],
-      api: "",
-      weight: 1,
-      view: 0,
-      ...times,
-    });
+    members.merge(aliveMember(id, 0, START_MS));
     if (id !== "a") out.links.add(id);
   }
   const view = AgreedView.of({
