@@ -17,6 +17,57 @@ export interface Plan {
   /** The protobuf types that the plan's gRPC calls need. */
   readonly protos?: Descriptor;
   readonly thresholds: readonly Threshold[];
+  /** The files of the run, by the name that the plan or the script uses. Their bytes travel apart from the plan. */
+  readonly files?: Readonly<Record<string, BlobRef>>;
+  /** The scenarios of a plan with a script run its exported functions. They have no steps, and the plan no targets. */
+  readonly script?: ScriptSettings;
+  /** One agent runs these steps before the load starts. Their captures are visible in every flow. */
+  readonly setup?: readonly Step[];
+  /** One agent runs these steps after the load has ended, also after a stop or an abort. */
+  readonly teardown?: readonly Step[];
+  readonly tls?: TlsSettings;
+  /** The URL of an HTTP proxy through which all HTTP requests go. It may contain secrets. */
+  readonly proxy?: string;
+  /** Maps `host` or `host:port`, which may begin with `*.`, to the `address` or `address:port` to connect to instead. */
+  readonly hosts?: Readonly<Record<string, string>>;
+  /** One agent at a time scrapes this Prometheus endpoint of the target. The URL is absolute. */
+  readonly observe?: { readonly url: string; readonly intervalMs: number };
+}
+
+/** Names the content of a file. The plan's hash, and so an operator's signature, covers the content through it. */
+export interface BlobRef {
+  /** The hash is written as 64 lower-case hexadecimal digits. */
+  readonly sha256: string;
+  readonly sizeBytes: number;
+}
+
+export type CustomMetricType = "counter" | "gauge" | "rate" | "trend";
+
+/** What the publisher found out by compiling a k6 script and running its init code. */
+export interface ScriptSettings {
+  /** The key in `Plan.files` of the compiled script. */
+  readonly bundle: string;
+  /** The variables of `__ENV`. */
+  readonly env: Readonly<Record<string, string>>;
+  /** The timeouts are absent if the script does not export the function. */
+  readonly setupTimeoutMs?: number;
+  readonly teardownTimeoutMs?: number;
+  /** The metrics that the init code declares. A script can record no others, as in k6. */
+  readonly metrics: Readonly<Record<string, CustomMetricType>>;
+  /** The script's `options` after flags and variables were applied, under k6's names. */
+  readonly options: Readonly<Record<string, unknown>>;
+}
+
+/** `ca`, `cert` and `key` each hold a key of `Plan.files`, PEM text, or `{{ secret.NAME }}`. */
+export interface TlsSettings {
+  /** If true, the target's certificate is not verified. */
+  readonly insecure?: boolean;
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly serverName?: string;
+  /** If false, every connection makes a full handshake. */
+  readonly resume?: boolean;
 }
 
 /**
@@ -42,6 +93,12 @@ export interface Scenario {
   readonly http?: HttpSettings;
   /** These templates are the scenario's own tags, which its steps have too. The field is absent if there are none. */
   readonly tags?: Readonly<Record<string, string>>;
+  /** The function of the plan's script that an iteration calls. `flow` is then empty. */
+  readonly exec?: string;
+  /** These variables are added to the script's `__ENV` in this scenario. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** A VU starts an iteration at most once in this time, as with Locust's `constant_pacing`. */
+  readonly pacingMs?: number;
 }
 
 /**
@@ -225,6 +282,8 @@ export interface Threshold {
   readonly bound: number;
   readonly abortOnFail: boolean;
   readonly delayAbortEvalMs: number;
+  /** A threshold with this level is shown like any other, but it never fails the run. */
+  readonly level?: "warn";
 }
 
 /** One error or warning in a plan. `line` and `column` start at 1. */

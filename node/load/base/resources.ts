@@ -1,0 +1,41 @@
+// What the code of a run needs besides its plan: files, secrets, the result of setup, and a way to reach the swarm.
+
+import type { Series } from "../../metrics/series/series.ts";
+
+/** These inputs are plain data, so that they can be posted to a thread. */
+export interface RunInputs {
+  /** The bytes of each entry of `Plan.files`, by its key. All threads of a process share them and must not change them. */
+  readonly files: Readonly<Record<string, SharedArrayBuffer>>;
+  /** This agent's secrets by name. They must never leave the agent, except in a request to the target. */
+  readonly secrets: Readonly<Record<string, string>>;
+  /** The JSON text that setup returned, or null if there is none. For a flow it is an object of its captures. */
+  readonly setupData: string | null;
+}
+
+export const NO_INPUTS: RunInputs = { files: {}, secrets: {}, setupData: null };
+
+export interface LogLine {
+  readonly level: "debug" | "info" | "warn" | "error";
+  readonly text: string;
+}
+
+/** The engine limits the rate of log lines and masks secrets in them, so callers need not. */
+export interface RunResources extends RunInputs {
+  /** Shows a line to the user who follows the run. */
+  log(line: LogLine): void;
+  /** Stops the run in the whole swarm. */
+  abort(reason: string): void;
+}
+
+export type Phase = "setup" | "teardown";
+
+export interface PhaseResult {
+  /** The outcome is "aborted" if the script called `test.abort()`. */
+  readonly outcome: "passed" | "failed" | "aborted";
+  /** This is the JSON text that setup returned, or null. */
+  readonly data: string | null;
+  /** The error is masked, and it is empty if the phase passed. */
+  readonly error: string;
+  /** The requests, checks and custom metrics of the phase count in the run's results, as in k6. */
+  readonly series: readonly Series[];
+}
