@@ -1,6 +1,7 @@
 // What all sessions of one scenario share within a load thread.
 
 import type { Gate } from "../base/gate.ts";
+import type { RunResources } from "../base/resources.ts";
 import type { Protocols } from "../protocols/protocols.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Observer } from "./observer.ts";
@@ -15,6 +16,8 @@ export interface SessionContext {
   readonly protocols: Protocols;
   readonly gate: Gate;
   readonly observer: Observer | null;
+  /** A context without resources has no files and no secrets, and discards log lines. */
+  readonly resources?: RunResources;
   /** Returns the index of the time series interval that contains a monotonic instant. */
   intervalOf(monotonicMs: number): number;
 }
