@@ -9,6 +9,7 @@ import type { GrpcStep, Plan, RequestStep, Threshold } from "./types.ts";
 const RELEASED = {
   stepsPerFlow: 100,
   requests: 500,
+  thresholds: 100,
   protocols: ["http", "grpc", "socket", "mqtt"],
   selectorTags: ["scenario", "name"],
 };
@@ -37,9 +38,17 @@ export function newFeatures(plan: Plan, document: string): string[] {
   return [...new Set([...refused(plan, requests), ...misread(requests), ...misreadCalls(plan, requests, document)])];
 }
 
-function* refused({ scenarios, thresholds }: Plan, requests: readonly PlannedRequest[]): Generator<string> {
+function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<string> {
+  const { scenarios, thresholds } = plan;
+  if (plan.script !== undefined) return yield "a k6 script";
+  for (const key of ["files", "setup", "teardown", "tls", "proxy", "hosts", "observe"] as const)
+    if (plan[key] !== undefined) yield key;
+  if (thresholds.some(({ level }) => level !== undefined)) yield "a threshold with a level";
+  if (new Set(thresholds.map(({ metric, tags }) => metric + JSON.stringify(tags))).size > RELEASED.thresholds)
+    yield `thresholds on more than ${RELEASED.thresholds} metrics`;
   if (requests.length > RELEASED.requests) yield `more than ${RELEASED.requests} requests`;
-  for (const { flow, http, tags } of scenarios) {
+  for (const { flow, http, tags, pacingMs } of scenarios) {
+    if (pacingMs !== undefined) yield "pacing";
     if (flow.length > RELEASED.stepsPerFlow) yield `more than ${RELEASED.stepsPerFlow} steps in a flow`;
     if (http?.idleTimeout !== undefined) yield "http.idleTimeout";
     if (tags !== undefined) yield "tags";

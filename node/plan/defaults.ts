@@ -30,6 +30,8 @@ export const DEFAULTS = {
   timeoutMs: 30_000,
   /** By default a threshold may abort the run from the very start, as in k6. */
   delayAbortEvalMs: 0,
+  /** The target's metrics are scraped at this interval. A shorter one makes its CPU figure coarse, which counts ticks. */
+  observeIntervalMs: 1_000,
 } as const;
 
 /** Every agent parses every plan, so these limits cap what a single document can cost the whole swarm. */
@@ -62,7 +64,16 @@ export const LIMITS = {
   /** The maximum number of rows in all data tables together. */
   rows: 100_000,
   fields: 100,
-  thresholds: 100,
+  thresholds: 1_000,
+  /** The maximum number of files that travel with a plan or script. */
+  files: 1_000,
+  hosts: 1_000,
+  /** A script may declare this many metrics. Each has a series that overflow never folds. */
+  customMetrics: 1_000,
+  /** The maximum number of variables in a script's `__ENV`. */
+  variables: 1_000,
+  /** The maximum number of tags in the options of a script's scenario. */
+  scriptTags: 64,
   /** The maximum number of .proto files that a plan may name. */
   protos: 100,
   /**

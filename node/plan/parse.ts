@@ -3,7 +3,7 @@
 import * as v from "valibot";
 import { LIMITS } from "./defaults.ts";
 import { excessSteps } from "./document/flow.ts";
-import { PLAN } from "./document/schema.ts";
+import { PLAN, SCRIPT_PLAN } from "./document/schema.ts";
 import { type Normalised, normalise } from "./normalise/normalise.ts";
 import { retarget } from "./normalise/retarget.ts";
 import { chooseTarget, type TargetOptions } from "./normalise/target-options.ts";
@@ -77,16 +77,18 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
   if (!isMap(value)) return failed([{ path: [], message: "must be a map with name, target and scenarios" }]);
   const excess = excessSteps(value["scenarios"]);
   if (excess.length > 0) return failed(excess);
-  const chosen = chooseTarget(value, options);
+  const isScript = isMap(value["script"]);
+  const chosen = chooseTarget(value, isScript ? {} : options);
   const written = validate(chosen.values);
   if (chosen.problems.length + written.problems.length > 0) return failed([...chosen.problems, ...written.problems]);
-  const moved = retarget(written, chosen.replacement);
+  const moved = isScript ? null : retarget(written, chosen.replacement);
   const { plan, values, problems } = moved === null ? written : validate(moved.values);
   if (problems.length > 0) return failed(problems);
   const document = JSON.stringify(values);
   const bytes = Buffer.byteLength(document);
   if (bytes > LIMITS.textBytes)
     return rejected(`must have at most ${LIMITS.textBytes} bytes with its aliases expanded, but has ${bytes}`);
+  if (isScript) return { ok: true, plan, document, warnings: [] };
   const warnings = [
     ...chosen.warnings,
     ...(moved?.warnings ?? []),
@@ -103,7 +105,7 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
 
 function validate(value: Record<string, unknown>): Normalised & { readonly values: Record<string, unknown> } {
   const values = canonical(value);
-  const found = v.safeParse(PLAN, values).issues?.map(toProblem) ?? [];
+  const found = v.safeParse(isMap(values["script"]) ? SCRIPT_PLAN : PLAN, values).issues?.map(toProblem) ?? [];
   // The `$schema` key is only for editors, so it must not affect the canonical document or the identity of the run.
   delete values["$schema"];
   const normalised = normalise(values, validPaths(found));

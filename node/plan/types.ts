@@ -282,8 +282,8 @@ export interface Threshold {
   readonly bound: number;
   readonly abortOnFail: boolean;
   readonly delayAbortEvalMs: number;
-  /** A threshold with this level is shown like any other, but it never fails the run. */
-  readonly level?: "warn";
+  /** A threshold with the level "warn" is shown like any other, but it never fails the run. */
+  readonly level?: "fail" | "warn";
 }
 
 /** One error or warning in a plan. `line` and `column` start at 1. */

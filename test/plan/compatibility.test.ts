@@ -87,7 +87,12 @@ describe("the parser of the last release", { skip: !hasReleasedCommit() }, () =>
       });
       return keys;
     };
-    assert.deepEqual([...keysOf(PLAN).difference(keysOf(released.PLAN))].sort(), ["idleTimeout", "tags"]);
+    assert.deepEqual(
+      [...keysOf(PLAN).difference(keysOf(released.PLAN))].sort(),
+      "ca cert files hosts idleTimeout insecure interval key level observe pacing proxy resume serverName sha256 sizeBytes tags tls url".split(
+        " ",
+      ),
+    );
     assert.deepEqual(METRICS, released.METRICS);
   });
 

@@ -15,6 +15,7 @@ import { isHttpTarget } from "../syntax/url.ts";
 import type { DataTable, Descriptor, HttpSettings, OnMinority, Plan, Scenario, Step } from "../types.ts";
 import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
 import { type FlowContext, normaliseFlow, readTags } from "./flow.ts";
+import { declaredMetrics, readSettings } from "./settings.ts";
 import { StepNames } from "./step-names.ts";
 import { readThresholds } from "./thresholds.ts";
 
@@ -42,7 +43,9 @@ export interface Normalised {
 export function normalise(document: Values, isValid: (path: Path) => boolean): Normalised {
   const problems: Problem[] = [];
   const data = readTables(document["data"], problems, isValid);
-  const targets = readTargets(document["target"], problems, isValid);
+  const isScript = isMap(document["script"]);
+  const targets = isScript ? [] : readTargets(document["target"], problems, isValid);
+  const settings = readSettings(document, targets, problems, isValid);
   const protos = readProtos(document["protos"], problems, isValid);
   const scenarioMap = isMap(document["scenarios"]) ? document["scenarios"] : {};
   // The schema reads a list as a map of its indexes, which would give a plan without any load.
@@ -67,6 +70,8 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
     scenarios: isComplete ? scenarios : null,
     data,
     names: context.names,
+    declared: declaredMetrics(document),
+    isScript,
   };
   const { thresholds, selectors } = readThresholds(document["thresholds"], known, problems, isValid);
   const start = isValid(["start"]) && isMap(document["start"]) ? document["start"] : {};
@@ -85,6 +90,7 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
       ? {}
       : { protos: isMap(document["protos"]) ? (document["protos"] as unknown as Descriptor) : { nested: {} } }),
     thresholds,
+    ...settings,
   };
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
 }
@@ -187,7 +193,9 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
   const gracefulStopMs = ms(options.gracefulStop, DEFAULTS.gracefulStopMs);
   const http = isMap(written["http"]) ? { http: written["http"] as HttpSettings } : {};
   const tags = isMap(written["tags"]) ? { tags: readTags(written["tags"]) } : {};
-  return [{ name, executor, startTimeMs, gracefulStopMs, flow, ...http, ...tags }];
+  const pacing = written["pacing"] === undefined ? {} : { pacingMs: ms(written["pacing"], 0) };
+  const exec = typeof written["exec"] === "string" ? { exec: written["exec"], env: readTags(written["env"]) } : {};
+  return [{ name, executor, startTimeMs, gracefulStopMs, flow, ...http, ...tags, ...pacing, ...exec }];
 }
 
 /** Returns true if the schema reported that a required executor option is missing. */

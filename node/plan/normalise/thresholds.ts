@@ -1,9 +1,17 @@
 // Converts the `thresholds` key of a document into thresholds.
 
 import { DEFAULTS, LIMITS } from "../defaults.ts";
+import type { Tags } from "../requests.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { type Read, bad, good } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
-import { type Selector, readExpression, readSelector } from "../syntax/thresholds.ts";
+import {
+  type DeclaredMetrics,
+  OBSERVED_METRICS,
+  type Selector,
+  readExpression,
+  readSelector,
+} from "../syntax/thresholds.ts";
 import { ms } from "../syntax/units.ts";
 import type { Threshold } from "../types.ts";
 import { type KnownSteps, Selectable } from "./selectable.ts";
@@ -12,7 +20,7 @@ type Values = Readonly<Record<string, unknown>>;
 
 export function readThresholds(
   written: unknown,
-  known: KnownSteps,
+  known: KnownSteps & { readonly declared: DeclaredMetrics; readonly isScript: boolean },
   problems: Problem[],
   isValid: (path: Path) => boolean,
 ): { thresholds: Threshold[]; selectors: Map<string, Selector> } {
@@ -20,27 +28,41 @@ export function readThresholds(
   const selectors = new Map<string, Selector>();
   if (!isMap(written)) return { thresholds, selectors };
   const selectable = new Selectable(known);
+  const { declared } = known;
   // Each selector is compared with every step, so those beyond the limit, which the schema reports, are left out.
   for (const [text, list] of Object.entries(written).slice(0, LIMITS.thresholds)) {
     const path = ["thresholds", text];
-    const selector = readSelector(text, { isKnown: (tag, value) => selectable.isKnown(tag, value) });
-    const tags = selector.ok ? selectable.resolve(selector.value) : selector;
+    const selector = readSelector(text, { declared, isKnown: (tag, value) => selectable.isKnown(tag, value) });
+    const tags = selector.ok ? selectedTags(selector.value, selectable, known.isScript) : selector;
     if (!tags.ok) problems.push({ path, message: tags.message, atKey: true });
     if (!selector.ok || !Array.isArray(list)) continue;
     selectors.set(text, selector.value);
     const resolved = tags.ok ? { ...selector.value, tags: tags.value } : selector.value;
     for (const [i, item] of list.entries()) {
-      const threshold = isValid([...path, i]) ? thresholdOf(item, resolved, [...path, i], problems) : null;
+      const threshold = isValid([...path, i]) ? thresholdOf(item, resolved, [...path, i], declared, problems) : null;
       if (threshold !== null) thresholds.push(threshold);
     }
   }
   return { thresholds, selectors };
 }
 
-function thresholdOf(item: unknown, selector: Selector, path: Path, problems: Problem[]): Threshold | null {
+/** A script sets its tags while it runs, so any selector may match. */
+function selectedTags(selector: Selector, selectable: Selectable, isScript: boolean): Read<Tags> {
+  if (isScript) return good(selector.tags);
+  if (!OBSERVED_METRICS.has(selector.metric)) return selectable.resolve(selector);
+  return Object.keys(selector.tags).length === 0 ? good({}) : bad(`${selector.metric} has no tags to select by`);
+}
+
+function thresholdOf(
+  item: unknown,
+  selector: Selector,
+  path: Path,
+  declared: DeclaredMetrics,
+  problems: Problem[],
+): Threshold | null {
   const options: Values = isMap(item) ? item : { threshold: item };
   const text = options["threshold"] as string;
-  const expression = readExpression(text, selector.metric);
+  const expression = readExpression(text, selector.metric, declared);
   if (!expression.ok) {
     problems.push({ path: isMap(item) ? [...path, "threshold"] : path, message: expression.message });
     return null;
@@ -51,5 +73,6 @@ function thresholdOf(item: unknown, selector: Selector, path: Path, problems: Pr
     ...expression.value,
     abortOnFail: options["abortOnFail"] === true,
     delayAbortEvalMs: ms(options["delayAbortEval"], DEFAULTS.delayAbortEvalMs),
+    ...(options["level"] === undefined ? {} : { level: options["level"] as "fail" | "warn" }),
   };
 }

@@ -16,6 +16,12 @@ export function leaf(read: (input: unknown) => Read<unknown>, json: object, desc
   return v.pipe(v.unknown(), check, v.metadata({ ...json }), v.description(description));
 }
 
+export function flag(description: string): Schema {
+  const read = (input: unknown): Read<unknown> =>
+    typeof input === "boolean" ? good(input) : bad(`must be true or false, but is ${shown(input)}`);
+  return leaf(read, { type: "boolean" }, description);
+}
+
 /**
  * Defines a map that allows only the given keys. `check` returns additional error messages, and runs even if some
  * entries are invalid.

@@ -54,7 +54,23 @@ export const BY_SCENARIO_ONLY: readonly string[] = [
   "http_req_receiving",
 ];
 
-/** Matches the metrics that k6 has but loadswarm does not measure. */
+/** Only scripts have these metrics of k6. */
+export const SCRIPT_METRICS: DeclaredMetrics = new Map([
+  ["group_duration", "trend"],
+  ["vus", "gauge"],
+  ["vus_max", "gauge"],
+]);
+
+/** A plan with `observe` has these metrics. The CPU is in percent of one core, and the memory in bytes. */
+export const OBSERVED_METRICS: DeclaredMetrics = new Map([
+  ["target_cpu", "gauge"],
+  ["target_memory", "gauge"],
+]);
+
+/** A custom metric's name follows k6's rule. */
+export const METRIC_NAME = /^[A-Za-z_]\w{0,127}$/;
+
+/** Matches the metrics of k6 that a plan without a script does not measure. */
 const NOT_MEASURED = /^(group_duration|vus(_max)?|(ws|grpc)_\w+)$/;
 
 export const AGGREGATORS: Readonly<Record<MetricType, readonly string[]>> = {
@@ -88,6 +104,7 @@ export function readSelector(text: string, { declared, isKnown }: SelectorOption
   if (match === null) return bad("must be a metric, such as http_req_duration or http_req_duration{scenario:browse}");
   const metric = match[1]!;
   if (typeOf(metric, declared) === undefined) {
+    if (OBSERVED_METRICS.has(metric)) return bad(`${metric} is measured only if the plan has observe`);
     if (NOT_MEASURED.test(metric)) return bad(`${metric} is not measured by this version`);
     const names = [...Object.keys(METRICS), ...(declared?.keys() ?? [])];
     return bad(`must be one of ${names.join(", ")}, but is ${metric}${didYouMean(metric, names)}`);
@@ -115,7 +132,8 @@ export function readExpression(text: string, metric: string, declared?: Declared
   const [, word, percentile, comparison, number] = match;
   if (percentile !== undefined && Number(percentile) > 100)
     return bad(`must have a percentile from 0 to 100, but is ${shown(text)}`);
-  const known = AGGREGATORS[type];
+  // The latest value of the target's CPU or memory says little, so its extremes may be compared too.
+  const known = OBSERVED_METRICS.has(metric) ? [...AGGREGATORS[type], "min", "max"] : AGGREGATORS[type];
   if (!known.includes(word ?? "p(N)")) {
     return bad(`${metric} is a ${type}, which supports ${known.join(", ")}, but not ${word ?? `p(${percentile})`}`);
   }

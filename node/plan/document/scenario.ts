@@ -1,0 +1,241 @@
+// Defines the schema of a scenario: its executor, and what its iterations do.
+
+import { LIMITS } from "../defaults.ts";
+import { MQTT_LOGIN } from "../protocols/mqtt.ts";
+import { duration, positiveDuration } from "../schema/expect.ts";
+import { HTTP } from "../schema/http.ts";
+import { SCRIPT_SCENARIO } from "../schema/script.ts";
+import { tags } from "../schema/tags.ts";
+import { type Read, bad, good, shown } from "../syntax/read-result.ts";
+import { type Schema, choice, isMap, leaf, list, optional, readInteger, struct } from "../syntax/schema-kit.ts";
+import { didYouMean } from "../syntax/suggest.ts";
+import { RATE_PATTERN, readRate } from "../syntax/units.ts";
+import { FLOW } from "./flow.ts";
+
+type Entries = Readonly<Record<string, Schema>>;
+
+export function integer(description: string, min: number, max: number): Schema {
+  return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);
+}
+
+const rateJson = {
+  anyOf: [
+    { type: "string", pattern: RATE_PATTERN },
+    { type: "number", minimum: 0 },
+  ],
+};
+
+function rate(description: string, readPlanRate: (input: unknown) => Read<unknown> = readRate): Schema {
+  return leaf(readPlanRate, rateJson, description);
+}
+
+function readPositiveRate(input: unknown): Read<unknown> {
+  const read = readRate(input);
+  return read.ok && read.value.amount === 0 ? bad(`must be above 0, but is ${shown(input)}`) : read;
+}
+
+function readWeight(input: unknown): Read<unknown> {
+  if (input === 1) return good(input);
+  return bad(
+    `must be 1, but is ${shown(input)}: every scenario has its own rate; set that instead and leave weight out`,
+  );
+}
+
+const TIMES = {
+  startTime: optional(duration("When the scenario starts, counted from the start of the run. Default: `0s`.")),
+  gracefulStop: optional(
+    duration(
+      "How long iterations in flight may continue after the scenario ends, before they are interrupted. Default: " +
+        "`30s`.",
+    ),
+  ),
+  http: optional(HTTP),
+};
+
+const WITH_FLOW = {
+  ...TIMES,
+  mqtt: optional(MQTT_LOGIN),
+  tags: optional(tags("Tags for the results of all steps. The values are templates, and a step's own tag wins.")),
+  weight: optional(
+    leaf(readWeight, { const: 1 }, "Only 1 is accepted. Scenarios are not weighted, because each has its own rate."),
+  ),
+  flow: FLOW,
+};
+
+const PACING = {
+  pacing: optional(
+    positiveDuration("A VU starts an iteration at most once in this time. Default: as soon as the previous one ends."),
+  ),
+};
+
+const TIME_UNIT = optional(positiveDuration("The period that rates without their own unit refer to. Default: `1s`."));
+const VUS = integer("The number of VUs across the whole swarm.", 1, LIMITS.vus);
+const ARRIVAL_VUS = {
+  preAllocatedVUs: optional(
+    integer(
+      "Accepted for compatibility with k6 and has no effect, because VUs are created on demand. It must not " +
+        "exceed `maxVUs`.",
+      0,
+      LIMITS.vus,
+    ),
+  ),
+  maxVUs: optional(
+    integer(
+      "The maximum number of iterations in flight across the whole swarm. Every load thread gets at least one. " +
+        "Default: as many as the agents can hold.",
+      1,
+      LIMITS.vus,
+    ),
+  ),
+  connections: optional(
+    integer(
+      "For flows with messages: the number of connections across the whole swarm. They take turns, so each has " +
+        "the same rate. It replaces `maxVUs`.",
+      1,
+      LIMITS.vus,
+    ),
+  ),
+};
+
+function stages(description: string, target: Schema): Schema {
+  const stage = struct("One stage of a ramp.", {
+    duration: duration("The length of the stage. `0s` jumps straight to the target."),
+    target,
+  });
+  return list(description, stage, 1, LIMITS.stages);
+}
+
+function kind(name: string): Schema {
+  return leaf(
+    (input) => (input === name ? good(input) : bad(`must be ${name}`)),
+    { const: name },
+    `Selects the ${name} executor.`,
+  );
+}
+
+const ITERATIONS = {
+  vus: VUS,
+  maxDuration: optional(
+    positiveDuration("The scenario ends after this time even if iterations remain. Default: `10m`."),
+  ),
+};
+
+function arrivalExecutors(common: Entries): Entries {
+  return {
+    "constant-arrival-rate": struct("Starts iterations at a fixed rate, regardless of how fast the target responds.", {
+      executor: kind("constant-arrival-rate"),
+      rate: rate(
+        "The number of iterations that the whole swarm starts per `timeUnit`, such as 600 or 600/s.",
+        readPositiveRate,
+      ),
+      timeUnit: TIME_UNIT,
+      duration: positiveDuration("How long the scenario lasts, such as 30s."),
+      ...ARRIVAL_VUS,
+      ...common,
+    }),
+    "ramping-arrival-rate": struct("Starts iterations at a rate that changes linearly within each stage.", {
+      executor: kind("ramping-arrival-rate"),
+      startRate: optional(rate("The rate at the start of the first stage. Default: `0`.")),
+      timeUnit: TIME_UNIT,
+      stages: stages(
+        "The stages in order. Each ramps linearly to its target rate.",
+        rate("The rate of the whole swarm at the end of the stage."),
+      ),
+      ...ARRIVAL_VUS,
+      ...common,
+    }),
+  };
+}
+
+function vuExecutors(common: Entries): Entries {
+  return {
+    "constant-vus": struct(
+      "Runs a fixed number of VUs, each of which starts an iteration when its previous one ends.",
+      {
+        executor: kind("constant-vus"),
+        vus: VUS,
+        duration: positiveDuration("How long the scenario lasts, such as 30s."),
+        ...PACING,
+        ...common,
+      },
+    ),
+    "ramping-vus": struct("Runs a number of VUs that changes linearly within each stage.", {
+      executor: kind("ramping-vus"),
+      startVUs: optional(integer("The number of VUs at the start of the first stage. Default: `1`.", 0, LIMITS.vus)),
+      stages: stages(
+        "The stages in order. Each ramps linearly to its target number of VUs.",
+        integer("The number of VUs across the whole swarm at the end of the stage.", 0, LIMITS.vus),
+      ),
+      gracefulRampDown: optional(
+        duration("How long a VU that is removed by a ramp-down may continue its iteration. Default: `30s`."),
+      ),
+      ...PACING,
+      ...common,
+    }),
+    "shared-iterations": struct("Runs a fixed total number of iterations, which the VUs share.", {
+      executor: kind("shared-iterations"),
+      iterations: integer(
+        "The total number of iterations across the whole swarm. It must be at least `vus`.",
+        1,
+        LIMITS.iterations,
+      ),
+      ...ITERATIONS,
+      ...PACING,
+      ...common,
+    }),
+    "per-vu-iterations": struct("Runs a fixed number of iterations on every VU.", {
+      executor: kind("per-vu-iterations"),
+      iterations: integer("The number of iterations that each VU runs.", 1, LIMITS.iterations),
+      ...ITERATIONS,
+      ...PACING,
+      ...common,
+    }),
+  };
+}
+
+function readExecutor(input: unknown, names: readonly string[]): Read<unknown> {
+  if (typeof input === "string" && names.includes(input)) return good(input);
+  const hint = typeof input === "string" ? didYouMean(input, names) : "";
+  return bad(`must be one of ${names.join(", ")}, but is ${shown(input)}${hint}`);
+}
+
+/** The option keys of all executors together. */
+const OPTIONS = [
+  "rate",
+  "timeUnit",
+  "duration",
+  "startRate",
+  "stages",
+  "preAllocatedVUs",
+  "maxVUs",
+  "connections",
+  "vus",
+  "startVUs",
+  "gracefulRampDown",
+  "iterations",
+  "maxDuration",
+  "pacing",
+];
+
+/** Returns the schema of a scenario that has the keys `common` beside those of its executor. */
+function scenario(common: Entries): Schema {
+  const executors = { ...arrivalExecutors(common), ...vuExecutors(common) };
+  const names = Object.keys(executors);
+  // If the executor is missing or unknown, the options of every executor are accepted, so that only it is reported.
+  const any = struct("A scenario.", {
+    executor: leaf(
+      (input) => readExecutor(input, names),
+      { enum: names },
+      `How iterations are scheduled: ${names.join(", ")}.`,
+    ),
+    ...Object.fromEntries(OPTIONS.map((key) => [key, optional(leaf(good, {}, key))])),
+    ...common,
+  });
+  return choice("A flow of steps and the schedule on which it runs.", Object.values(executors), (input) => {
+    const name = isMap(input) ? input["executor"] : null;
+    return (typeof name === "string" && Object.hasOwn(executors, name) ? executors[name] : null) ?? any;
+  });
+}
+
+export const SCENARIO = scenario(WITH_FLOW);
+export const SCENARIO_OF_SCRIPT = scenario({ ...TIMES, ...SCRIPT_SCENARIO });

@@ -1,0 +1,72 @@
+// Converts the keys of a document that apply to the whole run: its files, script, connection settings and observer.
+
+import { DEFAULTS } from "../defaults.ts";
+import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { isMap } from "../syntax/schema-kit.ts";
+import { type DeclaredMetrics, METRICS, OBSERVED_METRICS, SCRIPT_METRICS } from "../syntax/thresholds.ts";
+import { ms } from "../syntax/units.ts";
+import { isHttpTarget } from "../syntax/url.ts";
+import type { Plan, ScriptSettings } from "../types.ts";
+
+type Values = Readonly<Record<string, unknown>>;
+type Settings = Pick<Plan, "files" | "script" | "tls" | "proxy" | "hosts" | "observe">;
+
+/** The targets are null if they are invalid. */
+export function readSettings(
+  document: Values,
+  targets: readonly string[] | null,
+  problems: Problem[],
+  isValid: (path: Path) => boolean,
+): Settings {
+  const has = (key: string): boolean => document[key] !== undefined && isValid([key]);
+  const copied: Settings = Object.fromEntries(
+    ["files", "tls", "proxy", "hosts"].filter(has).map((key) => [key, document[key]]),
+  );
+  return {
+    ...copied,
+    ...(has("script") ? { script: readScript(document["script"] as Values, copied, problems) } : {}),
+    ...(has("observe") && targets !== null ? readObserve(document["observe"] as Values, targets, problems) : {}),
+  };
+}
+
+/** Returns the metrics that thresholds of this document may name beside those of every plan. */
+export function declaredMetrics({ script, observe }: Values): DeclaredMetrics {
+  if (!isMap(script)) return observe === undefined ? new Map() : OBSERVED_METRICS;
+  const own = (isMap(script["metrics"]) ? script["metrics"] : {}) as ScriptSettings["metrics"];
+  return new Map([...Object.entries(own), ...SCRIPT_METRICS]);
+}
+
+function readScript(written: Values, { files }: Settings, problems: Problem[]): ScriptSettings {
+  const {
+    bundle,
+    env = {},
+    metrics = {},
+    options = {},
+  } = written as Pick<ScriptSettings, "bundle"> & Partial<ScriptSettings>;
+  if (files !== undefined && !Object.hasOwn(files, bundle))
+    problems.push({ path: ["script", "bundle"], message: "must be a key of files" });
+  for (const [name, type] of Object.entries(metrics)) {
+    const builtIn = Object.hasOwn(METRICS, name) ? METRICS[name as keyof typeof METRICS] : SCRIPT_METRICS.get(name);
+    if (builtIn !== undefined && builtIn !== type)
+      problems.push({ path: ["script", "metrics", name], message: `is the name of a built-in ${builtIn}` });
+  }
+  const { setupTimeout, teardownTimeout } = written;
+  return {
+    bundle,
+    env,
+    metrics,
+    options,
+    ...(setupTimeout === undefined ? {} : { setupTimeoutMs: ms(setupTimeout, 0) }),
+    ...(teardownTimeout === undefined ? {} : { teardownTimeoutMs: ms(teardownTimeout, 0) }),
+  };
+}
+
+function readObserve(written: Values, targets: readonly string[], problems: Problem[]): Pick<Plan, "observe"> {
+  const text = written["url"] as string;
+  const url = text.startsWith("/") ? URL.parse(text, targets.find(isHttpTarget)) : URL.parse(text);
+  if (url !== null && /^https?:$/.test(url.protocol))
+    return { observe: { url: url.href, intervalMs: ms(written["interval"], DEFAULTS.observeIntervalMs) } };
+  const message = "must be an http or https URL, or a path such as /metrics if the plan has an HTTP target";
+  problems.push({ path: ["observe", "url"], message });
+  return {};
+}

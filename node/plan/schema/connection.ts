@@ -1,0 +1,73 @@
+// Defines the schema of the keys that decide how a plan connects to its targets: `tls`, `proxy` and `hosts`.
+
+import { isIP } from "node:net";
+import { LIMITS } from "../defaults.ts";
+import { type Read, bad, good, shown } from "../syntax/read-result.ts";
+import { type Schema, dictionary, flag, leaf, optional, readMatch, readText, struct } from "../syntax/schema-kit.ts";
+
+const HOST = /^(?:[\w-]+\.)*[\w-]+\.?$/;
+const SECRET = /\{\{\s*secret\.[\w.-]+\s*\}\}/g;
+
+function pem(what: string): Schema {
+  const description = `${what}: the path of a PEM file, relative to the plan, or \`{{ secret.NAME }}\`.`;
+  return optional(leaf(readText(LIMITS.textBytes), { type: "string", minLength: 1 }, description));
+}
+
+function tlsConflicts(input: Record<string, unknown>): string[] {
+  const has = (key: string): boolean => Object.hasOwn(input, key);
+  if (has("cert") !== has("key")) return ["must have both cert and key, or neither"];
+  return input["insecure"] === true && has("ca") ? ["has ca, which is not used with insecure: true; remove one"] : [];
+}
+
+export const TLS = struct(
+  "The settings of all TLS connections to the targets.",
+  {
+    insecure: optional(flag("If true, the target's certificate is not verified. Default: `false`.")),
+    ca: pem("The certificates that are trusted instead of the system's"),
+    cert: pem("The client certificate"),
+    key: pem("The private key of the client certificate"),
+    serverName: optional(
+      leaf(
+        readMatch(HOST, "a host name"),
+        { type: "string" },
+        "The name that is sent to the target and expected in its certificate. Default: the host of the request.",
+      ),
+    ),
+    resume: optional(flag("If false, every connection makes a full handshake. Default: `true`.")),
+  },
+  tlsConflicts,
+);
+
+/** The error does not repeat the value, because a proxy's URL may hold a password. */
+function readProxy(input: unknown): Read<unknown> {
+  const url = typeof input === "string" ? URL.parse(input.replace(SECRET, "secret")) : null;
+  const isOrigin = url?.protocol === "http:" && url.pathname === "/" && url.search === "" && url.hash === "";
+  return isOrigin ? good(input) : bad("must be the URL of an HTTP proxy, such as http://user:password@proxy:3128");
+}
+
+export const PROXY = leaf(
+  readProxy,
+  { type: "string" },
+  "The URL of an HTTP proxy for all requests. Its user and password may be `{{ secret.NAME }}`. Default: no proxy, " +
+    "whatever the environment says.",
+);
+
+function readHostPattern(input: unknown): Read<unknown> {
+  const host = String(input).replace(/^\*\.?|:\d{1,5}$/g, "");
+  if (HOST.test(host) || input === "*") return good(input);
+  return bad(`must be a host such as shop.test, *.shop.test or shop.test:443, but is ${shown(input)}`);
+}
+
+function readAddress(input: unknown): Read<unknown> {
+  const text = typeof input === "string" ? input : "";
+  const [, inBrackets, plain, port = "1"] = /^(?:\[(.+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(text) ?? [];
+  const isValid = isIP(inBrackets ?? plain ?? text) !== 0 && Number(port) >= 1 && Number(port) <= 65_535;
+  return isValid ? good(input) : bad(`must be an IP address with an optional port, but is ${shown(input)}`);
+}
+
+export const HOSTS = dictionary(
+  "Maps a host, which may have a port and may begin with `*.`, to the address to connect to instead of asking DNS.",
+  readHostPattern,
+  leaf(readAddress, { type: "string" }, "An IP address, optionally with a port."),
+  { max: LIMITS.hosts },
+);
