@@ -1,0 +1,29 @@
+// Reads `data-*` attributes as typed values, as `Selection.data()` returns them.
+
+import { isTag } from "domhandler";
+import { attribute, type Node } from "./tree.ts";
+
+function typed(text: string | undefined): unknown {
+  if (text === undefined || ["", "null", "undefined"].includes(text)) return undefined;
+  if (text === "true" || text === "false") return text === "true";
+  // A text such as "1.50" stays a text, because the number would not give it back.
+  if (/^-?\d/.test(text)) return String(Number(text)) === text ? Number(text) : text;
+  if (!/^[[{]/.test(text)) return text;
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+export function dataValue(node: Node | undefined, key: string): unknown {
+  return typed(attribute(node, `data-${key.replace(/(?<=[a-z\d])(?=[A-Z])|_/g, "-").toLowerCase()}`));
+}
+
+export function dataValues(node: Node | undefined): Record<string, unknown> | undefined {
+  if (node === undefined || !isTag(node) || Object.keys(node.attribs).length === 0) return undefined;
+  const keyOf = (name: string) =>
+    name.slice("data-".length).replace(/-(.)/g, (_, first: string) => first.toUpperCase());
+  const entries = Object.entries(node.attribs).filter(([name]) => /^data-./.test(name));
+  return Object.fromEntries(entries.map(([name, text]) => [keyOf(name), typed(text)]));
+}

@@ -1,0 +1,69 @@
+// Reads the values of form controls, and chooses those that a form submits.
+
+import { innerHtml } from "./markup.ts";
+import { attribute, descendants, matching, type Node, nodeName } from "./tree.ts";
+
+export interface FormValue {
+  name: string;
+  value: string | string[] | undefined;
+}
+
+const NEVER_SUBMITTED = new Set(["submit", "button", "reset", "image", "file"]);
+
+const isToggle = (node: Node): boolean => ["checkbox", "radio"].includes(attribute(node, "type") ?? "");
+
+export function valueOrContent(node: Node | undefined): string {
+  return node === undefined ? "" : (attribute(node, "value") ?? innerHtml(node));
+}
+
+export function valueOf(node: Node): FormValue["value"] {
+  switch (nodeName(node)) {
+    case "input":
+      return attribute(node, "value") ?? (isToggle(node) ? "on" : "");
+    case "button":
+      return attribute(node, "value") ?? "";
+    case "textarea":
+      return innerHtml(node);
+    case "option":
+      return valueOrContent(node);
+    case "select": {
+      const selected = descendants(node, matching("option[selected]"));
+      return attribute(node, "multiple") === undefined ? valueOrContent(selected[0]) : selected.map(valueOrContent);
+    }
+    default:
+      return undefined;
+  }
+}
+
+/**
+ * Unlike a browser, k6 heeds `checked` and `disabled` only if the value repeats the name. A script must send the same
+ * fields here as there.
+ */
+function isSubmitted(node: Node): boolean {
+  if (!attribute(node, "name") || attribute(node, "disabled") === "disabled") return false;
+  if (NEVER_SUBMITTED.has(attribute(node, "type") ?? "")) return false;
+  return !isToggle(node) || attribute(node, "checked") === "checked";
+}
+
+/** Returns the fields of the forms among the nodes, or else of the nodes that are controls themselves. */
+export function formValues(nodes: readonly Node[]): FormValue[] {
+  const isControl = matching("input,select,textarea,keygen");
+  const controls = nodes.some(matching("form"))
+    ? [...new Set(nodes.flatMap((node) => descendants(node, isControl)))]
+    : nodes.filter(isControl);
+  return controls.filter(isSubmitted).map((node) => ({ name: attribute(node, "name")!, value: valueOf(node) }));
+}
+
+function escapeField(text: string): string {
+  return encodeURIComponent(text.toWellFormed())
+    .replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`)
+    .replaceAll("%20", "+");
+}
+
+/** Encodes fields as `application/x-www-form-urlencoded`, sorted by name as in k6. */
+export function encodeFields(fields: Readonly<Record<string, FormValue["value"]>>): string {
+  return Object.keys(fields)
+    .sort()
+    .flatMap((name) => [fields[name] ?? []].flat().map((value) => `${escapeField(name)}=${escapeField(value)}`))
+    .join("&");
+}

@@ -1,0 +1,120 @@
+// Parses HTML into a tree, and reads and searches its nodes.
+
+import { compile } from "css-select";
+import { type AnyNode, type Element, hasChildren, isTag, isText } from "domhandler";
+import { parse } from "parse5";
+import { adapter } from "parse5-htmlparser2-tree-adapter";
+
+export type Node = AnyNode;
+export type NodeTest = (node: Node) => boolean;
+
+/** A script can build selectors from data. More entries would save compilations and cost memory in each thread. */
+const MAX_CACHED_SELECTORS = 1000;
+
+/** k6 treats the content of a `<template>` as its children, so that selectors find it. */
+const TREE_ADAPTER: typeof adapter = {
+  ...adapter,
+  setTemplateContent: () => {},
+  getTemplateContent: (template) => template as never,
+};
+
+export function parseDocument(html: string): Node {
+  return parse(html, { treeAdapter: TREE_ADAPTER });
+}
+
+export function childNodes(node: Node): Node[] {
+  return hasChildren(node) ? node.children : [];
+}
+
+export function attribute(node: Node | undefined, name: string): string | undefined {
+  return node !== undefined && isTag(node) && Object.hasOwn(node.attribs, name) ? node.attribs[name] : undefined;
+}
+
+/** Returns the elements below a node that pass the test, in the order of the document. */
+export function descendants(root: Node, test: NodeTest): Node[] {
+  const found: Node[] = [];
+  walk(root, (node) => {
+    if (node !== root && isTag(node) && test(node)) found.push(node);
+  });
+  return found;
+}
+
+export function textOf(root: Node): string {
+  let text = "";
+  walk(root, (node) => {
+    if (isText(node)) text += node.data;
+  });
+  return text;
+}
+
+/** The walk is a loop, because a page can be nested more deeply than the call stack allows. */
+function walk(root: Node, visit: (node: Node) => void): void {
+  let node = root;
+  for (;;) {
+    visit(node);
+    const first = hasChildren(node) ? node.children[0] : undefined;
+    if (first !== undefined) {
+      node = first;
+      continue;
+    }
+    while (node !== root && node.next === null) node = node.parent!;
+    if (node === root) return;
+    node = node.next!;
+  }
+}
+
+/** Returns the elements in one direction from a node, nearest first, and ends before one that passes `until`. */
+export function elementsAlong(node: Node, direction: "next" | "prev" | "parent", until?: NodeTest): Node[] {
+  const found: Node[] = [];
+  for (let other: Node | null = node[direction]; other !== null; other = other[direction]) {
+    if (!isTag(other)) continue;
+    if (until?.(other)) break;
+    found.push(other);
+  }
+  return found;
+}
+
+export function nearestElement(node: Node, direction: "next" | "prev" | "parent"): Node | undefined {
+  let other: Node | null = node[direction];
+  while (other !== null && !isTag(other)) other = other[direction];
+  return other ?? undefined;
+}
+
+export function documentOf(node: Node): Node {
+  let root = node;
+  while (root.parent !== null) root = root.parent;
+  return root;
+}
+
+const includes = (text: string, part: string | null | undefined): boolean =>
+  text.toLowerCase().includes((part ?? "").replace(/^(["'])(.*)\1$/s, "$2").toLowerCase());
+
+/** k6 compares the text of these pseudo-classes without regard to case. */
+const PSEUDOS = {
+  contains: (element: Element, part?: string | null) => includes(textOf(element), part),
+  containsown: (element: Element, part?: string | null) =>
+    includes(element.children.map((child) => (isText(child) ? child.data : "")).join(""), part),
+};
+
+const compiled = new Map<string, NodeTest>();
+
+/** Returns the test for a CSS selector. As in k6, an invalid selector matches nothing. */
+export function matching(selector: string): NodeTest {
+  let test = compiled.get(selector);
+  if (test !== undefined) return test;
+  try {
+    const query = compile<Node, Element>(selector, { pseudos: PSEUDOS, relativeSelector: false });
+    test = (node) => isTag(node) && query(node);
+  } catch {
+    test = () => false;
+  }
+  if (compiled.size >= MAX_CACHED_SELECTORS) compiled.clear();
+  compiled.set(selector, test);
+  return test;
+}
+
+export function nodeName(node: Node): string {
+  if (isTag(node)) return node.name;
+  if (node.type === "directive") return node["x-name"] ?? "html";
+  return node.type === "root" ? "#document" : `#${node.type}`;
+}
