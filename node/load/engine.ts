@@ -8,16 +8,21 @@ import type { Plan } from "../plan/types.ts";
 import { SharedClock } from "./base/clock.ts";
 import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
+import { type LogLine, NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
 import { allocateProgress } from "./executors/fixed-iterations.ts";
 import { compileFlows } from "./flow/flow.ts";
 import { PROTOS_LEAD_MS } from "./limits.ts";
 import type { Arena, ArenaMemory } from "./recording/arena.ts";
 import { type Measured, RunReport } from "./recording/report.ts";
+import { RunLog } from "./threads/log.ts";
+import type { Notice } from "./threads/messages.ts";
+import { runPhaseInThread } from "./threads/phase.ts";
 import { Precision } from "./threads/precision.ts";
 import { ThreadPool, type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
 export type { SpawnWorker } from "./threads/thread-pool.ts";
+export { phaseTimeoutMs } from "./threads/phase.ts";
 
 export interface EngineOptions {
   /** The id of this agent, which is put into its snapshots. */
@@ -27,6 +32,12 @@ export interface EngineOptions {
   /** Local time is monotonic milliseconds plus this base (clock.ts). */
   clockBaseMs: number;
   guard: GuardPolicy;
+  /** Is asked once for each run, at its first assignment. The assignment's own `setupData` takes precedence. */
+  inputsOf?(run: string, plan: Plan): RunInputs;
+  /** Reports once that the code of a run has aborted it. This agent has already stopped sending. */
+  onAbort?(run: string, reason: string): void;
+  /** Receives masked lines of a run and of its phases, at a limited rate. */
+  onLog?(run: string, lines: readonly LogLine[]): void;
   onSnapshot(s: Snapshot): void;
   /** Receives the final measurements of a run when it has finished. */
   onFinished?(measured: Measured): void;
@@ -65,6 +76,10 @@ interface Run {
   /** Every share that this agent has had in the run, including those that assignments no longer list. */
   shares: readonly Segment[];
   readonly report: RunReport;
+  readonly inputs: RunInputs;
+  readonly log: RunLog;
+  /** The swarm time at which the code of the run aborted it on this agent, or null. */
+  abortedAtMs: number | null;
   /** The parts are indexed by load thread. */
   readonly parts: Part[];
   timer: NodeJS.Timeout | null;
@@ -80,6 +95,7 @@ export class LoadEngine {
   readonly #runs = new Map<string, Run>();
   readonly #finished = new Set<string>();
   readonly #reportOffsetMs: number;
+  readonly #closing = new AbortController();
   #closed = false;
 
   /** No thread starts until a run is assigned, and no load is sent until there is a lease. */
@@ -94,6 +110,7 @@ export class LoadEngine {
       spawn,
       onMessage: (index, message) => {
         if (message.kind === "finished") this.#partFinished(index, message.run);
+        else if (message.kind !== "ready") this.#noticed(message);
       },
       onCrash: (index) => this.#crashed(index),
       onReplaced: (index) => {
@@ -129,7 +146,9 @@ export class LoadEngine {
       this.#changeStart(run, a);
       return;
     }
-    const { endAtMs, graceMs, segments, factors = [] } = a;
+    const { segments, factors = [] } = a;
+    const { endAtMs, graceMs } =
+      run.abortedAtMs === null ? a : { endAtMs: Math.min(a.endAtMs, run.abortedAtMs), graceMs: 0 };
     run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors };
     run.shares = mergeSegments(run.shares, a.segments);
     run.parts.forEach(({ finished }, index) => {
@@ -143,6 +162,21 @@ export class LoadEngine {
         ...this.#sharesOf(index, run),
       });
     });
+  }
+
+  /**
+   * Runs the setup or teardown of a plan. It needs no lease, and never rejects: a timeout, a crash and `signal` give a
+   * failed result. An abort is reported by the result alone, without `onAbort`.
+   */
+  runPhase(phase: Phase, run: string, plan: Plan, inputs: RunInputs, signal?: AbortSignal): Promise<PhaseResult> {
+    return runPhaseInThread(
+      { phase, run, plan, inputs },
+      {
+        guard: this.#options.guard,
+        signal: AbortSignal.any([this.#closing.signal, ...(signal === undefined ? [] : [signal])]),
+        onLog: (lines) => this.#options.onLog?.(run, lines),
+      },
+    );
   }
 
   /**
@@ -180,6 +214,7 @@ export class LoadEngine {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
+    this.#closing.abort();
     for (const run of this.#runs.values()) if (run.timer !== null) clearTimeout(run.timer);
     await Promise.all([this.#threads.close(), this.#precision.close()]);
     for (const run of Array.from(this.#runs.values())) {
@@ -195,8 +230,13 @@ export class LoadEngine {
   #begin(assignment: Assignment): void {
     const { run: id, plan, startAtMs } = assignment;
     const report = new RunReport(id, this.#options.member, plan, startAtMs);
+    const inputs = this.#options.inputsOf?.(id, plan) ?? NO_INPUTS;
+    const { setupData = inputs.setupData } = assignment as { readonly setupData?: string | null };
     const run: Run = {
       assignment,
+      inputs: { ...inputs, setupData },
+      log: new RunLog((lines) => this.#options.onLog?.(id, lines)),
+      abortedAtMs: null,
       shares: assignment.segments,
       report,
       parts: [],
@@ -249,7 +289,7 @@ export class LoadEngine {
     const { memory, fromMs, progress } = run.parts[index]!;
     const { shape } = run.report;
     const known = { run: id, plan, startAtMs, endAtMs, graceMs, factors, ...this.#sharesOf(index, run), ignoresLease };
-    this.#threads.post(index, { kind: "start", ...known, fromMs, progress, shape, memory });
+    this.#threads.post(index, { kind: "start", ...known, fromMs, progress, shape, memory, inputs: run.inputs });
   }
 
   /**
@@ -263,6 +303,18 @@ export class LoadEngine {
       segments: segments.map(({ fromMs, stripe }) => ({ fromMs, stripe: part(stripe) })),
       assigned: plan.scenarios.map(({ startTimeMs }) => part(stripeAt(run.shares, startAtMs + startTimeMs))),
     };
+  }
+
+  #noticed(notice: Notice): void {
+    const run = this.#runs.get(notice.run);
+    if (run === undefined) return;
+    if (notice.kind === "log") run.log.add(notice.line);
+    else if (notice.kind === "left-out") run.log.leaveOut(notice.lines);
+    else if (run.abortedAtMs === null) {
+      run.abortedAtMs = this.#now();
+      this.assign(run.assignment);
+      this.#options.onAbort?.(notice.run, notice.reason);
+    }
   }
 
   #partFinished(index: number, id: string): void {
@@ -331,6 +383,7 @@ export class LoadEngine {
     this.#runs.delete(id);
     this.#finished.add(id);
     if (this.#finished.size > MAX_FINISHED_RUNS) this.#finished.delete(this.#finished.values().next().value!);
+    run.log.flush();
     this.#options.onSnapshot(run.report.snapshot(this.#now(), true));
     this.#options.onFinished?.(run.report.measure(run.assignment));
   }

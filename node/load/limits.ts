@@ -90,3 +90,22 @@ export const MAX_TAG_VALUE_LENGTH = 256;
  * memory even if the names of tags are made up during the run. Totals and verdicts are exact either way.
  */
 export const MAX_FOLDED_SERIES = 20_000;
+
+/**
+ * An agent shows this many log lines of a run at once, and then this many each second. Larger values let a script that
+ * logs in every iteration slow the agent's main thread and fill the links between agents.
+ */
+export const MAX_LOG_BURST_LINES = 500;
+export const MAX_LOG_LINES_PER_SECOND = 50;
+
+/** A log line or the reason of an abort is cut to this many characters, because it travels between agents. */
+export const MAX_LOG_LINE_LENGTH = 8192;
+
+/** The result of setup is part of the run's record, which every agent receives, so a larger one delays the start. */
+export const MAX_SETUP_DATA_BYTES = 1024 * 1024;
+
+/**
+ * The setup or teardown of a flow fails after this long. Its requests have their own timeouts, so only long loops and
+ * pauses reach this one. A script sets its timeouts in its options.
+ */
+export const FLOW_PHASE_TIMEOUT_MS = 600_000;

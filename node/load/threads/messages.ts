@@ -5,6 +5,7 @@ import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { GuardPolicy } from "../base/guard.ts";
+import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
 import type { ArenaShape } from "../recording/arena-layout.ts";
 import type { ArenaMemory } from "../recording/arena.ts";
 
@@ -46,6 +47,7 @@ export interface StartMessage {
   readonly progress: readonly (SharedArrayBuffer | null)[];
   readonly factors?: readonly Factor[] | undefined;
   readonly ignoresLease: boolean;
+  readonly inputs?: RunInputs | undefined;
   readonly shape: ArenaShape;
   readonly memory: ArenaMemory;
 }
@@ -81,4 +83,25 @@ export interface ReadyMessage {
   readonly kind: "ready";
 }
 
-export type FromWorker = FinishedMessage | ReadyMessage;
+/** What the code of a run tells the main thread. The texts are masked. */
+export type Notice =
+  | { readonly kind: "log"; readonly run: string; readonly line: LogLine }
+  | { readonly kind: "left-out"; readonly run: string; readonly lines: number }
+  | { readonly kind: "abort"; readonly run: string; readonly reason: string };
+
+export type FromWorker = FinishedMessage | ReadyMessage | Notice;
+
+/** The settings of the thread that runs one setup or teardown. */
+export interface PhaseSettings {
+  readonly isPhase: true;
+  readonly phase: Phase;
+  readonly run: string;
+  readonly plan: Plan;
+  readonly inputs: RunInputs;
+  readonly guard: GuardPolicy;
+  readonly memory: ArenaMemory;
+}
+
+export type PhaseEnd = Omit<PhaseResult, "series">;
+
+export type FromPhase = ReadyMessage | Notice | { readonly kind: "ended"; readonly end: PhaseEnd };

@@ -8,6 +8,7 @@ import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Executor } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
 import { Gate } from "../base/gate.ts";
+import { NO_INPUTS } from "../base/resources.ts";
 import { ArrivalRateLoad } from "../executors/arrival-rate.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
@@ -19,7 +20,8 @@ import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limit
 import type { Protocols } from "../protocols/protocols.ts";
 import { Arena } from "../recording/arena.ts";
 import { Targets } from "../session/targets.ts";
-import type { RetargetMessage, StartMessage } from "./messages.ts";
+import type { Notice, RetargetMessage, StartMessage } from "./messages.ts";
+import { type ThreadResources, threadResources } from "./thread-resources.ts";
 
 /** After a scenario's end, the thread checks at this interval whether its last iterations have finished. */
 const CLOSING_TICK_MS = 10;
@@ -31,6 +33,7 @@ export interface RunDeps {
   readonly clock: SharedClock;
   /** Schedules a turn as soon as possible. */
   wake(): void;
+  notify(notice: Notice): void;
 }
 
 interface Part {
@@ -47,9 +50,11 @@ export class RunLoad {
   readonly #arena: Arena;
   readonly #widthMs: number;
   readonly #gate: Gate;
+  readonly #resources: ThreadResources;
   readonly #parts: readonly Part[];
   /** True if the lease had lapsed in the latest turn. */
   #lapsed = false;
+  #isAborted = false;
 
   constructor(start: StartMessage, deps: RunDeps) {
     this.#start = start;
@@ -57,7 +62,13 @@ export class RunLoad {
     this.#arena = new Arena(start.shape, start.memory);
     this.#widthMs = intervalMs(durationMs(start.plan));
     const { clock, wake } = deps;
-    this.#gate = new Gate(start.ignoresLease ? () => true : (monotonic) => clock.isLeased(monotonic), wake);
+    const { ignoresLease } = start;
+    this.#gate = new Gate((monotonic) => !this.#isAborted && (ignoresLease || clock.isLeased(monotonic)), wake);
+    this.#resources = threadResources(start.run, start.inputs ?? NO_INPUTS, (notice) => {
+      // The thread sends nothing more until the main thread has ended the run in all threads.
+      if (notice.kind === "abort") this.#isAborted = true;
+      deps.notify(notice);
+    });
     this.#parts = compileFlows(start.plan).map((flow, scenario) => this.#part(scenario, flow));
   }
 
@@ -85,8 +96,10 @@ export class RunLoad {
     for (const { load, inFlight, meter, span } of this.#parts) {
       if (meter !== null && nowMs >= Math.min(meter.nextAtMs(), span.endMs)) meter.count(nowMs, lease);
       if (nowMs >= span.hardEndMs && inFlight.size > 0) inFlight.interrupt(() => true);
+      if (this.#isAborted && nowMs < span.endMs) continue;
       if (load.turn(nowMs, limit, lease)) more = true;
     }
+    if (this.#isAborted) return false;
     if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(MAX_STARTS_PER_TURN)) more = true;
     return more;
   }
@@ -126,6 +139,11 @@ export class RunLoad {
     for (const { inFlight } of this.#parts) inFlight.interrupt(() => true);
   }
 
+  /** Reports what is left of the log. The thread calls this before it says that the run has finished. */
+  close(): void {
+    this.#resources.flush();
+  }
+
   #lease(): Lease {
     return this.#start.ignoresLease ? UNBOUNDED : this.#deps.clock.lease();
   }
@@ -138,7 +156,8 @@ export class RunLoad {
     const intervalAt = (swarmMs: number) => Math.floor((swarmMs - startAtMs) / this.#widthMs);
     const intervalOf = (monotonicMs: number) => intervalAt(clock.swarmOf(monotonicMs));
     const targets = new Targets(plan.targets);
-    const context = { run, scenario: index, targets, arena, protocols, gate, observer: null, intervalOf };
+    const resources = this.#resources;
+    const context = { run, scenario: index, targets, arena, protocols, gate, observer: null, resources, intervalOf };
     const inFlight = new InFlight(new FlowRunner(flow, context), worker);
     const scenario = plan.scenarios[index]!;
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);

@@ -6,7 +6,7 @@ import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
 import { Protocols } from "../protocols/protocols.ts";
 import { Alarm } from "./alarm.ts";
-import type { FromWorker, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
+import type { FromWorker, Notice, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
 import { warmUp } from "./warmup/first-requests.ts";
 import { WARMUP, WarmupRun } from "./warmup/warmup-run.ts";
@@ -30,7 +30,8 @@ await warmUp();
 const pulses = new Int32Array(pulse);
 setInterval(() => pulses[0]!++, PULSE_MS).unref();
 
-const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake };
+const notify = (notice: Notice): void => port.postMessage(notice);
+const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify };
 const runs = new Map<string, RunLoad>();
 const warmup = new WarmupRun({ clock, runs, wake });
 const alarm = new Alarm(alarms, index, loop);
@@ -74,6 +75,7 @@ function sleepMs(untilDueMs: number): number {
 function finish(run: RunLoad): void {
   if (run.run === WARMUP) return warmup.endPass();
   runs.delete(run.run);
+  run.close();
   protocols.end(run.run);
   if (runs.size === 0) protocols.close();
   port.postMessage({ kind: "finished", run: run.run } satisfies FromWorker);

@@ -69,8 +69,10 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
     const rest = http === undefined ? {} : { http: toWarmupSettings(http) };
     return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: steps, ...rest }];
   });
+  // A proxy or a mapped host would take the requests of the warm-up away from the stub server.
+  const { proxy: _proxy, hosts: _hosts, tls: _tls, setup: _setup, teardown: _teardown, ...own } = plan;
   // Messages go to the same port as requests, under the scheme of their own protocol.
-  return { ...plan, targets: [origin, origin.replace("http:", "tcp:")], scenarios, thresholds: [] };
+  return { ...own, targets: [origin, origin.replace("http:", "tcp:")], scenarios, thresholds: [] };
 }
 
 /** Returns the initial requests per second, summed over all scenarios and the whole swarm. */

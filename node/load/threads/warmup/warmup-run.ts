@@ -109,11 +109,12 @@ export class WarmupRun {
       fromMs: plan.scenarios.map(() => startAtMs),
       progress: [],
       ignoresLease: start.ignoresLease,
+      inputs: start.inputs,
       shape,
       memory: allocateArena(shape),
     };
     const protocols = new Protocols(new TargetGuard({ loopbackOnly: true }));
-    const load = new RunLoad(own, { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake });
+    const load = new RunLoad(own, { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify: () => {} });
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#endPass = () => {
       runs.delete(WARMUP);

@@ -1,0 +1,102 @@
+// Limits the rate and the length of a run's log lines, and masks secrets in them.
+
+import { MASK } from "../../plan/syntax/secrets.ts";
+import { monotonicMs } from "../base/clock.ts";
+import type { LogLine, RunInputs } from "../base/resources.ts";
+import { MAX_LOG_BURST_LINES, MAX_LOG_LINE_LENGTH, MAX_LOG_LINES_PER_SECOND } from "../limits.ts";
+
+/** The number of lines that were left out is reported at most once in this time. */
+const LEFT_OUT_INTERVAL_MS = 1000;
+
+/** Says which lines may be shown, and reports how many were not. */
+export class LogLimiter {
+  readonly #onLeftOut: (lines: number) => void;
+  #allowance = MAX_LOG_BURST_LINES;
+  #refilledAtMs = monotonicMs();
+  #leftOut = 0;
+  #timer: NodeJS.Timeout | null = null;
+
+  constructor(onLeftOut: (lines: number) => void) {
+    this.#onLeftOut = onLeftOut;
+  }
+
+  /** Returns true if one more line may be shown, and otherwise counts it as left out. */
+  admits(): boolean {
+    const nowMs = monotonicMs();
+    const earned = ((nowMs - this.#refilledAtMs) / 1000) * MAX_LOG_LINES_PER_SECOND;
+    this.#allowance = Math.min(MAX_LOG_BURST_LINES, this.#allowance + earned);
+    this.#refilledAtMs = nowMs;
+    const isAdmitted = this.#allowance >= 1;
+    if (isAdmitted) this.#allowance--;
+    else this.leaveOut(1);
+    return isAdmitted;
+  }
+
+  leaveOut(lines: number): void {
+    this.#leftOut += lines;
+    this.#timer ??= setTimeout(() => this.flush(), LEFT_OUT_INTERVAL_MS).unref();
+  }
+
+  flush(): void {
+    if (this.#timer !== null) clearTimeout(this.#timer);
+    this.#timer = null;
+    if (this.#leftOut > 0) this.#onLeftOut(this.#leftOut);
+    this.#leftOut = 0;
+  }
+}
+
+/** Collects the lines of one run from all threads of an agent, and hands them on in batches. */
+export class RunLog {
+  readonly #onLines: (lines: readonly LogLine[]) => void;
+  readonly #limiter = new LogLimiter((lines) => this.say(leftOutLine(lines)));
+  #batch: LogLine[] = [];
+
+  constructor(onLines: (lines: readonly LogLine[]) => void) {
+    this.#onLines = onLines;
+  }
+
+  add(line: LogLine): void {
+    if (this.#limiter.admits()) this.say(line);
+  }
+
+  leaveOut(lines: number): void {
+    this.#limiter.leaveOut(lines);
+  }
+
+  /** Adds a line of the engine's own, which is never left out. */
+  say(line: LogLine): void {
+    if (this.#batch.push(line) === 1) setImmediate(() => this.#deliver());
+  }
+
+  /** Hands on everything at once, so that no line follows the run's final report. */
+  flush(): void {
+    this.#limiter.flush();
+    this.#deliver();
+  }
+
+  #deliver(): void {
+    const lines = this.#batch;
+    this.#batch = [];
+    if (lines.length > 0) this.#onLines(lines);
+  }
+}
+
+function leftOutLine(lines: number): LogLine {
+  const count = lines === 1 ? "1 log line was" : `${lines} log lines were`;
+  return { level: "warn", text: `${count} left out, because an agent shows ${MAX_LOG_LINES_PER_SECOND} a second` };
+}
+
+/** Returns a function that masks the secrets in a text, in their common encodings too, and then cuts it short. */
+export function cleanerOf(secrets: RunInputs["secrets"]): (text: string) => string {
+  const spellings = [...new Set(Object.values(secrets).flatMap(spellingsOf))].sort((a, b) => b.length - a.length);
+  return (text) => {
+    const masked = spellings.reduce((rest, secret) => rest.replaceAll(secret, MASK), text);
+    return masked.length > MAX_LOG_LINE_LENGTH ? `${masked.slice(0, MAX_LOG_LINE_LENGTH).toWellFormed()}…` : masked;
+  };
+}
+
+function spellingsOf(secret: string): string[] {
+  if (secret === "") return [];
+  const base64 = Buffer.from(secret).toString("base64");
+  return [secret, JSON.stringify(secret).slice(1, -1), encodeURIComponent(secret.toWellFormed()), base64];
+}

@@ -1,0 +1,83 @@
+// Runs setup or teardown in a thread of its own, so that it can neither stall the agent nor outlast its timeout.
+
+import { Worker } from "node:worker_threads";
+import type { Plan } from "../../plan/types.ts";
+import type { GuardPolicy } from "../base/guard.ts";
+import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
+import { FLOW_PHASE_TIMEOUT_MS, MAX_SETUP_DATA_BYTES } from "../limits.ts";
+import { allocateArena } from "../recording/arena.ts";
+import { SeriesReader } from "../recording/series-reader.ts";
+import { shapeOf } from "../recording/shape.ts";
+import { cleanerOf, RunLog } from "./log.ts";
+import type { FromPhase, PhaseEnd, PhaseSettings } from "./messages.ts";
+
+export interface PhaseJob {
+  readonly phase: Phase;
+  readonly run: string;
+  readonly plan: Plan;
+  readonly inputs: RunInputs;
+}
+
+export interface PhaseOptions {
+  readonly guard: GuardPolicy;
+  readonly signal: AbortSignal;
+  onLog(lines: readonly LogLine[]): void;
+}
+
+export function phaseTimeoutMs(plan: Plan, phase: Phase): number {
+  return plan.script?.[`${phase}TimeoutMs`] ?? FLOW_PHASE_TIMEOUT_MS;
+}
+
+export function failedPhase(error: string): PhaseEnd {
+  return { outcome: "failed", data: null, error };
+}
+
+/** Never rejects. What the phase recorded is returned even if it failed or timed out. */
+export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Promise<PhaseResult> {
+  const memory = allocateArena(shapeOf(job.plan));
+  const workerData: PhaseSettings = { ...job, isPhase: true, guard: options.guard, memory };
+  const thread = new Worker(new URL("./thread.mjs", import.meta.url), { workerData, name: job.phase });
+  const log = new RunLog(options.onLog);
+  const { outcome, data, error } = await endOf(thread, job, log, options.signal);
+  await thread.terminate();
+  log.flush();
+  const reader = new SeriesReader();
+  reader.add(memory.series);
+  return { outcome, data, error: cleanerOf(job.inputs.secrets)(error), series: reader.bounded(true) };
+}
+
+function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, signal: AbortSignal): Promise<PhaseEnd> {
+  const { promise, resolve } = Promise.withResolvers<PhaseEnd>();
+  const fail = (why: string): void => resolve(failedPhase(`${phase} ${why}`));
+  const cancel = (): void => fail("was stopped before it had finished");
+  let timer: NodeJS.Timeout | undefined;
+  thread.on("message", (message: FromPhase) => {
+    // The timeout begins when the code has loaded, so that a busy machine does not use it up.
+    if (message.kind === "ready") timer = setTimeout(() => fail(timedOut(plan, phase)), phaseTimeoutMs(plan, phase));
+    else if (message.kind === "log") log.add(message.line);
+    else if (message.kind === "left-out") log.leaveOut(message.lines);
+    else if (message.kind === "abort") resolve({ outcome: "aborted", data: null, error: message.reason });
+    else resolve(withinLimit(message.end));
+  });
+  thread.on("error", (error) => fail(`crashed: ${error instanceof Error ? error.message : String(error)}`));
+  thread.on("exit", () => fail("waited for a promise that can never settle"));
+  if (signal.aborted) cancel();
+  signal.addEventListener("abort", cancel);
+  return promise.finally(() => {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", cancel);
+  });
+}
+
+function timedOut(plan: Plan, phase: Phase): string {
+  const remedy = plan.script === undefined ? "" : `; the option ${phase}Timeout allows more`;
+  return `timed out after ${phaseTimeoutMs(plan, phase) / 1000} s${remedy}`;
+}
+
+function withinLimit(end: PhaseEnd): PhaseEnd {
+  const sizeBytes = Buffer.byteLength(end.data ?? "");
+  if (sizeBytes <= MAX_SETUP_DATA_BYTES) return end;
+  return failedPhase(
+    `the result of setup is ${sizeBytes} bytes as JSON, and the limit is ${MAX_SETUP_DATA_BYTES}; keep large data in a file`,
+  );
+}

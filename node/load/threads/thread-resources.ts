@@ -1,0 +1,28 @@
+// Gives the code of a run in a thread its resources, whose log lines and aborts go to the main thread.
+
+import type { RunInputs, RunResources } from "../base/resources.ts";
+import { cleanerOf, LogLimiter } from "./log.ts";
+import type { Notice } from "./messages.ts";
+
+export interface ThreadResources extends RunResources {
+  /** Reports the lines that were left out, before the thread says that it has finished. */
+  flush(): void;
+}
+
+export function threadResources(run: string, inputs: RunInputs, post: (notice: Notice) => void): ThreadResources {
+  const clean = cleanerOf(inputs.secrets);
+  const limiter = new LogLimiter((lines) => post({ kind: "left-out", run, lines }));
+  let isAborted = false;
+  return {
+    ...inputs,
+    // Each line is posted at once, so that it arrives even if the thread then hangs.
+    log: ({ level, text }) => {
+      if (limiter.admits()) post({ kind: "log", run, line: { level, text: clean(text) } });
+    },
+    abort: (reason) => {
+      if (!isAborted) post({ kind: "abort", run, reason: clean(reason) });
+      isAborted = true;
+    },
+    flush: () => limiter.flush(),
+  };
+}
