@@ -19,14 +19,156 @@ export interface VuHost {
    * `crypto`. Every free name in the script that JavaScript does not define is read from it when it is used.
    */
   readonly globals: Record<string, unknown>;
+  /** Reports a blocking call that the script could not wait for. The run must stop, since its numbers would be wrong. */
+  unsupported(error: Error): void;
 }
+
+/** The compiled code of each async function of the script ends with this comment and a closing brace. */
+export const ASYNC_MARK = "/*async*/";
+
+const NO_TOKEN = {};
 
 /**
- * Marks a function that blocks in k6 and returns a promise here. The compiler awaits each call that can reach one. It
- * finds the script's own blocking functions, so only the k6 modules and the compiled code set this mark.
+ * A call that blocks in k6 suspends here: it leaves a promise in this register and returns the token. Its caller sees
+ * the token and claims the promise before anything else runs, so one register serves all VUs of a thread. A promise
+ * that nobody claims proves that some caller went on without waiting.
  */
-export const BLOCKING: unique symbol = Symbol("blocking");
+export const suspension = {
+  token: NO_TOKEN as unknown,
+  promise: undefined as Promise<unknown> | undefined,
+  /** The line of the compiled code at which the suspended function waits, or 0 for a function of a k6 module. */
+  line: 0,
+  /** The `line` of a suspension that was overwritten before anybody claimed it, or -1. */
+  lostLine: -1,
+  hasAsyncFunctions: false,
+};
 
-export function blocking<F extends (...args: never[]) => unknown>(fn: F): F {
-  return Object.assign(fn, { [BLOCKING]: true });
+/** Carries a result through a promise, which would otherwise wait for a result that is itself a promise. */
+export class Box {
+  value: unknown;
+
+  constructor(value?: unknown) {
+    this.value = value;
+  }
 }
+
+export function unbox(result: unknown): unknown {
+  return result instanceof Box ? result.value : result;
+}
+
+/** Makes the script wait for the promise. The caller must return the result to the script at once. */
+export function suspend(promise: Promise<unknown>, line = 0, token: unknown = promise): unknown {
+  if (suspension.promise !== undefined) {
+    suspension.lostLine = suspension.line;
+    suspension.promise.catch(() => {});
+  }
+  suspension.token = token;
+  suspension.promise = promise;
+  suspension.line = line;
+  return token;
+}
+
+/** Tells whether the call that just gave this result has blocked. */
+export function isSuspended(result: unknown): boolean {
+  return result === suspension.token;
+}
+
+/** Takes the promise of the call that just blocked. Its value may be in a `Box`. */
+export function claim(): Promise<unknown> {
+  const promise = suspension.promise!;
+  suspension.token = NO_TOKEN;
+  suspension.promise = undefined;
+  return promise;
+}
+
+/** Wraps a function that blocks in k6. If it returns a promise, the script waits for that promise. */
+export function blocking<F extends (...args: never[]) => unknown>(fn: F): F {
+  return function (this: unknown, ...args: never[]): unknown {
+    const result = fn.apply(this, args);
+    return result instanceof Promise && !isSuspended(result) ? suspend(result) : result;
+  } as F;
+}
+
+/** Continues after a call of the script's function, which may have blocked. Both handlers may block in turn. */
+export function andThen(
+  result: unknown,
+  next: (value: unknown) => unknown,
+  failed?: (error: unknown) => unknown,
+): unknown {
+  if (!isSuspended(result)) return next(result);
+  const { line } = suspension;
+  const pack = (value: unknown): unknown => (isSuspended(value) ? claim() : new Box(value));
+  const promise = claim().then((value) => pack(next(unbox(value))), failed && ((error) => pack(failed(error))));
+  return suspend(promise, line);
+}
+
+/** The generator yields the result of each call that may block, and is given its value. */
+export type Steps = Generator<unknown, unknown, unknown>;
+
+/** Runs the steps, synchronously until one of them blocks. */
+export function resume(steps: Steps): unknown {
+  let step = steps.next();
+  while (!step.done && !isSuspended(step.value)) step = steps.next(step.value);
+  if (step.done) return step.value;
+  const { line } = suspension;
+  return suspend(finish(steps, step), line);
+}
+
+async function finish(steps: Steps, first: IteratorResult<unknown>): Promise<unknown> {
+  let step = first;
+  while (!step.done) {
+    let { value } = step;
+    try {
+      if (isSuspended(value)) value = unbox(await claim());
+    } catch (error) {
+      step = steps.throw(error);
+      continue;
+    }
+    step = steps.next(value);
+  }
+  return isSuspended(step.value) ? claim() : new Box(step.value);
+}
+
+type Callable = (this: unknown, ...args: unknown[]) => unknown;
+
+/**
+ * Lets the callbacks of a synchronous function block. When one does, the function is abandoned, and later run again
+ * with the results so far in place of the calls. So it must have no effect other than calling them.
+ */
+export function repeatable<F extends (...args: never[]) => unknown>(fn: F): F {
+  return function (this: unknown, ...args: unknown[]): unknown {
+    return resume(repeat(fn as unknown as Callable, this, args));
+  } as unknown as F;
+}
+
+function* repeat(fn: Callable, receiver: unknown, args: unknown[]): Steps {
+  const results: unknown[] = [];
+  let calls = 0;
+  const record = (callback: Callable): Callable =>
+    function (...values) {
+      if (calls === results.length) {
+        const result = callback.apply(this, values);
+        if (isSuspended(result)) throw result;
+        results.push(result);
+      }
+      return results[calls++];
+    };
+  const recording = args.map((each) => (typeof each === "function" ? record(each as Callable) : each));
+  for (; ; calls = 0) {
+    try {
+      return fn.apply(receiver, recording);
+    } catch (thrown) {
+      if (!isSuspended(thrown)) throw thrown;
+      results.push(yield thrown);
+    }
+  }
+}
+
+/** Tells whether the user declared the function as async, which its compiled form no longer is. */
+export function isAsyncFunction(fn: unknown): boolean {
+  if (!suspension.hasAsyncFunctions || typeof fn !== "function") return false;
+  return Function.prototype.toString.call(fn).endsWith(`${ASYNC_MARK}}`);
+}
+
+/** Nothing sets this mark. It stays until the selections of `k6/html` use `repeatable`. */
+export const BLOCKING: unique symbol = Symbol("blocking");

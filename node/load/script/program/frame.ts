@@ -1,0 +1,113 @@
+// Tracks one call of a compiled function that may block. The compiler moves the function's body into an async arrow
+// function, and the frame lets the outer function return the result synchronously if the body never had to wait.
+
+import { Box, claim, suspend, suspension, unbox } from "../contract.ts";
+import type { Turns } from "./turns.ts";
+
+export class Frame extends Box {
+  protected readonly turns: Turns;
+  /** The line at which the body last waited, or 0 if it has not. */
+  protected line = 0;
+  #hasFailed = false;
+
+  constructor(turns: Turns) {
+    super();
+    this.turns = turns;
+  }
+
+  /** The body awaits the result of this method after a call that blocked. */
+  wait(line: number): Promise<unknown> {
+    if (suspension.lostLine >= 0) throw this.turns.findUnawaited();
+    this.line = line;
+    return claim();
+  }
+
+  got(result: unknown): unknown {
+    return unbox(result);
+  }
+
+  /** The body passes the value of each `return` through this method. */
+  ret(value: unknown): this {
+    if (suspension.promise !== undefined) throw this.turns.findUnawaited();
+    this.value = value;
+    return this;
+  }
+
+  fail(thrown: unknown): void {
+    const error = this.turns.findUnawaited() ?? thrown;
+    if (this.line !== 0) throw error;
+    this.#hasFailed = true;
+    this.value = error;
+  }
+
+  /** Gives the result of the outer function. */
+  end(body: Promise<unknown>): unknown {
+    if (this.line !== 0) return suspend(body, this.line);
+    if (this.#hasFailed) throw this.value;
+    return this.value;
+  }
+
+  /** Does the same under `new`. The new object is the token, since a subclass takes the result as its `this`. */
+  endNew(body: Promise<unknown>, self: () => unknown): unknown {
+    if (this.line === 0) return this.end(body);
+    const orSelf = (): Box => new Box(Object(this.value) === this.value ? this.value : self());
+    return suspend(body.then(orSelf), this.line, self());
+  }
+}
+
+/**
+ * The frame of a function that the user declared as async. As in k6, its caller is held up until the first `await` of
+ * the user's own, and then gets the promise. Each later stretch between two awaits runs in a turn of its own.
+ */
+export class AsyncFrame extends Frame {
+  readonly #result = Promise.withResolvers<unknown>();
+  #isFirstStretch = true;
+  #wakeCaller: ((result: Box) => void) | undefined;
+  #isRejected = false;
+
+  /** The body awaits the result of this method in place of the user's operand. */
+  pause(operand: unknown): Promise<unknown> {
+    const { turns } = this;
+    const unawaited = turns.findUnawaited();
+    if (unawaited !== undefined) throw unawaited;
+    const awaited = Promise.resolve(operand);
+    const resumed = new Promise((resolve, reject) => {
+      const inTurn = (settle: (outcome: unknown) => void) => (outcome: unknown) => {
+        turns.outstanding--;
+        turns.take(() => settle(outcome));
+      };
+      turns.outstanding++;
+      awaited.then(inTurn(resolve), inTurn(reject));
+    });
+    this.#endStretch();
+    return resumed;
+  }
+
+  override fail(thrown: unknown): void {
+    this.#isRejected = true;
+    this.value = this.turns.findUnawaited() ?? thrown;
+  }
+
+  /** The body calls this method last, however it ends. */
+  done(): void {
+    if (this.#isRejected) this.#result.reject(this.value);
+    else this.#result.resolve(this.value);
+    // Whoever halted the VU knows the error, so it must not count as an unhandled rejection as well.
+    if (this.turns.halted !== undefined) this.#result.promise.catch(() => {});
+    this.#endStretch();
+  }
+
+  override end(): unknown {
+    if (this.#isFirstStretch) return suspend(new Promise((resolve) => (this.#wakeCaller = resolve)), this.line);
+    if (this.turns.halted !== undefined) throw this.turns.halted;
+    return this.#result.promise;
+  }
+
+  #endStretch(): void {
+    if (!this.#isFirstStretch) return this.turns.release();
+    this.#isFirstStretch = false;
+    const { halted } = this.turns;
+    if (halted === undefined) this.#wakeCaller?.(new Box(this.#result.promise));
+    else this.#wakeCaller?.(Promise.reject(halted) as unknown as Box);
+  }
+}

@@ -1,0 +1,110 @@
+// Loads a compiled script once per thread, and makes an instance of it for each VU.
+
+import { originalPositionFor, TraceMap, LEAST_UPPER_BOUND } from "@jridgewell/trace-mapping";
+import { ASYNC_MARK, type Bundle, suspension, type VuHost } from "../contract.ts";
+import { evaluate } from "./realm.ts";
+import { Support } from "./support.ts";
+import { Turns, UnawaitedCallError } from "./turns.ts";
+
+const FILENAME = "k6-script";
+const STACK_FRAME = /^\s+at (?:async )?(?:(.*) \()?k6-script:(\d+):(\d+)\)?$/gm;
+
+type Factory = (support: Support, register: typeof suspension) => unknown;
+
+/** One VU's copy of the script, with its own module variables. */
+export class Instance {
+  readonly #factory: Factory;
+  readonly #turns: Turns;
+  readonly #support: Support;
+
+  constructor(factory: Factory, host: VuHost) {
+    this.#factory = factory;
+    this.#turns = new Turns(host);
+    this.#support = new Support(host, this.#turns);
+  }
+
+  /** The exports of the entry script. They are complete once `init` has finished. */
+  get exports(): Record<string, unknown> {
+    return this.#support.exports;
+  }
+
+  /** Runs the init code. It returns a promise only if that code awaits or blocks. */
+  init(): Promise<void> | undefined {
+    const result = this.call(this.#factory, this.#support, suspension);
+    return result instanceof Promise ? result.then(() => {}) : undefined;
+  }
+
+  /** Calls a function of the script. The result is a promise if it blocks, is async or has to wait for its turn. */
+  call(fn: unknown, ...args: unknown[]): unknown {
+    return this.#turns.call(fn as (...args: unknown[]) => unknown, args);
+  }
+
+  /** Waits for the continuations of settled promises. Returns undefined if there are none. */
+  idle(): Promise<void> | undefined {
+    return this.#turns.idle();
+  }
+
+  /** Returns the error for the caller to throw. The script cannot catch it, and none of its code runs until `reset`. */
+  halt<E extends Error>(error: E): E {
+    this.#turns.halted ??= error;
+    return error;
+  }
+
+  /** Makes the VU usable again after `halt`, or after a blocking call that will never end. */
+  reset(): void {
+    this.#turns.reset();
+  }
+}
+
+export class Program {
+  readonly #bundle: Bundle;
+  readonly #factory: Factory;
+  #map: TraceMap | undefined;
+
+  constructor(bundle: Bundle) {
+    this.#bundle = bundle;
+    const factory = evaluate(bundle.code, FILENAME);
+    if (typeof factory !== "function") throw new TypeError("The bundle is not a compiled script.");
+    this.#factory = factory as Factory;
+    suspension.hasAsyncFunctions ||= bundle.code.includes(ASYNC_MARK);
+  }
+
+  instantiate(host: VuHost): Instance {
+    return new Instance(this.#factory, host);
+  }
+
+  /** Returns the message of something that the script threw, followed by its stack in the user's files. */
+  describe(error: unknown): string {
+    try {
+      if (!(error instanceof Error)) return describeValue(error);
+      const frames = [...String(error.stack).matchAll(STACK_FRAME)].map(([, name, line, column]) =>
+        this.#frame(name, Number(line), Number(column) - 1),
+      );
+      if (error instanceof UnawaitedCallError && error.line > 0) frames.unshift(this.#frame(undefined, error.line, 0));
+      return [String(error), ...frames.filter((each, i) => each !== "" && each !== frames[i - 1])].join("\n    at ");
+    } catch {
+      // The script's own toString() or getter threw.
+      return "The script threw a value that cannot be shown.";
+    }
+  }
+
+  #frame(name: string | undefined, line: number, column: number): string {
+    let found;
+    try {
+      const map = (this.#map ??= new TraceMap(this.#bundle.map));
+      found = originalPositionFor(map, { line, column });
+      if (found.source === null) found = originalPositionFor(map, { line, column, bias: LEAST_UPPER_BOUND });
+    } catch {
+      // A hand-made bundle may have no usable map.
+      return "";
+    }
+    if (found.source === null) return "";
+    const place = `${found.source}:${found.line}:${found.column + 1}`;
+    return name === undefined ? place : `${name} (${place})`;
+  }
+}
+
+function describeValue(value: unknown): string {
+  const text = String(value);
+  return text === "[object Object]" ? JSON.stringify(value) : text;
+}

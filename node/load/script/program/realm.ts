@@ -1,0 +1,56 @@
+// Evaluates a bundle so that it reaches the standard objects of JavaScript and nothing else of this process.
+
+import { compileFunction } from "node:vm";
+
+const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array Boolean DataView Date Error
+  EvalError Float32Array Float64Array Infinity Int16Array Int32Array Int8Array Iterator JSON Map Math NaN Number Object
+  Promise Proxy RangeError ReferenceError Reflect RegExp Set String Symbol SyntaxError TypeError URIError Uint16Array
+  Uint32Array Uint8Array Uint8ClampedArray WeakMap WeakSet decodeURI decodeURIComponent encodeURI encodeURIComponent
+  escape isFinite isNaN parseFloat parseInt undefined unescape`.split(/\s+/);
+
+function refuseCode(name: string): () => never {
+  return function () {
+    throw new EvalError(`${name} is not available, because a script cannot run code from a string. Write a function.`);
+  };
+}
+
+/** The global names that JavaScript defines. All VUs of a thread share their values. */
+export const STANDARD: Readonly<Record<string, unknown>> = Object.freeze({
+  __proto__: null,
+  ...Object.fromEntries(SHARED_NAMES.map((name) => [name, Reflect.get(globalThis, name)])),
+  Function: Object.assign(refuseCode("new Function()"), { prototype: Function.prototype }),
+  eval: refuseCode("eval()"),
+});
+
+/** Claims every name, so that no lookup goes on to the real global object, whatever the bundle contains. */
+const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
+  has: () => true,
+  get(_, name): unknown {
+    if (typeof name === "symbol") return undefined;
+    if (name in STANDARD) return STANDARD[name];
+    throw new ReferenceError(`${name} is not defined`);
+  },
+  set(_, name): never {
+    throw new ReferenceError(`${String(name)} is not defined`);
+  },
+  defineProperty: () => false,
+  setPrototypeOf: () => false,
+  preventExtensions: () => false,
+});
+
+/** A hook for stack traces is handed the receivers of other code's frames, which can be the real global object. */
+function lockStackTraceHook(): void {
+  const hook: unknown = Reflect.get(Error, "prepareStackTrace");
+  Reflect.defineProperty(Error, "prepareStackTrace", { get: () => hook, set: () => {}, configurable: false });
+}
+
+/** Runs `code` as the body of a strict function, and returns its result. Stack traces call the code `filename`. */
+export function evaluate(code: string, filename: string): unknown {
+  lockStackTraceHook();
+  const body = `"use strict";\n${code}\n`;
+  // The body must parse on its own, or it could close the function around it and continue outside of the scope.
+  compileFunction(body, [], { filename, lineOffset: -1 });
+  const enclosed = `with (scope) return function () {${body}};`;
+  const run = compileFunction(enclosed, ["scope"], { filename, lineOffset: -1 })(OUTERMOST_SCOPE) as () => unknown;
+  return run();
+}

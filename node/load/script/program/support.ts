@@ -1,0 +1,145 @@
+// Provides everything that the compiled code of one VU calls. A bundle may be hand-made, so nothing public here leads
+// to more than the script could reach anyway.
+
+import { posix } from "node:path";
+import { andThen, suspension, type VuHost } from "../contract.ts";
+import { AsyncFrame, Frame } from "./frame.ts";
+import { type Callable, newPromise, waitingVersionOf } from "./natives.ts";
+import { STANDARD } from "./realm.ts";
+import type { Turns } from "./turns.ts";
+
+const { then, catch: otherwise, finally: lastly } = Promise.prototype;
+
+export class Support {
+  exports: Record<string, unknown> = {};
+  /** The folder of the module whose top level is running, relative to that of the entry script. */
+  folder = ".";
+  /** The file URL of the entry script's folder. It is set only if the script uses `import.meta`. */
+  root = "";
+  readonly turns: Turns;
+  readonly #host: VuHost;
+
+  constructor(host: VuHost, turns: Turns) {
+    this.#host = host;
+    this.turns = turns;
+  }
+
+  import(specifier: string): Record<string, unknown> {
+    return this.#host.require(specifier);
+  }
+
+  /** Returns the script's `require`. Files were bundled, so only the built-in modules are left for it. */
+  requireOf(modules: readonly string[]): (specifier: string) => unknown {
+    return (specifier) => {
+      if (modules.includes(specifier)) return this.#host.require(specifier);
+      throw new Error(
+        `The module "${specifier}" is not available. ` +
+          "require() loads k6's modules and files that exist, and their names must be written as plain strings.",
+      );
+    };
+  }
+
+  /** Returns the VU's global object. The standard objects are added only for scripts that can see that object. */
+  globals(isVisible: boolean): Record<string, unknown> {
+    const { globals } = this.#host;
+    if (!isVisible) return globals;
+    for (const [name, value] of Object.entries({ ...STANDARD, globalThis: globals, global: globals })) {
+      if (!(name in globals)) Object.defineProperty(globals, name, { value, writable: true, configurable: true });
+    }
+    return globals;
+  }
+
+  missing(name: string): never {
+    throw new ReferenceError(`${name} is not defined`);
+  }
+
+  /** Returns the script's `open`. As in k6, a path is relative to the module that is being loaded. */
+  opener(): Callable {
+    return (path, ...rest) => (this.#host.globals.open as Callable)(this.#locate(path), ...rest);
+  }
+
+  #locate(path: unknown): unknown {
+    if (typeof path !== "string" || path === "") return path;
+    if (path.startsWith("file://")) {
+      const pathOf = (url: string): string => decodeURIComponent(new URL(url).pathname);
+      return this.root === "" ? pathOf(path) : posix.relative(pathOf(this.root), pathOf(path));
+    }
+    return this.folder === "." || /^([a-z]:)?[/\\]/i.test(path) ? path : posix.join(this.folder, path);
+  }
+
+  /** Wraps the body of a CommonJS module, which is loaded in the middle of another module. */
+  within(folder: string, load: Callable): Callable {
+    return (...args) => {
+      const outer = this.folder;
+      this.folder = folder;
+      try {
+        return load.apply(args[0], args);
+      } finally {
+        this.folder = outer;
+      }
+    };
+  }
+
+  meta(url: string): object {
+    return { resolve: (path: unknown) => (/^k6(\/|$)/.test(String(path)) ? path : new URL(String(path), url).href) };
+  }
+
+  frame(): Frame {
+    return new Frame(this.turns);
+  }
+
+  asyncFrame(): AsyncFrame {
+    return new AsyncFrame(this.turns);
+  }
+
+  /** Passes on the result of a call in a place that cannot wait, and halts the VU if the call blocked. */
+  now(result: unknown): unknown {
+    if (suspension.promise !== undefined) throw this.turns.findUnawaited();
+    return result;
+  }
+
+  newPromise(executor: unknown): unknown {
+    return newPromise(executor);
+  }
+
+  waiting(fn: unknown): unknown {
+    return waitingVersionOf(fn);
+  }
+
+  /** Returns the method bound to its receiver, in a version that waits for callbacks if it is a standard one. */
+  method(receiver: unknown, name: string): Callable | null | undefined {
+    const fn = (receiver as Record<string, Callable | null | undefined>)[name];
+    if (fn === undefined || fn === null) return fn;
+    if (fn === then) return (onValue, onError) => this.#then(receiver, onValue, onError);
+    if (fn === otherwise) return (onError) => this.#then(receiver, undefined, onError);
+    if (fn === lastly) return (onEnd) => this.#finally(receiver, onEnd);
+    return (...args) => Reflect.apply(waitingVersionOf(fn) as Callable, receiver, args);
+  }
+
+  /** Does what `promise.then` does, but runs the handler in a turn of its own. */
+  #then(promise: unknown, onValue: unknown, onError: unknown): Promise<unknown> {
+    const { turns } = this;
+    const { promise: next, resolve, reject } = Promise.withResolvers();
+    const fail = (error: unknown): void => {
+      if (turns.halted !== undefined) next.catch(() => {});
+      reject(error);
+    };
+    const inTurn = (handler: unknown, pass: (outcome: unknown) => void) => (outcome: unknown) => {
+      turns.outstanding--;
+      turns.take(() => {
+        if (typeof handler === "function") return turns.run(() => handler(outcome), resolve, fail);
+        pass(outcome);
+        turns.release();
+      });
+    };
+    then.call(promise, inTurn(onValue, resolve), inTurn(onError, reject));
+    turns.outstanding++;
+    return next;
+  }
+
+  #finally(promise: unknown, onEnd: unknown): Promise<unknown> {
+    if (typeof onEnd !== "function") return this.#then(promise, undefined, undefined);
+    const handler = (): unknown => andThen(onEnd(), (result) => Promise.resolve(result).then(() => promise));
+    return this.#then(promise, handler, handler);
+  }
+}

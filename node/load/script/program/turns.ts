@@ -1,0 +1,143 @@
+// Lets one piece of a VU's code run at a time. In k6 a blocking call holds up the VU's event loop, so no timer and no
+// continuation of a promise may run until the code that made the call has returned.
+
+import { setImmediate } from "node:timers/promises";
+import { claim, isSuspended, suspension, unbox, type VuHost } from "../contract.ts";
+
+/** An error that knows its line of the compiled code, because its stack shows only where it was noticed. */
+export class UnawaitedCallError extends Error {
+  readonly line: number;
+
+  constructor(line: number) {
+    super(
+      "A blocking call, such as http.get() or sleep(), was reached from code that cannot wait for it, such as a " +
+        "getter, a generator, a default value or toString(). Make the call in an ordinary function or method.",
+    );
+    this.line = line;
+  }
+}
+
+export class Turns {
+  /** While this is set, the compiled code throws it again at the start of each `catch` and `finally`. */
+  halted: Error | undefined;
+  /** The number of continuations whose promises have not settled. */
+  outstanding = 0;
+  readonly #host: VuHost;
+  #isTaken = false;
+  #takenCount = 0;
+  #drainedCount = -1;
+  #queue: (() => void)[] | undefined;
+  #onFree: (() => void)[] | undefined;
+
+  constructor(host: VuHost) {
+    this.#host = host;
+  }
+
+  /** Calls `start` as soon as it is its turn. The turn lasts until `release`. */
+  take(start: () => void): void {
+    if (this.halted !== undefined) return;
+    if (this.#isTaken) {
+      (this.#queue ??= []).push(start);
+      return;
+    }
+    this.#isTaken = true;
+    this.#takenCount++;
+    start();
+  }
+
+  release(): void {
+    const next = this.halted === undefined ? this.#queue?.shift() : undefined;
+    if (next !== undefined) return queueMicrotask(next);
+    this.#isTaken = false;
+    if (this.#onFree === undefined) return;
+    for (const wake of this.#onFree) wake();
+    this.#onFree = undefined;
+  }
+
+  /** Calls the function in a turn of its own. The result is a promise if the function blocks or has to queue. */
+  call(fn: (...args: unknown[]) => unknown, args: unknown[]): unknown {
+    if (this.halted !== undefined) throw this.halted;
+    if (this.#isTaken) {
+      return new Promise((resolve, reject) => this.take(() => this.run(() => fn(...args), resolve, reject)));
+    }
+    this.#isTaken = true;
+    this.#takenCount++;
+    let result: unknown;
+    try {
+      result = fn(...args);
+      if (isSuspended(result)) return claim().then(this.#succeed, this.#fail);
+    } catch (error) {
+      return this.#fail(error);
+    }
+    return this.#succeed(result);
+  }
+
+  /** Runs the function in a turn that is already taken, and reports its outcome before the next turn begins. */
+  run(fn: () => unknown, resolve: (value: unknown) => void, reject: (error: unknown) => void): void {
+    const end = (report: (outcome: unknown) => void, outcome: unknown): void => {
+      const error = this.findUnawaited();
+      if (error === undefined) report(outcome);
+      else reject(error);
+      this.release();
+    };
+    try {
+      const result = fn();
+      if (!isSuspended(result)) return end(resolve, result);
+      claim().then(
+        (value) => end(resolve, unbox(value)),
+        (error) => end(reject, error),
+      );
+    } catch (error) {
+      end(reject, error);
+    }
+  }
+
+  readonly #succeed = (result: unknown): unknown => {
+    const error = this.findUnawaited() ?? this.halted;
+    this.release();
+    if (error !== undefined) throw error;
+    return unbox(result);
+  };
+
+  readonly #fail = (thrown: unknown): never => {
+    const error = this.findUnawaited() ?? this.halted ?? thrown;
+    this.release();
+    throw error;
+  };
+
+  /** Halts the VU and returns the error if a call has blocked and its caller went on without waiting. */
+  findUnawaited(): Error | undefined {
+    if (suspension.promise === undefined && suspension.lostLine < 0) return undefined;
+    const error = new UnawaitedCallError(suspension.lostLine < 0 ? suspension.line : suspension.lostLine);
+    suspension.lostLine = -1;
+    if (suspension.promise !== undefined) claim().catch(() => {});
+    if (this.halted === undefined) {
+      this.halted = error;
+      this.#host.unsupported(error);
+    }
+    return this.halted;
+  }
+
+  /** Waits until nothing runs and no settled promise has a continuation left. Returns undefined if that is so now. */
+  idle(): Promise<void> | undefined {
+    if (this.halted !== undefined) return undefined;
+    // A continuation whose promise nothing settles stays outstanding, so one wait without any turn is enough.
+    const isQuiet = this.outstanding === 0 || this.#drainedCount === this.#takenCount;
+    return isQuiet && !this.#isTaken ? undefined : this.#drain();
+  }
+
+  async #drain(): Promise<void> {
+    for (let seen = -1; this.halted === undefined && (seen !== this.#takenCount || this.#isTaken);) {
+      if (this.#isTaken) await new Promise<void>((resolve) => (this.#onFree ??= []).push(resolve));
+      seen = this.#takenCount;
+      await setImmediate();
+    }
+    this.#drainedCount = this.#takenCount;
+  }
+
+  reset(): void {
+    this.halted = undefined;
+    this.#queue = undefined;
+    this.release();
+  }
+}
