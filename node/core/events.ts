@@ -4,10 +4,11 @@
 // local. Local times are on the agent's monotonic clock, and only the machine can convert them to swarm time.
 
 import type { Snapshot } from "../metrics/results.ts";
+import type { Series } from "../metrics/series/series.ts";
 import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Frame } from "./frame.ts";
-import type { LineageId, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
+import type { LineageId, LogLine, MemberId, MemberRecord, Phase, PhaseOutcome, RunId, RunRecord } from "./records.ts";
 import type { Summary } from "./summary-type.ts";
 
 /** An agent describes itself with these values when it starts. */
@@ -34,6 +35,23 @@ export interface MemberShare {
   readonly share: number;
   /** The state is that of the member's record, or "unreachable" if this agent has not heard the member lately. */
   readonly state: MemberRecord["state"] | "unreachable";
+}
+
+export interface PhaseResult {
+  readonly outcome: PhaseOutcome;
+  /** The JSON text that setup returned, or null. More than `MAX_SETUP_DATA_BYTES` make the setup fail. */
+  readonly data: string | null;
+  readonly error: string;
+  readonly series: readonly Series[];
+}
+
+/** One scrape of the target's own metrics. A value is null if the scrape did not yield it. */
+export interface Observation {
+  readonly atMs: number;
+  readonly cpuPercent: number | null;
+  readonly memoryBytes: number | null;
+  /** Why the scrape failed, or null if it did not. */
+  readonly error: string | null;
 }
 
 export type In =
@@ -70,6 +88,14 @@ export type In =
   | { readonly kind: "summarise"; readonly token: number; readonly run: RunId }
   /** This agent's load engine sends a report about once a second during a run. */
   | { readonly kind: "report"; readonly snapshot: Snapshot }
+  /** Answers a `prepare` effect. The refusal is null if this agent is ready, and otherwise says why it is not. */
+  | { readonly kind: "prepared"; readonly run: RunId; readonly refusal: string | null }
+  /** Answers a `runPhase` effect. */
+  | { readonly kind: "phaseEnded"; readonly run: RunId; readonly phase: Phase; readonly result: PhaseResult }
+  /** A script has called `test.abort()` on this agent. */
+  | { readonly kind: "abort"; readonly run: RunId; readonly reason: string }
+  | { readonly kind: "log"; readonly run: RunId; readonly lines: readonly Pick<LogLine, "level" | "text">[] }
+  | ({ readonly kind: "observed"; readonly run: RunId } & Observation)
   | { readonly kind: "leave" };
 
 export type Reply =
@@ -113,6 +139,24 @@ export type Effect =
   | { readonly kind: "lease"; readonly untilMs: number }
   /** The assignment replaces the engine's previous assignment for the same run. */
   | { readonly kind: "assign"; readonly assignment: Assignment }
+  /**
+   * The shell fetches the run's files, checks that this agent may run it and has its secrets, and answers with
+   * `prepared`. Until this agent is ready, it gets neither an assignment nor a phase of the run.
+   */
+  | { readonly kind: "prepare"; readonly run: RunId; readonly plan: Plan }
+  /** The shell runs setup or teardown, ends it after `timeoutMs`, and answers with `phaseEnded`. */
+  | {
+      readonly kind: "runPhase";
+      readonly run: RunId;
+      readonly plan: Plan;
+      readonly phase: Phase;
+      readonly setupData: string | null;
+      readonly timeoutMs: number;
+    }
+  /** The phase is no longer wanted, because the run was stopped or another member has taken the phase over. */
+  | { readonly kind: "cancelPhase"; readonly run: RunId; readonly phase: Phase }
+  /** A run that was prepared is over, including its teardown, so the shell may drop its files. */
+  | { readonly kind: "release"; readonly run: RunId }
   | { readonly kind: "reply"; readonly token: number; readonly reply: Reply }
   | { readonly kind: "emit"; readonly event: SwarmEvent }
   /** The graceful leave is complete, so the shell may close the links. */

@@ -169,6 +169,12 @@ export class SwarmMachine {
       case "report":
         this.#report(input.snapshot);
         return false;
+      case "prepared":
+      case "phaseEnded":
+      case "abort":
+      case "log":
+      case "observed":
+        return false;
       case "leave":
         this.#leaving.begin(this.#nowMs);
         return false;

@@ -88,3 +88,19 @@ export interface RunRecord {
   readonly spec: RunSpec;
   readonly control: RunControl;
 }
+
+export type Phase = "setup" | "teardown";
+
+/** The outcome is "aborted" if the script called `test.abort()`. */
+export type PhaseOutcome = "passed" | "failed" | "aborted";
+
+export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const;
+
+/** A line that a run has written to its console. */
+export interface LogLine {
+  readonly member: MemberId;
+  /** A member's lines of one run have strictly rising times, so the member and the time identify a line. */
+  readonly atMs: number;
+  readonly level: (typeof LOG_LEVELS)[number];
+  readonly text: string;
+}

@@ -19,7 +19,8 @@ export interface Trend {
 export type Metric =
   | (Trend & { type?: "trend" })
   | { type: "counter"; count: number; rate: number }
-  | { type: "gauge"; value: number; min: number; max: number }
+  /** A gauge that a script declared and never set has `noData`, and its values are 0. */
+  | { type: "gauge"; value: number; min: number; max: number; noData?: true }
   | { type: "rate"; rate: number; passes: number; fails: number };
 
 /** This counts the failures of one step that have the same cause. */
@@ -30,7 +31,8 @@ export interface Failure {
   status: number;
   /**
    * The kind is an error kind, "status", "check" or "missing_capture". It is "unknown" for failed requests whose cause
-   * was not reported, because agents of 0.1.0 sent them or forwarded their counts.
+   * was not reported, because agents of 0.1.0 sent them or forwarded their counts. The kinds "exception",
+   * "iteration_failed" and "data_exhausted" count iterations instead of requests.
    */
   kind: string;
   reason: string;
@@ -62,6 +64,19 @@ export interface ThresholdResult {
   value: number | null;
   /** This is present if the selector matched nothing. The value is then null, except that a counter's is 0. */
   noData?: true;
+  /** A threshold with this level may be crossed, which makes `ok` false, but it does not count in the verdict. */
+  level?: "warn";
+}
+
+/** How setup or teardown went. */
+export interface PhaseSummary {
+  outcome: "running" | "passed" | "failed" | "aborted" | "cancelled";
+  /** The name of the agent that made the last attempt. It is empty if no agent did. */
+  agent: string;
+  /** There is more than one attempt if an agent was lost while it ran the phase. */
+  attempts: number;
+  durationSeconds: number;
+  error?: string;
 }
 
 export interface SeriesPoint {
@@ -80,6 +95,9 @@ export interface SeriesPoint {
   generator?: GeneratorVerdict;
   /** This is the mean number of VUs that were planned in the interval and that no agent ran. It is absent if 0. */
   lostVUs?: number;
+  /** The highest observed CPU use of the target in percent of one core, and its memory in bytes. See `observe`. */
+  targetCpu?: number;
+  targetMemory?: number;
 }
 
 export interface Summary {
@@ -87,6 +105,10 @@ export interface Summary {
   run: string;
   plan: string;
   state: "scheduled" | "running" | "finished" | "stopped" | "aborted";
+  /** This is present while the run waits for its files, runs its setup, or has only its teardown left. */
+  phase?: "files" | "setup" | "teardown";
+  /** This is present if the run is a k6 script. */
+  script?: true;
   verdict: "pass" | "fail" | "none";
   startedAt: string | null;
   endedAt: string | null;
@@ -100,6 +122,21 @@ export interface Summary {
   vuTime?: { plannedSeconds: number; lostSeconds: number };
   /** Each entry is a change of the load to `factor` times the plan's. A factor of 0 is a pause. */
   changes?: { atSeconds: number; factor: number }[];
+  /** Each is present once its phase is due. */
+  setup?: PhaseSummary;
+  teardown?: PhaseSummary;
+  /**
+   * Says why a run was aborted, unless a threshold did it: the script called `test.abort()`, the setup failed, or no
+   * agent was ready to run it.
+   */
+  abort?: { cause: "script" | "setup" | "unready"; reason: string };
+  /** These agents were not ready for all or part of the run, and sent no load in that time. At most ten are listed. */
+  unready?: { agent: string; reason: string }[];
+  /**
+   * Counts the iterations that ended early because a script threw an exception, a check or capture failed, or a
+   * `unique` table had no rows left. `failures` has the reasons. The field is absent if there were none.
+   */
+  failedIterations?: { exception: number; failed: number; dataExhausted: number };
   /** These agents refused a target of the plan because of their allow-list. At most ten are listed. */
   refusals?: { agent: string; target: string }[];
   /** This is present while the run has not ended and the agent that made the summary has no quorum. */
@@ -130,6 +167,10 @@ export interface Summary {
     { protocol?: string; requests: number; failed: number; duration: Trend; latency: Trend; waiting: Trend }
   >;
   checks: Record<string, { passes: number; fails: number }>;
+  /** Splits the checks by their group, as in `::outer::inner`. The field is absent if no check is in a group. */
+  checksByGroup?: { group: string; name: string; passes: number; fails: number }[];
+  /** Counts the scrapes of the target's metrics, with the error of one that failed. It is present with `observe`. */
+  observed?: { scrapes: number; failed: number; error?: string };
   /** This counts the captures that found nothing, by the name `STEP: VARIABLE`. It is absent if none failed. */
   failedCaptures?: Record<string, number>;
   status: Record<string, number>;

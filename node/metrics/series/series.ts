@@ -119,6 +119,20 @@ export const CHECKS = "checks";
  */
 export const FAILURES = "failures";
 
+/**
+ * Failures of these kinds count iterations that ended early, each once, and have the status "0". For "exception" the
+ * name is the script's function, for "iteration_failed" the step whose check or capture failed, and for
+ * "data_exhausted" the `unique` table that ran out.
+ */
+export const ITERATION_FAILURES = ["exception", "iteration_failed", "data_exhausted"] as const;
+export type IterationFailure = (typeof ITERATION_FAILURES)[number];
+
+/** This counter has the tag `host`. It counts the requests of a script to a host that the allow-list refused. */
+export const REFUSED_HOSTS = "loadswarm.refused_hosts";
+
+/** This trend has the tags `scenario` and `group`, and the user's own. */
+export const GROUP_DURATION = "group_duration";
+
 /** This counter has the tag `scenario`. It counts the VUs that moved to another thread or agent and started afresh. */
 export const VUS_MOVED = "vus_moved";
 

@@ -50,6 +50,44 @@ export function whyNotScaled({ scenarios }: Plan, factor: number): string | null
   return factor * Math.max(...demands) > 1 ? "that is more than any plan may ask for" : null;
 }
 
+/**
+ * Returns the factor that brings a run to a number of VUs or of iterations per second, or the reason why there is
+ * none. The level is that of all scenarios that are running at `sinceStartMs`. A scenario that is ramping counts with
+ * the target of its stage, so it keeps ramping and arrives at the level.
+ */
+export function factorFor(
+  plan: Plan,
+  level: { readonly vus: number } | { readonly rate: number },
+  sinceStartMs: number,
+): number | string {
+  const [wanted, isRate] = "rate" in level ? [level.rate, true] : [level.vus, false];
+  const scalable = plan.scenarios.filter(({ executor }) => demandOf(executor) !== null);
+  const fitting = scalable.filter(({ executor }) => "curve" in executor === isRate);
+  if (scalable.length === 0) return whyNotScaled(plan, 1)!;
+  if (fitting.length === 0)
+    return isRate
+      ? "its scenarios set VUs and not a rate; use --vus"
+      : "its scenarios set a rate and not VUs; use --rate";
+  if (fitting.length < scalable.length) return "it has both scenarios with a rate and scenarios with VUs; use --factor";
+  if (wanted === 0) return 0;
+  const atMs = Math.max(sinceStartMs, Math.min(...fitting.map(({ startTimeMs }) => startTimeMs)));
+  const planned = fitting.reduce((sum, one) => sum + plannedLevel(one.executor, atMs - one.startTimeMs), 0);
+  if (planned === 0) return "the plan has no load in its current stage, or ramps down to none; use --factor";
+  const factor = wanted / planned;
+  if (factor > MAX_FACTOR) return `that is more than ${MAX_FACTOR} times the planned ${planned}`;
+  return whyNotScaled(plan, factor) ?? factor;
+}
+
+/** Returns the VUs or the rate that an executor's stage at `elapsedMs` leads to, or 0 if it is not running then. */
+function plannedLevel(executor: Executor, elapsedMs: number): number {
+  if (elapsedMs < 0) return 0;
+  if (executor.kind === "constant-vus") return elapsedMs < executor.durationMs ? executor.vus : 0;
+  const stages = "curve" in executor ? executor.curve.stages : "stages" in executor ? executor.stages : [];
+  let endMs = 0;
+  const stage = stages.find(({ durationMs }) => (endMs += durationMs) > elapsedMs);
+  return stage === undefined ? 0 : "target" in stage ? stage.target : stage.targetPerSecond;
+}
+
 /** Returns the executor's peak rate or VU count as a fraction of the limit, or null for fixed iterations. */
 function demandOf(executor: Executor): number | null {
   switch (executor.kind) {

@@ -28,6 +28,8 @@ export interface Assignment {
   readonly factors?: readonly Factor[];
   /** If true, the agent keeps sending its share of the load even while its lease has lapsed. */
   readonly ignoresLease?: boolean;
+  /** The JSON text that the run's setup returned. The field is absent if there is none. */
+  readonly setupData?: string;
 }
 
 /** Returns the stripe that applies at `nowMs`. The first segment also applies to all earlier instants. */
