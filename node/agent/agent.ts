@@ -10,6 +10,7 @@ import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { TargetGuard } from "../load/base/guard.ts";
+import type { LogLine } from "../load/base/resources.ts";
 import { LoadEngine } from "../load/engine.ts";
 import type { Measured } from "../load/recording/report.ts";
 import { vuLimitWarning } from "../load/vu-limit.ts";
@@ -18,11 +19,12 @@ import type { Reading } from "../metrics/catalogue/reading.ts";
 import { Unmet } from "../metrics/unmet-rate.ts";
 import { newFeatures } from "../plan/compatibility.ts";
 import { notRunnable } from "../plan/runnable.ts";
-import type { Diagnostic, Plan } from "../plan/types.ts";
+import type { BlobRef, Diagnostic, Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
 import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
 import { rememberPlan, withLevel } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
+import { BlobStore } from "./files/blob-store.ts";
 import { createLog, type Logger } from "./log.ts";
 import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
@@ -82,7 +84,21 @@ export interface RunView {
   readonly factor: number;
 }
 
+/** One line that the code of a run logged on some agent. */
+export interface RunLogLine extends LogLine {
+  readonly atMs: number;
+  /** The name of the agent. */
+  readonly agent: string;
+}
+
+export interface RunLogs {
+  readonly lines: readonly RunLogLine[];
+  /** Passing this value as `after` to any agent of the swarm gives the lines that follow. */
+  readonly next: number;
+}
+
 export class Agent {
+  readonly blobs: BlobStore;
   readonly member: MemberId;
   readonly log: Logger;
   readonly #operators: Operators;
@@ -109,6 +125,7 @@ export class Agent {
   ) {
     this.member = member;
     this.log = log;
+    this.blobs = new BlobStore(config.maxFilesBytes);
     this.#operators = operators;
     this.#startLeadMs = config.listen === null ? SOLO_START_LEAD_MS : START_LEAD_MS;
     this.#network = network;
@@ -253,6 +270,17 @@ export class Agent {
     if (reply.run.spec.planHash !== hash) return { ok: false, faults: [KEY_REUSED] };
     rememberPlan(hash, reply.run.spec.plan);
     return { ok: true, run: reply.run, created: reply.created, warnings };
+  }
+
+  /** Stores a file for a plan that is published next. Throws PLAN_TOO_LARGE, or UNREACHABLE if there is no room. */
+  addBlob(bytes: Uint8Array): Promise<BlobRef> {
+    return this.blobs.add(bytes);
+  }
+
+  /** Returns the lines that a run has logged in the whole swarm, oldest first. Throws RUN_UNKNOWN. */
+  async logs(run: string, after = 0): Promise<RunLogs> {
+    if (this.#shell.machine.runs.get(run) === undefined) throw this.#unknownRun(run);
+    return { lines: [], next: after };
   }
 
   /** Gathers the results of a run from the whole swarm and returns its summary. Throws RUN_UNKNOWN. */

@@ -93,6 +93,19 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
     produces: ["text/html"],
     response: { 200: { ...TEXT, description: "A human-readable page" } },
   },
+  "GET /api/v1/runs/:run/logs": {
+    response: {
+      200: shape("The lines, oldest first, and the value of `after` for the next request to any agent", {
+        lines: list(shape("A line", { atMs: NUMBER, agent: TEXT, level: TEXT, text: TEXT })),
+        next: NUMBER,
+      }),
+    },
+  },
+  "PUT /api/v1/blobs/:sha256": {
+    consumes: ["application/octet-stream"],
+    body: { type: "string", format: "binary", description: "The bytes of the file; Content-Length is required" },
+    response: { 201: shape("The stored file, as a plan lists it under `files`", { sha256: TEXT, sizeBytes: NUMBER }) },
+  },
   "PATCH /api/v1/runs/:run": {
     body: shape("The multiple of the planned rate: 1 is the planned rate, 0 pauses the run", { factor: NUMBER }),
     response: {

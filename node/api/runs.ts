@@ -62,6 +62,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     async (request) => agent().summary(request.params.run),
   );
 
+  logsRoute(server, agent);
   changeRoutes(server, agent);
 
   server.get(
@@ -79,6 +80,10 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     asksOperators: agent().asksOperators,
   }));
 
+  testsRoute(server, agent, targetUrl);
+}
+
+function testsRoute(server: FastifyInstance, agent: () => Agent, targetUrl: string | null): void {
   server.post(
     "/tests",
     { schema: { summary: "Start a constant-rate test against the agent's --target-url" } },
@@ -89,6 +94,16 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
       const message = `${parameters.hits_per_sec} hits per second for ${parameters.duration_sec} s`;
       return reply.code(202).send({ test_id: published.run.spec.id, message, parameters });
     },
+  );
+}
+
+function logsRoute(server: FastifyInstance, agent: () => Agent): void {
+  const after = { type: "number", minimum: 0, default: 0, description: "The `next` of the previous response" };
+  const summary = "Get the lines that a run's script has logged in the whole swarm";
+  server.get<{ Params: { run: string }; Querystring: { after: number } }>(
+    "/api/v1/runs/:run/logs",
+    { schema: { summary, params: RUN_PARAMS, querystring: { type: "object", properties: { after } } } },
+    async ({ params, query }) => agent().logs(params.run, query.after),
   );
 }
 

@@ -10,6 +10,7 @@ import { printableLines } from "../common/printable.ts";
 import { decodeText, EncodingError } from "../common/text-encoding.ts";
 import type { HostPort } from "../mesh/discovery.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
+import { blobRoutes } from "./blobs.ts";
 import { eventRoutes } from "./events.ts";
 import { healthRoutes } from "./health.ts";
 import { documented } from "./openapi.ts";
@@ -65,6 +66,7 @@ export async function serveApi(
   const up = () => requireAgent(agent);
   await server.register(async (scope) => {
     runRoutes(scope, up, targetUrl);
+    await scope.register(async (uploads) => blobRoutes(uploads, up));
     targetStatsRoute(scope, targetUrl, guard);
     eventRoutes(scope, up);
     pageRoutes(scope, up);

@@ -48,6 +48,7 @@ it("the document lists every route", () => {
     "GET /api/v1/openapi.json",
     "GET /api/v1/runs",
     "GET /api/v1/runs/{run}",
+    "GET /api/v1/runs/{run}/logs",
     "GET /api/v1/runs/{run}/report.html",
     "GET /api/v1/swarm",
     "GET /healthz",
@@ -60,6 +61,7 @@ it("the document lists every route", () => {
     "POST /api/v1/runs/{run}/stop",
     "POST /api/v1/stop",
     "POST /tests",
+    "PUT /api/v1/blobs/{sha256}",
   ]);
 });
 

@@ -1,6 +1,6 @@
 // Validates an agent's configuration, in particular where the agent may listen and which targets it may send load to.
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
@@ -9,7 +9,9 @@ import { allowEntryError, type GuardPolicy } from "../../load/base/guard.ts";
 import { type HostPort, parseHostPort } from "../../mesh/discovery.ts";
 import type { Detail } from "../../metrics/catalogue/run-readings.ts";
 import { isOperator } from "../../wire/permit.ts";
+import { type ApiAccess, type ApiAccessConfig, checkApiAccess } from "./api-access.ts";
 import { usableCores } from "./cores.ts";
+import { isLoopback } from "./loopback.ts";
 import { type CheckedOtlp, checkOtlp, type OtlpConfig } from "./otlp-config.ts";
 import {
   checkDetail,
@@ -19,7 +21,9 @@ import {
   type RemoteWriteConfig,
 } from "./remote-write-config.ts";
 
-export interface AgentConfig {
+export { isLoopback };
+
+export interface AgentConfig extends ApiAccessConfig {
   /** Other agents connect to this `HOST:PORT`. With null the agent runs solo and never loads libp2p. */
   readonly listen: string | null;
   /** The HTTP API listens on this `HOST:PORT`. Null disables the API. */
@@ -50,6 +54,14 @@ export interface AgentConfig {
   readonly otlp?: OtlpConfig | null;
   /** The detail level (`auto`, `full` or `lean`) decides whether metrics carry the names of requests and checks. */
   readonly metricsDetail?: string;
+  /** The files of `planAtStart`, by their SHA-256. The agent keeps them for as long as it lives. */
+  readonly planAtStartBlobs?: ReadonlyMap<string, Uint8Array>;
+  /** The agent runs k6 scripts only if this is true. */
+  readonly allowScripts?: boolean;
+  /** Each file in this directory is one secret, which is named after the file. */
+  readonly secretsDir?: string | null;
+  /** The files of one run may have this size together. */
+  readonly maxFilesBytes?: number;
 }
 
 /** This is an `AgentConfig` after validation, with its addresses parsed and its files read. */
@@ -72,8 +84,17 @@ export interface CheckedConfig {
   readonly remoteWrite: CheckedRemoteWrite | null;
   readonly otlp: CheckedOtlp | null;
   readonly metricsDetail: Detail | "auto";
+  readonly planAtStartBlobs: ReadonlyMap<string, Uint8Array>;
+  readonly allowScripts: boolean;
+  readonly secretsDir: string | null;
+  readonly maxFilesBytes: number;
+  readonly apiAccess: ApiAccess;
 }
 
+/** Every agent holds the files of a run in memory, so a higher default would need larger pods. */
+export const DEFAULT_MAX_FILES_BYTES = 256 * 1024 * 1024;
+/** Offsets into a file must fit into 31 bits. */
+const MAX_FILES_BYTES = 2 ** 31 - 1;
 const MAX_WORKERS = 1024;
 const MAX_NAME_LENGTH = 100;
 
@@ -94,7 +115,6 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
   checkLength(config.zone, "--zone");
   const swarmKey = config.swarmKeyFile === null ? null : readSwarmKey(config.swarmKeyFile);
   if (listen !== null) checkListen(listen, swarmKey);
-  if (api !== null) checkApi(api);
   return {
     listen,
     api,
@@ -114,7 +134,37 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     remoteWrite: checkRemoteWrite(config.remoteWrite ?? null),
     otlp: checkOtlp(config.otlp ?? null),
     metricsDetail: checkDetail(config.metricsDetail ?? REMOTE_WRITE_DEFAULTS.detail),
+    planAtStartBlobs: config.planAtStartBlobs ?? new Map(),
+    allowScripts: config.allowScripts ?? false,
+    secretsDir: checkSecretsDir(config.secretsDir ?? null),
+    maxFilesBytes: checkMaxFiles(config.maxFilesBytes ?? DEFAULT_MAX_FILES_BYTES),
+    apiAccess: checkApiAccess(config, api),
   };
+}
+
+function checkSecretsDir(directory: string | null): string | null {
+  if (directory === null) return null;
+  try {
+    readdirSync(directory);
+    return directory;
+  } catch (cause) {
+    const isFile = (cause as NodeJS.ErrnoException).code === "ENOTDIR";
+    throw new LoadswarmError(
+      "CONFIG_INVALID",
+      `--secrets-dir ${directory} cannot be read: ${isFile ? "it is not a directory" : fileReason(cause, "read")}`,
+      "give a directory with one file for each secret, such as a mounted Kubernetes Secret",
+      cause,
+    );
+  }
+}
+
+function checkMaxFiles(sizeBytes: number): number {
+  if (Number.isInteger(sizeBytes) && sizeBytes > 0 && sizeBytes <= MAX_FILES_BYTES) return sizeBytes;
+  throw new LoadswarmError(
+    "CONFIG_INVALID",
+    `--max-files-size of ${sizeBytes} bytes is out of range`,
+    "choose a size above 0 and below 2 GiB",
+  );
 }
 
 /** Rejects a name or zone that is too long. Peers would refuse it, and with it every message from this agent. */
@@ -127,26 +177,12 @@ function checkLength(text: string, flag: string): void {
   );
 }
 
-export function isLoopback(host: string): boolean {
-  return host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host);
-}
-
 function checkListen(listen: HostPort, swarmKey: Uint8Array | null): void {
   if (swarmKey !== null || isLoopback(listen.host)) return;
   throw new LoadswarmError(
     "KEY_MISSING",
     `without a swarm key an agent listens on loopback only, not on ${listen.host}: anyone who can reach it could join the swarm and generate load`,
     "create a key with `loadswarm keygen --out swarm.key`, copy the file to every agent, and start them with --swarm-key swarm.key",
-  );
-}
-
-/** The API has no authentication, so it may listen only on loopback. Remote users reach it by port forwarding. */
-function checkApi(api: HostPort): void {
-  if (isLoopback(api.host)) return;
-  throw new LoadswarmError(
-    "CONFIG_INVALID",
-    `the API has no authentication, so it listens on loopback only, not on ${api.host}`,
-    "keep --api on 127.0.0.1 and reach it with `kubectl port-forward` or `ssh -L`",
   );
 }
 

@@ -1,0 +1,60 @@
+// Validates who may reach an agent's API. Beyond loopback it needs tokens, and TLS from the agent or from an ingress.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import type { HostPort } from "../../mesh/discovery.ts";
+import { isLoopback } from "./loopback.ts";
+
+export interface ApiAccessConfig {
+  /** If this is set, every request to the API needs one of the tokens in this file. */
+  readonly apiTokenFile?: string | null;
+  /** The API is served over TLS with the certificate chain and the private key in these PEM files. */
+  readonly apiCert?: string | null;
+  readonly apiKey?: string | null;
+  /** An ingress that terminates TLS forwards requests to the API under these host names. */
+  readonly apiHosts?: readonly string[];
+}
+
+export interface ApiAccess {
+  readonly tokenFile: string | null;
+  readonly tls: { readonly certFile: string; readonly keyFile: string } | null;
+  /** The names are in lower case. */
+  readonly hosts: readonly string[];
+}
+
+/** Checks that the options fit together. The API's server reads the files. Throws CONFIG_INVALID. */
+export function checkApiAccess(config: ApiAccessConfig, api: HostPort | null): ApiAccess {
+  const { apiTokenFile: tokenFile = null, apiCert: certFile = null, apiKey: keyFile = null, apiHosts = [] } = config;
+  if ((certFile === null) !== (keyFile === null))
+    throw invalid("--api-cert and --api-key go together", "give the certificate and its private key, each in PEM");
+  const tls = certFile === null || keyFile === null ? null : { certFile, keyFile };
+  const hosts = apiHosts.map(checkHost);
+  if (hosts.length > 0 && tokenFile === null)
+    throw invalid("--api-host opens the API to other machines, so it needs tokens", "add --api-token-file FILE");
+  if (api === null || isLoopback(api.host)) return { tokenFile, tls, hosts };
+  if (tokenFile === null) {
+    throw invalid(
+      `without tokens the API has no authentication, so it listens on loopback only, not on ${api.host}`,
+      "keep --api on 127.0.0.1 and reach it with `kubectl port-forward` or `ssh -L`, or add --api-token-file FILE",
+    );
+  }
+  if (tls === null && hosts.length === 0) {
+    throw invalid(
+      `the API on ${api.host} would receive its tokens unencrypted`,
+      "add --api-cert FILE and --api-key FILE, or name the ingress that terminates TLS: --api-host loadswarm.example.com",
+    );
+  }
+  return { tokenFile, tls, hosts };
+}
+
+function checkHost(host: string): string {
+  const name = host.toLowerCase();
+  if (!name.includes("*") && URL.parse(`http://${name}`)?.hostname === name) return name;
+  throw invalid(
+    `--api-host ${JSON.stringify(host)} is not a host name`,
+    "give the name in full, without a scheme, port or path: --api-host loadswarm.example.com",
+  );
+}
+
+function invalid(message: string, hint: string): LoadswarmError {
+  return new LoadswarmError("CONFIG_INVALID", message, hint);
+}

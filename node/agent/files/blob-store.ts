@@ -1,0 +1,198 @@
+// Holds the files of runs in shared memory, by their SHA-256. A file enters the store only after its hash was checked.
+
+import { createHash } from "node:crypto";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { BlobRef } from "../../plan/types.ts";
+import { sizeText, SLICE_BYTES } from "./limits.ts";
+
+/** The store has room for the largest files of this many runs, so that one can be uploaded while another runs. */
+const RUNS_OF_ROOM = 2;
+/** A file that no run claims is dropped after this time. It must outlast the upload of the other files of its plan. */
+const UNCLAIMED_MS = 10 * 60_000;
+/** Each file counts as at least this large, which bounds the number of files as well. */
+const MIN_COUNTED_BYTES = 4096;
+
+interface Held {
+  readonly memory: SharedArrayBuffer;
+  /** This timer drops the file unless a run has claimed it by then. */
+  expiry: NodeJS.Timeout | null;
+}
+
+/** A file that is being received. Its room in the store is reserved until `finish` or `discard` is called. */
+export interface Draft {
+  readonly receivedBytes: number;
+  /** Appends bytes. Throws a RangeError if they exceed the file's size. */
+  append(bytes: Uint8Array): void;
+  /** Stores the file and returns true if it is complete and has the expected hash. Otherwise it is discarded. */
+  finish(): boolean;
+  discard(): void;
+}
+
+export class BlobStore {
+  readonly maxFilesBytes: number;
+  readonly #unclaimedMs: number;
+  /** The oldest file comes first. */
+  readonly #held = new Map<string, Held>();
+  /** Maps each owner, which is usually a run, to the hashes that it needs. They may not have arrived yet. */
+  readonly #claims = new Map<string, ReadonlySet<string>>();
+  #usedBytes = 0;
+
+  constructor(maxFilesBytes: number, unclaimedMs = UNCLAIMED_MS) {
+    this.maxFilesBytes = maxFilesBytes;
+    this.#unclaimedMs = unclaimedMs;
+  }
+
+  /** Returns the memory that is taken by files and by drafts. */
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  get(sha256: string): SharedArrayBuffer | undefined {
+    return this.#held.get(sha256)?.memory;
+  }
+
+  has({ sha256, sizeBytes }: BlobRef): boolean {
+    return this.get(sha256)?.byteLength === sizeBytes;
+  }
+
+  /** Returns whether the store has the file, and gives it the full time again in which a run can claim it. */
+  renew(file: BlobRef): boolean {
+    if (!this.has(file)) return false;
+    this.#keep(file.sha256, this.get(file.sha256)!);
+    return true;
+  }
+
+  /** Stores bytes that are already in memory. Throws PLAN_TOO_LARGE, or UNREACHABLE if the store is full. */
+  async add(bytes: Uint8Array): Promise<BlobRef> {
+    const sizeBytes = bytes.length;
+    const hash = createHash("sha256");
+    await inSlices(bytes, (slice) => hash.update(slice));
+    const file = { sha256: hash.digest("hex"), sizeBytes };
+    if (this.renew(file)) return file;
+    this.#reserve(sizeBytes);
+    const { buffer } = bytes;
+    const isShared = buffer instanceof SharedArrayBuffer && buffer.byteLength === sizeBytes;
+    const memory = isShared ? buffer : new SharedArrayBuffer(sizeBytes);
+    if (!isShared) await inSlices(bytes, (slice, offset) => new Uint8Array(memory).set(slice, offset));
+    this.#insert(file.sha256, memory);
+    return file;
+  }
+
+  /** Begins to receive a file. Throws PLAN_TOO_LARGE, or UNREACHABLE if the store is full. */
+  draft({ sha256, sizeBytes }: BlobRef): Draft {
+    this.#reserve(sizeBytes);
+    const bytes = new Uint8Array(new SharedArrayBuffer(sizeBytes));
+    const hash = createHash("sha256");
+    let isOpen = true;
+    const draft = {
+      receivedBytes: 0,
+      append: (more: Uint8Array) => {
+        bytes.set(more, draft.receivedBytes);
+        hash.update(more);
+        draft.receivedBytes += more.length;
+      },
+      finish: () => {
+        const isRight = isOpen && draft.receivedBytes === sizeBytes && hash.digest("hex") === sha256;
+        if (isRight) this.#insert(sha256, bytes.buffer);
+        else draft.discard();
+        isOpen = false;
+        return isRight;
+      },
+      discard: () => {
+        if (isOpen) this.#usedBytes -= counted(sizeBytes);
+        isOpen = false;
+      },
+    };
+    return draft;
+  }
+
+  /** Keeps these files, including those that arrive later, until the owner releases them. */
+  claim(owner: string, files: readonly BlobRef[]): void {
+    this.#claims.set(owner, new Set(files.map(({ sha256 }) => sha256)));
+  }
+
+  /**
+   * Drops the owner's files, except those that another owner claims and those that were uploaded again since. The
+   * latter may be meant for a plan that is about to be published.
+   */
+  release(owner: string): void {
+    const hashes = this.#claims.get(owner) ?? [];
+    this.#claims.delete(owner);
+    for (const sha256 of hashes) if (this.#held.get(sha256)?.expiry === null) this.#dropUnclaimed(sha256);
+  }
+
+  /** Records that the uploads of these files have served their purpose, so that they are dropped with their run. */
+  settle(files: readonly BlobRef[]): void {
+    for (const { sha256 } of files) {
+      const held = this.#held.get(sha256);
+      if (held === undefined || !this.#isClaimed(sha256)) continue;
+      clearTimeout(held.expiry ?? undefined);
+      held.expiry = null;
+    }
+  }
+
+  #reserve(sizeBytes: number): void {
+    if (sizeBytes > this.maxFilesBytes) {
+      throw new LoadswarmError(
+        "PLAN_TOO_LARGE",
+        `a file of ${sizeText(sizeBytes)} exceeds the ${sizeText(this.maxFilesBytes)} that the files of a run may have`,
+        "use a smaller file, or start the agents with a higher --max-files-size",
+      );
+    }
+    const isFull = () => this.#usedBytes + counted(sizeBytes) > RUNS_OF_ROOM * counted(this.maxFilesBytes);
+    for (const sha256 of this.#held.keys()) {
+      if (!isFull()) break;
+      this.#dropUnclaimed(sha256);
+    }
+    if (isFull()) {
+      throw new LoadswarmError(
+        "UNREACHABLE",
+        `this agent has no room for a file of ${sizeText(sizeBytes)}, because runs and uploads hold ${sizeText(this.#usedBytes)}`,
+        "wait for a run to end, or start the agents with a higher --max-files-size",
+      );
+    }
+    this.#usedBytes += counted(sizeBytes);
+  }
+
+  /** Stores a file whose room is reserved. The same file may have arrived in another way meanwhile. */
+  #insert(sha256: string, memory: SharedArrayBuffer): void {
+    const known = this.get(sha256);
+    if (known !== undefined) this.#usedBytes -= counted(memory.byteLength);
+    this.#keep(sha256, known ?? memory);
+  }
+
+  #keep(sha256: string, memory: SharedArrayBuffer): void {
+    clearTimeout(this.#held.get(sha256)?.expiry ?? undefined);
+    const expire = () => {
+      held.expiry = null;
+      this.#dropUnclaimed(sha256);
+    };
+    const held: Held = { memory, expiry: setTimeout(expire, this.#unclaimedMs).unref() };
+    this.#held.delete(sha256);
+    this.#held.set(sha256, held);
+  }
+
+  #isClaimed(sha256: string): boolean {
+    return this.#claims.values().some((hashes) => hashes.has(sha256));
+  }
+
+  #dropUnclaimed(sha256: string): void {
+    const held = this.#held.get(sha256);
+    if (held === undefined || this.#isClaimed(sha256)) return;
+    clearTimeout(held.expiry ?? undefined);
+    this.#held.delete(sha256);
+    this.#usedBytes -= counted(held.memory.byteLength);
+  }
+}
+
+function counted(sizeBytes: number): number {
+  return Math.max(sizeBytes, MIN_COUNTED_BYTES);
+}
+
+async function inSlices(bytes: Uint8Array, take: (slice: Uint8Array, offset: number) => unknown): Promise<void> {
+  for (let offset = 0; offset < bytes.length; offset += SLICE_BYTES) {
+    if (offset > 0) await nextTurn();
+    take(bytes.subarray(offset, offset + SLICE_BYTES), offset);
+  }
+}

@@ -1,0 +1,53 @@
+// Defines the route that uploads one file of a plan. The body goes straight into the agent's store as it arrives.
+
+import type { IncomingMessage } from "node:http";
+import type { FastifyInstance } from "fastify";
+import type { Agent } from "../agent/agent.ts";
+import type { Draft } from "../agent/files/blob-store.ts";
+import { LoadswarmError } from "../common/errors.ts";
+
+/** An upload that pauses for this long is ended, because it reserves memory that runs may need. */
+const MAX_PAUSE_MS = 30_000;
+
+const PARAMS = {
+  type: "object",
+  properties: { sha256: { type: "string", pattern: "^[0-9a-f]{64}$", description: "The SHA-256 of the body" } },
+} as const;
+
+/** `server` must be a scope of its own, because no body is parsed in it. */
+export function blobRoutes(server: FastifyInstance, agent: () => Agent): void {
+  server.removeAllContentTypeParsers();
+  server.addContentTypeParser("*", (_request, _body, done) => done(null));
+  server.put<{ Params: { sha256: string } }>(
+    "/api/v1/blobs/:sha256",
+    { schema: { summary: "Upload a file that a plan lists under `files`, before the plan", params: PARAMS } },
+    async ({ params: { sha256 }, headers, raw }, reply) => {
+      if (headers["content-length"] === undefined) {
+        const hint = "send the file with a Content-Length, as `curl -T FILE` does";
+        return reply.code(411).send({ error: "the upload does not state its size", code: "USAGE", hint });
+      }
+      const file = { sha256, sizeBytes: Number(headers["content-length"]) };
+      const draft = agent().blobs.draft(file);
+      if (!(await receive(raw, draft))) {
+        const hint = "name the file by the SHA-256 of its bytes, which `sha256sum FILE` prints";
+        throw new LoadswarmError("USAGE", `the body does not have the SHA-256 ${sha256}`, hint);
+      }
+      return reply.code(201).send(file);
+    },
+  );
+}
+
+/** Resolves to whether the body had the expected hash. */
+async function receive(body: IncomingMessage, draft: Draft): Promise<boolean> {
+  const paused = setTimeout(() => body.destroy(), MAX_PAUSE_MS);
+  try {
+    for await (const chunk of body) {
+      draft.append(chunk);
+      paused.refresh();
+    }
+    return draft.finish();
+  } finally {
+    clearTimeout(paused);
+    draft.discard();
+  }
+}
