@@ -3,6 +3,7 @@
 import { type PlannedRequest, requestsOf } from "./requests.ts";
 import { Protos } from "./schema/protos.ts";
 import { parseJsonPath } from "./syntax/json-path.ts";
+import { valueAt } from "./syntax/step-tree.ts";
 import type { GrpcStep, Plan, RequestStep, Threshold } from "./types.ts";
 
 /** The first release has these limits and knows these names. They never change. */
@@ -43,6 +44,7 @@ function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<st
   if (plan.script !== undefined) return yield "a k6 script";
   for (const key of ["files", "setup", "teardown", "tls", "proxy", "hosts", "observe"] as const)
     if (plan[key] !== undefined) yield key;
+  yield* plan.newSyntax ?? [];
   if (thresholds.some(({ level }) => level !== undefined)) yield "a threshold with a level";
   if (new Set(thresholds.map(({ metric, tags }) => metric + JSON.stringify(tags))).size > RELEASED.thresholds)
     yield `thresholds on more than ${RELEASED.thresholds} metrics`;
@@ -51,6 +53,7 @@ function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<st
     if (pacingMs !== undefined) yield "pacing";
     if (flow.length > RELEASED.stepsPerFlow) yield `more than ${RELEASED.stepsPerFlow} steps in a flow`;
     if (http?.idleTimeout !== undefined) yield "http.idleTimeout";
+    if (http?.pool !== undefined) yield "http.pool";
     if (tags !== undefined) yield "tags";
   }
   for (const { step } of requests) {
@@ -84,10 +87,10 @@ function jsonPathsOf({ checks, captures }: RequestStep): string[] {
 function* misreadCalls(plan: Plan, requests: readonly PlannedRequest[], document: string): Generator<string> {
   if (plan.protos === undefined) return;
   const protos = Protos.read(plan.protos);
-  const { scenarios } = JSON.parse(document) as { scenarios: Record<string, { flow: WrittenCall[] }> };
-  for (const { step, scenario, flowIndex } of requests) {
+  const values: unknown = JSON.parse(document);
+  for (const { step, path } of requests) {
     if (step.protocol !== "grpc") continue;
-    const written = scenarios[scenario.name]!.flow[flowIndex]!;
+    const written = valueAt(values, path) as WrittenCall;
     if (isRespelt(step, written)) yield "a gRPC check or capture that is not spelt as in ProtoJSON";
     const rpc = protos.ok ? protos.value.find(step.grpc) : protos;
     if (rpc.ok && rpc.value.request.hasVariableMessage(written.message))

@@ -64,6 +64,16 @@ export const LIMITS = {
   /** The maximum number of rows in all data tables together. */
   rows: 100_000,
   fields: 100,
+  /** The maximum number of columns of a table that travels as a file. */
+  fileFields: 1_000,
+  /** No loop has more rounds, whatever a response says. */
+  loopRounds: 1_000_000_000,
+  /** The maximum number of branches of one `choose`, and of steps that run in `parallel`. */
+  branches: 1_000,
+  /** The maximum number of characters in one condition, or between one pair of braces. */
+  expressionLength: 2_000,
+  /** The maximum number of characters in the value of a variable, which bounds the memory of a VU. */
+  valueLength: 65_536,
   thresholds: 1_000,
   /** The maximum number of files that travel with a plan or script. */
   files: 1_000,

@@ -1,5 +1,8 @@
 // Lists the request steps of a plan, and the tags under which their results are recorded.
 
+import { phaseScenario, placedSteps } from "./steps.ts";
+import type { Path } from "./syntax/diagnostics.ts";
+import { PHASES, SCENARIO_FLOWS } from "./syntax/step-tree.ts";
 import type { Plan, RequestStep, Scenario } from "./types.ts";
 
 export type Tags = Readonly<Record<string, string>>;
@@ -8,26 +11,40 @@ export type Tags = Readonly<Record<string, string>>;
 export interface PlannedRequest {
   readonly step: RequestStep;
   readonly scenario: Scenario;
+  /** The index is -1 for a step of setup or teardown. */
   readonly scenarioIndex: number;
-  /** This is the position of the step in its flow, where pauses count too. */
-  readonly flowIndex: number;
+  /** This is the place of the step in the document. */
+  readonly path: Path;
   /** Request steps are numbered from 0 across all scenarios. */
   readonly index: number;
   /** Checks are numbered in the same way, and this is the number of the step's first one. */
   readonly firstCheck: number;
 }
 
-/** Returns the request steps in the order of the plan. Each call walks every flow, so keep the result. */
+type Flows = Pick<Plan, "scenarios" | "setup" | "teardown" | "phaseHttp">;
+
+/**
+ * Returns the request steps of the scenarios in the order of the plan, including nested ones and those of `vuSetup`.
+ * Each call walks every flow, so keep the result.
+ */
 export function requestsOf({ scenarios }: Pick<Plan, "scenarios">): PlannedRequest[] {
+  return allRequestsOf({ scenarios });
+}
+
+/** Returns the requests of `requestsOf`, followed by those of setup and teardown. */
+export function allRequestsOf(plan: Flows): PlannedRequest[] {
   const requests: PlannedRequest[] = [];
   let firstCheck = 0;
-  for (const [scenarioIndex, scenario] of scenarios.entries()) {
-    for (const [flowIndex, step] of scenario.flow.entries()) {
+  const add = (scenario: Scenario, scenarioIndex: number, key: "vuSetup" | "flow", at: Path): void => {
+    for (const [path, step] of placedSteps(scenario[key] ?? [], at)) {
       if (step.kind !== "request") continue;
-      requests.push({ step, scenario, scenarioIndex, flowIndex, index: requests.length, firstCheck });
+      requests.push({ step, scenario, scenarioIndex, path, index: requests.length, firstCheck });
       firstCheck += step.checks.length;
     }
-  }
+  };
+  for (const [index, scenario] of plan.scenarios.entries())
+    for (const key of SCENARIO_FLOWS) add(scenario, index, key, ["scenarios", scenario.name, key]);
+  for (const phase of PHASES) add(phaseScenario(plan, phase), -1, "flow", [phase]);
   return requests;
 }
 
@@ -54,7 +71,7 @@ export function reservedValues(plan: Plan): ReadonlyMap<string, ReadonlySet<stri
   const reserved = new Map<string, Set<string>>();
   const written = [
     ...plan.thresholds.map(({ tags }) => tags),
-    ...requestsOf(plan).map(({ step }) => constantTags(step)),
+    ...allRequestsOf(plan).map(({ step }) => constantTags(step)),
   ];
   for (const [name, value] of written.flatMap((tags) => Object.entries(tags)))
     reserved.set(name, (reserved.get(name) ?? new Set<string>()).add(value));

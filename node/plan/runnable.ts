@@ -9,7 +9,7 @@ import type { Diagnostic, Plan } from "./types.ts";
 export function notRunnable(plan: Plan): Diagnostic[] {
   const diagnostics: Diagnostic[] = [];
   for (const [name, table] of Object.entries(plan.data)) {
-    if (table.rows.length > 0) continue;
+    if (table.rows.length > 0 || table.file !== undefined) continue;
     const message =
       "still refers to a CSV file: publish it with `loadswarm publish`, which puts the rows into the plan";
     diagnostics.push({ path: `data.${name}`, line: 1, column: 1, message });

@@ -25,6 +25,12 @@ export interface Plan {
   readonly setup?: readonly Step[];
   /** One agent runs these steps after the load has ended, also after a stop or an abort. */
   readonly teardown?: readonly Step[];
+  /** The HTTP settings of setup and teardown. */
+  readonly phaseHttp?: HttpSettings;
+  /** The values of `{{ env.NAME }}`, as the publishing command found them. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Names the syntax in the plan's flows and tables that the first release does not know. It is never empty. */
+  readonly newSyntax?: readonly string[];
   readonly tls?: TlsSettings;
   /** The URL of an HTTP proxy through which all HTTP requests go. It may contain secrets. */
   readonly proxy?: string;
@@ -90,6 +96,10 @@ export interface Scenario {
   /** Iterations in flight may continue for this long after the scenario has ended. */
   readonly gracefulStopMs: number;
   readonly flow: readonly Step[];
+  /** A VU runs these steps at the start of its first iteration. Their variables and cookies last as long as the VU. */
+  readonly vuSetup?: readonly Step[];
+  /** The names of the tables that the scenario reads. They are listed only if a table of the plan is `unique`. */
+  readonly tables?: readonly string[];
   readonly http?: HttpSettings;
   /** These templates are the scenario's own tags, which its steps have too. The field is absent if there are none. */
   readonly tags?: Readonly<Record<string, string>>;
@@ -120,6 +130,8 @@ export interface HttpSettings {
   readonly cookies?: boolean;
   /** A connection that has been idle for this duration, as written in the plan, is not used again. */
   readonly idleTimeout?: string | number;
+  /** Decides who shares a connection: all VUs of a load thread, which is the default, one VU, or one iteration. */
+  readonly pool?: "shared" | "per-vu" | "per-iteration";
 }
 
 export type Executor = ArrivalRateExecutor | ConstantVusExecutor | RampingVusExecutor | IterationsExecutor;
@@ -160,7 +172,83 @@ export interface IterationsExecutor {
   readonly maxDurationMs: number;
 }
 
-export type Step = RequestStep | ThinkStep;
+export type Step = RequestStep | ThinkStep | ControlStep;
+
+/** These steps decide which other steps run. Conditions and other expressions are kept as text. */
+export type ControlStep = ChooseStep | LoopStep | IfStep | GroupStep | ParallelStep | SetStep | FailStep;
+
+export interface ChooseStep {
+  readonly kind: "choose";
+  /** With "vu", a VU takes the same branch every time. */
+  readonly per: "visit" | "vu";
+  readonly branches: readonly { readonly weight: number; readonly flow: readonly Step[] }[];
+}
+
+/** A loop ends as soon as one of its bounds or conditions says so. */
+export interface LoopStep {
+  readonly kind: "loop";
+  /** The number of rounds, or an expression that gives it. */
+  readonly count?: number | string;
+  /** The elements, whose strings are templates, or an expression that gives them. */
+  readonly over?: readonly unknown[] | string;
+  /** `while` is evaluated before each round, and `until` after it. */
+  readonly while?: string;
+  readonly until?: string;
+  readonly max: number;
+  /** These name the variables for the element and for the number of the round. */
+  readonly as?: string;
+  readonly index?: string;
+  readonly flow: readonly Step[];
+}
+
+export interface IfStep {
+  readonly kind: "if";
+  readonly condition: string;
+  readonly flow: readonly Step[];
+  readonly otherwise: readonly Step[];
+}
+
+/** The requests in a group already have its name in their tag `group`. */
+export interface GroupStep {
+  readonly kind: "group";
+  readonly name: string;
+  readonly flow: readonly Step[];
+}
+
+export interface ParallelStep {
+  readonly kind: "parallel";
+  readonly steps: readonly Step[];
+}
+
+/** The variables are set in order. Each value is JSON whose strings are templates. */
+export interface SetStep {
+  readonly kind: "set";
+  readonly values: readonly (readonly [variable: string, value: unknown])[];
+}
+
+/** This step ends the iteration as failed. */
+export interface FailStep {
+  readonly kind: "fail";
+  readonly reason: string;
+}
+
+/** A request may end with an error or an unexpected status, fail a check, or miss a capture. */
+export type Failure = "error" | "status" | "check" | "capture";
+
+/** A body that is not text. A `file` is a key of `Plan.files`, and `text` is a template that gives the encoded bytes. */
+export type Bytes =
+  | { readonly kind: "file"; readonly file: string }
+  | { readonly kind: "hex" | "base64"; readonly text: string };
+
+export type Payload = Bytes | { readonly kind: "multipart"; readonly parts: readonly Part[] };
+
+/** One part of a `multipart/form-data` body. The file name, and content that is a string, are templates. */
+export interface Part {
+  readonly name: string;
+  readonly content: string | Bytes;
+  readonly filename?: string;
+  readonly type?: string;
+}
 
 /** A step that sends something. Code that depends on the protocol switches on `protocol`, so that none is missed. */
 export type RequestStep = HttpStep | GrpcStep | SocketStep | MqttStep;
@@ -205,6 +293,14 @@ interface Request {
   readonly body: string | null;
   /** Decides how variable values are escaped in the body. The default is "text". */
   readonly bodyFormat?: BodyFormat;
+  /** These bytes are sent if `body` is null. */
+  readonly payload?: Payload;
+  /** The template of the encoded parameters that are added to the URL's own query. */
+  readonly query?: string;
+  /** These cookies are put into the VU's jar before the request. The values are templates. */
+  readonly cookies?: readonly { readonly name: string; readonly value: string; readonly path: string }[];
+  /** These failures of the step end the iteration as failed. */
+  readonly failOn?: readonly Failure[];
   readonly timeoutMs: number;
   readonly checks: readonly Check[];
   readonly captures: readonly Capture[];
@@ -259,10 +355,16 @@ export interface Capture {
     | { readonly kind: "regex"; readonly pattern: string };
 }
 
-/** A data table. Iteration k uses row k mod the number of rows, and the field names become template variables. */
+/** A data table. An iteration uses one row, and the field names become template variables. */
 export interface DataTable {
   readonly fields: readonly string[];
+  /** The list is empty if the rows are in `file`, or if the table's own file has not been read yet. */
   readonly rows: readonly (readonly string[])[];
+  /** The order is absent for `sequence`. */
+  readonly order?: "random" | "unique" | "per-vu";
+  /** The rows of a large table are in this entry of `Plan.files`. */
+  readonly file?: string;
+  readonly rowCount?: number;
 }
 
 export type Aggregator = "avg" | "min" | "med" | "max" | "count" | "rate" | "value" | { readonly percentile: number };

@@ -53,7 +53,7 @@ describe("tags", () => {
     const { plan } = parsed(shop("http_reqs{item:id-7}"));
     const inherited = { team: "shop", tier: "{{ tier }}", zone: "eu" };
     assert.deepEqual(
-      requestsOf(plan).map(({ index, flowIndex, firstCheck, step }) => [index, flowIndex, firstCheck, step.tags]),
+      requestsOf(plan).map(({ index, path, firstCheck, step }) => [index, path.at(-1), firstCheck, step.tags]),
       [
         [0, 0, 0, inherited],
         [1, 2, 1, { ...inherited, group: "cart", zone: "1", item: "id-{{ id }}" }],

@@ -26,7 +26,9 @@ export function compileFlows(plan: Plan): Flow[] {
   return plan.scenarios.map((scenario) => {
     const scope = new Scope(plan, scenario);
     const context = { scenario, scope, base, protos, http: httpOptionsOf(scenario.http, origins) };
-    const steps = scenario.flow.map((step) => (step.kind === "think" ? step : new CompiledRequest(step, context)));
+    const steps = scenario.flow.flatMap((step): (CompiledRequest | ThinkStep)[] =>
+      step.kind === "think" ? [step] : step.kind === "request" ? [new CompiledRequest(step, context)] : [],
+    );
     return { scenario, steps, captureCount: scope.captureCount, reserved };
   });
 }

@@ -50,6 +50,10 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     return this.#request === null;
   }
 
+  get caller(): Caller | null {
+    return this.#caller;
+  }
+
   get vu(): number {
     return this.#owner.vu;
   }

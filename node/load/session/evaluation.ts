@@ -7,6 +7,8 @@ export const NO_VALUE = "(absent)";
 
 /** Receives the result of each check and capture by its position. A capture that found nothing has the value null. */
 export interface EvaluationSink {
+  /** This is the code that sent the request. The checks of a flow read the variables of their iteration through it. */
+  readonly caller?: object | null;
   onCheck(index: number, passed: boolean): void;
   onCapture(index: number, value: string | null): void;
 }

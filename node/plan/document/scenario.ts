@@ -7,16 +7,12 @@ import { HTTP } from "../schema/http.ts";
 import { SCRIPT_SCENARIO } from "../schema/script.ts";
 import { tags } from "../schema/tags.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { type Schema, choice, isMap, leaf, list, optional, readInteger, struct } from "../syntax/schema-kit.ts";
+import { type Schema, choice, integer, isMap, leaf, list, optional, struct } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { RATE_PATTERN, readRate } from "../syntax/units.ts";
 import { FLOW } from "./flow.ts";
 
 type Entries = Readonly<Record<string, Schema>>;
-
-export function integer(description: string, min: number, max: number): Schema {
-  return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);
-}
 
 const rateJson = {
   anyOf: [

@@ -5,15 +5,15 @@ import { LIMITS } from "../defaults.ts";
 import { SCHEMES, readTarget } from "../protocols/protocols.ts";
 import { HOSTS, PROXY, TLS } from "../schema/connection.ts";
 import { readDescriptor } from "../schema/descriptor.ts";
-import { duration, positiveDuration, readIdentifier } from "../schema/expect.ts";
+import { duration, positiveDuration } from "../schema/expect.ts";
 import { FILES } from "../schema/files.ts";
 import { SCRIPT } from "../schema/script.ts";
-import { bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
   choice,
   dictionary,
   flag,
+  integer,
   isMap,
   leaf,
   list,
@@ -22,7 +22,8 @@ import {
   readText,
   struct,
 } from "../syntax/schema-kit.ts";
-import { SCENARIO, SCENARIO_OF_SCRIPT, integer } from "./scenario.ts";
+import { TABLE } from "./data.ts";
+import { SCENARIO, SCENARIO_OF_SCRIPT } from "./scenario.ts";
 
 const NAME = /^[A-Za-z0-9._-]{1,64}$/;
 const readName = readMatch(NAME, "1 to 64 letters, digits, '.', '_' or '-'");
@@ -36,28 +37,6 @@ const TARGET = leaf(
     "HTTP target may have a base path, such as http://127.0.0.1:8080/api.",
 );
 const TARGETS = list("A list of origins. Relative URLs resolve against the first.", TARGET, 1, LIMITS.targets);
-
-const FIELD = leaf(readIdentifier, { type: "string" }, "The name of a column. Templates use it as `{{ name }}`.");
-const CSV = struct("A table in a CSV file. The command that runs or publishes the plan reads the file.", {
-  csv: leaf(
-    readText(1_000),
-    { type: "string", minLength: 1 },
-    "The path of a CSV file, relative to the plan. Its header names the columns.",
-  ),
-});
-const INLINE = struct("A table whose rows are written in the plan.", {
-  fields: list("The names of the columns, which become template variables.", FIELD, 1, LIMITS.fields),
-  rows: leaf(
-    (input) => (Array.isArray(input) ? good(input) : bad(`must be a list of rows, but is ${shown(input)}`)),
-    {
-      type: "array",
-      minItems: 1,
-      maxItems: LIMITS.rows,
-      items: { type: "array", items: { type: ["string", "number", "boolean"] } },
-    },
-    "The rows. Each row is a list with one value for each field.",
-  ),
-});
 
 const PROTO = leaf(
   readText(1_000),
@@ -163,9 +142,7 @@ const KEYS = {
     dictionary(
       "Maps a name to a data table. The columns become template variables, and each iteration uses one row.",
       readName,
-      choice("A data table: `{ csv }` or `{ fields, rows }`.", [CSV, INLINE], (input) =>
-        isMap(input) && Object.hasOwn(input, "csv") ? CSV : INLINE,
-      ),
+      TABLE,
       { max: 100 },
     ),
   ),

@@ -2,10 +2,11 @@
 // origins as its targets, so every agent sends the same requests without knowing of either.
 
 import { PROTOCOLS, readTarget } from "../protocols/protocols.ts";
-import { requestsOf } from "../requests.ts";
+import { allRequestsOf } from "../requests.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
 import { present } from "../syntax/schema-kit.ts";
+import { valueAt } from "../syntax/step-tree.ts";
 import { tagListText } from "../syntax/tag-list.ts";
 import type { Selector } from "../syntax/thresholds.ts";
 import { type Target, isHttpTarget } from "../syntax/url.ts";
@@ -47,16 +48,13 @@ export function retarget({ values, plan, names, selectors }: Written, replacemen
   const origins = targets.map(({ origin }) => replacement?.origin ?? origin);
   const warnings: Problem[] = [];
   const renamed = { name: new Map<string, string>(), check: new Map<string, string>() };
-  const scenarios = Object.fromEntries(
-    Object.entries(values["scenarios"] as Record<string, { flow: Values[] }>).map(([name, scenario]) => [
-      name,
-      { ...scenario, flow: [...scenario.flow] },
-    ]),
-  );
-  for (const { step, scenario, flowIndex } of requestsOf(plan)) {
-    const { flow } = scenarios[scenario.name]!;
+  // The copy is made through JSON, so that steps that are aliases of each other become separate objects.
+  const copy = JSON.parse(JSON.stringify(values)) as Values;
+  for (const { step, path } of allRequestsOf(plan)) {
+    const flow = valueAt(copy, path.slice(0, -1)) as Values[];
+    const flowIndex = path.at(-1) as number;
     const written = flow[flowIndex]!;
-    warnings.push(...withoutBasePath(written, step, move.to.basePath, ["scenarios", scenario.name, "flow", flowIndex]));
+    warnings.push(...withoutBasePath(written, step, move.to.basePath, path));
     const moved = movedStep(written, step, move);
     const name = (moved["name"] as string | undefined) ?? step.name;
     renamed.name.set(step.name, name);
@@ -68,9 +66,8 @@ export function retarget({ values, plan, names, selectors }: Written, replacemen
     value;
   return {
     values: {
-      ...values,
+      ...copy,
       target: Array.isArray(values["target"]) ? origins : origins[0],
-      scenarios,
       ...(thresholds === undefined ? {} : { thresholds: renamedThresholds(thresholds, selectors, rename) }),
     },
     basePath: move.to.basePath,

@@ -4,13 +4,20 @@
 import { LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap, readScalar } from "../syntax/schema-kit.ts";
+import { definedBy, writtenSteps } from "../syntax/step-tree.ts";
 import { BUILTINS, takeName, variableName } from "../syntax/template.ts";
 import type { DataTable } from "../types.ts";
 
 /** One entry under the plan's `data` key, as the user wrote it. */
-export type TableDocument =
-  | { readonly csv: string }
-  | { readonly fields: readonly string[]; readonly rows: readonly unknown[] };
+export interface TableDocument {
+  readonly csv?: string;
+  readonly json?: string;
+  readonly order?: DataTable["order"] | "sequence";
+  readonly fields?: readonly string[];
+  readonly rows?: readonly unknown[];
+  readonly rowCount?: number;
+  readonly file?: string;
+}
 
 /** A reference to a CSV file. `table` is the table's name in the plan, and `csv` is the path as written. */
 export interface CsvReference {
@@ -23,15 +30,18 @@ export const UNREAD: DataTable = { fields: [], rows: [] };
 
 /** Reads one table and adds a problem for each row that does not match its fields. */
 export function readTable(table: TableDocument, path: Path, problems: Problem[]): DataTable {
-  if ("csv" in table) return UNREAD;
+  const { fields = [], file, rowCount } = table;
+  const order = table.order === undefined || table.order === "sequence" ? {} : { order: table.order };
+  if (table.rows === undefined)
+    return file === undefined ? { ...UNREAD, ...order } : { fields, rows: [], ...order, file, rowCount: rowCount! };
   if (table.rows.length === 0) problems.push({ path: [...path, "rows"], message: "must have at least one row" });
   const rows: string[][] = [];
   for (const [i, row] of table.rows.entries()) {
-    const message = rowError(row, table.fields.length);
+    const message = rowError(row, fields.length);
     if (message === null) rows.push((row as unknown[]).map(String));
     else problems.push({ path: [...path, "rows", i], message });
   }
-  return { fields: table.fields, rows };
+  return { fields, rows, ...order };
 }
 
 function rowError(row: unknown, fields: number): string | null {
@@ -89,11 +99,10 @@ export function variableNames(document: string): VariableNames {
     if (typeof value === "string") for (const [, name] of value.matchAll(/\{\{\s*(\w+)/g)) used.add(name!);
     else if (typeof value === "object" && value !== null) Object.entries(value).flat().forEach(visit);
   };
-  visit(plan["scenarios"]);
-  for (const { flow } of Object.values(plan["scenarios"] as Record<string, { flow: { capture?: object }[] }>))
-    for (const name of flow.flatMap((step) => Object.keys(step.capture ?? {}))) defined.add(name);
+  visit([plan["scenarios"], plan["setup"], plan["teardown"], plan["defaults"]]);
+  for (const [, step] of writtenSteps(plan)) for (const [name] of definedBy(step)) defined.add(name);
   for (const table of Object.values(tablesOf(plan)) as TableDocument[])
-    for (const name of "fields" in table ? table.fields : []) defined.add(name);
+    for (const name of table.fields ?? []) defined.add(name);
   return { used, defined };
 }
 
@@ -113,7 +122,10 @@ export function withTables(document: string, tables: Readonly<Record<string, Dat
     const fields = table.fields.map((field) =>
       counts.get(field)!.length === 1 || used.has(field) ? field : takeName(variableName(`${name}_${field}`), taken),
     );
-    data[name] = withinFieldLimit({ fields, rows: table.rows }, used);
+    const { order } = data[name] as TableDocument;
+    const { file, rowCount, rows } = table;
+    const source = file === undefined ? withinFieldLimit({ fields, rows }, used) : { fields, file, rowCount };
+    data[name] = { ...source, order };
   }
   return JSON.stringify({ ...plan, data });
 }

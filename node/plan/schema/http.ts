@@ -1,7 +1,7 @@
 // Defines the schema of a scenario's HTTP settings.
 
 import { bad, good, type Read, shown } from "../syntax/read-result.ts";
-import { type Schema, leaf, optional, readInteger, readMatch, struct } from "../syntax/schema-kit.ts";
+import { type Schema, leaf, oneOf, optional, readInteger, struct } from "../syntax/schema-kit.ts";
 import { DURATION_PATTERN, readPositiveDuration } from "../syntax/units.ts";
 
 /** A deeper pipeline would measure the target's queue instead of the target. */
@@ -12,10 +12,6 @@ const MAX_PIPELINING = 100;
 const MAX_STREAMS = 1_000;
 /** Browsers follow at most this many redirects. */
 const MAX_REDIRECTS = 20;
-
-function oneOf(words: readonly string[], description: string): Schema {
-  return leaf(readMatch(new RegExp(`^(${words.join("|")})$`), words.join(" or ")), { enum: words }, description);
-}
 
 function integer(min: number, max: number, description: string): Schema {
   return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);
@@ -83,6 +79,13 @@ const ENTRIES = {
       ["keep", "close", "rst"],
       "What happens to a connection after a response. `keep` reuses it, `close` closes it, and `rst` resets it so " +
         "that no port stays in TIME_WAIT. Default: `keep`.",
+    ),
+  ),
+  pool: optional(
+    oneOf(
+      ["shared", "per-vu", "per-iteration"],
+      "Who shares a connection: all VUs of a load thread, the iterations of one VU, or the requests of one " +
+        "iteration. Default: `shared`.",
     ),
   ),
   idleTimeout: optional(

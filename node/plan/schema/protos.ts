@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import type { Method, NamespaceBase, Root } from "protobufjs";
 import { type Read, bad, good } from "../syntax/read-result.ts";
+import { writtenSteps } from "../syntax/step-tree.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import type { Descriptor } from "../types.ts";
 import { type MessageType, messageType } from "./proto-json.ts";
@@ -35,9 +36,8 @@ export function protoPaths(document: string): string[] {
 
 /** Returns the distinct gRPC methods that a canonical document calls. */
 export function methodsCalled(document: string): string[] {
-  const { scenarios } = JSON.parse(document) as { scenarios: Record<string, { flow: { grpc?: string }[] }> };
-  const called = Object.values(scenarios).flatMap(({ flow }) =>
-    flow.flatMap(({ grpc }) => (grpc === undefined ? [] : [methodCalled(grpc)])),
+  const called = writtenSteps(JSON.parse(document)).flatMap(([, { grpc }]) =>
+    typeof grpc === "string" ? [methodCalled(grpc)] : [],
   );
   return [...new Set(called)];
 }

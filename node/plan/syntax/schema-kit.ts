@@ -149,3 +149,11 @@ export function readScalar(input: unknown): Read<string | number | boolean> {
   if (typeof input === "string" || typeof input === "number" || typeof input === "boolean") return good(input);
   return bad(`must be text, a number or true/false, but is ${shown(input)}`);
 }
+
+export function oneOf(words: readonly string[], description: string): Schema {
+  return leaf(readMatch(new RegExp(`^(${words.join("|")})$`), words.join(" or ")), { enum: words }, description);
+}
+
+export function integer(description: string, min: number, max: number): Schema {
+  return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);
+}

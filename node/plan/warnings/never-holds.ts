@@ -1,6 +1,6 @@
 // Warns about checks and captures that no response can satisfy.
 
-import { requestsOf } from "../requests.ts";
+import { allRequestsOf } from "../requests.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { HEADER_VALUE_PATTERN } from "../syntax/headers.ts";
 import type { Plan, RequestStep } from "../types.ts";
@@ -9,8 +9,7 @@ import type { Plan, RequestStep } from "../types.ts";
 const WITHOUT_BODY = [204, 205, 304];
 
 export function* neverHolding(plan: Plan): Generator<Problem> {
-  for (const { step, scenario, flowIndex } of requestsOf(plan))
-    yield* ofStep(step, ["scenarios", scenario.name, "flow", flowIndex]);
+  for (const { step, path } of allRequestsOf(plan)) yield* ofStep(step, path);
 }
 
 function* ofStep(step: RequestStep, path: Path): Generator<Problem> {

@@ -1,0 +1,131 @@
+// Walks the steps of a parsed plan, including nested ones.
+
+import { DEFAULTS } from "./defaults.ts";
+import type { Path } from "./syntax/diagnostics.ts";
+import type { LoopStep, Plan, RequestStep, Scenario, Step } from "./types.ts";
+
+/** Returns the lists of steps that a step contains, each with its place within the step. */
+export function flowsIn(step: Step): (readonly [Path, readonly Step[]])[] {
+  switch (step.kind) {
+    case "choose":
+      return step.branches.map(({ flow }, i) => [["choose", i, "flow"], flow]);
+    case "if":
+      return [
+        [["flow"], step.flow],
+        [["else"], step.otherwise],
+      ];
+    case "loop":
+    case "group":
+      return [[["flow"], step.flow]];
+    case "parallel":
+      return [[["parallel"], step.steps]];
+    default:
+      return [];
+  }
+}
+
+/** Yields every step with its place in the document, each before the steps that it contains. */
+export function* placedSteps(flow: readonly Step[], path: Path): Generator<readonly [Path, Step]> {
+  for (const [i, step] of flow.entries()) {
+    yield [[...path, i], step];
+    for (const [keys, nested] of flowsIn(step)) yield* placedSteps(nested, [...path, i, ...keys]);
+  }
+}
+
+/** Returns all steps of a flow in the order of the plan, including nested ones. */
+export function stepsIn(flow: readonly Step[]): Step[] {
+  return flow.flatMap((step) => [step, ...flowsIn(step).flatMap(([, nested]) => stepsIn(nested))]);
+}
+
+export function requestsIn(flow: readonly Step[]): RequestStep[] {
+  return stepsIn(flow).filter((step) => step.kind === "request");
+}
+
+/** Returns the flow with each request replaced by `change(request)`, and without its pauses. */
+export function mapRequests(flow: readonly Step[], change: (step: RequestStep) => Step): Step[] {
+  const mapped = (nested: readonly Step[]): Step[] => mapRequests(nested, change);
+  return flow.flatMap((step): Step | Step[] => {
+    switch (step.kind) {
+      case "request":
+        return change(step);
+      case "think":
+        return [];
+      case "choose":
+        return { ...step, branches: step.branches.map((branch) => ({ ...branch, flow: mapped(branch.flow) })) };
+      case "if":
+        return { ...step, flow: mapped(step.flow), otherwise: mapped(step.otherwise) };
+      case "loop":
+      case "group":
+        return { ...step, flow: mapped(step.flow) };
+      case "parallel":
+        return { ...step, steps: mapped(step.steps) };
+      default:
+        return step;
+    }
+  });
+}
+
+/** Returns the steps of setup or teardown as a scenario with one iteration, which is named after the phase. */
+export function phaseScenario(
+  plan: Pick<Plan, "setup" | "teardown" | "phaseHttp">,
+  phase: "setup" | "teardown",
+): Scenario {
+  return {
+    name: phase,
+    executor: { kind: "shared-iterations", vus: 1, iterations: 1, maxDurationMs: DEFAULTS.maxDurationMs },
+    startTimeMs: 0,
+    gracefulStopMs: 0,
+    flow: plan[phase] ?? [],
+    ...(plan.phaseHttp === undefined ? {} : { http: plan.phaseHttp }),
+  };
+}
+
+/** What an average iteration does. It is an estimate unless `isExact` is true. */
+export interface Estimate {
+  readonly requests: number;
+  readonly thinkMs: number;
+  /** This is false if the flow depends on values that are known only at run time. */
+  readonly isExact: boolean;
+}
+
+/** The estimate takes a condition to hold half of the time, and a loop of unknown length to have one round. */
+export function estimateOf(flow: readonly Step[]): Estimate {
+  return weighted(flow.map((step) => [1, estimateOfStep(step)]));
+}
+
+function estimateOfStep(step: Step): Estimate {
+  switch (step.kind) {
+    case "request":
+      return { requests: 1, thinkMs: 0, isExact: true };
+    case "think":
+      return { requests: 0, thinkMs: (step.minMs + step.maxMs) / 2, isExact: true };
+    case "choose": {
+      const total = step.branches.reduce((sum, { weight }) => sum + weight, 0);
+      return weighted(step.branches.map(({ weight, flow }) => [weight / total, estimateOf(flow)]));
+    }
+    case "if":
+      return { ...weighted([step.flow, step.otherwise].map((flow) => [0.5, estimateOf(flow)])), isExact: false };
+    case "loop": {
+      const rounds = fixedRounds(step);
+      const estimate = weighted([[rounds ?? 1, estimateOf(step.flow)]]);
+      return rounds === null ? { ...estimate, isExact: false } : estimate;
+    }
+    default:
+      return estimateOf(flowsIn(step).flatMap(([, flow]) => flow));
+  }
+}
+
+/** Returns the number of rounds of a loop, or null if it is known only at run time. */
+export function fixedRounds(loop: LoopStep): number | null {
+  if (loop.while !== undefined || loop.until !== undefined) return null;
+  const rounds = typeof loop.count === "number" ? loop.count : Array.isArray(loop.over) ? loop.over.length : null;
+  return rounds === null ? null : Math.min(rounds, loop.max);
+}
+
+function weighted(parts: readonly (readonly [factor: number, Estimate])[]): Estimate {
+  return {
+    requests: parts.reduce((sum, [factor, { requests }]) => sum + factor * requests, 0),
+    thinkMs: parts.reduce((sum, [factor, { thinkMs }]) => sum + factor * thinkMs, 0),
+    isExact: parts.every(([, { isExact }]) => isExact),
+  };
+}

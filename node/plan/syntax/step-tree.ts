@@ -1,0 +1,63 @@
+// Walks the steps of a document as they are written, including nested ones. The document need not be valid.
+
+import type { Path } from "./diagnostics.ts";
+import { isMap } from "./schema-kit.ts";
+
+type Values = Record<string, unknown>;
+
+/** A list of steps with its place in the document. */
+export type PlacedFlow = readonly [path: Path, steps: readonly unknown[]];
+
+export const PHASES = ["setup", "teardown"] as const;
+/** These keys of a scenario hold steps, in the order in which they run. */
+export const SCENARIO_FLOWS = ["vuSetup", "flow"] as const;
+/** These keys of a step or of a branch of `choose` hold steps. */
+export const NESTED_FLOWS: readonly string[] = ["flow", "else", "parallel"];
+
+function listsAt(map: unknown, keys: readonly string[], path: Path): PlacedFlow[] {
+  if (!isMap(map)) return [];
+  return keys.flatMap((key): PlacedFlow[] => (Array.isArray(map[key]) ? [[[...path, key], map[key]]] : []));
+}
+
+/** Returns the outermost lists of steps: those of setup, of each scenario, and of teardown. */
+export function flowsOfDocument(document: Readonly<Values>): PlacedFlow[] {
+  const scenarios = Object.entries(isMap(document["scenarios"]) ? document["scenarios"] : {});
+  return [
+    ...listsAt(document, ["setup"], []),
+    ...scenarios.flatMap(([name, scenario]) => listsAt(scenario, SCENARIO_FLOWS, ["scenarios", name])),
+    ...listsAt(document, ["teardown"], []),
+  ];
+}
+
+/** Yields every step of a list that is a map, each before the steps that it contains. */
+export function* writtenStepsIn([path, steps]: PlacedFlow): Generator<readonly [Path, Values]> {
+  for (const [i, step] of steps.entries()) {
+    if (!isMap(step)) continue;
+    const at = [...path, i];
+    yield [at, step];
+    const branches: unknown[] = Array.isArray(step["choose"]) ? step["choose"] : [];
+    for (const [k, branch] of branches.entries())
+      for (const flow of listsAt(branch, ["flow"], [...at, "choose", k])) yield* writtenStepsIn(flow);
+    for (const flow of listsAt(step, NESTED_FLOWS, at)) yield* writtenStepsIn(flow);
+  }
+}
+
+export function* writtenSteps(document: Readonly<Values>): Generator<readonly [Path, Values]> {
+  for (const flow of flowsOfDocument(document)) yield* writtenStepsIn(flow);
+}
+
+/** Returns the names of the variables that a step itself defines, each with its place in the step. */
+export function definedBy(step: Readonly<Values>): (readonly [name: string, path: Path])[] {
+  const loop = isMap(step["loop"]) ? step["loop"] : {};
+  return [
+    ...["capture", "set"].flatMap((key) =>
+      Object.keys(isMap(step[key]) ? step[key] : {}).map((name) => [name, [key, name]] as const),
+    ),
+    ...["as", "index"].flatMap((key) => (typeof loop[key] === "string" ? [[loop[key], ["loop", key]] as const] : [])),
+  ];
+}
+
+/** Returns the value at a path that exists in the document. */
+export function valueAt(document: unknown, path: Path): unknown {
+  return path.reduce((value, key) => (value as Record<string | number, unknown>)[key], document);
+}
