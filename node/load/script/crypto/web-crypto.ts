@@ -3,20 +3,46 @@
 import { webcrypto } from "node:crypto";
 
 type Method = (...args: unknown[]) => Promise<unknown>;
+type Track = <T>(promise: Promise<T>) => Promise<T>;
 
 const METHODS =
   "decrypt deriveBits deriveKey digest encrypt exportKey generateKey importKey sign unwrapKey verify wrapKey".split(
     " ",
   );
 
-export function createWebCrypto(track: <T>(promise: Promise<T>) => Promise<T> = (promise) => promise) {
+/** k6 does not compare these members of a JSON Web Key with the arguments of `importKey`. */
+const UNCHECKED_JWK_MEMBERS = ["alg", "ext", "key_ops", "use"];
+
+const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
+
+/** k6 reads only the key material of a JSON Web Key, and takes the curve from it. */
+function lenientImport([format, key, algorithm, ...rest]: unknown[]): unknown[] {
+  if (format !== "jwk" || !isObject(key)) return [format, key, algorithm, ...rest];
+  const material = Object.fromEntries(Object.entries(key).filter(([name]) => !UNCHECKED_JWK_MEMBERS.includes(name)));
+  const withCurve = key["kty"] === "EC" && isObject(algorithm) ? { ...algorithm, namedCurve: key["crv"] } : algorithm;
+  return [format, material, withCurve, ...rest];
+}
+
+/** In k6 the properties of a key are its own, so that scripts can print them with `JSON.stringify`. */
+function withOwnProperties(result: unknown): unknown {
+  if (!isObject(result)) return result;
+  for (const key of [result, result["publicKey"], result["privateKey"]]) {
+    if (!(key instanceof CryptoKey)) continue;
+    for (const name of ["type", "extractable", "algorithm", "usages"] as const)
+      Object.defineProperty(key, name, { value: key[name], enumerable: true });
+  }
+  return result;
+}
+
+/** Every promise of `subtle` passes through `track`, so that the caller can keep the iteration open until it settles. */
+export function createWebCrypto(track: Track = (promise) => promise) {
   const native = webcrypto.subtle as unknown as Record<string, Method>;
-  const subtle = Object.fromEntries(
-    METHODS.map((name) => [name, (...args: unknown[]) => track(native[name]!(...args))]),
-  );
+  const call = (name: string, args: unknown[]) =>
+    track(native[name]!(...(name === "importKey" ? lenientImport(args) : args)).then(withOwnProperties));
   return {
-    subtle,
     getRandomValues: (array: Uint8Array<ArrayBuffer>) => webcrypto.getRandomValues(array),
     randomUUID: () => webcrypto.randomUUID(),
+    subtle: Object.fromEntries(METHODS.map((name) => [name, (...args: unknown[]) => call(name, args)])),
+    CryptoKey,
   };
 }

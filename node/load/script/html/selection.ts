@@ -1,7 +1,7 @@
 // Implements k6's Selection, a list of nodes with the methods of jQuery.
 
 import { isTag } from "domhandler";
-import { BLOCKING } from "../contract.ts";
+import { resume, type Steps } from "../contract.ts";
 import { dataValue, dataValues } from "./data-attributes.ts";
 import { Element, nodeOf, type Page } from "./element.ts";
 import { encodeFields, type FormValue, formValues, valueOf } from "./forms.ts";
@@ -34,42 +34,27 @@ export function parseHTML(html: string, url = ""): Selection {
   return new Selection([parseDocument(String(html ?? ""))], page);
 }
 
-/**
- * Calls back for each item in order, and passes the results to `finish`. If the callback blocks, for example because it
- * sends a request, the result is a promise, which the compiled script awaits.
- */
+/** Calls back for each item in order, and passes the results to `finish`. The callback may block, as in k6. */
 function forItems<T>(
   method: string,
   items: readonly unknown[],
   callback: unknown,
   finish: (results: unknown[]) => T,
-  skipErrors = false,
-): T | Promise<T> {
+): T {
   if (typeof callback !== "function") throw new TypeError(`the argument to ${method}() must be a function`);
-  const results: unknown[] = [];
-  const failed = (error: unknown): void => {
-    if (!skipErrors) throw error;
-  };
-  if (BLOCKING in callback) {
-    return (async () => {
-      for (const [index, item] of items.entries()) {
-        try {
-          results.push(await (callback as unknown as Callback)(index, item));
-        } catch (error) {
-          failed(error);
-        }
+  function* steps(): Steps {
+    const results: unknown[] = [];
+    for (const [index, item] of items.entries()) {
+      try {
+        results.push(yield (callback as Callback)(index, item));
+      } catch (error) {
+        // The `map` of k6 leaves out the items for which the callback throws.
+        if (method !== "map") throw error;
       }
-      return finish(results);
-    })();
-  }
-  for (const [index, item] of items.entries()) {
-    try {
-      results.push((callback as Callback)(index, item));
-    } catch (error) {
-      failed(error);
     }
+    return finish(results);
   }
-  return finish(results);
+  return resume(steps()) as T;
 }
 
 export class Selection {
@@ -117,7 +102,7 @@ export class Selection {
   }
 
   /** Tells `finish` for each node whether it matches a selector, a selection or a callback. */
-  #tested<T>(method: string, test: unknown, finish: (passed: unknown[]) => T): T | Promise<T> {
+  #tested<T>(method: string, test: unknown, finish: (passed: unknown[]) => T): T {
     if (typeof test === "function") return forItems(method, this.toArray(), test, finish);
     return finish(this.#nodes.map(Selection.#test(test)));
   }
@@ -150,7 +135,7 @@ export class Selection {
     return key === undefined ? dataValues(this.#nodes[0]) : dataValue(this.#nodes[0], String(key));
   }
 
-  each(callback: unknown): Selection | Promise<Selection> {
+  each(callback: unknown): Selection {
     return forItems("each", this.#nodes.map(this.#page.element), callback, () => this);
   }
 
@@ -163,7 +148,7 @@ export class Selection {
     return this.#with(node === undefined ? [] : [node]);
   }
 
-  filter(test: unknown): Selection | Promise<Selection> {
+  filter(test: unknown): Selection {
     return this.#tested("filter", test, (passed) => this.#with(this.#nodes.filter((_, index) => passed[index])));
   }
 
@@ -197,7 +182,7 @@ export class Selection {
     return this.#nodes.indexOf(Selection.#nodesOf(selector)[0]!);
   }
 
-  is(test: unknown): boolean | Promise<boolean> {
+  is(test: unknown): boolean {
     return this.#tested("is", test, (passed) => passed.some(Boolean));
   }
 
@@ -205,9 +190,8 @@ export class Selection {
     return this.eq(-1);
   }
 
-  /** k6 leaves out the items for which the callback throws. */
-  map(callback: unknown): unknown[] | Promise<unknown[]> {
-    return forItems("map", this.toArray(), callback, (results) => results, true);
+  map(callback: unknown): unknown[] {
+    return forItems("map", this.toArray(), callback, (results) => results);
   }
 
   next(filter?: string): Selection {
@@ -222,7 +206,7 @@ export class Selection {
     return this.#until("next", until, filter);
   }
 
-  not(test: unknown): Selection | Promise<Selection> {
+  not(test: unknown): Selection {
     return this.#tested("not", test, (passed) => this.#with(this.#nodes.filter((_, index) => !passed[index])));
   }
 
