@@ -137,6 +137,7 @@ type Callable = (this: unknown, ...args: unknown[]) => unknown;
  */
 export function repeatable<F extends (...args: never[]) => unknown>(fn: F): F {
   return function (this: unknown, ...args: unknown[]): unknown {
+    if (!args.some((each) => typeof each === "function")) return fn.apply(this, args as never[]);
     return resume(repeat(fn as unknown as Callable, this, args));
   } as unknown as F;
 }

@@ -40,18 +40,25 @@ export class Frame extends Box {
     this.value = error;
   }
 
-  /** Gives the result of the outer function. */
-  end(body: Promise<unknown>): unknown {
-    if (this.line !== 0) return suspend(body, this.line);
+  /** Gives the result of the outer function. Under `new`, `getSelf` returns the new object. */
+  end(body: Promise<unknown>, getSelf?: () => unknown): unknown {
+    if (this.line !== 0) return getSelf === undefined ? suspend(body, this.line) : this.#suspendNew(body, getSelf);
     if (this.#hasFailed) throw this.value;
     return this.value;
   }
 
-  /** Does the same under `new`. The new object is the token, since a subclass takes the result as its `this`. */
-  endNew(body: Promise<unknown>, self: () => unknown): unknown {
-    if (this.line === 0) return this.end(body);
-    const orSelf = (): Box => new Box(Object(this.value) === this.value ? this.value : self());
-    return suspend(body.then(orSelf), this.line, self());
+  /** The new object is the token, since a subclass takes the result of the constructor as its `this`. */
+  #suspendNew(body: Promise<unknown>, getSelf: () => unknown): unknown {
+    let self: unknown;
+    try {
+      self = getSelf();
+    } catch {
+      // The constructor of a subclass blocked before it called `super()`, so it has no object to return.
+      suspend(body, this.line);
+      throw this.turns.findUnawaited();
+    }
+    const result = body.then(() => new Box(Object(this.value) === this.value ? this.value : self));
+    return suspend(result, this.line, self);
   }
 }
 
@@ -92,7 +99,7 @@ export class AsyncFrame extends Frame {
   done(): void {
     if (this.#isRejected) this.#result.reject(this.value);
     else this.#result.resolve(this.value);
-    // Whoever halted the VU knows the error, so it must not count as an unhandled rejection as well.
+    // The code that halted the VU knows the error, so it must not count as an unhandled rejection as well.
     if (this.turns.halted !== undefined) this.#result.promise.catch(() => {});
     this.#endStretch();
   }

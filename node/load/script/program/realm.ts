@@ -25,11 +25,7 @@ export const STANDARD: Readonly<Record<string, unknown>> = Object.freeze({
 /** Claims every name, so that no lookup goes on to the real global object, whatever the bundle contains. */
 const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
   has: () => true,
-  get(_, name): unknown {
-    if (typeof name === "symbol") return undefined;
-    if (name in STANDARD) return STANDARD[name];
-    throw new ReferenceError(`${name} is not defined`);
-  },
+  get: (_, name) => (typeof name === "string" ? STANDARD[name] : undefined),
   set(_, name): never {
     throw new ReferenceError(`${String(name)} is not defined`);
   },

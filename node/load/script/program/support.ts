@@ -49,6 +49,15 @@ export class Support {
     return globals;
   }
 
+  exportCommonJs(exports: unknown): void {
+    this.exports = typeof exports === "function" ? { default: exports, ...exports } : { ...(exports as object) };
+  }
+
+  rename(fn: object, name: string): void {
+    if (typeof Object.getOwnPropertyDescriptor(fn, "name")?.value !== "string") return;
+    Object.defineProperty(fn, "name", { value: name });
+  }
+
   missing(name: string): never {
     throw new ReferenceError(`${name} is not defined`);
   }
@@ -98,8 +107,9 @@ export class Support {
     return result;
   }
 
-  newPromise(executor: unknown): unknown {
-    return newPromise(executor);
+  /** Returns a function that does what `new` does with the script's `Promise`. */
+  creator(type: new (executor: unknown) => unknown): Callable {
+    return (type as unknown) === Promise ? newPromise : (executor) => new type(executor);
   }
 
   waiting(fn: unknown): unknown {
@@ -107,9 +117,9 @@ export class Support {
   }
 
   /** Returns the method bound to its receiver, in a version that waits for callbacks if it is a standard one. */
-  method(receiver: unknown, name: string): Callable | null | undefined {
-    const fn = (receiver as Record<string, Callable | null | undefined>)[name];
-    if (fn === undefined || fn === null) return fn;
+  method(receiver: unknown, name: PropertyKey): Callable {
+    const fn = (receiver as Record<PropertyKey, unknown>)[name];
+    if (typeof fn !== "function") throw new TypeError(`The property ${String(name)} is not a function`);
     if (fn === then) return (onValue, onError) => this.#then(receiver, onValue, onError);
     if (fn === otherwise) return (onError) => this.#then(receiver, undefined, onError);
     if (fn === lastly) return (onEnd) => this.#finally(receiver, onEnd);

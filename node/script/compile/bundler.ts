@@ -1,0 +1,88 @@
+// Bundles a script and all that it imports into one module of plain JavaScript.
+
+import { dirname, join, resolve, sep } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build, type BuildFailure, type BuildOptions } from "esbuild";
+import { LoadswarmError } from "../../common/errors.ts";
+import { type FetchUrl, Imports } from "./imports.ts";
+import type { BundledModule } from "./transform.ts";
+
+const COMMON = {
+  bundle: true,
+  write: false,
+  platform: "neutral",
+  mainFields: ["browser", "module", "main"] as string[],
+  legalComments: "none",
+  logLevel: "silent",
+  // k6 does not read tsconfig.json either.
+  tsconfigRaw: {},
+} satisfies BuildOptions;
+
+/** The bundler writes these features in simpler ones, so that the rest of the compiler need not know them. */
+const LOWERED = {
+  "optional-chain": false,
+  "async-generator": false,
+  "for-await": false,
+  using: false,
+  decorators: false,
+};
+
+/** k6 takes `exports.default` of a CommonJS module as its default export, with or without this flag. */
+const DEFAULT_EXPORT_TEST = "isNodeMode || !mod || !mod.__esModule ?";
+
+export async function bundle(entry: string, fetchUrl: FetchUrl): Promise<BundledModule & { files: string[] }> {
+  const folder = dirname(entry);
+  const imports = new Imports(fetchUrl);
+  const { outputFiles, metafile } = await build({
+    ...COMMON,
+    entryPoints: [entry],
+    absWorkingDir: folder,
+    outfile: join(folder, "bundle.out.js"),
+    format: "esm",
+    loader: { "": "js" },
+    supported: { ...LOWERED, hashbang: false },
+    treeShaking: false,
+    ignoreAnnotations: true,
+    // The files of a ConfigMap are links into a hidden folder, whose name must not show in paths.
+    preserveSymlinks: true,
+    sourcemap: "external",
+    sourcesContent: false,
+    metafile: true,
+    plugins: [{ name: imports.name, setup: imports.setup }],
+  }).catch(explain);
+  const textOf = (extension: string): string => outputFiles.find(({ path }) => path.endsWith(extension))!.text;
+  const map = JSON.parse(textOf(".map")) as { sources: string[] };
+  map.sources = map.sources.map((source) => (source.startsWith("url:") ? source.slice(4) : unescapePath(source)));
+  const shared = [...imports.libraries].sort().map(async ([key, file]) => [key, await bundleLibrary(file)] as const);
+  return {
+    code: textOf(".js")
+      .replace(/^#!/, "//")
+      .replace(DEFAULT_EXPORT_TEST, "!mod || mod.default === void 0 ?".padEnd(DEFAULT_EXPORT_TEST.length)),
+    map: JSON.stringify(map),
+    root: pathToFileURL(join(folder, sep)).href,
+    modules: [...imports.modules].sort(),
+    libraries: new Map(await Promise.all(shared)),
+    files: Object.keys(metafile.inputs)
+      .filter((input) => !/^(url|jslib):/.test(input))
+      .map((input) => resolve(folder, input)),
+  };
+}
+
+function unescapePath(source: string): string {
+  return source.replace(/(%[\dA-F]{2})+/gi, (escaped) => Buffer.from(escaped.replaceAll("%", ""), "hex").toString());
+}
+
+async function bundleLibrary(file: string): Promise<string> {
+  const options = { entryPoints: [file], format: "iife" as const, globalName: "library", external: ["stream"] };
+  const { outputFiles } = await build({ ...COMMON, ...options, minifyWhitespace: true });
+  return `${outputFiles[0]!.text}return library;`;
+}
+
+function explain(failure: unknown): never {
+  const [first] = (failure as Partial<BuildFailure>).errors ?? [];
+  if (first === undefined) throw failure;
+  const { location, text, detail } = first;
+  const place = location && `${location.file.replace(/^url:/, "")}:${location.line}:${location.column + 1}: `;
+  const { code, hint } = detail instanceof LoadswarmError ? detail : { code: undefined, hint: "Correct the script." };
+  throw new LoadswarmError(code ?? "SCRIPT_FAILED", `${place ?? ""}${text.replace(/\.?$/, ".")}`, hint);
+}

@@ -1,0 +1,32 @@
+// Compiles a k6 script into the bundle that agents run.
+
+import { readFile } from "node:fs/promises";
+import { resolve } from "node:path";
+import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
+import type { Bundle } from "../../load/script/contract.ts";
+import { bundle } from "./bundler.ts";
+import { download } from "./download.ts";
+import type { FetchUrl } from "./imports.ts";
+import { transform } from "./transform.ts";
+
+export interface CompileOptions {
+  /** Replaces the download of modules that are imported by URL. */
+  readonly fetchUrl?: FetchUrl;
+}
+
+export interface CompiledScript {
+  readonly bundle: Bundle;
+  /** The absolute paths of the local files that went into the bundle. */
+  readonly files: string[];
+}
+
+/** Rejects with a `LoadswarmError` whose message begins with the file and line of what is wrong or not supported. */
+export async function compileScript(file: string, options: CompileOptions = {}): Promise<CompiledScript> {
+  await readFile(file).catch((error: unknown) => {
+    const message = `The script ${file} cannot be read, because ${fileReason(error, "read")}.`;
+    throw new LoadswarmError("PLAN_UNREADABLE", message, "Check the path.", error);
+  });
+  const bundled = await bundle(resolve(file), options.fetchUrl ?? download);
+  return { bundle: { format: 1, ...transform(bundled), modules: bundled.modules }, files: bundled.files };
+}

@@ -1,0 +1,38 @@
+// Downloads a module that a script imports by its URL.
+
+/** A larger limit lets a wrong URL take more memory and time before it is refused. */
+export const MAX_MODULE_BYTES = 16 * 1024 * 1024;
+
+/** A longer time lets a server that does not answer hold up the command for longer. */
+const TIMEOUT_MS = 30_000;
+
+export interface Download {
+  readonly text: string;
+  /** The URL after redirects. The module's own relative imports start from it. */
+  readonly url: string;
+}
+
+/** Rejects with an error whose message completes the sentence "The module cannot be downloaded, because". */
+export async function download(url: string, timeoutMs = TIMEOUT_MS): Promise<Download> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  try {
+    const response = await fetch(url, { signal });
+    if (!response.ok || (url.startsWith("https:") && !response.url.startsWith("https:"))) {
+      await response.body?.cancel();
+      throw new Error(response.ok ? "it redirects to a URL without TLS" : `the server answered ${response.status}`);
+    }
+    const chunks: Uint8Array[] = [];
+    let sizeBytes = 0;
+    for await (const chunk of response.body ?? []) {
+      sizeBytes += chunk.length;
+      if (sizeBytes > MAX_MODULE_BYTES) throw new Error(`it is larger than ${MAX_MODULE_BYTES / 2 ** 20} MiB`);
+      chunks.push(chunk);
+    }
+    return { text: Buffer.concat(chunks).toString(), url: response.url };
+  } catch (error) {
+    if (signal.aborted) throw new Error(`it did not arrive within ${timeoutMs / 1000} s`, { cause: error });
+    if (!(error instanceof TypeError && error.cause instanceof Error)) throw error;
+    const reason = (error.cause as NodeJS.ErrnoException).code ?? error.cause.message;
+    throw new Error(`its server cannot be reached (${reason})`, { cause: error });
+  }
+}

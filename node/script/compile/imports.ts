@@ -1,0 +1,112 @@
+// Decides what each import of a script stands for: a module of k6, a built-in library, a download or a file.
+
+import { readFile } from "node:fs/promises";
+import { isBuiltin } from "node:module";
+import { dirname, isAbsolute, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
+import { LoadswarmError } from "../../common/errors.ts";
+import { BUILT_IN_MODULES } from "../../load/script/modules.ts";
+import { PLANNED_MODULES } from "./blocking.ts";
+import type { Download } from "./download.ts";
+import { fileOfJslib, jslibAt } from "./jslib.ts";
+
+/** More downloads let modules that import each other without end hold up the command for longer. */
+const MAX_DOWNLOADS = 500;
+
+/** Returns the text of the module at a URL. */
+export type FetchUrl = (url: string) => Promise<string | Download>;
+
+function problem(code: "PLAN_INVALID" | "SCRIPT_FAILED", text: string, hint: string): OnResolveResult & OnLoadResult {
+  return { errors: [{ text, detail: new LoadswarmError(code, text, hint) }] };
+}
+
+export class Imports implements Plugin {
+  readonly name = "k6";
+  readonly modules = new Set<string>();
+  /** The files that our own libraries import. All VUs share one instance of each, by its specifier. */
+  readonly libraries = new Map<string, string>();
+  readonly #fetchUrl: FetchUrl;
+  #downloads = 0;
+
+  constructor(fetchUrl: FetchUrl) {
+    this.#fetchUrl = fetchUrl;
+  }
+
+  readonly setup = (build: PluginBuild): void => {
+    build.onResolve({ filter: /^/ }, (args) => this.#resolve(args, build));
+    build.onLoad({ filter: /^/, namespace: "url" }, ({ path }) => this.#download(path));
+    build.onLoad({ filter: /^/, namespace: "jslib" }, async ({ path }) => ({
+      contents: await readFile(fileOfJslib(path)),
+    }));
+  };
+
+  async #resolve(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
+    const { path, kind, namespace, resolveDir } = args;
+    if (kind === "entry-point" || args.pluginData === this) return undefined;
+    // The compiler refuses `import()` later, with its line.
+    if (kind === "dynamic-import") return { external: true };
+    if (/^k6(\/|$)/.test(path)) return this.#builtIn(path);
+    if (namespace === "file" && (path.startsWith(".") || isAbsolute(path))) return undefined;
+    if (namespace === "jslib") {
+      this.libraries.set(`shared:${path}`, join(dirname(fileOfJslib(args.importer)), path));
+      return { path: `shared:${path}`, external: true };
+    }
+    const isRelativeUrl = namespace === "url" && /^[./]/.test(path);
+    if (isRelativeUrl || /^https?:\/\//.test(path))
+      return resolveUrl(path, isRelativeUrl ? args.pluginData : undefined);
+    if (namespace === "file" && path.startsWith("file://")) return { path: fileURLToPath(path) };
+    if (namespace === "file" && !path.startsWith("node:")) {
+      const found = await build.resolve(path, { kind, resolveDir, pluginData: this });
+      if (found.errors.length === 0) return { path: found.path };
+    }
+    // Libraries require Node's modules in branches that k6 never takes, so such a call fails only if it is made.
+    if (kind === "require-call") return { external: true };
+    if (isBuiltin(path)) {
+      return problem("PLAN_INVALID", `"${path}" is a module of Node.js`, "Scripts have k6's modules only, as in k6.");
+    }
+    const hint = "Import a module of k6, an https URL, an installed package, or a file by a path that begins with ./";
+    return problem("SCRIPT_FAILED", `the module "${path}" cannot be found`, hint);
+  }
+
+  #builtIn(path: string): OnResolveResult {
+    if (BUILT_IN_MODULES.includes(path)) {
+      this.modules.add(path);
+      return { external: true };
+    }
+    const refuse = (reason: string): OnResolveResult =>
+      problem("PLAN_INVALID", `"${path}" ${reason}`, `A script can import ${BUILT_IN_MODULES.join(", ")}.`);
+    if (PLANNED_MODULES.includes(path)) return refuse("is not supported in scripts yet");
+    if (path.startsWith("k6/x/")) return refuse("is an extension of k6, and extensions are not supported");
+    if (path.endsWith("/browser")) return refuse("needs a browser, and browser tests are not supported");
+    return refuse("is not a supported module");
+  }
+
+  async #download(url: string): Promise<OnLoadResult> {
+    try {
+      if (++this.#downloads > MAX_DOWNLOADS) throw new Error(`the script imports more than ${MAX_DOWNLOADS} URLs`);
+      const result = await this.#fetchUrl(url);
+      const { text, url: base } = typeof result === "string" ? { text: result, url } : result;
+      const extension = /\.(ts|json)$/.exec(new URL(base).pathname)?.[1] as "ts" | "json" | undefined;
+      return { contents: text, loader: extension ?? "js", pluginData: base };
+    } catch (error) {
+      const text = `${url} cannot be downloaded, because ${error instanceof Error ? error.message : String(error)}`;
+      return problem(
+        "SCRIPT_FAILED",
+        text,
+        "Check the URL, or save the module beside the script and import that file.",
+      );
+    }
+  }
+}
+
+function resolveUrl(specifier: string, base: string | undefined): OnResolveResult {
+  const url = URL.parse(specifier, base);
+  if (url === null) return problem("SCRIPT_FAILED", `"${specifier}" is not a valid URL`, "Correct the import.");
+  const library = jslibAt(url.href);
+  if (library !== undefined) return { namespace: "jslib", path: library };
+  if (url.protocol === "https:" || /^(localhost|127(\.\d+){3}|\[::1\])$/.test(url.hostname)) {
+    return { namespace: "url", path: url.href };
+  }
+  return problem("SCRIPT_FAILED", `${url.href} would be downloaded without TLS`, "Use an https URL, as in k6.");
+}

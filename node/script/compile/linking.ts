@@ -1,0 +1,171 @@
+// Turns the bundled module into the body of a function that each VU calls: imports, exports and global names all go
+// through the VU's `Support`, which is `$` in the code that is written here. `$g` is the VU's global object.
+
+import { posix } from "node:path";
+import type { AnyNode, Identifier } from "acorn";
+import { STANDARD } from "../../load/script/program/realm.ts";
+import type { Refuse } from "./analysis.ts";
+import type { Edits } from "./edits.ts";
+import { isClass, isGlobal, isTarget, nameOf, type Of, type Syntax } from "./syntax.ts";
+
+export interface LinkingOptions {
+  readonly prefix: string;
+  /** The file URL of the entry script's folder, with a slash at its end. */
+  readonly root: string;
+  readonly modules: readonly string[];
+  /** The variable that holds each library which all VUs share, by its specifier. */
+  readonly libraries: ReadonlyMap<string, string>;
+  readonly refuse: Refuse;
+}
+
+const quote = JSON.stringify;
+
+/** The sources of downloaded and built-in libraries begin with a scheme. */
+const isLocal = (file: string): boolean => !/^\w+:/.test(file);
+
+export class LinkingRewriter {
+  readonly #edits: Edits;
+  readonly #options: LinkingOptions;
+  readonly #$: string;
+  readonly #standardNames = new Set<string>();
+  /** The standard names that a VU may replace. They are read from its global object, like all other global names. */
+  readonly #replacedNames = new Set<string>();
+  readonly #declarations = new Set<string>();
+  readonly #usesOpen: boolean;
+  #seesGlobalObject = false;
+  #folder = ".";
+
+  constructor(edits: Edits, { nodes }: Syntax, options: LinkingOptions) {
+    this.#edits = edits;
+    this.#options = options;
+    this.#$ = options.prefix;
+    const globals = nodes.filter((node): node is Identifier => isGlobal(node));
+    this.#usesOpen = globals.some(({ name }) => name === "open");
+    for (const node of globals) if (isTarget(node)) this.#replacedNames.add(node.name);
+    if (edits.code.includes("randomSeed")) this.#replacedNames.add("Math");
+    for (const node of nodes) {
+      if (node.type !== "MemberExpression" || !isTarget(node)) continue;
+      if (isGlobal(node.object, "globalThis") || isGlobal(node.object, "global")) {
+        this.#replacedNames.add(nameOf(node) ?? "");
+      }
+    }
+  }
+
+  /** Returns the code that goes before and after the top level. It is known once every node has been rewritten. */
+  aroundProgram(): [string, string] {
+    const $ = this.#$;
+    // A name that reaches the scope around the bundle is slow to look up, so each is looked up once.
+    const names = [...this.#standardNames].join();
+    const globals = `const ${$}g = ${$}.globals(${this.#seesGlobalObject});`;
+    return [`return ((${names}) => (${$}, ${$}r) => {${globals}${[...this.#declarations].join("")}`, `})(${names});`];
+  }
+
+  rewrite(node: AnyNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    if (this.#usesOpen && node.parent.type === "Program" && node.type !== "Program") this.#trackFolder(node);
+    if (isClass(node) || node.type === "FunctionDeclaration") this.#restoreName(node);
+    switch (node.type) {
+      case "Identifier":
+        return node.binding === null ? this.#global(node) : undefined;
+      case "ImportDeclaration":
+        return this.#import(node);
+      case "ExportAllDeclaration":
+        return edits.replace(node.start, node.end, "");
+      case "ExportNamedDeclaration": {
+        const text = ({ start, end }: AnyNode): string => edits.code.slice(start, end);
+        const pairs = node.specifiers.map(({ exported, local }) => `${text(exported)}: ${text(local)}`);
+        return edits.replace(node.start, node.end, `${$}.exports = {${pairs.join()}};`);
+      }
+      case "ExportDefaultDeclaration":
+        // The bundler writes this form only for an entry script in CommonJS.
+        edits.replace(node.start, node.declaration.start, "");
+        return edits.wrap(node.declaration, `${$}.exportCommonJs(`, ")");
+      case "MetaProperty": {
+        if (node.meta.name !== "import") return;
+        const file = edits.originOf(node.start)?.file ?? "";
+        const url = isLocal(file) ? new URL(file.replace(/[%#?]/g, encodeURIComponent), this.#options.root).href : file;
+        this.#declarations.add(`${$}.root = ${quote(this.#options.root)};`);
+        return edits.replace(node.start, node.end, `(${$}.meta(${quote(url)}))`);
+      }
+      case "ImportExpression":
+        return this.#options.refuse(node, "import() is not supported, as in k6", "Use an import statement.");
+      default:
+    }
+  }
+
+  #import(node: Of<"ImportDeclaration">): void {
+    const specifier = String(node.source.value);
+    const module = this.#options.libraries.get(specifier) ?? `${this.#$}.import(${quote(specifier)})`;
+    for (const each of node.specifiers) {
+      const imported = "imported" in each ? each.imported : undefined;
+      const name = imported?.type === "Identifier" ? imported.name : (imported?.value ?? "default");
+      const value = each.type === "ImportNamespaceSpecifier" ? module : `${module}[${quote(name)}]`;
+      this.#declarations.add(`const ${each.local.name} = ${value};`);
+    }
+    this.#edits.replace(node.start, node.end, "");
+  }
+
+  #global(node: Identifier): void {
+    const { name, parent } = node;
+    const text = this.#valueOf(node);
+    if (text === name) return;
+    const isShorthand = (each: AnyNode): boolean => each.type === "Property" && each.shorthand;
+    const isDefaulted = parent.type === "AssignmentPattern" && parent.left === node && isShorthand(parent.parent);
+    this.#edits.replace(node.start, node.end, isShorthand(parent) || isDefaulted ? `${name}: ${text}` : text);
+  }
+
+  #valueOf({ name, parent }: Identifier): string {
+    const $ = this.#$;
+    if (!this.#replacedNames.has(name)) {
+      // A direct call of `eval` would keep every variable around it alive.
+      if (name === "eval") return "(0, eval)";
+      if (name === "Function" && asksForGlobalObject(parent)) {
+        this.#seesGlobalObject = true;
+        return `(function () { return () => ${$}g })`;
+      }
+      if (name in STANDARD) return (this.#standardNames.add(name), name);
+      if (name === "open" || name === "require") {
+        const value = name === "open" ? "opener()" : `requireOf(${quote(this.#options.modules)})`;
+        this.#declarations.add(`const ${$}${name} = ${$}.${value};`);
+        return $ + name;
+      }
+    }
+    this.#seesGlobalObject ||= name === "globalThis" || name === "global" || name in STANDARD;
+    if (parent.type === "UnaryExpression" && parent.operator === "typeof") return `${$}g.${name}`;
+    return `(${quote(name)} in ${$}g ? ${$}g : ${$}.missing(${quote(name)})).${name}`;
+  }
+
+  /** Keeps `Support.folder` at the folder of the module that a top-level statement comes from. */
+  #trackFolder(statement: AnyNode): void {
+    const folderOf = (file: string | undefined): string => (file && isLocal(file) ? posix.dirname(file) : ".");
+    const value = statement.type === "VariableDeclaration" ? statement.declarations[0]?.init : undefined;
+    if (value?.type === "CallExpression" && value.callee.type === "Identifier") {
+      // The bundler wraps a module that is loaded on demand as `__commonJS({ "file"() {} })`.
+      const [modules] = /^__(commonJS|esm)\d*$/.test(value.callee.name) ? value.arguments : [];
+      if (modules?.type === "ObjectExpression") {
+        const folder = folderOf(nameOf(modules.properties[0]!));
+        return this.#edits.wrap(value, `${this.#$}.within(${quote(folder)}, `, ")");
+      }
+    }
+    const folder = folderOf(this.#edits.originOf(statement.start)?.file);
+    if (folder !== this.#folder) this.#edits.insert(statement.start, `${this.#$}.folder = ${quote(folder)};`);
+    this.#folder = folder;
+  }
+
+  /** The bundler renames what clashes, but scripts use the names of classes and functions in tags and groups. */
+  #restoreName(node: Of<"ClassDeclaration" | "ClassExpression" | "FunctionDeclaration">): void {
+    const id = node.id ?? (node.parent.type === "VariableDeclarator" ? node.parent.id : undefined);
+    if (id?.type !== "Identifier" || !/^_|\d$/.test(id.name)) return;
+    const { name } = this.#edits.originOf(id.start) ?? {};
+    if (!name || name === id.name || !id.name.includes(name)) return;
+    const rename = (target: string): string => `${this.#$}.rename(${target}, ${quote(name)});`;
+    if (isClass(node)) this.#edits.insert(node.body.start + 1, `static {${rename("this")}}`);
+    else if (node.parent.type === "Program") this.#edits.insert(node.start, rename(id.name));
+  }
+}
+
+/** Libraries find the global object with `Function("return this")()`. */
+function asksForGlobalObject(call: AnyNode): boolean {
+  const [text] = call.type === "CallExpression" || call.type === "NewExpression" ? call.arguments : [];
+  return text?.type === "Literal" && /^return this;?$/.test(String(text.value));
+}

@@ -1,0 +1,161 @@
+// Rewrites functions and calls so that the script waits wherever k6 would block. In the code that it writes, `$` is the
+// VU's `Support`, `$r` the register `suspension`, and `$f` the `Frame` of the running function.
+
+import type { AnyNode } from "acorn";
+import { ASYNC_MARK } from "../../load/script/contract.ts";
+import type { Analysis } from "./analysis.ts";
+import { CALLING_METHODS, PROMISE_METHODS } from "./blocking.ts";
+import type { Edits } from "./edits.ts";
+import { type FunctionNode, isCallee, isFunction, isGlobal, isTarget, nameOf, type Of, ownerOf } from "./syntax.ts";
+
+/** Finds the arrow after the last parameter. The bundler keeps some comments, and they may contain one too. */
+const UP_TO_ARROW = /(?:\/\/.*|\/\*[^]*?\*\/|[^])*?=>/y;
+
+export class WaitingRewriter {
+  readonly #edits: Edits;
+  readonly #analysis: Analysis;
+  /** Every name that the compiler adds begins with this prefix, which the script does not contain. */
+  readonly #$: string;
+  #hasTopLevelAwait = false;
+
+  constructor(edits: Edits, analysis: Analysis, prefix: string) {
+    this.#edits = edits;
+    this.#analysis = analysis;
+    this.#$ = prefix;
+  }
+
+  /** Returns the code that goes before and after the top level. It is known once every node has been rewritten. */
+  aroundProgram(program: AnyNode): [string, string] {
+    const hasFrame = this.#hasTopLevelAwait || this.#analysis.functions.has(program);
+    return hasFrame ? this.#frame(this.#hasTopLevelAwait, "", "") : ["", ""];
+  }
+
+  rewrite(node: AnyNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    if (this.#analysis.calls.has(node)) this.#call(node);
+    if (isFunction(node) && this.#hasFrame(node)) this.#function(node);
+    switch (node.type) {
+      case "MemberExpression":
+        return this.#member(node);
+      case "ReturnStatement": {
+        if (!this.#hasFrame(ownerOf(node).owner)) return;
+        const value = { start: node.start + "return".length, end: node.end - ";".length };
+        return node.argument ? edits.wrap(value, ` ${$}f.ret((`, "))") : edits.insert(value.start, ` ${$}f.ret()`);
+      }
+      case "AwaitExpression":
+        this.#hasTopLevelAwait ||= ownerOf(node).owner.type === "Program";
+        return edits.wrap({ start: node.start + "await".length, end: node.end }, ` ${$}f.pause(`, ")");
+      case "TryStatement":
+        for (const block of [node.handler?.body, node.finalizer]) {
+          if (block) edits.insert(block.start + 1, `if (${$}.turns.halted) throw ${$}.turns.halted;`);
+        }
+        return;
+      case "ClassBody": {
+        // The fields of a subclass would be set while the constructor of its base class is still waiting.
+        const hasFields = node.body.some((each) => each.type === "PropertyDefinition" && !each.static);
+        if (hasFields && this.#analysis.subclasses.has(node.parent))
+          edits.insert(node.start + 1, `#${$} = ${$}.now();`);
+        return;
+      }
+      default:
+    }
+  }
+
+  #hasFrame(node: AnyNode): boolean {
+    return (isFunction(node) && node.async) || this.#analysis.functions.has(node);
+  }
+
+  #call(node: AnyNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    if (this.#analysis.calls.get(node) === true) {
+      const waiting = `${$}f.got(await ${$}f.wait(${edits.lineOf(node.start)}))`;
+      edits.wrap(node, `((${$}t = `, `) === ${$}r.token ? ${waiting} : ${$}t)`);
+    } else edits.wrap(node, `(${$}.now(`, "))");
+    if (node.type === "NewExpression" && isGlobal(node.callee, "Promise")) {
+      edits.replace(node.start, node.callee.start, "");
+      edits.wrap(node.callee, `${$}.creator(`, ")");
+    }
+  }
+
+  /** Replaces the standard methods that take callbacks by versions that can wait. */
+  #member(node: Of<"MemberExpression">): void {
+    const [$, edits] = [this.#$, this.#edits];
+    const name = nameOf(node);
+    if (node.object.type === "Super" || isTarget(node)) return;
+    if (!isCallee(node)) {
+      if (this.#analysis.hasEscaped && CALLING_METHODS.has(name ?? "")) edits.wrap(node, `(${$}.waiting(`, "))");
+      return;
+    }
+    const mayCallBack = this.#analysis.calls.has(node.parent) && (name === undefined || CALLING_METHODS.has(name));
+    if (node.parent.type !== "CallExpression" || !(mayCallBack || PROMISE_METHODS.has(name ?? ""))) return;
+    edits.insert(node.start, `${$}.method(`);
+    if (!node.computed) return edits.replace(node.property.start - 1, node.end, `, "${name}")`);
+    const bracket = edits.code.indexOf("[", node.object.end);
+    edits.replace(bracket, bracket + 1, ", (");
+    edits.replace(node.end - 1, node.end, "))");
+  }
+
+  #function(node: FunctionNode): void {
+    const [$, edits] = [this.#$, this.#edits];
+    const { body, parent } = node;
+    const isMethod = parent.type === "MethodDefinition" || (parent.type === "Property" && parent.method);
+    if (node.async) {
+      const keyword = edits.code.indexOf("async", isMethod ? parent.start : node.start);
+      edits.replace(keyword, keyword + "async".length, "");
+    }
+    const isConstructor = isMethod
+      ? "kind" in parent && parent.kind === "constructor"
+      : node.type !== "ArrowFunctionExpression" && !node.async;
+    const self = isConstructor ? ", new.target && (() => this)" : "";
+    const [before, after] = this.#frame(node.async, redeclaredParameters(node).join(), self);
+    if (body.type === "BlockStatement") {
+      edits.insert(body.start + 1, before + this.#renameClashes(body));
+      edits.replace(body.end - 1, body.end, `${after}}`);
+      return;
+    }
+    UP_TO_ARROW.lastIndex = node.params.at(-1)?.end ?? node.start;
+    UP_TO_ARROW.test(edits.code);
+    edits.wrap({ start: UP_TO_ARROW.lastIndex, end: node.end }, `{${before} return ${$}f.ret(`, `)${after}}`);
+  }
+
+  /** Returns the code around a body. The shared names are parameters that the body declares again with `var`. */
+  #frame(isAsync: boolean, sharedNames: string, self: string): [string, string] {
+    const $ = this.#$;
+    const done = isAsync ? ` finally { ${$}f.done() }` : "";
+    return [
+      `const ${$}f = ${$}.${isAsync ? "asyncFrame" : "frame"}(); ` +
+        `return ${$}f.end((async (${sharedNames}) => { let ${$}t; try {`,
+      `; return ${$}f.ret() } catch (${$}e) { ${$}f.fail(${$}e) }${done} })(${sharedNames})${self})` +
+        (isAsync ? ASYNC_MARK : ""),
+    ];
+  }
+
+  /** A function's body may declare a function twice, but the `try` block that it moves into may not. */
+  #renameClashes(body: Of<"BlockStatement">): string {
+    let assignments = "";
+    for (const each of body.body) {
+      if (each.type !== "FunctionDeclaration" || each.id.binding!.declarations.length === 1) continue;
+      this.#edits.insert(each.id.start, `${this.#$}${each.start}`);
+      assignments += `var ${each.id.name} = ${this.#$}${each.start}${each.id.name};`;
+    }
+    return assignments;
+  }
+}
+
+function redeclaredParameters({ params }: FunctionNode): string[] {
+  const namesIn = (pattern: AnyNode | null): string[] => {
+    switch (pattern?.type) {
+      case "Identifier":
+        return pattern.binding!.declarations.length > 1 ? [pattern.name] : [];
+      case "ObjectPattern":
+        return pattern.properties.flatMap((each) => namesIn(each.type === "Property" ? each.value : each));
+      case "ArrayPattern":
+        return pattern.elements.flatMap(namesIn);
+      case "AssignmentPattern":
+        return namesIn(pattern.left);
+      default:
+        return pattern?.type === "RestElement" ? namesIn(pattern.argument) : [];
+    }
+  };
+  return params.flatMap(namesIn);
+}
