@@ -21,6 +21,14 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   process.stderr.write(`loadswarm: cannot write to stdout: ${error.message}\n`);
   process.exitCode = INTERNAL;
 });
+// A parent that opened an IPC channel has started this process on its own behalf. The channel closes when the parent
+// dies, and nothing else would ever stop the load.
+if (process.send !== undefined) {
+  const stop = (): unknown => process.emit("SIGTERM", "SIGTERM") || process.exit(INTERRUPTED);
+  if (process.connected) process.once("disconnect", stop);
+  else stop();
+  process.channel?.unref();
+}
 const [{ cli }, { processIo }] = await Promise.all([import("./cli/cli.ts"), import("./cli/io.ts")]);
 const code = await cli(process.argv.slice(2), processIo());
 process.exitCode ??= code;

@@ -1,0 +1,46 @@
+// Provides the folder in which an installed package keeps what it prepares on its first start.
+// @ts-check
+
+import { accessSync, constants, existsSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
+import { homedir, tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+
+/** Returns the user's cache folder, or else a private one among the temporary files. */
+export function cacheFolder() {
+  const { XDG_CACHE_HOME, LOCALAPPDATA } = process.env;
+  const uid = process.getuid?.();
+  try {
+    const folder = join(XDG_CACHE_HOME || LOCALAPPDATA || join(homedir(), ".cache"), "loadswarm");
+    mkdirSync(folder, { recursive: true, mode: 0o700 });
+    accessSync(folder, constants.W_OK);
+    return folder;
+  } catch {
+    const folder = join(tmpdir(), `loadswarm-cache-${uid ?? "user"}`);
+    try {
+      mkdirSync(folder, { recursive: true, mode: 0o700 });
+      // Code is run from this folder, so another user must not have created it.
+      if (uid === undefined || lstatSync(folder).uid === uid) return folder;
+    } catch {
+      // The error below says what to do.
+    }
+    throw new Error("there is no folder to keep a cache in; set XDG_CACHE_HOME to a folder that you can write to");
+  }
+}
+
+/**
+ * Creates a folder whole or not at all. Several commands may do so at the same time, and the first to finish wins.
+ * @param {string} folder
+ * @param {(temporary: string) => void | Promise<void>} fill
+ */
+export async function createOnce(folder, fill) {
+  mkdirSync(dirname(folder), { recursive: true });
+  const temporary = mkdtempSync(`${folder}-`);
+  try {
+    await fill(temporary);
+    renameSync(temporary, folder);
+  } catch (error) {
+    if (!existsSync(folder)) throw error;
+  } finally {
+    rmSync(temporary, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,44 @@
+#!/usr/bin/env node
+// The `loadswarm` command of the installed package. This folder is plain JavaScript, so that Node 20 can run it.
+// @ts-check
+
+import { spawn } from "node:child_process";
+import module from "node:module";
+import { constants } from "node:os";
+import { pathToFileURL } from "node:url";
+import { program } from "./program.mjs";
+
+const args = process.argv.slice(2);
+try {
+  const { node, main, env } = await program((text) => process.stderr.write(`loadswarm: ${text}\n`));
+  // An agent needs a new process, because malloc has already read its settings in this one.
+  const canReplace = process.platform !== "win32" && process.execve !== undefined && process.send === undefined;
+  if (node === process.execPath && !(args[0] === "agent" && canReplace)) {
+    Object.assign(process.env, env);
+    module.enableCompileCache(env["NODE_COMPILE_CACHE"]);
+    await import(pathToFileURL(main).href);
+  } else if (canReplace) process.execve?.(node, [node, main, ...args], { ...process.env, ...env });
+  else supervise(node, [main, ...args], { ...process.env, ...env });
+} catch (error) {
+  process.stderr.write(`loadswarm: ${error instanceof Error ? error.message : error}\n`);
+  process.exitCode = 1;
+}
+
+/**
+ * Runs the program as a child that gets this process's signals and gives it its exit code. The IPC channel carries no
+ * data. It closes if this process is killed, and the child then stops its load.
+ * @param {string} node
+ * @param {string[]} argv
+ * @param {NodeJS.ProcessEnv} env
+ */
+function supervise(node, argv, env) {
+  const child = spawn(node, argv, { env, stdio: ["inherit", "inherit", "inherit", "ipc"] });
+  // Windows sends Ctrl-C to the child too, and `kill` would end it at once there.
+  for (const signal of /** @type {const} */ (["SIGINT", "SIGTERM", "SIGHUP"]))
+    process.on(signal, () => process.platform === "win32" || child.kill(signal));
+  child.on("error", (error) => {
+    process.stderr.write(`loadswarm: cannot start ${node}: ${error.message}\n`);
+    process.exit(1);
+  });
+  child.on("exit", (code, signal) => process.exit(signal === null ? code : 128 + constants.signals[signal]));
+}
