@@ -33,11 +33,13 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   scale: () => import("./commands/scale.ts"),
   validate: () => import("./commands/validate.ts"),
   debug: () => import("./commands/debug.ts"),
+  init: () => import("./commands/init.ts"),
   convert: () => import("./commands/convert.ts"),
   "plan-capacity": () => import("./commands/plan-capacity.ts"),
   target: () => import("./commands/target.ts"),
   keygen: () => import("./commands/keygen.ts"),
   sim: () => import("./commands/sim.ts"),
+  completion: () => import("./commands/completion.ts"),
   demo: () => import("./commands/demo.ts"),
 };
 

@@ -1,5 +1,7 @@
 // Defines the parts of the process that a command may use, so that tests can replace them.
 
+import { isatty } from "node:tty";
+
 interface Stream extends NodeJS.WritableStream {
   readonly isTTY?: boolean;
   /** On a terminal, this is its height in lines. */
@@ -19,6 +21,8 @@ export interface Io {
    * counts once. Returns a function that removes the listener.
    */
   onInterrupt(listener: (signal: Interrupt) => void): () => void;
+  /** Asks a question and resolves to the answer, which is empty if the user gives up. It is absent without a terminal. */
+  readonly ask?: ((question: string) => Promise<string>) | undefined;
 }
 
 /** These signals come from Ctrl-C, from `kill`, and from closing the terminal. */
@@ -36,6 +40,7 @@ export function processIo(): Io {
     stdout: process.stdout,
     stderr: process.stderr,
     env: process.env,
+    ask: isatty(0) && isatty(2) && !process.env["CI"] ? ask : undefined,
     onInterrupt(listener) {
       let lastSignalMs = Number.NEGATIVE_INFINITY;
       const onSignal = (signal: Interrupt): void => {
@@ -56,6 +61,16 @@ export function processIo(): Io {
       };
     },
   };
+}
+
+async function ask(question: string): Promise<string> {
+  const { createInterface } = await import("node:readline/promises");
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  // Ctrl-C and Ctrl-D reject the question.
+  return terminal
+    .question(question)
+    .catch(() => "")
+    .finally(() => terminal.close());
 }
 
 /** Returns true if the stream is a terminal and the user has not set NO_COLOR (https://no-color.org). */

@@ -69,7 +69,7 @@ const BAD: [name: string, argv: string[], code: number, err: RegExp][] = [
     104,
     /unknown option --dettach for publish\n {2}Did you mean --detach\?/,
   ],
-  ["a missing argument", ["publish"], 104, /publish needs PLAN\n/],
+  ["a missing argument", ["publish"], 104, /publish needs PLAN\|SCRIPT\|URL\n/],
   [
     "a missing file",
     ["validate", join(folder, "none.yaml")],
@@ -147,7 +147,7 @@ const BAD: [name: string, argv: string[], code: number, err: RegExp][] = [
     104,
     /--vus and --rate cannot be used together/,
   ],
-  ["--vus with a plan", ["run", plan, "--vus", "1"], 104, /--vus can only be used with a URL/],
+  ["--connections with a plan", ["run", plan, "--connections", "1"], 104, /--connections is only for a URL/],
   [
     "--rate with a plan of two arrival-rate scenarios",
     ["run", file("pair.yaml", PLAN.replace(/( {2}s:[\s\S]*)/, "$1$1").replace("  s:", "  t:")), "--rate", "5"],

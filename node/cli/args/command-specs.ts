@@ -2,128 +2,36 @@
 // table.
 
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
-import {
-  ALLOW_TARGET,
-  API_DEFAULT,
-  ENGINE,
-  JSON_FLAG,
-  logLevel,
-  OUTPUTS,
-  TARGET,
-  TARGET_URL,
-  TO,
-} from "./common-options.ts";
+import { SCRIPT_OPTIONS } from "../script/flags.ts";
+import { AGENT } from "./agent-options.ts";
+import { ALLOW_TARGET, CLIENT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, SECRETS_DIR } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
+import { INPUTS, LOAD, MIN_AGENTS, REQUEST, SOURCE } from "./source-options.ts";
 
-/** Agents listen for peers on loopback by default, because any other address requires a swarm key. */
-const LISTEN_DEFAULT = "127.0.0.1:7400";
+const SOURCE_ARGUMENT = { name: "PLAN|SCRIPT|URL", required: true } as const;
 
 export const COMMAND_SPECS = {
   agent: {
     summary: "run one agent of a swarm until it is stopped",
     positionals: [],
-    options: [
-      {
-        name: "listen",
-        type: "string",
-        default: LISTEN_DEFAULT,
-        value: "HOST:PORT",
-        help: "listen address for other agents; port 0 picks a free port",
-      },
-      {
-        name: "api",
-        type: "string",
-        default: API_DEFAULT,
-        value: "HOST:PORT",
-        help: "listen address of the HTTP API, on loopback only; port 0 picks a free port",
-      },
-      {
-        name: "health",
-        type: "string",
-        default: null,
-        value: "HOST:PORT",
-        help: "extra read-only listen address for health probes and /metrics",
-      },
-      { name: "join", type: "list", default: [], value: "HOST:PORT,…", help: "addresses of agents to join" },
-      {
-        name: "join-dns",
-        type: "list",
-        default: [],
-        value: "NAME:PORT,…",
-        help: "DNS names that resolve to agents to join",
-      },
-      {
-        name: "name",
-        type: "string",
-        default: "",
-        value: "NAME",
-        help: "name of this agent (default: host name and process id)",
-      },
-      {
-        name: "zone",
-        type: "string",
-        default: "",
-        value: "ZONE",
-        help: "zone of this agent, shown in status and metrics",
-      },
-      {
-        name: "node",
-        type: "string",
-        default: "",
-        value: "NODE",
-        help: "name of this agent's machine, shown in logs and metrics",
-      },
-      {
-        name: "publish",
-        type: "string",
-        default: null,
-        value: "PLAN",
-        help: "publish this plan once per swarm, as soon as its start.minAgents agents have joined",
-      },
-      { ...TARGET, help: "send the load of the --publish plan here instead of to its target" },
-      { ...TARGET_URL, help: "target for POST /tests and GET /stats, and for a --publish plan that does not set one" },
-      ...ENGINE,
-      {
-        name: "operators",
-        type: "list",
-        default: [],
-        value: "KEY,…",
-        help: "run only plans signed by these public keys, from keygen --operator (default: run any plan)",
-      },
-      ...PUSH,
-      logLevel("info"),
-      { ...JSON_FLAG, help: "print {member, api, listen} as one line of JSON when the agent is ready" },
-    ],
+    options: AGENT,
   },
   run: {
-    summary: "run a plan, or send GET requests to a URL, on this machine",
-    positionals: [{ name: "PLAN|URL", required: true }],
+    summary: "run a plan or a k6 script, or load one URL, on this machine",
+    positionals: [SOURCE_ARGUMENT],
+    examples: [
+      ["loadswarm run http://localhost:8080/ --rate 200 -d 30s", "Send 200 requests per second for 30 seconds."],
+      ["loadswarm run http://localhost:8080/ -c 50 -n 10000", "Send 10,000 requests over 50 connections."],
+      [`loadswarm run http://localhost:8080/orders -H 'X-Api-Key: test' --body '{"item":7}'`, "Post JSON."],
+      ["loadswarm run plan.yaml --vus 100 --spawn-rate 10 -d 2m --html report.html", "Run a plan with 100 users."],
+      [
+        "loadswarm run script.js -e HOST=shop.test --allow-target shop.test",
+        "Run a k6 script against another machine.",
+      ],
+    ],
     options: [
-      {
-        name: "rate",
-        type: "number",
-        default: null,
-        min: 0.001,
-        value: "R",
-        help: "iterations per second; overrides the peak rate of a plan (default for a URL: 50)",
-      },
-      {
-        name: "duration",
-        type: "duration",
-        default: null,
-        min: 1,
-        value: "TIME",
-        help: "length of the run, such as 90s or 5m; overrides a plan (default for a URL: 10s)",
-      },
-      {
-        name: "vus",
-        type: "integer",
-        default: null,
-        min: 1,
-        value: "N",
-        help: "use N virtual users instead of a rate (only with a URL)",
-      },
+      ...SOURCE,
       {
         name: "agents",
         type: "integer",
@@ -133,8 +41,6 @@ export const COMMAND_SPECS = {
         value: "N",
         help: "number of agents to start, each in its own process",
       },
-      TARGET,
-      TARGET_URL,
       ...ENGINE,
       ...PUSH,
       logLevel("warn"),
@@ -142,10 +48,18 @@ export const COMMAND_SPECS = {
     ],
   },
   publish: {
-    summary: "publish a plan to a swarm and follow the run",
-    positionals: [{ name: "PLAN", required: true }],
+    summary: "publish a plan, a k6 script or one URL to a swarm and follow the run",
+    positionals: [SOURCE_ARGUMENT],
+    examples: [
+      ["loadswarm publish plan.yaml --junit results.xml", "Run a plan on the swarm of the agent on this machine."],
+      [
+        "loadswarm publish script.js --to https://load.example.com --token-file token",
+        "Run a k6 script on a team's swarm.",
+      ],
+    ],
+    flagsOnly: LOAD,
     options: [
-      TO,
+      ...CLIENT,
       {
         name: "detach",
         type: "boolean",
@@ -166,20 +80,20 @@ export const COMMAND_SPECS = {
         value: "FILE",
         help: "sign the plan with this key from keygen --operator, for agents that use --operators",
       },
-      TARGET,
-      TARGET_URL,
+      MIN_AGENTS,
+      ...SOURCE,
       ...OUTPUTS,
     ],
   },
   watch: {
     summary: "follow a run (default: the latest) until it ends",
     positionals: [{ name: "RUN", required: false }],
-    options: [TO, ...OUTPUTS],
+    options: [...CLIENT, ...OUTPUTS],
   },
   report: {
     summary: "show the summary of a run (default: the latest), or of a file written by --json",
     positionals: [{ name: "RUN|FILE", required: false }],
-    options: [TO, ...OUTPUTS],
+    options: [...CLIENT, ...OUTPUTS],
   },
   compare: {
     summary: "compare two runs and mark the differences that exceed noise",
@@ -196,21 +110,21 @@ export const COMMAND_SPECS = {
         value: "P",
         help: "exit with 99 if the second run is worse by more than P percent and by more than noise",
       },
-      TO,
+      ...CLIENT,
       JSON_FLAG,
     ],
   },
-  status: { summary: "show the members of a swarm and its runs", positionals: [], options: [TO, JSON_FLAG] },
+  status: { summary: "show the members of a swarm and its runs", positionals: [], options: [...CLIENT, JSON_FLAG] },
   stop: {
     summary: "stop one run, or all runs",
     positionals: [{ name: "RUN", required: false }],
-    options: [TO, { name: "all", type: "boolean", default: false, help: "stop all runs" }, JSON_FLAG],
+    options: [...CLIENT, { name: "all", type: "boolean", default: false, help: "stop all runs" }, JSON_FLAG],
   },
   scale: {
-    summary: "change the rate of an active run",
+    summary: "change the rate or the users of an active run",
     positionals: [{ name: "RUN", required: true }],
     options: [
-      TO,
+      ...CLIENT,
       {
         name: "factor",
         type: "number",
@@ -218,19 +132,38 @@ export const COMMAND_SPECS = {
         min: 0,
         max: MAX_FACTOR,
         value: "F",
-        help: "multiple of the planned rate: 2 doubles it, 1 restores it, 0 pauses the run (required)",
+        help: "multiple of the planned rate: 2 doubles it, 1 restores it, 0 pauses the run",
+      },
+      {
+        name: "vus",
+        type: "integer",
+        default: null,
+        min: 0,
+        value: "N",
+        help: "run N virtual users in all",
+        flagOnly: true,
+      },
+      {
+        name: "rate",
+        type: "number",
+        default: null,
+        min: 0,
+        value: "R",
+        help: "start R iterations per second in all",
+        flagOnly: true,
       },
       JSON_FLAG,
     ],
   },
   validate: {
-    summary: "check a plan and describe the load it will generate",
-    positionals: [{ name: "PLAN", required: true }],
-    options: [TARGET, TARGET_URL, JSON_FLAG],
+    summary: "check a plan or a k6 script and describe the load it will generate",
+    positionals: [{ name: "PLAN|SCRIPT", required: true }],
+    flagsOnly: LOAD,
+    options: [...LOAD, ...INPUTS, ...SCRIPT_OPTIONS, JSON_FLAG],
   },
   debug: {
     summary: "run one iteration of each scenario and print every request and response",
-    positionals: [{ name: "PLAN|URL", required: true }],
+    positionals: [SOURCE_ARGUMENT],
     options: [
       {
         name: "scenario",
@@ -240,11 +173,27 @@ export const COMMAND_SPECS = {
         help: "run only these scenarios (default: all)",
         flagOnly: true,
       },
-      TARGET,
-      TARGET_URL,
+      ...REQUEST,
+      ...INPUTS,
+      ...SCRIPT_OPTIONS,
       ALLOW_TARGET,
+      SECRETS_DIR,
       { name: "full-bodies", type: "boolean", default: false, help: "print bodies and values in full, however long" },
       { name: "show-secrets", type: "boolean", default: false, help: "print credentials instead of masking them" },
+    ],
+  },
+  init: {
+    summary: "write a commented plan, or a k6 script if the name ends in .js or .ts",
+    positionals: [{ name: "FILE", required: false }],
+    options: [
+      {
+        name: "target",
+        type: "string",
+        default: "http://127.0.0.1:8080",
+        value: "URL",
+        help: "the system to test",
+        flagOnly: true,
+      },
     ],
   },
   convert: {
@@ -329,8 +278,7 @@ export const COMMAND_SPECS = {
         value: "N",
         help: "size of a node's connection tracking table",
       },
-      TARGET,
-      TARGET_URL,
+      ...INPUTS,
       JSON_FLAG,
     ],
   },
@@ -449,6 +397,12 @@ export const COMMAND_SPECS = {
       { name: "list", type: "boolean", default: false, help: "list the scenarios" },
       JSON_FLAG,
     ],
+  },
+  completion: {
+    summary: "print the script that completes commands and options in bash, zsh or fish",
+    positionals: [{ name: "SHELL", required: true }],
+    examples: [["source <(loadswarm completion bash)", "Turn completion on in this shell."]],
+    options: [],
   },
   demo: {
     summary: "show three local agents holding their rate while one is killed (takes under a minute)",

@@ -5,12 +5,29 @@ import type { OptionSpec } from "./options.ts";
 /** By default, agents serve their HTTP API at this address and clients connect to it. */
 export const API_DEFAULT = "127.0.0.1:7480";
 
-export const TO = {
+const TO = {
   name: "to",
   type: "urls",
   default: `http://${API_DEFAULT}`,
   value: "URL",
   help: "API URL of any agent; several comma-separated URLs are tried in order",
+} as const satisfies OptionSpec;
+export const CLIENT = [
+  TO,
+  {
+    name: "token-file",
+    type: "string",
+    default: null,
+    value: "FILE",
+    help: "file with the token for an agent that uses --api-token-file (default: the value of LOADSWARM_TOKEN)",
+  },
+] as const satisfies readonly OptionSpec[];
+export const SECRETS_DIR = {
+  name: "secrets-dir",
+  type: "string",
+  default: null,
+  value: "DIR",
+  help: "folder with one file for each secret of plans and scripts",
 } as const satisfies OptionSpec;
 export const TARGET = {
   name: "target",
@@ -57,6 +74,13 @@ export const OUTPUTS = [
     help: "write the summary as an HTML page with charts; - means stdout",
   },
   {
+    name: "markdown",
+    type: "string",
+    default: null,
+    value: "FILE",
+    help: "write the summary as Markdown, for the summary of a CI job; - means stdout",
+  },
+  {
     name: "no-samples",
     type: "boolean",
     default: false,
@@ -81,6 +105,7 @@ export const ENGINE = [
     help: "swarm key file from keygen; required to listen beyond loopback",
   },
   ALLOW_TARGET,
+  SECRETS_DIR,
 ] as const satisfies readonly OptionSpec[];
 export const logLevel = <D extends string>(level: D) =>
   ({

@@ -1,6 +1,7 @@
 // Generates the help texts from the command specs.
 
 import { formatDuration } from "../../plan/syntax/units.ts";
+import { type Group, grouped } from "./groups.ts";
 import type { CommandSpec, OptionSpec } from "./options.ts";
 
 /** Returns the text that `loadswarm --help` prints. */
@@ -16,7 +17,7 @@ export function overallHelp(commands: Readonly<Record<string, CommandSpec>>): st
     "",
     ...lines,
     "",
-    "Run loadswarm COMMAND --help for the options of a command. Options can also be set with LOADSWARM_<OPTION>",
+    "Run loadswarm COMMAND --help for the options of a command. Most options can also be set with LOADSWARM_<OPTION>",
     "environment variables or in --config FILE. Flags override the environment, which overrides the file.",
     "",
   ].join("\n");
@@ -24,17 +25,26 @@ export function overallHelp(commands: Readonly<Record<string, CommandSpec>>): st
 
 /** Returns the text that `loadswarm COMMAND --help` prints. */
 export function commandHelp(name: string, commandSpec: CommandSpec, common: readonly OptionSpec[]): string {
-  const specs = [...commandSpec.options, ...common];
-  const flags = specs.map(flagText);
-  const width = Math.max(...flags.map((flag) => flag.length));
+  const { own, groups } = grouped(commandSpec);
+  const sections: Group[] =
+    own.length === 0 ? [...groups, ["Common options", common]] : [["Options", [...own, ...common]], ...groups];
+  const examples = (commandSpec.examples ?? []).flatMap(([line, purpose]) => [`  # ${purpose}`, `  ${line}`]);
   return [
     `loadswarm ${name}: ${commandSpec.summary}`,
     "",
+    ...(examples.length === 0 ? [] : ["Examples:", ...examples, ""]),
     `Usage: ${usageText(name, commandSpec)}`,
     "",
-    ...specs.map((spec, i) => `  ${flags[i]!.padEnd(width)}  ${spec.help}${notesOf(spec)}`),
-    "",
+    ...sections.flatMap(([title, specs]) => [`${title}:`, ...optionLines(specs), ""]),
   ].join("\n");
+}
+
+function optionLines(specs: readonly OptionSpec[]): string[] {
+  const width = Math.max(...specs.map((spec) => flagText(spec).length));
+  return specs.map((spec) => {
+    const value = defaultText(spec);
+    return `  ${flagText(spec).padEnd(width)}  ${spec.help}${value === null ? "" : ` (default: ${value})`}`;
+  });
 }
 
 /** Returns a command's usage line, such as `loadswarm watch [RUN] [OPTIONS]`. */
@@ -52,9 +62,4 @@ export function flagText({ name, short, value }: OptionSpec): string {
 export function defaultText({ type, default: value }: OptionSpec): string | null {
   if (value === null || value === false || value === "" || Array.isArray(value)) return null;
   return type === "duration" ? formatDuration(Number(value)) : String(value);
-}
-
-function notesOf(spec: OptionSpec): string {
-  const value = defaultText(spec);
-  return `${value === null ? "" : ` (default: ${value})`}${spec.flagOnly ? " (flag only)" : ""}`;
 }

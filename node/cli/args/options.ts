@@ -13,7 +13,11 @@ import { readDuration } from "../../plan/syntax/units.ts";
 interface Types {
   string: string;
   list: readonly string[];
+  /** Each use of the flag gives one item, which may contain commas. */
+  repeated: readonly string[];
   urls: readonly string[];
+  /** A size is in bytes. */
+  size: number;
   integer: number;
   number: number;
   duration: number;
@@ -41,6 +45,10 @@ export interface CommandSpec {
   readonly summary: string;
   readonly positionals: readonly { readonly name: string; readonly required: boolean }[];
   readonly options: readonly OptionSpec[];
+  /** The help begins with these command lines, each with what it does. */
+  readonly examples?: readonly (readonly [line: string, purpose: string])[];
+  /** In this command, these options are flags only. Their variables and config entries are meant for another. */
+  readonly flagsOnly?: readonly OptionSpec[];
 }
 
 type ValueOf<O extends OptionSpec> = Types[O["type"]] | (O["default"] extends null ? null : never);
@@ -48,6 +56,27 @@ type ValueOf<O extends OptionSpec> = Types[O["type"]] | (O["default"] extends nu
 /** Maps each option name of a command to its parsed value. */
 export type Values<T extends CommandSpec> = { readonly [O in T["options"][number] as O["name"]]: ValueOf<O> };
 
+/** Users of hey, oha, wrk, curl and Locust type these flags. Each maps to the option that does the same here. */
+const ELSEWHERE = new Map([
+  ["-z", "duration"],
+  ["--run-time", "duration"],
+  ["-q", "rate"],
+  ["-R", "rate"],
+  ["-m", "method"],
+  ["--request", "method"],
+  ["--data", "body"],
+  ["--data-raw", "body"],
+  ["-D", "body-file"],
+  ["--data-binary", "body-file"],
+  ["-x", "proxy"],
+  ["-T", "header"],
+  ["--users", "vus"],
+  ["-r", "spawn-rate"],
+  ["--host", "target"],
+  ["--threads", "workers"],
+]);
+
+const SIZE = /^(\d+(?:\.\d+)?) ?(?:([KMG])(i?)B?|B)?$/i;
 const MAX_CONFIG_BYTES = 1024 * 1024;
 const USAGE_HINT = (command: string): string => `See: loadswarm ${command} --help`;
 
@@ -68,16 +97,19 @@ export async function resolveOptions<T extends CommandSpec>(
   const { flags, positionals } = readFlags(command, specs, argv);
   if (flags.has("help")) return { values: {} as Values<T>, positionals, help: true };
   checkPositionals(command, commandSpec, positionals);
-  const configFile = flags.get("config") ?? env["LOADSWARM_CONFIG"];
+  const configFile = flags.get("config")?.at(-1) ?? env["LOADSWARM_CONFIG"];
   const config = configFile ? await readConfig(configFile, known) : new Map<string, string>();
   // Commands need the name of the config file, so that no output overwrites it.
   const values: Record<string, unknown> = configFile ? { config: configFile } : {};
   for (const spec of commandSpec.options) {
     const variable = variableOf(spec.name);
-    const fromFlag = flags.get(spec.name);
-    const fromEnv = (!spec.flagOnly && env[variable]) || undefined;
-    const fromConfig = spec.flagOnly ? undefined : config.get(spec.name);
-    if (fromFlag !== undefined) values[spec.name] = parse(spec, fromFlag, `--${spec.name}`, "USAGE");
+    const given = flags.get(spec.name);
+    const fromFlag = isList(spec) ? given?.join(",") : given?.at(-1);
+    const isFlagOnly = spec.flagOnly ?? commandSpec.flagsOnly?.includes(spec);
+    const fromEnv = (!isFlagOnly && env[variable]) || undefined;
+    const fromConfig = isFlagOnly ? undefined : config.get(spec.name);
+    if (given !== undefined && spec.type === "repeated") values[spec.name] = given;
+    else if (fromFlag !== undefined) values[spec.name] = parse(spec, fromFlag, `--${spec.name}`, "USAGE");
     else if (fromEnv !== undefined) values[spec.name] = parse(spec, fromEnv, variable, "CONFIG_INVALID");
     else if (fromConfig !== undefined) {
       values[spec.name] = parse(spec, fromConfig, `${configFile}: ${spec.name}`, "CONFIG_INVALID");
@@ -105,13 +137,15 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
   ) as Record<string, { type: "boolean" | "string"; short?: string }>;
   // Strict mode is off so that the errors below can suggest the closest option name.
   const { tokens, positionals } = parseArgs({ args: [...argv], options, strict: false, tokens: true });
-  const flags = new Map<string, string>();
+  const flags = new Map<string, string[]>();
   for (const token of tokens) {
     if (token.kind !== "option") continue;
     const spec = byName.get(token.name);
     if (spec === undefined) {
       const near = nearest(token.name, byName.keys());
-      const hint = near === null ? USAGE_HINT(command) : `Did you mean --${near}? ${USAGE_HINT(command)}`;
+      const ours = ELSEWHERE.get(token.rawName);
+      const meant = ours !== undefined && byName.has(ours) ? ours : near;
+      const hint = meant === null ? USAGE_HINT(command) : `Did you mean --${meant}? ${USAGE_HINT(command)}`;
       throw new LoadswarmError("USAGE", `unknown option ${token.rawName} for ${command}`, hint);
     }
     const missing = token.value === undefined || (!token.inlineValue && token.value.startsWith("--"));
@@ -119,9 +153,7 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
       const usage = `Write --${spec.name} ${spec.value ?? "VALUE"}. ${USAGE_HINT(command)}`;
       throw new LoadswarmError("USAGE", `--${spec.name} needs a value`, usage);
     }
-    const text = token.value ?? "true";
-    const before = flags.get(spec.name);
-    flags.set(spec.name, before !== undefined && isList(spec) ? `${before},${text}` : text);
+    flags.set(spec.name, [...(flags.get(spec.name) ?? []), token.value ?? "true"]);
   }
   return { flags, positionals };
 }
@@ -192,6 +224,14 @@ function parse(spec: OptionSpec, text: string, source: string, code: "USAGE" | "
       return text;
     case "list":
       return split(text);
+    case "repeated":
+      return [text];
+    case "size": {
+      const [, amount, unit = "", binary] = SIZE.exec(text) ?? [];
+      if (amount === undefined) throw wrong("a size such as 512, 64kB or 1GiB");
+      const power = unit === "" ? 0 : "KMG".indexOf(unit.toUpperCase()) + 1;
+      return inRange(spec, Math.round(Number(amount) * (binary ? 1024 : 1000) ** power), wrong);
+    }
     case "urls":
       return split(text).map((each) => {
         const url = URL.parse(each.includes("://") ? each : `http://${each}`);
@@ -204,7 +244,10 @@ function parse(spec: OptionSpec, text: string, source: string, code: "USAGE" | "
       throw wrong("true or false");
     case "duration": {
       const read = readDuration(text);
-      if (!read.ok) throw new LoadswarmError(code, `${source}: ${read.message}`, `${spec.name}: ${spec.help}`);
+      // curl and hey take the body with -d.
+      const hint =
+        spec.short === "d" && /[{=@]/.test(text) ? "To send a body, use --body." : `${spec.name}: ${spec.help}`;
+      if (!read.ok) throw new LoadswarmError(code, `${source}: ${read.message}`, hint);
       return inRange(spec, read.value, wrong);
     }
     case "integer":

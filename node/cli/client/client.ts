@@ -58,12 +58,13 @@ export interface RunEntry {
 
 const CODE_OF_STATUS: Readonly<Record<number, ErrorCode>> = {
   400: "PLAN_INVALID",
-  401: "KEY_MISSING",
+  401: "UNAUTHORIZED",
   403: "KEY_MISSING",
   404: "RUN_UNKNOWN",
   409: "RUN_FIXED",
   413: "PLAN_TOO_LARGE",
   422: "PLAN_INVALID",
+  429: "UNAUTHORIZED",
 };
 
 /** An agent rejected the request with a 4xx status. If the request was a plan, `faults` lists the plan's errors. */
@@ -88,13 +89,15 @@ export class UnavailableError extends LoadswarmError {
 }
 
 export interface Call {
-  readonly method: "GET" | "POST" | "PATCH";
+  readonly method: "GET" | "POST" | "PUT" | "PATCH";
   /** The path is relative to the agent's origin, for example `/api/v1/runs`. */
   readonly path: string;
-  readonly body?: string;
+  readonly body?: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
   /** The agent must query its whole swarm to respond, so the client waits for as long as the agent stays alive. */
   readonly isGathered?: true;
+  /** The client waits this long whether or not the agent responds to probes, which an upload may crowd out. */
+  readonly timeoutMs?: number;
 }
 
 /**
@@ -103,25 +106,25 @@ export interface Call {
  */
 export async function call(
   base: string,
-  { method, path, body, headers, isGathered }: Call,
+  { method, path, body, headers, isGathered, timeoutMs = TIMEOUT_MS }: Call,
 ): Promise<Record<string, unknown>> {
   let status: number;
   let text: string;
   const liveness = isGathered
     ? whileAlive(base, TIMEOUT_MS)
-    : { signal: AbortSignal.timeout(TIMEOUT_MS), end: () => undefined };
+    : { signal: AbortSignal.timeout(timeoutMs), end: () => undefined };
   try {
     const response = await fetch(base + path, {
       method,
       ...(headers === undefined ? {} : { headers }),
-      ...(body === undefined ? {} : { body }),
+      ...(body === undefined ? {} : { body: typeof body === "string" ? body : unshared(body) }),
       redirect: "error",
       signal: liveness.signal,
     });
     status = response.status;
     text = await boundedText(response);
   } catch (error) {
-    throw unreachable(base, reasonOf(error), error);
+    throw unreachable(base, reasonOf(error, timeoutMs), error);
   } finally {
     liveness.end();
   }
@@ -136,6 +139,11 @@ export async function call(
     base,
     json === null ? `HTTP ${status} from a server that is not an agent` : `HTTP ${status}${detail}`,
   );
+}
+
+/** `fetch` refuses shared memory, in which large files are kept. */
+function unshared(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+  return bytes.buffer instanceof ArrayBuffer ? (bytes as Uint8Array<ArrayBuffer>) : new Uint8Array(bytes);
 }
 
 export const VERSION_HINT = "Check that the URL points to an agent of the same version as this command.";
@@ -176,6 +184,7 @@ export function unreachable(base: string, reason: string, cause?: unknown): Load
   return new LoadswarmError("UNREACHABLE", `cannot reach an agent at ${base} (${reason})`, hint, cause);
 }
 
+const UNTRUSTED = "its certificate is not trusted; name the file of its CA in NODE_EXTRA_CA_CERTS";
 const REASONS: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
   ECONNRESET: "connection reset",
@@ -183,12 +192,16 @@ const REASONS: Readonly<Record<string, string>> = {
   EAI_AGAIN: "temporary DNS failure",
   EHOSTUNREACH: "no route to host",
   UND_ERR_SOCKET: "connection closed",
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
+  SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
   ERR_SSL_WRONG_VERSION_NUMBER: "the server does not use TLS; use http://",
 };
 
-function reasonOf(error: unknown): string {
+function reasonOf(error: unknown, timeoutMs: number): string {
   if (!(error instanceof Error)) return String(error);
-  if (error.name === "TimeoutError") return `no response within ${TIMEOUT_MS / 1000} s`;
+  if (error.name === "TimeoutError") return `no response within ${Math.round(timeoutMs / 1000)} s`;
   const cause = error.cause instanceof Error ? error.cause : error;
   const code = "code" in cause ? String(cause.code) : "";
   return REASONS[code] ?? (cause.message || code);

@@ -17,6 +17,8 @@ const MAX_KNOWN = 64;
 const MAX_UNAVAILABLE = 3;
 
 export interface FailoverOptions {
+  /** The token goes only to the origins that the user named, because any member can advertise any address. */
+  readonly token?: string | null;
   /** The client gives up when no known agent has responded for this long. */
   readonly giveUpMs?: number;
   /** The client calls this once per failover, with the old origin, the new origin and the reason. */
@@ -85,13 +87,22 @@ export class FailoverClient {
     }
   }
 
+  /** Sends a request to one agent, without failing over. Throws the same errors as `call` in client.ts. */
+  once(request: Call, origin = this.current): Promise<Record<string, unknown>> {
+    const { token = null } = this.#options;
+    return call(
+      origin,
+      token === null ? request : { ...request, headers: { ...request.headers, authorization: `Bearer ${token}` } },
+    );
+  }
+
   /** Tries each known agent once and returns the first response, or else the error that explains most. */
   async #round(request: Call): Promise<{ response: Record<string, unknown> } | { error: LoadswarmError }> {
     const before = this.current;
     const errors: LoadswarmError[] = [];
     for (const origin of this.#known) {
       try {
-        const response = await call(origin, request);
+        const response = await this.once(request, origin);
         if (origin !== before) this.#moveTo(origin, errors[0]!);
         return { response };
       } catch (error) {
@@ -119,7 +130,7 @@ export class FailoverClient {
 
   /** Refreshes the list of agents. A failure is ignored, because the next request will detect a dead agent. */
   async #refreshAgents(): Promise<void> {
-    if (performance.now() - this.#refreshedAtMs < REFRESH_MS) return;
+    if (typeof this.#options.token === "string" || performance.now() - this.#refreshedAtMs < REFRESH_MS) return;
     this.#refreshedAtMs = performance.now();
     try {
       const { members } = await call(this.current, { method: "GET", path: "/api/v1/members" });

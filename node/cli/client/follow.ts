@@ -9,6 +9,7 @@ import { checkOutputs, type OutputOptions, writeOutputs } from "../output/output
 import { type Progress, startProgress } from "../output/progress.ts";
 import { Interrupts, type SignalPolicy } from "./interrupts.ts";
 import { betterOf, emptySummary } from "./last-known.ts";
+import { type LogPage, logPrinter } from "./script-log.ts";
 
 /** The summary is polled once a second, which is how often agents report. */
 const POLL_MS = 1000;
@@ -26,6 +27,8 @@ export interface RunSource {
   /** This is the name of the run's plan, if an agent has confirmed that the run exists. */
   readonly plan?: string | undefined;
   summary(): Promise<Summary>;
+  /** Returns the lines that the run has logged after a position. */
+  logs?(after: number): Promise<LogPage>;
   stop(): Promise<void>;
   /** Resolves when the agent in this process has finished its part of the run. A remote source has no such promise. */
   readonly ending?: Promise<void>;
@@ -37,6 +40,8 @@ export interface FollowOptions extends OutputOptions {
   readonly onInterrupt: SignalPolicy["onInterrupt"];
   /** The command reads these files, so no output may overwrite them. */
   readonly inputs?: readonly string[];
+  /** Runs after the run has ended. It resolves to true if it has printed a summary in place of the text summary. */
+  readonly afterRun?: ((summary: Summary, io: Io) => Promise<boolean>) | undefined;
   /** Tests shorten the polling interval with this option. */
   readonly pollMs?: number;
 }
@@ -81,7 +86,12 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
       if (known !== null && source.isOutOfReach?.()) await writeOutputs(asPartial(known), options, io);
       return EXIT.interrupted;
     }
-    await writeOutputs(end, options, io);
+    let isReplaced = false;
+    try {
+      isReplaced = (await options.afterRun?.(end, { ...io, stdout: text })) ?? false;
+    } finally {
+      await writeOutputs(end, { ...options, hasText: !isReplaced }, io);
+    }
     return exitCode(end);
   };
   return { note: (text) => progress.note(text), finish };
@@ -122,10 +132,12 @@ async function untilEnded(
   });
   let isStopping = false;
   let isStopped = false;
+  const printLogs = source.logs === undefined ? null : logPrinter(source.logs, (text) => progress.note(text));
   while (!interrupts.shouldExit) {
     const summary = await interrupts.unlessExiting(source.summary());
     if (summary === null) break;
     onSummary(summary);
+    if (printLogs !== null) await interrupts.unlessExiting(printLogs());
     progress.update(summary);
     if (hasEnded(summary)) return summary;
     // Each poll takes a few milliseconds of CPU from the load. A local run signals its end, so it is polled only when

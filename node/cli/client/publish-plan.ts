@@ -37,6 +37,7 @@ export async function publishPlan(client: FailoverClient, publication: Publicati
   const swarm = await fetchMembers(caller).catch(unlessRefused);
   const loadThreads = swarm?.members.reduce((sum, { weight }) => sum + weight, 0) ?? 0;
   if (loadThreads > 0) warnAboutVus(plan.plan, loadThreads, io);
+  await upload(caller, plan.blobs);
   const permit = operator === null ? null : await permitFor(caller, operator, plan, key);
   // The response alone cannot tell whose run it is: older agents do not send `created`, and it is false for our own run
   // if the response to an earlier attempt was lost.
@@ -59,6 +60,30 @@ function unlessRefused(error: unknown): null {
   throw error;
 }
 
+async function upload(caller: (call: Call) => Promise<unknown>, blobs: LoadedPlan["blobs"]): Promise<void> {
+  for (const [sha256, body] of blobs) {
+    try {
+      const headers = { "content-type": "application/octet-stream" };
+      await caller({
+        method: "PUT",
+        path: `/api/v1/blobs/${sha256}`,
+        headers,
+        body,
+        timeoutMs: transferMs(body.length),
+      });
+    } catch (error) {
+      if (!(error instanceof RefusedError && error.status === 404)) throw error;
+      const hint = "Upgrade all agents to the version of this command.";
+      throw new LoadswarmError("PLAN_INVALID", "the agent is too old to take scripts and files", hint, error);
+    }
+  }
+}
+
+/** An agent responds when its peers have the files too. This allows for a link of 100 kB per second. */
+function transferMs(sizeBytes: number): number {
+  return 15_000 + Math.ceil(sizeBytes / 100);
+}
+
 async function post(
   caller: (call: Call) => Promise<Record<string, unknown>>,
   { file, plan, key }: Publication,
@@ -70,7 +95,9 @@ async function post(
     ...(permit === null ? {} : { "loadswarm-permit": permit }),
   };
   try {
-    const response = await caller({ method: "POST", path: "/api/v1/runs", headers, body: plan.document });
+    const sizeBytes = plan.blobs.values().reduce((sum, { length }) => sum + length, 0);
+    const limit = plan.blobs.size === 0 ? {} : { timeoutMs: transferMs(sizeBytes) };
+    const response = await caller({ method: "POST", path: "/api/v1/runs", headers, body: plan.document, ...limit });
     return response as unknown as PublishResponse;
   } catch (error) {
     if (error instanceof RefusedError && error.faults.length > 0) throw new PlanError(file, error.faults, error);

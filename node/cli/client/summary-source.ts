@@ -7,17 +7,17 @@ import type { Summary } from "../../core/summary-type.ts";
 import { readSummary } from "../../summary/read.ts";
 import { readBounded } from "../plan-loading/bounded-file.ts";
 import { fetchSummary, MAX_RESPONSE_BYTES } from "./client.ts";
-import { FailoverClient } from "./failover.ts";
+import type { FailoverClient } from "./failover.ts";
 import { latestRun } from "./swarm-source.ts";
 
 /**
- * Loads a summary. `name` is `-` for stdin, a file, or the id of a run to fetch from the agents at `origins`. Without a
+ * Loads a summary. `name` is `-` for stdin, a file, or the id of a run to fetch from the agents. Without a
  * name, the latest run is fetched.
  * @throws LoadswarmError SUMMARY_INVALID, RUN_UNKNOWN, UNREACHABLE
  */
-export async function summaryOf(name: string | undefined, origins: readonly string[]): Promise<Summary> {
+export async function summaryOf(name: string | undefined, connect: () => FailoverClient): Promise<Summary> {
   if (name !== undefined && isFile(name)) return readSummary(textOf(name), name);
-  const client = new FailoverClient(origins);
+  const client = connect();
   return fetchSummary((call) => client.call(call), name ?? (await latestRun(client)).run);
 }
 

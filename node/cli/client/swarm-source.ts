@@ -1,13 +1,22 @@
 // Gives access to a run in a swarm through any agent that responds.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import type { Io } from "../io.ts";
 import { type Call, fetchRuns, fetchSummary, type RunEntry, runPath, UnavailableError } from "./client.ts";
 import { FailoverClient } from "./failover.ts";
 import type { RunSource } from "./follow.ts";
+import type { LogPage } from "./script-log.ts";
+import { type ClientValues, tokenOf } from "./token.ts";
+
+/** Creates the client of a command that makes a few requests. */
+export function clientOf(values: ClientValues, io: Io): FailoverClient {
+  return new FailoverClient(values.to, { token: tokenOf(values, io) });
+}
 
 /** Creates a client that notifies the user when it fails over to another agent, or finds none. */
-export function watchingClient(origins: readonly string[], note: (text: string) => void): FailoverClient {
-  return new FailoverClient(origins, {
+export function watchingClient(values: ClientValues, io: Io, note: (text: string) => void): FailoverClient {
+  return new FailoverClient(values.to, {
+    token: tokenOf(values, io),
     onMoved: (from, to, why) => {
       const problem = why instanceof UnavailableError ? why.message : `agent at ${from} is gone: ${why.message}`;
       note(`${problem}; continuing with ${to}`);
@@ -19,8 +28,22 @@ export function watchingClient(origins: readonly string[], note: (text: string) 
 /** `plan` is the name of the run's plan, if an agent has confirmed that the run exists. */
 export function swarmSource(client: FailoverClient, run: string, plan?: string): RunSource {
   const caller = (request: Call) => client.call(request);
+  let hasLogs = true;
   return {
     run,
+    async logs(after) {
+      const none = { lines: [], next: after };
+      if (!hasLogs) return none;
+      try {
+        const page = await client.once({ method: "GET", path: `${runPath(run)}/logs?after=${after}` });
+        return Array.isArray(page["lines"]) ? (page as unknown as LogPage) : none;
+      } catch (error) {
+        if (!(error instanceof LoadswarmError)) throw error;
+        // An agent of the first release lacks the route. After any other failure, the next poll asks again.
+        hasLogs = !error.message.includes("there is no route");
+        return none;
+      }
+    },
     plan,
     isOutOfReach: () => client.isOutOfReach,
     summary: () => fetchSummary(caller, run),

@@ -1,5 +1,6 @@
 // `loadswarm agent` runs one member of a swarm until the process receives a signal.
 
+import type { AgentConfig } from "../../agent/config/config.ts";
 import { usableCores } from "../../agent/config/cores.ts";
 import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
@@ -8,8 +9,8 @@ import { pushConfig } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
 import type { Io } from "../io.ts";
 import { startAgent } from "../local/start-agent.ts";
-import { type LoadedPlan, loadPlan, printWarnings, warn, warnAboutVus } from "../plan-loading/plan-file.ts";
-import { checkTarget } from "../plan-loading/target-flags.ts";
+import { type LoadedPlan, warn, warnAboutVus } from "../plan-loading/plan-file.ts";
+import { loadSource } from "../source/source.ts";
 
 /**
  * After an uncaught exception, the agent leaves gracefully so that its share is taken over at once. It exits anyway
@@ -25,26 +26,8 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   const undo = io.onInterrupt(() => (++count === 1 ? first : second).resolve());
   const leaving = new AbortController();
   try {
-    const plan = planAtStart(values, io);
-    const config = {
-      listen: values.listen,
-      api: values.api,
-      health: values.health,
-      join: values.join,
-      joinDns: values["join-dns"],
-      name: values.name,
-      zone: values.zone,
-      node: values.node,
-      workers: values.workers,
-      swarmKeyFile: values["swarm-key"],
-      allowTargets: values["allow-target"],
-      operators: values.operators,
-      planAtStart: plan?.document ?? null,
-      targetUrl: values["target-url"],
-      logLevel: values["log-level"],
-      ...pushConfig(values),
-    };
-    const agent = await startAgent(config);
+    const plan = await planAtStart(values, io);
+    const agent = await startAgent(configOf(values, plan));
     // libp2p does not catch every failure of a link, and such a failure must not stop the load.
     process.on("unhandledRejection", (cause) =>
       agent.log.error({ err: cause }, "unhandled promise rejection; continuing"),
@@ -62,11 +45,6 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
     });
     if (values.json) {
       io.stdout.write(`${JSON.stringify({ member: agent.member, api: agent.apiUrl, listen: agent.listen })}\n`);
-    }
-    // An agent spawned by another command leaves when its parent exits, because nothing else would ever stop it.
-    if (process.connected) {
-      process.once("disconnect", () => first.resolve());
-      process.channel?.unref();
     }
     if (plan !== null) {
       agent.publishAtStart(plan, leaving.signal).catch((cause: unknown) => {
@@ -89,19 +67,47 @@ export async function command({ values, io }: Invocation<"agent">): Promise<numb
   }
 }
 
+function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null): AgentConfig {
+  return {
+    listen: values.listen,
+    api: values.api,
+    health: values.health,
+    join: values.join,
+    joinDns: values["join-dns"],
+    name: values.name,
+    zone: values.zone,
+    node: values.node,
+    workers: values.workers,
+    swarmKeyFile: values["swarm-key"],
+    allowTargets: values["allow-target"],
+    operators: values.operators,
+    planAtStart: plan?.document ?? null,
+    planAtStartBlobs: plan?.blobs ?? new Map(),
+    allowScripts: values["allow-scripts"],
+    secretsDir: values["secrets-dir"],
+    ...(values["max-files-size"] === null ? {} : { maxFilesBytes: values["max-files-size"] }),
+    apiTokenFile: values["api-token-file"],
+    apiCert: values["api-cert"],
+    apiKey: values["api-key"],
+    apiHosts: values["api-host"],
+    targetUrl: values["target-url"],
+    logLevel: values["log-level"],
+    ...pushConfig(values),
+  };
+}
+
 /** Loads the plan of --publish and prints its warnings. Returns null if there is none. */
-function planAtStart(values: Invocation<"agent">["values"], io: Io): LoadedPlan | null {
+async function planAtStart(values: Invocation<"agent">["values"], io: Io): Promise<LoadedPlan | null> {
   if (values.publish === null) {
     if (values.target !== null)
       warn("--target (LOADSWARM_TARGET) is ignored without --publish; POST /tests uses --target-url", io);
     return null;
   }
-  checkTarget(values.target);
-  const loaded = loadPlan(values.publish, values["target-url"], values.target);
+  // An agent uses --target-url for POST /tests, so a plan with a target of its own is no reason for a warning.
+  const { target, env, "target-url": defaultTarget, "min-agents": minAgents } = values;
+  const own = { target, env, "target-url": defaultTarget, "min-agents": minAgents };
+  const loaded = await loadSource(values.publish, own, io, [TARGET_URL_IGNORED]);
   checkPlanAtStart(loaded);
-  // An agent uses --target-url for POST /tests, whatever the plan's target is.
-  const warnings = loaded.warnings.filter(({ message }) => message !== TARGET_URL_IGNORED);
-  printWarnings(values.publish, warnings, io);
   // The run starts as soon as minAgents have joined, and they are usually started with the same options.
   warnAboutVus(loaded.plan, loaded.plan.start.minAgents * (values.workers ?? usableCores()), io);
   return loaded;

@@ -9,6 +9,7 @@ import { thresholdValue } from "../../summary/metrics.ts";
 import { select } from "../../summary/selection.ts";
 import { warningsOf, warningText } from "../../summary/warnings.ts";
 import { summaryOf } from "../client/summary-source.ts";
+import { clientOf } from "../client/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
 
@@ -17,10 +18,9 @@ const MAX_ROWS = 25;
 
 export async function command({ values, positionals, io }: Invocation<"compare">): Promise<number> {
   const maxWorse = values["max-worse"];
-  const [before, after] = (await Promise.all(positionals.map((name) => summaryOf(name, values.to)))) as [
-    Summary,
-    Summary,
-  ];
+  const [before, after] = (await Promise.all(
+    positionals.map((name) => summaryOf(name, () => clientOf(values, io))),
+  )) as [Summary, Summary];
   for (const summary of [before, after]) assertComparable(summary, maxWorse !== null);
   const changes = compare(before, after);
   const warnings = { before: warningsOf(before).map(warningText), after: warningsOf(after).map(warningText) };

@@ -9,14 +9,11 @@ import type { Plan, Scenario } from "../../plan/types.ts";
 import { NO_MASKING, Secrets } from "../debug/secrets.ts";
 import { Transcript } from "../debug/transcript.ts";
 import type { Invocation } from "../invocation.ts";
-import { loadPlanFor } from "../plan-loading/plan-file.ts";
-import { loadUrlPlan } from "../plan-loading/url-plan.ts";
-
-const NO_OVERRIDES = { rate: null, durationMs: null, vus: null };
+import { loadSource } from "../source/source.ts";
 
 export async function command({ values, positionals, io }: Invocation<"debug">): Promise<number> {
   const [source] = positionals as [string];
-  const { plan } = loadUrlPlan(source, NO_OVERRIDES, values, io) ?? loadPlanFor(source, values, io);
+  const { plan } = await loadSource(source, values, io);
   const scenarios = chosenScenarios(plan, values.scenario);
   const guard = guardOf(values["allow-target"]);
   const transcript = new Transcript((text) => io.stdout.write(text), {

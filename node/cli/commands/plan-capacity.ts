@@ -8,11 +8,11 @@ import { bytes } from "../../summary/format.ts";
 import { type Capacity, capacityFor, type Limit } from "../capacity/capacity.ts";
 import { type Demand, peakDemand } from "../capacity/demand.ts";
 import type { Invocation } from "../invocation.ts";
-import { loadPlanFor } from "../plan-loading/plan-file.ts";
+import { loadSource } from "../source/source.ts";
 
 export async function command({ values, positionals, io }: Invocation<"plan-capacity">): Promise<number> {
   const [file] = positionals as [string];
-  const { plan } = loadPlanFor(file, values, io);
+  const { plan } = await loadSource(file, values, io);
   const demand = peakDemand(plan, values.latency);
   const machines = {
     nodeCores: values["node-cores"],

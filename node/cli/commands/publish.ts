@@ -1,15 +1,16 @@
-// `loadswarm publish` sends a plan to one agent of a swarm and follows the run.
+// `loadswarm publish` sends a plan, a script or a URL to one agent of a swarm and follows the run.
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
-import { FailoverClient } from "../client/failover.ts";
+import { maskUrl } from "../../plan/syntax/secrets.ts";
 import { follower } from "../client/follow.ts";
 import { readKeyFile } from "../client/permit.ts";
 import { type Published, publishPlan } from "../client/publish-plan.ts";
-import { swarmSource, watchingClient } from "../client/swarm-source.ts";
+import { clientOf, swarmSource, watchingClient } from "../client/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { loadPlanFor } from "../plan-loading/plan-file.ts";
+import { warn } from "../plan-loading/plan-file.ts";
+import { loadSource } from "../source/source.ts";
 
 /**
  * An idempotency key must survive an HTTP header unchanged. HTTP trims outer spaces, and clients differ beyond ASCII.
@@ -17,8 +18,11 @@ import { loadPlanFor } from "../plan-loading/plan-file.ts";
 const IS_KEY = /^[!-~]([ -~]*[!-~])?$/;
 
 export async function command({ values, positionals, io }: Invocation<"publish">): Promise<number> {
-  const [file] = positionals as [string];
-  const plan = loadPlanFor(file, values, io);
+  const [source] = positionals as [string];
+  const file = maskUrl(source);
+  const plan = await loadSource(source, values, io);
+  if (values.out.length > 0)
+    warn("--out has no effect on a swarm, whose agents push metrics to their --remote-write-url", io);
   const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
   const { key } = values;
   if (key !== null && !IS_KEY.test(key)) {
@@ -27,14 +31,17 @@ export async function command({ values, positionals, io }: Invocation<"publish">
   }
   const publication = { file, plan, key, operator };
   if (values.detach) {
-    if (values.junit !== null || values.html !== null || (values.json !== null && values.json !== "-")) {
+    if (
+      [values.junit, values.html, values.markdown, values["summary-export"]].some((each) => each !== null) ||
+      (values.json !== null && values.json !== "-")
+    ) {
       throw new LoadswarmError(
         "USAGE",
         "--detach returns before there is a summary to write",
         "Write it later: loadswarm watch RUN --json FILE",
       );
     }
-    const published = await publishPlan(new FailoverClient(values.to), publication, io);
+    const published = await publishPlan(clientOf(values, io), publication, io);
     const { response, joined } = published;
     if (joined !== null) io.stderr.write(`${joinedText(published)}\n`);
     const json = JSON.stringify({ ...response, created: joined === null });
@@ -43,18 +50,18 @@ export async function command({ values, positionals, io }: Invocation<"publish">
   }
   const inputs = [file, ...plan.files, ...inputFiles(values)];
   const { note, finish } = await follower({ ...values, onInterrupt: "stop", inputs }, io);
-  const client = watchingClient(values.to, note);
+  const client = watchingClient(values, io, note);
   const published = await publishPlan(client, publication, io);
   const { run, startsAt, members } = published.response;
-  const source = swarmSource(client, run, plan.plan.name);
+  const followed = swarmSource(client, run, plan.plan.name);
   if (published.joined !== null) {
     note(`${joinedText(published)}${isOver(published) ? "" : "; following it, and Ctrl-C only detaches"}`);
-    return finish(source, "detach");
+    return finish(followed, "detach");
   }
   const agents = members === 1 ? "1 agent" : `${members} agents`;
   const start = startsAt ?? `when enough agents have joined (minAgents: ${plan.plan.start.minAgents})`;
   note(printable(`run ${run}: ${agents}, starts ${start}`));
-  return finish(source);
+  return finish(followed);
 }
 
 function isOver({ joined }: Published): boolean {

@@ -1,4 +1,4 @@
-// `loadswarm run` runs a plan or a URL on an agent in this process, and on child agents if --agents is above 1.
+// `loadswarm run` runs a plan, a script or a URL on an agent in this process, and on child agents with --agents.
 
 import { usableCores } from "../../agent/config/cores.ts";
 import { EXIT } from "../../common/errors.ts";
@@ -9,17 +9,23 @@ import type { Invocation } from "../invocation.ts";
 import type { AgentProcesses } from "../local/spawn-agents.ts";
 import { type RunningAgent, startAgent } from "../local/start-agent.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { type LoadedPlan, loadPlanFor, parseOrThrow, warn, warnAboutVus } from "../plan-loading/plan-file.ts";
-import { startingWith, withOverrides } from "../plan-loading/plan-from-flags.ts";
-import { loadUrlPlan } from "../plan-loading/url-plan.ts";
+import { warnAboutVus } from "../plan-loading/plan-file.ts";
+import { allowedTargets } from "../source/allowed-targets.ts";
+import { startingWith } from "../source/overrides.ts";
+import { loadSource } from "../source/source.ts";
 
 /** The agents have this long to agree on a view before the plan is published. */
 const JOIN_TIMEOUT_MS = 20_000;
 
 export async function command(invocation: Invocation<"run">): Promise<number> {
-  const { values, io } = invocation;
+  const { io } = invocation;
   const [source] = invocation.positionals as [string];
-  const { plan, document, files } = planOf(source, invocation);
+  const loaded = await loadSource(source, invocation.values, io);
+  const { plan, files } = loaded;
+  const values = {
+    ...invocation.values,
+    "allow-target": await allowedTargets(plan, invocation.values["allow-target"], io),
+  };
   warnAboutVus(plan, values.agents * (values.workers ?? (values.agents === 1 ? usableCores() : 1)), io);
   const inputs = [source, ...files, ...inputFiles(values)];
   const { note, finish } = await follower({ ...values, onInterrupt: "stop", inputs }, io);
@@ -29,15 +35,18 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   const interrupted = Promise.withResolvers<null>();
   const undo = io.onInterrupt(() => interrupted.resolve(null));
   try {
-    const starting = start(invocation, others).then((started) => (agent = started));
+    const starting = start({ ...invocation, values }, others, plan.script !== undefined).then(
+      (started) => (agent = started),
+    );
     const started = await Promise.race([starting, interrupted.promise]);
     if (started === null) return EXIT.interrupted;
-    const run = await started.publish(document, maskUrl(source));
+    const run = await started.publish(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     undo();
     note(`run ${run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);
     return await finish({
       run,
       summary: () => started.summary(run),
+      logs: async (after) => started.logs(run, after),
       stop: async () => void (await started.stop(run)),
       ending: started.untilOver(run),
     });
@@ -47,23 +56,11 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   }
 }
 
-/** Builds the plan from the arguments. Any error in them is thrown here, before an agent is started. */
-function planOf(source: string, { values, io }: Invocation<"run">): LoadedPlan {
-  const overrides = { rate: values.rate, durationMs: values.duration, vus: values.vus };
-  const ofUrl = loadUrlPlan(source, overrides, values, io);
-  if (ofUrl !== null) return ofUrl;
-  const loaded = loadPlanFor(source, values, io);
-  const changed = parseOrThrow(withOverrides(loaded, source, overrides), source, null);
-  const unchanged = loaded.plan.scenarios.filter(({ executor }) => !("curve" in executor)).map(({ name }) => name);
-  if ((overrides.rate !== null || overrides.durationMs !== null) && unchanged.length > 0)
-    warn(
-      `--rate and --duration change only the arrival-rate scenario; ${unchanged.join(", ")} will run as written`,
-      io,
-    );
-  return { ...loaded, plan: changed.plan, document: startingWith(values.agents, changed) };
-}
-
-async function start({ values, io }: Invocation<"run">, others: AgentProcesses | null): Promise<RunningAgent> {
+async function start(
+  { values, io }: Invocation<"run">,
+  others: AgentProcesses | null,
+  allowScripts: boolean,
+): Promise<RunningAgent> {
   const config = {
     listen: null,
     api: null,
@@ -76,6 +73,8 @@ async function start({ values, io }: Invocation<"run">, others: AgentProcesses |
     health: null,
     node: "",
     allowTargets: values["allow-target"],
+    allowScripts,
+    secretsDir: values["secrets-dir"],
     logLevel: values["log-level"],
     ...pushConfig(values),
   };
@@ -84,6 +83,8 @@ async function start({ values, io }: Invocation<"run">, others: AgentProcesses |
   const workers = values.workers ?? 1;
   const flags = ["--workers", String(workers), "--log-level", values["log-level"]];
   if (config.swarmKeyFile !== null) flags.push("--swarm-key", config.swarmKeyFile);
+  if (allowScripts) flags.push("--allow-scripts");
+  if (config.secretsDir !== null) flags.push("--secrets-dir", config.secretsDir);
   if (config.allowTargets.length > 0) flags.push("--allow-target", config.allowTargets.join(","));
   const { untilMembers, withoutSettings } = await import("../local/spawn-agents.ts");
   const env = { ...withoutSettings(io.env), ...pushEnvironment(values) };

@@ -1,26 +1,27 @@
-// `loadswarm scale` changes the rate of an active run.
+// `loadswarm scale` changes the rate or the users of an active run.
 
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { runPath, VERSION_HINT } from "../client/client.ts";
-import { FailoverClient } from "../client/failover.ts";
+import { clientOf } from "../client/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 
 export async function command({ values, positionals, io }: Invocation<"scale">): Promise<number> {
   const [run = ""] = positionals;
-  const { factor } = values;
-  if (factor === null)
-    throw new LoadswarmError(
-      "USAGE",
-      "scale needs --factor F",
-      "2 doubles the planned rate, 1 restores it, and 0 pauses the run.",
-    );
-  const response = await new FailoverClient(values.to).call({
+  const given = (["factor", "vus", "rate"] as const).filter((name) => values[name] !== null);
+  // A factor may come from the environment, and the other two are flags, which win.
+  const [name, other] = given.length > 1 && io.env["LOADSWARM_FACTOR"] ? given.slice(1) : given;
+  if (name === undefined || other !== undefined) {
+    const hint = "--factor 2 doubles the planned load, 1 restores it, and 0 pauses the run.";
+    throw new LoadswarmError("USAGE", "scale needs --factor F, --vus N or --rate R, and only one of them", hint);
+  }
+  const response = await clientOf(values, io).call({
     method: "PATCH",
     path: runPath(run),
-    body: JSON.stringify({ factor }),
+    body: JSON.stringify({ [name]: values[name] }),
   });
-  if (response["factor"] !== factor)
+  const { factor } = response;
+  if (name === "factor" ? factor !== values.factor : typeof factor !== "number")
     throw new LoadswarmError("UNREACHABLE", "the agent's response does not confirm the new rate", VERSION_HINT);
   if (values.json) io.stdout.write(`${JSON.stringify(response)}\n`);
   else {
@@ -28,7 +29,12 @@ export async function command({ values, positionals, io }: Invocation<"scale">):
       typeof response["from"] === "string"
         ? `starting at ${printable(response["from"])}`
         : "once enough agents have joined";
-    io.stdout.write(`${printable(run)}: ${factor} x the rate of its plan, ${from}\n`);
+    const levels = {
+      factor: `${factor} x the rate of its plan`,
+      vus: `${values.vus} VUs`,
+      rate: `${values.rate} iterations per second`,
+    };
+    io.stdout.write(`${printable(run)}: ${levels[name]}, ${from}\n`);
   }
   return EXIT.pass;
 }

@@ -3,7 +3,7 @@
 import { EXIT } from "../../common/errors.ts";
 import { percent, trim } from "../../summary/format.ts";
 import { type Call, fetchMembers, fetchRuns } from "../client/client.ts";
-import { FailoverClient } from "../client/failover.ts";
+import { clientOf } from "../client/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 import { textTable } from "../output/text-table.ts";
 
@@ -13,7 +13,7 @@ const NO_QUORUM =
 const OUTDATED = "run an older release\nPlans that use newer features are refused until those agents are upgraded.\n";
 
 export async function command({ values, io }: Invocation<"status">): Promise<number> {
-  const client = new FailoverClient(values.to);
+  const client = clientOf(values, io);
   const caller = (request: Call) => client.call(request);
   const swarm = await fetchMembers(caller);
   const runs = await fetchRuns(caller);

@@ -3,7 +3,7 @@
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import { printable } from "../../common/printable.ts";
 import { runPath, VERSION_HINT } from "../client/client.ts";
-import { FailoverClient } from "../client/failover.ts";
+import { clientOf } from "../client/swarm-source.ts";
 import type { Invocation } from "../invocation.ts";
 
 export async function command({ values, positionals, io }: Invocation<"stop">): Promise<number> {
@@ -12,7 +12,7 @@ export async function command({ values, positionals, io }: Invocation<"stop">): 
     throw new LoadswarmError("USAGE", "stop needs either a run or --all", "See the runs: loadswarm status");
   }
   const path = run === undefined ? "/api/v1/stop" : `${runPath(run)}/stop`;
-  const response = await new FailoverClient(values.to).call({ method: "POST", path });
+  const response = await clientOf(values, io).call({ method: "POST", path });
   if (!Array.isArray(response["stopped"])) {
     throw new LoadswarmError("UNREACHABLE", "the agent's response does not list the stopped runs", VERSION_HINT);
   }

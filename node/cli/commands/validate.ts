@@ -1,16 +1,16 @@
-// `loadswarm validate` lists all errors in a plan, or describes the load that a valid plan will generate
+// `loadswarm validate` lists all errors in a plan or script, or describes the load that a valid plan will generate
 // and prints its warnings.
 
 import { EXIT } from "../../common/errors.ts";
 import type { Invocation } from "../invocation.ts";
 import { describePlan, descriptionText } from "../output/describe-plan.ts";
 import { PlanError } from "../plan-error.ts";
-import { loadPlanFor } from "../plan-loading/plan-file.ts";
+import { loadSource } from "../source/source.ts";
 
 export async function command({ values, positionals, io }: Invocation<"validate">): Promise<number> {
   const [file] = positionals as [string];
   try {
-    const { plan, basePath, warnings } = loadPlanFor(file, values, io);
+    const { plan, basePath, warnings } = await loadSource(file, values, io);
     const description = describePlan(plan, basePath);
     const json = JSON.stringify({ ok: true, faults: [], warnings, ...description });
     io.stdout.write(values.json ? `${json}\n` : descriptionText(file, description));

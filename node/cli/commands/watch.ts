@@ -7,7 +7,7 @@ import { inputFiles } from "../output/input-files.ts";
 
 export async function command({ values, positionals, io }: Invocation<"watch">): Promise<number> {
   const { note, finish } = await follower({ ...values, onInterrupt: "detach", inputs: inputFiles(values) }, io);
-  const client = watchingClient(values.to, note);
+  const client = watchingClient(values, io, note);
   if (positionals[0] !== undefined) return finish(swarmSource(client, positionals[0]));
   const { run, plan } = await latestRun(client);
   return finish(swarmSource(client, run, plan));

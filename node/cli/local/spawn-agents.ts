@@ -3,11 +3,12 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { LoadswarmError } from "../../common/errors.ts";
 import { call, fetchMembers } from "../client/client.ts";
 import { MALLOC } from "../heap.ts";
 
-const MAIN = new URL("../../main.ts", import.meta.url).pathname;
+const MAIN = fileURLToPath(new URL("../../main.ts", import.meta.url));
 /** A child process has this long to print its ready line. */
 const READY_MS = 20_000;
 /** A child gets SIGKILL this long after SIGTERM, which leaves time for the view change of a graceful leave. */

@@ -4,6 +4,7 @@ import type { AgentConfig } from "../../agent/config/config.ts";
 import type { Logger } from "../../agent/log.ts";
 import type { PlanAtStart } from "../../agent/publish-at-start.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import type { LogPage } from "../client/script-log.ts";
 import { PlanError } from "../plan-error.ts";
 
 export interface RunningAgent {
@@ -14,10 +15,11 @@ export interface RunningAgent {
   readonly listen: string | null;
   readonly log: Logger;
   /** Publishes a plan and resolves to the run's id. @throws PlanError, which names `file` */
-  publish(text: string, file: string): Promise<string>;
+  publish(text: string, file: string, blobs?: ReadonlyMap<string, Uint8Array>): Promise<string>;
   /** Publishes the plan once enough agents have joined. Aborting `signal` cancels the wait and rejects the promise. */
   publishAtStart(plan: PlanAtStart, signal: AbortSignal): Promise<unknown>;
   summary(run: string): Promise<Summary>;
+  logs(run: string, after: number): LogPage | Promise<LogPage>;
   stop(run: string): Promise<unknown>;
   /** Resolves when this agent's part of the run has ended. */
   untilOver(run: string): Promise<void>;
@@ -34,7 +36,8 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
     log: agent.log,
     apiUrl,
     listen: agent.addresses.map(hostPort).find((each) => each !== null) ?? null,
-    async publish(text, file) {
+    async publish(text, file, blobs = new Map()) {
+      for (const bytes of blobs.values()) await agent.addBlob(bytes);
       const published = await agent.publish(text, null);
       if (!published.ok) throw new PlanError(file, published.faults);
       return published.run.spec.id;
@@ -44,6 +47,7 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
       return publishAtStart(agent, plan, signal);
     },
     summary: (run) => agent.summary(run),
+    logs: (run, after) => agent.logs(run, after),
     stop: (run) => agent.stop(run),
     untilOver: (run) => agent.untilOver(run),
     leave,

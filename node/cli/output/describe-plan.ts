@@ -45,9 +45,11 @@ export function descriptionText(file: string, description: Description): string 
   const { name, basePath, minLoadThreads, scenarios, iterations, durationMs: lengthMs } = description;
   const first = description.targets.find(isHttpTarget);
   const targets = description.targets.map((target) => (target === first ? target + basePath : target));
+  // A script computes its URLs while it runs.
+  const against = targets.length === 0 ? "" : ` against ${targets.join(", ")}`;
   const total = iterations === null ? "" : `, ${iterations} iterations`;
   const count = scenarios.length === 1 ? "1 scenario" : `${scenarios.length} scenarios`;
-  const lines = [`${file}: ok: ${name} against ${targets.join(", ")}: ${count}${total} in ${formatDuration(lengthMs)}`];
+  const lines = [`${file}: ok: ${name}${against}: ${count}${total} in ${formatDuration(lengthMs)}`];
   const width = Math.max(...scenarios.map((scenario) => scenario.name.length));
   for (const scenario of scenarios)
     lines.push(`  ${scenario.name.padEnd(width)}  ${scenario.executor}: ${scenario.load}`);

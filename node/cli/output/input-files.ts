@@ -4,6 +4,7 @@ const FILE_OPTIONS = [
   "config",
   "swarm-key",
   "operator-key",
+  "token-file",
   "remote-write-password-file",
   "remote-write-token-file",
   "remote-write-ca",

@@ -21,6 +21,8 @@ interface OutputFiles {
 export interface OutputOptions extends OutputFiles {
   readonly "no-samples"?: boolean;
   readonly "all-steps"?: boolean;
+  /** The text summary is left out if this is false. */
+  readonly hasText?: boolean;
 }
 
 const FORMATS = {
@@ -69,5 +71,7 @@ export async function writeOutputs(whole: Summary, options: OutputOptions, io: I
     ...output,
     render: () => FORMATS[output.format](summary, listsAll),
   }));
-  await writeFiles(outputs, () => unguarded(text).write(summaryText(summary, wantsColour(text, io.env), listsAll)), io);
+  const printText = (): unknown =>
+    options.hasText === false || unguarded(text).write(summaryText(summary, wantsColour(text, io.env), listsAll));
+  await writeFiles(outputs, printText, io);
 }

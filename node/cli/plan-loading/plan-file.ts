@@ -32,6 +32,8 @@ export interface LoadedPlan {
   readonly document: string;
   /** The paths of the plan and of every file that was read for it. Stdin is not listed. */
   readonly files: readonly string[];
+  /** The content of each entry of the plan's `files`, by its SHA-256. */
+  readonly blobs: ReadonlyMap<string, Uint8Array>;
   /** The warnings name what is valid but probably not meant. */
   readonly warnings: readonly Diagnostic[];
   /** The base path of the target, if it has one. It is already part of the plan's URLs. */
@@ -153,7 +155,7 @@ export function parseOrThrow(
     ...(override === null ? {} : { target: override }),
   });
   if (!parsed.ok) throw new PlanError(file, parsed.faults);
-  return { ...parsed, files: [] };
+  return { ...parsed, files: [], blobs: new Map() };
 }
 
 /** Returns the hint for an unreadable referenced file. `from` is the place in the plan that refers to it. */

@@ -3,11 +3,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseOrThrow } from "../../../node/cli/plan-loading/plan-file.ts";
-import { planOfUrl, startingWith, withOverrides } from "../../../node/cli/plan-loading/plan-from-flags.ts";
+import { overrideLoad, startingWith } from "../../../node/cli/source/overrides.ts";
+import { planOfUrl } from "../../../node/cli/source/url-plan.ts";
 import type { ArrivalRateExecutor } from "../../../node/plan/types.ts";
 
-const NONE = { rate: null, durationMs: null, vus: null };
-const parse = (text: string) => parseOrThrow(text, "test", null);
+const NONE = {};
+function withOverrides(loaded, file, values) {
+  const document = JSON.parse(loaded.document);
+  overrideLoad(document, loaded.plan, file, values);
+  return JSON.stringify(document);
+}
+const parse = (text) => parseOrThrow(typeof text === "string" ? text : JSON.stringify(text), "test", null);
 const plan = (executor: object) =>
   parse(
     JSON.stringify({
@@ -40,7 +46,7 @@ test("a URL with credentials is rejected, as in a plan", () => {
 });
 
 test("a URL with virtual users becomes a closed model", () => {
-  const { executor } = parse(planOfUrl(new URL("http://[::1]:80/"), { ...NONE, vus: 3, durationMs: 1500 })).plan
+  const { executor } = parse(planOfUrl(new URL("http://[::1]:80/"), { ...NONE, vus: 3, duration: 1500 })).plan
     .scenarios[0]!;
   assert.deepEqual(executor, { kind: "constant-vus", vus: 3, durationMs: 1500 });
 });
@@ -56,7 +62,7 @@ test("a constant rate and its duration are overridden, regardless of the time un
     startPerSecond: 25,
     stages: [{ durationMs: 30_000, targetPerSecond: 25 }],
   });
-  assert.deepEqual(curveAfter(executor, { durationMs: 4000 }), {
+  assert.deepEqual(curveAfter(executor, { duration: 4000 }), {
     startPerSecond: 10,
     stages: [{ durationMs: 4000, targetPerSecond: 10 }],
   });
@@ -68,7 +74,7 @@ test("a ramp keeps its shape", () => {
     { duration: "20s", target: 200 },
     { duration: "10s", target: 0 },
   ];
-  const curve = curveAfter({ executor: "ramping-arrival-rate", startRate: 20, stages }, { rate: 50, durationMs: 4000 });
+  const curve = curveAfter({ executor: "ramping-arrival-rate", startRate: 20, stages }, { rate: 50, duration: 4000 });
   assert.deepEqual(curve, {
     startPerSecond: 5,
     stages: [
@@ -93,4 +99,56 @@ test("minAgents is capped at the number of local agents, and the rest of the pla
   assert.deepEqual(capped.plan.start, { minAgents: 2, delayMs: 3000 });
   assert.equal(startingWith(2, waiting(3)), waiting(2).document);
   assert.equal(startingWith(3, waiting(2)), waiting(2).document);
+});
+
+const executorsAfter = (scenarios, values) => {
+  const entries = Object.entries(scenarios).map(([name, executor]) => [name, { ...executor, flow: [{ get: "/" }] }]);
+  const loaded = parse({ name: "p", target: "http://127.0.0.1:9", scenarios: Object.fromEntries(entries) });
+  return parse(withOverrides(loaded, "f", values)).plan.scenarios.map((s) => ({ ...s.executor, at: s.startTimeMs }));
+};
+const users = (vus, more = {}) => ({ executor: "constant-vus", vus, duration: "10s", ...more });
+
+test("--vus and --spawn-rate ramp all scenarios together and keep their proportions", () => {
+  const [a, b] = executorsAfter(
+    { a: users(3), b: users(1, { startTime: "5s" }) },
+    { vus: 100, "spawn-rate": 10, duration: 120_000 },
+  );
+  assert.deepEqual(a.stages, [
+    { durationMs: 10_000, target: 75 },
+    { durationMs: 110_000, target: 75 },
+  ]);
+  assert.deepEqual([b.startVUs, b.at, b.stages[0]], [0, 0, { durationMs: 10_000, target: 25 }]);
+});
+
+test("--vus gives every scenario a user and adds up exactly", () => {
+  const shares = (vus) => executorsAfter({ a: users(1000), b: users(1), c: users(1) }, { vus }).map((each) => each.vus);
+  assert.deepEqual(
+    [shares(3), shares(10)],
+    [
+      [1, 1, 1],
+      [8, 1, 1],
+    ],
+  );
+  assert.throws(() => shares(2), /fewer than the 3 scenarios/);
+});
+
+test("--vus replaces a rate, and a ramp that is longer than the run is cut off", () => {
+  const paced = { executor: "constant-arrival-rate", rate: 5, duration: "4s", maxVUs: 2 };
+  assert.deepEqual(executorsAfter({ a: paced }, { vus: 7 }), [
+    { kind: "constant-vus", vus: 7, durationMs: 4000, at: 0 },
+  ]);
+  assert.deepEqual(executorsAfter({ a: paced }, { vus: 100, "spawn-rate": 2 })[0].stages, [
+    { durationMs: 4000, target: 8 },
+  ]);
+});
+
+test("--duration stretches a plan of users, and its scenarios keep their order", () => {
+  const after = executorsAfter({ a: users(1), b: users(2, { startTime: "10s" }) }, { duration: 2000 });
+  assert.deepEqual(
+    after.map(({ at, durationMs }) => [at, durationMs]),
+    [
+      [0, 1000],
+      [1000, 1000],
+    ],
+  );
 });

@@ -1,0 +1,120 @@
+// Defines the options of `loadswarm agent`.
+
+import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel, TARGET, TARGET_URL } from "./common-options.ts";
+import type { OptionSpec } from "./options.ts";
+import { PUSH } from "./push-options.ts";
+import { ENV, MIN_AGENTS } from "./source-options.ts";
+
+/** Agents listen for peers on loopback by default, because any other address requires a swarm key. */
+const LISTEN_DEFAULT = "127.0.0.1:7400";
+
+export const AGENT = [
+  {
+    name: "listen",
+    type: "string",
+    default: LISTEN_DEFAULT,
+    value: "HOST:PORT",
+    help: "listen address for other agents; port 0 picks a free port",
+  },
+  {
+    name: "api",
+    type: "string",
+    default: API_DEFAULT,
+    value: "HOST:PORT",
+    help: "listen address of the HTTP API; beyond loopback it needs --api-token-file; port 0 picks a free port",
+  },
+  {
+    name: "api-token-file",
+    type: "string",
+    default: null,
+    value: "FILE",
+    help: "require one of the tokens in this file from every client of the API",
+  },
+  {
+    name: "api-cert",
+    type: "string",
+    default: null,
+    value: "FILE",
+    help: "serve the API over TLS with this certificate",
+  },
+  { name: "api-key", type: "string", default: null, value: "FILE", help: "private key of --api-cert" },
+  {
+    name: "api-host",
+    type: "list",
+    default: [],
+    value: "NAME,…",
+    help: "host names of the ingress that serves the API over TLS",
+  },
+
+  {
+    name: "health",
+    type: "string",
+    default: null,
+    value: "HOST:PORT",
+    help: "extra read-only listen address for health probes and /metrics",
+  },
+  { name: "join", type: "list", default: [], value: "HOST:PORT,…", help: "addresses of agents to join" },
+  {
+    name: "join-dns",
+    type: "list",
+    default: [],
+    value: "NAME:PORT,…",
+    help: "DNS names that resolve to agents to join",
+  },
+  {
+    name: "name",
+    type: "string",
+    default: "",
+    value: "NAME",
+    help: "name of this agent (default: host name and process id)",
+  },
+  {
+    name: "zone",
+    type: "string",
+    default: "",
+    value: "ZONE",
+    help: "zone of this agent, shown in status and metrics",
+  },
+  {
+    name: "node",
+    type: "string",
+    default: "",
+    value: "NODE",
+    help: "name of this agent's machine, shown in logs and metrics",
+  },
+  {
+    name: "publish",
+    type: "string",
+    default: null,
+    value: "PLAN|SCRIPT",
+    help: "publish this plan or script once per swarm, as soon as its start.minAgents agents have joined",
+  },
+  { ...MIN_AGENTS, help: "start the run of --publish when the swarm has N agents; a script needs this" },
+  { ...ENV, help: "set env.NAME or __ENV.NAME for --publish; may be repeated" },
+  { ...TARGET, help: "send the load of the --publish plan here instead of to its target" },
+  { ...TARGET_URL, help: "target for POST /tests and GET /stats, and for a --publish plan that does not set one" },
+  ...ENGINE,
+  {
+    name: "operators",
+    type: "list",
+    default: [],
+    value: "KEY,…",
+    help: "run only plans signed by these public keys, from keygen --operator (default: run any plan)",
+  },
+  {
+    name: "allow-scripts",
+    type: "boolean",
+    default: false,
+    help: "run k6 scripts; beyond loopback, only signed ones and that of --publish",
+  },
+  {
+    name: "max-files-size",
+    type: "size",
+    default: null,
+    value: "SIZE",
+    help: "limit of the files of one run, such as 1GiB (default: 256MiB)",
+  },
+  ...PUSH,
+  logLevel("info"),
+  { ...JSON_FLAG, help: "print {member, api, listen} as one line of JSON when the agent is ready" },
+] as const satisfies readonly OptionSpec[];

@@ -1,0 +1,33 @@
+// Sorts the options of a command into the groups under which the help and the manual list them.
+
+import { SCRIPT_OPTIONS } from "../script/flags.ts";
+import { CLIENT, ENGINE, OUTPUTS } from "./common-options.ts";
+import type { CommandSpec, OptionSpec } from "./options.ts";
+import { PUSH } from "./push-options.ts";
+import { INPUTS, LOAD, REQUEST, SCRIPT_OUTPUTS, URL_LOAD } from "./source-options.ts";
+
+export type Group = readonly [title: string, options: readonly OptionSpec[]];
+
+/** The groups that most users need come first. */
+export const GROUPS: readonly Group[] = [
+  ["Load options", LOAD],
+  ["Load options for a URL", URL_LOAD],
+  ["Request options for a URL", REQUEST],
+  ["Input options", INPUTS],
+  ["Output options", OUTPUTS],
+  ["Client options", CLIENT],
+  ["Agent options", ENGINE],
+  ["Script options", SCRIPT_OPTIONS],
+  ["Script output options", SCRIPT_OUTPUTS],
+  ["Metrics options", PUSH],
+];
+
+export function accepts(command: CommandSpec, [, options]: Group): boolean {
+  return options.every((option) => command.options.includes(option));
+}
+
+/** Returns the groups that a command accepts whole, and its remaining options. */
+export function grouped(command: CommandSpec): { own: OptionSpec[]; groups: Group[] } {
+  const groups = GROUPS.filter((group) => accepts(command, group));
+  return { own: command.options.filter((option) => !groups.some(([, options]) => options.includes(option))), groups };
+}

@@ -1,0 +1,95 @@
+// Decides which hosts a local run may load: those of --allow-target, those that the user has remembered, and those that
+// the user confirms at a terminal.
+
+import { appendFileSync, mkdirSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
+import { printable } from "../../common/printable.ts";
+import { decodeText } from "../../common/text-encoding.ts";
+import { TargetGuard, allowEntryError } from "../../load/base/guard.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { Io } from "../io.ts";
+import { warn } from "../plan-loading/plan-file.ts";
+
+/** An allow-list replaces the default, so loopback is listed beside the hosts that the user did not give as a flag. */
+const LOOPBACK = ["127.0.0.0/8", "::1"];
+
+/**
+ * Returns the entries for the allow-list of a run on this machine. A list that the user gave is final.
+ * @throws LoadswarmError TARGET_REFUSED with the flag to add, if a target is not allowed and nobody confirms it
+ */
+export async function allowedTargets(plan: Plan, given: readonly string[], io: Io): Promise<readonly string[]> {
+  const file = rememberedFile(io.env);
+  const remembered = given.length > 0 ? [] : readRemembered(file);
+  const allowed = remembered.length > 0 ? [...LOOPBACK, ...remembered] : given;
+  if (given.some((entry) => allowEntryError(entry) !== null)) return given;
+  const missing = await notAllowed(hostsOf(plan), allowed);
+  if (missing.length === 0) return allowed;
+  const hosts = missing.join(", ");
+  const question = `Send load to ${hosts}? Only test what you have permission to test. [y]es, [a]lways, [N]o: `;
+  const answer = given.length > 0 ? "" : ((await io.ask?.(printable(question))) ?? "").trim().toLowerCase();
+  if (!/^(y|yes|a|always)$/.test(answer)) {
+    const local = given.length > 0 || (await notAllowed(hostsOf(plan), missing)).length === 0 ? [] : ["127.0.0.0/8"];
+    const flag = `--allow-target ${[...given, ...missing, ...local].join(",")}`;
+    throw new LoadswarmError("TARGET_REFUSED", `load may not be sent to ${hosts}`, `To allow it, add: ${flag}`);
+  }
+  if (answer.startsWith("a")) remember(file, missing, io);
+  return [...LOOPBACK, ...remembered, ...missing];
+}
+
+/** Returns the hosts that agents connect to. One that `hosts` may map to another address is left to the agents. */
+function hostsOf({ targets, proxy, observe, hosts }: Plan): string[] {
+  const urls = [...(hosts === undefined ? targets : []), proxy?.replace(/\/\/.*@/, "//"), observe?.url];
+  const names = urls.flatMap((url) => (url === undefined ? [] : [new URL(url).hostname.replace(/^\[|\]$/g, "")]));
+  return [...new Set(names)];
+}
+
+/** Returns the hosts that the list refuses and that an entry could allow. A name that does not resolve fails later. */
+async function notAllowed(hosts: readonly string[], allow: readonly string[]): Promise<string[]> {
+  const guard = new TargetGuard(allow.length === 0 ? { loopbackOnly: true } : { allow });
+  const isBlocked = (by: TargetGuard, host: string): Promise<boolean> =>
+    new Promise((resolve) =>
+      by.lookup(host, {}, (error) => resolve((error as { kind?: string } | null)?.kind === "blocked")),
+    );
+  const refused = await Promise.all(
+    hosts.map(
+      async (host) => (await isBlocked(guard, host)) && !(await isBlocked(new TargetGuard({ allow: [host] }), host)),
+    ),
+  );
+  return hosts.filter((_, i) => refused[i]);
+}
+
+function rememberedFile(env: Io["env"]): string {
+  return join(env["XDG_CONFIG_HOME"] || join(homedir(), ".config"), "loadswarm", "allowed-targets");
+}
+
+function readRemembered(file: string): string[] {
+  const invalid = (why: string): LoadswarmError =>
+    new LoadswarmError("CONFIG_INVALID", `${file}: ${why}`, "The file lists one host, address or CIDR block per line.");
+  let text: string;
+  try {
+    text = decodeText(readFileSync(file));
+  } catch (error) {
+    // A user without a readable home folder has remembered nothing.
+    if (["ENOENT", "ENOTDIR", "EACCES"].includes((error as NodeJS.ErrnoException).code ?? "")) return [];
+    throw invalid(fileReason(error, "read"));
+  }
+  return text.split(/\r\n?|\n/).flatMap((line, i) => {
+    const entry = line.replace(/#.*/, "").trim();
+    const error = entry === "" ? null : allowEntryError(entry);
+    if (error !== null) throw invalid(`line ${i + 1} ${error}`);
+    return entry === "" ? [] : [entry];
+  });
+}
+
+function remember(file: string, hosts: readonly string[], io: Io): void {
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    appendFileSync(file, `\n${hosts.join("\n")}\n`);
+    io.stderr.write(`${printable(`remembered in ${file}`)}\n`);
+  } catch (error) {
+    warn(`the answer holds for this run only, because ${file} cannot be written: ${fileReason(error, "write")}`, io);
+  }
+}
