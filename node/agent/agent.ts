@@ -10,7 +10,7 @@ import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { TargetGuard } from "../load/base/guard.ts";
-import type { LogLine } from "../load/base/resources.ts";
+import { NO_INPUTS } from "../load/base/resources.ts";
 import { LoadEngine } from "../load/engine.ts";
 import type { Measured } from "../load/recording/report.ts";
 import { vuLimitWarning } from "../load/vu-limit.ts";
@@ -19,12 +19,12 @@ import type { Reading } from "../metrics/catalogue/reading.ts";
 import { Unmet } from "../metrics/unmet-rate.ts";
 import { newFeatures } from "../plan/compatibility.ts";
 import { notRunnable } from "../plan/runnable.ts";
+import { factorFor } from "../plan/schedule/scaling.ts";
 import type { BlobRef, Diagnostic, Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
 import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
 import { rememberPlan, withLevel } from "../wire/runs.ts";
 import type { CheckedConfig } from "./config/config.ts";
-import { BlobStore } from "./files/blob-store.ts";
 import { createLog, type Logger } from "./log.ts";
 import { AgentMetrics } from "./metrics/agent-metrics.ts";
 import { type Push, startPushes } from "./metrics/push.ts";
@@ -44,6 +44,8 @@ import {
   unexpected,
   unknownRun,
 } from "./refusals.ts";
+import type { RunLogs } from "./runs/logs.ts";
+import type { RunSupport } from "./runs/support.ts";
 import { SwarmClock } from "./runtime/clock.ts";
 import { Shell } from "./runtime/shell.ts";
 import { ownVersion } from "./version.ts";
@@ -84,21 +86,7 @@ export interface RunView {
   readonly factor: number;
 }
 
-/** One line that the code of a run logged on some agent. */
-export interface RunLogLine extends LogLine {
-  readonly atMs: number;
-  /** The name of the agent. */
-  readonly agent: string;
-}
-
-export interface RunLogs {
-  readonly lines: readonly RunLogLine[];
-  /** Passing this value as `after` to any agent of the swarm gives the lines that follow. */
-  readonly next: number;
-}
-
 export class Agent {
-  readonly blobs: BlobStore;
   readonly member: MemberId;
   readonly log: Logger;
   readonly #operators: Operators;
@@ -108,6 +96,9 @@ export class Agent {
   readonly #engine: LoadEngine;
   readonly #clock: SwarmClock;
   readonly #guard: TargetGuard;
+  readonly #config: CheckedConfig;
+  #support: RunSupport | null = null;
+  #loadingSupport: Promise<RunSupport> | null = null;
   readonly #unmet = new Unmet();
   readonly #metrics: AgentMetrics;
   #pushes: readonly Push[] = [];
@@ -125,7 +116,7 @@ export class Agent {
   ) {
     this.member = member;
     this.log = log;
-    this.blobs = new BlobStore(config.maxFilesBytes);
+    this.#config = config;
     this.#operators = operators;
     this.#startLeadMs = config.listen === null ? SOLO_START_LEAD_MS : START_LEAD_MS;
     this.#network = network;
@@ -138,6 +129,9 @@ export class Agent {
       workers: config.workers,
       clockBaseMs: this.#clock.baseMs,
       guard: config.guard,
+      inputsOf: (run) => this.#support?.preparations.inputsOf(run) ?? NO_INPUTS,
+      onAbort: (run, reason) => this.#shell.input({ kind: "abort", run, reason }),
+      onLog: (run, lines) => this.#shell.input({ kind: "log", run, lines }),
       onSnapshot: (snapshot) => {
         this.#unmet.take(snapshot);
         this.#shell.input({ kind: "report", snapshot });
@@ -171,6 +165,7 @@ export class Agent {
         this.#engine.setClockOffset(offsetMs);
       },
       event: (event) => this.#event(event),
+      runEffect: (effect) => void this.support().then(({ work }) => work.take(effect)),
     });
     this.#metrics = this.#createMetrics(config);
   }
@@ -194,6 +189,10 @@ export class Agent {
     const { listen, join, joinNames, swarmKey } = config;
     const mesh = await Mesh.create({ listen, join, joinNames, swarmKey, log, operators });
     const agent = new Agent(config, apiUrl, mesh, mesh.self, log, operators);
+    await agent.support().catch(async (cause: unknown) => {
+      await agent.close();
+      throw cause;
+    });
     await mesh.start(agent.#shell satisfies NetworkEvents);
     await agent.#startPushes(config);
     agent.#shell.start();
@@ -236,13 +235,13 @@ export class Agent {
       return { ok: false, faults: [TOO_LARGE] };
     const warnings = [...parsed.warnings, ...this.#overVuLimit(parsed.plan)];
     const hash = planHash(parsed.document);
+    const request = { plan: parsed.plan, planHash: hash, key, permit };
+    checkPublishRequest(request, this.#operators, this.#clock.nowMs(), this.#startLeadMs);
+    const unready = level === undefined ? [] : await (await this.support()).preparations.beforePublishing(request);
+    if (unready.length > 0) return { ok: false, faults: unready };
+    // Copying the files has taken time, and the permit must still cover the whole run.
     const nowMs = this.#clock.nowMs();
-    const hashOfKey = checkPublishRequest(
-      { plan: parsed.plan, planHash: hash, key, permit },
-      this.#operators,
-      nowMs,
-      this.#startLeadMs,
-    );
+    const hashOfKey = checkPublishRequest(request, this.#operators, nowMs, this.#startLeadMs);
     // Every permit names a separate run. Without an idempotency key, though, publishing a plan that is still active
     // must return the existing run.
     const isSame = ({ spec }: RunRecord) => key === null && permit !== null && spec.planHash === hash;
@@ -273,14 +272,39 @@ export class Agent {
   }
 
   /** Stores a file for a plan that is published next. Throws PLAN_TOO_LARGE, or UNREACHABLE if there is no room. */
-  addBlob(bytes: Uint8Array): Promise<BlobRef> {
-    return this.blobs.add(bytes);
+  async addBlob(bytes: Uint8Array): Promise<BlobRef> {
+    return (await this.support()).store.add(bytes);
+  }
+
+  /** Returns the part of the agent that handles files, scripts, secrets and phases. It is loaded when first needed. */
+  support(): Promise<RunSupport> {
+    return (this.#loadingSupport ??= import("./runs/support.ts").then(async ({ RunSupport }) => {
+      this.#support = new RunSupport({
+        config: this.#config,
+        shell: this.#shell,
+        engine: this.#engine,
+        network: this.#network,
+        metrics: this.#metrics,
+        log: this.log,
+        nowMs: () => this.#clock.nowMs(),
+        released: (run) => this.#released(run),
+      });
+      await this.#support.start();
+      return this.#support;
+    }));
   }
 
   /** Returns the lines that a run has logged in the whole swarm, oldest first. Throws RUN_UNKNOWN. */
   async logs(run: string, after = 0): Promise<RunLogs> {
-    if (this.#shell.machine.runs.get(run) === undefined) throw this.#unknownRun(run);
-    return { lines: [], next: after };
+    const { LOG_DELAY_MS, pageOfLogs } = await import("./runs/logs.ts");
+    const { machine } = this.#shell;
+    const record = machine.runs.get(run);
+    if (record === undefined) throw this.#unknownRun(run);
+    const nowMs = this.#clock.nowMs();
+    const state = runStateAt(record, nowMs);
+    const mayGrow = machine.view().members.length > 1 && (state === "scheduled" || state === "running");
+    const untilMs = mayGrow ? nowMs - LOG_DELAY_MS : Number.POSITIVE_INFINITY;
+    return pageOfLogs([], after, untilMs, (id) => machine.members.get(id)?.name || id);
   }
 
   /** Gathers the results of a run from the whole swarm and returns its summary. Throws RUN_UNKNOWN. */
@@ -321,7 +345,20 @@ export class Agent {
     return reply;
   }
 
-  /** Resolves when this agent's part of a newly published run has ended. */
+  /**
+   * Returns the factor that brings a run to a number of VUs, or of iterations per second, in the whole swarm. Throws
+   * RUN_UNKNOWN or RUN_FIXED.
+   */
+  factorFor(run: string, level: Parameters<typeof factorFor>[1]): number {
+    const record = this.#shell.machine.runs.get(run);
+    if (record === undefined) throw this.#unknownRun(run);
+    const nowMs = this.#clock.nowMs();
+    const factor = factorFor(record.spec.plan, level, Math.max(0, nowMs - (record.control.startAtMs ?? nowMs)));
+    if (typeof factor === "number") return factor;
+    throw new LoadswarmError("RUN_FIXED", `"${run}" cannot be scaled: ${factor}`, "scale it by a factor instead");
+  }
+
+  /** Resolves when this agent's part of a newly published run has ended, and its teardown too. */
   untilOver(run: string): Promise<void> {
     if (!this.#waiting.has(run)) this.#waiting.set(run, Promise.withResolvers());
     return this.#waiting.get(run)!.promise;
@@ -384,6 +421,7 @@ export class Agent {
   /** Shuts this agent down immediately, without handing its share over. */
   async close(): Promise<void> {
     this.#shell.stop();
+    this.#support?.close();
     await this.#engine.close();
     await Promise.all(this.#pushes.map((push) => push.leave()));
     this.#metrics.stop();
@@ -392,7 +430,13 @@ export class Agent {
 
   #finished(measured: Measured): void {
     this.#metrics.finished(measured);
-    this.#waiting.get(measured.assignment.run)?.resolve();
+    const { run } = measured.assignment;
+    if (this.#support?.preparations.has(run) !== true) this.#waiting.get(run)?.resolve();
+  }
+
+  /** A run whose setup failed is released without ever reaching the engine. */
+  #released(run: string): void {
+    if (!this.#engine.measure().some(({ assignment }) => assignment.run === run)) this.#waiting.get(run)?.resolve();
   }
 
   #createMetrics(config: CheckedConfig): AgentMetrics {

@@ -27,11 +27,13 @@ export function blobRoutes(server: FastifyInstance, agent: () => Agent): void {
         return reply.code(411).send({ error: "the upload does not state its size", code: "USAGE", hint });
       }
       const file = { sha256, sizeBytes: Number(headers["content-length"]) };
-      const draft = agent().blobs.draft(file);
+      const support = await agent().support();
+      const draft = support.store.draft(file);
       if (!(await receive(raw, draft))) {
         const hint = "name the file by the SHA-256 of its bytes, which `sha256sum FILE` prints";
         throw new LoadswarmError("USAGE", `the body does not have the SHA-256 ${sha256}`, hint);
       }
+      await support.share(file);
       return reply.code(201).send(file);
     },
   );

@@ -107,7 +107,11 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
     response: { 201: shape("The stored file, as a plan lists it under `files`", { sha256: TEXT, sizeBytes: NUMBER }) },
   },
   "PATCH /api/v1/runs/:run": {
-    body: shape("The multiple of the planned rate: 1 is the planned rate, 0 pauses the run", { factor: NUMBER }),
+    body: shape("Exactly one of these fields", {
+      factor: { ...NUMBER, description: "The multiple of the planned rate: 1 is the planned rate, 0 pauses the run" },
+      vus: { ...NUMBER, description: "The VUs of the whole swarm" },
+      rate: { ...NUMBER, description: "The iterations per second of the whole swarm" },
+    }),
     response: {
       200: shape("The new factor and the time at which it takes effect", { run: TEXT, factor: NUMBER, from: TIME }),
     },

@@ -117,10 +117,16 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
 
   server.patch<{ Params: { run: string } }>(
     "/api/v1/runs/:run",
-    { schema: { summary: "Scale a run to a multiple of its planned rate", params: RUN_PARAMS } },
+    {
+      schema: {
+        summary: "Scale a run to a multiple of its planned rate, to a number of VUs or to a rate",
+        params: RUN_PARAMS,
+      },
+    },
     async (request) => {
       const { run } = request.params;
-      const factor = factorIn(String(request.body ?? ""));
+      const change = changeIn(String(request.body ?? ""));
+      const factor = "factor" in change ? change.factor : agent().factorFor(run, change);
       const { fromMs } = await agent().scale(run, factor);
       return { run, factor, from: timeText(fromMs) };
     },
@@ -131,18 +137,23 @@ function changeRoutes(server: FastifyInstance, agent: () => Agent): void {
   }));
 }
 
-/** Returns the factor from a body such as `{"factor": 2}`. Throws USAGE for any other body. */
-function factorIn(body: string): number {
+type Change = { readonly factor: number } | { readonly vus: number } | { readonly rate: number };
+
+/** Reads a body such as `{"factor": 2}`, `{"vus": 50}` or `{"rate": 200}`. Throws USAGE for any other body. */
+function changeIn(body: string): Change {
   try {
-    const { factor, ...others } = JSON.parse(body);
-    if (typeof factor === "number" && Object.keys(others).length === 0) return factor;
+    const { factor, vus, rate, ...others } = JSON.parse(body);
+    const isAlone = [factor, vus, rate].filter((one) => one !== undefined).length + Object.keys(others).length === 1;
+    if (isAlone && typeof factor === "number") return { factor };
+    if (isAlone && Number.isInteger(vus) && vus >= 0) return { vus };
+    if (isAlone && Number.isFinite(rate) && rate >= 0) return { rate };
   } catch {
     // Invalid JSON gets the same error as any other invalid body, which is thrown below.
   }
   throw new LoadswarmError(
     "USAGE",
-    'the body must be a JSON object whose only field is the number "factor"',
-    'send {"factor": 2}; 1 is the planned rate, 0 pauses the run',
+    'the body must be a JSON object whose only field is the number "factor", "vus" or "rate"',
+    'send {"factor": 2}; 1 is the planned rate, 0 pauses the run. {"vus": 50} and {"rate": 200} set the swarm\'s total',
   );
 }
 

@@ -8,6 +8,10 @@ const MAX_ADVERTISED_ADDRESSES = 4;
 
 const LOOPBACK = /^\/ip4\/127\.|^\/ip6\/::1\//;
 
+export function isLoopbackAddress(multiaddr: string): boolean {
+  return LOOPBACK.test(multiaddr);
+}
+
 /**
  * Returns the multiaddrs to advertise, without the peer id, which would double their size and is in the member record
  * anyway. Loopback comes last, because it leads a remote agent to itself. IPv4 and IPv6 alternate, because a peer may

@@ -13,6 +13,7 @@ import type { Operators } from "../wire/permit.ts";
 import { SignedMembers } from "../wire/signing.ts";
 import { advertisedAddresses } from "./addresses.ts";
 import { Admission } from "./admission.ts";
+import { BlobStreams } from "./blob-streams.ts";
 import { Dialer } from "./dialer.ts";
 import { type HostPort, multiaddrOf } from "./discovery.ts";
 import { createHost, type Host, TOPIC } from "./host.ts";
@@ -42,6 +43,7 @@ const LINK_POLL_MS = 500;
 export class Mesh implements Network {
   readonly self: string;
   readonly addresses: readonly string[];
+  readonly blobs: BlobStreams;
   readonly #host: Host;
   readonly #options: MeshOptions;
   readonly #links: Links;
@@ -79,6 +81,11 @@ export class Mesh implements Network {
       enter: (peer, sizeBytes) => (this.#isMember(peer) ? null : this.#largeFrames.enter(sizeBytes)),
       frame: (peer, bytes) => this.#frame(peer, bytes),
       waitMs: (peer, sizeBytes) => limits.frame(peer, sizeBytes, performance.now()),
+      malformed: (peer, cause) => this.#malformed(peer, 0, cause),
+    });
+    this.blobs = new BlobStreams(host, {
+      dial: async (member) => this.#dialer?.dial(member),
+      isMember: (peer) => this.#isMember(peer),
       malformed: (peer, cause) => this.#malformed(peer, 0, cause),
     });
   }

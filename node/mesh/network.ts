@@ -2,6 +2,7 @@
 
 import type { Frame } from "../core/frame.ts";
 import type { MemberId, MemberRecord } from "../core/records.ts";
+import type { BlobRef } from "../plan/types.ts";
 import type { TrafficCount } from "./traffic.ts";
 
 /** The fields of a member record that are needed to dial the member. */
@@ -10,6 +11,7 @@ export type Reachable = Pick<MemberRecord, "id" | "addresses">;
 export interface Network {
   /** This agent's own addresses, which other agents can dial. */
   readonly addresses: readonly string[];
+  readonly blobs: BlobNetwork;
   /** Sends a frame to a member, dialling it first if there is no link. Never throws; lost frames are counted. */
   send(to: Reachable, frame: Frame): void;
   broadcast(frame: Frame): void;
@@ -21,6 +23,29 @@ export interface Network {
   unlink(peer: MemberId): void;
   counters(): NetworkCounters;
   stop(): Promise<void>;
+}
+
+export type ReadOutcome = "complete" | "missing" | "busy";
+
+/** Carries the files of runs. A method that takes a peer dials it if necessary, and rejects if the transfer fails. */
+export interface BlobNetwork {
+  /** Begins to respond to the requests of peers. */
+  serve(source: BlobSource): Promise<void>;
+  /** Returns the peers that this agent is connected to. */
+  linked(): MemberId[];
+  /** Passes the bytes of a file to `take` in order, starting at `offset`. The caller must verify them. */
+  read(from: Reachable, file: BlobRef, offset: number, take: (bytes: Uint8Array) => void): Promise<ReadOutcome>;
+  /** Asks a member to fetch a file from this agent. Resolves to whether the member then has it. */
+  offer(to: Reachable, file: BlobRef, signal: AbortSignal): Promise<boolean>;
+  /** Counts a file with a wrong hash against the peer that sent it. */
+  reportCorrupt(peer: MemberId): void;
+}
+
+/** What an agent does for peers that read or offer a file. */
+export interface BlobSource {
+  get(sha256: string): SharedArrayBuffer | undefined;
+  /** Fetches a file that a member offers. Resolves to whether this agent then has it. */
+  keep(file: BlobRef, from: MemberId): Promise<boolean>;
 }
 
 /** Network statistics. The counters are cumulative since the agent started. */
@@ -68,6 +93,13 @@ export interface NetworkEvents {
 /** A network without peers or libp2p, used by `loadswarm run` with one agent. */
 export const SOLO: Network = {
   addresses: [],
+  blobs: {
+    serve: () => Promise.resolve(),
+    linked: () => [],
+    read: () => Promise.resolve("missing"),
+    offer: () => Promise.resolve(false),
+    reportCorrupt() {},
+  },
   send() {},
   broadcast() {},
   hold() {},

@@ -11,6 +11,8 @@ import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import { type Detail, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
 import { threadReadings } from "../../metrics/catalogue/thread-readings.ts";
+import { mergeSeries } from "../../metrics/series/merge.ts";
+import type { Series } from "../../metrics/series/series.ts";
 import { Sketch } from "../../metrics/sketch.ts";
 import { curveOf } from "../../plan/schedule/curve.ts";
 import { usersOf } from "../../plan/schedule/round-robin.ts";
@@ -55,6 +57,14 @@ export const LEAN_ABOVE_MEMBERS = 500;
  */
 const FINISHED_MS = 60_000;
 
+/** What setup and teardown of one run have recorded on this agent. */
+interface PhaseSeries {
+  readonly plan: string;
+  readonly series: readonly Series[];
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
 export class AgentMetrics {
   readonly #sources: MetricsSources;
   /** This set holds the ids of the runs that are scheduled or running. */
@@ -62,6 +72,7 @@ export class AgentMetrics {
   readonly #process = new ProcessReadings(() => this.#activeRuns.size > 0);
   readonly #startMs: number;
   readonly #finished = new Map<string, { readonly measured: Measured; readonly atMs: number }>();
+  readonly #phases = new Map<string, PhaseSeries>();
   /** A run keeps the detail level of its first export, because changing labels would start new series. */
   readonly #details = new Map<string, Detail>();
   /** Swarm events are counted by type. */
@@ -119,8 +130,21 @@ export class AgentMetrics {
     this.#finished.set(measured.assignment.run, { measured, atMs });
   }
 
+  /** Stores what a setup or teardown that began at `startMs` has recorded. It is exported as a part of its run. */
+  phaseEnded(run: string, series: readonly Series[], startMs: number): void {
+    const endMs = this.#sources.now();
+    this.#forgetFinished(endMs);
+    const before = this.#phases.get(run) ?? { series: [], startMs };
+    const plan = this.#sources.record(run)?.spec.plan.name ?? "";
+    this.#phases.set(run, { plan, series: mergeSeries(before.series, series), startMs: before.startMs, endMs });
+  }
+
   #forgetFinished(nowMs: number): void {
     for (const [run, { atMs }] of this.#finished) if (nowMs - atMs > FINISHED_MS) this.#finished.delete(run);
+    for (const [run, { endMs }] of this.#phases) {
+      const isExported = this.#activeRuns.has(run) || this.#finished.has(run);
+      if (!isExported && nowMs - endMs > FINISHED_MS) this.#phases.delete(run);
+    }
   }
 
   stop(): void {
@@ -134,12 +158,17 @@ export class AgentMetrics {
     const running = this.#sources.measure();
     const ended = [...this.#finished.values()].map(({ measured }) => measured);
     const measured = [...ended, ...running];
-    for (const run of this.#details.keys())
-      if (!measured.some((one) => one.assignment.run === run)) this.#details.delete(run);
+    const isMeasured = (run: string) => measured.some((one) => one.assignment.run === run);
+    for (const run of this.#details.keys()) if (!isMeasured(run) && !this.#phases.has(run)) this.#details.delete(run);
     const all = memberShares();
     const share = all.find(({ member }) => member.id === this.#sources.self)?.share ?? 0;
     return [
       ...measured.flatMap((one) => this.#runReadings(one, all.length)),
+      ...[...this.#phases].flatMap(([run, { plan, series, startMs }]) =>
+        isMeasured(run)
+          ? []
+          : readingsOfRun({ run, plan, scenarios: [] }, [], series, startMs, this.#detailOf(run, all.length)),
+      ),
       ...running.flatMap(({ assignment }) => targetRates(assignment, share, nowMs)),
       ...running.flatMap(({ assignment, threads }) => threadReadings(assignment.run, threads, assignment.startAtMs)),
       ...running.flatMap(({ assignment: { run, startAtMs } }) => this.#versionOf(run, startAtMs)),
@@ -157,12 +186,20 @@ export class AgentMetrics {
 
   #runReadings({ assignment, totals, series }: Measured, members: number): Reading[] {
     const { run, plan, startAtMs } = assignment;
+    const names = { run, plan: plan.name, scenarios: plan.scenarios.map(({ name }) => name) };
+    const phases = this.#phases.get(run);
+    const all = phases === undefined ? series : mergeSeries(series, phases.series);
+    // The counters began with setup if it ran here. A later start time would look like a reset.
+    const startMs = Math.min(startAtMs, phases?.startMs ?? startAtMs);
+    return readingsOfRun(names, totals.scenarios, all, startMs, this.#detailOf(run, members));
+  }
+
+  #detailOf(run: string, members: number): Detail {
     const wanted =
       this.#sources.detail === "auto" ? (members > LEAN_ABOVE_MEMBERS ? "lean" : "full") : this.#sources.detail;
     const detail = this.#details.get(run) ?? wanted;
     this.#details.set(run, detail);
-    const names = { run, plan: plan.name, scenarios: plan.scenarios.map(({ name }) => name) };
-    return readingsOfRun(names, totals.scenarios, series, startAtMs, detail);
+    return detail;
   }
 
   #versionOf(run: string, startMs: number): Reading[] {

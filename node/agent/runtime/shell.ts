@@ -20,6 +20,7 @@ export interface ShellOptions {
   /** Reports a new offset from local time to swarm time. */
   clockOffset(offsetMs: number): void;
   event(event: SwarmEvent): void;
+  runEffect(effect: Extract<Effect, { kind: "prepare" | "runPhase" | "cancelPhase" | "release" }>): void;
 }
 
 /** setTimeout fires immediately if its delay is longer than this. */
@@ -160,6 +161,11 @@ export class Shell implements NetworkEvents {
         return this.#options.lease(effect.untilMs);
       case "assign":
         return this.#options.assign(effect.assignment);
+      case "prepare":
+      case "runPhase":
+      case "cancelPhase":
+      case "release":
+        return this.#options.runEffect(effect);
       case "reply": {
         const pending = this.#pending.get(effect.token);
         this.#pending.delete(effect.token);

@@ -1,0 +1,141 @@
+// Gets this agent ready for a run: it checks that the agent may run it, fetches its files and reads its secrets.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { RunSpec } from "../../core/records.ts";
+import { NO_INPUTS, type RunInputs } from "../../load/base/resources.ts";
+import { secretNames } from "../../plan/secret-names.ts";
+import type { Diagnostic, Plan } from "../../plan/types.ts";
+import type { BlobStore } from "../files/blob-store.ts";
+import type { SwarmFiles } from "../files/swarm-files.ts";
+import type { Logger } from "../log.ts";
+import type { ScriptPolicy } from "./script-policy.ts";
+import { listSecrets, readSecrets, type Secrets } from "./secrets.ts";
+
+/** An agent that is not ready tries again at this interval, since a secret may appear or another run may end. */
+const RETRY_MS = 3000;
+/** An agent that still lacks files after this time says so, and keeps fetching. */
+const SLOW_FETCH_MS = 30_000;
+
+export interface PreparationOptions {
+  readonly store: BlobStore;
+  readonly files: SwarmFiles;
+  readonly scripts: ScriptPolicy;
+  readonly secretsDir: string | null;
+  readonly log: Logger;
+  /** Reports that the agent is ready for a run, or why it is not. A refusal may be followed by readiness. */
+  prepared(run: string, refusal: string | null): void;
+}
+
+type Wanted = Pick<RunSpec, "plan" | "planHash">;
+
+interface Preparation {
+  readonly released: AbortController;
+  inputs: RunInputs;
+}
+
+export class Preparations {
+  readonly #options: PreparationOptions;
+  readonly #runs = new Map<string, Preparation>();
+
+  constructor(options: PreparationOptions) {
+    this.#options = options;
+  }
+
+  has(run: string): boolean {
+    return this.#runs.has(run);
+  }
+
+  inputsOf(run: string): RunInputs {
+    return this.#runs.get(run)?.inputs ?? NO_INPUTS;
+  }
+
+  /**
+   * Returns the reasons why this agent could not run a plan that is being published to it. If there are none, other
+   * agents hold the plan's files too. Throws UNREACHABLE.
+   */
+  async beforePublishing(wanted: Wanted): Promise<Diagnostic[]> {
+    const { plan } = wanted;
+    try {
+      this.#checkScript(wanted);
+      await readSecrets(this.#options.secretsDir, secretNames(plan));
+    } catch (error) {
+      if (!(error instanceof LoadswarmError)) throw error;
+      return [{ path: "", line: 1, column: 1, message: `the agent cannot run this: ${error.message}` }];
+    }
+    return this.#options.files.prepare(plan);
+  }
+
+  begin(run: string, wanted: Wanted): void {
+    if (this.#runs.has(run)) return;
+    const preparation = { released: new AbortController(), inputs: NO_INPUTS };
+    this.#runs.set(run, preparation);
+    // Even an agent that will refuse the run keeps the files that it has, because others may fetch them from it.
+    this.#options.store.claim(run, Object.values(wanted.plan.files ?? {}));
+    this.#untilReady(run, wanted, preparation).catch((err: unknown) => {
+      if (!preparation.released.signal.aborted) this.#options.log.error({ run, err }, "a run could not be prepared");
+    });
+  }
+
+  /** Forgets the secrets of a run and drops its files. */
+  release(run: string): void {
+    this.#runs.get(run)?.released.abort();
+    this.#runs.delete(run);
+    this.#options.store.release(run);
+  }
+
+  close(): void {
+    for (const run of this.#runs.keys()) this.release(run);
+  }
+
+  async #untilReady(run: string, wanted: Wanted, preparation: Preparation): Promise<void> {
+    const { signal } = preparation.released;
+    let lastRefusal = "";
+    const refuse = (refusal: string) => {
+      if (refusal === lastRefusal) return;
+      lastRefusal = refusal;
+      this.#options.log.warn({ run }, `this agent carries no share of the run: ${refusal}`);
+      this.#options.prepared(run, refusal);
+    };
+    for (;;) {
+      try {
+        preparation.inputs = await this.#gather(wanted, signal, refuse);
+        break;
+      } catch (error) {
+        signal.throwIfAborted();
+        refuse(error instanceof Error ? error.message : String(error));
+      }
+      await sleep(RETRY_MS, null, { signal });
+    }
+    signal.throwIfAborted();
+    this.#options.prepared(run, null);
+  }
+
+  async #gather(wanted: Wanted, signal: AbortSignal, refuse: (why: string) => void): Promise<RunInputs> {
+    const { plan } = wanted;
+    const { store, files: swarm, secretsDir } = this.#options;
+    this.#checkScript(wanted);
+    const tooLarge = swarm.sizeRefusalOf(plan);
+    if (tooLarge !== null) throw new Error(tooLarge);
+    const named = await readSecrets(secretsDir, secretNames(plan));
+    const refs = Object.values(plan.files ?? {});
+    const slow = setTimeout(() => refuse("it is still fetching the files of the run"), SLOW_FETCH_MS);
+    await swarm.fetch(refs, signal).finally(() => clearTimeout(slow));
+    store.settle(refs);
+    const entries = Object.entries(plan.files ?? {}).map(([name, { sha256 }]) => [name, store.get(sha256)!] as const);
+    const files = Object.fromEntries(entries);
+    return { files, secrets: { ...(await this.#secretsOfScript(plan, files)), ...named }, setupData: null };
+  }
+
+  #checkScript({ plan, planHash }: Wanted): void {
+    const refusal = plan.script === undefined ? null : this.#options.scripts.refusalOf(planHash);
+    if (refusal !== null) throw new LoadswarmError("CONFIG_INVALID", refusal, "see the manual's page on deployment");
+  }
+
+  /** A script computes the names of its secrets, so one that imports `k6/secrets` gets them all, and any other none. */
+  async #secretsOfScript({ script }: Plan, files: RunInputs["files"]): Promise<Secrets> {
+    const { secretsDir } = this.#options;
+    if (script === undefined || !Buffer.from(files[script.bundle]!).includes('"k6/secrets"')) return {};
+    return readSecrets(secretsDir, await listSecrets(secretsDir));
+  }
+}

@@ -1,0 +1,66 @@
+// Carries out the effects by which the core prepares a run, runs its setup and teardown, and releases it.
+
+import type { Effect, In } from "../../core/events.ts";
+import type { RunRecord } from "../../core/records.ts";
+import type { LoadEngine } from "../../load/engine.ts";
+import type { Series } from "../../metrics/series/series.ts";
+import type { Logger } from "../log.ts";
+import type { Preparations } from "./preparations.ts";
+
+export type RunEffect = Extract<Effect, { kind: "prepare" | "runPhase" | "cancelPhase" | "release" }>;
+
+export interface RunWorkOptions {
+  readonly preparations: Preparations;
+  readonly engine: Pick<LoadEngine, "runPhase">;
+  readonly log: Logger;
+  nowMs(): number;
+  record(run: string): RunRecord | undefined;
+  input(input: In): void;
+  /** Receives what a phase that began at `startMs` has recorded. */
+  measured(run: string, series: readonly Series[], startMs: number): void;
+  released(run: string): void;
+}
+
+export class RunWork {
+  readonly #options: RunWorkOptions;
+  /** These controllers cancel the phases that are running, by phase and run. */
+  readonly #phases = new Map<string, AbortController>();
+
+  constructor(options: RunWorkOptions) {
+    this.#options = options;
+  }
+
+  take(effect: RunEffect): void {
+    const { preparations, record, released } = this.#options;
+    const { run } = effect;
+    switch (effect.kind) {
+      case "prepare":
+        return preparations.begin(run, { plan: effect.plan, planHash: record(run)?.spec.planHash ?? "" });
+      case "runPhase":
+        return void this.#runPhase(effect);
+      case "cancelPhase":
+        return this.#phases.get(`${effect.phase} ${run}`)?.abort();
+      case "release":
+        preparations.release(run);
+        return released(run);
+    }
+  }
+
+  async #runPhase({ run, plan, phase, setupData }: Extract<RunEffect, { kind: "runPhase" }>): Promise<void> {
+    const { preparations, engine, log, nowMs, input, measured } = this.#options;
+    const key = `${phase} ${run}`;
+    const cancel = new AbortController();
+    this.#phases.set(key, cancel);
+    log.info({ run }, `${phase} begins on this agent`);
+    const startMs = nowMs();
+    const inputs = { ...preparations.inputsOf(run), setupData };
+    // The engine applies the phase's timeout, and turns every error into a result.
+    const result = await engine.runPhase(phase, run, plan, inputs, cancel.signal);
+    measured(run, result.series, startMs);
+    // A cancelled phase may have been begun again, and its late result must not stand for the new attempt.
+    if (this.#phases.get(key) !== cancel) return;
+    this.#phases.delete(key);
+    log[result.outcome === "passed" ? "info" : "warn"]({ run, error: result.error }, `${phase} ${result.outcome}`);
+    input({ kind: "phaseEnded", run, phase, result });
+  }
+}

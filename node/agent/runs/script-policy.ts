@@ -1,0 +1,50 @@
+// Decides whether this agent may run a script.
+//
+// A script is code, so what matters is who can hand one to the agent. While the swarm and its APIs are on loopback,
+// only users of this machine can, and they could run any program anyway. The hosts that the agent may load play no
+// part, because the allow-list binds a script exactly as it binds a plan.
+
+import type { MemberRecord } from "../../core/records.ts";
+import { isLoopbackAddress } from "../../mesh/addresses.ts";
+import { planHash } from "../../wire/plan-hash.ts";
+import type { CheckedConfig } from "../config/config.ts";
+import { isLoopback } from "../config/loopback.ts";
+
+type Settings = Pick<
+  CheckedConfig,
+  "allowScripts" | "operators" | "planAtStart" | "listen" | "api" | "apiAccess" | "join" | "joinNames"
+>;
+type Member = Pick<MemberRecord, "addresses" | "api">;
+
+export class ScriptPolicy {
+  readonly #config: Settings;
+  readonly #members: () => readonly Member[];
+
+  constructor(config: Settings, members: () => readonly Member[]) {
+    this.#config = config;
+    this.#members = members;
+  }
+
+  /** Returns why the agent may not run the script of the plan with this hash, or null if it may. */
+  refusalOf(hash: string): string | null {
+    const { allowScripts, operators, planAtStart } = this.#config;
+    if (!allowScripts) return "it runs no scripts, because it was started without --allow-scripts";
+    // With operators, every run that reaches this point has a verified permit or is the agent's own.
+    if (operators.length > 0 || (planAtStart !== null && planHash(planAtStart) === hash)) return null;
+    if (!this.#isReachableFromOutside()) return null;
+    return "it can be reached from other machines, so it runs only signed scripts and the one given with --publish; start it with --operators and publish with --operator-key";
+  }
+
+  #isReachableFromOutside(): boolean {
+    const { listen, api, apiAccess, join, joinNames } = this.#config;
+    const places = [listen, api, ...join, ...joinNames];
+    if (apiAccess.hosts.length > 0 || places.some((place) => place !== null && !isLoopback(place.host))) return true;
+    // Another member on this machine would pass on what it receives from outside.
+    return this.#members().some(({ addresses, api }) => !addresses.every(isLoopbackAddress) || isOutsideUrl(api));
+  }
+}
+
+function isOutsideUrl(url: string): boolean {
+  const hostname = URL.parse(url)?.hostname;
+  return hostname !== undefined && !isLoopback(hostname.replace(/^\[(.*)\]$/, "$1"));
+}

@@ -1,0 +1,87 @@
+// Assembles what an agent needs for runs with files, scripts, secrets or phases. A plain run never loads this file.
+
+import type { MemberRecord } from "../../core/records.ts";
+import type { LoadEngine } from "../../load/engine.ts";
+import type { Network } from "../../mesh/network.ts";
+import type { BlobRef } from "../../plan/types.ts";
+import type { CheckedConfig } from "../config/config.ts";
+import { BlobStore } from "../files/blob-store.ts";
+import { SwarmFiles } from "../files/swarm-files.ts";
+import type { Logger } from "../log.ts";
+import type { AgentMetrics } from "../metrics/agent-metrics.ts";
+import type { Shell } from "../runtime/shell.ts";
+import { Preparations } from "./preparations.ts";
+import { RunWork } from "./run-work.ts";
+import { ScriptPolicy } from "./script-policy.ts";
+
+export interface SupportOptions {
+  readonly config: CheckedConfig;
+  readonly shell: Shell;
+  readonly engine: LoadEngine;
+  readonly network: Network;
+  readonly metrics: AgentMetrics;
+  readonly log: Logger;
+  nowMs(): number;
+  released(run: string): void;
+}
+
+export class RunSupport {
+  readonly store: BlobStore;
+  readonly preparations: Preparations;
+  readonly work: RunWork;
+  readonly #files: SwarmFiles;
+  readonly #options: SupportOptions;
+
+  constructor(options: SupportOptions) {
+    const { config, shell, engine, network, metrics, log, nowMs, released } = options;
+    this.#options = options;
+    this.store = new BlobStore(config.maxFilesBytes);
+    this.#files = new SwarmFiles(this.store, network.blobs, () => this.#keepers());
+    this.preparations = new Preparations({
+      store: this.store,
+      files: this.#files,
+      scripts: new ScriptPolicy(config, () => shell.machine.memberShares().map(({ member }) => member)),
+      secretsDir: config.secretsDir,
+      log,
+      prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
+    });
+    this.work = new RunWork({
+      preparations: this.preparations,
+      engine,
+      log,
+      nowMs,
+      record: (run) => shell.machine.runs.get(run),
+      input: (input) => shell.input(input),
+      measured: (run, series, startMs) => metrics.phaseEnded(run, series, startMs),
+      released,
+    });
+  }
+
+  /** Stores the files of the agent's own plan for good, and begins to serve peers. Throws PLAN_TOO_LARGE. */
+  async start(): Promise<void> {
+    const { config, network } = this.#options;
+    const files = Array.from(config.planAtStartBlobs, ([sha256, { length }]) => ({ sha256, sizeBytes: length }));
+    this.store.claim("the configuration", files);
+    for (const bytes of config.planAtStartBlobs.values()) await this.store.add(bytes);
+    await network.blobs.serve(this.#files);
+  }
+
+  /** Copies an uploaded file to other agents, so that a plan that lists it can be published to any of them. */
+  async share(file: BlobRef): Promise<void> {
+    if (!(await this.#files.spread(file))) this.#options.log.warn(file, "no other agent took a copy of an upload");
+  }
+
+  close(): void {
+    this.preparations.close();
+    this.#files.close();
+  }
+
+  /** Returns the other members that can keep a copy of a file. The first release has no store. */
+  #keepers(): MemberRecord[] {
+    const { machine } = this.#options.shell;
+    return machine
+      .memberShares()
+      .filter(({ member: { id }, state }) => id !== machine.self && state !== "left" && machine.levelOf(id) > 0)
+      .map(({ member }) => member);
+  }
+}
