@@ -1,0 +1,3 @@
+const http = require("k6/http");
+
+module.exports = { visit: (url) => http.get(url).status };
