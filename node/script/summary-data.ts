@@ -99,21 +99,25 @@ function totalsOf({ requests, iterations, checks, durationSeconds }: Summary): R
   };
 }
 
-/** k6 lists a metric only if it has a sample or a threshold. Every iteration gives the data counters a sample. */
-function hasSamples(name: string, metric: Metric, summary: Summary): boolean {
+/**
+ * k6 lists a metric only if it has a sample or a threshold. A counter at 0 may have samples, because scripts add 0 and
+ * false, unless it counts events.
+ */
+function hasSamples(name: string, metric: Metric): boolean {
   if (isTrend(metric)) return metric.count > 0;
   if (metric.type === "rate") return metric.passes + metric.fails > 0;
-  const isTotal = !Object.hasOwn(summary.metrics, name);
-  return metric.type === "gauge" || !isTotal || name.startsWith("data_") || metric.count > 0;
+  if (metric.type === "gauge") return metric.noData !== true;
+  return metric.count > 0 || !["dropped_iterations", "http_reqs", "iterations"].includes(name);
 }
 
 function metricsOf(summary: Summary, stats: readonly string[], timeMetrics: readonly string[]): K6Summary["metrics"] {
   const entries = Object.entries({ ...totalsOf(summary), ...summary.metrics }).flatMap(([name, metric]) => {
     const results = summary.thresholds.filter((threshold) => threshold.metric === name);
-    if (results.length === 0 && !hasSamples(name, metric, summary)) return [];
+    if (results.length === 0 && !hasSamples(name, metric)) return [];
     const base = baseName(name);
     const isTime = TIME_METRIC.test(base) || timeMetrics.includes(base);
-    const { type = "trend", ...values } = metric;
+    const { type = "trend" } = metric;
+    const values = Object.fromEntries(Object.entries(metric).filter(([, value]) => typeof value === "number"));
     const converted: K6Metric = {
       type,
       contains: isTime ? "time" : base === "data_sent" || base === "data_received" ? "data" : "default",
@@ -134,10 +138,9 @@ function trendValues(trend: Readonly<Record<string, number>>, stats: readonly st
 function rootGroup(summary: Summary): K6Group {
   const identified = (name: string, path: string) => ({ name, path, id: hash("md5", path) });
   const root: K6Group = { ...identified("", ""), groups: [], checks: [] };
-  const { groups = [{ path: "", checks: summary.checks }] } = summary as {
-    groups?: { path: string; checks: Summary["checks"] }[];
-  };
-  for (const { path, checks } of groups) {
+  const checks =
+    summary.checksByGroup ?? Object.entries(summary.checks).map(([name, counts]) => ({ group: "", name, ...counts }));
+  for (const { group: path, name: check, passes, fails } of checks) {
     let group = root;
     for (const name of path.split(GROUP_SEPARATOR).slice(1)) {
       let inner = group.groups.find((other) => other.name === name);
@@ -147,8 +150,7 @@ function rootGroup(summary: Summary): K6Group {
       }
       group = inner;
     }
-    for (const [name, { passes, fails }] of Object.entries(checks))
-      group.checks.push({ ...identified(name, group.path + GROUP_SEPARATOR + name), passes, fails });
+    group.checks.push({ ...identified(check, group.path + GROUP_SEPARATOR + check), passes, fails });
   }
   return root;
 }

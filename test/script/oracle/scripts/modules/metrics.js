@@ -14,7 +14,7 @@ const level = new Gauge("level");
 const happy = new Rate("happy");
 const size = new Trend("size");
 const wait = new Trend("wait", true);
-new Counter("unused");
+new Trend("unused");
 
 export default function () {
   orders.add(1.5, { kind: __ITER % 2 ? "odd" : "even" });
