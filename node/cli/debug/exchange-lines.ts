@@ -1,6 +1,7 @@
 // Formats requests, responses and their timings for `debug`. All lines are masked, but not escaped yet.
 
 import type { Exchange, PreparedRequest } from "../../load/base/driver.ts";
+import { startOf } from "../../load/base/request-body.ts";
 import { decompressed } from "../../load/protocols/http/content-coding.ts";
 import { METHODS_WITH_BODY } from "../../load/protocols/http/grammar.ts";
 import { reasonOfStatus } from "../../load/protocols/http/response-text.ts";
@@ -12,7 +13,7 @@ import { bodyLines, type Style } from "./body-lines.ts";
 const NO_BODY = Buffer.alloc(0);
 
 export function requestLines(protocol: Protocol, request: PreparedRequest, style: Style): string[] {
-  const body = Buffer.from(request.body ?? "");
+  const body = startOf(request.body);
   const [start, fields] = requestHeadOf(protocol, request, body.length);
   return messageLines(style.masking.text(start), fields, bodyLines(body, style), style);
 }

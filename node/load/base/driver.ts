@@ -3,6 +3,8 @@
 import type { ErrorKind } from "../../metrics/results.ts";
 import type { Rpc } from "../../plan/schema/protos.ts";
 import type { MqttSettings } from "../../plan/types.ts";
+import type { Network } from "./network.ts";
+import type { Body } from "./request-body.ts";
 
 /** Options for sending an HTTP request. An absent option takes the default of the plan's HTTP settings. */
 export interface HttpOptions {
@@ -24,7 +26,11 @@ export interface HttpOptions {
   /** A connection that has been idle for this long is not used again. */
   readonly idleTimeoutMs?: number;
   /** At most `max` redirects are followed, and only to `origins`. A redirect that is not followed fails the request. */
-  readonly redirects?: { readonly max: number; readonly origins: ReadonlySet<string> };
+  readonly redirects?: { readonly max: number; readonly origins: Pick<ReadonlySet<string>, "has"> };
+  /** If false, a request without a `user-agent` header is sent without one. */
+  readonly addsUserAgent?: boolean;
+  /** Says who shares connections: all VUs of the thread, which is the default, one VU, or one iteration. */
+  readonly pool?: "shared" | "per-vu" | "per-iteration";
 }
 
 /** A cookie store for the sender of the requests. The URL arguments are the URLs that were requested. */
@@ -44,7 +50,8 @@ export interface PreparedRequest {
   readonly path: string;
   /** Header names and values alternate in this list. */
   readonly headers: readonly string[];
-  readonly body: string | null;
+  /** Bytes are not copied, so they must not change until the request has ended. */
+  readonly body: Body | null;
   /** The timeout covers the time from the call to `send` until the last byte of the response. */
   readonly timeoutMs: number;
   /** If true, the response body is kept for the sink. Otherwise its bytes are counted and discarded. */
@@ -55,12 +62,12 @@ export interface PreparedRequest {
   readonly step?: object;
   readonly http?: HttpOptions;
   readonly cookies?: Cookies;
-  /** The method of a gRPC call. `body` then holds the request message as JSON. */
+  /** The run's `tls`, `proxy` and `hosts` settings, if it has any. */
+  readonly network?: Network | undefined;
+  /** The method of a gRPC call. `body` then holds the request message, as JSON text or as encoded bytes. */
   readonly rpc?: Rpc;
   /** The status check of a gRPC call accepts these codes. */
   readonly expectedCodes?: readonly number[] | undefined;
-  /** These bytes are sent instead of `body`. Only the HTTP/2 client supports this. */
-  readonly binaryBody?: Buffer;
   /** The settings of a TCP, UDP or MQTT message, with all templates rendered. */
   readonly message?: { readonly awaitsReply: boolean; readonly mqtt?: MqttSettings };
 }
@@ -74,6 +81,16 @@ export interface Setup {
   readonly connectingMs: number;
   /** The duration of the TLS handshake, or 0 without TLS. */
   readonly tlsMs: number;
+}
+
+/** The other end of a connection. With a proxy, the address and the port are those of the proxy. */
+export interface Peer {
+  readonly address: string;
+  readonly port: number;
+  readonly protocol: "HTTP/1.1" | "HTTP/2.0";
+  /** The version, such as "TLSv1.3", and the standard name of the cipher suite are empty without TLS. */
+  readonly tlsVersion: string;
+  readonly cipherSuite: string;
 }
 
 /**
@@ -97,6 +114,10 @@ export interface Exchange {
   sample(): Buffer;
   /** Returns the names and values of all response headers, alternating, if the request set `keepHeaders`. */
   headers?(): readonly string[];
+  /** Returns the first line of the response if the request set `keepHeaders`. For HTTP/2 it is like `HTTP/2.0 200`. */
+  statusLine?(): string;
+  /** This is set if an HTTP request with `keepHeaders` was written. */
+  readonly peer?: Peer | null | undefined;
   /** The time at which the driver was called, so any time spent connecting counts as part of the request. */
   readonly startMs: number;
   /**
@@ -137,10 +158,10 @@ export interface DriverSeries {
 export interface Sink {
   /** A driver may keep this after the request has ended, to record messages that no request asked for. */
   readonly series?: DriverSeries;
-  /** The VU whose connection carries a TCP, UDP or MQTT message. Each VU of a scenario has its own connection. */
-  readonly vu?: number;
+  /** The VU that sends. It has its own connections for TCP, UDP and MQTT, and for HTTP if `pool` says so. */
+  readonly vu?: number | undefined;
   /** The key identifies the run and the scenario that `vu` belongs to. */
-  readonly scenarioKey?: string;
+  readonly scenarioKey?: string | undefined;
   /** The driver calls this exactly once for a request that was not aborted, possibly before `send` returns. */
   onSettled(exchange: Exchange): void;
   /** The driver asks this just before it writes a delayed request, such as one that had to connect first. */

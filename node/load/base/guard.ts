@@ -50,6 +50,7 @@ const LOOPBACK = ["127.0.0.0/8", "::1"];
 
 const NEVER_A_TARGET = "link-local and cloud metadata addresses are never targets";
 const NOT_ALLOWED = "the address is not allowed by --allow-target";
+const UNKNOWN_BEHIND_PROXY = "the host name does not resolve here, so --allow-target must list it for the proxy";
 
 function blockListOf(entries: readonly string[]): BlockList {
   const list = new BlockList();
@@ -153,6 +154,17 @@ export class TargetGuard {
       else callback(null, usable[0]!.address, usable[0]!.family);
     });
   };
+
+  /**
+   * Checks a name that a proxy will resolve. If it does not resolve here, as is common behind a proxy, it must be
+   * allowed by name.
+   */
+  checkProxied(hostname: string, done: (refusal: RequestError | null) => void): void {
+    this.#sharedLookup(hostname, (error, addresses) => {
+      if (error === null && addresses.length > 0) return done(this.#refusalOfAny(hostname, addresses));
+      done(this.#hosts.has(hostKey(hostname)) ? null : new RequestError("blocked", UNKNOWN_BEHIND_PROXY));
+    });
+  }
 
   /** Concurrent connections share one DNS lookup, because the process can resolve only two names at a time. */
   #sharedLookup(hostname: string, callback: LookupCallback): void {

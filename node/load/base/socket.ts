@@ -1,8 +1,10 @@
 // Opens plain and TLS sockets. Names are always resolved through the target guard, and a caller can supply a shared
 // read buffer.
 
+import { createRequire } from "node:module";
 import { connect as connectPlain, isIP, type OnReadOpts, type Socket, type TcpNetConnectOpts } from "node:net";
 import {
+  checkServerIdentity,
   type ConnectionOptions,
   connect as connectTls,
   createSecureContext,
@@ -10,11 +12,19 @@ import {
   TLSSocket,
 } from "node:tls";
 import { AddressBook, type Renewable } from "./address-book.ts";
+import type { Peer } from "./driver.ts";
 import { type ErrorDetail, TIMED_OUT } from "./error-details.ts";
 import type { TargetGuard } from "./guard.ts";
+import { type Address, addressOf, isOverTls, mapped } from "./hosts.ts";
+import type { HttpProxy, Network } from "./network.ts";
+import { RequestError } from "./outcome.ts";
+
+const require = createRequire(import.meta.url);
+/** The module is loaded by the first connection through a proxy. */
+let proxies: typeof import("./proxy-socket.ts") | null = null;
 
 const HTTP_1_1 = ["http/1.1"];
-const OVER_TLS = ["https:", "tls:", "mqtts:"];
+const UDP_BEHIND_PROXY = new RequestError("other", "not sent: UDP cannot pass through an HTTP proxy");
 
 /** The sockets that are waiting for a DNS lookup. A socket itself only tells that it is not connected yet. */
 const resolving = new WeakSet<Socket>();
@@ -24,12 +34,21 @@ export interface Endpoint {
   readonly isTls: boolean;
   /** True if the endpoint uses UDP. */
   readonly isDatagram: boolean;
-  /** The host is an IP address, or a name that the guard resolves for each connection. */
+  /** The host that is dialled is an IP address, or a name that the guard resolves for each connection. */
   readonly host: string;
   readonly port: number;
+  /** The target, after the replacements of `hosts`. It differs from `host` and `port` only if there is a proxy. */
+  readonly target: Address;
+  readonly guard: TargetGuard;
+  readonly network: Network | undefined;
   /**
-   * The name that is sent by SNI and that the certificate must have. If it is empty, the certificate must have `host`.
+   * Says why no connection may be made. IP addresses are checked here, because they never reach the guard's `lookup`,
+   * which checks names.
    */
+  readonly refusal: RequestError | null;
+  /** HTTP/1.1 requests go to this proxy in absolute form. It is null without a proxy and if a tunnel is needed. */
+  readonly forwardingProxy: HttpProxy | null;
+  /** The name or the IP address that the certificate must have. A name is sent by SNI. */
   readonly serverName: string;
   readonly addresses: AddressBook;
   /** The latest TLS session, which the next connection resumes to shorten its handshake (RFC 8446, 2.2). */
@@ -41,57 +60,90 @@ export interface Endpoint {
   context: SecureContext | null;
 }
 
+/** The settings that decide where a connection for a URL leads and how it is secured. */
+export interface Route {
+  /** The name that a `host` header selects for TLS, or null if the URL's host applies. */
+  readonly serverName?: string | null;
+  readonly network?: Network | undefined;
+}
+
 /** `connections` lists the open connections to the endpoint, which are renewed when its addresses change. */
 export function endpointOf(
   url: URL,
   guard: TargetGuard,
   connections: () => Iterable<Renewable>,
-  serverName: string | null = null,
+  { serverName = null, network }: Route = {},
 ): Endpoint {
-  const isTls = OVER_TLS.includes(url.protocol);
-  const host = url.hostname.replace(/^\[(.*)\]$/, "$1");
+  const named = addressOf(url);
+  const target = mapped(network?.hosts, named);
+  const proxy = network?.proxy ?? null;
+  const { host, port } = proxy ?? target;
+  const isDatagram = url.protocol === "udp:";
+  const flaw = network?.flaw ?? (isDatagram && proxy !== null ? UDP_BEHIND_PROXY : null);
   return {
-    isTls,
-    isDatagram: url.protocol === "udp:",
+    isTls: isOverTls(url),
+    isDatagram,
     host,
-    port: url.port === "" ? (isTls ? 443 : 80) : Number(url.port),
-    serverName: (serverName ?? (isIP(host) === 0 ? host : "")).replace(/\.$/, ""),
+    port,
+    target,
+    guard,
+    network,
+    refusal: flaw ?? guard.refusalOfHost(target.host) ?? guard.refusalOfHost(host),
+    // A proxy would take the `host` header from an absolute URL, so a replaced address needs a tunnel.
+    forwardingProxy: url.protocol === "http:" && target === named ? proxy : null,
+    serverName: (network?.serverName ?? serverName ?? named.host).replace(/\.$/, ""),
     addresses: new AddressBook(host, guard, connections),
     session: null,
-    context: null,
+    context: network?.context ?? null,
   };
 }
 
 /**
  * Opens a socket. If `onread` is null, the socket emits "data" events. `protocols` lists the ALPN protocols to offer,
- * in order of preference.
+ * in order of preference, and an HTTP/1.1 client leaves it out.
  */
 export function openSocket(
   endpoint: Endpoint,
   onread: OnReadOpts | null,
   protocols: readonly string[] = HTTP_1_1,
 ): Socket {
-  const { isTls, host, port, session } = endpoint;
+  const { isTls, host, port, guard, target } = endpoint;
+  const proxy = endpoint.network?.proxy ?? null;
   const options: TcpNetConnectOpts = {
     host,
     port,
     lookup: endpoint.addresses.lookup,
     noDelay: true,
-    ...(onread === null ? {} : { onread }),
+    ...(onread === null || proxy !== null ? {} : { onread }),
   };
-  if (!isTls) return watchLookup(connectPlain(options), host);
-  const secure: ConnectionOptions & TcpNetConnectOpts = {
-    ...options,
+  if (proxy === null) return watchLookup(isTls ? secure(endpoint, protocols, options) : connectPlain(options), host);
+  const { ProxySocket } = (proxies ??= require("./proxy-socket.ts") as typeof import("./proxy-socket.ts"));
+  return new ProxySocket({
+    guard,
+    target,
+    onread,
+    authorization: proxy.authorization,
+    tunnels: endpoint.forwardingProxy === null || protocols !== HTTP_1_1,
+    connect: () => connectPlain(options),
+    secure: isTls ? (socket) => secure(endpoint, protocols, { socket }) : null,
+  }) as unknown as Socket;
+}
+
+function secure(endpoint: Endpoint, protocols: readonly string[], transport: ConnectionOptions): TLSSocket {
+  const { serverName, session, network } = endpoint;
+  const socket = connectTls({
+    ...transport,
     secureContext: (endpoint.context ??= createSecureContext()),
     // Only these protocols are offered, because any other would differ from what the plan specifies.
     ...(protocols.length === 0 ? {} : { ALPNProtocols: protocols as string[] }),
-    servername: endpoint.serverName,
-    rejectUnauthorized: true,
+    // SNI cannot carry an IP address (RFC 6066, 3), and Node would then verify the address that was dialled.
+    servername: isIP(serverName) === 0 ? serverName : "",
+    checkServerIdentity: (_, certificate) => checkServerIdentity(serverName, certificate),
+    rejectUnauthorized: network?.isInsecure !== true,
     ...(session === null ? {} : { session }),
-  };
-  const socket = connectTls(secure);
-  socket.on("session", (latest) => (endpoint.session = latest));
-  return watchLookup(socket, host);
+  });
+  if (network?.resumesSessions !== false) socket.on("session", (latest) => (endpoint.session = latest));
+  return socket;
 }
 
 function watchLookup(socket: Socket, host: string): Socket {
@@ -102,6 +154,20 @@ function watchLookup(socket: Socket, host: string): Socket {
 
 /** Returns the error of a request that times out while this socket is being opened, or null if the socket is open. */
 export function openingTimeoutOf(socket: Socket): ErrorDetail | null {
+  if (proxies !== null && socket instanceof proxies.ProxySocket) return socket.openingTimeout;
   if (socket.connecting) return resolving.has(socket) ? TIMED_OUT.resolving : TIMED_OUT.connecting;
-  return socket instanceof TLSSocket && !socket.authorized ? TIMED_OUT.handshaking : null;
+  const isHandshaking = socket instanceof TLSSocket && !socket.authorized && !socket.authorizationError;
+  return isHandshaking ? TIMED_OUT.handshaking : null;
+}
+
+/** Describes the other end of an open socket. */
+export function peerOf(socket: Socket, isTls: boolean, protocol: Peer["protocol"]): Peer {
+  const tls = isTls ? (socket as TLSSocket) : null;
+  return {
+    address: socket.remoteAddress ?? "",
+    port: socket.remotePort ?? 0,
+    protocol,
+    tlsVersion: tls?.getProtocol() ?? "",
+    cipherSuite: tls?.getCipher()?.standardName ?? "",
+  };
 }

@@ -13,12 +13,18 @@ export function httpOptionsOf(settings: HttpSettings | undefined, origins: Reado
   return max === 0 ? options : { ...options, redirects: { max, origins } };
 }
 
-/** gRPC calls always use HTTP/2 and the built-in client. Only `streams`, `close` and `idleTimeout` come from the scenario. */
-export function callOptionsOf({ streams, close, idleTimeout }: HttpSettings = {}): HttpOptions {
+/** gRPC calls always use HTTP/2 and the built-in client. The settings of their connections come from the scenario. */
+export function callOptionsOf({
+  streams,
+  close,
+  idleTimeout,
+  pool,
+}: HttpSettings & Pick<HttpOptions, "pool"> = {}): HttpOptions {
   return {
     version: 2,
     ...(streams === undefined ? {} : { streams }),
     ...(close === undefined ? {} : { close }),
+    ...(pool === undefined ? {} : { pool }),
     ...idleOptionOf(idleTimeout),
   };
 }

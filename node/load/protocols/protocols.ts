@@ -4,11 +4,13 @@ import type { Protocol, Scenario } from "../../plan/types.ts";
 import type { Driver } from "../base/driver.ts";
 import type { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
+import { UserPools } from "../base/user-pools.ts";
 import { type DriverHost, type Drivers, rowOf } from "./table.ts";
 
 export class Protocols implements DriverHost {
   readonly guard: TargetGuard;
   readonly counts: OpenCount;
+  readonly users = new UserPools();
   readonly #drivers = new Map<Protocol, Drivers[Protocol]>();
 
   constructor(guard: TargetGuard, counts = new OpenCount()) {
@@ -30,15 +32,23 @@ export class Protocols implements DriverHost {
 
   /** Closes the connections of a scenario's VUs that have moved to another thread or agent. */
   forget(scenarioKey: string, vus: readonly number[]): void {
+    this.users.forget(scenarioKey, vus);
     for (const driver of this.#drivers.values()) driver.forget?.(scenarioKey, vus);
+  }
+
+  /** Closes the connections that last for one iteration. None of the iteration's requests may be in flight. */
+  endIteration(context: { readonly run: string; readonly scenario: number }, vu: number): void {
+    if (this.users.hasIterationPools) this.users.endIteration(`${context.run}/${context.scenario}`, vu);
   }
 
   /** Closes the per-VU connections of a run that has ended. */
   end(run: string): void {
+    this.users.close(`${run}/`);
     for (const driver of this.#drivers.values()) driver.end?.(run);
   }
 
   close(): void {
+    this.users.close();
     for (const driver of this.#drivers.values()) driver.close();
   }
 }

@@ -8,6 +8,7 @@ import type { HttpStep, MqttStep, Protocol, RequestStep, Scenario } from "../../
 import type { Driver, HttpOptions, PreparedRequest } from "../base/driver.ts";
 import type { TargetGuard } from "../base/guard.ts";
 import type { OpenCount } from "../base/open-count.ts";
+import type { UserPools } from "../base/user-pools.ts";
 import { callOptionsOf } from "./http-options.ts";
 import type { HttpDriver } from "./http/driver.ts";
 import type { MessageDriver } from "./socket/driver.ts";
@@ -36,6 +37,7 @@ export interface CompileContext {
 export interface DriverHost {
   readonly guard: TargetGuard;
   readonly counts: OpenCount;
+  readonly users: UserPools;
   /** Returns the thread's driver of another protocol, on which this one builds. */
   driverOf<P extends Protocol>(protocol: P): Drivers[P];
 }
@@ -70,9 +72,9 @@ const ROWS: { readonly [P in Protocol]: Row<P> } = {
     hasHttpUrl: true,
     usesCookies: true,
     compile: (_, { http }) => ({ settingsOf: () => (http === null ? {} : { http }) }),
-    loadDriver({ guard, counts }) {
+    loadDriver({ guard, counts, users }) {
       const drivers = require("./http/driver.ts") as typeof import("./http/driver.ts");
-      return new drivers.HttpDriver(guard, counts);
+      return new drivers.HttpDriver(guard, counts, users);
     },
     preload: (driver, { http }) => void driver.clientOf(http),
     warmUp: (step, stub) => ({ ...step, url: stubUrlOf(step, stub) }),

@@ -2,6 +2,7 @@
 
 import { isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../base/driver.ts";
+import { startOf } from "../base/request-body.ts";
 import { withCookies } from "./observer.ts";
 
 /** A shorter value would also match ordinary words and numbers. It is still masked where it follows its name. */
@@ -69,7 +70,10 @@ function maskEchoes(text: string, secret: string): string {
 /** Returns the credentials of a request in each spelling that a target may echo, the longest first. */
 function secretsOf(request: PreparedRequest): string[] {
   const { headers, path, message } = withCookies(request);
-  const body = request.body?.slice(0, MAX_SEARCHED_CHARS) ?? "";
+  const body =
+    typeof request.body === "string"
+      ? request.body.slice(0, MAX_SEARCHED_CHARS)
+      : startOf(request.body, MAX_SEARCHED_CHARS).toString();
   const values = [message?.mqtt?.password ?? "", ...parameterSecrets(path), ...parameterSecrets(body)];
   for (let i = 0; i < headers.length; i += 2)
     if (isCredentialName(headers[i]!)) values.push(...headerSecrets(headers[i]!.toLowerCase(), headers[i + 1]!));

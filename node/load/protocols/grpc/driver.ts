@@ -7,6 +7,7 @@ import type { MessageType } from "../../../plan/schema/proto-json.ts";
 import type { Rpc } from "../../../plan/schema/protos.ts";
 import type { Call, Driver, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
 import { type ErrorDetail, errorDetail, withoutValues } from "../../base/error-details.ts";
+import { type Body, piecesOf, sizeOf } from "../../base/request-body.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
 import { codeOfError, codeOfHttpStatus } from "./status.ts";
 
@@ -35,25 +36,29 @@ export class GrpcDriver implements Driver {
     this.#http2 = http2;
   }
 
-  /** Sends a call. The request body is the message as JSON, and so is the response body if `keepBody` is set. */
+  /** Sends a call. A request body that is text is the message as JSON, and so is a response body that is kept. */
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
     const { keepBody, rpc, expectedCodes } = request;
     if (rpc === undefined) return new Unsent(errorDetail("other", "not sent: the call has no gRPC method"), sink);
-    const bytes = this.#encode(request, rpc);
-    if (!Buffer.isBuffer(bytes)) return new Unsent(bytes, sink);
+    const { body, step } = request;
+    const bytes = body === null || typeof body === "string" ? this.#encode(body, step, rpc) : withPrefix(body);
+    if ("reason" in bytes) return new Unsent(bytes, sink);
+    const hasOwnPool = request.http?.pool !== undefined;
     const grpcSink: Sink = {
+      vu: sink.vu,
+      scenarioKey: hasOwnPool ? sink.scenarioKey : undefined,
       onSettled: (exchange) =>
         sink.onSettled(new GrpcExchange(exchange, keepBody ? rpc.response : null, expectedCodes)),
       mayBegin: () => sink.mayBegin(),
       onDeferred: () => sink.onDeferred(),
     };
-    return this.#http2.send({ ...request, binaryBody: bytes, keepBody: true }, grpcSink, nowMs);
+    return this.#http2.send({ ...request, body: bytes, keepBody: true }, grpcSink, nowMs);
   }
 
   close(): void {}
 
   /** Returns an error if the body, with its variables filled in, is not a valid message of the request type. */
-  #encode({ body, step }: PreparedRequest, rpc: Rpc): Buffer | ErrorDetail {
+  #encode(body: string | null, step: object | undefined, rpc: Rpc): Buffer | ErrorDetail {
     const known = step === undefined ? undefined : this.#encoded.get(step);
     if (known !== undefined && known.body === body) return known.bytes;
     try {
@@ -71,6 +76,13 @@ export class GrpcDriver implements Driver {
       return errorDetail("other", `not sent: invalid gRPC message: ${flaw}`);
     }
   }
+}
+
+/** Frames a message that is already encoded. */
+function withPrefix(message: Body): Body & object {
+  const prefix = Buffer.alloc(PREFIX_BYTES);
+  prefix.writeUInt32BE(sizeOf(message), 1);
+  return [prefix, ...piecesOf(message)];
 }
 
 /** Presents a gRPC call as an HTTP exchange: the gRPC code becomes an HTTP status, and the message becomes JSON. */

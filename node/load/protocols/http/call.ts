@@ -4,7 +4,7 @@
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
 import type { Deadlines, Expiring, Queue } from "../../base/deadlines.ts";
-import type { Call, Exchange, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
+import type { Call, Exchange, Peer, PreparedRequest, Setup, Sink } from "../../base/driver.ts";
 import { CLOSED, closedDuring, type ErrorDetail, HELD_BACK } from "../../base/error-details.ts";
 import { MAX_KEPT_BODY_BYTES, MAX_RESPONSE_BYTES } from "../../limits.ts";
 import { KeptBody, sizeErrorOf } from "./body.ts";
@@ -17,6 +17,7 @@ export abstract class HttpCall implements Call, Exchange, Expiring {
   error: ErrorKind | null = null;
   readonly startMs: number;
   setup: Setup | null = null;
+  peer: Peer | null = null;
   writtenMs = 0;
   firstByteMs = 0;
   endMs = 0;

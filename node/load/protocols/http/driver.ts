@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../../base/driver.ts";
 import type { TargetGuard } from "../../base/guard.ts";
 import { OpenCount } from "../../base/open-count.ts";
+import { UserPools } from "../../base/user-pools.ts";
 import { Http1Client } from "./h1/client.ts";
 import { RedirectChain } from "./redirect-chain.ts";
 
@@ -13,16 +14,18 @@ const require = createRequire(import.meta.url);
 export class HttpDriver implements Driver {
   readonly #guard: TargetGuard;
   readonly #count: OpenCount;
+  readonly #users: UserPools;
   readonly #http1: Http1Client;
   /** The HTTP/2 and undici drivers are loaded only when a scenario needs them. */
   #http2: Driver | null = null;
   #undici: Driver | null = null;
 
   /** `count` tracks the connections of the built-in clients only, not those of undici. */
-  constructor(guard: TargetGuard, count = new OpenCount()) {
+  constructor(guard: TargetGuard, count = new OpenCount(), users = new UserPools()) {
     this.#guard = guard;
     this.#count = count;
-    this.#http1 = new Http1Client(guard, count);
+    this.#users = users;
+    this.#http1 = new Http1Client(guard, count, users);
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
@@ -47,11 +50,11 @@ export class HttpDriver implements Driver {
 
   #loadHttp2(): Driver {
     const { Http2Driver } = require("./h2/driver.ts") as typeof import("./h2/driver.ts");
-    return new Http2Driver(this.#guard, this.#count, this.#http1);
+    return new Http2Driver(this.#guard, this.#count, this.#http1, this.#users);
   }
 
   #loadUndici(): Driver {
     const { UndiciDriver } = require("./undici.ts") as typeof import("./undici.ts");
-    return new UndiciDriver(this.#guard);
+    return new UndiciDriver(this.#guard, this.#users);
   }
 }

@@ -3,7 +3,7 @@
 
 import type { ErrorKind } from "../../../metrics/results.ts";
 import { monotonicMs } from "../../base/clock.ts";
-import type { Exchange, Setup } from "../../base/driver.ts";
+import type { Exchange, Peer, Setup } from "../../base/driver.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
@@ -44,6 +44,14 @@ export abstract class LastExchange implements Exchange {
 
   get body(): Buffer {
     return this.last?.body ?? NO_BODY;
+  }
+
+  get peer(): Peer | null {
+    return this.last?.peer ?? null;
+  }
+
+  statusLine(): string {
+    return this.last?.statusLine?.() ?? "";
   }
 
   reason(): string {

@@ -62,6 +62,14 @@ export class RedirectChain extends LastExchange implements Call, Sink {
     return this.#receivedBefore + super.bytesReceived;
   }
 
+  get vu(): number | undefined {
+    return this.#sink.vu;
+  }
+
+  get scenarioKey(): string | undefined {
+    return this.#sink.scenarioKey;
+  }
+
   onSettled(exchange: Exchange): void {
     if (this.#isOver) return;
     this.#take(exchange);

@@ -29,7 +29,7 @@ export function isRedirect({ status }: Exchange): boolean {
 export function redirected(
   request: PreparedRequest,
   response: Exchange,
-  origins: ReadonlySet<string>,
+  origins: Pick<ReadonlySet<string>, "has">,
 ): PreparedRequest | ErrorDetail {
   const location = response.values?.("location")[0] ?? response.header("location");
   if (location === null) return NO_LOCATION;

@@ -8,12 +8,14 @@ import type { ErrorKind } from "../../../metrics/results.ts";
 import type { Renewable } from "../../base/address-book.ts";
 import { Bag } from "../../base/bag.ts";
 import { monotonicMs } from "../../base/clock.ts";
-import type { Call, Driver, Exchange, PreparedRequest, Sink } from "../../base/driver.ts";
+import type { Call, Driver, Exchange, Peer, PreparedRequest, Sink } from "../../base/driver.ts";
 import { CLOSED, closedDuring, type ErrorDetail, TIMED_OUT } from "../../base/error-details.ts";
 import type { TargetGuard } from "../../base/guard.ts";
 import { classify, errorOf, RequestError } from "../../base/outcome.ts";
-import { type Endpoint, endpointOf, openingTimeoutOf, openSocket } from "../../base/socket.ts";
+import { piecesOf, sizeOf, SLICE_BYTES, slicesOf } from "../../base/request-body.ts";
+import { type Endpoint, endpointOf, openingTimeoutOf, openSocket, peerOf, type Route } from "../../base/socket.ts";
 import { Unsent } from "../../base/unsent-exchange.ts";
+import { UserPools } from "../../base/user-pools.ts";
 import { MAX_RESPONSE_BYTES } from "../../limits.ts";
 import { KeptBody, sizeErrorOf } from "./body.ts";
 import { ConnectTimings } from "./connect-timings.ts";
@@ -49,19 +51,20 @@ export class UndiciDriver implements Driver {
     method: request.method,
     headers: request.headers,
     closesAfter: closesAfterResponse(request),
-    sent: withUserAgent(request.headers),
+    sent: withUserAgent(request.headers, request.http),
   }));
 
-  constructor(guard: TargetGuard) {
+  constructor(guard: TargetGuard, users = new UserPools()) {
     this.#origins = new Pools(
+      users,
       () => "",
-      (url, serverName) => new Origin(url, serverName, guard, this.#idleReaper),
+      (url, route) => new Origin(url, route, guard, this.#idleReaper),
     );
   }
 
   send(request: PreparedRequest, sink: Sink): Call {
-    const origin = this.#origins.of(request);
-    if (origin.refusal !== null) return new Unsent(origin.refusal, sink);
+    const origin = this.#origins.of(request, sink);
+    if (origin.endpoint.refusal !== null) return new Unsent(origin.endpoint.refusal, sink);
     const startMs = monotonicMs();
     const connection = origin.take(startMs, request.http?.idleTimeoutMs);
     connection.load = 1;
@@ -70,7 +73,7 @@ export class UndiciDriver implements Driver {
   }
 
   close(): void {
-    for (const origin of this.#origins.all()) for (const connection of origin.connections()) connection.close();
+    for (const origin of this.#origins.all()) origin.close();
     this.#origins.clear();
     this.#idleReaper.stop();
   }
@@ -79,14 +82,12 @@ export class UndiciDriver implements Driver {
 /** The connections to one origin (scheme, host and port) under one TLS server name. */
 class Origin implements Pool {
   readonly url: string;
-  /**
-   * The guard's error if the host is a forbidden IP address. Addresses are checked here because they never reach the
-   * guard's `lookup`, which checks names.
-   */
-  readonly refusal: RequestError | null;
   readonly endpoint: Endpoint;
-  readonly idleTimeout = new IdleTimeout();
-  readonly open = new Bag<Connection>();
+  readonly idleTimeout: IdleTimeout;
+  /** The pool of a VU also enters its connections here, in the list of the shared pool. */
+  readonly open: Bag<Connection>;
+  /** The connections of a VU's pool. It is null in the shared pool. */
+  readonly own: Set<Connection> | null;
   /** The idle connections. Closed ones are removed lazily. */
   free: Connection[] = [];
   readonly #idleReaper: IdleReaper;
@@ -94,12 +95,22 @@ class Origin implements Pool {
   #keepAlive = "";
   #keepAliveSeconds = -1;
 
-  constructor(url: string, serverName: string | null, guard: TargetGuard, idleReaper: IdleReaper) {
-    const parsed = new URL(url);
+  /** The pool of a VU takes everything but its connections from the `shared` pool. */
+  constructor(url: string, route: Route, guard: TargetGuard, idleReaper: IdleReaper, shared: Origin | null = null) {
     this.url = url;
-    this.refusal = guard.refusalOfHost(parsed.hostname);
-    this.endpoint = endpointOf(parsed, guard, () => this.connections(), serverName);
+    this.endpoint = shared?.endpoint ?? endpointOf(new URL(url), guard, () => this.connections(), route);
+    this.idleTimeout = shared?.idleTimeout ?? new IdleTimeout();
+    this.open = shared?.open ?? new Bag();
+    this.own = shared === null ? null : new Set();
     this.#idleReaper = idleReaper;
+  }
+
+  forUser(): Origin {
+    return new Origin(this.url, {}, this.endpoint.guard, this.#idleReaper, this);
+  }
+
+  close(): void {
+    for (const connection of this.own ?? this.open.all()) connection.close();
   }
 
   /** Returns the most recently used connection that is still fresh, or a new one. */
@@ -111,6 +122,7 @@ class Origin implements Pool {
     }
     const connection = new Connection(this);
     this.open.add(connection);
+    this.own?.add(connection);
     this.#idleReaper.watch();
     return connection;
   }
@@ -137,6 +149,7 @@ class Connection implements ReapableConnection, Renewable {
   wasIdle = false;
   bagIndex = -1;
   socket: Socket | null = null;
+  peer: Peer | null = null;
   /** undici opens another socket when it has closed one, and each socket has an idle time of its own. */
   idle: IdleTracker;
   readonly client: Client;
@@ -181,6 +194,7 @@ class Connection implements ReapableConnection, Renewable {
   /** Closes a connection that is surplus or in an unknown state. The next request opens a new one if needed. */
   close(): void {
     if (!this.origin.open.delete(this)) return;
+    this.origin.own?.delete(this);
     this.idle.onClosed();
     this.client.destroy().catch(() => {
       // This only fails if the client is already destroyed, which is the desired state.
@@ -197,6 +211,7 @@ class Connection implements ReapableConnection, Renewable {
     let isOpen = false;
     const timings = new ConnectTimings(socket, endpoint.isTls, () => {
       isOpen = true;
+      this.peer = peerOf(socket, endpoint.isTls, "HTTP/1.1");
       idle.onConnected(timings.handshakeMs);
       callback(null, socket);
     });
@@ -253,9 +268,12 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
     this.#sink = sink;
     this.#body = request.keepBody ? new KeptBody() : null;
     this.#timer = setTimeout(timeOut, request.timeoutMs, this);
-    const { method, path, body } = request;
-    connection.client.dispatch({ method, path, body, headers: headers as string[] }, this);
+    connection.client.dispatch(dispatchOptionsOf(request, headers, connection.origin), this);
     this.#deferred = true;
+  }
+
+  get peer(): Peer | null {
+    return this.#connection.peer;
   }
 
   get body(): Buffer {
@@ -372,6 +390,24 @@ class UndiciCall implements Call, Exchange, Dispatcher.DispatchHandler {
     this.bytesSent = socket.bytesWritten - this.#sentBefore;
     this.bytesReceived = socket.bytesRead - this.#receivedBefore;
   }
+}
+
+function dispatchOptionsOf(
+  { method, path, body }: PreparedRequest,
+  sent: readonly string[],
+  { url, endpoint: { forwardingProxy: proxy } }: Origin,
+): Dispatcher.DispatchOptions {
+  const authorization = proxy?.authorization ?? null;
+  const headers = authorization === null ? (sent as string[]) : [...sent, "proxy-authorization", authorization];
+  const target = proxy === null ? path : url + path;
+  if (body === null || typeof body === "string" || (body instanceof Uint8Array && body.length <= SLICE_BYTES))
+    return { method, path: target, body, headers };
+  // undici cannot measure an iterable, and would send it in chunked encoding.
+  const hasLength = headers.some((name, i) => i % 2 === 0 && name.toLowerCase() === "content-length");
+  const length = hasLength ? [] : ["content-length", String(sizeOf(body))];
+  // undici takes any iterable, although its types do not say so.
+  const slices = slicesOf(piecesOf(body)) as unknown as Uint8Array;
+  return { method, path: target, body: slices, headers: [...headers, ...length] };
 }
 
 function timeOut(call: UndiciCall): void {

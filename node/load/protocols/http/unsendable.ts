@@ -3,13 +3,14 @@
 import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../base/driver.ts";
 import { type ErrorDetail, errorDetail } from "../../base/error-details.ts";
+import { sizeOf } from "../../base/request-body.ts";
 import { IS_PATH, IS_TOKEN, listOf } from "./grammar.ts";
 
 export function unsendable(request: PreparedRequest, isHttp2: boolean): ErrorDetail {
   return errorDetail("other", `not sent: ${flawOf(request, isHttp2)}`);
 }
 
-function flawOf({ method, path, headers, body, binaryBody }: PreparedRequest, isHttp2: boolean): string {
+function flawOf({ method, path, headers, body }: PreparedRequest, isHttp2: boolean): string {
   if (!IS_TOKEN.test(method)) return "the method has a character that HTTP forbids";
   if (!IS_PATH.test(path)) return "the path has a character that HTTP forbids";
   for (let i = 0; i + 1 < headers.length; i += 2) {
@@ -22,7 +23,7 @@ function flawOf({ method, path, headers, body, binaryBody }: PreparedRequest, is
     if (name === "connection" && listOf(value).some((option) => option !== "close" && option !== "keep-alive")) {
       return "header connection must be close or keep-alive";
     }
-    if (name === "content-length" && (!/^\d+$/.test(value) || +value !== Buffer.byteLength(binaryBody ?? body ?? ""))) {
+    if (name === "content-length" && (!/^\d+$/.test(value) || +value !== sizeOf(body))) {
       return "header content-length does not match the body";
     }
   }

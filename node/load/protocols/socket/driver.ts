@@ -47,10 +47,10 @@ export class MessageDriver implements Driver {
 
   send(request: PreparedRequest, sink: Sink, nowMs = monotonicMs()): Call {
     const mqtt = request.message?.mqtt;
-    const flaw = mqtt === undefined ? null : this.loadMqtt().unsendable(mqtt);
+    const flaw = mqtt === undefined ? null : this.loadMqtt().unsendable(mqtt, request.body);
     if (flaw !== null) return new Unsent(flaw, sink);
-    const pool = this.#poolOf(`${sink.scenarioKey ?? ""} ${request.origin}`, request.origin);
-    const refusal = this.#guard.refusalOfHost(pool.endpoint.host);
+    const pool = this.#poolOf(`${sink.scenarioKey ?? ""} ${request.origin}`, request);
+    const { refusal } = pool.endpoint;
     if (refusal !== null) return new Unsent(refusal, sink);
     const call = new MessageCall(request, sink, this.#deadlines, nowMs);
     this.#channelOf(pool, sink.vu ?? 0, mqtt).send(call);
@@ -83,12 +83,12 @@ export class MessageDriver implements Driver {
     this.#pools.clear();
   }
 
-  #poolOf(key: string, origin: string): Pool {
+  #poolOf(key: string, { origin, network }: PreparedRequest): Pool {
     let pool = this.#pools.get(key);
     if (pool === undefined) {
       const channels = new Map<number, Channel>();
       pool = {
-        endpoint: endpointOf(new URL(origin), this.#guard, () => channels.values()),
+        endpoint: endpointOf(new URL(origin), this.#guard, () => channels.values(), { network }),
         channels,
         vu: -1,
         turns: 0,

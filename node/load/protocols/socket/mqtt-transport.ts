@@ -6,6 +6,7 @@ import type { Socket } from "node:net";
 import { generate, type Packet, parser as newParser, writeToStream } from "mqtt-packet";
 import type { MqttSettings } from "../../../plan/types.ts";
 import { type ErrorDetail, errorDetail, isTlsAlert, PLAIN_TO_TLS, timedOut } from "../../base/error-details.ts";
+import { type Body, piecesOf, sizeOf, writePieces } from "../../base/request-body.ts";
 import { type Endpoint, openingTimeoutOf } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
@@ -18,6 +19,8 @@ const MAX_PACKET_BYTES = 65_536;
 const MAX_PACKET_ID = 65_535;
 /** MQTT limits strings such as topics and client ids to this size (MQTT 3.1.1, section 1.5.3). */
 const MAX_STRING_BYTES = 65_535;
+/** A packet has less than 256 MiB after its fixed header, including the topic and the packet id. */
+const MAX_PAYLOAD_BYTES = 2 ** 28 - MAX_STRING_BYTES - 5;
 
 /** The index of an entry is its CONNACK return code (MQTT 3.1.1, section 3.2.2.3). */
 const REFUSALS = [
@@ -38,7 +41,12 @@ const TOO_LARGE = errorDetail("too_large", `the broker sent a packet larger than
 writeToStream.cacheNumbers = false;
 
 /** Returns an error if the topic or the credentials are not valid in MQTT after their variables have been filled in. */
-export function unsendable({ topic, clientId = "", username = "", password = "" }: MqttSettings): ErrorDetail | null {
+export function unsendable(
+  { topic, clientId = "", username = "", password = "" }: MqttSettings,
+  body: Body | null,
+): ErrorDetail | null {
+  if (typeof body === "object" && sizeOf(body) > MAX_PAYLOAD_BYTES)
+    return errorDetail("other", "not sent: the payload is too large for an MQTT packet");
   const isShort = [topic, clientId, username, password].every((text) => Buffer.byteLength(text) <= MAX_STRING_BYTES);
   if (!isShort) return errorDetail("other", "not sent: the MQTT topic, client id or login is longer than 65,535 bytes");
   if (topic === "") return errorDetail("other", "not sent: the MQTT topic is empty");
@@ -84,14 +92,19 @@ export class MqttTransport implements Transport {
     const bytes = generate({
       cmd: "publish",
       topic,
-      payload: body ?? "",
+      payload: typeof body === "string" ? body : "",
       qos,
       retain,
       dup: false,
       messageId: this.#id,
     });
-    call.bytesSent += bytes.length;
-    this.#socket.write(bytes, done);
+    if (body === null || typeof body === "string") {
+      call.bytesSent += bytes.length;
+      return void this.#socket.write(bytes, done);
+    }
+    const pieces = [withPayloadSize(bytes, sizeOf(body)), ...piecesOf(body)];
+    call.bytesSent += sizeOf(pieces);
+    writePieces(this.#socket, pieces, done);
   }
 
   /** Sends DISCONNECT if the session is established, so that the broker does not treat the client as lost. */
@@ -128,6 +141,20 @@ export class MqttTransport implements Transport {
     if (cmd === "pubrec") this.#socket.write(generate({ cmd: "pubrel", messageId: this.#id }));
     else this.#events.onReply();
   }
+}
+
+/**
+ * Changes the remaining length of a packet without a payload, so that the payload can follow it without being copied
+ * (MQTT 3.1.1, section 2.2.3).
+ */
+function withPayloadSize(packet: Buffer, payloadBytes: number): Buffer {
+  let at = 1;
+  while (packet[at]! >= 128) at++;
+  const variableHeader = packet.subarray(at + 1);
+  const fixedHeader = [packet[0]!];
+  let length = variableHeader.length + payloadBytes;
+  for (; length >= 128; length >>>= 7) fixedHeader.push((length & 127) | 128);
+  return Buffer.concat([Buffer.of(...fixedHeader, length), variableHeader]);
 }
 
 /** Builds the CONNECT packet. Keep-alive is disabled, because a publisher's own messages show that it is alive. */

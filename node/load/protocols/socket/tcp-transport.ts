@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import { monotonicMs } from "../../base/clock.ts";
 import { CLOSED, type ErrorDetail, TIMED_OUT } from "../../base/error-details.ts";
 import { errorOf } from "../../base/outcome.ts";
+import { piecesOf, sizeOf, writePieces } from "../../base/request-body.ts";
 import { type Endpoint, openingTimeoutOf, openSocket } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
@@ -51,9 +52,10 @@ export class TcpTransport implements Transport {
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
-    const bytes = Buffer.from(call.request.body ?? "");
-    call.bytesSent += bytes.length;
-    this.#socket.write(bytes, done);
+    const { body } = call.request;
+    call.bytesSent += sizeOf(body);
+    if (typeof body === "string") this.#socket.write(body, done);
+    else writePieces(this.#socket, piecesOf(body), done);
   }
 
   end(): void {

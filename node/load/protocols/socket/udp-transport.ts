@@ -3,6 +3,7 @@
 import { createSocket, type Socket } from "node:dgram";
 import { TIMED_OUT } from "../../base/error-details.ts";
 import { errorOf } from "../../base/outcome.ts";
+import { piecesOf, sizeOf } from "../../base/request-body.ts";
 import type { Endpoint } from "../../base/socket.ts";
 import type { MessageCall } from "./call.ts";
 import type { TransportEvents, Transport } from "./channel.ts";
@@ -23,9 +24,9 @@ export class UdpTransport implements Transport {
   }
 
   write(call: MessageCall, done: (error?: Error | null) => void): void {
-    const bytes = Buffer.from(call.request.body ?? "");
-    call.bytesSent += bytes.length;
-    this.#socket!.send(bytes, done);
+    const pieces = piecesOf(call.request.body);
+    call.bytesSent += sizeOf(pieces);
+    this.#socket!.send(pieces, done);
   }
 
   end(): void {

@@ -52,6 +52,10 @@ export class Http1Call extends HttpCall implements ResponseSink {
     return this.fields().flat();
   }
 
+  statusLine(): string {
+    return this.#head.split(LINE_END, 1)[0]!;
+  }
+
   /** Returns the response's header names and values in the order received. */
   fields(): (readonly [string, string])[] {
     // The slice drops the status line and the two empty strings left by the final line ends.

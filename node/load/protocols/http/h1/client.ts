@@ -5,7 +5,9 @@ import { Deadlines } from "../../../base/deadlines.ts";
 import type { Call, Driver, PreparedRequest, Sink } from "../../../base/driver.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import { OpenCount } from "../../../base/open-count.ts";
+import type { Route } from "../../../base/socket.ts";
 import { Unsent } from "../../../base/unsent-exchange.ts";
+import { UserPools } from "../../../base/user-pools.ts";
 import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
 import { Pools } from "../pools.ts";
@@ -16,22 +18,24 @@ import { Origin } from "./origin.ts";
 export class Http1Client implements Driver {
   readonly #guard: TargetGuard;
   readonly #count: OpenCount;
-  readonly #origins: Pools<Origin> = new Pools(
-    ({ pipelining = 1 }) => String(pipelining),
-    (url, serverName, { pipelining = 1 }) => this.#createOrigin(url, serverName, pipelining),
-  );
+  readonly #origins: Pools<Origin>;
   readonly #deadlines = new Deadlines();
   readonly #idleReaper = new IdleReaper(() => this.#origins.all());
   /** All connections can share this buffer, because each read is fully processed before the next one starts. */
   readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
-  constructor(guard: TargetGuard, count = new OpenCount()) {
+  constructor(guard: TargetGuard, count = new OpenCount(), users = new UserPools()) {
     this.#guard = guard;
     this.#count = count;
+    this.#origins = new Pools(
+      users,
+      ({ pipelining = 1 }) => String(pipelining),
+      (url, route, { pipelining = 1 }) => this.#createOrigin(url, route, pipelining),
+    );
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
-    const origin = this.#origins.of(request);
+    const origin = this.#origins.of(request, sink);
     if (origin.refusal !== null) return new Unsent(origin.refusal, sink);
     const message = origin.encoder.encode(request);
     if (message === null) return new Unsent(unsendable(request, false), sink);
@@ -46,15 +50,15 @@ export class Http1Client implements Driver {
     this.#idleReaper.stop();
   }
 
-  #createOrigin(url: string, serverName: string | null, depth: number): Origin {
+  #createOrigin(url: string, route: Route, depth: number): Origin {
     const options = {
       guard: this.#guard,
       count: this.#count,
       idleReaper: this.#idleReaper,
       readBuffer: this.#readBuffer,
-      serverName,
+      route,
       depth,
     };
-    return new Origin(url, options);
+    return new Origin(new URL(url), options);
   }
 }

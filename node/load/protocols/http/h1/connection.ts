@@ -4,9 +4,11 @@
 import type { OnReadOpts, Socket } from "node:net";
 import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
+import type { Peer } from "../../../base/driver.ts";
 import { CLOSED, type ErrorDetail, isTlsAlert, PLAIN_TO_TLS, TIMED_OUT } from "../../../base/error-details.ts";
 import { errorOf } from "../../../base/outcome.ts";
-import { openingTimeoutOf } from "../../../base/socket.ts";
+import { writePieces } from "../../../base/request-body.ts";
+import { openingTimeoutOf, peerOf } from "../../../base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
@@ -56,6 +58,7 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
   readonly #timings: ConnectTimings;
   #isReadingResponse = false;
   #isCorked = false;
+  #peer: Peer | null = null;
 
   constructor(owner: ConnectionOwner, isTls: boolean) {
     this.#owner = owner;
@@ -164,10 +167,11 @@ export class Connection implements Carrier, ReapableConnection, Renewable {
     const isBig = sizeBytes > BIG_REQUEST_BYTES;
     const written = isBig ? () => this.#written(call) : undefined;
     call.bytesSent += sizeBytes;
+    if (call.keepsHead) call.peer = this.#peer ??= peerOf(socket, this.#isTls, "HTTP/1.1");
     if (body !== null) {
       socket.cork();
       socket.write(head as string, "latin1");
-      socket.write(body, written);
+      writePieces(socket, body, written);
       socket.uncork();
     } else if (typeof head === "string") socket.write(head, "latin1", written);
     else socket.write(head, written);

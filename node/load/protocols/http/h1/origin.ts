@@ -8,7 +8,8 @@ import { CLIENT_CLOSED } from "../../../base/error-details.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";
-import { type Endpoint, endpointOf, openSocket } from "../../../base/socket.ts";
+import { SLICE_BYTES } from "../../../base/request-body.ts";
+import { type Endpoint, endpointOf, openSocket, type Route } from "../../../base/socket.ts";
 import { ConnectQueue } from "../connect-queue.ts";
 import type { Pool, IdleReaper } from "../idle-reaper.ts";
 import { IdleTimeout } from "../idle-timeout.ts";
@@ -22,43 +23,49 @@ export interface OriginOptions {
   readonly count: OpenCount;
   readonly idleReaper: IdleReaper;
   readonly readBuffer: Buffer;
-  /** The TLS server name, or null if it is the origin's host. */
-  readonly serverName: string | null;
+  readonly route: Route;
   /** The pipelining depth: how many requests on one connection may await their responses at the same time. */
   readonly depth: number;
 }
 
 export class Origin implements ConnectionOwner, Pool {
   readonly readBuffer: Buffer;
-  readonly headCache = new HeadCache();
-  readonly idleTimeout = new IdleTimeout();
+  readonly headCache: HeadCache;
+  readonly idleTimeout: IdleTimeout;
   readonly encoder: RequestEncoder;
-  /**
-   * The guard's error if the host is a forbidden IP address. Addresses are checked here because they never reach the
-   * guard's `lookup`, which checks names.
-   */
   readonly refusal: RequestError | null;
-  readonly #count: OpenCount;
-  readonly #idleReaper: IdleReaper;
+  readonly #url: URL;
+  readonly #options: OriginOptions;
   readonly #endpoint: Endpoint;
   readonly #depth: number;
   /** The connections that can take a request. Closed ones are removed lazily. */
   #free: Connection[] = [];
-  readonly #open = new Bag<Connection>();
+  /** The pool of a VU also enters its connections here, in the list of the shared pool. */
+  readonly #open: Bag<Connection>;
+  /** The connections of a VU's pool. It is null in the shared pool. */
+  readonly #own: Set<Connection> | null;
   readonly #connectQueue: ConnectQueue<Http1Call>;
   #isClosed = false;
 
-  constructor(url: string, options: OriginOptions) {
-    const { guard, count, idleReaper, readBuffer, depth } = options;
-    const parsed = new URL(url);
+  /** The pool of a VU takes everything but its connections from the `shared` pool. */
+  constructor(url: URL, options: OriginOptions, shared: Origin | null = null) {
+    const { guard, readBuffer, depth, route } = options;
+    this.#url = url;
+    this.#options = options;
+    this.#open = shared === null ? new Bag() : shared.#open;
+    this.#own = shared === null ? null : new Set();
+    this.#endpoint = shared === null ? endpointOf(url, guard, () => this.connections(), route) : shared.#endpoint;
     this.readBuffer = readBuffer;
-    this.encoder = new RequestEncoder(parsed.host);
-    this.refusal = guard.refusalOfHost(parsed.hostname);
-    this.#count = count;
-    this.#idleReaper = idleReaper;
-    this.#endpoint = endpointOf(parsed, guard, () => this.connections(), options.serverName);
+    this.headCache = shared?.headCache ?? new HeadCache();
+    this.idleTimeout = shared?.idleTimeout ?? new IdleTimeout();
+    this.encoder = shared?.encoder ?? new RequestEncoder(url.host, this.#endpoint.forwardingProxy);
+    this.refusal = this.#endpoint.refusal;
     this.#depth = depth;
     this.#connectQueue = new ConnectQueue(this.#endpoint.isTls, (call) => this.#assign(this.#connect(), call));
+  }
+
+  forUser(): Origin {
+    return new Origin(this.#url, this.#options, this);
   }
 
   send(call: Http1Call): void {
@@ -87,7 +94,8 @@ export class Origin implements ConnectionOwner, Pool {
   }
 
   forget(connection: Connection): void {
-    if (this.#open.delete(connection)) this.#count.end();
+    this.#own?.delete(connection);
+    if (this.#open.delete(connection)) this.#options.count.end();
   }
 
   connections(): readonly Connection[] {
@@ -101,7 +109,7 @@ export class Origin implements ConnectionOwner, Pool {
   close(): void {
     this.#isClosed = true;
     this.#connectQueue.fail(CLIENT_CLOSED);
-    for (const connection of this.#open.all()) connection.close();
+    for (const connection of this.#own ?? this.#open.all()) connection.close();
   }
 
   /**
@@ -134,7 +142,7 @@ export class Origin implements ConnectionOwner, Pool {
   }
 
   #needsOwnConnection(call: Http1Call): boolean {
-    return this.#depth === 1 || !call.isIdempotent;
+    return this.#depth === 1 || !call.isIdempotent || call.message.sizeBytes > SLICE_BYTES;
   }
 
   #assign(connection: Connection, call: Http1Call): void {
@@ -163,8 +171,9 @@ export class Origin implements ConnectionOwner, Pool {
   #connect(): Connection {
     const connection = new Connection(this, this.#endpoint.isTls);
     this.#open.add(connection);
-    this.#count.begin();
-    this.#idleReaper.watch();
+    this.#own?.add(connection);
+    this.#options.count.begin();
+    this.#options.idleReaper.watch();
     return connection;
   }
 }

@@ -2,6 +2,8 @@
 
 import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
+import type { HttpProxy } from "../../../base/network.ts";
+import { type Body, piecesOf, sizeOf } from "../../../base/request-body.ts";
 import { IS_PATH, IS_TOKEN, listOf, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
 import { withUserAgent } from "../user-agent.ts";
@@ -10,7 +12,7 @@ import { withUserAgent } from "../user-agent.ts";
 export interface Message {
   /** Holds the whole request if `body` is null, and otherwise everything before the body. A string is Latin-1. */
   readonly head: Buffer | string;
-  readonly body: Buffer | null;
+  readonly body: readonly Uint8Array[] | null;
   readonly sizeBytes: number;
   /** True if the request carries `connection: close`. */
   readonly closes: boolean;
@@ -25,20 +27,22 @@ interface StepParts extends StepFacts {
   /** The value of the step's own `content-length` header, or -1 if it has none. */
   readonly contentLength: number;
   path: string | null;
-  body: string | null;
+  body: Body | null;
   message: Message | null;
 }
 
 /** Encodes the requests to one origin. */
 export class RequestEncoder {
   readonly #host: string;
+  readonly #proxy: HttpProxy | null;
   readonly #steps = new StepCache<StepParts>((request) => this.#compose(request));
   /** The last request that was encoded twice in a row. A step without variables passes this same object every time. */
   #constant: PreparedRequest | null = null;
   #message: Message | null = null;
 
-  /** `host` is the URL's host, including the port unless it is the scheme's default. */
-  constructor(host: string) {
+  /** `host` is the URL's host, including the port unless it is the scheme's default. With a `proxy`, requests have the absolute form. */
+  constructor(host: string, proxy: HttpProxy | null = null) {
+    this.#proxy = proxy;
     this.#host = host;
   }
 
@@ -72,8 +76,9 @@ export class RequestEncoder {
     let host = this.#host;
     let closes = closesAfter;
     let contentLength = -1;
-    let fields = "";
-    const sent = withUserAgent(headers);
+    const authorization = this.#proxy?.authorization ?? null;
+    let fields = authorization === null ? "" : `proxy-authorization: ${authorization}\r\n`;
+    const sent = withUserAgent(headers, request.http);
     for (let i = 0; i + 1 < sent.length; i += 2) {
       const name = sent[i]!;
       const value = sent[i + 1]!;
@@ -97,7 +102,7 @@ export class RequestEncoder {
       method,
       headers,
       closesAfter,
-      before: `${method} `,
+      before: this.#proxy === null ? `${method} ` : `${method} http://${this.#host}`,
       after,
       closes,
       contentLength,
@@ -109,17 +114,16 @@ export class RequestEncoder {
 }
 
 /** Builds the request. Returns null if the step's `content-length` header does not match the body. */
-function messageOf(common: StepParts, path: string, body: string | null): Message | null {
+function messageOf(common: StepParts, path: string, body: Body | null): Message | null {
   const { before, after, closes, contentLength, method } = common;
-  const length = body === null ? 0 : Buffer.byteLength(body);
+  const length = sizeOf(body);
   if (contentLength >= 0 && contentLength !== length) return null;
   const sendsLength = length > 0 || contentLength >= 0 || METHODS_WITH_BODY.has(method);
   const head = `${before}${path}${after}${sendsLength ? `content-length: ${length}\r\n` : ""}\r\n`;
   const sizeBytes = head.length + length;
   // If the body has as many bytes as characters, it is ASCII and can go into the same write as the headers.
-  if (body === null || length === body.length)
-    return { head: body === null ? head : head + body, body: null, sizeBytes, closes };
-  return { head, body: Buffer.from(body), sizeBytes, closes };
+  if (typeof body === "string" && length === body.length) return { head: head + body, body: null, sizeBytes, closes };
+  return { head, body: length === 0 ? null : piecesOf(body), sizeBytes, closes };
 }
 
 function inBytes(message: Message | null): Message | null {

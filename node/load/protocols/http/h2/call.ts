@@ -63,6 +63,10 @@ export class Http2Call extends HttpCall {
     return [...(this.#headers?.fields ?? []), ...(this.#trailers ?? [])];
   }
 
+  statusLine(): string {
+    return this.status === 0 ? "" : `HTTP/2.0 ${this.status}`;
+  }
+
   trailer(name: string): string | null {
     const values = valuesIn(this.#trailers ?? [], name);
     return values.length === 0 ? null : values.join(", ");
@@ -138,5 +142,7 @@ export class Http2Call extends HttpCall {
 }
 
 function valuesIn(fields: readonly string[], name: string): string[] {
-  return fields.flatMap((field, i) => (i % 2 === 0 && field === name ? [trimmed(fields[i + 1]!)] : []));
+  const values: string[] = [];
+  for (let i = 0; i < fields.length; i += 2) if (fields[i] === name) values.push(trimmed(fields[i + 1]!));
+  return values;
 }

@@ -5,7 +5,9 @@ import { Deadlines } from "../../../base/deadlines.ts";
 import type { Call, Driver, HttpOptions, PreparedRequest, Sink } from "../../../base/driver.ts";
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
+import type { Route } from "../../../base/socket.ts";
 import { Unsent } from "../../../base/unsent-exchange.ts";
+import { UserPools } from "../../../base/user-pools.ts";
 import { IdleReaper } from "../idle-reaper.ts";
 import { READ_BYTES } from "../limits.ts";
 import { Pools } from "../pools.ts";
@@ -16,22 +18,24 @@ import { Origin } from "./origin.ts";
 export class Http2Client implements Driver {
   readonly #guard: TargetGuard;
   readonly #count: OpenCount;
-  readonly #origins: Pools<Origin> = new Pools(
-    ({ streams = 1, version }) => `${streams} ${version === "auto"}`,
-    (url, serverName, http) => this.#createOrigin(url, serverName, http),
-  );
+  readonly #origins: Pools<Origin>;
   readonly #deadlines = new Deadlines();
   readonly #idleReaper = new IdleReaper(() => this.#origins.all());
   /** All connections can share this buffer, because each read is fully processed before the next one starts. */
   readonly #readBuffer = Buffer.allocUnsafeSlow(READ_BYTES);
 
-  constructor(guard: TargetGuard, count: OpenCount) {
+  constructor(guard: TargetGuard, count: OpenCount, users = new UserPools()) {
     this.#guard = guard;
     this.#count = count;
+    this.#origins = new Pools(
+      users,
+      ({ streams = 1, version }) => `${streams} ${version === "auto"}`,
+      (url, route, http) => this.#createOrigin(url, route, http),
+    );
   }
 
   send(request: PreparedRequest, sink: Sink, nowMs?: number): Call {
-    const origin = this.#origins.of(request);
+    const origin = this.#origins.of(request, sink);
     if (origin.refusal !== null) return new Unsent(origin.refusal, sink);
     const message = origin.encoder.encode(request);
     if (message === null) return new Unsent(unsendable(request, true), sink);
@@ -46,13 +50,13 @@ export class Http2Client implements Driver {
     this.#idleReaper.stop();
   }
 
-  #createOrigin(url: string, serverName: string | null, { streams = 1, version }: HttpOptions): Origin {
-    return new Origin(url, {
+  #createOrigin(url: string, route: Route, { streams = 1, version }: HttpOptions): Origin {
+    return new Origin(new URL(url), {
       guard: this.#guard,
       count: this.#count,
       idleReaper: this.#idleReaper,
       readBuffer: this.#readBuffer,
-      serverName,
+      route,
       streams,
       protocols: version === "auto" ? ["h2", "http/1.1"] : ["h2"],
     });

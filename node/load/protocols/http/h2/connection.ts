@@ -5,8 +5,9 @@ import type { OnReadOpts, Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { Renewable } from "../../../base/address-book.ts";
 import { monotonicMs } from "../../../base/clock.ts";
+import type { Peer } from "../../../base/driver.ts";
 import { CLOSED, type ErrorDetail } from "../../../base/error-details.ts";
-import { openingTimeoutOf } from "../../../base/socket.ts";
+import { openingTimeoutOf, peerOf } from "../../../base/socket.ts";
 import { ConnectTimings } from "../connect-timings.ts";
 import type { ReapableConnection } from "../idle-reaper.ts";
 import { type IdleTimeout, IdleTracker } from "../idle-timeout.ts";
@@ -82,6 +83,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
   /** True once the client's connection preface has been sent. */
   #isPrefaceSent = false;
   #resets = false;
+  #peer: Peer | null = null;
   #maxStreams: number;
   /** The time of the most recent read from the socket. */
   #readMs = 0;
@@ -335,6 +337,7 @@ export class Connection implements Carrier, ReceiverEvents, ReapableConnection, 
 
   #begin(call: Http2Call): void {
     const stream = this.#streams.add(call);
+    if (call.request.keepHeaders !== false) call.peer = this.#peer ??= peerOf(this.#socket, this.#isTls, "HTTP/2.0");
     this.#sender.open(call, stream);
     this.idle.onWritten(call.writtenMs, call.request.http?.idleTimeoutMs);
     if (call.message.closes) {

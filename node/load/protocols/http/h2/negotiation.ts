@@ -31,6 +31,14 @@ export class NegotiatedCall extends LastExchange implements Call, Sink {
     return { ...setup, blockedMs: setup.blockedMs + this.last!.startMs - this.startMs };
   }
 
+  get vu(): number | undefined {
+    return this.#sink.vu;
+  }
+
+  get scenarioKey(): string | undefined {
+    return this.#sink.scenarioKey;
+  }
+
   onSettled(exchange: Exchange): void {
     this.#call = null;
     this.last = exchange;

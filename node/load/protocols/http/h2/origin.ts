@@ -8,7 +8,7 @@ import { CLIENT_CLOSED, type ErrorDetail } from "../../../base/error-details.ts"
 import type { TargetGuard } from "../../../base/guard.ts";
 import type { OpenCount } from "../../../base/open-count.ts";
 import type { RequestError } from "../../../base/outcome.ts";
-import { type Endpoint, endpointOf, openSocket } from "../../../base/socket.ts";
+import { type Endpoint, endpointOf, openSocket, type Route } from "../../../base/socket.ts";
 import { ConnectQueue } from "../connect-queue.ts";
 import type { Pool, IdleReaper } from "../idle-reaper.ts";
 import { IdleTimeout } from "../idle-timeout.ts";
@@ -23,8 +23,7 @@ export interface OriginOptions {
   readonly count: OpenCount;
   readonly idleReaper: IdleReaper;
   readonly readBuffer: Buffer;
-  /** The TLS server name, or null if it is the origin's host. */
-  readonly serverName: string | null;
+  readonly route: Route;
   /** The number of concurrent streams that the plan allows on one connection. */
   readonly streams: number;
   /** The protocols to offer by ALPN in the TLS handshake. */
@@ -34,30 +33,39 @@ export interface OriginOptions {
 export class Origin implements ConnectionOwner, Pool {
   readonly readBuffer: Buffer;
   readonly encoder: RequestEncoder;
-  readonly idleTimeout = new IdleTimeout();
-  /**
-   * The guard's error if the host is a forbidden IP address. Addresses are checked here because they never reach the
-   * guard's `lookup`, which checks names.
-   */
+  readonly idleTimeout: IdleTimeout;
   readonly refusal: RequestError | null;
   streams: number;
+  readonly #url: URL;
   readonly #options: OriginOptions;
   readonly #endpoint: Endpoint;
   /** The connections that can take a request. Those that have filled up or closed are removed lazily. */
   #free: Connection[] = [];
-  readonly #open = new Bag<Connection>();
+  /** The pool of a VU also enters its connections here, in the list of the shared pool. */
+  readonly #open: Bag<Connection>;
+  /** The connections of a VU's pool. It is null in the shared pool. */
+  readonly #own: Set<Connection> | null;
   readonly #connectQueue: ConnectQueue<Http2Call>;
   #isClosed = false;
 
-  constructor(url: string, options: OriginOptions) {
-    const parsed = new URL(url);
+  /** The pool of a VU takes everything but its connections from the `shared` pool. */
+  constructor(url: URL, options: OriginOptions, shared: Origin | null = null) {
+    const { guard, route } = options;
+    this.#url = url;
     this.#options = options;
     this.readBuffer = options.readBuffer;
     this.streams = options.streams;
-    this.encoder = new RequestEncoder(parsed);
-    this.refusal = options.guard.refusalOfHost(parsed.hostname);
-    this.#endpoint = endpointOf(parsed, options.guard, () => this.connections(), options.serverName);
+    this.#open = shared === null ? new Bag() : shared.#open;
+    this.#own = shared === null ? null : new Set();
+    this.#endpoint = shared === null ? endpointOf(url, guard, () => this.connections(), route) : shared.#endpoint;
+    this.idleTimeout = shared?.idleTimeout ?? new IdleTimeout();
+    this.encoder = shared?.encoder ?? new RequestEncoder(url);
+    this.refusal = this.#endpoint.refusal;
     this.#connectQueue = new ConnectQueue(this.#endpoint.isTls, (call) => this.#assign(this.#connect(), call));
+  }
+
+  forUser(): Origin {
+    return new Origin(this.#url, this.#options, this);
   }
 
   send(call: Http2Call): void {
@@ -108,6 +116,7 @@ export class Origin implements ConnectionOwner, Pool {
   }
 
   forget(connection: Connection): void {
+    this.#own?.delete(connection);
     if (this.#open.delete(connection)) this.#options.count.end();
   }
 
@@ -122,7 +131,7 @@ export class Origin implements ConnectionOwner, Pool {
   close(): void {
     this.#isClosed = true;
     this.#connectQueue.fail(CLIENT_CLOSED);
-    for (const connection of this.#open.all()) connection.close();
+    for (const connection of this.#own ?? this.#open.all()) connection.close();
   }
 
   #assign(connection: Connection, call: Http2Call): void {
@@ -145,6 +154,7 @@ export class Origin implements ConnectionOwner, Pool {
   #connect(): Connection {
     const connection = new Connection(this, this.#endpoint.isTls);
     this.#open.add(connection);
+    this.#own?.add(connection);
     this.#options.count.begin();
     this.#options.idleReaper.watch();
     return connection;

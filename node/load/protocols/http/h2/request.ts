@@ -5,6 +5,7 @@
 
 import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../../../../plan/syntax/headers.ts";
 import type { PreparedRequest } from "../../../base/driver.ts";
+import { type Body, Pieces } from "../../../base/request-body.ts";
 import { IS_PATH, IS_TOKEN, listOf, trimmed, METHODS_WITH_BODY } from "../grammar.ts";
 import { closesAfterResponse, type StepFacts, StepCache } from "../step-cache.ts";
 import { withUserAgent } from "../user-agent.ts";
@@ -12,7 +13,7 @@ import { STATIC } from "./static-table.ts";
 
 export interface Message {
   readonly block: Buffer;
-  readonly body: Buffer | null;
+  readonly body: Uint8Array | Pieces | null;
   /** True if the connection is to be closed after the response. */
   readonly closes: boolean;
 }
@@ -26,7 +27,7 @@ interface StepParts extends StepFacts {
   /** The value of the step's own `content-length` header, or -1 if it has none. */
   readonly contentLength: number;
   path: string | null;
-  body: string | Buffer | null;
+  body: Body | null;
   message: Message | null;
 }
 
@@ -56,8 +57,7 @@ export class RequestEncoder {
 
   /** Returns null if the request is invalid in HTTP or sets a header that is reserved for the client. */
   encode(request: PreparedRequest): Message | null {
-    const { path } = request;
-    const body = request.binaryBody ?? request.body;
+    const { path, body } = request;
     const common = this.#steps.of(request);
     if (common === null) return null;
     if (common.message !== null && common.path === path && common.body === body) return common.message;
@@ -78,7 +78,7 @@ export class RequestEncoder {
     let closes = closesAfter;
     let contentLength = -1;
     const after: string[] = [];
-    const sent = withUserAgent(headers);
+    const sent = withUserAgent(headers, request.http);
     for (let i = 0; i + 1 < sent.length; i += 2) {
       const name = sent[i]!.toLowerCase();
       const value = sent[i + 1]!;
@@ -103,10 +103,9 @@ export class RequestEncoder {
 }
 
 /** Builds the request. Returns null if the step's `content-length` header does not match the body. */
-function messageOf(common: StepParts, path: string, written: string | Buffer | null): Message | null {
+function messageOf(common: StepParts, path: string, written: Body | null): Message | null {
   const { before, after, closes, contentLength, method } = common;
-  const body =
-    written === null || written.length === 0 ? null : typeof written === "string" ? Buffer.from(written) : written;
+  const body = written === null ? null : bytesOf(written);
   const length = body?.length ?? 0;
   if (contentLength >= 0 && contentLength !== length) return null;
   const sendsLength = length > 0 || contentLength >= 0 || METHODS_WITH_BODY.has(method);
@@ -115,7 +114,12 @@ function messageOf(common: StepParts, path: string, written: string | Buffer | n
   at = writeField(block, at, ":path", path);
   at += after.copy(block, at);
   if (sendsLength) at = writeField(block, at, "content-length", String(length));
-  return { block: block.subarray(0, at), body, closes };
+  return { block: block.subarray(0, at), body: length === 0 ? null : body, closes };
+}
+
+function bytesOf(body: Body): Uint8Array | Pieces {
+  if (typeof body === "string") return Buffer.from(body);
+  return body instanceof Uint8Array ? body : new Pieces(body);
 }
 
 /** Encodes alternating names and values as a header block. */

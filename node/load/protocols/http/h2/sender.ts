@@ -223,8 +223,10 @@ export class Sender {
   #sendPiece(call: Http2Call): boolean {
     const body = call.message.body!;
     const left = body.length - call.bodySent;
-    const length = Math.min(left, this.#window, call.sendWindow, DEFAULT_MAX_FRAME_BYTES);
-    if (length <= 0) return false;
+    const allowed = Math.min(left, this.#window, call.sendWindow, DEFAULT_MAX_FRAME_BYTES);
+    if (allowed <= 0) return false;
+    const piece = body.subarray(call.bodySent, call.bodySent + allowed);
+    const { length } = piece;
     const isCopied = length <= COPIED_BYTES;
     this.#reserve(FRAME_HEADER_BYTES + (isCopied ? length : 0));
     const at = writeFrameHeader(
@@ -236,9 +238,10 @@ export class Sender {
       call.stream,
     );
     this.#staged = at;
-    const piece = body.subarray(call.bodySent, call.bodySent + length);
-    if (isCopied) this.#staged += piece.copy(this.#staging, at);
-    else {
+    if (isCopied) {
+      this.#staging.set(piece, at);
+      this.#staged += length;
+    } else {
       this.flush();
       this.#socket.write(piece);
     }

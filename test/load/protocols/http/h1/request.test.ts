@@ -13,7 +13,7 @@ function bytesOf(more: Partial<PreparedRequest>, by = encoder): Buffer | null {
   const message = by.encode(requestTo("http://shop.test:8080", more));
   if (message === null) return null;
   const head = typeof message.head === "string" ? Buffer.from(message.head, "latin1") : message.head;
-  const all = message.body === null ? head : Buffer.concat([head, message.body]);
+  const all = message.body === null ? head : Buffer.concat([head, message.body].flat());
   assert.equal(all.length, message.sizeBytes);
   return all;
 }

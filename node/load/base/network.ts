@@ -1,0 +1,81 @@
+// Turns a run's `tls`, `proxy` and `hosts` settings into the object that its requests carry to the drivers.
+
+import { createRequire } from "node:module";
+import type { SecureContext } from "node:tls";
+import type { Plan } from "../../plan/types.ts";
+import { type Address, addressOf, mapped } from "./hosts.ts";
+import { RequestError } from "./outcome.ts";
+import type { RunInputs } from "./resources.ts";
+
+const require = createRequire(import.meta.url);
+const SECRET = /\{\{\s*secret\.([\w.-]+)\s*\}\}/g;
+
+export interface HttpProxy extends Address {
+  /** The value of the `proxy-authorization` header, or null if the proxy's URL has no credentials. */
+  readonly authorization: string | null;
+}
+
+export interface Network {
+  /** Requests share connections and TLS sessions only if their keys are equal. */
+  readonly key: string;
+  /** Says why the settings cannot be used. No request is sent then. */
+  readonly flaw: RequestError | null;
+  readonly isInsecure: boolean;
+  readonly resumesSessions: boolean;
+  readonly serverName: string | null;
+  /** The context has the run's CA and client certificate. It is null if the run has neither. */
+  readonly context: SecureContext | null;
+  readonly proxy: HttpProxy | null;
+  readonly hosts: Plan["hosts"];
+}
+
+type Settings = Pick<Plan, "tls" | "proxy" | "hosts">;
+type Inputs = Pick<RunInputs, "files" | "secrets">;
+
+/** Returns undefined for a plan without such settings. Settings that cannot be used give a network with a `flaw`. */
+export function networkOf({ tls, proxy, hosts }: Settings, inputs: Inputs): Network | undefined {
+  if (tls === undefined && proxy === undefined && hosts === undefined) return undefined;
+  const { insecure = false, resume = true, serverName = null } = tls ?? {};
+  const plain = { isInsecure: insecure, resumesSessions: resume, serverName, hosts };
+  try {
+    const [ca, cert, key] = (["ca", "cert", "key"] as const).map((name) => pemOf(name, tls?.[name], inputs));
+    const httpProxy = proxy === undefined ? null : proxyOf(withSecrets(proxy, "proxy", inputs, encodeURIComponent));
+    const hash = process
+      .getBuiltinModule("node:crypto")
+      .hash("sha256", JSON.stringify([plain, ca, cert, key, httpProxy]));
+    const pems = (ca ?? cert ?? key) === undefined ? null : (require("./pem.ts") as typeof import("./pem.ts"));
+    return { ...plain, key: hash, flaw: null, context: pems?.contextOf({ ca, cert, key }) ?? null, proxy: httpProxy };
+  } catch (error) {
+    const flaw = new RequestError("other", `not sent: ${(error as Error).message}`);
+    return { ...plain, key: flaw.reason, flaw, context: null, proxy: null };
+  }
+}
+
+/** Returns the hosts that an agent must allow for a plan: those of its targets after `hosts`, and that of its proxy. */
+export function dialledHostsOf({ targets, proxy, hosts }: Settings & Pick<Plan, "targets">): string[] {
+  const dialled = targets.map((target) => mapped(hosts, addressOf(new URL(target))).host);
+  return proxy === undefined ? dialled : [...dialled, addressOf(new URL(proxy.replace(SECRET, "secret"))).host];
+}
+
+function pemOf(name: string, value: string | undefined, inputs: Inputs): string | undefined {
+  if (value === undefined) return undefined;
+  if (Object.hasOwn(inputs.files, value)) return Buffer.from(inputs.files[value]!).toString();
+  return withSecrets(value, `tls.${name}`, inputs, String);
+}
+
+function withSecrets(text: string, place: string, { secrets }: Inputs, escape: (secret: string) => string): string {
+  return text.replace(SECRET, (_, name: string) => {
+    if (!Object.hasOwn(secrets, name)) throw new Error(`${place} needs the secret ${name}, which this agent lacks`);
+    return escape(secrets[name]!);
+  });
+}
+
+function proxyOf(text: string): HttpProxy {
+  // The parser's own error would show the password.
+  const url = URL.parse(text);
+  if (url === null) throw new Error("proxy is not a valid URL");
+  const { unescape } = process.getBuiltinModule("node:querystring");
+  const credentials = `${unescape(url.username)}:${unescape(url.password)}`;
+  const authorization = credentials === ":" ? null : `Basic ${Buffer.from(credentials).toString("base64")}`;
+  return { ...addressOf(url), authorization };
+}

@@ -1,0 +1,177 @@
+// A connection through an HTTP proxy, which looks to a driver like a socket that leads to the target.
+
+import { STATUS_CODES } from "node:http";
+import { isIP, type OnReadOpts, type Socket } from "node:net";
+import { Duplex } from "node:stream";
+import type { TLSSocket } from "node:tls";
+import { type ErrorDetail, TIMED_OUT, timedOut } from "./error-details.ts";
+import type { TargetGuard } from "./guard.ts";
+import { type Address, authorityOf } from "./hosts.ts";
+import { errorOf, RequestError } from "./outcome.ts";
+
+/** The response to CONNECT may have this many bytes. A larger limit lets a proxy take more memory. */
+const MAX_HEAD_BYTES = 16 * 1024;
+const REACHING_PROXY = timedOut("connecting to the proxy");
+const AWAITING_TUNNEL = timedOut("waiting for the proxy's response to CONNECT");
+
+type Callback = (error?: Error | null) => void;
+
+export interface ProxyRoute {
+  readonly guard: TargetGuard;
+  readonly target: Address;
+  readonly authorization: string | null;
+  /** If false, no CONNECT is sent, and the driver writes requests in absolute form (RFC 9112, 3.2.2). */
+  readonly tunnels: boolean;
+  readonly onread: OnReadOpts | null;
+  /** Starts to connect to the proxy. */
+  readonly connect: () => Socket;
+  /** Starts the TLS handshake with the target. It is null if the target does not use TLS. */
+  readonly secure: ((tunnel: Socket) => TLSSocket) | null;
+}
+
+/**
+ * It emits "connect" when the proxy has reached the target, and then "secureConnect" if the target uses TLS. It has
+ * only those members of a socket that the drivers use.
+ */
+export class ProxySocket extends Duplex {
+  /** The error of a request that times out now, or null once the connection is open. */
+  openingTimeout: ErrorDetail | null = TIMED_OUT.resolving;
+  bytesRead = 0;
+  bytesWritten = 0;
+  readonly #route: ProxyRoute;
+  #socket: Socket | null = null;
+
+  constructor(route: ProxyRoute) {
+    super({ allowHalfOpen: false });
+    this.#route = route;
+    const { guard, target } = route;
+    // The endpoint has already checked a target that is an IP address.
+    if (isIP(target.host) !== 0) this.#connect();
+    else guard.checkProxied(target.host, (refusal) => (refusal === null ? this.#connect() : this.destroy(refusal)));
+    if (route.onread !== null) this.resume();
+  }
+
+  get remoteAddress(): string | undefined {
+    return this.#socket?.remoteAddress;
+  }
+
+  get remotePort(): number | undefined {
+    return this.#socket?.remotePort;
+  }
+
+  get alpnProtocol(): string | false | null {
+    return (this.#socket as TLSSocket).alpnProtocol;
+  }
+
+  getProtocol(): string | null {
+    return (this.#socket as TLSSocket).getProtocol();
+  }
+
+  getCipher(): ReturnType<TLSSocket["getCipher"]> {
+    return (this.#socket as TLSSocket).getCipher();
+  }
+
+  ref(): void {
+    this.#socket?.ref();
+  }
+
+  unref(): void {
+    this.#socket?.unref();
+  }
+
+  resetAndDestroy(): void {
+    if (this.#socket?.connecting === false && !this.#socket.destroyed) this.#socket.resetAndDestroy();
+    this.destroy();
+  }
+
+  override _read(): void {
+    if (this.openingTimeout === null) this.#socket!.resume();
+  }
+
+  override _writev(chunks: { chunk: Buffer }[], done: Callback): void {
+    const socket = this.#socket!;
+    socket.cork();
+    chunks.forEach(({ chunk }, i) => {
+      this.bytesWritten += chunk.length;
+      socket.write(chunk, i === chunks.length - 1 ? done : undefined);
+    });
+    socket.uncork();
+  }
+
+  override _final(done: Callback): void {
+    this.#socket?.end();
+    done();
+  }
+
+  override _destroy(error: Error | null, done: Callback): void {
+    this.#socket?.destroy();
+    done(error);
+  }
+
+  #connect(): void {
+    if (this.destroyed) return;
+    this.openingTimeout = REACHING_PROXY;
+    const socket = (this.#socket = this.#route.connect());
+    socket.on("error", (error) => this.#fail(error));
+    socket.once("close", () => {
+      if (this.openingTimeout === AWAITING_TUNNEL) this.#fail(new RequestError("reset", "closed without a response"));
+    });
+    socket.once("connect", () => (this.#route.tunnels ? this.#requestTunnel(socket) : this.#reached(socket)));
+  }
+
+  #requestTunnel(socket: Socket): void {
+    const { target, authorization } = this.#route;
+    const authority = authorityOf(target);
+    const credentials = authorization === null ? "" : `proxy-authorization: ${authorization}\r\n`;
+    this.openingTimeout = AWAITING_TUNNEL;
+    socket.write(`CONNECT ${authority} HTTP/1.1\r\nhost: ${authority}\r\n${credentials}\r\n`);
+    let head = "";
+    const onData = (bytes: Buffer): void => {
+      head = (head + bytes.toString("latin1")).replace(/^(?:HTTP\/1\.1 1\d\d[^]*?\r?\n\r?\n)+/, "");
+      const end = /\n\r?\n/.exec(head);
+      if (end === null && head.length <= MAX_HEAD_BYTES && "HTTP/1.".startsWith(head.slice(0, 7))) return;
+      const status = end === null ? undefined : /^HTTP\/1\.[01] (\d{3})/.exec(head)?.[1];
+      if (status?.[0] !== "2") return this.#fail(refusalOf(status));
+      socket.off("data", onData).pause();
+      // A target that speaks first may have sent bytes right behind the proxy's response.
+      socket.unshift(Buffer.from(head.slice(end!.index + end![0].length), "latin1"));
+      this.#reached(socket);
+    };
+    socket.on("data", onData);
+  }
+
+  #reached(tunnel: Socket): void {
+    const secured = this.#route.secure?.(tunnel);
+    const socket = (this.#socket = secured ?? tunnel);
+    this.openingTimeout = secured === undefined ? null : TIMED_OUT.handshaking;
+    secured?.on("error", (error) => this.#fail(error));
+    secured?.once("secureConnect", () => {
+      this.openingTimeout = null;
+      this.emit("secureConnect");
+    });
+    socket.on("data", (bytes: Buffer) => this.#receive(bytes)).resume();
+    socket.once("end", () => this.push(null));
+    // After an orderly end, this stream closes by itself once the driver has read everything.
+    socket.once("close", () => socket.readableEnded || this.destroy());
+    this.emit("connect");
+  }
+
+  #receive(bytes: Buffer): void {
+    const { onread } = this.#route;
+    this.bytesRead += bytes.length;
+    if (onread !== null) onread.callback(bytes.length, bytes);
+    else if (!this.push(bytes)) this.#socket!.pause();
+  }
+
+  /** An error before the tunnel stands is the proxy's, and its reason says so. */
+  #fail(error: Error): void {
+    const isOfProxy = this.openingTimeout === REACHING_PROXY || this.openingTimeout === AWAITING_TUNNEL;
+    const { kind, reason } = errorOf(error);
+    this.destroy(isOfProxy ? new RequestError(kind, `proxy: ${reason}`) : error);
+  }
+}
+
+function refusalOf(status: string | undefined): RequestError {
+  if (status === undefined) return new RequestError("protocol", "the response to CONNECT is not HTTP");
+  return new RequestError("refused", `CONNECT was answered with ${status} ${STATUS_CODES[status] ?? ""}`.trimEnd());
+}

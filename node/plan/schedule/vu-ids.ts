@@ -1,0 +1,36 @@
+// Gives each VU an id that is unique among all VUs that run at the same time in the swarm, like k6's `__VU`.
+
+import type { Executor, Plan, Scenario } from "../types.ts";
+import { executorDurationMs } from "./duration.ts";
+
+/** Returns the most VUs that an executor has if the run is not scaled, or 0 if it sets no limit. */
+export function plannedVus(executor: Executor): number {
+  if ("curve" in executor) return executor.maxVUs ?? executor.connections ?? 0;
+  if (executor.kind !== "ramping-vus") return executor.vus;
+  return executor.stages.reduce((max, stage) => Math.max(max, stage.target), Math.max(1, executor.startVUs));
+}
+
+/**
+ * Returns the function that turns a scenario's VU numbers, which start at 0, into ids that start at 1. A scenario's
+ * planned VUs have consecutive ids, which a scenario that begins after its end uses again. The VUs beyond the planned
+ * ones get ids above all those, and the scenarios take turns there.
+ */
+export function vuIdsOf({ scenarios }: Pick<Plan, "scenarios">, scenario: number): (vu: number) => number {
+  const blocks: { readonly of: Scenario; readonly first: number; readonly end: number }[] = [];
+  for (const each of scenarios) {
+    const size = plannedVus(each.executor);
+    const taken = blocks.filter(({ of }) => of.startTimeMs < endOf(each) && each.startTimeMs < endOf(of));
+    let first = 0;
+    for (const block of taken.sort((a, b) => a.first - b.first))
+      if (block.first < first + size) first = Math.max(first, block.end);
+    blocks.push({ of: each, first, end: first + size });
+  }
+  const { first, end } = blocks[scenario]!;
+  const planned = end - first;
+  const firstExtra = Math.max(...blocks.map((block) => block.end)) + scenario;
+  return (vu) => 1 + (vu < planned ? first + vu : firstExtra + (vu - planned) * scenarios.length);
+}
+
+function endOf({ startTimeMs, executor, gracefulStopMs }: Scenario): number {
+  return startTimeMs + executorDurationMs(executor) + gracefulStopMs;
+}
