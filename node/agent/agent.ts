@@ -307,6 +307,13 @@ export class Agent {
     return pageOfLogs([], after, untilMs, (id) => machine.members.get(id)?.name || id);
   }
 
+  /** Returns the JSON text that a run's setup returned, or null. Throws RUN_UNKNOWN. */
+  setupData(run: string): string | null {
+    const record = this.#shell.machine.runs.get(run);
+    if (record === undefined) throw this.#unknownRun(run);
+    return (record.control as { setup?: { result?: { data: string | null } } }).setup?.result?.data ?? null;
+  }
+
   /** Gathers the results of a run from the whole swarm and returns its summary. Throws RUN_UNKNOWN. */
   async summary(run: string): Promise<Summary> {
     const reply = await this.#shell.request({ kind: "summarise", run });

@@ -54,6 +54,12 @@ const SWARM = shape("Information about the swarm", {
   members: list(shape("An agent", MEMBER)),
 });
 
+/** The document of an agent with tokens has these fields. */
+export const NEEDS_TOKEN = {
+  components: { securitySchemes: { token: { type: "http", scheme: "bearer" } as const } },
+  security: [{ token: [] }],
+};
+
 interface RouteDocs {
   readonly consumes?: string[];
   readonly body?: object;
@@ -100,6 +106,9 @@ const ROUTE_DOCS: Readonly<Record<string, RouteDocs>> = {
         next: NUMBER,
       }),
     },
+  },
+  "GET /api/v1/runs/:run/setup": {
+    response: { 200: shape("The result of setup", { data: { description: "What setup returned, or null" } }) },
   },
   "PUT /api/v1/blobs/:sha256": {
     consumes: ["application/octet-stream"],

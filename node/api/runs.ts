@@ -5,6 +5,7 @@ import type { Agent, Published } from "../agent/agent.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import { timeText } from "../common/time-text.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
+import { NOT_FOR_READ_ONLY } from "./access/authentication.ts";
 import { hitsPlan } from "./hits.ts";
 
 export const RUN_PARAMS = { type: "object", properties: { run: { type: "string", maxLength: 200 } } } as const;
@@ -62,7 +63,7 @@ export function runRoutes(server: FastifyInstance, agent: () => Agent, targetUrl
     async (request) => agent().summary(request.params.run),
   );
 
-  logsRoute(server, agent);
+  outputRoutes(server, agent);
   changeRoutes(server, agent);
 
   server.get(
@@ -97,13 +98,20 @@ function testsRoute(server: FastifyInstance, agent: () => Agent, targetUrl: stri
   );
 }
 
-function logsRoute(server: FastifyInstance, agent: () => Agent): void {
+/** Registers the routes that return what the code of a run has put out. */
+function outputRoutes(server: FastifyInstance, agent: () => Agent): void {
   const after = { type: "number", minimum: 0, default: 0, description: "The `next` of the previous response" };
   const summary = "Get the lines that a run's script has logged in the whole swarm";
   server.get<{ Params: { run: string }; Querystring: { after: number } }>(
     "/api/v1/runs/:run/logs",
     { schema: { summary, params: RUN_PARAMS, querystring: { type: "object", properties: { after } } } },
     async ({ params, query }) => agent().logs(params.run, query.after),
+  );
+  const setup = "Get what a run's setup returned; it often holds credentials, so a read-only token is refused";
+  server.get<{ Params: { run: string } }>(
+    "/api/v1/runs/:run/setup",
+    { schema: { summary: setup, params: RUN_PARAMS }, config: NOT_FOR_READ_ONLY },
+    async ({ params }) => ({ data: JSON.parse(agent().setupData(params.run) ?? "null") }),
   );
 }
 

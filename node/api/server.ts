@@ -1,19 +1,25 @@
 // Serves an agent's HTTP API: /api/v1, health probes and metrics. Every agent serves the same API.
 
 import type { AddressInfo } from "node:net";
+import type { Server as TlsServer } from "node:tls";
 import swagger from "@fastify/swagger";
 import fastify, { type FastifyError, type FastifyInstance } from "fastify";
 import type { Agent } from "../agent/agent.ts";
 import type { CheckedConfig } from "../agent/config/config.ts";
+import { createLog, type Logger } from "../agent/log.ts";
 import { LoadswarmError } from "../common/errors.ts";
 import { printableLines } from "../common/printable.ts";
 import { decodeText, EncodingError } from "../common/text-encoding.ts";
 import type { HostPort } from "../mesh/discovery.ts";
 import { MAX_PLAN_BYTES } from "../wire/plan-hash.ts";
+import { addAudit } from "./access/audit.ts";
+import { Authentication } from "./access/authentication.ts";
+import { type Certificate, keepRenewing, readCertificate } from "./access/certificate.ts";
+import { TokenFile } from "./access/tokens.ts";
 import { blobRoutes } from "./blobs.ts";
 import { eventRoutes } from "./events.ts";
 import { healthRoutes } from "./health.ts";
-import { documented } from "./openapi.ts";
+import { documented, NEEDS_TOKEN } from "./openapi.ts";
 import { pageRoutes } from "./pages.ts";
 import { runRoutes } from "./runs.ts";
 import { isAllowedRequest } from "./same-origin.ts";
@@ -21,6 +27,8 @@ import { targetStatsRoute } from "./target-stats.ts";
 
 /** Returns the agent, or null while it is starting. Requests that arrive during startup get a 503. */
 export type AgentSource = () => Agent | null;
+
+type ApiConfig = Pick<CheckedConfig, "targetUrl" | "guard" | "apiAccess" | "logLevel" | "name" | "node">;
 
 /** The body limit leaves room for a maximum-size JSON plan in which every character is escaped. */
 const BODY_LIMIT_BYTES = 2 * MAX_PLAN_BYTES;
@@ -39,19 +47,17 @@ const STATUS_OF: Readonly<Record<string, number>> = {
 export async function serveApi(
   at: HostPort,
   agent: AgentSource,
-  { targetUrl, guard }: Pick<CheckedConfig, "targetUrl" | "guard">,
+  config: ApiConfig,
 ): Promise<{ server: FastifyInstance; url: string }> {
-  const server = newServer();
+  const { targetUrl, guard, apiAccess, logLevel, name, node } = config;
+  // The audit log must not depend on how much else is logged.
+  const log = createLog(logLevel === "silent" ? "silent" : "info", name, node);
+  const certificate = apiAccess.tls === null ? null : await readCertificate(apiAccess.tls);
+  const server = newServer(certificate);
   // Clients send YAML and JSON under many content types, so every body is passed on as plain text.
   server.removeAllContentTypeParsers();
   server.addContentTypeParser("*", { parseAs: "buffer" }, async (_request: unknown, body: Buffer) => textOf(body));
-  server.addHook("onRequest", async (request, reply) => {
-    if (isAllowedRequest(request.method, request.headers)) return;
-    await reply.code(403).send({
-      error: "requests from web pages of other origins are not allowed",
-      hint: "use the command line or curl, and address the agent as localhost or by a loopback address",
-    });
-  });
+  await restrictAccess(server, config, log);
   await server.register(swagger, {
     openapi: {
       openapi: "3.1.0",
@@ -60,6 +66,7 @@ export async function serveApi(
         version: "1",
         description: "Every agent serves this API and responds for the whole swarm.",
       },
+      ...(apiAccess.tokenFile === null ? {} : NEEDS_TOKEN),
     },
     transform: documented,
   });
@@ -76,7 +83,26 @@ export async function serveApi(
     );
   });
   await listen(server, at, "the API", "--api");
-  return { server, url: originOf(server) };
+  if (apiAccess.tls !== null) keepRenewing(server.server as unknown as TlsServer, apiAccess.tls, certificate!, log);
+  return { server, url: originOf(server, certificate === null ? "http" : "https") };
+}
+
+/** Makes every request pass the check of its token, if the agent has tokens, and the check of its origin. */
+async function restrictAccess(server: FastifyInstance, { apiAccess }: ApiConfig, log: Logger): Promise<void> {
+  const { tokenFile, tls, hosts } = apiAccess;
+  const authentication = tokenFile === null ? null : new Authentication(await TokenFile.open(tokenFile, log));
+  if (authentication !== null) addAudit(server, authentication, log);
+  // With TLS and tokens any name is safe. Over plain HTTP, an unknown name means that the ingress was bypassed.
+  const isOwnName = (name: string) => hosts.includes(name) || (tls !== null && authentication !== null);
+  const others = hosts.length === 0 ? "by a loopback address" : "by a name that --api-host lists";
+  server.addHook("onRequest", async (request, reply) => {
+    if (authentication !== null && !(await authentication.admits(request, reply))) return reply;
+    if (isAllowedRequest(request.method, request.headers, isOwnName)) return undefined;
+    return reply.code(403).send({
+      error: "requests from web pages of other origins are not allowed",
+      hint: `use the command line or curl, and address the agent as localhost or ${others}`,
+    });
+  });
 }
 
 /** Serves only probes and metrics, on a port that is safe to open to other machines. Throws ADDRESS_IN_USE. */
@@ -84,11 +110,13 @@ export async function serveHealth(at: HostPort, agent: AgentSource): Promise<{ s
   const server = newServer();
   await server.register(async (scope) => healthRoutes(scope, () => requireAgent(agent)));
   await listen(server, at, "probes", "--health");
-  return { server, url: originOf(server) };
+  return { server, url: originOf(server, "http") };
 }
 
-function newServer(): FastifyInstance {
-  const server = fastify({ bodyLimit: BODY_LIMIT_BYTES, forceCloseConnections: true });
+function newServer(certificate: Certificate | null = null): FastifyInstance {
+  // Fastify types an HTTPS server differently, although the routes see no difference.
+  const https = certificate === null ? {} : ({ https: certificate } as object);
+  const server = fastify({ bodyLimit: BODY_LIMIT_BYTES, forceCloseConnections: true, ...https });
   server.setErrorHandler((error: FastifyError | LoadswarmError, _request, reply) => {
     const { status, body } = errorResponse(error);
     void reply.code(status).send(body);
@@ -136,10 +164,10 @@ async function listen(server: FastifyInstance, at: HostPort, what: string, flag:
   }
 }
 
-function originOf(server: FastifyInstance): string {
+function originOf(server: FastifyInstance, scheme: "http" | "https"): string {
   const address = server.server.address() as AddressInfo;
   const host = address.family === "IPv6" ? `[${address.address}]` : address.address;
-  return `http://${host}:${address.port}`;
+  return `${scheme}://${host}:${address.port}`;
 }
 
 function reasonOf(cause: unknown): string {

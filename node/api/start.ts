@@ -1,5 +1,6 @@
 // Starts an agent together with its API. The API starts first, because its address is advertised to other agents.
 
+import { hostname } from "node:os";
 import { Agent, type Published } from "../agent/agent.ts";
 import { type AgentConfig, type CheckedConfig, checkConfig } from "../agent/config/config.ts";
 
@@ -28,7 +29,7 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
   let running: Agent | null = null;
   const { apiUrl, healthUrl, close } = await startServers(checked, () => running);
   try {
-    const agent = await Agent.start(checked, apiUrl ?? "");
+    const agent = await Agent.start(checked, advertised(apiUrl));
     running = agent;
     return {
       agent,
@@ -44,6 +45,11 @@ export async function startAgent(config: AgentConfig): Promise<ServedAgent> {
     await close();
     throw cause;
   }
+}
+
+/** An API that listens on all interfaces is advertised under the machine's name, since 0.0.0.0 leads nowhere. */
+function advertised(apiUrl: string | null): string {
+  return apiUrl?.replace(/\/\/(0\.0\.0\.0|\[::\]):/, () => `//${hostname()}:`) ?? "";
 }
 
 async function startServers(config: CheckedConfig, agent: () => Agent | null): Promise<HttpServers> {

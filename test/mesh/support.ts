@@ -32,7 +32,7 @@ export interface Node extends AsyncDisposable {
   readonly record: MemberRecord;
 }
 
-export async function startNode(more: Partial<MeshOptions> = {}): Promise<Node> {
+export async function startNode(more: Partial<MeshOptions> = {}, isMember = () => false): Promise<Node> {
   const logged: Node["logged"] = [];
   const log = pino({ level: "debug" }, { write: (line: string) => void logged.push(JSON.parse(line)) });
   const listen = { host: "127.0.0.1", port: 0 };
@@ -42,7 +42,7 @@ export async function startNode(more: Partial<MeshOptions> = {}): Promise<Node> 
   const frames: Node["frames"] = [];
   const topics: Frame[] = [];
   await mesh.start({
-    isMember: () => false,
+    isMember,
     isAt: () => true,
     linkUp: (peer) => void (links.add(peer), events.push(`up:${peer}`)),
     linkDown: (peer) => void (links.delete(peer), events.push(`down:${peer}`)),

@@ -1,0 +1,60 @@
+// Writes the audit log: one line for each request that changes something or is refused, with the name of its token.
+
+import type { FastifyInstance, FastifyRequest } from "fastify";
+import type { Logger } from "../../agent/log.ts";
+import { TokenBucket } from "../../mesh/token-bucket.ts";
+import { type Authentication, isChange } from "./authentication.ts";
+
+/** Anyone can cause a refusal, so beyond this rate those without a valid token are only counted. */
+const ANONYMOUS_LINES = { perSecond: 5, burst: 200 };
+const MAX_TEXT_CHARS = 300;
+const REFUSALS = new Set([401, 403, 429]);
+
+const ACTIONS: Readonly<Record<string, string>> = {
+  "POST /api/v1/runs": "publish",
+  "POST /tests": "publish",
+  "PUT /api/v1/blobs/:sha256": "upload",
+  "PATCH /api/v1/runs/:run": "scale",
+  "POST /api/v1/runs/:run/stop": "stop",
+  "POST /api/v1/stop": "stop",
+};
+
+export function addAudit(server: FastifyInstance, authentication: Authentication, log: Logger): void {
+  const anonymous = new TokenBucket(ANONYMOUS_LINES.perSecond, ANONYMOUS_LINES.burst, performance.now());
+  let unlogged = 0;
+  // This hook also runs if the client has gone away, when the change has been made all the same.
+  server.addHook("onSend", async (request, { statusCode: status }, body) => {
+    if (!isChange(request) && !REFUSALS.has(status)) return body;
+    const token = authentication.nameOf(request);
+    if (token === null && !anonymous.takeIfAny(1, performance.now())) {
+      unlogged++;
+      return body;
+    }
+    const action = ACTIONS[`${request.method} ${request.routeOptions.url}`] ?? (isChange(request) ? "other" : "read");
+    const line = { audit: true, action, token, status, ...originOf(request), ...outcomeOf(body) };
+    const counted = unlogged === 0 ? line : { ...line, unloggedRefusals: unlogged };
+    unlogged = 0;
+    if (status < 400) log.info(counted, `audit: ${action}`);
+    else log.warn(counted, `audit: ${action} refused`);
+    return body;
+  });
+}
+
+/** The query is left out, because a user may have put a token there by mistake. */
+function originOf({ method, url, ip, headers }: FastifyRequest): object {
+  const forwardedFor = headers["x-forwarded-for"]?.toString().slice(-MAX_TEXT_CHARS);
+  return { method, path: url.split("?", 1)[0]!.slice(0, MAX_TEXT_CHARS), client: ip, forwardedFor };
+}
+
+function outcomeOf(body: unknown): object {
+  if (typeof body !== "string" || !body.startsWith("{")) return {};
+  const { run, test_id, stopped, factor, sizeBytes, error, faults } = JSON.parse(body);
+  const reason = faults?.[0]?.message ?? error;
+  return {
+    run: run ?? test_id,
+    stopped,
+    factor,
+    sizeBytes,
+    error: reason?.split("?", 1)[0].slice(0, MAX_TEXT_CHARS),
+  };
+}

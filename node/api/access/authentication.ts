@@ -1,0 +1,82 @@
+// Lets a request through only with a valid token, and a changing request only with one that is not read-only.
+
+import type { ServerResponse } from "node:http";
+import type { FastifyReply, FastifyRequest } from "fastify";
+import { TokenBucket } from "../../mesh/token-bucket.ts";
+import type { Token, TokenFile } from "./tokens.ts";
+
+/** The limit is for all clients together, because behind an ingress a client can claim any address. */
+const WRONG_TOKENS = { perSecond: 1, burst: 50 };
+/** A response that is still open, such as the stream of events, is ended this long after its token was revoked. */
+const RECHECK_MS = 5000;
+
+/** Basic makes a browser ask for the token, which it takes as the password. */
+const CHALLENGES = ['Bearer realm="loadswarm"', 'Basic realm="loadswarm", charset="UTF-8"'];
+const HINT =
+  "give the token with --token-file FILE or LOADSWARM_TOKEN, as `Authorization: Bearer TOKEN`, or as the password in a browser";
+
+/** A route with this `config` reads something that only those who may publish should see. */
+export const NOT_FOR_READ_ONLY: object = { isRestricted: true };
+
+export class Authentication {
+  readonly #tokens: TokenFile;
+  readonly #wrong = new TokenBucket(WRONG_TOKENS.perSecond, WRONG_TOKENS.burst, performance.now());
+  readonly #known = new WeakMap<FastifyRequest, Token>();
+
+  constructor(tokens: TokenFile) {
+    this.#tokens = tokens;
+  }
+
+  /** Returns the name of the request's token, or null if it had no valid one. */
+  nameOf(request: FastifyRequest): string | null {
+    return this.#known.get(request)?.name ?? null;
+  }
+
+  /** Resolves to true if the request may proceed. Otherwise the refusal has been sent. */
+  async admits(request: FastifyRequest, reply: FastifyReply): Promise<boolean> {
+    const presented = tokenIn(request.headers.authorization);
+    if (presented === null) return refuse(reply, 401, "this API needs a token", HINT);
+    const token = await this.#tokens.find(presented);
+    // Beyond the limit a short token is refused even if it is right, or guessing would go on at full speed. A long one
+    // cannot be guessed and still passes, so that wrong attempts cannot keep anyone from stopping a run.
+    const nowMs = performance.now();
+    const mayBeGuess = token === null || token.isShort;
+    if (mayBeGuess && !this.#wrong.takeIfAny(1, nowMs))
+      return refuse(reply.header("retry-after", "1"), 429, "too many requests had a wrong token", "try again later");
+    if (token === null) return refuse(reply, 401, "the token is not valid", HINT);
+    if (mayBeGuess) this.#wrong.take(-1, nowMs);
+    this.#known.set(request, token);
+    if (token.isReadOnly && (isChange(request) || "isRestricted" in request.routeOptions.config))
+      return refuse(reply, 403, `the token "${token.name}" is read-only`, "use a token that is not marked read-only");
+    this.#endWhenRevoked(reply.raw, presented);
+    return true;
+  }
+
+  #endWhenRevoked(response: ServerResponse, presented: string): void {
+    if (response.closed) return;
+    const recheck = async () => {
+      if ((await this.#tokens.find(presented)) === null) response.destroy();
+    };
+    const timer = setInterval(() => void recheck(), RECHECK_MS).unref();
+    response.once("close", () => clearInterval(timer));
+  }
+}
+
+export function isChange({ method }: FastifyRequest): boolean {
+  return method !== "GET" && method !== "HEAD";
+}
+
+/** Reads a bearer token (RFC 6750), or the password of Basic (RFC 7617), whose user name stands in for an empty one. */
+function tokenIn(authorization = ""): string | null {
+  const [, scheme, value] = /^(bearer|basic) +(\S+)$/i.exec(authorization) ?? [];
+  if (value === undefined) return null;
+  if (scheme!.toLowerCase() === "bearer") return value;
+  const [user, ...password] = Buffer.from(value, "base64").toString().split(":");
+  return password.join(":") || user || null;
+}
+
+async function refuse(reply: FastifyReply, status: number, error: string, hint: string): Promise<false> {
+  if (status === 401) void reply.header("www-authenticate", CHALLENGES);
+  await reply.code(status).send({ error, code: "UNAUTHORIZED", hint });
+  return false;
+}

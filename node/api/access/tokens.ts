@@ -1,0 +1,124 @@
+// Reads the API's tokens from their file and finds the one that a request presents.
+
+import { createHash, timingSafeEqual } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import type { Logger } from "../../agent/log.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
+import { decodeText } from "../../common/text-encoding.ts";
+
+/** A random token of this length cannot be guessed at any rate of attempts that a network allows. */
+const MIN_STRONG_CHARS = 16;
+const READ_ONLY = "read-only";
+const NAME = /^[\w.@+-]{1,100}$/;
+/** A token must fit into a header. */
+const TOKEN = /^[\x21-\x7e]{1,4096}$/;
+
+export interface Token {
+  readonly name: string;
+  readonly isReadOnly: boolean;
+  readonly isShort: boolean;
+  /** Tokens are compared by their hashes, whose length is the same for all. */
+  readonly digest: Buffer;
+}
+
+export interface ParsedTokens {
+  readonly tokens: readonly Token[];
+  /** Each problem names a line that was left out, and never quotes it. */
+  readonly problems: readonly string[];
+}
+
+/** Parses lines of the form `TOKEN`, `NAME TOKEN` or `NAME TOKEN read-only`. A word that begins with # starts a comment. */
+export function parseTokens(text: string): ParsedTokens {
+  const tokens: Token[] = [];
+  const problems: string[] = [];
+  for (const [index, line] of text.split(/\r\n?|\n/).entries()) {
+    const words = line.replace(/(^|\s)#.*/s, "").match(/\S+/g);
+    if (words === null) continue;
+    const read = readLine(words.length === 1 ? [`line-${index + 1}`, ...words] : words, tokens);
+    if (typeof read === "string") problems.push(`line ${index + 1} ${read}`);
+    else tokens.push(read);
+  }
+  return { tokens, problems };
+}
+
+function readLine([name, token, ...marks]: readonly string[], earlier: readonly Token[]): Token | string {
+  // Otherwise `TOKEN read-only` would let the word "read-only" in, and would log the token as its name.
+  if (/^read[-_]?only$|^ro$/i.test(token!)) return `needs a name and a token before "${READ_ONLY}"`;
+  if (marks.length > 1 || (marks.length === 1 && marks[0] !== READ_ONLY))
+    return `has something other than "${READ_ONLY}" after its token`;
+  if (!NAME.test(name!)) return "has a name with characters other than letters, digits and . _ @ + -";
+  if (!TOKEN.test(token!)) return "has a token that is not printable ASCII of at most 4096 characters";
+  const digest = digestOf(token!);
+  if (earlier.some((other) => other.digest.equals(digest))) return "repeats the token of an earlier line";
+  return { name: name!, isReadOnly: marks.length === 1, isShort: token!.length < MIN_STRONG_CHARS, digest };
+}
+
+function digestOf(token: string): Buffer {
+  return createHash("sha256").update(token).digest();
+}
+
+export class TokenFile {
+  readonly #path: string;
+  readonly #log: Logger;
+  /** The text that `#tokens` was parsed from, or null if the file could not be read. */
+  #text: string | null = null;
+  #tokens: readonly Token[] = [];
+
+  private constructor(path: string, log: Logger) {
+    this.#path = path;
+    this.#log = log;
+  }
+
+  /** Throws CONFIG_INVALID unless the file has a token and no invalid line. */
+  static async open(path: string, log: Logger): Promise<TokenFile> {
+    const file = new TokenFile(path, log);
+    const hint = `write one token on each line, as NAME TOKEN or NAME TOKEN ${READ_ONLY}; \`openssl rand -hex 32\` makes one`;
+    const text = await file.#read().catch((cause: unknown) => {
+      const message = `--api-token-file ${path} cannot be read: ${fileReason(cause, "read")}`;
+      throw new LoadswarmError("CONFIG_INVALID", message, hint, cause);
+    });
+    const parsed = parseTokens(text);
+    const problem = parsed.problems[0] ?? (parsed.tokens.length === 0 ? "there is no token" : null);
+    if (problem !== null) throw new LoadswarmError("CONFIG_INVALID", `--api-token-file ${path}: ${problem}`, hint);
+    file.#take(text, parsed);
+    return file;
+  }
+
+  /** Returns the token's entry, or null. The time that this takes does not depend on which token matches, or how far. */
+  async find(presented: string): Promise<Token | null> {
+    await this.#refresh();
+    const digest = digestOf(presented);
+    return this.#tokens.filter((token) => timingSafeEqual(token.digest, digest))[0] ?? null;
+  }
+
+  async #read(): Promise<string> {
+    return decodeText(await readFile(this.#path));
+  }
+
+  /**
+   * Reads the file for every request, because a watcher misses the links that Kubernetes swaps. A file that has become
+   * unreadable admits nobody, since whoever removed it may have meant to revoke its tokens.
+   */
+  async #refresh(): Promise<void> {
+    try {
+      const text = await this.#read();
+      if (text === this.#text) return;
+      this.#take(text, parseTokens(text));
+      this.#log.info({ tokens: this.#tokens.length }, "the API's tokens were read again");
+    } catch (cause) {
+      if (this.#text !== null)
+        this.#log.error(`--api-token-file cannot be read, so no token is accepted: ${fileReason(cause, "read")}`);
+      this.#text = null;
+      this.#tokens = [];
+    }
+  }
+
+  #take(text: string, { tokens, problems }: ParsedTokens): void {
+    this.#text = text;
+    this.#tokens = tokens;
+    for (const problem of problems) this.#log.error(`--api-token-file: ${problem}, so it is left out`);
+    for (const { name } of tokens.filter(({ isShort }) => isShort))
+      this.#log.warn({ token: name }, `a token of fewer than ${MIN_STRONG_CHARS} characters may be guessed`);
+  }
+}
