@@ -1,0 +1,49 @@
+// Implements `k6/experimental/fs`, which reads an opened file in parts without a copy for each VU.
+
+import { basename } from "node:path";
+
+const SeekMode = { Start: 0, Current: 1, End: 2 } as const;
+
+/** Returns the bytes from the position of a file to its end. Scripts must not see them, because all VUs share them. */
+export let unreadBytes: (file: File) => Uint8Array;
+
+export class File {
+  readonly path: string;
+  readonly #bytes: Uint8Array;
+  #position = 0;
+
+  static {
+    unreadBytes = (file) => file.#bytes.subarray(file.#position);
+  }
+
+  constructor(path: string, bytes: Uint8Array) {
+    this.path = path;
+    this.#bytes = bytes;
+  }
+
+  /** Resolves to the number of bytes that were read, or to null at the end of the file. */
+  async read(into: unknown): Promise<number | null> {
+    if (!(into instanceof Uint8Array)) throw new TypeError("read() takes a Uint8Array");
+    if (this.#position === this.#bytes.length) return null;
+    const part = this.#bytes.subarray(this.#position, this.#position + into.length);
+    Uint8Array.prototype.set.call(into, part);
+    this.#position += part.length;
+    return part.length;
+  }
+
+  async seek(offset: number, whence: number): Promise<number> {
+    const position = [0, this.#position, this.#bytes.length][whence]! + offset;
+    if (!Number.isInteger(position)) throw new TypeError("seek() takes a whole number and a SeekMode");
+    if (position < 0 || position > this.#bytes.length) throw new TypeError("seek() cannot move outside the file");
+    return (this.#position = position);
+  }
+
+  async stat(): Promise<{ name: string; size: number }> {
+    return { name: basename(this.path), size: this.#bytes.length };
+  }
+}
+
+/** `read` returns the bytes of a file of the run, and throws outside the init code. */
+export function createFsModule(read: (path: string) => Uint8Array) {
+  return { open: async (path: string) => new File(String(path), read(String(path))), SeekMode: { ...SeekMode } };
+}
