@@ -170,6 +170,3 @@ export function isAsyncFunction(fn: unknown): boolean {
   if (!suspension.hasAsyncFunctions || typeof fn !== "function") return false;
   return Function.prototype.toString.call(fn).endsWith(`${ASYNC_MARK}}`);
 }
-
-/** Nothing sets this mark. It stays until the selections of `k6/html` use `repeatable`. */
-export const BLOCKING: unique symbol = Symbol("blocking");

@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 import { build, type BuildFailure, type BuildOptions } from "esbuild";
 import { LoadswarmError } from "../../common/errors.ts";
 import { type FetchUrl, Imports } from "./imports.ts";
+import { SHARED_GLOBALS } from "./jslib.ts";
 import type { BundledModule } from "./transform.ts";
 
 const COMMON = {
@@ -74,7 +75,7 @@ function unescapePath(source: string): string {
 
 async function bundleLibrary(file: string): Promise<string> {
   const options = { entryPoints: [file], format: "iife" as const, globalName: "library", external: ["stream"] };
-  const { outputFiles } = await build({ ...COMMON, ...options, minifyWhitespace: true });
+  const { outputFiles } = await build({ ...COMMON, ...options, inject: [SHARED_GLOBALS], minifyWhitespace: true });
   return `${outputFiles[0]!.text}return library;`;
 }
 

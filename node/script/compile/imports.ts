@@ -1,15 +1,14 @@
 // Decides what each import of a script stands for: a module of k6, a built-in library, a download or a file.
 
-import { readFile } from "node:fs/promises";
 import { isBuiltin } from "node:module";
-import { dirname, isAbsolute, join } from "node:path";
+import { isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
 import { LoadswarmError } from "../../common/errors.ts";
 import { BUILT_IN_MODULES } from "../../load/script/modules.ts";
 import { PLANNED_MODULES } from "./blocking.ts";
 import type { Download } from "./download.ts";
-import { fileOfJslib, jslibAt } from "./jslib.ts";
+import { jslibAt, readJslib, sharedFile } from "./jslib.ts";
 
 /** More downloads let modules that import each other without end hold up the command for longer. */
 const MAX_DOWNLOADS = 500;
@@ -37,7 +36,7 @@ export class Imports implements Plugin {
     build.onResolve({ filter: /^/ }, (args) => this.#resolve(args, build));
     build.onLoad({ filter: /^/, namespace: "url" }, ({ path }) => this.#download(path));
     build.onLoad({ filter: /^/, namespace: "jslib" }, async ({ path }) => ({
-      contents: await readFile(fileOfJslib(path)),
+      contents: await readJslib(path),
     }));
   };
 
@@ -49,7 +48,7 @@ export class Imports implements Plugin {
     if (/^k6(\/|$)/.test(path)) return this.#builtIn(path);
     if (namespace === "file" && (path.startsWith(".") || isAbsolute(path))) return undefined;
     if (namespace === "jslib") {
-      this.libraries.set(`shared:${path}`, join(dirname(fileOfJslib(args.importer)), path));
+      this.libraries.set(`shared:${path}`, sharedFile(path));
       return { path: `shared:${path}`, external: true };
     }
     const isRelativeUrl = namespace === "url" && /^[./]/.test(path);

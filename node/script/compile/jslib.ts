@@ -1,5 +1,6 @@
 // The table of the libraries at jslib.k6.io that need no download, whatever version the URL names.
 
+import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 
 const FILES: Readonly<Record<string, URL>> = {
@@ -11,12 +12,24 @@ const FILES: Readonly<Record<string, URL>> = {
   url: new URL("../jslib/url.js", import.meta.url),
 };
 
-/** Returns the name of the library at a URL, if it is in the table. */
+/** Returns the library at a URL as "name@version", if it is in the table. */
 export function jslibAt(url: string): string | undefined {
-  const name = /^https:\/\/jslib\.k6\.io\/([\w-]+)\/[\w.-]+\/index(?:\.min)?\.js$/.exec(url)?.[1];
-  return name !== undefined && Object.hasOwn(FILES, name) ? name : undefined;
+  const [, name, version] = /^https:\/\/jslib\.k6\.io\/([\w-]+)\/([\w.-]+)\/index(?:\.min)?\.js$/.exec(url) ?? [];
+  return name !== undefined && Object.hasOwn(FILES, name) ? `${name}@${version}` : undefined;
 }
 
-export function fileOfJslib(name: string): string {
-  return fileURLToPath(FILES[name]!);
+export async function readJslib(library: string): Promise<string> {
+  const [name, version] = library.split("@") as [string, string];
+  return (await readFile(FILES[name]!, "utf8")).replace("JSLIB_VERSION", version);
 }
+
+/**
+ * Returns the path of a file that a library imports. Such a file is loaded once for all VUs of a thread, to save
+ * memory. It is not compiled, so it cannot import k6's modules or wait for a callback.
+ */
+export function sharedFile(specifier: string): string {
+  return fileURLToPath(new URL(specifier, FILES.url));
+}
+
+/** The classes of this file stand in for global names in shared files. */
+export const SHARED_GLOBALS = fileURLToPath(new URL("../jslib/shared/events.js", import.meta.url));

@@ -154,10 +154,13 @@ export class LinkingRewriter {
 
   /** The bundler renames what clashes, but scripts use the names of classes and functions in tags and groups. */
   #restoreName(node: Of<"ClassDeclaration" | "ClassExpression" | "FunctionDeclaration">): void {
-    const id = node.id ?? (node.parent.type === "VariableDeclarator" ? node.parent.id : undefined);
-    if (id?.type !== "Identifier" || !/^_|\d$/.test(id.name)) return;
-    const { name } = this.#edits.originOf(id.start) ?? {};
-    if (!name || name === id.name || !id.name.includes(name)) return;
+    const variable = node.parent.type === "VariableDeclarator" ? node.parent.id : undefined;
+    // A class that refers to itself becomes `var Page = class _Page {}`.
+    const hasInnerName = variable !== undefined && node.id?.name.startsWith("_") === true;
+    const id = hasInnerName ? variable : (node.id ?? variable);
+    if (id?.type !== "Identifier" || !(hasInnerName || /\d$/.test(id.name))) return;
+    const name = this.#edits.originOf(id.start)?.name ?? id.name;
+    if (!id.name.startsWith(name) || (name === id.name && !hasInnerName)) return;
     const rename = (target: string): string => `${this.#$}.rename(${target}, ${quote(name)});`;
     if (isClass(node)) this.#edits.insert(node.body.start + 1, `static {${rename("this")}}`);
     else if (node.parent.type === "Program") this.#edits.insert(node.start, rename(id.name));

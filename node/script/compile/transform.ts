@@ -48,7 +48,7 @@ function placeOf(edits: Edits, position: number): string {
   return origin === undefined ? "The script" : `${origin.file}:${origin.line}:${origin.column}`;
 }
 
-/** The bundler lets some errors pass, such as an invalid regular expression or what strict mode forbids. */
+/** The bundler lets some errors pass, such as what strict mode forbids in a CommonJS module. */
 function parse(edits: Edits): Syntax {
   try {
     return parseScript(edits.code);

@@ -68,7 +68,9 @@ export class WaitingRewriter {
   #call(node: AnyNode): void {
     const [$, edits] = [this.#$, this.#edits];
     if (this.#analysis.calls.get(node) === true) {
-      const waiting = `${$}f.got(await ${$}f.wait(${edits.lineOf(node.start)}))`;
+      const result = `await ${$}f.wait(${edits.lineOf(node.start)})`;
+      const isSuper = node.type === "CallExpression" && node.callee.type === "Super";
+      const waiting = isSuper ? `${$}f.gotSuper(${result}, this)` : `${$}f.got(${result})`;
       edits.wrap(node, `((${$}t = `, `) === ${$}r.token ? ${waiting} : ${$}t)`);
     } else edits.wrap(node, `(${$}.now(`, "))");
     if (node.type === "NewExpression" && isGlobal(node.callee, "Promise")) {

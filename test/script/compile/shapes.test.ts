@@ -55,6 +55,7 @@ class A { m() { return f(1); } } class B extends A { m() { return super.m() + f(
 class A { constructor(x) { this.x = f(x); } } log(new A(1).x);
 class A { constructor() { this.x = f(1); } } class B extends A {} log(new B().x); log(new B() instanceof B);
 class A { constructor() { this.x = f(1); } } class B extends A { constructor() { super(); this.y = f(this.x + 1); } } log(new B());
+class A { constructor(x) { this.x = x; } } class B extends A { constructor() { super(f(1)); } } log(new B());
 class A { constructor() { f(1); return { other: 1 }; } } log(new A());
 class A { constructor() { f(1); } static make() { return new this(); } } log(A.make() instanceof A);
 function A() { this.x = f(1); } A.prototype.m = function () { return f(2); }; const a = new A(); log([a.x, a.m()]);
@@ -163,7 +164,7 @@ JSON.stringify({ toJSON() { sleep(1); } });
 new Proxy({}, { get() { return sleep(1); } }).x;
 [1, 2].values().forEach((x) => sleep(x));
 class A { constructor() { sleep(1); } } class B extends A { x = 1; } new B();
-class A {} class B extends A { constructor() { sleep(1); super(); } } new B();
+class A {} class B extends A { constructor() { sleep(1); super(); } } class C extends B { constructor() { super(); } } new C();
 `);
 
 const withF = (body) => `${body}\nfunction f(x) { http.get(x); return x; }`;

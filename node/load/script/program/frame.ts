@@ -26,6 +26,13 @@ export class Frame extends Box {
     return unbox(result);
   }
 
+  /** Does the same for `super()`, whose caller has already taken the token as its `this`. */
+  gotSuper(result: unknown, self: unknown): unknown {
+    if (unbox(result) === self) return self;
+    suspension.lostLine = this.line;
+    throw this.turns.findUnawaited();
+  }
+
   /** The body passes the value of each `return` through this method. */
   ret(value: unknown): this {
     if (suspension.promise !== undefined) throw this.turns.findUnawaited();
@@ -53,12 +60,10 @@ export class Frame extends Box {
     try {
       self = getSelf();
     } catch {
-      // The constructor of a subclass blocked before it called `super()`, so it has no object to return.
-      suspend(body, this.line);
-      throw this.turns.findUnawaited();
+      // The constructor of a subclass blocked before it called `super()`, so the promise stands in for its object.
     }
-    const result = body.then(() => new Box(Object(this.value) === this.value ? this.value : self));
-    return suspend(result, this.line, self);
+    const result = body.then(() => new Box(Object(this.value) === this.value ? this.value : getSelf()));
+    return suspend(result, this.line, self ?? result);
   }
 }
 

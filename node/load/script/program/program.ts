@@ -8,6 +8,13 @@ import { Turns, UnawaitedCallError } from "./turns.ts";
 
 const FILENAME = "k6-script";
 const STACK_FRAME = /^\s+at (?:async )?(?:(.*) \()?k6-script:(\d+):(\d+)\)?$/gm;
+const END_OF_BODY = /\$k6*f\.(fail\(\$k6*e\)|done\(\)) \} \}\)$/;
+
+interface Call {
+  name?: string | undefined;
+  readonly line: number;
+  readonly column: number;
+}
 
 type Factory = (support: Support, register: typeof suspension) => unknown;
 
@@ -60,6 +67,7 @@ export class Program {
   readonly #bundle: Bundle;
   readonly #factory: Factory;
   #map: TraceMap | undefined;
+  #lines: string[] | undefined;
 
   constructor(bundle: Bundle) {
     this.#bundle = bundle;
@@ -77,10 +85,9 @@ export class Program {
   describe(error: unknown): string {
     try {
       if (!(error instanceof Error)) return describeValue(error);
-      const frames = [...String(error.stack).matchAll(STACK_FRAME)].map(([, name, line, column]) =>
-        this.#frame(name, Number(line), Number(column) - 1),
-      );
-      if (error instanceof UnawaitedCallError && error.line > 0) frames.unshift(this.#frame(undefined, error.line, 0));
+      const calls = this.#callsIn(String(error.stack));
+      if (error instanceof UnawaitedCallError && error.line > 0) calls.unshift({ line: error.line, column: 0 });
+      const frames = calls.map((call) => this.#locate(call));
       return [String(error), ...frames.filter((each, i) => each !== "" && each !== frames[i - 1])].join("\n    at ");
     } catch {
       // The script's own toString() or getter threw.
@@ -88,7 +95,20 @@ export class Program {
     }
   }
 
-  #frame(name: string | undefined, line: number, column: number): string {
+  /** A function that may block shows twice in a stack: its body without a name, and then the function around that. */
+  #callsIn(stack: string): Call[] {
+    const lines = (this.#lines ??= this.#bundle.code.split("\n"));
+    const calls: Call[] = [];
+    for (const match of stack.matchAll(STACK_FRAME)) {
+      const call = { name: match[1], line: Number(match[2]), column: Number(match[3]) - 1 };
+      const before = lines[call.line - 1]?.slice(Math.max(0, call.column - 40), call.column) ?? "";
+      if (!END_OF_BODY.test(before)) calls.push(call);
+      else if (calls.length > 0) calls.at(-1)!.name = call.name;
+    }
+    return calls;
+  }
+
+  #locate({ name, line, column }: Call): string {
     let found;
     try {
       const map = (this.#map ??= new TraceMap(this.#bundle.map));

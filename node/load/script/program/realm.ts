@@ -22,10 +22,13 @@ export const STANDARD: Readonly<Record<string, unknown>> = Object.freeze({
   eval: refuseCode("eval()"),
 });
 
+/** The compiler lets only its own libraries see the classes for URLs, since they are not global in k6. */
+const OUTERMOST_NAMES: Readonly<Record<string, unknown>> = { __proto__: null, ...STANDARD, URL, URLSearchParams };
+
 /** Claims every name, so that no lookup goes on to the real global object, whatever the bundle contains. */
 const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
   has: () => true,
-  get: (_, name) => (typeof name === "string" ? STANDARD[name] : undefined),
+  get: (_, name) => (typeof name === "string" ? OUTERMOST_NAMES[name] : undefined),
   set(_, name): never {
     throw new ReferenceError(`${String(name)} is not defined`);
   },
