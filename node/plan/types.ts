@@ -100,6 +100,8 @@ export interface Scenario {
   readonly vuSetup?: readonly Step[];
   /** The names of the tables that the scenario reads. They are listed only if a table of the plan is `unique`. */
   readonly tables?: readonly string[];
+  /** Only `vuSetup` reads these tables, so they need a row for each VU instead of each iteration. */
+  readonly vuTables?: readonly string[];
   readonly http?: HttpSettings;
   /** These templates are the scenario's own tags, which its steps have too. The field is absent if there are none. */
   readonly tags?: Readonly<Record<string, string>>;

@@ -36,6 +36,7 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
   /** The swarm time at which the stripe changes, after which `#slots` and `#vus` must be updated. */
   #stripeUntilMs = Number.NEGATIVE_INFINITY;
   #nowMs = 0;
+  #highestK = -1;
   /** The lease generation whose gap has already been handled. */
   #generation = 0;
   readonly #ended = (iteration: Iteration, endMs: number): void => {
@@ -104,6 +105,9 @@ export class ArrivalRateLoad implements ScenarioLoad, ArrivalSink {
     // The clock is read for each start, because the process may have been suspended in the middle of a batch.
     const startMs = monotonicMs();
     if (clock.swarmOf(startMs) - atMs > LATE_LIMIT_MS || !gate.isOpen(startMs)) return this.drop("late", atMs);
+    // A lower rate that this agent learns of too late takes the numbers back, and with them the rows that were used.
+    if (k <= this.#highestK && (this.#options.uniqueRows ?? null) !== null) return this.drop("late", atMs);
+    this.#highestK = k;
     if (this.#vus instanceof VuNumbers && this.#nowMs >= this.#stripeUntilMs) this.#followStripe();
     if (inFlight.size >= this.#slots) return this.drop("max_vus", atMs);
     if (worker.inFlight >= MAX_IN_FLIGHT_PER_WORKER) return this.drop("no_connection", atMs);

@@ -7,6 +7,7 @@ import { type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
 import type { IterationsExecutor } from "../../plan/types.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER } from "../limits.ts";
+import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import type { ScenarioLoad, ScenarioOptions, Span } from "./scenario.ts";
 
 const EMPTY_STRIPE: Stripe = { low: 0, width: 0 };
@@ -35,7 +36,7 @@ export interface FixedIterationsLoadOptions extends ScenarioOptions {
 }
 
 /** A VU that runs in this worker. */
-interface User {
+interface User extends Paced {
   readonly vu: number;
   /**
    * The index of the progress counter for this VU's iterations. With shared iterations all VUs use the same counter.
@@ -53,6 +54,12 @@ export class FixedIterationsLoad implements ScenarioLoad {
   #total: number | null = null;
   /** The VUs that will start an iteration in the next turn. */
   readonly #ready = new Set<User>();
+  readonly #paced: PacedUsers<User> | null;
+  /** The VUs that have ended an iteration and wait for their pacing. */
+  readonly #pausing = new Set<User>();
+  readonly #resume = (user: User): void => {
+    if (this.#pausing.delete(user)) this.#ready.add(user);
+  };
   #starting = false;
   /** True if the worker's in-flight limit kept ready VUs from starting in the latest turn. */
   #isFull = false;
@@ -65,6 +72,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     this.#progress = new Float64Array(options.progress);
     this.#span = options.span;
     this.#assigned = options.assigned;
+    this.#paced = options.pacingMs === undefined ? null : new PacedUsers(options.pacingMs);
   }
 
   turn(nowMs: number, limit: number, lease: Lease): boolean {
@@ -75,6 +83,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
       this.#settle();
       return false;
     }
+    this.#paced?.release(nowMs, this.#resume);
     this.#isFull = false;
     let starts = 0;
     // A VU whose iteration ends synchronously becomes ready again, but must wait for the next turn.
@@ -93,7 +102,8 @@ export class FixedIterationsLoad implements ScenarioLoad {
       this.#ready.delete(user);
       this.#start(user, startMs);
     }
-    if (this.#ready.size === 0 && this.#options.inFlight.size === 0) this.#settle();
+    const isIdle = this.#ready.size === 0 && this.#options.inFlight.size === 0;
+    if (isIdle && !this.#pausing.values().some((user) => this.#hasWork(user))) this.#settle();
     return false;
   }
 
@@ -102,7 +112,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     if (nowMs < this.#span.startMs) return this.#span.startMs;
     if (this.#total === null) return nowMs;
     if (this.#isFull) return nowMs + FULL_TICK_MS;
-    return this.#ready.size > 0 ? nowMs : this.#span.endMs;
+    return this.#ready.size > 0 ? nowMs : Math.min(this.#span.endMs, this.#paced?.nextAtMs ?? this.#span.endMs);
   }
 
   /** Updates the end. The stripe is updated only before the scenario starts, because assigned iterations never move. */
@@ -132,7 +142,7 @@ export class FixedIterationsLoad implements ScenarioLoad {
     if (isShared && this.#total > 0) this.#pool = new IterationPool(this.#assigned, vus, this.#progress[TAKEN]!);
     const walk = new StripeWalk(this.#assigned);
     for (let vu = walk.seek(0), i = 0; vu < vus; vu = walk.next(), i++) {
-      this.#ready.add({ vu, field: isShared ? TAKEN : TAKEN + i });
+      this.#ready.add({ vu, field: isShared ? TAKEN : TAKEN + i, dueMs: Number.NEGATIVE_INFINITY, isPaced: false });
     }
   }
 
@@ -156,9 +166,11 @@ export class FixedIterationsLoad implements ScenarioLoad {
   }
 
   #start(user: User, startMs: number): void {
-    const { executor, inFlight, arena, scenario } = this.#options;
+    const { executor, inFlight, arena, scenario, clock } = this.#options;
+    this.#paced?.onStart(user, clock.swarmOf(startMs));
     // No call may come between `Arena.take` and the increment, so that a terminated thread records both or neither.
-    arena.take(scenario);
+    // The resume time makes sure that a thread that replaces this one uses none of its unique rows.
+    arena.take(scenario, Number.POSITIVE_INFINITY);
     const before = this.#progress[user.field]!++;
     const k = this.#pool === null ? user.vu + executor.vus * before : this.#pool.take();
     this.#starting = true;
@@ -169,7 +181,12 @@ export class FixedIterationsLoad implements ScenarioLoad {
   #ended(user: User): void {
     const { gate, clock } = this.#options;
     const startMs = monotonicMs();
-    if (clock.swarmOf(startMs) >= this.#span.endMs) return;
+    const nowMs = clock.swarmOf(startMs);
+    if (nowMs >= this.#span.endMs) return;
+    if (isEarly(user, nowMs) && this.#hasWork(user)) {
+      this.#pausing.add(user);
+      return gate.wake();
+    }
     // If the iteration ended synchronously (its target is blocked), the VU waits for the next turn to avoid recursion.
     if (!this.#starting && this.#hasWork(user) && gate.isOpen(startMs)) return this.#start(user, startMs);
     // A VU with no work left is queued too, so that the next turn can detect that the scenario has finished.

@@ -8,6 +8,7 @@ import type { Stripe } from "../../plan/schedule/stripe.ts";
 import type { Scenario } from "../../plan/types.ts";
 import { Bag } from "../base/bag.ts";
 import type { Gate } from "../base/gate.ts";
+import type { UniqueRows } from "../data/unique-rows.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
 
@@ -26,6 +27,10 @@ export interface ScenarioOptions {
   readonly inFlight: InFlight;
   readonly worker: WorkerLoad;
   readonly gate: Gate;
+  /** A VU of a closed-model executor starts an iteration at most once in this time. */
+  readonly pacingMs?: number | undefined;
+  /** This is set if the scenario reads a table with `order: unique`. */
+  readonly uniqueRows?: UniqueRows | null;
   /** Returns the index of the time series interval that contains an instant in swarm time. */
   intervalAt(swarmMs: number): number;
 }

@@ -5,24 +5,31 @@ import { DEFAULTS } from "../../plan/defaults.ts";
 import { type Factor, factorAt } from "../../plan/schedule/scaling.ts";
 import { type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
 import { owns, type Stripe, StripeWalk } from "../../plan/schedule/stripe.ts";
+import { plannedVus } from "../../plan/schedule/vu-ids.ts";
 import { scaledVus, vusAt, type VusExecutor } from "../../plan/schedule/vu-time.ts";
 import { monotonicMs, type SharedClock } from "../base/clock.ts";
 import { FULL_TICK_MS, MAX_IN_FLIGHT_PER_WORKER, REFUSED_RETRY_MS } from "../limits.ts";
 import type { OnEnded } from "../session/runner.ts";
+import { isEarly, type Paced, PacedUsers } from "./paced-users.ts";
 import { nextChangeMs, type Retarget, type ScenarioLoad, type ScenarioOptions, type Span } from "./scenario.ts";
+import type { ScriptNumbers } from "./script-numbers.ts";
 
 /** The number of VUs is adjusted to a ramp at this interval. */
 const RAMP_TICK_MS = 50;
+/** A VU that waits for the first rows of its thread looks again at this interval. */
+const ROW_RETRY_MS = 50;
 
 export interface VusLoadOptions extends ScenarioOptions {
   readonly factors: readonly Factor[];
   readonly executor: VusExecutor;
   readonly segments: readonly Segment[];
   readonly clock: Pick<SharedClock, "swarmOf">;
+  /** This is set if the scenario runs a script, whose iterations are numbered as in k6. */
+  readonly scriptNumbers?: ScriptNumbers | null;
 }
 
 /** A VU that runs in this worker, or did so earlier in the scenario. */
-interface User {
+interface User extends Paced {
   readonly v: number;
   /**
    * The timestamp of the VU's last iteration, in microseconds. It ensures that the next iteration has a higher number.
@@ -34,6 +41,8 @@ interface User {
   isBusy: boolean;
   /** True if the VU will start an iteration in the next turn. */
   isReady: boolean;
+  /** True if the VU could not start its iteration, because its thread has no unique row yet. */
+  waitsForRow: boolean;
   /** The time at which the iteration of a ramped-down VU is interrupted, or Infinity for any other VU. */
   leavesAtMs: number;
   /** Each VU has its own callback, so that the end of an iteration need not look the VU up. */
@@ -70,10 +79,14 @@ export class VusLoad implements ScenarioLoad {
   #ready: User[] = [];
   /** The VUs that were ramped down during an iteration. Some of them may have finished since. */
   #leaving: User[] = [];
-  /** The VUs whose latest iteration needed a target that this agent refuses. They try again at `#retryAtMs`. */
+  /** The VUs that need a target that this agent refuses, or a unique row. They try again at `#retryAtMs`. */
   readonly #refused = new Set<User>();
   #retryAtMs = Number.POSITIVE_INFINITY;
   #starting = false;
+  readonly #paced: PacedUsers<User> | null;
+  readonly #resume = (user: User): void => {
+    if (!user.isBusy && this.#isOwned(user.v) && !this.#refused.has(user)) this.#makeReady(user);
+  };
   /**
    * `#waiting` counts the VUs that the in-flight limit blocked in the latest turn, and `#starts` counts the iterations
    * that other VUs have started since.
@@ -90,9 +103,12 @@ export class VusLoad implements ScenarioLoad {
     this.#factors = options.factors;
     this.#span = options.span;
     this.#segments = options.segments;
+    this.#paced = options.pacingMs === undefined ? null : new PacedUsers(options.pacingMs);
+    // A thread that replaces this one is then told when this one ended, and uses none of its rows and numbers.
+    options.arena.setResumeAtMs(options.scenario, Number.POSITIVE_INFINITY);
   }
 
-  /** The number of this worker's VUs that cannot run because of its in-flight limit or a refused target. */
+  /** The number of this worker's VUs that cannot run because of its in-flight limit, a refused target or a lack of rows. */
   get blocked(): number {
     let refused = 0;
     for (const { v } of this.#refused) if (this.#isOwned(v)) refused++;
@@ -109,6 +125,7 @@ export class VusLoad implements ScenarioLoad {
     }
     this.#follow(nowMs);
     if (nowMs >= this.#retryAtMs) this.#retryRefused();
+    this.#paced?.release(nowMs, this.#resume);
     // A VU whose iteration ends synchronously becomes ready again, but must wait for the next turn.
     const readyCount = this.#ready.length;
     let taken = 0;
@@ -121,7 +138,9 @@ export class VusLoad implements ScenarioLoad {
       if (isFull || !this.#options.gate.isOpen(startMs)) break;
       const user = this.#ready[taken++]!;
       user.isReady = false;
-      this.#start(user, nowMs, startMs);
+      // The pacing of a VU also holds if a change of the stripe or a retry has made it ready.
+      if (!isEarly(user, nowMs)) this.#start(user, nowMs, startMs);
+      else this.#refused.delete(user);
     }
     this.#ready.splice(0, taken);
     // If the turn ended for a reason other than the in-flight limit, VUs that were already waiting still count as
@@ -137,7 +156,7 @@ export class VusLoad implements ScenarioLoad {
     if (this.#ready.length > 0) return this.#waiting > 0 ? nowMs + FULL_TICK_MS : nowMs;
     const mayChange = this.#options.executor.kind === "ramping-vus" || this.#factors.length > 0;
     const rampMs = mayChange ? nowMs + RAMP_TICK_MS : Number.POSITIVE_INFINITY;
-    return Math.min(rampMs, this.#retryAtMs, nextChangeMs(this.#segments, nowMs));
+    return Math.min(rampMs, this.#retryAtMs, this.#paced?.nextAtMs ?? rampMs, nextChangeMs(this.#segments, nowMs));
   }
 
   isOver(nowMs: number): boolean {
@@ -200,7 +219,7 @@ export class VusLoad implements ScenarioLoad {
     const { executor } = this.#options;
     const factor = factorAt(this.#factors, elapsedMs);
     const planned = vusAt(executor, elapsedMs);
-    const plannedMax = maxVusOf(executor);
+    const plannedMax = plannedVus(executor);
     const begun = this.#factors.filter(({ fromMs }) => fromMs <= elapsedMs);
     this.#rowStride = Math.max(1, Math.ceil(factor * plannedMax));
     this.#maxVus = Math.ceil(plannedMax * Math.max(1, ...begun.map((one) => one.factor)));
@@ -210,14 +229,18 @@ export class VusLoad implements ScenarioLoad {
   #userOf(v: number): User {
     let user = this.#users.get(v);
     if (user === undefined) {
-      const onEnd: OnEnded = ({ isRefused }) => this.#ended(user!, isRefused);
+      const onEnd: OnEnded = ({ isRefused }) =>
+        this.#ended(user!, isRefused || this.#options.uniqueRows?.wasStarved(v) === true);
       user = {
         v,
         onEnd,
         lastStartUs: -1,
         starts: 0,
+        dueMs: Number.NEGATIVE_INFINITY,
+        isPaced: false,
         isBusy: false,
         isReady: false,
+        waitsForRow: false,
         leavesAtMs: Number.POSITIVE_INFINITY,
       };
       this.#users.set(v, user);
@@ -266,14 +289,30 @@ export class VusLoad implements ScenarioLoad {
   }
 
   #start(user: User, nowMs: number, startMs: number): void {
+    const { inFlight, uniqueRows, scriptNumbers } = this.#options;
+    if (uniqueRows?.mustWait(user.v, user.starts === 0) === true) {
+      user.waitsForRow = true;
+      return this.#retryLater(user, nowMs + ROW_RETRY_MS);
+    }
+    if (user.waitsForRow) this.#refused.delete(user);
+    user.waitsForRow = false;
+    this.#paced?.onStart(user, nowMs);
     const elapsedUs = Math.floor((nowMs - this.#span.startMs) * 1000);
     user.lastStartUs = Math.max(elapsedUs, user.lastStartUs + 1);
     user.isBusy = true;
     this.#starts++;
     this.#starting = true;
     const row = user.v + this.#rowStride * user.starts++;
-    this.#options.inFlight.start(user.v + this.#maxVus * user.lastStartUs, user.v, null, user.onEnd, startMs, row);
+    const k = user.v + this.#maxVus * user.lastStartUs;
+    const ofScript = scriptNumbers?.take(k);
+    inFlight.start(ofScript ?? k, user.v, null, user.onEnd, startMs, ofScript ?? row);
     this.#starting = false;
+  }
+
+  #retryLater(user: User, atMs: number): void {
+    this.#refused.add(user);
+    this.#retryAtMs = Math.min(this.#retryAtMs, atMs);
+    this.#options.gate.wake();
   }
 
   #ended(user: User, isRefused: boolean): void {
@@ -286,10 +325,8 @@ export class VusLoad implements ScenarioLoad {
     else if (this.#refused.size > 0) this.#refused.delete(user);
     if (nowMs >= this.#span.endMs) return;
     if (!this.#isOwned(user.v)) return this.#options.inFlight.release([user.v], user.v < this.#vus);
-    if (isRefused) {
-      this.#retryAtMs = Math.min(this.#retryAtMs, nowMs + REFUSED_RETRY_MS);
-      return gate.wake();
-    }
+    if (isRefused) return this.#retryLater(user, nowMs + REFUSED_RETRY_MS);
+    if (isEarly(user, nowMs)) return gate.wake();
     // If the iteration ended synchronously (its URL is blocked), the VU waits for the next turn to avoid recursion.
     if (!this.#starting && owns(stripeAt(this.#segments, nowMs), user.v) && gate.isOpen(startMs)) {
       return this.#start(user, nowMs, startMs);
@@ -297,9 +334,4 @@ export class VusLoad implements ScenarioLoad {
     this.#makeReady(user);
     if (!this.#starting) gate.wake();
   }
-}
-
-function maxVusOf(executor: VusExecutor): number {
-  if (executor.kind === "constant-vus") return executor.vus;
-  return executor.stages.reduce((max, stage) => Math.max(max, stage.target), Math.max(1, executor.startVUs));
 }

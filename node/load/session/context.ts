@@ -2,6 +2,7 @@
 
 import type { Gate } from "../base/gate.ts";
 import type { RunResources } from "../base/resources.ts";
+import type { UniqueRows } from "../data/unique-rows.ts";
 import type { Protocols } from "../protocols/protocols.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Observer } from "./observer.ts";
@@ -18,6 +19,8 @@ export interface SessionContext {
   readonly observer: Observer | null;
   /** A context without resources has no files and no secrets, and discards log lines. */
   readonly resources?: RunResources;
+  /** This is set in a run whose scenario reads a table with `order: unique`. */
+  readonly uniqueRows?: UniqueRows | null;
   /** Returns the index of the time series interval that contains a monotonic instant. */
   intervalOf(monotonicMs: number): number;
 }

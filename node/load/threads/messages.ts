@@ -40,6 +40,8 @@ export interface StartMessage {
   readonly assigned: readonly Stripe[];
   /** For each scenario, the time before which arrivals are already handled or do not belong to this worker. */
   readonly fromMs: readonly number[];
+  /** True if no other thread or process has had this worker's share of the run. */
+  readonly isFirst?: boolean;
   /**
    * For each scenario, the progress made by this thread's predecessors. It is null unless the scenario has fixed
    * iterations (fixed-iterations.ts).

@@ -10,6 +10,7 @@ import type { SharedClock } from "../base/clock.ts";
 import { Gate } from "../base/gate.ts";
 import { NO_INPUTS } from "../base/resources.ts";
 import { ArrivalRateLoad } from "../executors/arrival-rate.ts";
+import { type DataOptions, dataOptionsOf } from "../executors/data-options.ts";
 import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
 import { VuMeter } from "../executors/vu-meter.ts";
@@ -41,6 +42,7 @@ interface Part {
   readonly inFlight: InFlight;
   /** The meter is null unless the scenario has VU time. */
   readonly meter: VuMeter | null;
+  readonly ownership: DataOptions["ownership"];
   span: Span;
 }
 
@@ -93,7 +95,8 @@ export class RunLoad {
     const lease = this.#lease();
     this.#lapsed = nowMs > lease.untilMs;
     let more = false;
-    for (const { load, inFlight, meter, span } of this.#parts) {
+    for (const { load, inFlight, meter, ownership, span } of this.#parts) {
+      ownership?.followLease();
       if (meter !== null && nowMs >= Math.min(meter.nextAtMs(), span.endMs)) meter.count(nowMs, lease);
       if (nowMs >= span.hardEndMs && inFlight.size > 0) inFlight.interrupt(() => true);
       if (this.#isAborted && nowMs < span.endMs) continue;
@@ -127,6 +130,7 @@ export class RunLoad {
     const { segments, assigned } = message;
     plan.scenarios.forEach((scenario, index) => {
       const part = this.#parts[index]!;
+      part.ownership?.retarget(segments);
       part.meter?.retarget(message, nowMs, lease);
       part.span = spanOf(scenario, startAtMs, message.endAtMs, message.graceMs);
       const factors = factorsOf(scenario, message.factors);
@@ -157,14 +161,35 @@ export class RunLoad {
     const intervalOf = (monotonicMs: number) => intervalAt(clock.swarmOf(monotonicMs));
     const targets = new Targets(plan.targets);
     const resources = this.#resources;
-    const context = { run, scenario: index, targets, arena, protocols, gate, observer: null, resources, intervalOf };
+    const data = this.#dataOptionsOf(index);
+    const { ownership, uniqueRows } = data;
+    const context = {
+      run,
+      scenario: index,
+      targets,
+      arena,
+      protocols,
+      gate,
+      observer: null,
+      resources,
+      uniqueRows,
+      intervalOf,
+    };
     const inFlight = new InFlight(new FlowRunner(flow, context), worker);
     const scenario = plan.scenarios[index]!;
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);
     const common = { scenario: index, span, factors, segments, arena, inFlight, worker, gate, intervalAt };
-    const load = loadOf(scenario.executor, common, this.#start, clock);
-    return { load, inFlight, meter: load instanceof VusLoad ? this.#meterOf(index, load) : null, span };
+    const load = loadOf(scenario.executor, { ...common, ...data, pacingMs: scenario.pacingMs }, this.#start, clock);
+    return { load, inFlight, meter: load instanceof VusLoad ? this.#meterOf(index, load) : null, ownership, span };
+  }
+
+  #dataOptionsOf(index: number): DataOptions {
+    const { plan, startAtMs, segments, isFirst } = this.#start;
+    const startMs = startAtMs + plan.scenarios[index]!.startTimeMs;
+    const fromMs = isFirst === true ? Number.NEGATIVE_INFINITY : this.#start.fromMs[index]!;
+    const owned = { startMs, fromMs, segments, lease: () => this.#lease() };
+    return dataOptionsOf(plan, index, owned, () => this.#deps.clock.nowMs());
   }
 
   #meterOf(index: number, load: VusLoad): VuMeter {
@@ -180,7 +205,8 @@ export class RunLoad {
 }
 
 /** The options that all executors receive. */
-interface CommonOptions {
+interface CommonOptions extends DataOptions {
+  readonly pacingMs: number | undefined;
   readonly scenario: number;
   readonly span: Span;
   readonly factors: readonly Factor[];

@@ -1,0 +1,52 @@
+// Constant pacing: a VU starts its next iteration a fixed time after it started the last one, or later if that one is
+// still running.
+
+import { LATE_LIMIT_MS } from "../limits.ts";
+
+export interface Paced {
+  /** The VU starts no iteration before this swarm time. */
+  dueMs: number;
+  /** This is true from the start of an iteration until `release` has found the VU due. */
+  isPaced: boolean;
+}
+
+/** A VU that was released is never early again, even if the swarm's clock has been set back since. */
+export function isEarly({ isPaced, dueMs }: Paced, nowMs: number): boolean {
+  return isPaced && nowMs < dueMs;
+}
+
+export class PacedUsers<U extends Paced> {
+  readonly #pacingMs: number;
+  /** All VUs have the same pacing, so they become due in the order in which they started. */
+  #queue: { readonly user: U; readonly dueMs: number }[] = [];
+  #next = 0;
+
+  constructor(pacingMs: number) {
+    this.#pacingMs = pacingMs;
+  }
+
+  get nextAtMs(): number {
+    return this.#queue[this.#next]?.dueMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** A start that is only as late as a timer makes it does not move the later ones, or the rate would be too low. */
+  onStart(user: U, nowMs: number): void {
+    const isOnTime = nowMs - user.dueMs <= Math.min(LATE_LIMIT_MS, this.#pacingMs / 2);
+    user.dueMs = (isOnTime ? user.dueMs : nowMs) + this.#pacingMs;
+    user.isPaced = true;
+    this.#queue.push({ user, dueMs: user.dueMs });
+  }
+
+  /** Calls `onDue` for each VU that has become due and has not started another iteration since. */
+  release(nowMs: number, onDue: (user: U) => void): void {
+    while (this.nextAtMs <= nowMs) {
+      const { user, dueMs } = this.#queue[this.#next++]!;
+      if (user.dueMs !== dueMs) continue;
+      user.isPaced = false;
+      onDue(user);
+    }
+    if (2 * this.#next <= this.#queue.length) return;
+    this.#queue = this.#queue.slice(this.#next);
+    this.#next = 0;
+  }
+}

@@ -1,0 +1,69 @@
+// Remembers which stripe one load thread owned at each past instant of a scenario. No two threads of a swarm own the
+// same position at the same instant, so whatever belongs to a position and an instant can be divided without messages.
+
+import { IterationPool } from "./iteration-shares.ts";
+import type { Lease } from "./lease.ts";
+import { mergeSegments, type Segment, stripeAt } from "./schedule.ts";
+import { ownedBelow, type Stripe } from "./stripe.ts";
+
+const NOTHING: Stripe = { low: 0, width: 0 };
+
+export interface OwnershipOptions {
+  /** The swarm time at which the scenario starts. */
+  readonly startMs: number;
+  /** What was owned before this swarm time may have been used by a thread that this one replaces. */
+  readonly fromMs: number;
+  readonly segments: readonly Segment[];
+  readonly lease: () => Lease;
+}
+
+export class Ownership {
+  readonly startMs: number;
+  readonly #lease: () => Lease;
+  #segments: readonly Segment[];
+  /** The thread owned nothing in these periods. */
+  readonly #gaps: { readonly fromMs: number; readonly toMs: number }[];
+  #generation = 0;
+  #leasedUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor({ startMs, fromMs, segments, lease }: OwnershipOptions) {
+    this.startMs = startMs;
+    this.#lease = lease;
+    this.#segments = segments;
+    this.#gaps = [{ fromMs: Number.NEGATIVE_INFINITY, toMs: fromMs }];
+  }
+
+  retarget(segments: readonly Segment[]): void {
+    this.#segments = mergeSegments(this.#segments, segments);
+  }
+
+  /** Notes a lapse of the lease, and returns when the lease ends. It must be called often, since a lease has no history. */
+  followLease(): number {
+    const { generation, lapsedAtMs, renewedAtMs, untilMs } = this.#lease();
+    if (generation !== this.#generation) {
+      const isOnlyGap = generation === this.#generation + 1;
+      this.#gaps.push({ fromMs: isOnlyGap ? lapsedAtMs : this.#leasedUntilMs, toMs: renewedAtMs });
+      this.#generation = generation;
+    }
+    return (this.#leasedUntilMs = untilMs);
+  }
+
+  /**
+   * Deals the numbers from 0 on to `vus` VUs in turn, and returns those of the VUs that the thread owned when the
+   * scenario started, which must be in the past. Returns null if it owned none.
+   */
+  firstNumbers(vus: number): IterationPool | null {
+    const stripe = this.followLease() < this.startMs ? NOTHING : this.periodAt(this.startMs).stripe;
+    return ownedBelow(stripe, vus) === 0 ? null : new IterationPool(stripe, vus, 0);
+  }
+
+  /** Returns the stripe at a past instant up to which the lease was followed, and when it may change next. */
+  periodAt(atMs: number): { readonly stripe: Stripe; readonly untilMs: number } {
+    let untilMs = this.#segments.find(({ fromMs }) => fromMs > atMs)?.fromMs ?? Number.POSITIVE_INFINITY;
+    for (const { fromMs, toMs } of this.#gaps) {
+      if (fromMs > atMs) untilMs = Math.min(untilMs, fromMs);
+      else if (toMs > atMs) return { stripe: NOTHING, untilMs: toMs };
+    }
+    return { stripe: stripeAt(this.#segments, atMs), untilMs };
+  }
+}
