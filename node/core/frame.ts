@@ -2,7 +2,7 @@
 
 import type { Interval, Snapshot, Totals } from "../metrics/results.ts";
 import type { Series } from "../metrics/series/series.ts";
-import type { LineageId, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
+import type { LineageId, LogLine, MemberId, MemberRecord, RunId, RunRecord } from "./records.ts";
 
 /**
  * A bitset holds positions in a view's sorted member list: position i is bit i % 32 of word i >> 5. It is never
@@ -223,6 +223,8 @@ export interface Part {
    */
   readonly reported: Bitset;
   readonly done: Bitset;
+  /** Among the `heard` members, these are ready for a run that must be prepared. The set may be absent if it is empty. */
+  readonly ready?: Bitset;
   /** This is the swarm time of the newest included report, or 0 if there is none. */
   readonly atMs: number;
   /** These members were queried by a neighbour and did not respond, or responded only in part. */
@@ -278,4 +280,5 @@ export interface Frame {
   readonly query?: Query;
   readonly queryResponse?: QueryResponse;
   readonly seriesSlice?: SeriesSlice;
+  readonly logs?: { readonly run: RunId; readonly lines: readonly LogLine[] };
 }

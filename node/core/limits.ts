@@ -521,6 +521,63 @@ export const BATCH_CHARACTERS = 1024 * 1024;
 /** No load is generated later than this after a run's originally planned end, however long the run waited to start. */
 export const NOT_AFTER_GRACE_MS = 3_600_000;
 
+/** The result of setup has at most this many bytes. It travels in the run's record, which must fit into a frame. */
+export const MAX_SETUP_DATA_BYTES = 1024 * 1024;
+/** The error of a phase, the reason of an abort and the reason why an agent is not ready are cut to this length. */
+export const MAX_REASON_LENGTH = 2000;
+/** The setup or teardown of a plan without a script may take this long. A script has k6's options for that. */
+export const FLOW_PHASE_TIMEOUT_MS = 600_000;
+/**
+ * The swarm waits this much longer for a phase than its timeout, and this long for a teardown to begin. The value must
+ * cover the takeover from a silent member. A larger one keeps clients waiting when no majority is left.
+ */
+export const PHASE_SLACK_MS = 15_000;
+/** A phase is given up when this many members were lost while they ran it, because the phase may be the cause. */
+export const MAX_PHASE_ATTEMPTS = 5;
+/** A run is aborted if most members still lack its files after this long. */
+export const PREPARE_TIMEOUT_MS = 600_000;
+/**
+ * Once a quorum is ready, a run waits this long for the other members. Those that are later get their share during the
+ * run, but none of its fixed iterations.
+ */
+export const STRAGGLER_MS = 5000;
+/**
+ * A run's director gathers at an interval of a quarter of the time for which it has been waiting, within these bounds.
+ * A shorter interval starts phases sooner and costs more gathers.
+ */
+export const MIN_DIRECTOR_POLL_MS = 100;
+export const MAX_DIRECTOR_POLL_MS = 3000;
+/** The others take over the share of a member that is not ready this long after the decision, when all know of it. */
+export const ABSENCE_LEAD_MS = 1000;
+/**
+ * A member that has become ready gets its share this long after the decision. The value exceeds the lease, so a member
+ * that was cut off from the decision has stopped carrying that share by then.
+ */
+export const RETURN_LEAD_MS = (LEASE_WINDOWS + 1) * WINDOW_MS;
+/** A run's record lists this many absences, at about 70 bytes each. The share of any further member is lost. */
+export const MAX_ABSENCES = 4096;
+
+/** These values bound the console lines of one run. */
+export const LOGS = {
+  /** A line is cut to this many characters. */
+  maxLength: 8192,
+  /** A line counts once for each time this many characters. */
+  unitLength: 200,
+  /**
+   * An agent that is alone takes this many lines per second. Every line crosses every link, so the rate of a whole
+   * swarm is this value divided by its size, but at least `minPerSecond`.
+   */
+  perSecond: 2000,
+  minPerSecond: 20,
+  /** An agent may save up its rate for this many seconds, and always for `minBurst` lines. */
+  burstSeconds: 3,
+  minBurst: 5,
+  /** An agent keeps the newest lines, up to this many. They take at most 2 MB. */
+  kept: 5000,
+  /** A frame carries at most this many lines. */
+  perFrame: 200,
+} as const;
+
 /** Returns the number of the window that contains an instant of swarm time. */
 export function windowOf(swarmMs: number): number {
   return Math.floor(swarmMs / WINDOW_MS);

@@ -20,7 +20,8 @@ import { FOLLOW_WINDOWS, MAX_ROUND_TRIP_MS, startOf, windowOf } from "./limits.t
 import type { Members, Tables } from "./membership/members.ts";
 import { Membership } from "./membership/membership.ts";
 import { Outbox } from "./outbox.ts";
-import type { LineageId, MemberId, RunId } from "./records.ts";
+import { Phases } from "./phases/phases.ts";
+import type { LineageId, LogLine, MemberId, RunId } from "./records.ts";
 import { Results } from "./results/results.ts";
 import { inBatches } from "./runs/batches.ts";
 import { isActive } from "./runs/run-record.ts";
@@ -53,6 +54,7 @@ export class SwarmMachine {
   readonly #runStates: RunStates;
   readonly #leaving: GracefulLeave;
   readonly #assignments: Assignments;
+  readonly #phases: Phases;
   readonly #weightController: WeightController;
   #nowMs: number;
   #wakeAtMs = NEVER;
@@ -71,12 +73,14 @@ export class SwarmMachine {
     this.#membership = new Membership(record, this.#out, this.#nowMs, tables);
     this.members = this.#membership.members;
     const isKnown = (run: RunId): boolean => this.runs.get(run) !== undefined;
-    this.#results = new Results(self.id, this.#membership, this.#out, isKnown, () => this.#roundTripMs);
+    const isReady = (run: RunId): boolean => this.#phases.answer(run, this.#nowMs);
+    this.#results = new Results(self.id, this.#membership, this.#out, isKnown, () => this.#roundTripMs, isReady);
     this.runs = new Runs((run) => {
       this.#results.forget(run);
       this.#runStates.forget(run);
       this.#abortMonitor.forget(run);
       this.#weightController.forget(run);
+      this.#phases.forget(run);
     }, this.#out.dropped);
     this.runs.lineage = this.#membership.agreement.lineage.id;
     this.#runStates = new RunStates(this.runs);
@@ -85,7 +89,19 @@ export class SwarmMachine {
     this.#abortMonitor = new AbortMonitor(self.id, this.runs, this.#membership);
     this.#leaving = new GracefulLeave(this.#membership, this.runs, this.#results);
     this.#weightController = new WeightController(self.id, self.weight, this.#membership, this.runs);
-    this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving);
+    this.#assignments = new Assignments(this.#out, this.runs, this.#membership, this.#leaving, (run) =>
+      this.#phases.segmentsOf(run, this.#nowMs),
+    );
+    this.#phases = new Phases({
+      self: self.id,
+      startLeadMs,
+      out: this.#out,
+      runs: this.runs,
+      membership: this.#membership,
+      results: this.#results,
+      amend: (run, change) => this.#assignments.announce([this.#publisher.amend(run, change, this.#nowMs)]),
+      reassign: () => this.#assignments.assignAll(this.#nowMs),
+    });
     this.#olderPeers = new OlderPeers(self.id, this.#membership, this.runs);
     this.#gossip = new Gossip(this.#out, this.#membership, this.#time, {
       activity: () => this.runs.activity(this.#nowMs),
@@ -144,6 +160,17 @@ export class SwarmMachine {
     return this.#membership.agreement.hasQuorum(this.#nowMs);
   }
 
+  /** Returns the newest console lines that the whole swarm has written in a run, in the order of their times. */
+  logs(run: RunId): readonly LogLine[] {
+    return this.#phases.logs(run);
+  }
+
+  /** Returns whether this agent is the one that should scrape the target of a run now. */
+  isObserver(id: RunId): boolean {
+    const run = this.runs.get(id);
+    return run !== undefined && this.#phases.isObserver(run, this.#nowMs);
+  }
+
   // --- Inputs ---
 
   /** Routes an input to its handler. Returns whether the input concerns only membership and gossip. */
@@ -174,7 +201,8 @@ export class SwarmMachine {
       case "abort":
       case "log":
       case "observed":
-        return false;
+        this.#phases.handle(input, this.#nowMs);
+        return input.kind === "log";
       case "leave":
         this.#leaving.begin(this.#nowMs);
         return false;
@@ -214,14 +242,17 @@ export class SwarmMachine {
   #publish(input: Extract<In, { kind: "publish" }>): void {
     const stays = !this.#gossip.isSwitchingLineage(this.#time.localMs(this.#nowMs));
     const published = this.#publisher.publish(input, this.#nowMs, stays);
-    if (published.kind === "published" && published.created) this.#assignments.announce([published.run]);
+    if (published.kind === "published" && published.created) {
+      this.#phases.published(published.run.spec.id, input.leadMs ?? 0);
+      this.#assignments.announce([published.run]);
+    }
     this.#out.reply(input.token, published);
   }
 
   #report(snapshot: Snapshot): void {
     const run = this.runs.get(snapshot.run);
     if (run === undefined) return;
-    this.#results.own(snapshot);
+    this.#phases.report(run, snapshot, this.#nowMs);
     // This agent may have been the last one with iterations left, in which case the run ends early.
     const shouldCheck = snapshot.done && isActive(run, this.#nowMs) && this.#abortMonitor.isMonitor(run.spec.id);
     if (shouldCheck) this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
@@ -247,6 +278,7 @@ export class SwarmMachine {
       if (!this.#membership.hear(frame, from, this.#nowMs)) this.untrustedFrames++;
     }
     this.#assignments.take(frame, from, this.#nowMs);
+    this.#phases.hear(frame, from, this.#nowMs);
     const isRoutine = !this.#results.hear(from, frame, this.#nowMs) && frame.runs === undefined;
     if (peer !== undefined && frame.peerStatus !== undefined) this.#gossip.compare(peer, localMs);
     return isRoutine;
@@ -345,6 +377,7 @@ export class SwarmMachine {
     for (const run of this.#abortMonitor.due(this.#nowMs))
       if (!this.#results.shouldSkipGather(run.spec.id, this.#nowMs))
         this.#results.gather(run, false, this.#nowMs).forAbortMonitor = true;
+    this.#phases.turn(this.#nowMs);
     const wasAtMs = this.#leaving.atMs();
     const mayExit = this.#leaving.turn(this.#nowMs);
     if (this.#leaving.atMs() !== wasAtMs) this.#assignments.assignAll(this.#nowMs);
@@ -364,6 +397,7 @@ export class SwarmMachine {
       this.#runStates.nextChangeMs(this.#nowMs),
       this.#leaving.nextMs(this.#nowMs),
       this.#publisher.nextMs(this.#nowMs),
+      this.#phases.nextMs(),
       this.#time.swarmMs(this.#quorumGate.nextLocalMs()),
     );
   }
@@ -393,8 +427,10 @@ export class SwarmMachine {
       const mayEnd = run?.spec.plan.onMinority === "hold" || this.#results.hasQuorum(gathering);
       // The end is recorded at once, because a client that sees "finished" may republish the plan immediately and
       // expects a new run.
-      if (!isUnknown && mayEnd && (gathering.forAbortMonitor || summary.state === "finished"))
+      if (isUnknown) continue;
+      if (mayEnd && (gathering.forAbortMonitor || summary.state === "finished" || summary.phase === "teardown"))
         this.#assignments.change(this.#abortMonitor.verdict(run, summary, this.#nowMs), this.#nowMs);
+      this.#phases.gathered(this.runs.get(gathering.run)!, gathering, summary, this.#nowMs);
     }
   }
 

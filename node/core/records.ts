@@ -69,9 +69,12 @@ export interface RunSpec {
 export interface RunControl {
   readonly sequence: number;
   readonly author: MemberId;
-  /** The start time is null while the run waits for `start.minAgents`. */
+  /** The start time is null while the run waits for `start.minAgents`, for its files or for its setup. */
   readonly startAtMs: number | null;
-  /** The members of this lineage generate the run's load. The value is null until the run has a start time. */
+  /**
+   * The members of this lineage generate the run's load. The value is set with the start time, or earlier if the run
+   * must be prepared, so that a minority that is cut off meanwhile cannot start the run too.
+   */
   readonly lineage: LineageId | null;
   readonly stopAtMs: number | null;
   readonly stopReason: StopReason | null;
@@ -79,6 +82,43 @@ export interface RunControl {
    * This holds the time of the latest rate change and all factors so far. It is absent if the rate was never changed.
    */
   readonly scaling?: { readonly orderedAtMs: number; readonly factors: readonly Factor[] };
+  /** This belongs to the stop. It is present if the run was aborted by something other than a threshold. */
+  readonly abort?: Abort;
+  /** Once the run has a start time, this is the setup whose result its load uses. */
+  readonly setup?: PhaseRecord;
+  readonly teardown?: PhaseRecord;
+  /** The absences are sorted by member, and the list is absent if it is empty. */
+  readonly absences?: readonly Absence[];
+}
+
+export const ABORT_CAUSES = ["script", "setup", "unready"] as const;
+
+export interface Abort {
+  readonly cause: (typeof ABORT_CAUSES)[number];
+  readonly reason: string;
+}
+
+/** One attempt at setup or teardown. The run's director names the member, and that member adds the result. */
+export interface PhaseRecord {
+  /** Attempts are numbered from 1. */
+  readonly attempt: number;
+  readonly member: MemberId;
+  readonly beganAtMs: number;
+  readonly result?: {
+    readonly outcome: PhaseOutcome;
+    readonly endedAtMs: number;
+    /** The JSON text that setup returned, or null. */
+    readonly data: string | null;
+    readonly error: string;
+  };
+}
+
+/** In this period a member that is not ready has no share of the run, and the other members carry all of it. */
+export interface Absence {
+  readonly member: MemberId;
+  /** The times are whole milliseconds. The end is Infinity until the member is ready. */
+  readonly fromMs: number;
+  readonly untilMs: number;
 }
 
 /** The reason `finished` means that all iterations completed before the planned end. */

@@ -1,8 +1,9 @@
 // Defines the public summary format `loadswarm.summary/1`, which `--json` prints and GET /api/v1/runs/{run} returns.
 // Durations are in milliseconds, sizes in bytes and rates per second.
 
-import type { GeneratorVerdict } from "../metrics/self-diagnosis.ts";
+export type GeneratorVerdict = "ok" | "strained" | "bottleneck";
 
+/** The trends in the `metrics` of a script also have each `p(N)` that its option `summaryTrendStats` names. */
 export interface Trend {
   count: number;
   avg: number;
@@ -32,7 +33,8 @@ export interface Failure {
   /**
    * The kind is an error kind, "status", "check" or "missing_capture". It is "unknown" for failed requests whose cause
    * was not reported, because agents of 0.1.0 sent them or forwarded their counts. The kinds "exception",
-   * "iteration_failed" and "data_exhausted" count iterations instead of requests.
+   * "iteration_failed" and "data_exhausted" count iterations instead of requests, and "test_fail" counts the calls of
+   * `exec.test.fail()`.
    */
   kind: string;
   reason: string;
@@ -169,6 +171,10 @@ export interface Summary {
   checks: Record<string, { passes: number; fails: number }>;
   /** Splits the checks by their group, as in `::outer::inner`. The field is absent if no check is in a group. */
   checksByGroup?: { group: string; name: string; passes: number; fails: number }[];
+  /** Lists the groups that a script has entered, whether or not they have checks. It is absent if there are none. */
+  groups?: string[];
+  /** This is present if a script called `exec.test.fail()`, which lets the run go on but makes its verdict "fail". */
+  markedFailed?: { reason: string };
   /** Counts the scrapes of the target's metrics, with the error of one that failed. It is present with `observe`. */
   observed?: { scrapes: number; failed: number; error?: string };
   /** This counts the captures that found nothing, by the name `STEP: VARIABLE`. It is absent if none failed. */

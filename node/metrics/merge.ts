@@ -14,6 +14,7 @@ import {
   type ScenarioTotals,
   type StepTotals,
   type Totals,
+  type Unready,
 } from "./results.ts";
 import { mergeSeries } from "./series/merge.ts";
 import { EMPTY_SKETCH, mergeSketch } from "./sketch.ts";
@@ -87,14 +88,32 @@ export function mergeTotals(a: Totals, b: Totals): Totals {
     errors: addAll(a.errors, b.errors),
     ...nonEmpty({ series: mergeSeries(a.series ?? [], b.series ?? []) }),
     ...nonEmpty({ refusals: mergeRefusals(a.refusals ?? [], b.refusals ?? []) }),
+    ...nonEmpty({ unready: mergeUnready(a.unready ?? [], b.unready ?? []) }),
   };
 }
 
 /** Keeps the first distinct refusals in a fixed order, so the result does not depend on the order of merging. */
 export function mergeRefusals(a: readonly Refusal[], b: readonly Refusal[]): Refusal[] {
-  const order = (left: Refusal, right: Refusal): number =>
-    left.target - right.target || Number(left.member > right.member) - Number(left.member < right.member);
-  return [...a, ...b]
+  return firstDistinct(
+    [...a, ...b],
+    (left, right) =>
+      left.target - right.target || compare(left.member, right.member) || compare(left.host ?? "", right.host ?? ""),
+  );
+}
+
+function mergeUnready(a: readonly Unready[], b: readonly Unready[]): Unready[] {
+  return firstDistinct(
+    [...a, ...b],
+    (left, right) => compare(left.member, right.member) || compare(left.reason, right.reason),
+  );
+}
+
+function compare(left: string, right: string): number {
+  return Number(left > right) - Number(left < right);
+}
+
+function firstDistinct<T>(list: T[], order: (left: T, right: T) => number): T[] {
+  return list
     .sort(order)
     .filter((one, i, all) => i === 0 || order(all[i - 1]!, one) !== 0)
     .slice(0, MAX_REFUSALS);
@@ -128,7 +147,19 @@ function mergeInterval(a: Interval, b: Interval): Interval {
     bottleneck: a.bottleneck + b.bottleneck,
     agents: a.agents + b.agents,
     ...nonZero({ vuMs: (a.vuMs ?? 0) + (b.vuMs ?? 0), missedVuMs: (a.missedVuMs ?? 0) + (b.missedVuMs ?? 0) }),
+    ...nonZero({ vus: (a.vus ?? 0) + (b.vus ?? 0) }),
+    ...highestObserved(a, b),
   };
+}
+
+export type Observed = Pick<Point, "targetCpu" | "targetMemory">;
+
+/** Observations of the target are not added, because two agents that scraped it in one interval saw the same target. */
+export function highestObserved(a: Observed, b: Observed): Observed {
+  const highest: { -readonly [K in keyof Observed]: number } = {};
+  for (const key of ["targetCpu", "targetMemory"] as const)
+    if ((a[key] ?? b[key]) !== undefined) highest[key] = Math.max(a[key] ?? 0, b[key] ?? 0);
+  return highest;
 }
 
 function mergeScenario(a: ScenarioTotals, b: ScenarioTotals): ScenarioTotals {

@@ -112,6 +112,11 @@ export interface Point {
    */
   readonly vuMs?: number;
   readonly missedVuMs?: number;
+  /** The number of a script's VUs that were in an iteration when the agent reported. It is absent if 0. */
+  readonly vus?: number;
+  /** The highest values that the target's own metrics showed in the interval, if the agent scraped them. */
+  readonly targetCpu?: number;
+  readonly targetMemory?: number;
 }
 
 /** An interval is the sum of several agents' points with the same index. */
@@ -136,9 +141,16 @@ export interface Totals {
   readonly series?: readonly Series[];
   /** This lists some of the agents whose allow-list refused a target of the plan. It is absent if none did. */
   readonly refusals?: readonly Refusal[];
+  /** This lists some of the agents that were not ready for the run. It is absent if all were. */
+  readonly unready?: readonly Unready[];
 }
 
-/** Totals list at most this many refusals, so that a report does not grow with the swarm. */
+export interface Unready {
+  readonly member: string;
+  readonly reason: string;
+}
+
+/** Totals list at most this many refusals and as many unready agents, so that a report does not grow with the swarm. */
 export const MAX_REFUSALS = 10;
 
 /** An agent's allow-list refused a target of the plan, so the agent could not send its share to that target. */
@@ -146,6 +158,8 @@ export interface Refusal {
   readonly member: string;
   /** This is the position of the target in the plan's list of targets. */
   readonly target: number;
+  /** A script has no list of targets, so its refusals name the host instead. */
+  readonly host?: string;
 }
 
 /** A snapshot is one agent's cumulative report on one run. It replaces all snapshots with a lower `sequence`. */

@@ -2,7 +2,7 @@
 // run whose end is unknown.
 
 import { EXIT } from "../common/errors.ts";
-import type { Summary } from "../core/summary-type.ts";
+import type { Summary, ThresholdResult } from "../core/summary-type.ts";
 import { missingLoad } from "./missing-load.ts";
 
 /** Returns why the rate counts as not met. Returns null if the rate was met or the run did not finish normally. */
@@ -10,6 +10,11 @@ export function whyRateNotMet(summary: Summary): string | null {
   if (summary.state !== "finished") return null;
   const reasons = missingLoad(summary);
   return reasons.length === 0 ? null : reasons.join("; ");
+}
+
+/** Returns true if a threshold was crossed and fails the run, which one with the level "warn" never does. */
+export function isFailing({ ok, level }: ThresholdResult): boolean {
+  return !ok && level !== "warn";
 }
 
 export function hasEnded({ state }: Summary): boolean {
@@ -24,10 +29,13 @@ export function asPartial(summary: Summary): Summary {
 /** Returns the exit code of `run`, `publish` and `watch` for a run that has ended or whose summary is partial. */
 export function exitCode(summary: Summary): number {
   if (summary.partial) return EXIT.unreachable;
-  if (summary.state === "aborted") return EXIT.abortedByThreshold;
+  if (summary.abort?.cause === "setup") return EXIT.scriptFailed;
+  if (summary.abort?.cause === "unready") return EXIT.invalid;
+  if (summary.state === "aborted" || summary.teardown?.outcome === "aborted") return EXIT.abortedByThreshold;
   if (summary.state === "stopped") return EXIT.stoppedByPerson;
+  if (summary.teardown?.outcome === "failed") return EXIT.scriptFailed;
   // A refusal can itself fail a threshold, for which the target must not get the blame.
   if (summary.refusals?.length) return EXIT.rateNotMet;
-  if (summary.thresholds.some((threshold) => !threshold.ok)) return EXIT.thresholdsFailed;
+  if (summary.thresholds.some(isFailing)) return EXIT.thresholdsFailed;
   return whyRateNotMet(summary) === null ? EXIT.pass : EXIT.rateNotMet;
 }

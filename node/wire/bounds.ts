@@ -4,7 +4,7 @@
 // a few counters.
 
 import protobuf from "protobufjs";
-import { FORGOTTEN_KEPT, FRAME_LISTS, MEMBERS_KEPT } from "../core/limits.ts";
+import { FORGOTTEN_KEPT, FRAME_LISTS, LOGS, MAX_ABSENCES, MEMBERS_KEPT } from "../core/limits.ts";
 import { DROP_REASONS, ERROR_KINDS, MAX_REFUSALS, PHASES } from "../metrics/results.ts";
 import { MAX_TAGS } from "../metrics/series/series.ts";
 import { BUCKETS } from "../metrics/sketch.ts";
@@ -48,6 +48,10 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Frame.runs": 200,
   "Frame.forgotten": FORGOTTEN_KEPT,
   "Scaling.factors": MAX_FACTORS,
+  "Absences.members": MAX_ABSENCES,
+  "Absences.fromMs": MAX_ABSENCES,
+  "Absences.untilMs": MAX_ABSENCES,
+  "Logs.lines": LOGS.perFrame,
   // Agents send only one report per frame, so this limit is generous.
   "Frame.reports": 16,
   "Frame.heartbeats": FRAME_LISTS.heartbeats,
@@ -75,6 +79,7 @@ export const LIMITS: Readonly<Record<string, number>> = {
   "Part.reportedGaps": MAX_POSITIONS,
   "Part.doneGaps": MAX_POSITIONS,
   "Part.failedGaps": MAX_POSITIONS,
+  "Part.readyGaps": MAX_POSITIONS,
   ...totals("Part"),
   "Part.intervals": MAX_POINTS,
   ...totals("Report"),
@@ -96,6 +101,7 @@ function totals(of: string): Record<string, number> {
     [`${of}.checks`]: 100_000,
     [`${of}.status`]: 1000,
     [`${of}.refusals`]: MAX_REFUSALS,
+    [`${of}.unready`]: MAX_REFUSALS,
     // The limit is doubled because a newer version may have more error kinds.
     [`${of}.errors`]: 2 * ERROR_KINDS.length,
   };

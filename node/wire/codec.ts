@@ -6,6 +6,7 @@ import type { RunRecord } from "../core/records.ts";
 import { count, invalid, type Loose, message, messages } from "./check.ts";
 import { memberToWire, membersFromWire } from "./members.ts";
 import type { Operators } from "./permit.ts";
+import { logsFromWire, logsToWire } from "./phases.ts";
 import { queryResponseFromWire, queryResponseToWire, queryFromWire, queryToWire } from "./queries.ts";
 import { reportFromWire, reportToWire } from "./reports.ts";
 import { forgottenFromWire, runFromWire, runToWire, UnknownPlan } from "./runs.ts";
@@ -51,6 +52,7 @@ export function encodeFrame(frame: Frame, authority: Authority | null = null): U
     query: frame.query && queryToWire(frame.query),
     queryResponse: frame.queryResponse && queryResponseToWire(frame.queryResponse),
     seriesSlice: frame.seriesSlice && { ...frame.seriesSlice, series: seriesToWire(frame.seriesSlice.series) },
+    logs: frame.logs && logsToWire(frame.logs),
     pull: frame.pull || undefined,
     goodbye: frame.goodbye || undefined,
     peerStatus: frame.peerStatus,
@@ -151,6 +153,8 @@ function addRuns(frame: Draft, wire: Loose, operators: Operators | null): void {
   if (query !== null) frame.query = queryFromWire(query);
   const queryResponse = message(wire, "queryResponse");
   if (queryResponse !== null) frame.queryResponse = queryResponseFromWire(queryResponse);
+  const logs = message(wire, "logs");
+  if (logs !== null) frame.logs = logsFromWire(logs);
   const slice = message(wire, "seriesSlice");
   if (slice !== null)
     frame.seriesSlice = { offset: count(slice, "offset"), series: seriesFromWire(message(slice, "series")) };

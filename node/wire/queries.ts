@@ -1,6 +1,7 @@
 // Converts result queries and their responses to and from their wire form.
 
 import type { Query, QueryResponse, Part, Scope } from "../core/frame.ts";
+import { EMPTY_BITSET, isEmpty } from "../core/view/bitset.ts";
 import { bitsetFromWire, bitsetToWire } from "./bitset.ts";
 import { count, identifier, type Loose, MAX_TIME_MS, message, messages, number } from "./check.ts";
 import { intervalFromWire, pointToWire, totalsFromWire, totalsToWire } from "./reports.ts";
@@ -69,8 +70,18 @@ function scopeFromWire(wire: Loose): Scope {
   };
 }
 
-function partToWire({ heard, reported, done, failed, totals, intervals, isStale, atMs }: Part): Loose {
-  const sets = [heard, reported, done, failed].map(bitsetToWire);
+function partToWire({
+  heard,
+  reported,
+  done,
+  failed,
+  ready = EMPTY_BITSET,
+  totals,
+  intervals,
+  isStale,
+  atMs,
+}: Part): Loose {
+  const sets = [heard, reported, done, failed, ready].map(bitsetToWire);
   return {
     heard: sets[0]!.bits,
     heardGaps: sets[0]!.gaps,
@@ -80,6 +91,8 @@ function partToWire({ heard, reported, done, failed, totals, intervals, isStale,
     doneGaps: sets[2]!.gaps,
     failed: sets[3]!.bits,
     failedGaps: sets[3]!.gaps,
+    ready: sets[4]!.bits,
+    readyGaps: sets[4]!.gaps,
     stale: isStale || undefined,
     atMs,
     ...totalsToWire(totals),
@@ -88,7 +101,9 @@ function partToWire({ heard, reported, done, failed, totals, intervals, isStale,
 }
 
 function partFromWire(wire: Loose): Part {
+  const ready = bitsetFromWire(wire, "ready", "readyGaps");
   return {
+    ...(isEmpty(ready) ? {} : { ready }),
     heard: bitsetFromWire(wire, "heard", "heardGaps"),
     reported: bitsetFromWire(wire, "reported", "reportedGaps"),
     done: bitsetFromWire(wire, "done", "doneGaps"),

@@ -1,6 +1,7 @@
 // Converts result reports to and from their wire form.
 
 import type { Report } from "../core/frame.ts";
+import { MAX_REASON_LENGTH } from "../core/limits.ts";
 import {
   type CheckTotals,
   DROP_REASONS,
@@ -12,6 +13,7 @@ import {
   type ScenarioTotals,
   type StepTotals,
   type Totals,
+  type Unready,
 } from "../metrics/results.ts";
 import { BUCKETS, onGrid, type SketchData } from "../metrics/sketch.ts";
 import {
@@ -25,6 +27,7 @@ import {
   message,
   messages,
   number,
+  text,
 } from "./check.ts";
 import { seriesFromWire, seriesToWire } from "./series.ts";
 
@@ -68,6 +71,7 @@ export function totalsToWire(totals: Totals): Loose {
     status: totals.status.map(([code, times]) => ({ code, count: times })),
     errors: totals.errors,
     refusals: totals.refusals,
+    unready: totals.unready,
     series: totals.series && seriesToWire(totals.series),
   };
 }
@@ -99,11 +103,17 @@ export function totalsFromWire(wire: Loose): Totals {
     errors: counts(wire, "errors"),
     ...nonEmpty({ series: seriesFromWire(message(wire, "series")) }),
     ...nonEmpty({ refusals: messages(wire, "refusals").map(refusalFromWire) }),
+    ...nonEmpty({ unready: messages(wire, "unready").map(unreadyFromWire) }),
   };
 }
 
 function refusalFromWire(wire: Loose): Refusal {
-  return { member: identifier(wire, "member"), target: count(wire, "target") };
+  const host = text(wire, "host", MAX_REASON_LENGTH);
+  return { member: identifier(wire, "member"), target: count(wire, "target"), ...(host === "" ? {} : { host }) };
+}
+
+function unreadyFromWire(wire: Loose): Unready {
+  return { member: identifier(wire, "member"), reason: text(wire, "reason", MAX_REASON_LENGTH) };
 }
 
 export function intervalFromWire(wire: Loose): Interval {
@@ -154,7 +164,9 @@ function pointFromWire(wire: Loose): Point {
     judged: count(wire, "judged"),
     strained: count(wire, "strained"),
     bottleneck: count(wire, "bottleneck"),
-    ...nonZero({ vuMs: count(wire, "vuMs"), missedVuMs: count(wire, "missedVuMs") }),
+    ...nonZero({ vuMs: count(wire, "vuMs"), missedVuMs: count(wire, "missedVuMs"), vus: count(wire, "vus") }),
+    ...(wire["targetCpu"] !== null && { targetCpu: number(wire, "targetCpu", 0, Number.MAX_SAFE_INTEGER) }),
+    ...(wire["targetMemory"] !== null && { targetMemory: number(wire, "targetMemory", 0, Number.MAX_SAFE_INTEGER) }),
   };
 }
 

@@ -20,6 +20,7 @@ import {
   required,
   text,
 } from "./check.ts";
+import { phasesFromWire, phasesToWire } from "./phases.ts";
 import { MAX_PLAN_BYTES, planHash } from "./plan-hash.ts";
 
 const STOP_REASONS = [null, "stopped", "aborted", "finished"] as const;
@@ -51,7 +52,8 @@ export function runToWire({ spec, control }: RunRecord): Loose {
   const { plan: _parsed, level, ...sent } = spec;
   const document = withLevel(spec.document, level);
   const marked = level === undefined ? {} : { document, planHash: planHash(document) };
-  return { ...sent, ...marked, control: { ...control, stopReason: STOP_REASONS.indexOf(control.stopReason) } };
+  const stopReason = STOP_REASONS.indexOf(control.stopReason);
+  return { ...sent, ...marked, control: { ...control, stopReason, ...phasesToWire(control) } };
 }
 
 /** Thrown for a plan that is invalid in this version but might be valid in a newer one. */
@@ -98,6 +100,7 @@ function controlFromWire(wire: Loose): RunControl {
     stopAtMs,
     stopReason,
     ...(scaling === null ? {} : { scaling: scalingFromWire(scaling) }),
+    ...phasesFromWire(wire, stopReason === "aborted"),
   };
 }
 

@@ -59,9 +59,12 @@ export class AbortMonitor {
     const elapsedMs = nowMs - run.control.startAtMs!;
     const failed = run.spec.plan.thresholds.some(
       (threshold, index) =>
-        threshold.abortOnFail && elapsedMs >= threshold.delayAbortEvalMs && summary.thresholds[index]?.ok === false,
+        threshold.abortOnFail &&
+        threshold.level !== "warn" &&
+        elapsedMs >= threshold.delayAbortEvalMs &&
+        summary.thresholds[index]?.ok === false,
     );
-    const isFinished = summary.state === "finished";
+    const isFinished = summary.state === "finished" || summary.phase === "teardown";
     if (!failed && !isFinished) return null;
     // A finished run has nothing left to abort, even if a threshold fails.
     const stopReason = isFinished ? "finished" : "aborted";

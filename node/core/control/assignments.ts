@@ -1,6 +1,7 @@
 // Spreads run records through the swarm, assigns this agent's share of each run to its load engine, and renews the
 // engine's lease.
 
+import type { Segment } from "../../plan/schedule/schedule.ts";
 import type { Frame } from "../frame.ts";
 import type { TimeSync } from "../gossip/time-sync.ts";
 import { DRAIN_GRACE_MS, LEASE_STEP_MS } from "../limits.ts";
@@ -17,10 +18,19 @@ export class Assignments {
   readonly #runs: Runs;
   readonly #membership: Membership;
   readonly #leaving: GracefulLeave;
+  readonly #segmentsOf: (run: RunRecord) => Segment[] | null;
   /** This is the end of the lease last sent to the load engine, in local time. */
   #leaseMs = Number.NEGATIVE_INFINITY;
 
-  constructor(out: Outbox, runs: Runs, membership: Membership, leaving: GracefulLeave) {
+  /** `segmentsOf` returns this agent's share of a run, or null while it is not ready for the run. */
+  constructor(
+    out: Outbox,
+    runs: Runs,
+    membership: Membership,
+    leaving: GracefulLeave,
+    segmentsOf: (run: RunRecord) => Segment[] | null,
+  ) {
+    this.#segmentsOf = segmentsOf;
     this.#out = out;
     this.#runs = runs;
     this.#membership = membership;
@@ -119,11 +129,19 @@ export class Assignments {
   }
 
   #assign(run: RunRecord, untilMs = Number.POSITIVE_INFINITY): void {
-    const { startAtMs, lineage, scaling } = run.control;
+    const { startAtMs, stopAtMs, lineage, scaling, abort, setup } = run.control;
     const { agreement } = this.#membership;
     if (startAtMs === null || lineage !== agreement.lineage.id) return;
+    const segments = this.#segmentsOf(run);
+    if (segments === null) return;
     const leftAtMs = this.#leaving.atMs();
     const endMs = Math.min(endAtMs(run), leftAtMs, untilMs);
+    // As in k6, `test.abort()` interrupts the iterations in flight.
+    const interruptAtMs = Math.min(
+      leftAtMs + DRAIN_GRACE_MS,
+      abort === undefined ? Number.POSITIVE_INFINITY : stopAtMs!,
+    );
+    const setupData = setup?.result?.data ?? null;
     this.#out.push({
       kind: "assign",
       assignment: {
@@ -131,8 +149,9 @@ export class Assignments {
         plan: run.spec.plan,
         startAtMs,
         endAtMs: endMs,
-        ...(leftAtMs === Number.POSITIVE_INFINITY ? {} : { graceMs: leftAtMs + DRAIN_GRACE_MS - endMs }),
-        segments: agreement.segments(),
+        ...(interruptAtMs === Number.POSITIVE_INFINITY ? {} : { graceMs: interruptAtMs - endMs }),
+        segments,
+        ...(setupData === null ? {} : { setupData }),
         ...(scaling === undefined ? {} : { factors: scaling.factors }),
         ignoresLease: run.spec.plan.onMinority === "hold",
       },

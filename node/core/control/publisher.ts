@@ -7,6 +7,7 @@ import type { Reply, In } from "../events.ts";
 import { WINDOW_MS } from "../limits.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { LineageId, MemberId, RunControl, RunId, RunRecord, RunSpec } from "../records.ts";
+import { needsPreparation } from "../runs/phase-record.ts";
 import { endAtMs, firstControl, isActive, notAfterOf, withdrawn } from "../runs/run-record.ts";
 import type { Runs } from "../runs/runs.ts";
 import { changedFrom } from "../runs/scale-factors.ts";
@@ -69,7 +70,7 @@ export class Publisher {
         this.#membership.agreement.chain.remembers(this.#self) &&
         nowMs >= this.#mayStartMs() &&
         this.#hasEnoughAgents(input)
-          ? firstControl(this.#self, startAtMs, this.#lineage())
+          ? firstControl(this.#self, needsPreparation(input) ? null : startAtMs, this.#lineage())
           : firstControl(this.#self, null, null),
     };
     return { kind: "published", run: record, created: true };
@@ -84,7 +85,7 @@ export class Publisher {
     const atMs = (one: RunRecord) => (this.#runs.isOurs(one) ? nowMs : endAtMs(one) - 1);
     return found
       .filter((one) => isActive(one, nowMs))
-      .map((one) => this.#amend(one, { stopAtMs: atMs(one), stopReason: "stopped" }, nowMs));
+      .map((one) => this.amend(one, { stopAtMs: atMs(one), stopReason: "stopped" }, nowMs));
   }
 
   /**
@@ -113,7 +114,7 @@ export class Publisher {
     );
     if (factors.length > MAX_FACTORS) return { kind: "notScaled", because: "tooOften" };
     const orderedAtMs = Math.max(nowMs, (scaling?.orderedAtMs ?? 0) + 1);
-    return { kind: "scaled", run: this.#amend(run, { scaling: { orderedAtMs, factors } }, nowMs), fromMs };
+    return { kind: "scaled", run: this.amend(run, { scaling: { orderedAtMs, factors } }, nowMs), fromMs };
   }
 
   /**
@@ -128,7 +129,7 @@ export class Publisher {
       const first = agreement.view.members.find((one) => !agreement.isExcluded(one.id) && canRun(one, run.spec));
       if (first?.id !== this.#self) return [];
       const change = this.#changeOf(run, nowMs);
-      return change === null ? [] : [this.#amend(run, change, nowMs)];
+      return change === null ? [] : [this.amend(run, change, nowMs)];
     });
   }
 
@@ -142,6 +143,8 @@ export class Publisher {
     if (isWaiting ? !this.#hasEnoughAgents(run.spec) : nowMs < startAtMs) return null;
     if (this.#runs.duplicateToEnd(run, nowMs) === run)
       return isWaiting ? withdrawn(run).control : { stopAtMs: nowMs, stopReason: "stopped" };
+    // The director of a run that must be prepared gives it its start time (phases/director.ts).
+    if (needsPreparation(run.spec)) return run.control.lineage === null ? { lineage: this.#lineage() } : null;
     const nextStartMs = nowMs + this.#leadMs(plan);
     const hasTime = nextStartMs + durationMs(plan) <= notAfterMs;
     return isWaiting && hasTime ? { startAtMs: nextStartMs, lineage: this.#lineage() } : null;
@@ -169,7 +172,7 @@ export class Publisher {
   }
 
   /** Applies a change by this agent to a run's control register and returns the merged run. */
-  #amend(run: RunRecord, change: Partial<RunControl>, nowMs: number): RunRecord {
+  amend(run: RunRecord, change: Partial<RunControl>, nowMs: number): RunRecord {
     const sequence = run.control.sequence + 1;
     const control = { ...run.control, ...change, sequence, author: this.#self };
     this.#runs.merge({ spec: run.spec, control }, nowMs);

@@ -15,7 +15,7 @@ import {
   QUIET_ROUND_TRIPS,
 } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
-import type { LineageId, MemberId, RunId } from "../records.ts";
+import type { LineageId, MemberId, RunControl, RunId } from "../records.ts";
 import {
   copyOf,
   emptyBitset,
@@ -67,6 +67,8 @@ export interface Gather extends Retries {
   readonly tokens: number[];
   /** True if the abort monitor is waiting for this gather, to check whether a threshold aborts the run. */
   forAbortMonitor: boolean;
+  /** The run's control register as it was when the members were queried. */
+  control?: RunControl;
 }
 
 /** The membership state that is needed to gather results. */

@@ -30,6 +30,7 @@ export class PartialAggregate implements Part {
   readonly reported: Bitset;
   readonly done: Bitset;
   readonly failed: Bitset;
+  ready?: Bitset;
   atMs = 0;
   totals: Totals = NO_TOTALS;
   intervals: readonly Interval[] = [];
@@ -75,6 +76,10 @@ export class PartialAggregate implements Part {
     this.#sum({ ...own, intervals: intervalsOf(own.points) });
   }
 
+  addReady(members: Bitset): void {
+    insertAll((this.ready ??= emptyBitset(this.#size)), members);
+  }
+
   /**
    * Adds a peer's response for the members in `asked`. The part is accepted whole or not at all; returns true if
    * accepted.
@@ -83,6 +88,7 @@ export class PartialAggregate implements Part {
     const { heard, reported, done, failed } = part;
     const isSound = isWithin(heard, asked) && isWithin(reported, heard) && isWithin(done, reported);
     if (!isSound || !fits(failed, this.#size)) return false;
+    if (part.ready !== undefined && isWithin(part.ready, heard)) this.addReady(part.ready);
     if (!isDisjoint(reported, this.reported) && !this.#displaceFor(reported)) return false;
     insertAll(this.heard, heard);
     insertAll(this.reported, reported);

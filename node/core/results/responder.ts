@@ -4,8 +4,8 @@
 import type { Query, Report, Scope } from "../frame.ts";
 import { MIN_TIMEOUT_MS, MAX_PENDING_QUERIES, PART_AFTER, PART_EVERY_MS, TIMEOUT_PER_HOP } from "../limits.ts";
 import type { Outbox } from "../outbox.ts";
-import type { MemberId } from "../records.ts";
-import { copyOf, emptyBitset, fits, has, insert, insertAll, isEmpty, remove } from "../view/bitset.ts";
+import type { MemberId, RunId } from "../records.ts";
+import { copyOf, emptyBitset, fits, has, insert, insertAll, isEmpty, positionsOf, remove } from "../view/bitset.ts";
 import type { AgreedView } from "../view/view.ts";
 import type { Deps } from "./coordinator.ts";
 import type { FanOut } from "./fan-out.ts";
@@ -40,6 +40,7 @@ export class Responder {
   readonly #reports: Reports;
   readonly #pendingQueries: PendingQueries;
   readonly #fanOut: FanOut;
+  readonly #isReady: (run: RunId) => boolean;
   readonly #served = new Set<ServedQuery>();
 
   constructor(
@@ -50,7 +51,9 @@ export class Responder {
     reports: Reports,
     pendingQueries: PendingQueries,
     fanOut: FanOut,
+    isReady: (run: RunId) => boolean,
   ) {
+    this.#isReady = isReady;
     this.#self = self;
     this.#membership = membership;
     this.#out = out;
@@ -101,6 +104,7 @@ export class Responder {
     if (position >= 0 && has(others, position)) {
       const isWanted = isEmpty(scope.silent) || has(scope.silent, position);
       pendingQuery.collected.addOwn(position, isWanted ? this.#reports.own(run, this.#self, fromPoint, sinceMs) : null);
+      if (this.#isReady(run)) pendingQuery.collected.addReady(positionsOf([position], view.size));
       remove(others, position);
     }
     const timeoutMs = scope.timeoutMs * TIMEOUT_PER_HOP;

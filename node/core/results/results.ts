@@ -7,7 +7,7 @@ import type { Frame } from "../frame.ts";
 import { ASSUMED_STEP_BYTES, MAX_TRANSFER_TIMEOUT_MS, TIMEOUT_TRANSFERS } from "../limits.ts";
 import { Members } from "../membership/members.ts";
 import type { Outbox } from "../outbox.ts";
-import type { MemberId, MemberRecord, RunId, RunRecord } from "../records.ts";
+import type { MemberId, MemberRecord, RunControl, RunId, RunRecord } from "../records.ts";
 import type { Summary } from "../summary-type.ts";
 import { summarise } from "../summary/summary.ts";
 import { isWithin, listed } from "../view/bitset.ts";
@@ -37,7 +37,7 @@ export class Results {
 
   /**
    * `isKnown` checks whether this agent knows a run; reports on unknown runs are not kept. `roundTripMs` returns the
-   * round-trip time to a typical neighbour.
+   * round-trip time to a typical neighbour. `isReady` says whether this agent is ready for a run that must be prepared.
    */
   constructor(
     self: MemberId,
@@ -45,6 +45,7 @@ export class Results {
     out: Outbox,
     isKnown: (run: RunId) => boolean,
     roundTripMs: () => number,
+    isReady: (run: RunId) => boolean = () => false,
   ) {
     this.#self = self;
     this.#membership = membership;
@@ -61,6 +62,7 @@ export class Results {
       this.#reports,
       this.#pendingQueries,
       fanOut,
+      isReady,
     );
     this.#replication = new Replication(self, membership, out, this.#transfers, this.#reports, isKnown);
   }
@@ -142,7 +144,9 @@ export class Results {
     const gone = this.#reports.members(id).filter((member) => view.positionOf(member) < 0);
     const have = gone.map((member) => ({ member, sequence: this.#reports.sequence(id, member) }));
     const series = withSeries ? this.#series.wanted(id) : { fromPoint: NO_SERIES, sinceMs: nowMs };
-    return this.#coordinator.open({ run: id, have, ...series }, withSeries, this.#extraMs(run, nowMs), nowMs);
+    const gather = this.#coordinator.open({ run: id, have, ...series }, withSeries, this.#extraMs(run, nowMs), nowMs);
+    gather.control = run.control;
+    return gather;
   }
 
   /** Returns the time that a gather is given for the transfer of its results, judging by what is known of their size. */
@@ -182,11 +186,15 @@ export class Results {
 
   /**
    * Builds the summary from a finished gather. Returns null, and restarts the gather, if the cached series is out of
-   * date.
+   * date, or if a phase has ended meanwhile and the responses may lack its results.
    */
   summary(gather: Gather, run: RunRecord, nowMs: number): Summary | null {
     const { pendingQuery, wanted, withSeries, askedAtMs } = gather;
     const { view, collected, params } = pendingQuery;
+    if (endedPhases(run.control) > endedPhases(gather.control ?? run.control)) {
+      this.#coordinator.again({ ...gather, control: run.control }, params, nowMs);
+      return null;
+    }
     for (const report of pendingQuery.held.values())
       if (report.snapshot.member !== this.#self) this.#reports.add(report);
     const idsOf = (set: typeof collected.done) => new Set(listed(set).map((position) => view.members[position]!.id));
@@ -223,4 +231,8 @@ export class Results {
     for (const record of all) forRun.replace(isTooOld(record) ? { ...record, state: "lost" } : record);
     return forRun;
   }
+}
+
+function endedPhases({ setup, teardown }: RunControl): number {
+  return Number(setup?.result !== undefined) + Number(teardown?.result !== undefined);
 }

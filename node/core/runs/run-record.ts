@@ -1,11 +1,21 @@
 // Provides pure functions on a run record: when its load ends, and how two versions of it merge.
 
-import { durationMs } from "../../plan/schedule/duration.ts";
+import { durationMs, executorDurationMs } from "../../plan/schedule/duration.ts";
 import type { Plan } from "../../plan/types.ts";
 import type { RunState } from "../events.ts";
-import { MAX_WALL_CLOCK_ERROR_MS, NOT_AFTER_GRACE_MS, MAX_CLOCK_UNCERTAINTY_MS } from "../limits.ts";
+import {
+  MAX_CLOCK_UNCERTAINTY_MS,
+  MAX_PHASE_ATTEMPTS,
+  MAX_WALL_CLOCK_ERROR_MS,
+  NOT_AFTER_GRACE_MS,
+  PHASE_SLACK_MS,
+} from "../limits.ts";
 import type { LineageId, MemberId, RunControl, RunRecord, RunSpec } from "../records.ts";
+import { needsTeardown, phasesText, phaseTimeoutMs, withPhases } from "./phase-record.ts";
 import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
+
+/** A run has ended this long after its graceful stop, even if some agents have not reported that they are done. */
+const CLOSING_GRACE_MS = 2000;
 
 /**
  * Merges two control registers of one run. The merge is commutative, associative and idempotent, and a stop always
@@ -13,7 +23,8 @@ import { laterScaling, scalingText, withScaling } from "./scale-factors.ts";
  * clocks may differ, but all agents pick the same value.
  */
 export function mergeControl(a: RunControl, b: RunControl): RunControl {
-  return withScaling(stoppedBy(earlierStop(a, b), comesBefore(a, b) ? a : b), laterScaling(a.scaling, b.scaling));
+  const winner = withPhases(comesBefore(a, b) ? a : b, a, b);
+  return withScaling(stoppedBy(earlierStop(a, b), winner), laterScaling(a.scaling, b.scaling));
 }
 
 /**
@@ -28,13 +39,15 @@ export function mergeRivals(a: RunRecord, b: RunRecord): RunRecord {
 }
 
 function stoppedBy(stop: RunControl | null, control: RunControl): RunControl {
-  return stop === null ? control : { ...control, stopAtMs: stop.stopAtMs, stopReason: stop.stopReason };
+  if (stop === null) return control;
+  const { abort: _other, ...rest } = control;
+  return { ...rest, stopAtMs: stop.stopAtMs, stopReason: stop.stopReason, ...(stop.abort && { abort: stop.abort }) };
 }
 
 function comesBefore(a: RunControl, b: RunControl): boolean {
   const [aStartMs, bStartMs] = [a.startAtMs ?? Number.POSITIVE_INFINITY, b.startAtMs ?? Number.POSITIVE_INFINITY];
   if (aStartMs !== bStartMs) return aStartMs < bStartMs;
-  if (a.lineage !== b.lineage) return (a.lineage ?? "") < (b.lineage ?? "");
+  if (a.lineage !== b.lineage) return b.lineage === null || (a.lineage !== null && a.lineage < b.lineage);
   return a.sequence !== b.sequence ? a.sequence > b.sequence : a.author >= b.author;
 }
 
@@ -42,7 +55,9 @@ function earlierStop(a: RunControl, b: RunControl): RunControl | null {
   if (a.stopAtMs === null) return b.stopAtMs === null ? null : b;
   if (b.stopAtMs === null) return a;
   if (a.stopAtMs !== b.stopAtMs) return a.stopAtMs < b.stopAtMs ? a : b;
-  return a.stopReason === "stopped" ? a : b;
+  if (a.stopReason === "stopped" || b.stopReason === "stopped") return a.stopReason === "stopped" ? a : b;
+  const textOf = ({ stopReason, abort }: RunControl): string => `${stopReason} ${abort?.cause} ${abort?.reason}`;
+  return textOf(a) <= textOf(b) ? a : b;
 }
 
 export function sameControl(a: RunControl, b: RunControl): boolean {
@@ -53,7 +68,8 @@ export function sameControl(a: RunControl, b: RunControl): boolean {
     a.lineage === b.lineage &&
     a.stopAtMs === b.stopAtMs &&
     a.stopReason === b.stopReason &&
-    scalingText(a.scaling) === scalingText(b.scaling)
+    scalingText(a.scaling) === scalingText(b.scaling) &&
+    phasesText(a) === phasesText(b)
   );
 }
 
@@ -82,12 +98,36 @@ export function isEnding(run: RunRecord, nowMs: number): boolean {
   return run.spec.plan.scenarios.some(({ gracefulStopMs }) => sinceEndMs < gracefulStopMs);
 }
 
+/** Returns the time by which every agent's final report has arrived, if it arrives at all. */
+export function closedAtMs(run: RunRecord): number {
+  const end = endAtMs(run);
+  const elapsedMs = end - (run.control.startAtMs ?? end);
+  const graces = run.spec.plan.scenarios.map(
+    (one) => Math.min(0, one.startTimeMs + executorDurationMs(one.executor) - elapsedMs) + one.gracefulStopMs,
+  );
+  return end + Math.max(0, ...graces) + CLOSING_GRACE_MS;
+}
+
+/** Returns until when the swarm waits for a run's teardown, or -Infinity if there is none to wait for. */
+export function teardownUntilMs(run: RunRecord): number {
+  const { teardown } = run.control;
+  if (!needsTeardown(run) || teardown?.result !== undefined) return Number.NEGATIVE_INFINITY;
+  if (teardown === undefined) return closedAtMs(run) + PHASE_SLACK_MS;
+  return teardown.beganAtMs + phaseTimeoutMs(run.spec.plan, "teardown")! + PHASE_SLACK_MS;
+}
+
+/** Returns whether a run is active or still has its teardown to do. */
+export function isUnfinished(run: RunRecord, nowMs: number): boolean {
+  return isActive(run, nowMs) || nowMs < teardownUntilMs(run);
+}
+
 /**
  * Returns `notAfterMs` for a run planned to start at `startAtMs`. The grace period covers a delayed start and clock
- * errors.
+ * errors, and every attempt at the setup may use up its timeout.
  */
 export function notAfterOf(plan: Plan, startAtMs: number): number {
-  return startAtMs + durationMs(plan) + NOT_AFTER_GRACE_MS;
+  const setupMs = MAX_PHASE_ATTEMPTS * (phaseTimeoutMs(plan, "setup") ?? 0);
+  return startAtMs + setupMs + durationMs(plan) + NOT_AFTER_GRACE_MS;
 }
 
 /**
@@ -96,6 +136,7 @@ export function notAfterOf(plan: Plan, startAtMs: number): number {
 export function isFarAhead({ spec, control }: RunRecord, nowMs: number): boolean {
   const latestMs = nowMs + MAX_WALL_CLOCK_ERROR_MS;
   if ((control.scaling?.orderedAtMs ?? 0) > latestMs) return true;
+  if (Math.max(control.setup?.beganAtMs ?? 0, control.teardown?.beganAtMs ?? 0) > latestMs) return true;
   const startsBy = latestMs + spec.plan.start.delayMs;
   return (
     spec.publishedAtMs > latestMs ||
@@ -104,9 +145,9 @@ export function isFarAhead({ spec, control }: RunRecord, nowMs: number): boolean
   );
 }
 
-/** Returns a run's state from the clock alone. Iterations may still be in flight after its load has ended. */
+/** Returns a run's state from its record and the clock. Iterations may still be in flight after its load has ended. */
 export function runStateAt(run: RunRecord, nowMs: number): RunState {
-  if (!isActive(run, nowMs)) return run.control.stopReason ?? "finished";
+  if (!isActive(run, nowMs)) return nowMs < teardownUntilMs(run) ? "running" : (run.control.stopReason ?? "finished");
   return run.control.startAtMs === null || nowMs < run.control.startAtMs ? "scheduled" : "running";
 }
 

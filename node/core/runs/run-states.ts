@@ -2,7 +2,7 @@
 
 import type { RunState, SwarmEvent } from "../events.ts";
 import type { RunId, RunRecord } from "../records.ts";
-import { endAtMs, runStateAt } from "./run-record.ts";
+import { endAtMs, isActive, runStateAt, teardownUntilMs } from "./run-record.ts";
 import type { Runs } from "./runs.ts";
 
 export class RunStates {
@@ -60,5 +60,6 @@ function hasEnded(state: RunState): boolean {
 
 function changeAtMs(run: RunRecord, nowMs: number): number {
   const { startAtMs } = run.control;
+  if (!isActive(run, nowMs) && nowMs < teardownUntilMs(run)) return teardownUntilMs(run);
   return startAtMs !== null && nowMs < startAtMs ? Math.min(startAtMs, endAtMs(run)) : endAtMs(run);
 }

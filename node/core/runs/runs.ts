@@ -13,11 +13,13 @@ import {
 } from "../limits.ts";
 import type { LineageId, RunId, RunRecord } from "../records.ts";
 import { hash32 } from "../view/rings.ts";
+import { phasesText, recordLength } from "./phase-record.ts";
 import {
   endAtMs,
   isActive,
   isEnding,
   isFarAhead,
+  isUnfinished,
   mergeControl,
   mergeRivals,
   mergeSpec,
@@ -89,13 +91,19 @@ export class Runs {
    */
   activity(nowMs: number): PeerStatus["rank"] {
     for (const run of this.#runs.values())
-      if (this.#isOursOrCeded(run) && isActive(run, nowMs) && run.control.startAtMs !== null) return 2;
+      if (
+        this.#isOursOrCeded(run) &&
+        isUnfinished(run, nowMs) &&
+        (run.control.startAtMs ?? run.control.lineage) !== null
+      )
+        return 2;
     return 0;
   }
 
-  /** Returns whether any run may have load now or later, or iterations that are still finishing. */
+  /** Returns whether any run may have load now or later, iterations that are still finishing, or a teardown. */
   hasWork(nowMs: number): boolean {
-    for (const run of this.#runs.values()) if (this.#isOursOrCeded(run) && isEnding(run, nowMs)) return true;
+    for (const run of this.#runs.values())
+      if (this.#isOursOrCeded(run) && (isEnding(run, nowMs) || isUnfinished(run, nowMs))) return true;
     return false;
   }
 
@@ -136,7 +144,7 @@ export class Runs {
     let [digest, ours] = [0, 0];
     for (const run of runs) {
       const { sequence, author, stopAtMs, stopReason } = run.control;
-      digest ^= hash32(`${run.spec.id} ${author} ${stopAtMs} ${stopReason}`, sequence);
+      digest ^= hash32(`${run.spec.id} ${author} ${stopAtMs} ${stopReason}${phasesText(run.control)}`, sequence);
       if (this.isOurs(run)) ours ^= hash32(run.spec.id, sequence * 2 + (stopAtMs === null ? 0 : 1));
     }
     return [digest >>> 0, ours];
@@ -155,9 +163,9 @@ export class Runs {
   hasRoomFor(document: string, nowMs: number, times = 1): boolean {
     // Runs of other lineages count too, because they take the same memory.
     const active = this.all().filter((run) => isActive(run, nowMs));
-    return (
-      active.length < times * MAX_ACTIVE_RUNS && characters(active) + document.length <= times * MAX_PLAN_CHARACTERS
-    );
+    // The results of setups count only against new runs, because a peer's run that has been accepted must be stored.
+    const used = times === 1 ? lengthOf(active) : characters(active);
+    return active.length < times * MAX_ACTIVE_RUNS && used + document.length <= times * MAX_PLAN_CHARACTERS;
   }
 
   /** Returns whether a run with this id existed but its record has been discarded. */
@@ -307,12 +315,13 @@ export class Runs {
    */
   forgetOldest(nowMs: number): void {
     const ended = this.#ended(nowMs).sort((a, b) => endAtMs(a) - endAtMs(b) || (a.spec.id < b.spec.id ? -1 : 1));
-    let [count, plans] = [ended.length, characters(ended)];
+    let [count, plans] = [ended.length, lengthOf(ended)];
     for (const run of ended) {
       const isRoom = count <= RUNS_KEPT && plans <= MAX_PLAN_CHARACTERS;
       if (isRoom || endAtMs(run) + FORGET_AFTER_MS > nowMs) return;
+      if (isUnfinished(run, nowMs)) continue;
       count--;
-      plans -= run.spec.document.length;
+      plans -= recordLength(run);
       this.#forget(run);
     }
   }
@@ -332,6 +341,10 @@ export class Runs {
 
 function characters(runs: readonly RunRecord[]): number {
   return runs.reduce((sum, { spec }) => sum + spec.document.length, 0);
+}
+
+function lengthOf(runs: readonly RunRecord[]): number {
+  return runs.reduce((sum, run) => sum + recordLength(run), 0);
 }
 
 /** Runs of one plan that different agents publish independently within this time are treated as one run. */

@@ -1,6 +1,6 @@
 // Builds the summary's list of failures and its counts of failed captures from the failure series.
 
-import { OTHER } from "../../metrics/series/series.ts";
+import { ITERATION_FAILURES, type IterationFailure, OTHER } from "../../metrics/series/series.ts";
 import type { Failure, Summary } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { countOf } from "./readings.ts";
@@ -11,11 +11,12 @@ import { addCount, sum } from "./sums.ts";
 export const MAX_FAILURES = 100;
 
 /** A failure of these kinds does not make its request count as failed. */
-const NOT_FAILED_REQUESTS = new Set(["check", "missing_capture", "idle_close"]);
+const NOT_FAILED_REQUESTS = new Set(["check", "missing_capture", "idle_close", ...ITERATION_FAILURES]);
 
 /** Returns the most frequent failures, followed by the sum of the rest for each kind. */
-export function failuresOf(merged: Merged): Failure[] {
-  const all = [...explainedOf(merged), ...unexplainedOf(merged)].sort(byFrequency);
+export function failuresOf(merged: Merged, isScript = false): Failure[] {
+  // Every failure of a script has a cause, even if the request and the cause were folded under different names.
+  const all = [...explainedOf(merged), ...(isScript ? [] : unexplainedOf(merged))].sort(byFrequency);
   const rest = new Map<string, number>();
   for (const { kind, count } of all.slice(MAX_FAILURES)) addCount(rest, kind, count);
   const sums = [...rest].map(([kind, count]) => ({ name: OTHER, status: 0, kind, reason: OTHER, count }));
@@ -67,4 +68,16 @@ export function failedCapturesOf({ readings }: Merged): Pick<Summary, "failedCap
       addCount(counts, `${tagOf(series, "name")}: ${tagOf(series, "reason")}`, series.value.count);
   }
   return counts.size === 0 ? {} : { failedCaptures: Object.fromEntries(counts) };
+}
+
+export function failedIterationsOf({ readings }: Merged): Pick<Summary, "failedIterations"> {
+  const of = (kind: IterationFailure): number =>
+    sum(readings.failures.select({ kind }).map(({ value }) => value.count));
+  const counts = { exception: of("exception"), failed: of("iteration_failed"), dataExhausted: of("data_exhausted") };
+  return sum(Object.values(counts)) === 0 ? {} : { failedIterations: counts };
+}
+
+export function markedFailedOf({ readings }: Merged): Pick<Summary, "markedFailed"> {
+  const first = readings.failures.select({ kind: "test_fail" }).find(({ value }) => value.count > 0);
+  return first === undefined ? {} : { markedFailed: { reason: tagOf(first, "reason") } };
 }

@@ -1,13 +1,15 @@
 // Merges all agents' reports on a run by adding up totals and series intervals. Percentiles come from merged sketches.
 
 import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
-import type { Interval, Refusal, ScenarioTotals, Snapshot, Totals } from "../../metrics/results.ts";
+import type { Interval, Refusal, ScenarioTotals, Snapshot, Totals, Unready } from "../../metrics/results.ts";
 import { type PlannedRequest, requestsOf } from "../../plan/requests.ts";
+import { type DeclaredMetrics, OBSERVED_METRICS, SCRIPT_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import type { MemberId } from "../records.ts";
 import { countOf, Readings, scenarioSeries } from "./readings.ts";
 import { fromPositional, type Released } from "./released-format.ts";
 import { addCount, sum } from "./sums.ts";
+import { vuSeries } from "./vu-gauges.ts";
 
 export interface NamedScenario {
   readonly scenario: Scenario;
@@ -43,6 +45,7 @@ export interface Merged {
   readonly status: ReadonlyMap<number, number>;
   readonly errors: ReadonlyMap<string, number>;
   readonly refusals: readonly Refusal[];
+  readonly unready: readonly Unready[];
   readonly intervals: readonly Interval[];
 }
 
@@ -53,11 +56,19 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
   const scenarios = plan.scenarios.map((scenario, i) => ({ scenario, totals: totals.scenarios[i] ?? nothing! }));
   const planned = requestsOf(plan);
   const released = fromPositional(planned, totals);
-  const readings = new Readings([
-    ...scenarios.flatMap((one) => scenarioSeries(one.scenario, one.totals)),
-    ...released.series,
-    ...(totals.series ?? []),
-  ]);
+  const intervals = snapshots.reduce<readonly Interval[]>(
+    (all, snapshot) => mergeIntervals(all, intervalsOf(snapshot.points)),
+    rest.intervals,
+  );
+  const readings = new Readings(
+    [
+      ...(plan.script === undefined ? [] : vuSeries(plan, intervals)),
+      ...scenarios.flatMap((one) => scenarioSeries(one.scenario, one.totals)),
+      ...released.series,
+      ...(totals.series ?? []),
+    ],
+    declaredBy(plan),
+  );
   return {
     scenarios,
     planned,
@@ -65,11 +76,17 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
     status: statusOf(readings, released),
     errors: errorsOf(readings, released),
     refusals: totals.refusals ?? [],
-    intervals: snapshots.reduce<readonly Interval[]>(
-      (all, snapshot) => mergeIntervals(all, intervalsOf(snapshot.points)),
-      rest.intervals,
-    ),
+    unready: totals.unready ?? [],
+    intervals,
   };
+}
+
+/** Returns the metrics that a plan has besides the built-in ones, whether or not they were recorded. */
+function declaredBy({ script, observe }: Plan): DeclaredMetrics {
+  return new Map([
+    ...(script === undefined ? [] : [...Object.entries(script.metrics), ...SCRIPT_METRICS]),
+    ...(observe === undefined ? [] : OBSERVED_METRICS),
+  ]);
 }
 
 function statusOf({ requests }: Readings, released: Released): Map<number, number> {

@@ -1,9 +1,9 @@
 // Builds the parts of the summary that present series: requests, metrics, steps, checks and overflow.
 
 import { PHASES } from "../../metrics/results.ts";
-import { CHECKS, OTHER, type Rate } from "../../metrics/series/series.ts";
+import { CHECKS, type Counter, GROUP_DURATION, OTHER, type Rate, SCRAPES } from "../../metrics/series/series.ts";
 import { EMPTY_SKETCH, quantile, sketchCount, type SketchData } from "../../metrics/sketch.ts";
-import type { RequestStep, Threshold } from "../../plan/types.ts";
+import type { Plan, RequestStep } from "../../plan/types.ts";
 import type { Metric, Summary, Trend } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
 import { countOf, type Quantile, quantileFor, type Reading, sketchOf } from "./readings.ts";
@@ -21,12 +21,28 @@ const BUILT_IN_TRENDS = [
   "pacing_error",
 ];
 
+/** The summary of a script also lists these metrics of k6, if they have data. */
+const K6_METRICS = [
+  "http_reqs",
+  "http_req_failed",
+  "iterations",
+  "dropped_iterations",
+  "checks",
+  "data_sent",
+  "data_received",
+];
+
+/** These metrics are declared for every script, and like k6 the summary lists them only if they have data. */
+const LISTED_WITH_DATA = new Set([...K6_METRICS, GROUP_DURATION, "vus"]);
+
 /** These stand for a metric without data. A gauge has no such value. */
 const EMPTY: Readonly<Partial<Record<Reading["type"], Reading>>> = {
   counter: { type: "counter", sum: 0 },
   rate: { type: "rate", hits: 0, total: 0 },
   trend: { type: "trend", sketch: EMPTY_SKETCH },
 };
+
+const UNSET_GAUGE: Metric = { type: "gauge", value: 0, min: 0, max: 0, noData: true };
 
 export function requestsOf({ readings }: Merged, seconds: number): Summary["requests"] {
   const { all } = readings.requests;
@@ -42,21 +58,38 @@ export function requestsOf({ readings }: Merged, seconds: number): Summary["requ
 }
 
 /** Returns the built-in trends, then the custom metrics, and then what each threshold with tags selects. */
-export function metricsOf({ readings }: Merged, thresholds: readonly Threshold[], seconds: number): Summary["metrics"] {
+export function metricsOf({ readings }: Merged, { thresholds, script }: Plan, seconds: number): Summary["metrics"] {
+  const isListed = (metric: string): boolean => {
+    if (!LISTED_WITH_DATA.has(metric) || thresholds.some((one) => one.metric === metric)) return true;
+    const reading = readings.read(metric);
+    return reading !== null && (metric !== "dropped_iterations" || (reading as Counter).sum > 0);
+  };
+  const stats = percentilesOf(script?.options["summaryTrendStats"]);
+  const names = [...BUILT_IN_TRENDS, ...(script === undefined ? [] : K6_METRICS), ...readings.customMetrics()];
   const selectors = [
-    ...[...BUILT_IN_TRENDS, ...readings.customMetrics()].map((metric) => ({ metric, tags: {} })),
+    ...names.filter(isListed).map((metric) => ({ metric, tags: {} })),
+    ...(script === undefined ? [] : [{ metric: "http_req_duration", tags: { expected_response: "true" } }]),
     ...thresholds.filter(({ tags }) => Object.keys(tags).length > 0),
   ];
   return Object.fromEntries(
-    selectors.flatMap((selector) => {
+    selectors.flatMap((selector): [string, Metric][] => {
       const type = readings.typeOf(selector.metric);
       const reading = readings.read(selector.metric, selector.tags) ?? (type && EMPTY[type]);
-      return reading === undefined ? [] : [[selectorOf(selector), metricOf(selector.metric, reading, seconds)]];
+      if (reading === undefined && type === "gauge") return [[selectorOf(selector), UNSET_GAUGE]];
+      return reading === undefined ? [] : [[selectorOf(selector), metricOf(selector.metric, reading, seconds, stats)]];
     }),
   );
 }
 
-function metricOf(metric: string, reading: Reading, seconds: number): Metric {
+/** Returns the entries of k6's option `summaryTrendStats` that are percentiles, each with its quantile. */
+function percentilesOf(stats: unknown): [name: string, q: number][] {
+  return (Array.isArray(stats) ? stats : []).flatMap((stat) => {
+    const percent = Number(/^p\(([\d.]+)\)$/.exec(String(stat))?.[1]);
+    return percent <= 100 ? [[String(stat), percent / 100] as [string, number]] : [];
+  });
+}
+
+function metricOf(metric: string, reading: Reading, seconds: number, stats: readonly [string, number][]): Metric {
   switch (reading.type) {
     case "counter":
       return { type: "counter", count: round(reading.sum), rate: seconds === 0 ? 0 : round(reading.sum / seconds) };
@@ -66,8 +99,11 @@ function metricOf(metric: string, reading: Reading, seconds: number): Metric {
       const { hits, total } = reading;
       return { type: "rate", rate: total === 0 ? 0 : round(hits / total), passes: hits, fails: total - hits };
     }
-    case "trend":
-      return { type: "trend", ...trendOf(reading.sketch, quantileFor(metric)) };
+    case "trend": {
+      const quantileOf = quantileFor(metric);
+      const more = Object.fromEntries(stats.map(([name, q]) => [name, round(quantileOf(reading.sketch, q))]));
+      return { type: "trend", ...trendOf(reading.sketch, quantileOf), ...more };
+    }
   }
 }
 
@@ -105,6 +141,32 @@ export function checksOf({ planned, readings }: Merged): Summary["checks"] {
       return [name, { passes, fails: sum(rates.map(({ total }) => total)) - passes }];
     }),
   );
+}
+
+export function checksByGroupOf({ readings }: Merged): Pick<Summary, "checksByGroup"> {
+  const groups = readings.tableOf(CHECKS).by("group");
+  if (![...groups.keys()].some((group) => group !== "")) return {};
+  const checksByGroup = [...groups].flatMap(([group, all]) =>
+    [...Map.groupBy(all, (series) => tagOf(series, "check"))].map(([name, series]) => {
+      const passes = sum(series.map(({ value }) => (value as Rate).hits));
+      return { group, name, passes, fails: sum(series.map(({ value }) => (value as Rate).total)) - passes };
+    }),
+  );
+  return { checksByGroup: checksByGroup.sort((a, b) => compareText(a.group, b.group) || compareText(a.name, b.name)) };
+}
+
+export function groupsOf({ readings }: Merged): Pick<Summary, "groups"> {
+  const groups = [...readings.tableOf(GROUP_DURATION).by("group").keys()].filter((group) => group !== "").sort();
+  return groups.length === 0 ? {} : { groups };
+}
+
+export function observedOf({ readings }: Merged, { observe }: Plan): Pick<Summary, "observed"> {
+  if (observe === undefined) return {};
+  const { all } = readings.tableOf(SCRAPES);
+  const failed = all.filter((series) => tagOf(series, "error") !== "");
+  const total = (list: typeof all): number => sum(list.map(({ value }) => (value as Counter).sum));
+  const error = failed.length === 0 ? {} : { error: tagOf(failed[0]!, "error") };
+  return { observed: { scrapes: total(all), failed: total(failed), ...error } };
 }
 
 /** Returns the names of the plan in its order, and then the other recorded names in alphabetical order. */

@@ -13,11 +13,12 @@ import type {
   SeriesKey,
   Trend,
 } from "../../metrics/series/series.ts";
+import { INTERNAL_PREFIX } from "../../metrics/series/series.ts";
 import { trendQuantile } from "../../metrics/series/trend.ts";
 import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts";
 import { PROTOCOLS } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
-import { type MetricName, METRICS } from "../../plan/syntax/thresholds.ts";
+import { type DeclaredMetrics, type MetricName, METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
 import { mergeAll, sum } from "./sums.ts";
@@ -96,27 +97,32 @@ export class Readings {
   readonly failures: SeriesTable<SeriesOf<Failures>>;
   readonly #tables = new Map<string, SeriesTable<SeriesOf<Reading>>>();
   readonly #known = new Map<readonly SeriesKey[], Map<string, Reading | null>>();
+  readonly #declared: DeclaredMetrics;
 
-  constructor(series: readonly Series[]) {
+  constructor(series: readonly Series[], declared: DeclaredMetrics = new Map()) {
+    this.#declared = declared;
     const byType = Map.groupBy(series, ({ value }) => value.type);
     this.requests = new SeriesTable(((byType.get("requests") ?? []) as SeriesOf<Requests>[]).map(rowOf));
     this.failures = new SeriesTable((byType.get("failures") ?? []) as SeriesOf<Failures>[]);
     for (const type of TYPES) {
       for (const [metric, all] of Map.groupBy(byType.get(type) ?? [], (one) => one.metric)) {
-        if (this.typeOf(metric) === undefined || builtInType(metric) === type)
+        if ((this.typeOf(metric) ?? type) === type)
           this.#tables.set(metric, new SeriesTable(all as SeriesOf<Reading>[]));
       }
     }
   }
 
-  /** Returns the type of a metric, which is unknown for a custom metric that was never recorded. */
+  /** Returns the type of a metric, which is unknown for a custom metric that was neither declared nor recorded. */
   typeOf(metric: string): Reading["type"] | undefined {
-    return builtInType(metric) ?? this.#tables.get(metric)?.all[0]!.value.type;
+    return builtInType(metric) ?? this.#declared.get(metric) ?? this.#tables.get(metric)?.all[0]!.value.type;
   }
 
   /** Returns the names of the custom metrics in alphabetical order. */
   customMetrics(): string[] {
-    return [...this.#tables.keys()].filter((metric) => builtInType(metric) === undefined).sort();
+    const names = new Set([...this.#tables.keys(), ...this.#declared.keys()]);
+    return [...names]
+      .filter((metric) => builtInType(metric) === undefined && !metric.startsWith(INTERNAL_PREFIX))
+      .sort();
   }
 
   /** Returns the series of a metric other than those that requests present. */

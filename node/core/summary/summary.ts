@@ -15,12 +15,24 @@ import type { RunState } from "../events.ts";
 import { DRAIN_MS } from "../limits.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, MemberRecord, RunRecord } from "../records.ts";
-import { endAtMs } from "../runs/run-record.ts";
+import { closedAtMs, endAtMs } from "../runs/run-record.ts";
 import type { IterationCounts, SeriesPoint, Summary } from "../summary-type.ts";
-import { failedCapturesOf, failuresOf } from "./failures.ts";
+import { failedCapturesOf, failedIterationsOf, failuresOf, markedFailedOf } from "./failures.ts";
 import { withEffectiveStop } from "./late-stop.ts";
 import { type AddedUp, type Merged, merge, NOTHING_ADDED_UP } from "./merge-reports.ts";
-import { checksOf, metricsOf, overflowOf, requestsOf, round, stepsOf, trendOf } from "./metrics.ts";
+import {
+  checksByGroupOf,
+  checksOf,
+  groupsOf,
+  metricsOf,
+  observedOf,
+  overflowOf,
+  requestsOf,
+  round,
+  stepsOf,
+  trendOf,
+} from "./metrics.ts";
+import { neverReady, phasesOf } from "./phases.ts";
 import { countOf } from "./readings.ts";
 import { mergeAll, sum } from "./sums.ts";
 import { evaluateThreshold } from "./thresholds.ts";
@@ -35,9 +47,6 @@ const STRAINED_PACING_MS = 2;
  * If agents were strained or a bottleneck for more than this fraction of their time, the whole run gets that verdict.
  */
 const MAX_DEGRADED_FRACTION = 0.05;
-
-/** A run has ended this long after its graceful stop, even if some agents have not reported that they are done. */
-const CLOSING_GRACE_MS = 2000;
 
 /** The assumed maximum age of a report. Agents report once a second, and a busy agent reports later. */
 const REPORT_AGE_MS = 2000;
@@ -68,7 +77,7 @@ export function summarise(
 ): Summary {
   const plan = withRates(record.spec.plan, record.control.scaling?.factors);
   const reported = new Set([...rest.reported, ...snapshots.map(({ member }) => member)]);
-  const done = new Set([...rest.done, ...snapshots.filter((one) => one.done).map(({ member }) => member)]);
+  const done = doneOf(record, snapshots, rest, reported);
   const reportedAtMs = Math.max(rest.atMs, ...snapshots.map(({ atMs }) => atMs));
   const merged = merge(plan, snapshots, rest);
   const run = withEffectiveStop({ ...record, spec: { ...record.spec, plan } }, merged.intervals, reportedAtMs);
@@ -88,34 +97,59 @@ export function summarise(
     .reduce(addCounts, noCounts());
   const complete = completeIntervals(run, clock, askedAtMs);
   const vuLedger = vuLedgerOf(run, merged, clock.elapsedMs, complete);
+  const { state, ...phases } = phasesOf(run, members, merged, clock.state, nowMs);
+  const marked = markedFailedOf(merged);
   return {
     schema: "loadswarm.summary/1",
     run: run.spec.id,
     plan: plan.name,
-    state: clock.state,
-    verdict: thresholds.length === 0 ? "none" : thresholds.every((threshold) => threshold.ok) ? "pass" : "fail",
+    state,
+    ...(plan.script && { script: true }),
+    verdict: marked.markedFailed === undefined ? verdictOfThresholds(thresholds) : "fail",
     startedAt: clock.elapsedMs > 0 ? timeText(clock.startAtMs) : null,
-    endedAt: isFinal(clock) ? timeText(clock.endAtMs) : null,
+    endedAt: isFinal(clock) && state === clock.state ? timeText(clock.endAtMs) : null,
     durationSeconds: round(seconds),
     agents,
     iterations,
     ...(vuLedger === null ? {} : { vuTime: vuTimeOf(vuLedger) }),
     changes: changesOf(run, clock),
+    ...phases,
+    ...marked,
+    ...failedIterationsOf(merged),
     ...refusalsOf(plan, members, merged),
     requests: requestsOf(merged, seconds),
-    metrics: metricsOf(merged, plan.thresholds, seconds),
+    metrics: metricsOf(merged, plan, seconds),
     scenarios,
     steps: stepsOf(merged),
     checks: checksOf(merged),
+    ...checksByGroupOf(merged),
+    ...groupsOf(merged),
+    ...observedOf(merged, plan),
     ...failedCapturesOf(merged),
     status: Object.fromEntries(merged.status),
     errors: [...merged.errors].map(([kind, count]) => ({ kind, count })).filter(({ count }) => count > 0),
-    failures: failuresOf(merged),
+    failures: failuresOf(merged, plan.script !== undefined),
     ...overflowOf(merged),
     thresholds,
     generator: { verdict: generatorVerdict(run, merged, iterations, clock), unmet: unmetPerSecond(merged, seconds) },
     series: seriesOf(run, merged, clock, complete, vuLedger),
   };
+}
+
+/** Returns the members that have finished. One that never got a share has nothing to finish, even if it cannot say so. */
+function doneOf(
+  run: RunRecord,
+  snapshots: readonly Snapshot[],
+  rest: AddedUp,
+  reported: ReadonlySet<MemberId>,
+): Set<MemberId> {
+  const silent = neverReady(run).filter((id) => !reported.has(id));
+  return new Set([...rest.done, ...silent, ...snapshots.filter(({ done }) => done).map(({ member }) => member)]);
+}
+
+function verdictOfThresholds(thresholds: Summary["thresholds"]): Summary["verdict"] {
+  if (thresholds.length === 0) return "none";
+  return thresholds.every(({ ok, level }) => ok || level === "warn") ? "pass" : "fail";
 }
 
 function isFinal(clock: Clock): boolean {
@@ -142,8 +176,11 @@ function changesOf({ control }: RunRecord, clock: Clock): NonNullable<Summary["c
 
 function refusalsOf({ targets }: Plan, members: Members, merged: Merged): Pick<Summary, "refusals"> {
   const refusals = merged.refusals
-    .filter(({ target }) => target < targets.length)
-    .map(({ member, target }) => ({ agent: members.get(member)?.name ?? member, target: targets[target]! }));
+    .filter(({ target, host }) => host !== undefined || target < targets.length)
+    .map(({ member, target, host }) => ({
+      agent: members.get(member)?.name ?? member,
+      target: host ?? targets[target]!,
+    }));
   return refusals.length === 0 ? {} : { refusals };
 }
 
@@ -213,16 +250,6 @@ function stateOf(run: RunRecord, isTaken: boolean, isWaiting: boolean, nowMs: nu
   const mayBeOver = isTaken && nowMs >= control.startAtMs + minDurationMs(spec.plan);
   if (nowMs < end) return mayBeOver && !isWaiting ? "finished" : "running";
   return isWaiting && nowMs < closedAtMs(run) ? "running" : ended;
-}
-
-/** Returns the time by which every agent's final report has arrived, if it arrives at all. */
-function closedAtMs(run: RunRecord): number {
-  const end = endAtMs(run);
-  const elapsedMs = end - (run.control.startAtMs ?? end);
-  const graces = run.spec.plan.scenarios.map(
-    (one) => Math.min(0, one.startTimeMs + executorDurationMs(one.executor) - elapsedMs) + one.gracefulStopMs,
-  );
-  return end + Math.max(0, ...graces) + CLOSING_GRACE_MS;
 }
 
 /**
@@ -369,6 +396,8 @@ function seriesOf(
     agents: point.agents,
     ...(byIndex.has(point.index) ? { generator: verdictOf(point) } : {}),
     ...nonZero({ lostVUs: meanVus(vuLedger?.lostMs[point.index] ?? 0, point.index * widthMs, widthMs, clock) }),
+    ...(point.targetCpu !== undefined && { targetCpu: round(point.targetCpu) }),
+    ...(point.targetMemory !== undefined && { targetMemory: point.targetMemory }),
   }));
 }
 

@@ -1,7 +1,9 @@
 // Evaluates thresholds against the merged results of the whole swarm.
 
+import { INTERNAL_PREFIX, SCRAPES } from "../../metrics/series/series.ts";
 import { sketchCount, type SketchData } from "../../metrics/sketch.ts";
 import type { Tags } from "../../plan/requests.ts";
+import { OBSERVED_METRICS } from "../../plan/syntax/thresholds.ts";
 import type { Aggregator, Threshold } from "../../plan/types.ts";
 import type { ThresholdResult } from "../summary-type.ts";
 import type { Merged } from "./merge-reports.ts";
@@ -20,16 +22,19 @@ export interface ThresholdInput {
 }
 
 export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): ThresholdResult {
-  const { metric, tags, expression, aggregator } = threshold;
+  const { metric, tags, expression, aggregator, level } = threshold;
   const { readings } = input.merged;
-  const reading = readings.read(metric, tags);
+  // An observed gauge has a trend of all its values, which gives it the aggregators of a trend too.
+  const history = aggregator === "value" ? null : readings.read(INTERNAL_PREFIX + metric, tags);
+  const reading = history ?? readings.read(metric, tags);
   // A custom metric that was never recorded has no known type, but a count of it is 0 in any case.
   const isCounter = (readings.typeOf(metric) ?? (aggregator === "count" ? "counter" : null)) === "counter";
   const value = valueOf(reading ?? (isCounter ? { type: "counter", sum: 0 } : null), threshold, input.seconds);
   // A threshold with an aggregator that the metric's type lacks can never be checked, so it must not pass.
   const isMistyped = reading !== null && value === null && valueOf(reading, threshold, 1) === null;
   const ok = !isMistyped && holds(threshold, value, isCounter, input);
-  return { metric: selectorOf(threshold), expression, ok, value, ...(reading === null ? { noData: true } : {}) };
+  const result = { metric: selectorOf(threshold), expression, ok, value };
+  return { ...result, ...(reading === null ? { noData: true } : {}), ...(level === "warn" && { level }) };
 }
 
 /**
@@ -41,6 +46,13 @@ function holds(threshold: Threshold, value: number | null, isCounter: boolean, i
   const { merged, reportedFraction } = input;
   // A threshold without data passes during the run, because its scenario may not have started yet.
   if (reportedFraction < 1 && (value === null || (isCounter && value === 0))) return true;
+  // A target that could not be observed must not pass for one that stayed within its bounds.
+  if (
+    value === null &&
+    OBSERVED_METRICS.has(threshold.metric) &&
+    merged.readings.tableOf(SCRAPES).all.some(({ tags }) => tags.length > 0)
+  )
+    return false;
   if (value === null) return !isUnanswered(threshold, merged.readings);
   return compare(value, threshold) || (isCounter && compare(value / reportedFraction, threshold));
 }

@@ -97,7 +97,8 @@ function withinBudgets(sorted: readonly Series[]): Series[] {
   const fits = (series: Series): boolean => {
     if (series.value.type !== "failures") return others++ < MAX_SERIES;
     if (reasons === MAX_REASONS) return false;
-    const step = keyOf(foldedKey(series));
+    // The name of a script's request is not reserved, so folding all tags would make all its requests one step.
+    const step = keyOf({ metric: series.metric, tags: series.tags.filter(({ name }) => name !== "reason") });
     const before = reasonsByStep.get(step) ?? 0;
     if (before === MAX_REASONS_PER_STEP) return false;
     reasonsByStep.set(step, before + 1);

@@ -127,6 +127,16 @@ export const FAILURES = "failures";
 export const ITERATION_FAILURES = ["exception", "iteration_failed", "data_exhausted"] as const;
 export type IterationFailure = (typeof ITERATION_FAILURES)[number];
 
+/** The metrics with this prefix carry facts for the summary. No custom metric can have such a name. */
+export const INTERNAL_PREFIX = "loadswarm.";
+
+/** This counter counts the scrapes of the target's own metrics. Those that failed have the tag `error`. */
+export const SCRAPES = "loadswarm.scrapes";
+
+/** These gauges hold what was scraped. For each, a trend of all its values has the same name after `INTERNAL_PREFIX`. */
+export const TARGET_CPU = "target_cpu";
+export const TARGET_MEMORY = "target_memory";
+
 /** This counter has the tag `host`. It counts the requests of a script to a host that the allow-list refused. */
 export const REFUSED_HOSTS = "loadswarm.refused_hosts";
 

@@ -1,0 +1,204 @@
+// Decides the steps of one run that must be prepared: who runs its setup, when its load starts, which members are
+// absent from it, and who runs its teardown. Only the first member in the run's hash order decides, and only under a
+// lease. Every decision goes into the run's record, so the next member continues if that one is lost.
+
+import { durationMs } from "../../plan/schedule/duration.ts";
+import type { Agreement } from "../agreement/agreement.ts";
+import {
+  ABSENCE_LEAD_MS,
+  MAX_DIRECTOR_POLL_MS,
+  MAX_PHASE_ATTEMPTS,
+  MIN_DIRECTOR_POLL_MS,
+  PHASE_SLACK_MS,
+  PREPARE_TIMEOUT_MS,
+  RETURN_LEAD_MS,
+  STRAGGLER_MS,
+} from "../limits.ts";
+import type { Abort, Absence, MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
+import { mergeAbsences, phaseTimeoutMs } from "../runs/phase-record.ts";
+import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
+import { canRun } from "../view/levels.ts";
+import { firstInHashOrder } from "../view/rings.ts";
+import type { AgreedView } from "../view/view.ts";
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** What the members of a view answered to a gather. A member that has reported and is not ready has refused the run. */
+export interface Poll {
+  readonly view: AgreedView;
+  readonly heard: ReadonlySet<MemberId>;
+  readonly ready: ReadonlySet<MemberId>;
+  readonly reported: ReadonlySet<MemberId>;
+  /** True if the load has ended and drained on all members. */
+  readonly isDrained: boolean;
+}
+
+/** The director waits for the members to be ready, for some to become ready during the run, or for the load to drain. */
+type Awaited = "start" | "absences" | "drain";
+
+export type Change = Partial<RunControl> | null;
+
+export class Director {
+  /** The load starts at least this long after the decision. */
+  leadMs: number;
+  readonly #agreement: () => Agreement;
+  #order: { readonly view: AgreedView; readonly ids: readonly MemberId[] } | null = null;
+  #awaited: { readonly what: Awaited; readonly sinceMs: number } | null = null;
+  #pollAtMs = NEVER;
+  /** Polls are frequent after this time and then slow down. */
+  #hurriedAtMs = 0;
+  #polledView: AgreedView | null = null;
+  /** In this view, every member has either its share or no prospect of one. */
+  #settledView: AgreedView | null = null;
+  #hasQuorumSinceMs = NEVER;
+
+  constructor(agreement: () => Agreement, leadMs: number) {
+    this.#agreement = agreement;
+    this.leadMs = leadMs;
+  }
+
+  /** Returns the first member in the run's hash order that can run the plan, is not considered lost and `fits`. */
+  first({ spec }: RunRecord, fits: (id: MemberId) => boolean = () => true): MemberId | undefined {
+    const agreement = this.#agreement();
+    const { view } = agreement;
+    if (this.#order?.view !== view) {
+      const able = view.members.filter((member) => canRun(member, spec)).map(({ id }) => id);
+      this.#order = { view, ids: firstInHashOrder(spec.id, able, able.length) };
+    }
+    return this.#order.ids.find((id) => !agreement.isExcluded(id) && fits(id));
+  }
+
+  /** Returns the change that is due without asking the members. That is the end of a phase that cannot pass. */
+  decide(run: RunRecord, nowMs: number): Change {
+    const phase = isActive(run, nowMs) ? "setup" : "teardown";
+    const record = run.control[phase];
+    if (record === undefined) return null;
+    if (record.result !== undefined) {
+      const { outcome, error } = record.result;
+      if (phase === "teardown" || outcome === "passed") return null;
+      return aborted({ cause: outcome === "aborted" ? "script" : "setup", reason: error }, nowMs);
+    }
+    const failed = (error: string): Change => ({
+      [phase]: { ...record, result: { outcome: "failed", endedAtMs: nowMs, data: null, error } },
+    });
+    if (record.attempt >= MAX_PHASE_ATTEMPTS && this.#isAbandoned(record))
+      return failed(`${record.attempt} agents were lost, each while it ran the ${phase}`);
+    return nowMs >= deadlineMs(run, phase) ? failed(`the agent that ran the ${phase} gave no result in time`) : null;
+  }
+
+  /** Makes the next poll due at once, because its result has probably changed. */
+  hurry(nowMs: number): void {
+    this.#hurriedAtMs = nowMs;
+    this.#pollAtMs = nowMs;
+  }
+
+  /** Returns whether the members must be polled now. If so, the next poll is scheduled. */
+  shouldPoll(run: RunRecord, nowMs: number): boolean {
+    const { view } = this.#agreement();
+    const what = this.#awaitedBy(run, nowMs);
+    if (what !== (this.#awaited?.what ?? null)) {
+      this.#awaited = what === null ? null : { what, sinceMs: nowMs };
+      this.hurry(nowMs);
+    } else if (view !== this.#polledView) this.hurry(nowMs);
+    this.#polledView = view;
+    if (what === null || nowMs < this.#pollAtMs) return false;
+    const waitMs = Math.max(MIN_DIRECTOR_POLL_MS, (nowMs - this.#hurriedAtMs) / 4);
+    this.#pollAtMs = nowMs + Math.min(MAX_DIRECTOR_POLL_MS, waitMs);
+    return true;
+  }
+
+  nextMs(run: RunRecord, nowMs: number): number {
+    const times = [deadlineMs(run, "setup"), endAtMs(run), this.#awaited === null ? NEVER : this.#pollAtMs];
+    return Math.min(...times.filter((atMs) => atMs > nowMs));
+  }
+
+  /** Returns the change that follows from a poll to which a quorum has responded. */
+  polled(run: RunRecord, poll: Poll, nowMs: number): Change {
+    switch (this.#awaitedBy(run, nowMs)) {
+      case "start":
+        return this.#begin(run, poll, nowMs);
+      case "absences":
+        return this.#reviseAbsences(run, poll, nowMs);
+      case "drain":
+        return poll.isDrained ? this.#attempt(run, "teardown", poll, nowMs) : null;
+      case null:
+        return null;
+    }
+  }
+
+  #awaitedBy(run: RunRecord, nowMs: number): Awaited | null {
+    const { startAtMs, setup, teardown } = run.control;
+    const isOpen = (record?: PhaseRecord): boolean =>
+      record === undefined || (record.attempt < MAX_PHASE_ATTEMPTS && this.#isAbandoned(record));
+    if (!isActive(run, nowMs)) return nowMs < teardownUntilMs(run) && isOpen(teardown) ? "drain" : null;
+    if (startAtMs === null) return isOpen(setup) || setup?.result?.outcome === "passed" ? "start" : null;
+    return this.#settledView === this.#agreement().view ? null : "absences";
+  }
+
+  #isAbandoned({ member, result }: PhaseRecord): boolean {
+    return result === undefined && this.#agreement().view.positionOf(member) < 0;
+  }
+
+  /** Begins the setup or the load once most of the members that have not refused the run are ready. */
+  #begin(run: RunRecord, poll: Poll, nowMs: number): Change {
+    const { spec, control } = run;
+    const { plan } = spec;
+    const { view, ready, reported } = poll;
+    const preparing = view.members.filter(
+      (one) =>
+        canRun(one, spec) && !ready.has(one.id) && !reported.has(one.id) && !this.#agreement().isExcluded(one.id),
+    ).length;
+    if (ready.size + preparing === 0) return aborted({ cause: "unready", reason: "no agent can run it" }, nowMs);
+    if (ready.size <= preparing) {
+      const reason = `only ${ready.size} of ${view.size} agents had its files after ${PREPARE_TIMEOUT_MS / 60_000} minutes`;
+      const isLate = nowMs >= (this.#awaited?.sinceMs ?? nowMs) + PREPARE_TIMEOUT_MS;
+      return isLate ? aborted({ cause: "unready", reason }, nowMs) : null;
+    }
+    if (ready.size < plan.start.minAgents) return null;
+    this.#hasQuorumSinceMs = Math.min(this.#hasQuorumSinceMs, nowMs);
+    if (preparing > 0 && nowMs < this.#hasQuorumSinceMs + STRAGGLER_MS) return null;
+    if (phaseTimeoutMs(plan, "setup") !== null && control.setup?.result === undefined)
+      return this.#attempt(run, "setup", poll, nowMs);
+    const startAtMs = nowMs + Math.max(this.leadMs, plan.start.delayMs);
+    if (startAtMs + durationMs(plan) > spec.notAfterMs) return null;
+    const absent = view.ids.filter((id) => !ready.has(id)).map((member) => ({ member, fromMs: 0, untilMs: NEVER }));
+    if (absent.length === 0) this.#settledView = view;
+    return { startAtMs, ...withAbsences(control, absent) };
+  }
+
+  #attempt(run: RunRecord, phase: Phase, { ready }: Poll, nowMs: number): Change {
+    const member = this.first(run, (id) => ready.has(id));
+    const attempt = (run.control[phase]?.attempt ?? 0) + 1;
+    return member === undefined ? null : { [phase]: { attempt, member, beganAtMs: nowMs } };
+  }
+
+  /** A member that has not responded keeps what it has, because it may be sending its share. */
+  #reviseAbsences({ spec, control }: RunRecord, { view, heard, ready }: Poll, nowMs: number): Change {
+    const known = new Map(control.absences?.map((absence) => [absence.member, absence]));
+    const changed = view.members.flatMap((one): Absence[] => {
+      const [member, absence] = [one.id, known.get(one.id)];
+      const isUnready = !canRun(one, spec) || (heard.has(member) && !ready.has(member));
+      if (absence === undefined)
+        return isUnready ? [{ member, fromMs: Math.ceil(nowMs + ABSENCE_LEAD_MS), untilMs: NEVER }] : [];
+      const returns = ready.has(member) && absence.untilMs === NEVER;
+      return returns ? [{ ...absence, untilMs: Math.ceil(nowMs + RETURN_LEAD_MS) }] : [];
+    });
+    if (view.members.every((one) => ready.has(one.id) || !canRun(one, spec))) this.#settledView = view;
+    return changed.length === 0 ? null : withAbsences(control, changed);
+  }
+}
+
+export function aborted(abort: Abort, nowMs: number): Partial<RunControl> {
+  return { stopAtMs: nowMs, stopReason: "aborted", abort };
+}
+
+function withAbsences({ absences = [] }: RunControl, changed: readonly Absence[]): Pick<RunControl, "absences"> {
+  return changed.length === 0 ? {} : { absences: mergeAbsences(absences, changed)! };
+}
+
+/** Returns when the result of a phase that is under way is overdue, or Infinity if it is not under way. */
+function deadlineMs({ spec, control }: RunRecord, phase: Phase): number {
+  const record = control[phase];
+  if (record === undefined || record.result !== undefined) return NEVER;
+  return record.beganAtMs + (phaseTimeoutMs(spec.plan, phase) ?? 0) + PHASE_SLACK_MS;
+}

@@ -1,0 +1,126 @@
+// Composes this agent's reports on one run from the snapshots of its load engine and from what the engine does not
+// count: the series of setup and teardown, observations of the target, and the reason why the agent is not ready.
+
+import { highestObserved, mergeRefusals, NO_TOTALS, type Observed } from "../../metrics/merge.ts";
+import { intervalMs, nonEmpty, nonZero, type Point, type Refusal, type Snapshot } from "../../metrics/results.ts";
+import { mergeSeries } from "../../metrics/series/merge.ts";
+import {
+  INTERNAL_PREFIX,
+  REFUSED_HOSTS,
+  SCRAPES,
+  type Series,
+  TARGET_CPU,
+  TARGET_MEMORY,
+} from "../../metrics/series/series.ts";
+import { trendBucketOf, trendSketch } from "../../metrics/series/trend.ts";
+import { durationMs } from "../../plan/schedule/duration.ts";
+import type { Observation } from "../events.ts";
+import { MAX_REASON_LENGTH } from "../limits.ts";
+import type { MemberId, RunRecord } from "../records.ts";
+
+export class OwnReport {
+  readonly #self: MemberId;
+  #sequence = 0;
+  #latest: Snapshot | null = null;
+  #series: readonly Series[] = [];
+  #unready: string | null = null;
+  /** Only the first error is kept, so that a message that varies cannot add a series with every scrape. */
+  #scrapeError: string | null = null;
+  /** These are the engine's newest points, what this class adds to them, and the intervals that must be sent again. */
+  readonly #points = new Map<number, Point>();
+  readonly #added = new Map<number, Observed & Pick<Point, "vus">>();
+  readonly #changed = new Set<number>();
+
+  constructor(self: MemberId) {
+    this.#self = self;
+  }
+
+  /** Returns whether the engine has finished this agent's part of the run. */
+  get isDone(): boolean {
+    return this.#latest?.done ?? false;
+  }
+
+  get isEmpty(): boolean {
+    return this.#sequence === 0;
+  }
+
+  take(run: RunRecord, snapshot: Snapshot): void {
+    this.#latest = snapshot;
+    for (const point of snapshot.points) {
+      this.#points.set(point.index, point);
+      this.#changed.add(point.index);
+    }
+    if (run.spec.plan.script === undefined) return;
+    const busy = snapshot.totals.scenarios.reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
+    const index = intervalAt(run, snapshot.atMs);
+    const added = this.#added.get(index);
+    if (busy > (added?.vus ?? 0)) this.#add(index, { ...added, ...nonZero({ vus: busy }) });
+  }
+
+  addSeries(series: readonly Series[]): void {
+    this.#series = mergeSeries(this.#series, series);
+  }
+
+  /** Sets or withdraws the reason why this agent is not ready. */
+  setUnready(reason: string | null): void {
+    this.#unready = reason?.slice(0, MAX_REASON_LENGTH) ?? null;
+  }
+
+  observe(run: RunRecord, { atMs, cpuPercent, memoryBytes, error }: Observation): void {
+    if (error !== null) this.#scrapeError ??= error.slice(0, MAX_REASON_LENGTH) || "the scrape failed";
+    const tags = error === null ? [] : [{ name: "error", value: this.#scrapeError!, isReserved: true }];
+    this.addSeries([{ metric: SCRAPES, tags, value: { type: "counter", sum: 1 } }]);
+    const index = intervalAt(run, atMs);
+    const readings = [
+      [TARGET_CPU, "targetCpu", cpuPercent],
+      [TARGET_MEMORY, "targetMemory", memoryBytes],
+    ] as const;
+    for (const [metric, field, value] of readings) {
+      if (value === null || !(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) continue;
+      const sketch = trendSketch([[trendBucketOf(value), 1]], value, value, value);
+      this.addSeries([
+        { metric: INTERNAL_PREFIX + metric, tags: [], value: { type: "trend", sketch } },
+        { metric, tags: [], value: { type: "gauge", value, atMs, min: value, max: value } },
+      ]);
+      const added = this.#added.get(index) ?? {};
+      this.#add(index, { ...added, ...highestObserved(added, { [field]: value }) });
+    }
+  }
+
+  /**
+   * Returns the next report. It keeps the time of the engine's latest snapshot, from which the end of the load is
+   * computed. An agent that is not ready reports that it is done, so that no summary waits for it.
+   */
+  next({ spec }: RunRecord, isReady: boolean): Snapshot {
+    const { atMs = spec.publishedAtMs, done = !isReady, totals = NO_TOTALS } = this.#latest ?? {};
+    const points = [...this.#changed].flatMap((index) => {
+      const point = this.#points.get(index);
+      return point === undefined ? [] : [{ ...point, ...this.#added.get(index) }];
+    });
+    this.#changed.clear();
+    const series = this.#series.length === 0 ? (totals.series ?? []) : mergeSeries(totals.series ?? [], this.#series);
+    const unready = this.#unready === null ? [] : [{ member: this.#self, reason: this.#unready }];
+    const refusals = mergeRefusals(totals.refusals ?? [], this.#refusedHosts(series));
+    const all = { ...totals, ...nonEmpty({ series }), ...nonEmpty({ unready }), ...nonEmpty({ refusals }) };
+    return { run: spec.id, member: this.#self, sequence: ++this.#sequence, atMs, done, totals: all, points };
+  }
+
+  #add(index: number, added: Observed & Pick<Point, "vus">): void {
+    this.#added.set(index, added);
+    this.#changed.add(index);
+  }
+
+  /** Series are summed over all agents, so the agent that refused a host is noted before they leave it. */
+  #refusedHosts(series: readonly Series[]): Refusal[] {
+    return series
+      .filter(({ metric }) => metric === REFUSED_HOSTS)
+      .flatMap(({ tags }) => tags.filter(({ name, value }) => name === "host" && value !== ""))
+      .map(({ value }) => ({ member: this.#self, target: 0, host: value.slice(0, MAX_REASON_LENGTH) }));
+  }
+}
+
+function intervalAt({ spec, control }: RunRecord, atMs: number): number {
+  const lastsMs = durationMs(spec.plan);
+  const elapsedMs = Math.min(atMs - (control.startAtMs ?? atMs), lastsMs - 1);
+  return Math.floor(Math.max(0, elapsedMs) / intervalMs(lastsMs));
+}

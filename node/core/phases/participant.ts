@@ -1,0 +1,127 @@
+// Handles this agent's own part in one run that must be prepared: it becomes ready, runs the phases for which the
+// run's record names it, and reports on both.
+
+import type { PhaseResult } from "../events.ts";
+import { MAX_REASON_LENGTH, MAX_SETUP_DATA_BYTES, RETURN_LEAD_MS } from "../limits.ts";
+import type { Outbox } from "../outbox.ts";
+import type { MemberId, Phase, PhaseRecord, RunControl, RunRecord } from "../records.ts";
+import { phaseTimeoutMs } from "../runs/phase-record.ts";
+import { isActive, teardownUntilMs } from "../runs/run-record.ts";
+import type { OwnReport } from "./own-report.ts";
+
+const LONG_AGO = Number.NEGATIVE_INFINITY;
+const PHASES = ["setup", "teardown"] as const;
+
+const STILL_PREPARING = "it had not received the run's files yet";
+
+export class Participant {
+  readonly planHash: string;
+  isReady = false;
+  readonly #self: MemberId;
+  readonly #out: Outbox;
+  readonly #report: OwnReport;
+  #readyAtMs = LONG_AGO;
+  /**
+   * After this agent has answered a query during the run with "not ready", the others may be about to take over its
+   * share. It therefore takes none until this time, unless it has learned of its absence.
+   */
+  #heldUntilMs = LONG_AGO;
+  #hasGivenReason = false;
+  /** This holds the latest attempt of each phase that this agent has begun. */
+  readonly #begun = new Map<Phase, PhaseRecord>();
+  #running: Phase | null = null;
+
+  constructor(self: MemberId, out: Outbox, report: OwnReport, { spec }: RunRecord) {
+    this.planHash = spec.planHash;
+    this.#self = self;
+    this.#out = out;
+    this.#report = report;
+    out.push({ kind: "prepare", run: spec.id, plan: spec.plan });
+  }
+
+  get isInPhase(): boolean {
+    return this.#running !== null;
+  }
+
+  /** Records the outcome of the preparation. Returns whether a report is due. */
+  prepared({ control }: RunRecord, refusal: string | null, nowMs: number): boolean {
+    this.isReady = refusal === null;
+    this.#readyAtMs = nowMs;
+    // The reason stays in the reports if the run has had to go without this agent.
+    if (refusal !== null || control.startAtMs === null) this.#report.setUnready(refusal);
+    this.#hasGivenReason ||= refusal !== null;
+    return refusal !== null || !this.#report.isEmpty;
+  }
+
+  /** Notes that the load has started without this agent. Returns whether a report is due. */
+  missed(): boolean {
+    if (this.isReady || this.#hasGivenReason) return false;
+    this.#hasGivenReason = true;
+    this.#report.setUnready(STILL_PREPARING);
+    return true;
+  }
+
+  /** Returns what this agent answers when it is asked whether it is ready. */
+  answer(run: RunRecord, nowMs: number): boolean {
+    if (!this.isReady && run.control.startAtMs !== null) this.#heldUntilMs = nowMs + RETURN_LEAD_MS;
+    return this.isReady && nowMs >= this.#heldMs(run);
+  }
+
+  /** Returns the time before which this agent takes no share, whatever the views say. */
+  readyFromMs(run: RunRecord): number {
+    const fromMs = Math.max(this.#readyAtMs, this.#heldMs(run));
+    return fromMs <= run.control.startAtMs! ? LONG_AGO : fromMs;
+  }
+
+  #heldMs({ control }: RunRecord): number {
+    const absence = control.absences?.find(({ member }) => member === this.#self);
+    return Math.min(this.#heldUntilMs, absence?.fromMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Begins the phase that the record gives to this agent, and cancels one that it no longer does. */
+  follow(run: RunRecord, nowMs: number): void {
+    const { id, plan } = run.spec;
+    const wanted = PHASES.find((phase) => this.#isWanted(run, phase, nowMs));
+    if (wanted !== this.#running) this.cancel(id);
+    if (wanted === undefined || !this.isReady) return;
+    const record = run.control[wanted]!;
+    const begun = this.#begun.get(wanted);
+    this.#begun.set(wanted, record);
+    if (this.#running === wanted || begun?.attempt === record.attempt) return;
+    this.#running = wanted;
+    const setupData = run.control.setup?.result?.data ?? null;
+    this.#out.push({
+      kind: "runPhase",
+      run: id,
+      plan,
+      phase: wanted,
+      setupData,
+      timeoutMs: phaseTimeoutMs(plan, wanted)!,
+    });
+  }
+
+  cancel(run: string): void {
+    if (this.#running !== null) this.#out.push({ kind: "cancelPhase", run, phase: this.#running });
+    this.#running = null;
+  }
+
+  #isWanted(run: RunRecord, phase: Phase, nowMs: number): boolean {
+    const record = run.control[phase];
+    if (record?.member !== this.#self || record.result !== undefined) return false;
+    return phase === "setup" ? isActive(run, nowMs) : nowMs < teardownUntilMs(run);
+  }
+
+  /** Returns the change that puts a phase's result into the run's record, or null if the phase was cancelled. */
+  ended(phase: Phase, result: PhaseResult, nowMs: number): Partial<RunControl> | null {
+    if (this.#running !== phase) return null;
+    this.#running = null;
+    const data = phase === "setup" && result.outcome === "passed" ? result.data : null;
+    const sizeBytes = new TextEncoder().encode(data ?? "").length;
+    const error = `setup returned ${sizeBytes} bytes of JSON, and the limit is ${MAX_SETUP_DATA_BYTES}; put large data into a file`;
+    const kept =
+      sizeBytes > MAX_SETUP_DATA_BYTES
+        ? ({ outcome: "failed", data: null, error } as const)
+        : { outcome: result.outcome, data: data || null, error: result.error.slice(0, MAX_REASON_LENGTH) };
+    return { [phase]: { ...this.#begun.get(phase)!, result: { ...kept, endedAtMs: nowMs } } };
+  }
+}

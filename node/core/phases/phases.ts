@@ -1,0 +1,256 @@
+// The entry point for what runs need besides their load: preparation, setup and teardown, aborts by scripts, console
+// lines and observations of the target. A run that has none of these passes through unchanged.
+
+import type { Snapshot } from "../../metrics/results.ts";
+import type { Segment } from "../../plan/schedule/schedule.ts";
+import type { In } from "../events.ts";
+import type { Bitset, Frame } from "../frame.ts";
+import { MAX_REASON_LENGTH, MIN_DIRECTOR_POLL_MS, WINDOW_MS } from "../limits.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { Outbox } from "../outbox.ts";
+import type { LogLine, MemberId, RunControl, RunId, RunRecord } from "../records.ts";
+import type { Gather } from "../results/coordinator.ts";
+import type { Results } from "../results/results.ts";
+import { needsPreparation } from "../runs/phase-record.ts";
+import { closedAtMs, isActive, isEnding, isUnfinished } from "../runs/run-record.ts";
+import type { Runs } from "../runs/runs.ts";
+import type { Summary } from "../summary-type.ts";
+import { EMPTY_BITSET, listed } from "../view/bitset.ts";
+import { aborted, Director, type Poll } from "./director.ts";
+import { Logs } from "./logs.ts";
+import { OwnReport } from "./own-report.ts";
+import { Participant } from "./participant.ts";
+import { segmentsWithout } from "./shares.ts";
+
+export interface Deps {
+  readonly self: MemberId;
+  readonly startLeadMs: number;
+  readonly out: Outbox;
+  readonly runs: Runs;
+  readonly membership: Membership;
+  readonly results: Results;
+  /** Changes a run's control register and announces it. */
+  amend(run: RunRecord, change: Partial<RunControl>): void;
+  /** Gives the load engine its assignments anew. */
+  reassign(): void;
+}
+
+interface Tracked {
+  readonly report: OwnReport;
+  readonly logs: Logs;
+  readonly director: Director;
+  /** This is null before the run is prepared here, and after its files were released. */
+  participant: Participant | null;
+}
+
+export class Phases {
+  readonly #deps: Deps;
+  readonly #tracked = new Map<RunId, Tracked>();
+  #nextMs = Number.POSITIVE_INFINITY;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** Notes how long before its start this agent's engine must receive a run that was published here. */
+  published(run: RunId, leadMs: number): void {
+    const { director } = this.#track(run);
+    director.leadMs = Math.max(director.leadMs, leadMs);
+  }
+
+  handle(input: Extract<In, { kind: "prepared" | "phaseEnded" | "abort" | "log" | "observed" }>, nowMs: number): void {
+    const { runs, membership, amend } = this.#deps;
+    const run = runs.get(input.run);
+    if (run === undefined) return;
+    const { participant, report, logs, director } = this.#track(input.run);
+    switch (input.kind) {
+      case "prepared":
+        if (participant === null || participant.isReady) return;
+        if (participant.prepared(run, input.refusal, nowMs) && isActive(run, nowMs)) this.#report(run);
+        director.hurry(nowMs);
+        return this.#deps.reassign();
+      case "phaseEnded": {
+        // The lines and the results go out first, so that whoever sees the phase end can also have them.
+        logs.flush(nowMs);
+        report.addSeries(input.result.series);
+        const change = participant?.ended(input.phase, input.result, nowMs) ?? null;
+        if (input.result.series.length > 0) this.#report(run);
+        return change === null ? undefined : amend(run, change);
+      }
+      case "abort":
+        if (run.control.stopAtMs !== null || !(isActive(run, nowMs) || isEnding(run, nowMs))) return;
+        return amend(run, aborted({ cause: "script", reason: input.reason.slice(0, MAX_REASON_LENGTH) }, nowMs));
+      case "log": {
+        const { size } = membership.agreement.view;
+        return logs.write(input.lines, participant?.isInPhase === true ? 1 : size, size, nowMs);
+      }
+      case "observed":
+        report.observe(run, input);
+        // An engine that has run out of iterations sends no further snapshot that could carry the observation.
+        if (report.isDone && isActive(run, nowMs)) this.#report(run);
+    }
+  }
+
+  /** Stores a snapshot of this agent's engine as its newest report. */
+  report(run: RunRecord, snapshot: Snapshot, nowMs: number): void {
+    if (!needsPreparation(run.spec) && run.spec.plan.observe === undefined) return this.#deps.results.own(snapshot);
+    const { report, logs, director } = this.#track(run.spec.id);
+    if (snapshot.done) {
+      logs.flush(nowMs);
+      director.hurry(nowMs);
+    }
+    report.take(run, snapshot);
+    this.#report(run);
+  }
+
+  /** Takes a peer's console lines. Only members may write them. */
+  hear({ logs }: Frame, from: MemberId, nowMs: number): void {
+    const { runs, membership } = this.#deps;
+    if (logs === undefined || runs.get(logs.run) === undefined || membership.members.get(from) === undefined) return;
+    const known = { ...logs, lines: logs.lines.filter(({ member }) => membership.members.get(member) !== undefined) };
+    this.#track(logs.run).logs.hear(known, from, membership.agreement.view.size, nowMs);
+  }
+
+  logs(run: RunId): LogLine[] {
+    return this.#tracked.get(run)?.logs.all() ?? [];
+  }
+
+  /** Returns what this agent answers when a query asks whether it is ready. */
+  answer(id: RunId, nowMs: number): boolean {
+    const run = this.#deps.runs.get(id);
+    return run !== undefined && (this.#tracked.get(id)?.participant?.answer(run, nowMs) ?? false);
+  }
+
+  /** Returns this agent's share of a run, or null while it is not ready. */
+  segmentsOf(run: RunRecord, nowMs: number): Segment[] | null {
+    const { self, membership } = this.#deps;
+    if (!needsPreparation(run.spec)) return membership.agreement.segments();
+    const participant = this.#tracked.get(run.spec.id)?.participant;
+    if (participant?.isReady !== true || participant.planHash !== run.spec.planHash) return null;
+    return segmentsWithout(run.control.absences ?? [], self, participant.readyFromMs(run), membership.agreement, nowMs);
+  }
+
+  /** Returns whether this agent is the one that scrapes the target now: the first in hash order that has a share. */
+  isObserver(run: RunRecord, nowMs: number): boolean {
+    const { self, runs, membership } = this.#deps;
+    const { startAtMs, absences = [] } = run.control;
+    if (!runs.isOurs(run) || startAtMs === null || nowMs < startAtMs || !isActive(run, nowMs)) return false;
+    const { director } = this.#track(run.spec.id);
+    const absent = new Set(absences.filter(({ untilMs }) => nowMs < untilMs).map(({ member }) => member));
+    return membership.agreement.hasLease(nowMs) && director.first(run, (id) => !absent.has(id)) === self;
+  }
+
+  /** Prepares new runs, follows their records, directs those for which this agent is first, and releases ended ones. */
+  turn(nowMs: number): void {
+    const { runs } = this.#deps;
+    this.#nextMs = Number.POSITIVE_INFINITY;
+    for (const run of runs.all()) {
+      const { id, planHash } = run.spec;
+      const known = this.#tracked.get(id)?.participant ?? null;
+      const isWanted = needsPreparation(run.spec) && runs.isOurs(run) && isUnfinished(run, nowMs);
+      if (known !== null && (known.planHash !== planHash || !isWanted)) this.#wind(run, known, nowMs);
+      if (!isWanted) continue;
+      this.#direct(run, nowMs);
+      this.#takePart(runs.get(id)!, nowMs);
+    }
+  }
+
+  nextMs(): number {
+    return this.#nextMs;
+  }
+
+  /** Lets the director act on any finished gather of its run, since each one tells who is ready. */
+  gathered(run: RunRecord, gather: Gather, summary: Summary, nowMs: number): void {
+    const { self, results, membership, amend } = this.#deps;
+    if (!needsPreparation(run.spec) || !this.#directs(run, nowMs) || !results.hasQuorum(gather)) return;
+    const { view, collected } = gather.pendingQuery;
+    if (view !== membership.agreement.view) return;
+    const idsOf = (set: Bitset, hasSelf: boolean): Set<MemberId> =>
+      new Set([...listed(set).map((position) => view.ids[position]!), ...(hasSelf ? [self] : [])]);
+    const poll: Poll = {
+      view,
+      heard: idsOf(collected.heard, true),
+      ready: idsOf(collected.ready ?? EMPTY_BITSET, this.answer(run.spec.id, nowMs)),
+      reported: idsOf(collected.reported, results.hasReported(run.spec.id, self)),
+      isDrained: summary.phase === "teardown",
+    };
+    const change = this.#track(run.spec.id).director.polled(run, poll, nowMs);
+    if (change === null) return;
+    amend(run, change);
+    this.#nextMs = nowMs;
+  }
+
+  forget(run: RunId): void {
+    this.#release(run);
+    this.#tracked.delete(run);
+  }
+
+  #track(run: RunId): Tracked {
+    const { self, out, membership, startLeadMs } = this.#deps;
+    const tracked = this.#tracked.get(run) ?? {
+      report: new OwnReport(self),
+      logs: new Logs(self, run, out),
+      director: new Director(() => membership.agreement, startLeadMs),
+      participant: null,
+    };
+    this.#tracked.set(run, tracked);
+    return tracked;
+  }
+
+  #report(run: RunRecord): void {
+    const { report, participant } = this.#track(run.spec.id);
+    this.#deps.results.own(report.next(run, participant?.isReady ?? !needsPreparation(run.spec)));
+  }
+
+  #takePart(run: RunRecord, nowMs: number): void {
+    const { self, out, membership } = this.#deps;
+    const tracked = this.#track(run.spec.id);
+    const participant = (tracked.participant ??= new Participant(self, out, tracked.report, run));
+    participant.follow(run, nowMs);
+    const { startAtMs } = run.control;
+    if (participant.isReady || startAtMs === null || !isActive(run, nowMs)) return;
+    const missesAtMs = Math.max(startAtMs, membership.own().fromMs);
+    if (nowMs < missesAtMs) this.#nextMs = Math.min(this.#nextMs, missesAtMs);
+    else if (participant.missed()) this.#report(run);
+  }
+
+  #directs(run: RunRecord, nowMs: number): boolean {
+    const { self, runs, membership } = this.#deps;
+    if (run.control.lineage !== runs.lineage || this.#track(run.spec.id).director.first(run) !== self) return false;
+    return membership.agreement.hasLease(nowMs) && runs.duplicateToEnd(run, nowMs) !== run;
+  }
+
+  #direct(known: RunRecord, nowMs: number): void {
+    const { self, runs, results, amend } = this.#deps;
+    const { id } = known.spec;
+    const { director } = this.#track(id);
+    if (!this.#directs(known, nowMs)) {
+      // Neither a new lease nor the loss of the director is an event here, so both are checked at intervals.
+      const waitMs = director.first(known) === self ? MIN_DIRECTOR_POLL_MS : WINDOW_MS;
+      this.#nextMs = Math.min(this.#nextMs, nowMs + waitMs);
+      return;
+    }
+    const change = director.decide(known, nowMs);
+    if (change !== null) amend(known, change);
+    const run = runs.get(id)!;
+    if (director.shouldPoll(run, nowMs) && !results.shouldSkipGather(id, nowMs)) results.gather(run, false, nowMs);
+    this.#nextMs = Math.min(this.#nextMs, change === null ? director.nextMs(run, nowMs) : nowMs, nowMs + WINDOW_MS);
+  }
+
+  /** Ends this agent's part in a run that is over. The files stay for as long as iterations may still be in flight. */
+  #wind(run: RunRecord, participant: Participant, nowMs: number): void {
+    const { id, planHash } = run.spec;
+    participant.cancel(id);
+    const hasEngine = participant.isReady && participant.planHash === planHash && run.control.startAtMs !== null;
+    if (hasEngine && !this.#track(id).report.isDone && nowMs < closedAtMs(run))
+      this.#nextMs = Math.min(this.#nextMs, closedAtMs(run));
+    else this.#release(id);
+  }
+
+  #release(run: RunId): void {
+    const tracked = this.#tracked.get(run);
+    if (tracked === undefined || tracked.participant === null) return;
+    tracked.participant = null;
+    this.#deps.out.push({ kind: "release", run });
+  }
+}

@@ -1,0 +1,86 @@
+// Provides pure functions on the parts of a run record that concern its preparation, its setup and its teardown.
+
+import type { Plan } from "../../plan/types.ts";
+import { FLOW_PHASE_TIMEOUT_MS, MAX_ABSENCES } from "../limits.ts";
+import type { Absence, Phase, PhaseRecord, RunControl, RunRecord, RunSpec } from "../records.ts";
+
+/** Returns how long a phase may take, or null if the plan does not have it. */
+export function phaseTimeoutMs(plan: Plan, phase: Phase): number | null {
+  if (plan.script !== undefined) return plan.script[`${phase}TimeoutMs`] ?? null;
+  return plan[phase] === undefined ? null : FLOW_PHASE_TIMEOUT_MS;
+}
+
+const mayUseSecrets = new WeakMap<Plan, boolean>();
+
+/**
+ * Returns whether an agent needs more than the plan to take part in a run. A text that only looks like the use of a
+ * secret does no harm, because every agent is then ready at once.
+ */
+export function needsPreparation({ plan, document, level }: Pick<RunSpec, "plan" | "document" | "level">): boolean {
+  if ((plan.files ?? plan.script ?? plan.setup ?? plan.teardown) !== undefined) return true;
+  if (level === undefined) return false;
+  if (!mayUseSecrets.has(plan)) mayUseSecrets.set(plan, /\bsecret\./.test(document));
+  return mayUseSecrets.get(plan)!;
+}
+
+/**
+ * Returns whether a run has got far enough to need its teardown. As in k6, a setup that did not pass is not followed
+ * by one. A run that was withdrawn as a duplicate leaves the teardown to the run that remains.
+ */
+export function needsTeardown({ spec, control }: RunRecord): boolean {
+  if (phaseTimeoutMs(spec.plan, "teardown") === null || control.stopAtMs === spec.publishedAtMs) return false;
+  return control.startAtMs !== null || control.setup?.result?.outcome === "passed";
+}
+
+/** Returns the number of characters that a run adds to a frame. */
+export function recordLength({ spec, control }: RunRecord): number {
+  const absences = (control.absences ?? []).reduce((sum, { member }) => sum + member.length + 16, 0);
+  return spec.document.length + (control.setup?.result?.data?.length ?? 0) + absences;
+}
+
+/**
+ * Returns `winner`, which is `a` or `b`, with the phases and absences of both. The setup goes with the start time, so
+ * that a result that arrives late cannot replace the one that the load already uses.
+ */
+export function withPhases(winner: RunControl, a: RunControl, b: RunControl): RunControl {
+  const isSameStart = a.startAtMs === b.startAtMs && a.lineage === b.lineage;
+  const setup = isSameStart ? betterAttempt(a.setup, b.setup) : winner.setup;
+  const teardown = betterAttempt(a.teardown, b.teardown);
+  const absences = mergeAbsences(a.absences, b.absences);
+  if (setup === winner.setup && teardown === winner.teardown && absences === winner.absences) return winner;
+  return { ...winner, ...(setup && { setup }), ...(teardown && { teardown }), ...(absences && { absences }) };
+}
+
+/** A result wins over an attempt that is under way, and one that passed over one that did not. */
+function betterAttempt(a: PhaseRecord | undefined, b: PhaseRecord | undefined): PhaseRecord | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  const rank = ({ result }: PhaseRecord): number => (result === undefined ? 0 : result.outcome === "passed" ? 2 : 1);
+  const order = rank(a) - rank(b) || a.attempt - b.attempt;
+  return order > 0 || (order === 0 && attemptText(a) <= attemptText(b)) ? a : b;
+}
+
+type Absences = readonly Absence[] | undefined;
+
+/** A member is absent at most once in a run, so two versions of its absence merge into the earlier start and end. */
+export function mergeAbsences(a: Absences, b: Absences): Absences {
+  if (a === undefined || b === undefined || a === b) return a ?? b;
+  const merged = new Map<string, Absence>();
+  for (const one of [...a, ...b]) {
+    const { member, fromMs, untilMs } = merged.get(one.member) ?? one;
+    merged.set(member, { member, fromMs: Math.min(fromMs, one.fromMs), untilMs: Math.min(untilMs, one.untilMs) });
+  }
+  return [...merged.values()].sort((left, right) => (left.member < right.member ? -1 : 1)).slice(0, MAX_ABSENCES);
+}
+
+function attemptText(record: PhaseRecord | undefined): string {
+  if (record === undefined) return "";
+  const { attempt, member, beganAtMs, result } = record;
+  return `${attempt} ${member} ${beganAtMs} ${result?.outcome} ${result?.endedAtMs}`;
+}
+
+/** Returns a string that is equal for equal phases and absences. It is empty if there are none. */
+export function phasesText({ setup, teardown, absences, abort }: RunControl): string {
+  if ((setup ?? teardown ?? absences ?? abort) === undefined) return "";
+  const absent = (absences ?? []).map(({ member, fromMs, untilMs }) => `${member} ${fromMs} ${untilMs}`);
+  return `|${attemptText(setup)}|${attemptText(teardown)}|${absent.join()}|${abort?.cause} ${abort?.reason}`;
+}

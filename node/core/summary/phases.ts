@@ -1,0 +1,80 @@
+// Builds the parts of the summary that tell how a run was prepared, set up, aborted and torn down.
+
+import { MAX_REFUSALS } from "../../metrics/results.ts";
+import type { Members } from "../membership/members.ts";
+import type { MemberId, PhaseRecord, RunRecord } from "../records.ts";
+import { needsPreparation, needsTeardown } from "../runs/phase-record.ts";
+import { endAtMs, isActive, teardownUntilMs } from "../runs/run-record.ts";
+import type { PhaseSummary, Summary } from "../summary-type.ts";
+import type { Merged } from "./merge-reports.ts";
+import { round } from "./metrics.ts";
+
+type Phases = Pick<Summary, "state" | "phase" | "setup" | "teardown" | "abort" | "unready">;
+
+/** `loadState` is the state of the load alone. A run whose load has ended is running until its teardown has too. */
+export function phasesOf(
+  run: RunRecord,
+  members: Members,
+  merged: Merged,
+  loadState: Summary["state"],
+  nowMs: number,
+): Phases {
+  const { startAtMs, lineage, setup, teardown, abort } = run.control;
+  if (!needsPreparation(run.spec)) return { state: loadState, ...(abort && { abort }) };
+  const isLoadOver = loadState !== "scheduled" && loadState !== "running";
+  const isTearingDown = isLoadOver && nowMs < teardownUntilMs(run);
+  const isPreparing = startAtMs === null && lineage !== null && isActive(run, nowMs);
+  const nameOf = (id: MemberId): string => members.get(id)?.name || id;
+  const phase = isTearingDown ? "teardown" : !isPreparing ? undefined : setup === undefined ? "files" : "setup";
+  const unready = unreadyOf(run, merged, nameOf);
+  const setupEndMs = Math.min(nowMs, endAtMs(run));
+  const teardownEndMs = Math.min(nowMs, teardownUntilMs(run));
+  return {
+    state: isTearingDown ? "running" : loadState,
+    ...(phase && { phase }),
+    ...(setup && { setup: attemptOf(setup, { outcome: isPreparing ? "running" : "cancelled" }, setupEndMs, nameOf) }),
+    ...(isLoadOver &&
+      needsTeardown(run) && {
+        teardown: attemptOf(teardown, isTearingDown ? { outcome: "running" } : UNFINISHED, teardownEndMs, nameOf),
+      }),
+    ...(abort && { abort }),
+    ...(unready.length > 0 && { unready }),
+  };
+}
+
+const UNFINISHED = { outcome: "failed", error: "no agent finished the teardown in time" } as const;
+
+/** `otherwise` and `untilMs` apply if the attempt has no result. */
+function attemptOf(
+  record: PhaseRecord | undefined,
+  otherwise: Pick<PhaseSummary, "outcome" | "error">,
+  untilMs: number,
+  nameOf: (id: MemberId) => string,
+): PhaseSummary {
+  if (record === undefined) return { ...otherwise, agent: "", attempts: 0, durationSeconds: 0 };
+  const { result, member, attempt, beganAtMs } = record;
+  return {
+    ...(result === undefined
+      ? otherwise
+      : { outcome: result.outcome, ...(result.error !== "" && { error: result.error }) }),
+    agent: nameOf(member),
+    attempts: attempt,
+    durationSeconds: round(Math.max(0, (result?.endedAtMs ?? untilMs) - beganAtMs) / 1000),
+  };
+}
+
+/** Lists the agents that gave a reason, and then those that were absent from the run without giving one. */
+function unreadyOf(run: RunRecord, merged: Merged, nameOf: (id: MemberId) => string): NonNullable<Summary["unready"]> {
+  const silent = neverReady(run).filter((id) => !merged.unready.some(({ member }) => member === id));
+  const reason = "it did not respond, is too old for the plan or did not accept it";
+  return [...merged.unready, ...silent.map((member) => ({ member, reason }))]
+    .slice(0, MAX_REFUSALS)
+    .map((one) => ({ agent: nameOf(one.member), reason: one.reason }));
+}
+
+/** Returns the members that have been absent from a run and have not been given a share since. */
+export function neverReady({ control }: RunRecord): MemberId[] {
+  return (control.absences ?? [])
+    .filter(({ untilMs }) => untilMs === Number.POSITIVE_INFINITY)
+    .map(({ member }) => member);
+}
