@@ -1,30 +1,26 @@
-// The agent's interface to the load engine. The engine takes run assignments and reports results once a second.
+// The agent's interface to the load engine. The engine takes run assignments and reports results once a second. Flows
+// run in threads of this process, and each script runs in a sandbox process of its own.
 
-import type { Snapshot } from "../metrics/results.ts";
-import { hasFixedIterations } from "../plan/schedule/iteration-shares.ts";
-import { type Assignment, mergeSegments, type Segment, stripeAt } from "../plan/schedule/schedule.ts";
-import { CIRCLE, cut, position, type Stripe } from "../plan/schedule/stripe.ts";
+import { createRequire } from "node:module";
+import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { Plan } from "../plan/types.ts";
 import { SharedClock } from "./base/clock.ts";
 import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
-import { type LogLine, NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
-import { allocateProgress } from "./executors/fixed-iterations.ts";
-import { compileFlows } from "./flow/flow.ts";
+import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
 import { PROTOS_LEAD_MS } from "./limits.ts";
-import type { Arena, ArenaMemory } from "./recording/arena.ts";
-import { type Measured, RunReport } from "./recording/report.ts";
-import { RunLog } from "./threads/log.ts";
-import type { Notice } from "./threads/messages.ts";
+import type { Measured } from "./recording/report.ts";
+import type { ScriptEngine, Usage } from "./sandbox/script-engine.ts";
+import type { EngineListener } from "./threads/listener.ts";
 import { runPhaseInThread } from "./threads/phase.ts";
-import { Precision } from "./threads/precision.ts";
-import { ThreadPool, type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
+import { ThreadEngine } from "./threads/thread-engine.ts";
+import { type SpawnWorker, spawnThread } from "./threads/thread-pool.ts";
 import { warmupLeadMs } from "./threads/warmup/warmup-plan.ts";
 
-export type { SpawnWorker } from "./threads/thread-pool.ts";
 export { phaseTimeoutMs } from "./threads/phase.ts";
+export type { SpawnWorker } from "./threads/thread-pool.ts";
 
-export interface EngineOptions {
+export interface EngineOptions extends EngineListener {
   /** The id of this agent, which is put into its snapshots. */
   member: string;
   /** The number of load threads. */
@@ -32,98 +28,56 @@ export interface EngineOptions {
   /** Local time is monotonic milliseconds plus this base (clock.ts). */
   clockBaseMs: number;
   guard: GuardPolicy;
+  /** The resident memory that the sandbox of one script may use. The default depends on the machine's memory. */
+  scriptMemoryBytes?: number | undefined;
   /** Is asked once for each run, at its first assignment. The assignment's own `setupData` takes precedence. */
   inputsOf?(run: string, plan: Plan): RunInputs;
-  /** Reports once that the code of a run has aborted it. This agent has already stopped sending. */
-  onAbort?(run: string, reason: string): void;
-  /** Receives masked lines of a run and of its phases, at a limited rate. */
-  onLog?(run: string, lines: readonly LogLine[]): void;
-  onSnapshot(s: Snapshot): void;
-  /** Receives the final measurements of a run when it has finished. */
-  onFinished?(measured: Measured): void;
-  /** Reports that a thread crashed or that a plan cannot be executed in full. The engine keeps running. */
-  onError(error: Error): void;
 }
 
-const REPORT_INTERVAL_MS = 1000;
-/** A sample is taken this long after its second has ended, so that the workers have finished counting that second. */
-const SAMPLE_DELAY_MS = 5;
-/**
- * Each agent delays its reports by a fixed offset within this range. Simultaneous reports briefly occupy all cores of a
- * shared machine: with five agents on two cores, arrivals were measured 100 ms late at every full second.
- */
-const REPORT_SPREAD_MS = 900;
-/**
- * The last partial second of a run is diagnosed only if it lasted this long, or if it was the whole run. A shorter
- * period is not meaningful.
- */
-const MIN_DIAGNOSED_MS = 500;
 /** The engine remembers this many finished runs, so that a late assignment does not restart one. */
 const MAX_FINISHED_RUNS = 1000;
 
-/** The state of one run in one load thread. */
-interface Part {
-  readonly arena: Arena;
-  readonly memory: ArenaMemory;
-  readonly fromMs: readonly number[];
-  /** The progress of each fixed-iteration scenario, in memory that survives a crash of the thread. */
-  readonly progress: readonly (SharedArrayBuffer | null)[];
-  finished: boolean;
-}
-
-interface Run {
-  assignment: Assignment;
-  /** Every share that this agent has had in the run, including those that assignments no longer list. */
-  shares: readonly Segment[];
-  readonly report: RunReport;
-  readonly inputs: RunInputs;
-  readonly log: RunLog;
-  /** The swarm time at which the code of the run aborted it on this agent, or null. */
-  abortedAtMs: number | null;
-  /** The parts are indexed by load thread. */
-  readonly parts: Part[];
-  timer: NodeJS.Timeout | null;
-  /** The swarm time at which the threads were last diagnosed. */
-  diagnosedAtMs: number;
-}
+const require = createRequire(import.meta.url);
 
 export class LoadEngine {
   readonly #options: EngineOptions;
   readonly #clock: SharedClock;
-  readonly #threads: ThreadPool;
-  readonly #precision: Precision;
-  readonly #runs = new Map<string, Run>();
+  readonly #flows: ThreadEngine;
+  #scripts: ScriptEngine | null = null;
+  /** The inputs of the runs that have been assigned and have not finished. */
+  readonly #inputs = new Map<string, RunInputs>();
   readonly #finished = new Set<string>();
-  readonly #reportOffsetMs: number;
   readonly #closing = new AbortController();
-  #closed = false;
 
   /** No thread starts until a run is assigned, and no load is sent until there is a lease. */
   constructor(options: EngineOptions, spawn: SpawnWorker = spawnThread) {
-    this.#options = options;
     this.#clock = new SharedClock(options.clockBaseMs);
-    const { workers, clockBaseMs, guard } = options;
-    this.#precision = new Precision(workers, (error) => options.onError(error));
-    this.#threads = new ThreadPool({
-      workers,
-      settings: { clockBaseMs, clock: this.#clock.memory, guard, alarms: this.#precision.alarms },
-      spawn,
-      onMessage: (index, message) => {
-        if (message.kind === "finished") this.#partFinished(index, message.run);
-        else if (message.kind !== "ready") this.#noticed(message);
+    this.#options = {
+      ...options,
+      onSnapshot: (snapshot) => {
+        if (snapshot.done) this.#remember(snapshot.run);
+        options.onSnapshot(snapshot);
       },
-      onCrash: (index) => this.#crashed(index),
-      onReplaced: (index) => {
-        for (const run of this.#runs.values()) if (!run.parts[index]!.finished) this.#startIn(index, run);
-      },
-      onError: (error) => options.onError(error),
-    });
-    this.#reportOffsetMs = REPORT_SPREAD_MS * fractionOf(options.member);
+    };
+    this.#flows = new ThreadEngine({ ...this.#options, clock: this.#clock, runsScripts: false }, spawn);
   }
 
   /** Starts the threads before the first run. Resolves when all are warmed up, and rejects if one cannot be started. */
-  prepare(): Promise<void> {
-    return this.#threads.prepare();
+  prepare(expected: "flows" | "script" = "flows"): Promise<void> {
+    return expected === "flows" ? this.#flows.prepare() : this.#scriptEngine().prepareSpare();
+  }
+
+  /**
+   * Resolves when a run could start at once. For a script, this starts its sandbox, which lasts until `release`. It
+   * rejects if the sandbox cannot be started.
+   */
+  async prepareRun(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
+    if (plan.script !== undefined && !this.#closing.signal.aborted) await this.#scriptEngine().prepare(run, inputs);
+  }
+
+  /** Frees what `prepareRun` has started, as soon as the run's load and phases have ended. */
+  release(run: string): void {
+    this.#scripts?.release(run);
   }
 
   /**
@@ -131,52 +85,31 @@ export class LoadEngine {
    * need no lead time.
    */
   leadMs(plan: Plan): number {
-    return Math.max(plan.protos === undefined ? 0 : PROTOS_LEAD_MS, warmupLeadMs(plan, this.#threads.count));
+    if (plan.script !== undefined) return 0;
+    return Math.max(plan.protos === undefined ? 0 : PROTOS_LEAD_MS, warmupLeadMs(plan, this.#options.workers));
   }
 
   /** Starts a run, or updates the shares, rate and end of a run that is already known. */
-  assign(a: Assignment): void {
-    if (this.#closed || this.#finished.has(a.run)) return;
-    const run = this.#runs.get(a.run);
-    if (run === undefined) {
-      this.#begin(a);
-      return;
-    }
-    if (a.startAtMs !== run.assignment.startAtMs) {
-      this.#changeStart(run, a);
-      return;
-    }
-    const { segments, factors = [] } = a;
-    const { endAtMs, graceMs } =
-      run.abortedAtMs === null ? a : { endAtMs: Math.min(a.endAtMs, run.abortedAtMs), graceMs: 0 };
-    run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors };
-    run.shares = mergeSegments(run.shares, a.segments);
-    run.parts.forEach(({ finished }, index) => {
-      if (finished) return;
-      this.#threads.post(index, {
-        kind: "retarget",
-        run: a.run,
-        endAtMs,
-        graceMs,
-        factors,
-        ...this.#sharesOf(index, run),
-      });
-    });
+  assign(assignment: Assignment): void {
+    const { run, plan, setupData } = assignment;
+    if (this.#closing.signal.aborted || this.#finished.has(run)) return;
+    const known = this.#inputs.get(run) ?? this.#options.inputsOf?.(run, plan) ?? NO_INPUTS;
+    const inputs = { ...known, setupData: setupData ?? known.setupData };
+    this.#inputs.set(run, inputs);
+    if (plan.script === undefined) this.#flows.assign(assignment, { inputs, isResumed: false });
+    else this.#scriptEngine().assign(assignment, inputs);
   }
 
   /**
    * Runs the setup or teardown of a plan. It needs no lease, and never rejects: a timeout, a crash and `signal` give a
    * failed result. An abort is reported by the result alone, without `onAbort`.
    */
-  runPhase(phase: Phase, run: string, plan: Plan, inputs: RunInputs, signal?: AbortSignal): Promise<PhaseResult> {
-    return runPhaseInThread(
-      { phase, run, plan, inputs },
-      {
-        guard: this.#options.guard,
-        signal: AbortSignal.any([this.#closing.signal, ...(signal === undefined ? [] : [signal])]),
-        onLog: (lines) => this.#options.onLog?.(run, lines),
-      },
-    );
+  runPhase(phase: Phase, run: string, plan: Plan, inputs: RunInputs, cancel?: AbortSignal): Promise<PhaseResult> {
+    const job = { phase, run, plan, inputs };
+    const signal = AbortSignal.any([this.#closing.signal, ...(cancel === undefined ? [] : [cancel])]);
+    if (plan.script !== undefined) return this.#scriptEngine().runPhase(job, signal);
+    const { guard, onLog } = this.#options;
+    return runPhaseInThread(job, { guard, signal, onLog: (lines) => onLog?.(run, lines) });
   }
 
   /**
@@ -188,23 +121,32 @@ export class LoadEngine {
    */
   setLease(untilMs: number): void {
     this.#clock.setLease(untilMs);
+    this.#scripts?.sendClock();
   }
 
   /** Sets the offset of swarm time from local time for all threads. The offset is initially 0. */
   setClockOffset(offsetMs: number): void {
     this.#clock.setOffset(offsetMs);
-    // The threads computed their sleep times with the old offset, so they must be woken.
-    if (this.#runs.size > 0)
-      for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
+    this.#flows.wake();
+    this.#scripts?.sendClock();
   }
 
-  /** Returns the current measurements of every run that is running or about to start. */
+  /** Returns the measurements of every run that is running or about to start. Those of a script are up to 1 s old. */
   measure(): Measured[] {
-    return [...this.#runs.values()].map(({ assignment, report }) => report.measure(assignment));
+    return [...this.#flows.measure(), ...(this.#scripts?.measure() ?? [])];
   }
 
   openCounts(): OpenCounts {
-    return this.#threads.openCounts();
+    const own = this.#flows.openCounts();
+    if (this.#scripts === null) return own;
+    const { open, made, requests } = this.#scripts.usage();
+    return { open: own.open + open, made: own.made + made, requests: own.requests + requests };
+  }
+
+  /** Returns the memory that the sandboxes use now, and the CPU time of all that this engine has started. */
+  sandboxUsage(): Pick<Usage, "cpuSeconds" | "residentBytes"> {
+    const { cpuSeconds = 0, residentBytes = 0 } = this.#scripts?.usage() ?? {};
+    return { cpuSeconds, residentBytes };
   }
 
   /**
@@ -212,186 +154,19 @@ export class LoadEngine {
    * interrupted.
    */
   async close(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.#closing.signal.aborted) return;
     this.#closing.abort();
-    for (const run of this.#runs.values()) if (run.timer !== null) clearTimeout(run.timer);
-    await Promise.all([this.#threads.close(), this.#precision.close()]);
-    for (const run of Array.from(this.#runs.values())) {
-      for (const { arena, finished } of run.parts) if (!finished) arena.abandon();
-      this.#finish(run);
-    }
+    await Promise.all([this.#flows.close(), this.#scripts?.close()]);
   }
 
-  #now(): number {
-    return this.#clock.nowMs();
+  #scriptEngine(): ScriptEngine {
+    const sandbox = require("./sandbox/script-engine.ts") as typeof import("./sandbox/script-engine.ts");
+    return (this.#scripts ??= new sandbox.ScriptEngine({ ...this.#options, clock: this.#clock }));
   }
 
-  #begin(assignment: Assignment): void {
-    const { run: id, plan, startAtMs } = assignment;
-    const report = new RunReport(id, this.#options.member, plan, startAtMs);
-    const inputs = this.#options.inputsOf?.(id, plan) ?? NO_INPUTS;
-    const { setupData = inputs.setupData } = assignment as { readonly setupData?: string | null };
-    const run: Run = {
-      assignment,
-      inputs: { ...inputs, setupData },
-      log: new RunLog((lines) => this.#options.onLog?.(id, lines)),
-      abortedAtMs: null,
-      shares: assignment.segments,
-      report,
-      parts: [],
-      timer: null,
-      diagnosedAtMs: startAtMs,
-    };
-    this.#runs.set(id, run);
-    if (!this.#isExecutable(plan)) {
-      this.#finish(run);
-      return;
-    }
-    this.#threads.start();
-    if (plan.precision === "high") this.#precision.want(id);
-    const fromMs = plan.scenarios.map(() => this.#now());
-    for (let index = 0; index < this.#threads.count; index++) {
-      const progress = plan.scenarios.map(({ executor }) =>
-        hasFixedIterations(executor) ? allocateProgress(executor) : null,
-      );
-      run.parts.push({ ...report.addArena(), fromMs, progress, finished: false });
-      this.#startIn(index, run);
-    }
-    this.#scheduleReport(run);
-  }
-
-  /**
-   * Handles a changed start time, which happens when the same plan was published at two agents concurrently and the
-   * other start won. If the old start has not passed, nothing has been sent and the run is set up again. Otherwise the
-   * old start is kept, and only the shares, the rate and the end are updated.
-   */
-  #changeStart(run: Run, assignment: Assignment): void {
-    const { startAtMs } = run.assignment;
-    if (this.#now() >= startAtMs) return this.assign({ ...assignment, startAtMs });
-    if (run.timer !== null) clearTimeout(run.timer);
-    this.#begin(assignment);
-  }
-
-  /** Compiles the plan on the main thread first, because a compile error would crash every load thread that gets it. */
-  #isExecutable(plan: Plan): boolean {
-    try {
-      compileFlows(plan);
-      return true;
-    } catch (error) {
-      this.#options.onError(error instanceof Error ? error : new Error(String(error)));
-      return false;
-    }
-  }
-
-  #startIn(index: number, run: Run): void {
-    const { run: id, plan, startAtMs, endAtMs, graceMs, factors, ignoresLease = false } = run.assignment;
-    const { memory, fromMs, progress } = run.parts[index]!;
-    const { shape } = run.report;
-    const known = { run: id, plan, startAtMs, endAtMs, graceMs, factors, ...this.#sharesOf(index, run), ignoresLease };
-    this.#threads.post(index, { kind: "start", ...known, fromMs, progress, shape, memory, inputs: run.inputs });
-  }
-
-  /**
-   * Returns a thread's part of the agent's shares: the current segments, and its stripe at the start of each scenario.
-   */
-  #sharesOf(index: number, run: Run): { readonly segments: Segment[]; readonly assigned: Stripe[] } {
-    const { plan, startAtMs, segments } = run.assignment;
-    const weights = new Array<number>(this.#threads.count).fill(1);
-    const part = (stripe: Stripe): Stripe => cut(weights, stripe)[index]!;
-    return {
-      segments: segments.map(({ fromMs, stripe }) => ({ fromMs, stripe: part(stripe) })),
-      assigned: plan.scenarios.map(({ startTimeMs }) => part(stripeAt(run.shares, startAtMs + startTimeMs))),
-    };
-  }
-
-  #noticed(notice: Notice): void {
-    const run = this.#runs.get(notice.run);
-    if (run === undefined) return;
-    if (notice.kind === "log") run.log.add(notice.line);
-    else if (notice.kind === "left-out") run.log.leaveOut(notice.lines);
-    else if (run.abortedAtMs === null) {
-      run.abortedAtMs = this.#now();
-      this.assign(run.assignment);
-      this.#options.onAbort?.(notice.run, notice.reason);
-    }
-  }
-
-  #partFinished(index: number, id: string): void {
-    const run = this.#runs.get(id);
-    if (run === undefined) return;
-    run.parts[index]!.finished = true;
-    if (!run.parts.every((part) => part.finished)) return;
-    const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
-    const { startAtMs } = run.assignment;
-    const isWholeRun = run.diagnosedAtMs === startAtMs && atMs >= startAtMs;
-    if (isWholeRun || atMs >= run.diagnosedAtMs + MIN_DIAGNOSED_MS) this.#diagnose(run, atMs);
-    this.#finish(run);
-  }
-
-  /**
-   * Handles a crashed thread. Its counts are kept, and its replacement continues in the same arena from the first
-   * arrival that was not handled.
-   */
-  #crashed(index: number): void {
-    const nowMs = this.#now();
-    for (const run of this.#runs.values()) {
-      const part = run.parts[index]!;
-      const { arena, finished } = part;
-      if (finished) continue;
-      arena.abandon();
-      // The resume time is the rounded time of the next arrival, so half a microsecond is subtracted; a worker's
-      // arrivals are further apart than that. The time is capped at now because it was computed for the old share, and
-      // under a new share other arrivals may be due earlier.
-      const fromMs = part.fromMs.map((before, i) => Math.max(before, Math.min(arena.resumeAtMs(i) - 0.0005, nowMs)));
-      // The replacement thread writes its own resume time. If it crashes before that, `fromMs` stays unchanged.
-      fromMs.forEach((_, i) => arena.setResumeAtMs(i, 0));
-      run.parts[index] = { ...part, fromMs };
-    }
-  }
-
-  /** Schedules a sample at the end of each second, and a report after this agent's offset into the next second. */
-  #scheduleReport(run: Run): void {
-    const { startAtMs } = run.assignment;
-    const second = Math.max(1, Math.floor((this.#now() - SAMPLE_DELAY_MS - startAtMs) / REPORT_INTERVAL_MS) + 1);
-    const dueMs = startAtMs + second * REPORT_INTERVAL_MS;
-    // A timer holds at most 2^31 ms, so the wait is capped at one day and then scheduled again.
-    const waitMs = Math.min(86_400_000, dueMs + SAMPLE_DELAY_MS - this.#now());
-    run.timer = setTimeout(() => {
-      if (this.#now() < dueMs) return this.#scheduleReport(run);
-      // The sample is dated at the end of the second, so that durations count in the interval that has just ended.
-      const endedMs = dueMs + Math.floor((this.#now() - dueMs) / REPORT_INTERVAL_MS) * REPORT_INTERVAL_MS;
-      run.report.sample(endedMs - 1);
-      this.#diagnose(run, endedMs - 1);
-      run.timer = setTimeout(() => {
-        this.#options.onSnapshot(run.report.snapshot(this.#now(), false));
-        this.#scheduleReport(run);
-      }, this.#reportOffsetMs);
-    }, waitMs);
-  }
-
-  #diagnose(run: Run, atMs: number): void {
-    run.diagnosedAtMs = this.#now();
-    const threads = run.parts.map(({ arena }, index) => ({ arena, thread: this.#threads.at(index) }));
-    run.report.diagnose(threads, atMs);
-  }
-
-  #finish(run: Run): void {
-    if (run.timer !== null) clearTimeout(run.timer);
-    const { run: id } = run.assignment;
-    this.#precision.release(id);
-    this.#runs.delete(id);
-    this.#finished.add(id);
+  #remember(run: string): void {
+    this.#inputs.delete(run);
+    this.#finished.add(run);
     if (this.#finished.size > MAX_FINISHED_RUNS) this.#finished.delete(this.#finished.values().next().value!);
-    run.log.flush();
-    this.#options.onSnapshot(run.report.snapshot(this.#now(), true));
-    this.#options.onFinished?.(run.report.measure(run.assignment));
   }
-}
-
-/** Maps a string to a stable number in [0, 1) by golden-ratio hashing. */
-function fractionOf(text: string): number {
-  let hash = 0;
-  for (let i = 0; i < text.length; i++) hash = (Math.imul(hash, 31) + text.charCodeAt(i)) | 0;
-  return position(hash >>> 0) / CIRCLE;
 }

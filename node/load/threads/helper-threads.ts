@@ -13,25 +13,26 @@ import { getPriority, setPriority } from "node:os";
 export const NICE_INCREMENT = 5;
 
 const MAX_NICE = 19;
-const TASKS = "/proc/self/task";
 /** Helper threads are named `V8Worker` or `node-V8Worker`, depending on the Node version. */
 const HELPER = "V8Worker";
 
 /**
  * Lowers the priority of V8's helper threads. Failures are ignored, because the load is then only a little less even.
  */
-export function lowerHelperThreads(): void {
+export function lowerHelperThreads(pid: number | "self" = "self"): void {
   if (process.platform !== "linux") return;
   try {
+    const tasks = `/proc/${pid}/task`;
     const nice = Math.min(MAX_NICE, getPriority() + NICE_INCREMENT);
     // On Linux each thread has its own nice value, and setPriority accepts a thread id as a process id.
-    for (const task of readdirSync(TASKS)) if (nameOf(task).includes(HELPER)) setPriority(Number(task), nice);
+    for (const task of readdirSync(tasks))
+      if (nameOf(`${tasks}/${task}`).includes(HELPER)) setPriority(Number(task), nice);
   } catch {}
 }
 
 function nameOf(task: string): string {
   try {
-    return readFileSync(`${TASKS}/${task}/comm`, "latin1");
+    return readFileSync(`${task}/comm`, "latin1");
   } catch {
     return "";
   }

@@ -16,6 +16,8 @@ export interface WorkerSettings {
   /** The shared memory that holds the current swarm time offset and lease (clock.ts). */
   readonly clock: SharedArrayBuffer;
   readonly guard: GuardPolicy;
+  /** If true, the thread runs scripts instead of flows. */
+  readonly runsScripts?: boolean;
   /** The index of this thread among the agent's load threads. */
   readonly index: number;
   /** The shared memory of the alarms that `precision: high` uses (alarm.ts). */

@@ -20,6 +20,7 @@ export interface PhaseJob {
 
 export interface PhaseOptions {
   readonly guard: GuardPolicy;
+  /** A reason that is a text becomes part of the error. */
   readonly signal: AbortSignal;
   onLog(lines: readonly LogLine[]): void;
 }
@@ -28,8 +29,8 @@ export function phaseTimeoutMs(plan: Plan, phase: Phase): number {
   return plan.script?.[`${phase}TimeoutMs`] ?? FLOW_PHASE_TIMEOUT_MS;
 }
 
-export function failedPhase(error: string): PhaseEnd {
-  return { outcome: "failed", data: null, error };
+export function failedPhase(error: string): PhaseResult {
+  return { outcome: "failed", data: null, error, series: [] };
 }
 
 /** Never rejects. What the phase recorded is returned even if it failed or timed out. */
@@ -49,7 +50,7 @@ export async function runPhaseInThread(job: PhaseJob, options: PhaseOptions): Pr
 function endOf(thread: Worker, { phase, plan }: PhaseJob, log: RunLog, signal: AbortSignal): Promise<PhaseEnd> {
   const { promise, resolve } = Promise.withResolvers<PhaseEnd>();
   const fail = (why: string): void => resolve(failedPhase(`${phase} ${why}`));
-  const cancel = (): void => fail("was stopped before it had finished");
+  const cancel = (): void => fail(typeof signal.reason === "string" ? `was stopped: ${signal.reason}` : "was stopped");
   let timer: NodeJS.Timeout | undefined;
   thread.on("message", (message: FromPhase) => {
     // The timeout begins when the code has loaded, so that a busy machine does not use it up.

@@ -15,13 +15,12 @@ import { FixedIterationsLoad } from "../executors/fixed-iterations.ts";
 import { InFlight, type ScenarioLoad, type Span, spanOf, type WorkerLoad } from "../executors/scenario.ts";
 import { VuMeter } from "../executors/vu-meter.ts";
 import { VusLoad } from "../executors/vus.ts";
-import { compileFlows, type Flow } from "../flow/flow.ts";
-import { FlowRunner } from "../flow/runner.ts";
 import { LAPSED_TICK_MS, MAX_STARTS_PER_TURN, VU_START_GRACE_MS } from "../limits.ts";
 import type { Protocols } from "../protocols/protocols.ts";
 import { Arena } from "../recording/arena.ts";
 import { Targets } from "../session/targets.ts";
 import type { Notice, RetargetMessage, StartMessage } from "./messages.ts";
+import { flowRunners, type RunnerFactory, type Runners } from "./runners.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
 
 /** After a scenario's end, the thread checks at this interval whether its last iterations have finished. */
@@ -35,6 +34,8 @@ export interface RunDeps {
   /** Schedules a turn as soon as possible. */
   wake(): void;
   notify(notice: Notice): void;
+  /** The default runs flows. */
+  readonly runners?: Runners;
 }
 
 interface Part {
@@ -71,7 +72,8 @@ export class RunLoad {
       if (notice.kind === "abort") this.#isAborted = true;
       deps.notify(notice);
     });
-    this.#parts = compileFlows(start.plan).map((flow, scenario) => this.#part(scenario, flow));
+    const runnerOf = (deps.runners ?? flowRunners)(start.plan);
+    this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, runnerOf));
   }
 
   get run(): string {
@@ -152,7 +154,7 @@ export class RunLoad {
     return this.#start.ignoresLease ? UNBOUNDED : this.#deps.clock.lease();
   }
 
-  #part(index: number, flow: Flow): Part {
+  #part(index: number, runnerOf: RunnerFactory): Part {
     const { plan, run, startAtMs, endAtMs, graceMs, segments } = this.#start;
     const { protocols, worker, clock } = this.#deps;
     const arena = this.#arena;
@@ -175,7 +177,7 @@ export class RunLoad {
       uniqueRows,
       intervalOf,
     };
-    const inFlight = new InFlight(new FlowRunner(flow, context), worker);
+    const inFlight = new InFlight(runnerOf(context), worker);
     const scenario = plan.scenarios[index]!;
     const span = spanOf(scenario, startAtMs, endAtMs, graceMs);
     const factors = factorsOf(scenario, this.#start.factors);

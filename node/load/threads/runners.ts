@@ -2,11 +2,28 @@
 
 import type { Plan } from "../../plan/types.ts";
 import type { Phase } from "../base/resources.ts";
+import { compileFlows } from "../flow/flow.ts";
+import { FlowRunner } from "../flow/runner.ts";
 import type { SessionContext } from "../session/context.ts";
+import type { Runner } from "../session/runner.ts";
 import type { PhaseEnd } from "./messages.ts";
 
+/** Returns the runner of the context's scenario. */
+export type RunnerFactory = (context: SessionContext) => Runner;
+export type Runners = (plan: Plan) => RunnerFactory;
 export type PhaseRunner = (phase: Phase, plan: Plan, context: SessionContext) => Promise<PhaseEnd>;
 
-export async function phaseRunnerOf(_plan: Plan): Promise<PhaseRunner> {
+export function flowRunners(plan: Plan): RunnerFactory {
+  const flows = compileFlows(plan);
+  return (context) => new FlowRunner(flows[context.scenario]!, context);
+}
+
+export async function scriptRunners(): Promise<Runners> {
+  const { ScriptRunner } = await import("../script/runner.ts");
+  return (plan) => (context) => new ScriptRunner(plan, context);
+}
+
+export async function phaseRunnerOf(plan: Plan): Promise<PhaseRunner> {
+  if (plan.script !== undefined) return (await import("../script/phase.ts")).runScriptPhase;
   return async (phase) => ({ outcome: "failed", data: null, error: `this agent cannot run ${phase} yet` });
 }

@@ -21,6 +21,9 @@ const MAX_STARTUP_CRASHES = 3;
  */
 const YOUNG_GENERATION_MB = 12;
 
+const FLOW_HUNG = "it hung; check whether the regular expression of a capture backtracks endlessly";
+const SCRIPT_HUNG = "the script ran for 5 s without waiting for anything; look for an endless loop";
+
 /** Creates a load thread. */
 export type SpawnWorker = (settings: WorkerSettings) => Worker;
 
@@ -37,6 +40,8 @@ interface Slot {
   respawn: NodeJS.Timeout | null;
   /** Resolves when the first thread in this slot becomes ready. */
   readonly ready: PromiseWithResolvers<void>;
+  /** Why the current thread is ending, if that is known. */
+  failure: Error | null;
   /** The number of threads that have crashed in this slot. */
   crashes: number;
   /** The connection and request counters, which accumulate over all threads that have run in this slot. */
@@ -49,7 +54,7 @@ export interface ThreadPoolOptions {
   readonly spawn: SpawnWorker;
   onMessage(index: number, message: FromWorker): void;
   /** Reports that a thread has exited, which has ended all of its connections and iterations. */
-  onCrash(index: number): void;
+  onCrash(index: number, why: string): void;
   /** Reports that a replacement thread has been spawned. The new thread knows of no runs yet. */
   onReplaced(index: number): void;
   onError(error: Error): void;
@@ -74,7 +79,8 @@ export class ThreadPool {
   /** Spawns the threads. Does nothing if they are already running. */
   start(): void {
     if (this.#slots.length > 0) return;
-    lowerHelperThreads();
+    // The agent does this for a sandbox, which may not read /proc.
+    if (!this.#options.settings.runsScripts) lowerHelperThreads();
     this.#slots = Array.from({ length: this.#options.workers }, (_, index) => this.#slot(index));
   }
 
@@ -105,6 +111,10 @@ export class ThreadPool {
     };
   }
 
+  replaceAll(why: string): void {
+    for (const slot of this.#slots) end(slot, why);
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
     this.#watchdog.stop();
@@ -120,6 +130,7 @@ export class ThreadPool {
       spawnedAtMs: 0,
       respawn: null,
       ready: Promise.withResolvers(),
+      failure: null,
       crashes: 0,
       connections: new OpenCount(),
     };
@@ -135,14 +146,11 @@ export class ThreadPool {
     const worker = spawn({ ...settings, index: slot.index, pulse, connections: slot.connections.memory });
     slot.worker = worker;
     slot.spawnedAtMs = monotonicMs();
-    let failure: Error | null = null;
+    slot.failure = null;
     const watched: Watched = {
       pulse,
       isUp: false,
-      hung: () => {
-        failure = new Error("it hung; check whether the regular expression of a capture backtracks endlessly");
-        void worker.terminate();
-      },
+      hung: () => end(slot, settings.runsScripts ? SCRIPT_HUNG : FLOW_HUNG),
     };
     this.#watchdog.watch(watched);
     worker.on("message", (message: FromWorker) => {
@@ -151,11 +159,11 @@ export class ThreadPool {
       slot.ready.resolve();
     });
     worker.on("error", (error) => {
-      failure = error instanceof Error ? error : new Error(String(error));
+      slot.failure ??= error instanceof Error ? error : new Error(String(error));
     });
     worker.on("exit", (code) => {
       this.#watchdog.unwatch(watched);
-      this.#crashed(slot, failure ?? new Error(`load thread exited with code ${code}`));
+      this.#crashed(slot, slot.failure ?? new Error(`load thread exited with code ${code}`));
     });
   }
 
@@ -164,7 +172,7 @@ export class ThreadPool {
     if (this.#closed) return;
     slot.worker = null;
     if (++slot.crashes >= MAX_STARTUP_CRASHES) slot.ready.reject(error);
-    this.#options.onCrash(slot.index);
+    this.#options.onCrash(slot.index, error.message);
     const message = `load thread ${slot.index + 1} crashed and is replaced: ${error.message}`;
     const hint = "If this repeats, run the agent with fewer --workers or a smaller plan.";
     const waitMs = slot.spawnedAtMs + RESPAWN_INTERVAL_MS - monotonicMs();
@@ -177,4 +185,9 @@ export class ThreadPool {
     this.#populate(slot);
     this.#options.onReplaced(slot.index);
   }
+}
+
+function end(slot: Slot, why: string): void {
+  slot.failure ??= new Error(why);
+  void slot.worker?.terminate();
 }

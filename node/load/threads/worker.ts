@@ -8,6 +8,7 @@ import { Protocols } from "../protocols/protocols.ts";
 import { Alarm } from "./alarm.ts";
 import type { FromWorker, Notice, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
+import { flowRunners, scriptRunners } from "./runners.ts";
 import { warmUp } from "./warmup/first-requests.ts";
 import { WARMUP, WarmupRun } from "./warmup/warmup-run.ts";
 import { PULSE_MS } from "./watchdog.ts";
@@ -20,18 +21,27 @@ const ALARM_GRACE_MS = 2;
 const MAX_SLEEP_MS = 60_000;
 
 const port = parentPort!;
-const { clockBaseMs, clock: memory, guard, pulse, connections, index, alarms } = workerData as WorkerSettings;
+const {
+  clockBaseMs,
+  clock: memory,
+  guard,
+  pulse,
+  connections,
+  index,
+  alarms,
+  runsScripts,
+} = workerData as WorkerSettings;
 const clock = new SharedClock(clockBaseMs, memory);
 const now = () => clock.nowMs();
 
 const protocols = new Protocols(new TargetGuard(guard), new OpenCount(connections));
-await warmUp();
+const [runners] = await Promise.all([runsScripts ? scriptRunners() : flowRunners, warmUp()]);
 
 const pulses = new Int32Array(pulse);
 setInterval(() => pulses[0]!++, PULSE_MS).unref();
 
 const notify = (notice: Notice): void => port.postMessage(notice);
-const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify };
+const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify, runners };
 const runs = new Map<string, RunLoad>();
 const warmup = new WarmupRun({ clock, runs, wake });
 const alarm = new Alarm(alarms, index, loop);

@@ -1,0 +1,73 @@
+// The agent's end of a sandbox that holds a load engine. It turns requests and their answers into promises.
+
+import type { SharedClock } from "../base/clock.ts";
+import type { PhaseResult, RunInputs } from "../base/resources.ts";
+import { failedPhase, type PhaseJob } from "../threads/phase.ts";
+import type { EngineSettings, FromEngine, FromSandbox, ToEngine } from "./messages.ts";
+import { Sandbox } from "./sandbox.ts";
+
+/** A sandbox has this long to send its final report when it is closed. */
+const CLOSE_TIMEOUT_MS = 3000;
+
+type Answer = Extract<FromEngine, { kind: "done" }>;
+
+export class EngineSandbox {
+  readonly process: Sandbox;
+  /** Receives every message that is not an answer. */
+  onMessage: (message: FromSandbox) => void = () => {};
+  readonly #clock: SharedClock;
+  readonly #pending = new Map<number, (answer: Answer) => void>();
+  #nextId = 0;
+  /** Why the process has ended, or null while it runs. */
+  #why: string | null = null;
+
+  constructor(settings: EngineSettings, clock: SharedClock, memoryBytes: number) {
+    this.#clock = clock;
+    const onMessage = (message: FromSandbox): void =>
+      message.kind === "done" ? this.#pending.get(message.id)?.(message) : this.onMessage(message);
+    this.process = new Sandbox({ kind: "engine", settings }, { hasNetwork: true, memoryBytes, onMessage });
+    void this.process.ended.then((why) => {
+      this.#why = why;
+      for (const [id, answer] of this.#pending) answer({ kind: "done", id, error: why });
+    });
+    this.sendClock();
+  }
+
+  get hasEnded(): boolean {
+    return this.#why !== null;
+  }
+
+  sendClock(): void {
+    void this.process.sendNow({ kind: "clock", words: BigInt64Array.from(new BigInt64Array(this.#clock.memory)) });
+  }
+
+  /** Resolves when the load threads are ready and the files have arrived. */
+  async prepare(files: RunInputs["files"]): Promise<void> {
+    const { error } = await this.#ask({ kind: "prepare", id: this.#nextId++ }, files);
+    if (error !== undefined) throw new Error(`the sandbox for the script could not be prepared: ${error}`);
+  }
+
+  async runPhase({ inputs: { files, ...inputs }, ...job }: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {
+    const id = this.#nextId++;
+    const cancel = (): void => this.process.send({ kind: "cancel", id });
+    signal.addEventListener("abort", cancel);
+    const { result, error } = await this.#ask({ kind: "phase", id, ...job, inputs }, files);
+    signal.removeEventListener("abort", cancel);
+    return result ?? failedPhase(`the process that ran ${job.phase} has ended: ${error}`);
+  }
+
+  /** Lets a run that has not finished send its final report, and then ends the process. */
+  async close(): Promise<void> {
+    const timer = setTimeout(() => void this.process.kill("it did not close in time"), CLOSE_TIMEOUT_MS);
+    await this.#ask({ kind: "close", id: this.#nextId++ }, {});
+    clearTimeout(timer);
+    await this.process.kill("the agent has closed it");
+  }
+
+  #ask(message: ToEngine & { readonly id: number }, files: RunInputs["files"]): Promise<Answer> {
+    const { id } = message;
+    if (this.#why !== null) return Promise.resolve({ kind: "done", id, error: this.#why });
+    this.process.send(message, files);
+    return new Promise<Answer>((answer) => this.#pending.set(id, answer)).finally(() => this.#pending.delete(id));
+  }
+}

@@ -1,0 +1,108 @@
+// Runs the load and the phases of one script inside its sandbox, as the agent's messages say.
+
+import type { Snapshot } from "../../metrics/results.ts";
+import { SharedClock } from "../base/clock.ts";
+import type { OpenCounts } from "../base/open-count.ts";
+import type { Measured } from "../recording/report.ts";
+import { runPhaseInThread } from "../threads/phase.ts";
+import { ThreadEngine } from "../threads/thread-engine.ts";
+import type { EngineSettings, Tenant, TenantHost, ToEngine, ToJob } from "./messages.ts";
+import { SeriesSender } from "./series-changes.ts";
+
+export class EngineTenant implements Tenant {
+  readonly #settings: EngineSettings;
+  readonly #host: TenantHost;
+  readonly #clock: SharedClock;
+  readonly #engine: ThreadEngine;
+  readonly #phases = new Map<number, AbortController>();
+  readonly #reported = new SeriesSender();
+  readonly #all = new SeriesSender();
+  /** The final snapshot, which waits for the final measurements. */
+  #last: Snapshot | null = null;
+
+  constructor(settings: EngineSettings, host: TenantHost) {
+    this.#settings = settings;
+    this.#host = host;
+    this.#clock = new SharedClock(settings.clockBaseMs);
+    this.#engine = new ThreadEngine({
+      ...settings,
+      clock: this.#clock,
+      runsScripts: true,
+      onSnapshot: (snapshot) => {
+        if (snapshot.done) this.#last = snapshot;
+        else this.#report(snapshot, this.#engine.measure()[0]!);
+      },
+      onFinished: (measured) => this.#report(this.#last!, measured),
+      onAbort: (run, reason) => host.send({ kind: "abort", run, reason }),
+      onLog: (run, lines) => host.send({ kind: "log", run, lines }),
+      onError: ({ message }) => host.send({ kind: "error", message }),
+    });
+  }
+
+  receive(message: ToEngine | ToJob): void {
+    const { files, send } = this.#host;
+    switch (message.kind) {
+      case "clock":
+        return this.#setClock(message.words);
+      case "prepare":
+        return void this.#engine.prepare().then(
+          () => send({ kind: "done", id: message.id }),
+          (error: Error) => send({ kind: "done", id: message.id, error: error.message }),
+        );
+      case "assign": {
+        const { assignment, inputs, isResumed } = message;
+        if (this.#last === null) this.#engine.assign(assignment, { inputs: { ...inputs, files }, isResumed });
+        return;
+      }
+      case "phase":
+        return void this.#runPhase(message);
+      case "cancel":
+        return this.#phases.get(message.id)?.abort();
+      case "close":
+        return void this.#engine.close().then(() => send({ kind: "done", id: message.id }));
+    }
+  }
+
+  endThreads(why: string): void {
+    for (const phase of this.#phases.values()) phase.abort(why);
+    this.#engine.replaceThreads(why);
+  }
+
+  openCounts(): OpenCounts {
+    return this.#engine.openCounts();
+  }
+
+  /**
+   * Copies the agent's clock, so that the threads see the lease exactly as the agent's own do, however late a message
+   * is. The word that switches the lease's slots is the last, and is stored after them.
+   */
+  #setClock(words: BigInt64Array): void {
+    const own = new BigInt64Array(this.#clock.memory);
+    const offsetBefore = this.#clock.swarmOf(0);
+    words.forEach((word, i) => Atomics.store(own, i, word));
+    if (this.#clock.swarmOf(0) !== offsetBefore) this.#engine.wake();
+  }
+
+  async #runPhase({ id, phase, run, plan, inputs }: Extract<ToEngine, { kind: "phase" }>): Promise<void> {
+    const { files, send } = this.#host;
+    const cancel = new AbortController();
+    this.#phases.set(id, cancel);
+    const result = await runPhaseInThread(
+      { phase, run, plan, inputs: { ...inputs, files } },
+      { guard: this.#settings.guard, signal: cancel.signal, onLog: (lines) => send({ kind: "log", run, lines }) },
+    );
+    this.#phases.delete(id);
+    send({ kind: "done", id, result });
+  }
+
+  #report(snapshot: Snapshot, measured: Measured): void {
+    const { series = [], ...totals } = snapshot.totals;
+    this.#host.send({
+      kind: "report",
+      snapshot: { ...snapshot, totals },
+      reported: this.#reported.changesOf(series),
+      measured: { totals: measured.totals, threads: measured.threads },
+      all: this.#all.changesOf(measured.series),
+    });
+  }
+}

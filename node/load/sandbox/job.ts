@@ -1,0 +1,75 @@
+// Runs one function in a sandbox: a script's init code at the publisher, its handleSummary, or `debug`.
+
+import type { FromSandbox } from "./messages.ts";
+import { memoryLimitBytes, Sandbox } from "./sandbox.ts";
+
+/** What the function of a job can do besides returning. It is the second argument of the module's export `job`. */
+export interface JobHost<Event> {
+  readonly files: Readonly<Record<string, SharedArrayBuffer>>;
+  /** Sends plain data to the caller's `onEvent` at once. */
+  emit(event: Event): void;
+  /** Blocks until the caller's `open` has returned the bytes, or throws the message of its error. */
+  open(path: string): Uint8Array;
+}
+
+export interface JobOptions<Event> {
+  readonly files?: Readonly<Record<string, Uint8Array | SharedArrayBuffer>>;
+  readonly timeoutMs: number;
+  onEvent(event: Event): void;
+  open?(path: string): Uint8Array;
+}
+
+export class Job<Input, Output, Event> {
+  readonly #sandbox: Sandbox;
+  readonly #outcome = Promise.withResolvers<Output>();
+  #options: JobOptions<Event> | null = null;
+  #timer: NodeJS.Timeout | undefined;
+
+  /** The sandbox starts and loads the module at once, so that the caller can work out the input meanwhile. */
+  constructor(module: URL, { hasNetwork = false, memoryBytes = memoryLimitBytes(1) } = {}) {
+    const onMessage = (message: FromSandbox): void => this.#receive(message);
+    this.#sandbox = new Sandbox({ kind: "job", moduleUrl: module.href }, { hasNetwork, memoryBytes, onMessage });
+    this.#outcome.promise.catch(() => {});
+    void this.#sandbox.ended.then((why) => this.#outcome.reject(new Error(why)));
+  }
+
+  /** Rejects with the function's error, or with the reason why it was ended. The sandbox ends in either case. */
+  async run(input: Input, options: JobOptions<Event>): Promise<Output> {
+    this.#options = options;
+    this.#sandbox.send({ kind: "input", input }, options.files);
+    try {
+      return await this.#outcome.promise;
+    } finally {
+      this.cancel();
+    }
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timer);
+    void this.#sandbox.kill("it was interrupted");
+  }
+
+  /** Gives the function this much time from now on, in place of the rest of its timeout. */
+  setTimeout(timeoutMs: number): void {
+    clearTimeout(this.#timer);
+    const error = new Error(`it did not finish within ${timeoutMs / 1000} s; look for an endless loop`);
+    this.#timer = setTimeout(() => this.#outcome.reject(error), timeoutMs);
+  }
+
+  #receive(message: FromSandbox): void {
+    if (message.kind === "began") this.setTimeout(this.#options!.timeoutMs);
+    else if (message.kind === "event") this.#options!.onEvent(message.event as Event);
+    else if (message.kind === "open") this.#open(message.path);
+    else if (message.kind === "returned") this.#outcome.resolve(message.value as Output);
+    else if (message.kind === "failed") this.#outcome.reject(new Error(message.error));
+  }
+
+  #open(path: string): void {
+    try {
+      const bytes = this.#options!.open!(path);
+      this.#sandbox.send({ kind: "opened", path, error: null }, { [path]: bytes });
+    } catch (error) {
+      this.#sandbox.send({ kind: "opened", path, error: (error as Error).message });
+    }
+  }
+}

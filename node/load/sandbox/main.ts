@@ -1,0 +1,75 @@
+// The main thread of a sandbox process. It runs no code of a script, so it can always end the threads that do, and it
+// ends the process when the parent has gone.
+
+import { flushCompileCache } from "node:module";
+import type { Chunk, FromSandbox, Purpose, Tenant, TenantHost, ToEngine, ToJob, ToSandbox } from "./messages.ts";
+
+const USAGE_INTERVAL_MS = 1000;
+/** A script can fill about 100 MB between two checks. A longer interval lets it go further beyond its limit. */
+const MEMORY_CHECK_INTERVAL_MS = 50;
+/** The process ends itself if this many checks in a row find that ending the threads has not freed enough memory. */
+const MAX_CHECKS_OVER_LIMIT = 40;
+
+const files: Record<string, SharedArrayBuffer> = Object.create(null);
+const host: TenantHost = { files, send };
+let tenant: Tenant | null = null;
+/** These messages arrived while the tenant's code was loading. */
+const waiting: (ToEngine | ToJob)[] = [];
+
+// A terminal and systemd signal all processes of a group, but it is the agent that decides how a run ends.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
+process.on("disconnect", die);
+if (!process.connected) die();
+
+process.on("message", (message: ToSandbox) => {
+  if (message.kind === "chunk") store(message);
+  else if (message.kind === "engine" || message.kind === "job") void begin(message, message.memoryBytes);
+  else if (tenant === null) waiting.push(message);
+  else tenant.receive(message);
+});
+
+/** A normal exit would wait for the threads, and one of them may be inside a native call that takes long. */
+function die(): void {
+  process.kill(process.pid, "SIGKILL");
+}
+
+function send(message: FromSandbox): void {
+  // The usage goes first, because the parent may end this process as soon as it has the last answer.
+  if (message.kind === "done" || message.kind === "report") sendUsage();
+  process.send!(message, () => {});
+}
+
+function store({ name, sizeBytes, offset, bytes }: Chunk): void {
+  new Uint8Array((files[name] ??= new SharedArrayBuffer(sizeBytes))).set(bytes, offset);
+}
+
+async function begin(purpose: Purpose, memoryBytes: number): Promise<void> {
+  const started =
+    purpose.kind === "engine"
+      ? new (await import("./engine-tenant.ts")).EngineTenant(purpose.settings, host)
+      : new (await import("./job-tenant.ts")).JobTenant(purpose.moduleUrl, host);
+  tenant = started;
+  for (const message of waiting.splice(0)) started.receive(message);
+  watchMemory(started, memoryBytes);
+  sendUsage();
+  setInterval(sendUsage, USAGE_INTERVAL_MS);
+  flushCompileCache();
+}
+
+function sendUsage(): void {
+  const { user, system } = process.cpuUsage();
+  const counts = tenant?.openCounts?.() ?? { open: 0, made: 0, requests: 0 };
+  const usage = { ...counts, cpuSeconds: (user + system) / 1e6, residentBytes: process.memoryUsage.rss() };
+  send({ kind: "usage", usage });
+}
+
+/** Watches the resident memory, because V8's limit on the heap does not cover the contents of ArrayBuffers. */
+function watchMemory(watched: Tenant, limitBytes: number): void {
+  const why = `the script used more than the ${Math.round(limitBytes / 2 ** 20)} MiB of memory that it may have here`;
+  let checksOverLimit = 0;
+  setInterval(() => {
+    checksOverLimit = process.memoryUsage.rss() > limitBytes ? checksOverLimit + 1 : 0;
+    if (checksOverLimit > 0) watched.endThreads(why);
+    if (checksOverLimit === MAX_CHECKS_OVER_LIMIT) process.send!({ kind: "ending", why } satisfies FromSandbox, die);
+  }, MEMORY_CHECK_INTERVAL_MS);
+}

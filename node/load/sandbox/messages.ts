@@ -1,0 +1,115 @@
+// The messages between a sandbox process and the process that started it.
+
+import type { Snapshot } from "../../metrics/results.ts";
+import type { Assignment } from "../../plan/schedule/schedule.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { GuardPolicy } from "../base/guard.ts";
+import type { OpenCounts } from "../base/open-count.ts";
+import type { LogLine, Phase, PhaseResult, RunInputs } from "../base/resources.ts";
+import type { Measured } from "../recording/report.ts";
+import type { SeriesChanges } from "./series-changes.ts";
+
+/** The files are sent once, in chunks, before the first message that needs them. */
+export type InputsWithoutFiles = Omit<RunInputs, "files">;
+
+export interface EngineSettings {
+  readonly member: string;
+  readonly workers: number;
+  readonly clockBaseMs: number;
+  readonly guard: GuardPolicy;
+}
+
+export type ToEngine =
+  /** The words are a copy of the agent's `SharedClock.memory`. */
+  | { readonly kind: "clock"; readonly words: BigInt64Array }
+  | { readonly kind: "prepare"; readonly id: number }
+  | {
+      readonly kind: "assign";
+      readonly assignment: Assignment;
+      readonly inputs: InputsWithoutFiles;
+      readonly isResumed: boolean;
+    }
+  | {
+      readonly kind: "phase";
+      readonly id: number;
+      readonly phase: Phase;
+      readonly run: string;
+      readonly plan: Plan;
+      readonly inputs: InputsWithoutFiles;
+    }
+  | { readonly kind: "cancel"; readonly id: number }
+  | { readonly kind: "close"; readonly id: number };
+
+/** A job is a function that runs once in a thread of the sandbox (job.ts). */
+export type ToJob =
+  | { readonly kind: "input"; readonly input: unknown }
+  /** Answers `open`. The file has been sent under its path, unless there is an error. */
+  | { readonly kind: "opened"; readonly path: string; readonly error: string | null };
+
+/** The first message says what the sandbox is for. */
+export type Purpose =
+  | { readonly kind: "engine"; readonly settings: EngineSettings }
+  | { readonly kind: "job"; readonly moduleUrl: string };
+
+export interface Chunk {
+  readonly kind: "chunk";
+  readonly name: string;
+  readonly sizeBytes: number;
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+export type ToSandbox = (Purpose & { readonly memoryBytes: number }) | Chunk | ToEngine | ToJob;
+
+export interface Usage extends OpenCounts {
+  readonly cpuSeconds: number;
+  readonly residentBytes: number;
+}
+
+/** The series are left out of the snapshot and the measurements, and are sent as changes. */
+export interface ReportMessage {
+  readonly kind: "report";
+  readonly snapshot: Snapshot;
+  readonly reported: SeriesChanges;
+  readonly measured: Pick<Measured, "totals" | "threads">;
+  readonly all: SeriesChanges;
+}
+
+export type FromEngine =
+  | ReportMessage
+  | { readonly kind: "log"; readonly run: string; readonly lines: readonly LogLine[] }
+  | { readonly kind: "abort"; readonly run: string; readonly reason: string }
+  | { readonly kind: "error"; readonly message: string }
+  /** Answers the message with this id. Only a phase has a result, and only `prepare` can have an error. */
+  | { readonly kind: "done"; readonly id: number; readonly result?: PhaseResult; readonly error?: string };
+
+export type FromJob =
+  /** The job has loaded its code and has its input. */
+  | { readonly kind: "began" }
+  | { readonly kind: "open"; readonly path: string }
+  | { readonly kind: "event"; readonly event: unknown }
+  | { readonly kind: "returned"; readonly value: unknown }
+  | { readonly kind: "failed"; readonly error: string };
+
+export type FromSandbox =
+  /** A sandbox sends this once a second, which also shows that it is alive. */
+  | { readonly kind: "usage"; readonly usage: Usage }
+  /** The sandbox is about to end itself for this reason. */
+  | { readonly kind: "ending"; readonly why: string }
+  | FromEngine
+  | FromJob;
+
+/** The part of a sandbox's main thread that depends on its purpose. */
+export interface Tenant {
+  receive(message: ToEngine | ToJob): void;
+  /** Ends the threads that run the script, so that their memory is freed. */
+  endThreads(why: string): void;
+  openCounts?(): OpenCounts;
+}
+
+/** What the main thread of a sandbox offers its tenant. */
+export interface TenantHost {
+  /** The files that have arrived so far. */
+  readonly files: Readonly<Record<string, SharedArrayBuffer>>;
+  send(message: FromSandbox): void;
+}

@@ -1,0 +1,75 @@
+// Says how a sandbox process is started: what Node's permission model lets it do, and what it inherits.
+
+import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { getCompileCacheDir } from "node:module";
+import { basename, dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { cpuQuota } from "../../metrics/catalogue/cgroup.ts";
+
+export interface Restrictions {
+  readonly execArgv: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly cwd: string;
+}
+
+/** These variables tune Node, name the trusted certificates or are needed on Windows. None holds a secret. */
+const INHERITED =
+  `MALLOC_MMAP_THRESHOLD_ NODE_EXTRA_CA_CERTS NODE_USE_SYSTEM_CA SSL_CERT_DIR SSL_CERT_FILE SystemRoot TZ
+  UV_THREADPOOL_SIZE`.split(/\s+/);
+
+const SOURCES = dirname(dirname(import.meta.dirname));
+
+export function restrictionsOf(hasNetwork: boolean): Restrictions {
+  const cache = compileCache();
+  const readable = [SOURCES, join(dirname(SOURCES), "package.json"), ...packageFolders(), ...quotaFiles(), ...cache];
+  const inherited = INHERITED.flatMap((name) => (name in process.env ? [[name, process.env[name]!]] : []));
+  return {
+    execArgv: [
+      "--permission",
+      "--disallow-code-generation-from-strings",
+      "--no-warnings",
+      "--allow-worker",
+      ...(hasNetwork && process.allowedNodeEnvironmentFlags.has("--allow-net") ? ["--allow-net"] : []),
+      ...[...new Set(readable)].map((path) => `--allow-fs-read=${path}`),
+      ...cache.map((path) => `--allow-fs-write=${path}`),
+    ],
+    env: Object.fromEntries([...inherited, ...cache.map((path) => ["NODE_COMPILE_CACHE", path])]),
+    // Node lets every thread read the working directory, whatever the flags say.
+    cwd: import.meta.dirname,
+  };
+}
+
+/**
+ * Returns the folder of the sandboxes' compile cache, if they can have one. Without it, each thread takes half a second
+ * to strip types. Node uses a cache only if it may write there, so each thread gives that right up before a script
+ * runs. The agent never loads code from this folder.
+ */
+function compileCache(): string[] {
+  const own = getCompileCacheDir();
+  const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
+  const canDropRights = major > 26 || (major === 26 && minor >= 10);
+  return own === undefined || !canDropRights ? [] : [join(dirname(own), "sandbox")];
+}
+
+/** Returns the folders in which Node looks for packages, and those that the packages are linked from. */
+function packageFolders(): string[] {
+  const linked = ancestorsOf(realpathSync(fileURLToPath(import.meta.resolve("parse5"))));
+  const searched = ancestorsOf(SOURCES).map((folder) => join(folder, "node_modules"));
+  return [...searched.filter(existsSync), ...linked.filter((folder) => basename(folder) === "node_modules")];
+}
+
+function ancestorsOf(path: string): string[] {
+  const parent = dirname(path);
+  return parent === path ? [] : [parent, ...ancestorsOf(parent)];
+}
+
+/** Returns the files from which the engine learns whether its container is throttled. */
+function quotaFiles(): string[] {
+  const files: string[] = [];
+  const { stat } = cpuQuota((path) => {
+    if (!existsSync(path)) return "";
+    files.push(path);
+    return readFileSync(path, "utf8");
+  });
+  return stat === null ? [] : [...files, stat];
+}

@@ -1,0 +1,105 @@
+// Keeps the results of one script run on this agent across the deaths of its sandboxes.
+
+import { emptyTotals, intervalsOf, mergeIntervals, mergeTotals, NO_TOTALS } from "../../metrics/merge.ts";
+import { nonEmpty, type Point, type Snapshot, type Totals } from "../../metrics/results.ts";
+import { mergeSeries, sortSeries } from "../../metrics/series/merge.ts";
+import type { Series } from "../../metrics/series/series.ts";
+import type { Assignment } from "../../plan/schedule/schedule.ts";
+import type { Measured } from "../recording/report.ts";
+import type { ReportMessage } from "./messages.ts";
+import { applyChanges } from "./series-changes.ts";
+
+/** What one or several sandboxes have reported. The series are kept apart from the totals. */
+interface Results {
+  readonly totals: Totals;
+  readonly reported: readonly Series[];
+  readonly measured: Totals;
+  readonly all: readonly Series[];
+  readonly points: Map<number, Point>;
+}
+
+export class RunResults {
+  readonly #run: string;
+  readonly #member: string;
+  readonly #none: Totals;
+  /** The sum of the sandboxes that have died, or null if none has. */
+  #past: Results | null = null;
+  #current: Results;
+  #threads: Measured["threads"] = [];
+  #sequence = 0;
+
+  constructor({ run, plan }: Assignment, member: string) {
+    this.#run = run;
+    this.#member = member;
+    const { scenarios } = emptyTotals({ scenarios: plan.scenarios.length, steps: 0, checks: 0 });
+    this.#none = { ...NO_TOTALS, scenarios };
+    this.#current = this.#empty();
+  }
+
+  /** Takes a report of the current sandbox, and returns the agent's snapshot. */
+  take({ snapshot, reported, measured, all }: ReportMessage): Snapshot {
+    const before = this.#current;
+    for (const point of snapshot.points) before.points.set(point.index, point);
+    this.#threads = measured.threads;
+    this.#current = {
+      totals: snapshot.totals,
+      reported: applyChanges(before.reported, reported),
+      measured: measured.totals,
+      all: applyChanges(before.all, all),
+      points: before.points,
+    };
+    return this.snapshot(snapshot.atMs, snapshot.done, snapshot.points);
+  }
+
+  /** Closes the books of a sandbox that has died. Returns the number of iterations that it had in flight. */
+  abandon(): number {
+    const { totals, measured } = this.#current;
+    this.#current = { ...this.#current, totals: interrupted(totals), measured: interrupted(measured) };
+    this.#past = this.#sum();
+    this.#current = this.#empty();
+    return totals.scenarios.reduce((sum, one) => sum + one.started - one.completed - one.interrupted, 0);
+  }
+
+  /** Without `changed`, or if it is the last, the snapshot has all points. */
+  snapshot(atMs: number, done: boolean, changed?: readonly Point[]): Snapshot {
+    const { totals, reported, points } = this.#sum();
+    return {
+      run: this.#run,
+      member: this.#member,
+      sequence: ++this.#sequence,
+      atMs,
+      done,
+      totals: { ...totals, ...nonEmpty({ series: reported }) },
+      points: changed === undefined || done ? [...points.values()] : changed.map(({ index }) => points.get(index)!),
+    };
+  }
+
+  measure(assignment: Assignment): Measured {
+    const { measured, all } = this.#sum();
+    return { assignment, totals: measured, series: all, threads: this.#threads };
+  }
+
+  #empty(): Results {
+    return { totals: this.#none, reported: [], measured: this.#none, all: [], points: new Map() };
+  }
+
+  #sum(): Results {
+    const [past, current] = [this.#past, this.#current];
+    if (past === null) return current;
+    const intervals = mergeIntervals(intervalsOf([...past.points.values()]), intervalsOf([...current.points.values()]));
+    return {
+      totals: mergeTotals(past.totals, current.totals),
+      reported: mergeSeries(past.reported, current.reported),
+      measured: mergeTotals(past.measured, current.measured),
+      all: sortSeries([...past.all, ...current.all]),
+      points: new Map(intervals.map(({ agents: _agents, ...point }) => [point.index, point])),
+    };
+  }
+}
+
+function interrupted(totals: Totals): Totals {
+  return {
+    ...totals,
+    scenarios: totals.scenarios.map((one) => ({ ...one, interrupted: one.started - one.completed })),
+  };
+}

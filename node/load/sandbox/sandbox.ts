@@ -1,0 +1,130 @@
+// Starts a sandbox process, sends it messages and files, and notices when it has died or no longer responds.
+
+import { type ChildProcess, fork } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import { lowerHelperThreads } from "../threads/helper-threads.ts";
+import type { FromSandbox, Purpose, ToSandbox, Usage } from "./messages.ts";
+import { restrictionsOf } from "./restrictions.ts";
+
+/** A renewal of the lease waits behind at most one chunk of a file, and so does the agent's main thread. */
+const CHUNK_BYTES = 1024 * 1024;
+const CHECK_INTERVAL_MS = 1000;
+/** A sandbox is killed after this many checks without a message. With fewer, an overloaded machine would kill it. */
+const MAX_SILENT_CHECKS = 20;
+/** This much of a sandbox's stderr is kept to explain its death. */
+const MAX_STDERR_LENGTH = 4096;
+
+/** The agent and its sandboxes together stay below this share of the memory, so that the kernel need not kill one. */
+const MEMORY_SHARE = 0.7;
+/** An idle sandbox needs about 100 MiB, so a lower limit would end every script. */
+const MIN_MEMORY_BYTES = 256 * 2 ** 20;
+/** A thread's 10,000 VUs need far less. Without this bound, a runaway script could fill a large machine. */
+const MAX_MEMORY_PER_THREAD_BYTES = 4 * 2 ** 30;
+
+export const NO_USAGE: Usage = { cpuSeconds: 0, residentBytes: 0, open: 0, made: 0, requests: 0 };
+
+export interface SandboxOptions {
+  readonly hasNetwork: boolean;
+  readonly memoryBytes: number;
+  onMessage(message: FromSandbox): void;
+}
+
+/** Returns the memory limit for a sandbox with this many threads, given what the other sandboxes use. */
+export function memoryLimitBytes(threads: number, othersBytes = 0): number {
+  const allBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  const freeBytes = MEMORY_SHARE * allBytes - process.memoryUsage.rss() - othersBytes;
+  return Math.max(MIN_MEMORY_BYTES, Math.min(freeBytes, threads * MAX_MEMORY_PER_THREAD_BYTES));
+}
+
+export class Sandbox {
+  /** Resolves to the reason when the process has ended and all its messages have been delivered. */
+  readonly ended: Promise<string>;
+  usage = NO_USAGE;
+  readonly #child: ChildProcess;
+  readonly #sentFiles = new Set<string>();
+  #queue: Promise<unknown> = Promise.resolve();
+  #why: string | null = null;
+  #stderr = "";
+  #silentChecks = 0;
+
+  constructor(purpose: Purpose, { hasNetwork, memoryBytes, onMessage }: SandboxOptions) {
+    const { execArgv, env, cwd } = restrictionsOf(hasNetwork);
+    const child = fork(new URL("./main.ts", import.meta.url), [], {
+      execArgv: [...execArgv],
+      env: { ...env },
+      cwd,
+      serialization: "advanced",
+      stdio: ["ignore", "ignore", "pipe", "ipc"],
+    });
+    this.#child = child;
+    child.stderr?.on("data", (chunk) => (this.#stderr = `${this.#stderr}${chunk}`.slice(0, MAX_STDERR_LENGTH)));
+    child.on("message", (message: FromSandbox) => {
+      this.#silentChecks = 0;
+      if (message.kind === "ending") this.#why = message.why;
+      else if (message.kind !== "usage") onMessage(message);
+      else {
+        if (this.usage === NO_USAGE) yieldToAgent(child.pid!);
+        this.usage = message.usage;
+      }
+    });
+    const checks = setInterval(() => {
+      if (++this.#silentChecks > MAX_SILENT_CHECKS) void this.kill("it no longer responded");
+    }, CHECK_INTERVAL_MS).unref();
+    this.ended = new Promise<string>((resolve) => {
+      child.on("error", (error) => child.pid === undefined && resolve(`it could not be started: ${error.message}`));
+      child.on("close", (code, signal) => resolve(this.#why ?? reasonOf(code, signal, this.#stderr)));
+    }).finally(() => clearInterval(checks));
+    void this.sendNow({ ...purpose, memoryBytes });
+  }
+
+  /** Sends a message ahead of those that wait for files. A message to a dead sandbox is discarded. */
+  sendNow(message: ToSandbox): Promise<void> {
+    return new Promise((sent) => (this.#child.connected ? this.#child.send(message, () => sent()) : sent()));
+  }
+
+  /** Sends those of the files that the sandbox does not have yet, and then the message. */
+  send(message: ToSandbox, files: Readonly<Record<string, Uint8Array | SharedArrayBuffer>> = {}): void {
+    const missing = Object.entries(files).filter(([name]) => !this.#sentFiles.has(name));
+    for (const [name] of missing) this.#sentFiles.add(name);
+    this.#queue = this.#queue.then(async () => {
+      for (const [name, file] of missing)
+        await this.#sendFile(name, file instanceof Uint8Array ? file : new Uint8Array(file));
+      await this.sendNow(message);
+    });
+  }
+
+  kill(why: string): Promise<string> {
+    this.#why ??= why;
+    this.#child.kill("SIGKILL");
+    return this.ended;
+  }
+
+  async #sendFile(name: string, file: Uint8Array): Promise<void> {
+    const sizeBytes = file.byteLength;
+    for (let offset = 0; offset === 0 || offset < sizeBytes; offset += CHUNK_BYTES)
+      await this.sendNow({
+        kind: "chunk",
+        name,
+        sizeBytes,
+        offset,
+        bytes: file.subarray(offset, offset + CHUNK_BYTES),
+      });
+  }
+}
+
+/** If memory runs out all the same, Linux should kill the sandbox and not the agent. */
+function yieldToAgent(pid: number): void {
+  if (process.platform !== "linux") return;
+  lowerHelperThreads(pid);
+  try {
+    writeFileSync(`/proc/${pid}/oom_score_adj`, "1000");
+  } catch {}
+}
+
+function reasonOf(code: number | null, signal: string | null, stderr: string): string {
+  if (stderr.includes("out of memory")) return "the script ran out of memory";
+  if (signal === "SIGKILL") return "it was killed, perhaps because the machine ran out of memory";
+  const error = /^\w*Error\b.*/m.exec(stderr)?.[0] ?? stderr.trim().split("\n", 1)[0]!;
+  return `it ended with ${signal ?? `exit code ${code}`}${error === "" ? "" : `: ${error}`}`;
+}

@@ -1,0 +1,112 @@
+// The part of the load engine that runs scripts. It gives each run a sandbox, and adds up what the sandboxes use.
+
+import type { Assignment } from "../../plan/schedule/schedule.ts";
+import type { SharedClock } from "../base/clock.ts";
+import type { PhaseResult, RunInputs } from "../base/resources.ts";
+import type { Measured } from "../recording/report.ts";
+import type { EngineListener } from "../threads/listener.ts";
+import { failedPhase, type PhaseJob } from "../threads/phase.ts";
+import { EngineSandbox } from "./engine-sandbox.ts";
+import type { EngineSettings, Usage } from "./messages.ts";
+import { memoryLimitBytes, NO_USAGE } from "./sandbox.ts";
+import { ScriptRun } from "./script-run.ts";
+
+export type { Usage } from "./messages.ts";
+
+export interface ScriptEngineOptions extends EngineSettings, EngineListener {
+  readonly clock: SharedClock;
+  readonly scriptMemoryBytes?: number | undefined;
+}
+
+export class ScriptEngine {
+  readonly #options: ScriptEngineOptions;
+  readonly #runs = new Map<string, ScriptRun>();
+  readonly #sandboxes = new Set<EngineSandbox>();
+  /** This sandbox was started before its run was known. */
+  #spare: EngineSandbox | null = null;
+  /** The cumulative counts of the sandboxes that have ended. */
+  #past = NO_USAGE;
+
+  constructor(options: ScriptEngineOptions) {
+    this.#options = options;
+  }
+
+  prepareSpare(): Promise<void> {
+    return (this.#spare ??= this.#start()).prepare({});
+  }
+
+  prepare(run: string, inputs: RunInputs): Promise<void> {
+    return this.#runOf(run).prepare(inputs);
+  }
+
+  release(run: string): void {
+    this.#runs.get(run)?.release();
+  }
+
+  assign(assignment: Assignment, inputs: RunInputs): void {
+    this.#runOf(assignment.run).assign(assignment, inputs);
+  }
+
+  async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {
+    return signal.aborted ? failedPhase(`${job.phase} was stopped`) : this.#runOf(job.run).runPhase(job, signal);
+  }
+
+  /** Passes the agent's lease and swarm time on to all sandboxes. */
+  sendClock(): void {
+    for (const sandbox of this.#sandboxes) sandbox.sendClock();
+  }
+
+  measure(): Measured[] {
+    return [...this.#runs.values()].flatMap((run) => run.measure());
+  }
+
+  usage(): Usage {
+    return [...this.#sandboxes].reduce((sum, { process }) => added(sum, process.usage), this.#past);
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#runs.values()].map((run) => run.close()));
+    await Promise.all([...this.#sandboxes].map(({ process }) => process.kill("the agent has closed it")));
+  }
+
+  #runOf(id: string): ScriptRun {
+    const known = this.#runs.get(id);
+    if (known !== undefined) return known;
+    const run = new ScriptRun(id, {
+      member: this.#options.member,
+      clock: this.#options.clock,
+      listener: this.#options,
+      newSandbox: () => {
+        const spare = this.#spare;
+        this.#spare = null;
+        return spare === null || spare.hasEnded ? this.#start() : spare;
+      },
+      onIdle: () => this.#runs.get(id) === run && this.#runs.delete(id),
+    });
+    this.#runs.set(id, run);
+    return run;
+  }
+
+  #start(): EngineSandbox {
+    const { member, workers, clockBaseMs, guard, clock, scriptMemoryBytes } = this.#options;
+    const memoryBytes = scriptMemoryBytes ?? memoryLimitBytes(workers, this.usage().residentBytes);
+    const sandbox = new EngineSandbox({ member, workers, clockBaseMs, guard }, clock, memoryBytes);
+    this.#sandboxes.add(sandbox);
+    void sandbox.process.ended.then(() => {
+      this.#sandboxes.delete(sandbox);
+      const { cpuSeconds, made } = sandbox.process.usage;
+      this.#past = added(this.#past, { ...NO_USAGE, cpuSeconds, made });
+    });
+    return sandbox;
+  }
+}
+
+function added(a: Usage, b: Usage): Usage {
+  return {
+    cpuSeconds: a.cpuSeconds + b.cpuSeconds,
+    residentBytes: a.residentBytes + b.residentBytes,
+    open: a.open + b.open,
+    made: a.made + b.made,
+    requests: a.requests + b.requests,
+  };
+}

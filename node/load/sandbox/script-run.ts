@@ -1,0 +1,167 @@
+// One run of a script on this agent. It has one sandbox at a time, and starts another if that dies under load.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import { endMs } from "../../plan/schedule/duration.ts";
+import { type Assignment, mergeSegments } from "../../plan/schedule/schedule.ts";
+import type { SharedClock } from "../base/clock.ts";
+import type { PhaseResult, RunInputs } from "../base/resources.ts";
+import type { Measured } from "../recording/report.ts";
+import { interruptedText } from "../threads/crash-report.ts";
+import type { EngineListener } from "../threads/listener.ts";
+import type { PhaseJob } from "../threads/phase.ts";
+import type { EngineSandbox } from "./engine-sandbox.ts";
+import type { FromSandbox } from "./messages.ts";
+import { RunResults } from "./run-results.ts";
+
+/** A sandbox that has died is replaced after this time, which prevents a tight crash loop. */
+const RESTART_DELAY_MS = 500;
+
+export interface ScriptRunHost {
+  readonly member: string;
+  readonly clock: SharedClock;
+  readonly listener: EngineListener;
+  newSandbox(): EngineSandbox;
+  /** Reports that the run needs no sandbox any more. */
+  onIdle(run: string): void;
+}
+
+/** The load of the run, from its first assignment to its final report. */
+interface Load {
+  /** The segments include every share so far, because a new sandbox needs those at the starts of the scenarios. */
+  assignment: Assignment;
+  readonly inputs: RunInputs;
+  readonly results: RunResults;
+  isResumed: boolean;
+  isAborted: boolean;
+  restart: NodeJS.Timeout | null;
+}
+
+export class ScriptRun {
+  readonly #run: string;
+  readonly #host: ScriptRunHost;
+  #sandbox: EngineSandbox | null = null;
+  #load: Load | null = null;
+  #phases = 0;
+  /** True from `prepare` to `release`, while the sandbox is kept for whatever comes next. */
+  #isHeld = false;
+  #isClosed = false;
+
+  constructor(run: string, host: ScriptRunHost) {
+    this.#run = run;
+    this.#host = host;
+  }
+
+  prepare({ files }: RunInputs): Promise<void> {
+    this.#isHeld = true;
+    return this.#running().prepare(files);
+  }
+
+  release(): void {
+    this.#isHeld = false;
+    this.#endIfIdle();
+  }
+
+  assign(assignment: Assignment, inputs: RunInputs): void {
+    const load = (this.#load ??= {
+      assignment,
+      inputs,
+      results: new RunResults(assignment, this.#host.member),
+      isResumed: false,
+      isAborted: false,
+      restart: null,
+    });
+    // A run that has begun keeps its start, as it does in the sandbox.
+    const hasBegun = this.#host.clock.nowMs() >= load.assignment.startAtMs;
+    const { startAtMs } = hasBegun ? load.assignment : assignment;
+    const segments = mergeSegments(load.assignment.segments, assignment.segments);
+    load.assignment = { ...assignment, startAtMs, segments };
+    if (load.restart === null) this.#send(load, { ...assignment, startAtMs });
+  }
+
+  async runPhase(job: PhaseJob, signal: AbortSignal): Promise<PhaseResult> {
+    this.#phases++;
+    const result = await this.#running().runPhase(job, signal);
+    this.#phases--;
+    this.#endIfIdle();
+    return result;
+  }
+
+  measure(): Measured[] {
+    return this.#load === null ? [] : [this.#load.results.measure(this.#load.assignment)];
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#sandbox?.close();
+    if (this.#load !== null) this.#giveUp(this.#load);
+  }
+
+  #running(): EngineSandbox {
+    if (this.#sandbox !== null) return this.#sandbox;
+    const sandbox = this.#host.newSandbox();
+    sandbox.onMessage = (message) => this.#receive(message);
+    void sandbox.process.ended.then((why) => this.#died(why));
+    return (this.#sandbox = sandbox);
+  }
+
+  #send({ inputs: { files, ...inputs }, isResumed }: Load, assignment: Assignment): void {
+    this.#running().process.send({ kind: "assign", assignment, inputs, isResumed }, files);
+  }
+
+  #receive(message: FromSandbox): void {
+    const { listener } = this.#host;
+    const load = this.#load;
+    if (message.kind === "log") listener.onLog?.(this.#run, message.lines);
+    else if (message.kind === "error") listener.onError(new Error(message.message));
+    else if (message.kind === "abort" && load !== null) {
+      load.isAborted = true;
+      listener.onAbort?.(this.#run, message.reason);
+    } else if (message.kind === "report" && load !== null) {
+      const snapshot = load.results.take(message);
+      if (snapshot.done) this.#load = null;
+      listener.onSnapshot(snapshot);
+      if (snapshot.done) this.#finished(load);
+    }
+  }
+
+  /** What the sandbox did after its last report is unknown, so the summary counts it as lost, like the gap after it. */
+  #died(why: string): void {
+    this.#sandbox = null;
+    const load = this.#load;
+    if (load === null) return;
+    const { clock, listener } = this.#host;
+    const cost = interruptedText(load.results.abandon());
+    const text = `the process of the script has ended, which interrupted ${cost} and lost up to 1 s of results: ${why}`;
+    listener.onLog?.(this.#run, [{ level: "error", text }]);
+    listener.onError(new LoadswarmError("INTERNAL", text, "If this repeats, give the agent more memory."));
+    const { startAtMs, endAtMs, plan } = load.assignment;
+    const isOver = clock.nowMs() >= Math.min(endAtMs, startAtMs + endMs(plan));
+    if (isOver || load.isAborted || this.#isClosed) return this.#giveUp(load);
+    load.isResumed ||= clock.nowMs() >= startAtMs;
+    if (load.restart !== null) clearTimeout(load.restart);
+    load.restart = setTimeout(() => {
+      load.restart = null;
+      this.#send(load, load.assignment);
+    }, RESTART_DELAY_MS);
+    listener.onSnapshot(load.results.snapshot(clock.nowMs(), false));
+  }
+
+  #giveUp(load: Load): void {
+    if (load.restart !== null) clearTimeout(load.restart);
+    this.#load = null;
+    this.#host.listener.onSnapshot(load.results.snapshot(this.#host.clock.nowMs(), true));
+    this.#finished(load);
+  }
+
+  #finished({ results, assignment }: Load): void {
+    this.#host.listener.onFinished?.(results.measure(assignment));
+    if (assignment.plan.script?.teardownTimeoutMs === undefined) this.#isHeld = false;
+    this.#endIfIdle();
+  }
+
+  #endIfIdle(): void {
+    if (this.#isHeld || this.#load !== null || this.#phases > 0) return;
+    void this.#sandbox?.process.kill("its run is over");
+    this.#host.onIdle(this.#run);
+  }
+}

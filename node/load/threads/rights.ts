@@ -1,0 +1,13 @@
+// Gives up the rights that a thread of a sandbox needed only to start.
+
+/** Must be called before any code of a script runs in the thread. It does nothing outside a sandbox. */
+export function dropRights(): void {
+  const permission = process.permission as { drop?(scope: string): void } | undefined;
+  if (permission === undefined) return;
+  // A thread that may start threads can start one without any restrictions.
+  permission.drop?.("worker");
+  // Node has checked this right when it opened the compile cache.
+  permission.drop?.("fs.write");
+  // The permission model does not cover signals, with which a script could end the agent or open its debugger.
+  for (const name of ["kill", "_kill", "_debugProcess"]) Reflect.deleteProperty(process, name);
+}

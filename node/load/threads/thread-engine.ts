@@ -1,0 +1,366 @@
+// Executes runs in the load threads of this process, and reports their results once a second.
+
+import { hasFixedIterations } from "../../plan/schedule/iteration-shares.ts";
+import { type Assignment, mergeSegments, type Segment, stripeAt } from "../../plan/schedule/schedule.ts";
+import { CIRCLE, cut, position, type Stripe } from "../../plan/schedule/stripe.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { SharedClock } from "../base/clock.ts";
+import type { GuardPolicy } from "../base/guard.ts";
+import type { OpenCounts } from "../base/open-count.ts";
+import type { RunInputs } from "../base/resources.ts";
+import { allocateProgress } from "../executors/fixed-iterations.ts";
+import { compileFlows } from "../flow/flow.ts";
+import type { Arena, ArenaMemory } from "../recording/arena.ts";
+import { type Measured, RunReport } from "../recording/report.ts";
+import { countCrash } from "./crash-report.ts";
+import type { EngineListener } from "./listener.ts";
+import { RunLog } from "./log.ts";
+import type { Notice } from "./messages.ts";
+import { Precision } from "./precision.ts";
+import { ThreadPool, type SpawnWorker, spawnThread } from "./thread-pool.ts";
+
+export interface ThreadEngineOptions extends EngineListener {
+  readonly member: string;
+  readonly workers: number;
+  readonly clockBaseMs: number;
+  readonly clock: SharedClock;
+  readonly guard: GuardPolicy;
+  /** If true, the threads run scripts instead of flows. Only a sandbox sets this. */
+  readonly runsScripts: boolean;
+}
+
+/** How an engine begins a run. */
+export interface Beginning {
+  readonly inputs: RunInputs;
+  /** True if an earlier process of this agent had the run, and may have run any of its fixed iterations. */
+  readonly isResumed: boolean;
+}
+
+const REPORT_INTERVAL_MS = 1000;
+/** A sample is taken this long after its second has ended, so that the workers have finished counting that second. */
+const SAMPLE_DELAY_MS = 5;
+/**
+ * Each agent delays its reports by a fixed offset within this range. Simultaneous reports briefly occupy all cores of a
+ * shared machine: with five agents on two cores, arrivals were measured 100 ms late at every full second.
+ */
+const REPORT_SPREAD_MS = 900;
+/**
+ * The last partial second of a run is diagnosed only if it lasted this long, or if it was the whole run. A shorter
+ * period is not meaningful.
+ */
+const MIN_DIAGNOSED_MS = 500;
+
+const NO_STRIPE: Stripe = { low: 0, width: 0 };
+
+/** The state of one run in one load thread. */
+interface Part {
+  readonly arena: Arena;
+  readonly memory: ArenaMemory;
+  readonly fromMs: readonly number[];
+  /** The progress of each fixed-iteration scenario, in memory that survives a crash of the thread. */
+  readonly progress: readonly (SharedArrayBuffer | null)[];
+  finished: boolean;
+}
+
+interface Run {
+  assignment: Assignment;
+  /** Every share that this agent has had in the run, including those that assignments no longer list. */
+  shares: readonly Segment[];
+  readonly report: RunReport;
+  readonly beginning: Beginning;
+  /** The fixed iterations of scenarios that started before this swarm time are not run. */
+  readonly resumedAtMs: number;
+  readonly log: RunLog;
+  /** The swarm time at which the code of the run aborted it on this agent, or null. */
+  abortedAtMs: number | null;
+  /** The parts are indexed by load thread. */
+  readonly parts: Part[];
+  timer: NodeJS.Timeout | null;
+  /** The swarm time at which the threads were last diagnosed. */
+  diagnosedAtMs: number;
+}
+
+export class ThreadEngine {
+  readonly #options: ThreadEngineOptions;
+  readonly #clock: SharedClock;
+  readonly #threads: ThreadPool;
+  readonly #precision: Precision;
+  readonly #runs = new Map<string, Run>();
+  readonly #reportOffsetMs: number;
+  #closed = false;
+
+  /** No thread starts until a run is assigned, and no load is sent until there is a lease. */
+  constructor(options: ThreadEngineOptions, spawn: SpawnWorker = spawnThread) {
+    this.#options = options;
+    this.#clock = options.clock;
+    const { workers, clockBaseMs, guard, runsScripts } = options;
+    this.#precision = new Precision(workers, (error) => options.onError(error));
+    this.#threads = new ThreadPool({
+      workers,
+      settings: { clockBaseMs, clock: this.#clock.memory, guard, runsScripts, alarms: this.#precision.alarms },
+      spawn,
+      onMessage: (index, message) => {
+        if (message.kind === "finished") this.#partFinished(index, message.run);
+        else if (message.kind !== "ready") this.#noticed(message);
+      },
+      onCrash: (index, why) => this.#crashed(index, why),
+      onReplaced: (index) => {
+        for (const run of this.#runs.values()) if (!run.parts[index]!.finished) this.#startIn(index, run);
+      },
+      onError: (error) => options.onError(error),
+    });
+    this.#reportOffsetMs = REPORT_SPREAD_MS * fractionOf(options.member);
+  }
+
+  /** Starts the threads before the first run. Resolves when all are warmed up, and rejects if one cannot be started. */
+  prepare(): Promise<void> {
+    return this.#threads.prepare();
+  }
+
+  /** Starts a run, or updates the shares, rate and end of one that is known. A finished run must not be assigned. */
+  assign(a: Assignment, beginning: Beginning): void {
+    if (this.#closed) return;
+    const run = this.#runs.get(a.run);
+    if (run === undefined) {
+      this.#begin(a, beginning);
+      return;
+    }
+    if (a.startAtMs !== run.assignment.startAtMs) {
+      this.#changeStart(run, a);
+      return;
+    }
+    const { segments, factors = [] } = a;
+    const { endAtMs, graceMs } =
+      run.abortedAtMs === null ? a : { endAtMs: Math.min(a.endAtMs, run.abortedAtMs), graceMs: 0 };
+    run.assignment = { ...run.assignment, endAtMs, graceMs, segments, factors };
+    run.shares = mergeSegments(run.shares, a.segments);
+    run.parts.forEach(({ finished }, index) => {
+      if (finished) return;
+      this.#threads.post(index, {
+        kind: "retarget",
+        run: a.run,
+        endAtMs,
+        graceMs,
+        factors,
+        ...this.#sharesOf(index, run),
+      });
+    });
+  }
+
+  /** The threads computed their sleep times with the old offset of swarm time, so they must be woken when it changes. */
+  wake(): void {
+    if (this.#runs.size > 0)
+      for (let index = 0; index < this.#threads.count; index++) this.#threads.post(index, { kind: "wake" });
+  }
+
+  /** Returns the current measurements of every run that is running or about to start. */
+  measure(): Measured[] {
+    return [...this.#runs.values()].map(({ assignment, report }) => report.measure(assignment));
+  }
+
+  openCounts(): OpenCounts {
+    return this.#threads.openCounts();
+  }
+
+  /** Ends every thread as if it had crashed. Their counts are kept, and they are replaced. */
+  replaceThreads(why: string): void {
+    this.#threads.replaceAll(why);
+  }
+
+  /**
+   * Stops all threads immediately. Each unfinished run gets a final report, in which in-flight iterations count as
+   * interrupted.
+   */
+  async close(): Promise<void> {
+    if (this.#closed) return;
+    this.#closed = true;
+    for (const run of this.#runs.values()) if (run.timer !== null) clearTimeout(run.timer);
+    await Promise.all([this.#threads.close(), this.#precision.close()]);
+    for (const run of Array.from(this.#runs.values())) {
+      for (const { arena, finished } of run.parts) if (!finished) arena.abandon();
+      this.#finish(run);
+    }
+  }
+
+  #now(): number {
+    return this.#clock.nowMs();
+  }
+
+  #begin(assignment: Assignment, beginning: Beginning): void {
+    const { run: id, plan, startAtMs } = assignment;
+    const report = new RunReport(id, this.#options.member, plan, startAtMs);
+    const resumedAtMs = beginning.isResumed ? this.#now() : Number.NEGATIVE_INFINITY;
+    const run: Run = {
+      assignment,
+      beginning,
+      resumedAtMs,
+      log: new RunLog((lines) => this.#options.onLog?.(id, lines)),
+      abortedAtMs: null,
+      shares: assignment.segments,
+      report,
+      parts: [],
+      timer: null,
+      diagnosedAtMs: startAtMs,
+    };
+    this.#runs.set(id, run);
+    if (!this.#isExecutable(plan)) {
+      this.#finish(run);
+      return;
+    }
+    this.#threads.start();
+    if (plan.precision === "high") this.#precision.want(id);
+    const fromMs = plan.scenarios.map(() => this.#now());
+    for (let index = 0; index < this.#threads.count; index++) {
+      const progress = plan.scenarios.map(({ executor }) =>
+        hasFixedIterations(executor) ? allocateProgress(executor) : null,
+      );
+      run.parts.push({ ...report.addArena(), fromMs, progress, finished: false });
+      this.#startIn(index, run);
+    }
+    this.#scheduleReport(run);
+  }
+
+  /**
+   * Handles a changed start time, which happens when the same plan was published at two agents concurrently and the
+   * other start won. If the old start has not passed, nothing has been sent and the run is set up again. Otherwise the
+   * old start is kept, and only the shares, the rate and the end are updated.
+   */
+  #changeStart(run: Run, assignment: Assignment): void {
+    const { startAtMs } = run.assignment;
+    if (this.#now() >= startAtMs) return this.assign({ ...assignment, startAtMs }, run.beginning);
+    if (run.timer !== null) clearTimeout(run.timer);
+    this.#begin(assignment, run.beginning);
+  }
+
+  /** Compiles the plan on the main thread first, because a compile error would crash every load thread that gets it. */
+  #isExecutable(plan: Plan): boolean {
+    try {
+      if (plan.script === undefined) compileFlows(plan);
+      return true;
+    } catch (error) {
+      this.#options.onError(error instanceof Error ? error : new Error(String(error)));
+      return false;
+    }
+  }
+
+  #startIn(index: number, run: Run): void {
+    const { run: id, plan, startAtMs, endAtMs, graceMs, factors, ignoresLease = false } = run.assignment;
+    const { memory, fromMs, progress } = run.parts[index]!;
+    const { shape } = run.report;
+    const known = { run: id, plan, startAtMs, endAtMs, graceMs, factors, ...this.#sharesOf(index, run), ignoresLease };
+    this.#threads.post(index, {
+      kind: "start",
+      ...known,
+      fromMs,
+      progress,
+      shape,
+      memory,
+      inputs: run.beginning.inputs,
+    });
+  }
+
+  /**
+   * Returns a thread's part of the agent's shares: the current segments, and its stripe at the start of each scenario.
+   */
+  #sharesOf(index: number, run: Run): { readonly segments: Segment[]; readonly assigned: Stripe[] } {
+    const { plan, startAtMs, segments } = run.assignment;
+    const weights = new Array<number>(this.#threads.count).fill(1);
+    const part = (stripe: Stripe): Stripe => cut(weights, stripe)[index]!;
+    return {
+      segments: segments.map(({ fromMs, stripe }) => ({ fromMs, stripe: part(stripe) })),
+      assigned: plan.scenarios.map(({ startTimeMs }) =>
+        startAtMs + startTimeMs < run.resumedAtMs ? NO_STRIPE : part(stripeAt(run.shares, startAtMs + startTimeMs)),
+      ),
+    };
+  }
+
+  #noticed(notice: Notice): void {
+    const run = this.#runs.get(notice.run);
+    if (run === undefined) return;
+    if (notice.kind === "log") run.log.add(notice.line);
+    else if (notice.kind === "left-out") run.log.leaveOut(notice.lines);
+    else if (run.abortedAtMs === null) {
+      run.abortedAtMs = this.#now();
+      this.assign(run.assignment, run.beginning);
+      this.#options.onAbort?.(notice.run, notice.reason);
+    }
+  }
+
+  #partFinished(index: number, id: string): void {
+    const run = this.#runs.get(id);
+    if (run === undefined) return;
+    run.parts[index]!.finished = true;
+    if (!run.parts.every((part) => part.finished)) return;
+    const atMs = Math.min(this.#now(), run.assignment.endAtMs) - 1;
+    const { startAtMs } = run.assignment;
+    const isWholeRun = run.diagnosedAtMs === startAtMs && atMs >= startAtMs;
+    if (isWholeRun || atMs >= run.diagnosedAtMs + MIN_DIAGNOSED_MS) this.#diagnose(run, atMs);
+    this.#finish(run);
+  }
+
+  /**
+   * Handles a crashed thread. Its counts are kept, and its replacement continues in the same arena from the first
+   * arrival that was not handled.
+   */
+  #crashed(index: number, why: string): void {
+    const nowMs = this.#now();
+    for (const run of this.#runs.values()) {
+      const part = run.parts[index]!;
+      const { arena, memory, finished } = part;
+      if (finished) continue;
+      const { plan } = run.assignment;
+      if (plan.script === undefined) arena.abandon();
+      else run.log.say(countCrash(plan, arena, memory, why));
+      // The resume time is the rounded time of the next arrival, so half a microsecond is subtracted; a worker's
+      // arrivals are further apart than that. The time is capped at now because it was computed for the old share, and
+      // under a new share other arrivals may be due earlier.
+      const fromMs = part.fromMs.map((before, i) => Math.max(before, Math.min(arena.resumeAtMs(i) - 0.0005, nowMs)));
+      // The replacement thread writes its own resume time. If it crashes before that, `fromMs` stays unchanged.
+      fromMs.forEach((_, i) => arena.setResumeAtMs(i, 0));
+      run.parts[index] = { ...part, fromMs };
+    }
+  }
+
+  /** Schedules a sample at the end of each second, and a report after this agent's offset into the next second. */
+  #scheduleReport(run: Run): void {
+    const { startAtMs } = run.assignment;
+    const second = Math.max(1, Math.floor((this.#now() - SAMPLE_DELAY_MS - startAtMs) / REPORT_INTERVAL_MS) + 1);
+    const dueMs = startAtMs + second * REPORT_INTERVAL_MS;
+    // A timer holds at most 2^31 ms, so the wait is capped at one day and then scheduled again.
+    const waitMs = Math.min(86_400_000, dueMs + SAMPLE_DELAY_MS - this.#now());
+    run.timer = setTimeout(() => {
+      if (this.#now() < dueMs) return this.#scheduleReport(run);
+      // The sample is dated at the end of the second, so that durations count in the interval that has just ended.
+      const endedMs = dueMs + Math.floor((this.#now() - dueMs) / REPORT_INTERVAL_MS) * REPORT_INTERVAL_MS;
+      run.report.sample(endedMs - 1);
+      this.#diagnose(run, endedMs - 1);
+      run.timer = setTimeout(() => {
+        this.#options.onSnapshot(run.report.snapshot(this.#now(), false));
+        this.#scheduleReport(run);
+      }, this.#reportOffsetMs);
+    }, waitMs);
+  }
+
+  #diagnose(run: Run, atMs: number): void {
+    run.diagnosedAtMs = this.#now();
+    const threads = run.parts.map(({ arena }, index) => ({ arena, thread: this.#threads.at(index) }));
+    run.report.diagnose(threads, atMs);
+  }
+
+  #finish(run: Run): void {
+    if (run.timer !== null) clearTimeout(run.timer);
+    const { run: id } = run.assignment;
+    this.#precision.release(id);
+    this.#runs.delete(id);
+    run.log.flush();
+    this.#options.onSnapshot(run.report.snapshot(this.#now(), true));
+    this.#options.onFinished?.(run.report.measure(run.assignment));
+  }
+}
+
+/** Maps a string to a stable number in [0, 1) by golden-ratio hashing. */
+function fractionOf(text: string): number {
+  let hash = 0;
+  for (let i = 0; i < text.length; i++) hash = (Math.imul(hash, 31) + text.charCodeAt(i)) | 0;
+  return position(hash >>> 0) / CIRCLE;
+}
