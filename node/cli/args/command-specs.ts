@@ -2,11 +2,11 @@
 // table.
 
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
-import { SCRIPT_OPTIONS } from "../script/flags.ts";
 import { AGENT } from "./agent-options.ts";
 import { ALLOW_TARGET, CLIENT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, SECRETS_DIR } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
+import { SCRIPT_OPTIONS } from "./script-options.ts";
 import { INPUTS, LOAD, MIN_AGENTS, REQUEST, SOURCE } from "./source-options.ts";
 
 const SOURCE_ARGUMENT = { name: "PLAN|SCRIPT|URL", required: true } as const;

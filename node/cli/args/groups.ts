@@ -1,9 +1,9 @@
 // Sorts the options of a command into the groups under which the help and the manual list them.
 
-import { SCRIPT_OPTIONS } from "../script/flags.ts";
 import { CLIENT, ENGINE, OUTPUTS } from "./common-options.ts";
 import type { CommandSpec, OptionSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
+import { SCRIPT_OPTIONS } from "./script-options.ts";
 import { INPUTS, LOAD, REQUEST, SCRIPT_OUTPUTS, URL_LOAD } from "./source-options.ts";
 
 export type Group = readonly [title: string, options: readonly OptionSpec[]];

@@ -1,8 +1,8 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
-import { SCRIPT_OPTIONS } from "../script/flags.ts";
 import { TARGET, TARGET_URL } from "./common-options.ts";
 import type { OptionSpec, Values } from "./options.ts";
+import { SCRIPT_OPTIONS } from "./script-options.ts";
 
 /** A request's details come from flags alone, so that a variable or a shared config file never changes them unseen. */
 const ONLY_FLAG = { default: null, flagOnly: true } as const;

@@ -1,9 +1,9 @@
 // Turns a k6 script into a plan: compiles it, runs its init code in a sandbox, and translates its options.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import type { ScriptFlags } from "../args/script-options.ts";
 import type { Io } from "../io.ts";
 import type { LoadedPlan } from "../plan-loading/plan-file.ts";
-import type { ScriptFlags } from "./flags.ts";
 
 export interface LoadedScript extends LoadedPlan {
   /** The bytes of the bundle and of the files that the script opens, by their SHA-256. */

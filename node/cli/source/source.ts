@@ -3,11 +3,11 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { OptionSpec } from "../args/options.ts";
+import { SCRIPT_OPTIONS, isScriptFile } from "../args/script-options.ts";
 import { REQUEST, SCRIPT_OUTPUTS, type SourceValues, URL_LOAD } from "../args/source-options.ts";
 import type { Io } from "../io.ts";
 import { type LoadedPlan, loadPlan, parseOrThrow, printWarnings, warn } from "../plan-loading/plan-file.ts";
 import { checkTarget } from "../plan-loading/target-flags.ts";
-import { SCRIPT_OPTIONS, isScriptFile } from "../script/flags.ts";
 import { type Document, overrideLoad, overrideSettings, overrideTags } from "./overrides.ts";
 import { planOfUrl } from "./url-plan.ts";
 
