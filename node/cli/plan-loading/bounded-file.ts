@@ -1,30 +1,57 @@
 // Reads a user-supplied file, pipe or device with a size limit.
 
-import { closeSync, openSync, readSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { decodeText, type IsOnlyInComments } from "../../common/text-encoding.ts";
 
 const STDIN = 0;
 /** A read is retried at this interval if another process has made the shared stdin non-blocking. */
 const RETRY_MS = 10;
+/** Input of unknown size is read in parts of this size. Larger parts would read further beyond the limit. */
+const PART_BYTES = 64 * 1024;
 
 /**
  * Reads and decodes a file, or stdin for `-`. Returns null as soon as the input exceeds `maxBytes`. Throws the errors
  * of the file system and of `decodeText` unchanged.
  */
 export function readBounded(file: string, maxBytes: number, isOnlyInComments?: IsOnlyInComments): string | null {
-  const buffer = Buffer.allocUnsafe(maxBytes + 1);
+  const bytes = readBoundedBytes(file, maxBytes);
+  return bytes === null ? null : decodeText(bytes, isOnlyInComments);
+}
+
+/** Like `readBounded`, but returns the bytes in shared memory, which they fill. */
+export function readBoundedBytes(file: string, maxBytes: number): Buffer | null {
   const descriptor = file === "-" ? STDIN : openSync(file, "r");
   try {
+    const stats = fstatSync(descriptor);
+    const expectedBytes = stats.isFile() ? stats.size : 0;
+    if (expectedBytes > maxBytes) return null;
+    const parts: Buffer[] = [];
     let sizeBytes = 0;
-    for (;;) {
-      const read = readOnce(descriptor, buffer, sizeBytes);
-      sizeBytes += read;
+    for (
+      let part: Buffer = Buffer.from(new SharedArrayBuffer(expectedBytes));
+      ;
+      part = Buffer.allocUnsafe(PART_BYTES)
+    ) {
+      const filled = fill(descriptor, part);
+      parts.push(part.subarray(0, filled));
+      sizeBytes += filled;
       if (sizeBytes > maxBytes) return null;
-      if (read === 0) return decodeText(buffer.subarray(0, sizeBytes), isOnlyInComments);
+      if (filled < part.length) break;
     }
+    if (sizeBytes === expectedBytes) return parts[0]!;
+    const whole = Buffer.from(new SharedArrayBuffer(sizeBytes));
+    parts.reduce((at, part) => at + part.copy(whole, at), 0);
+    return whole;
   } finally {
     if (descriptor !== STDIN) closeSync(descriptor);
   }
+}
+
+/** Returns the number of bytes that were read, which is less than the buffer's size only at the end of the input. */
+function fill(descriptor: number, buffer: Buffer): number {
+  let at = 0;
+  for (let read = -1; read !== 0 && at < buffer.length; at += read) read = readOnce(descriptor, buffer, at);
+  return at;
 }
 
 function readOnce(descriptor: number, buffer: Buffer, at: number): number {

@@ -1,12 +1,8 @@
 // Splits CSV text with a known separator into records, and keeps the line and the spelling of each value.
 
-import { createRequire } from "node:module";
+import { type CsvError, CsvScanner, type Tail } from "./csv-scanner.ts";
 
-export interface CsvError {
-  readonly ok: false;
-  readonly line: number;
-  readonly message: string;
-}
+export type { CsvError, Tail };
 
 export interface Cell {
   /** The value without its quotes, or without the blanks around it if it has no quotes. */
@@ -28,29 +24,80 @@ export interface Records {
   readonly error: CsvError | null;
 }
 
-/** The part of a file from the start of one line, in UTF-8. */
-export interface Tail {
-  readonly bytes: Buffer;
-  readonly line: number;
+/** Takes in the records of a file one by one. */
+export interface Survey {
+  add(record: CsvScanner): void;
 }
 
-const LINE_ENDS = /\r\n?|\n/g;
+/** The result of reading a file once, and how it has to be read. */
+export interface Surveyed<S> {
+  readonly survey: S;
+  readonly error: CsvError | null;
+  readonly allowsPadding: boolean;
+  /** True if the blanks around unquoted values are not a part of them. */
+  readonly isPadded: boolean;
+  readonly isOneColumn: boolean;
+}
+
+/** Reads up to `maxRecords` records into a survey from `begin`. It may have to try twice, each time with a new one. */
+export function surveyRecords<S extends Survey>(
+  tail: Tail,
+  separator: string,
+  begin: () => S,
+  maxRecords = Infinity,
+): Surveyed<S> {
+  const attempt = (allowsPadding: boolean): Surveyed<S> => {
+    const scanner = new CsvScanner(tail, separator, allowsPadding);
+    const [survey, padding] = [begin(), new Padding()];
+    let isOneColumn = false;
+    for (let read = 0; read < maxRecords && scanner.next(); read++) {
+      if (read === 0) isOneColumn = scanner.count === 1;
+      for (let i = 0; i < scanner.count; i++) {
+        const { from, to, valueFrom, valueTo, isQuoted } = scanner.spans[i]!;
+        const quote = Number(isQuoted);
+        const isBlank = !isQuoted && valueFrom === valueTo;
+        if (to > from) padding.add(read, i, scanner.count, valueFrom - quote > from, isBlank || valueTo + quote < to);
+      }
+      survey.add(scanner);
+    }
+    return { survey, error: scanner.error, allowsPadding, isPadded: padding.isFound, isOneColumn };
+  };
+  const read = attempt(true);
+  if (!read.isOneColumn && (read.error === null || read.isPadded)) return read;
+  // In a file without padding, a quote after a blank may be plain text, as RFC 4180 has it.
+  const literal = attempt(false);
+  return literal.error === null ? literal : read;
+}
 
 /** Reads up to `maxRecords` records. Empty lines and rows of separators only are skipped. */
 export function readRecords(tail: Tail, separator: string, maxRecords = Infinity): Records {
-  const read = split(tail, separator, maxRecords, true);
-  const isOneColumn = read.records[0]?.cells.length === 1;
-  if (!isOneColumn && (read.error === null || isPadded(read.records))) return read;
-  // In a file without padding, a quote after a blank may be plain text, as RFC 4180 has it.
-  const literal = split(tail, separator, maxRecords, false);
-  return literal.error === null ? literal : read;
+  const { survey, error } = surveyRecords(tail, separator, () => new RecordList(), maxRecords);
+  return { records: survey.records, error };
+}
+
+class RecordList implements Survey {
+  readonly records: CsvRecord[] = [];
+
+  add(record: CsvScanner): void {
+    const cells = record.spans.slice(0, record.count).map((span) => ({
+      value: record.valueOf(span),
+      written: record.bytes.toString("utf8", span.from, span.to),
+      isQuoted: span.isQuoted,
+    }));
+    this.records.push({ line: record.line, cells });
+  }
 }
 
 /**
  * Returns the values of the records. Blanks around an unquoted value belong to it, unless the file pads its separators.
  */
 export function valuesOf(records: readonly CsvRecord[]): string[][] {
-  const padded = isPadded(records);
+  const padding = new Padding();
+  for (const [record, { cells }] of records.entries()) {
+    for (const [i, { written }] of cells.entries())
+      if (written !== "") padding.add(record, i, cells.length, /^\s/.test(written), /\s$/.test(written));
+  }
+  const padded = padding.isFound;
   return records.map(({ cells }) => cells.map((cell) => (padded || cell.isQuoted ? cell.value : cell.written)));
 }
 
@@ -59,54 +106,18 @@ export function isEmpty(cell: Cell): boolean {
 }
 
 /** A file is padded if its first record has a blank beside a separator, or all others have one after each. */
-function isPadded(records: readonly CsvRecord[]): boolean {
-  const first = records[0]?.cells ?? [];
-  const hasBlankBeside = ({ written }: Cell, i: number): boolean =>
-    (i > 0 && /^\s/.test(written)) || (i < first.length - 1 && /\s$/.test(written));
-  if (first.some(hasBlankBeside)) return true;
-  const later = records.slice(1).flatMap(({ cells }) => cells.slice(1).filter(({ written }) => written !== ""));
-  return later.length > 0 && later.every(({ written }) => /^\s/.test(written));
-}
+class Padding {
+  #isInFirstRecord = false;
+  /** This is null until a later record has a cell after a separator. */
+  #isInAllOthers: boolean | null = null;
 
-function split({ bytes, line }: Tail, separator: string, maxRecords: number, trim: boolean): Records {
-  // The library is loaded on first use, because most plans have no CSV file.
-  const csv = createRequire(import.meta.url)("csv-parse/sync") as typeof import("csv-parse/sync");
-  const records: CsvRecord[] = [];
-  let cells: Cell[] = [];
-  let at = 0;
-  const afterQuote = new Error('has text after a closing quote; write a quote inside quotes as ""');
-  const enough = new Error("enough records were read");
-  try {
-    csv.parse(bytes, {
-      delimiter: separator,
-      record_delimiter: ["\r\n", "\n", "\r"],
-      relax_column_count: true,
-      // This allows the quote in `5" disk`. It also allows text after a closing quote, which `cast` refuses.
-      relax_quotes: true,
-      trim,
-      cast: (value, { bytes: end, quoting }) => {
-        const written = bytes.toString("utf8", at, end);
-        if (quoting && written.trim() !== `"${value.replaceAll('"', '""')}"`) throw afterQuote;
-        cells.push({ value: quoting ? value : written.trim(), written, isQuoted: quoting });
-        at = end + Buffer.byteLength(separator);
-        return value;
-      },
-      on_record: (_, { bytes: end }) => {
-        // Several pairs of quotes are the way to write a row of empty values.
-        if (cells.some((cell) => !isEmpty(cell) || (cell.isQuoted && cells.length > 1))) records.push({ line, cells });
-        if (records.length >= maxRecords) throw enough;
-        for (const cell of cells) line += cell.isQuoted ? (cell.value.match(LINE_ENDS)?.length ?? 0) : 0;
-        line++;
-        [cells, at] = [[], end];
-        return null;
-      },
-    });
-  } catch (error) {
-    if (error === enough) return { records, error: null };
-    if (error !== afterQuote && !(error instanceof csv.CsvError)) throw error;
-    const isOpen = error instanceof csv.CsvError && error.code === "CSV_QUOTE_NOT_CLOSED";
-    const message = isOpen ? "has a quote that is never closed" : afterQuote.message;
-    return { records, error: { ok: false, line, message } };
+  get isFound(): boolean {
+    return this.#isInFirstRecord || this.#isInAllOthers === true;
   }
-  return { records, error: null };
+
+  /** Takes in a cell in which something is written. Its record has `count` cells. */
+  add(record: number, cell: number, count: number, startsBlank: boolean, endsBlank: boolean): void {
+    if (record === 0) this.#isInFirstRecord ||= (cell > 0 && startsBlank) || (cell < count - 1 && endsBlank);
+    else if (cell > 0) this.#isInAllOthers = startsBlank && this.#isInAllOthers !== false;
+  }
 }

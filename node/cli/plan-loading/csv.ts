@@ -1,72 +1,80 @@
 // Parses CSV files into data tables, in the dialects that people and spreadsheets write.
 
-import { LoadswarmError } from "../../common/errors.ts";
-import { variableNames } from "../../plan/schema/data.ts";
+import { TableWriter } from "../../load/data/packed-table.ts";
 import type { DataTable } from "../../plan/types.ts";
-import { fieldNames, findHeader, usedWidth } from "./csv-header.ts";
-import { type CsvError, type CsvRecord, readRecords, valuesOf } from "./csv-records.ts";
+import { fieldNames, findHeader } from "./csv-header.ts";
+import { type CsvError, type Survey, surveyRecords } from "./csv-records.ts";
+import { CsvScanner } from "./csv-scanner.ts";
+import { type ReadTable, unpacked } from "./read-table.ts";
 
 export type CsvResult = { readonly ok: true; readonly table: DataTable } | CsvError;
 
-export interface CsvFile {
-  /** The name of the table in the plan. */
-  readonly table: string;
-  readonly path: string;
-  readonly text: string;
-}
-
-/**
- * Parses the CSV files of the plan in `planFile`, whose canonical document is `document`.
- * @throws LoadswarmError PLAN_INVALID
- */
-export function parseCsvFiles(
-  files: readonly CsvFile[],
-  document: string,
-  planFile: string,
-): Record<string, DataTable> {
-  const { used, defined } = variableNames(document);
-  const alone = files.length === 1 ? [] : files.map(({ text }) => parseCsv(text));
-  const tables = files.map(({ table, path, text }, i) => {
-    const elsewhere = alone.flatMap((other, k) => (k !== i && other.ok ? other.table.fields : []));
-    const parsed = parseCsv(text, used.difference(new Set([...defined, ...elsewhere])));
-    if (parsed.ok) return [table, parsed.table] as const;
-    const hint = `The file is used by ${planFile}: data.${table}.`;
-    throw new LoadswarmError("PLAN_INVALID", `${path}:${parsed.line} ${parsed.message}`, hint);
-  });
-  return Object.fromEntries(tables);
-}
-
 /** Parses a CSV text with a header into a table. `findHeader` explains `wanted`. */
 export function parseCsv(text: string, wanted: ReadonlySet<string> = new Set()): CsvResult {
-  const found = findHeader(text.replace(/^\ufeff/, ""), wanted);
-  if (!found.ok) return found;
-  const { records, error } = readRecords(found.tail, found.separator);
-  if (error !== null) return error;
-  const [header, ...rows] = records;
-  if (header === undefined || rows.length === 0)
-    return { ok: false, line: found.tail.line, message: "has a header but no rows" };
-  // A column after the last name exists only if it has a value. Otherwise the lines just end with a separator.
-  const width = records.reduce((most, { cells }) => Math.max(most, usedWidth(cells.slice(0, header.cells.length))), 1);
-  const uneven = unevenRow(header, rows, width);
-  if (uneven !== undefined) {
-    const count = uneven.cells.length;
-    const remedy =
-      count > width ? `put a value that contains ${JSON.stringify(found.separator)} in quotes` : "add the missing ones";
-    const message = `has ${count} values where the header names ${width} columns (line ${header.line}); ${remedy}`;
-    return { ok: false, line: uneven.line, message };
-  }
-  const [names, ...values] = valuesOf(records).map((row) => row.slice(0, width));
-  return { ok: true, table: { fields: fieldNames(names!), rows: values } };
+  const read = readCsv(text, wanted);
+  return read.ok ? { ok: true, table: unpacked(read) } : read;
 }
 
-/**
- * Returns the first row that does not fit the header. Rows may have more separators than the header only if all of them
- * do, because an extra one in a single row may be an unquoted part of a value.
- */
-function unevenRow(header: CsvRecord, rows: readonly CsvRecord[], width: number): CsvRecord | undefined {
-  const length = rows[0]!.cells.length;
-  const areAlike = length >= width && rows.every(({ cells }) => cells.length === length && usedWidth(cells) <= width);
-  return areAlike
-    ? undefined
-    : rows.find(({ cells }) => cells.length !== width && cells.length !== header.cells.length);
+/** Like `parseCsv`, but the rows are packed, so that millions of them take little time and memory. */
+export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | CsvError {
+  const found = findHeader(text.replace(/^\ufeff/, ""), wanted);
+  if (!found.ok) return found;
+  const { tail, separator } = found;
+  const { survey: shape, error, allowsPadding, isPadded } = surveyRecords(tail, separator, () => new Shape());
+  if (error !== null) return error;
+  if (shape.firstLines.size === 0) return { ok: false, line: tail.line, message: "has a header but no rows" };
+  const uneven = shape.unevenRow(separator);
+  if (uneven !== null) return uneven;
+  const scanner = new CsvScanner(tail, separator, allowsPadding);
+  scanner.next();
+  const fields = fieldNames(scanner.spans.slice(0, shape.width).map((span) => scanner.valueOf(span)));
+  const writer = new TableWriter();
+  while (scanner.next()) {
+    for (let i = 0; i < shape.width; i++) {
+      const span = scanner.spans[i]!;
+      if (span.hasEscapes) writer.addText(scanner.valueOf(span));
+      else if (isPadded || span.isQuoted) writer.addBytes(tail.bytes, span.valueFrom, span.valueTo);
+      else writer.addBytes(tail.bytes, span.from, span.to);
+    }
+    writer.endRow();
+  }
+  return { ok: true, fields, rowCount: writer.rowCount, bytes: writer.finish(), hasGaps: false, hasJson: false };
+}
+
+/** Finds the number of columns, and the rows that have another number of cells. */
+class Shape implements Survey {
+  /** A column after the last name exists only if it has a value. Otherwise the lines just end with a separator. */
+  width = 1;
+  /** Maps each number of cells to the line of the first row that has it. */
+  readonly firstLines = new Map<number, number>();
+  #headerLine = 0;
+  #headerCount = 0;
+  #hasValueBeyondHeader = false;
+
+  add({ line, count, spans }: CsvScanner): void {
+    if (this.#headerCount === 0) [this.#headerLine, this.#headerCount] = [line, count];
+    else if (!this.firstLines.has(count)) this.firstLines.set(count, line);
+    for (let i = this.width; i < count; i++) {
+      if (spans[i]!.valueFrom === spans[i]!.valueTo) continue;
+      if (i < this.#headerCount) this.width = i + 1;
+      else this.#hasValueBeyondHeader = true;
+    }
+  }
+
+  /**
+   * Reports the first row that does not fit the header. Rows may have more separators than the header only if all of
+   * them do, because an extra one in a single row may be an unquoted part of a value.
+   */
+  unevenRow(separator: string): CsvError | null {
+    const { width } = this;
+    const rows = [...this.firstLines];
+    if (rows.length === 1 && rows[0]![0] >= width && !this.#hasValueBeyondHeader) return null;
+    const uneven = rows.find(([count]) => count !== width && count !== this.#headerCount);
+    if (uneven === undefined) return null;
+    const [count, line] = uneven;
+    const remedy =
+      count > width ? `put a value that contains ${JSON.stringify(separator)} in quotes` : "add the missing ones";
+    const message = `has ${count} values where the header names ${width} columns (line ${this.#headerLine}); ${remedy}`;
+    return { ok: false, line, message };
+  }
 }

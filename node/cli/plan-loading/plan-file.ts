@@ -1,6 +1,7 @@
-// Loads a plan file and inlines the CSV and .proto files it refers to, so that agents need only the plan's text.
+// Loads a plan with the files that it refers to, so that agents need nothing from the publisher's disk.
 
 import { existsSync, realpathSync } from "node:fs";
+import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
@@ -8,8 +9,8 @@ import { printable } from "../../common/printable.ts";
 import { EncodingError, type IsOnlyInComments } from "../../common/text-encoding.ts";
 import { vuLimitWarning } from "../../load/vu-limit.ts";
 import { LIMITS } from "../../plan/defaults.ts";
+import { fileReferences } from "../../plan/files.ts";
 import { parsePlan } from "../../plan/parse.ts";
-import { csvReferences, withTables } from "../../plan/schema/data.ts";
 import { methodsCalled, protoPaths, withProtos } from "../../plan/schema/protos.ts";
 import { formatDiagnostics } from "../../plan/syntax/diagnostics.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
@@ -18,17 +19,21 @@ import type { Diagnostic, Plan } from "../../plan/types.ts";
 import type { Io } from "../io.ts";
 import { PlanError } from "../plan-error.ts";
 import { readBounded } from "./bounded-file.ts";
-import { parseCsvFiles } from "./csv.ts";
 import { descriptorOf } from "./proto-descriptor.ts";
 import { isOnlyInProtoComments, readProtos } from "./proto-files.ts";
+import type { FileSource } from "./referenced-files.ts";
 import { type TargetValues, checkTarget } from "./target-flags.ts";
 
-/** A referenced file above this size could not fit into a plan. */
+const require = createRequire(import.meta.url);
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/** A .proto file above this size could not fit into a plan. */
 const MAX_FILE_BYTES = 4 * LIMITS.textBytes;
 
 export interface LoadedPlan {
   readonly plan: Plan;
-  /** The document is the canonical JSON that gets published, with all data tables inlined. */
+  /** The document is the canonical JSON that gets published, with small data tables inlined. */
   readonly document: string;
   /** The paths of the plan and of every file that was read for it. Stdin is not listed. */
   readonly files: readonly string[];
@@ -41,9 +46,14 @@ export interface LoadedPlan {
 }
 
 /** Loads a plan like `loadPlan` with the target options of a command, and prints its warnings. */
-export function loadPlanFor(file: string, values: TargetValues, io: Pick<Io, "stderr">): LoadedPlan {
+export function loadPlanFor(
+  file: string,
+  values: TargetValues,
+  io: Pick<Io, "stderr">,
+  env: Environment = {},
+): LoadedPlan {
   checkTarget(values.target);
-  const loaded = loadPlan(file, values["target-url"], values.target);
+  const loaded = loadPlan(file, values["target-url"], values.target, env);
   printWarnings(file, loaded.warnings, io);
   return loaded;
 }
@@ -64,10 +74,16 @@ export function warn(warning: string, io: Pick<Io, "stderr">): void {
 
 /**
  * Reads and validates a plan file, or stdin for `-`. `defaultTarget` applies if the plan sets no target, and
- * `target` replaces the one that it sets.
+ * `target` replaces the one that it sets. `env` has the values for `env.NAME`.
  * @throws PlanError with all diagnostics; LoadswarmError PLAN_UNREADABLE, PLAN_TOO_LARGE
  */
-export function loadPlan(file: string, defaultTarget: string | null, target: string | null = null): LoadedPlan {
+export function loadPlan(
+  file: string,
+  defaultTarget: string | null,
+  target: string | null = null,
+  env: Environment = {},
+  maxFilesBytes?: number,
+): LoadedPlan {
   const text = readText(
     file,
     LIMITS.textBytes,
@@ -75,13 +91,26 @@ export function loadPlan(file: string, defaultTarget: string | null, target: str
     `plan ${maskUrl(file)}`,
     isOnlyInYamlComments,
   );
-  const loaded = parseOrThrow(text, file, defaultTarget, target);
+  const loaded = loadPlanText(text, { name: file, folder: dirname(file), defaultTarget, target, env, maxFilesBytes });
+  return file === "-" ? loaded : { ...loaded, files: [file, ...loaded.files] };
+}
+
+export interface TextSource extends FileSource {
+  readonly defaultTarget?: string | null;
+  readonly target?: string | null;
+  readonly env?: Environment;
+}
+
+/** Like `loadPlan`, for a plan that is not in a file of its own. */
+export function loadPlanText(text: string, source: TextSource): LoadedPlan {
+  const { name: file, defaultTarget = null, target = null, env = {} } = source;
+  const loaded = parseOrThrow(text, file, defaultTarget, target, env);
   // A plan in compact JSON is read without positions.
   const isPlaced = loaded.warnings.every(({ line, column }) => line > 1 || column > 1);
   const placed = isPlaced ? loaded.warnings : placedIn(text, loaded.warnings);
-  const files = file === "-" ? [] : [file];
-  const document = withFiles(loaded.document, file, files);
-  if (document === loaded.document) return { ...loaded, files, warnings: placed };
+  const files: string[] = [];
+  const { document, blobs } = withFiles(loaded.document, source, files);
+  if (document === loaded.document) return { ...loaded, files, blobs, warnings: placed };
   const sizeBytes = Buffer.byteLength(document);
   if (sizeBytes > LIMITS.textBytes) {
     throw tooLarge(`${file} is ${sizeBytes} bytes including the files it refers to; the limit is ${LIMITS.textBytes}`);
@@ -90,7 +119,7 @@ export function loadPlan(file: string, defaultTarget: string | null, target: str
   if (!parsed.ok) throw new PlanError(file, placedIn(text, parsed.faults));
   const found = foundWithFiles(parsed.warnings, placed);
   const warnings = found.length === 0 ? placed : [...placed, ...placedIn(text, found)];
-  return { ...loaded, plan: parsed.plan, document: parsed.document, files, warnings };
+  return { ...loaded, plan: parsed.plan, document: parsed.document, files, blobs, warnings };
 }
 
 /** Returns the warnings that only the files brought to light. The cells of a CSV file are data, whatever they hold. */
@@ -99,28 +128,28 @@ function foundWithFiles(warnings: readonly Diagnostic[], before: readonly Diagno
   return warnings.filter(({ path, message }) => path !== "" && !known.has(message) && !/^data.*\.rows\[/.test(path));
 }
 
-/** Returns the document with the contents of its CSV and .proto files inlined, and adds their paths to `files`. */
-function withFiles(document: string, file: string, files: string[]): string {
-  const folder = dirname(file);
-  const csvFiles = csvReferences(document).map(({ table, csv }) => {
-    const path = resolve(folder, csv);
-    files.push(path);
-    return {
-      table,
-      path,
-      text: readText(path, MAX_FILE_BYTES, referredBy(`${file}: data.${table}`), `CSV file ${path}`),
-    };
-  });
-  const withRows = csvFiles.length === 0 ? document : withTables(document, parseCsvFiles(csvFiles, document, file));
+/** Returns the document with the files that it refers to, and adds their paths to `files`. */
+function withFiles(document: string, source: FileSource, files: string[]): Pick<LoadedPlan, "document" | "blobs"> {
+  // The tables come last, because they stay in the document only if it has room for them.
+  const withTypes = withProtoFiles(document, source, files);
+  const references = fileReferences(document);
+  if (references.length === 0) return { document: withTypes, blobs: new Map() };
+  const { withReferencedFiles } = require("./referenced-files.ts") as typeof import("./referenced-files.ts");
+  const read = withReferencedFiles(withTypes, references, source);
+  files.push(...read.paths);
+  return read;
+}
+
+function withProtoFiles(document: string, { name: file, folder }: FileSource, files: string[]): string {
   const paths = protoPaths(document);
-  if (paths.length === 0) return withRows;
+  if (paths.length === 0) return document;
   const read = (path: string): string => {
     files.push(path);
     return readText(path, MAX_FILE_BYTES, referredBy(`${file}: protos`), `.proto file ${path}`, isOnlyInProtoComments);
   };
   const find = (path: string): string | null => (existsSync(path) ? realpathSync(path) : null);
   return withProtos(
-    withRows,
+    document,
     descriptorOf(readProtos(paths, resolve(folder), { read, find }), methodsCalled(document)),
   );
 }
@@ -149,10 +178,12 @@ export function parseOrThrow(
   file: string,
   defaultTarget: string | null,
   override: string | null = null,
+  env?: Environment,
 ): LoadedPlan {
   const parsed = parsePlan(text, {
     ...(defaultTarget === null ? {} : { defaultTarget }),
     ...(override === null ? {} : { target: override }),
+    ...(env === undefined ? {} : { env }),
   });
   if (!parsed.ok) throw new PlanError(file, parsed.faults);
   return { ...parsed, files: [], blobs: new Map() };

@@ -1,0 +1,23 @@
+// A data table as the readers of CSV and JSON files return it.
+
+import { PackedTable } from "../../load/data/packed-table.ts";
+import type { DataTable } from "../../plan/types.ts";
+
+export interface ReadTable {
+  readonly ok: true;
+  readonly fields: readonly string[];
+  readonly rowCount: number;
+  /** The rows are in the form that load/data/packed-table.ts describes, and fill their whole buffer. */
+  readonly bytes: Uint8Array;
+  /** True if a row lacks a field. */
+  readonly hasGaps: boolean;
+  /** True if a cell is a JSON value other than a string. */
+  readonly hasJson: boolean;
+}
+
+/** Returns the table in the form in which it stands in a plan, where every cell is text. */
+export function unpacked({ fields, rowCount, bytes }: ReadTable): DataTable {
+  const table = new PackedTable(bytes.buffer);
+  const rows = Array.from({ length: rowCount }, (_, row) => fields.map((__, column) => table.text(row, column) ?? ""));
+  return { fields, rows };
+}

@@ -1,0 +1,86 @@
+// Reads the CSV and JSON files of a plan's data tables, and decides which tables stand in the plan itself.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import { LIMITS } from "../../plan/defaults.ts";
+import { variableNames, withTables } from "../../plan/schema/data.ts";
+import type { DataTable } from "../../plan/types.ts";
+import { withBlobs } from "./blobs.ts";
+import type { CsvError } from "./csv-scanner.ts";
+import { readCsv } from "./csv.ts";
+import { readJsonTable } from "./json-table.ts";
+import { type ReadTable, unpacked } from "./read-table.ts";
+
+/** The columns of a larger CSV file are first looked for in this much of it, so that it is read whole only once. */
+const PREVIEW_CHARS = 4 * LIMITS.textBytes;
+/** A larger table is not even tried in the plan. One that is a bit smaller may fit if it has many unused columns. */
+const MAX_INLINED_BYTES = 8 * LIMITS.textBytes;
+
+export interface TableFile {
+  /** The name of the table in the plan. */
+  readonly table: string;
+  readonly format: "csv" | "json";
+  readonly path: string;
+  readonly text: string;
+}
+
+/**
+ * Returns the document with its tables, and the files that some of them have become. A table stays in the document
+ * whenever it can, because agents of the first release know no other form.
+ * @throws LoadswarmError PLAN_INVALID
+ */
+export function withTableFiles(
+  document: string,
+  files: readonly TableFile[],
+  planFile: string,
+): { document: string; packed: Record<string, Uint8Array> } {
+  const tables = readAll(files, document, planFile).sort(([, a], [, b]) => a.bytes.length - b.bytes.length);
+  const { data } = JSON.parse(document) as { data: Record<string, { rows?: unknown[] }> };
+  let rowsLeft = Object.values(data).reduce((left, { rows }) => left - (rows?.length ?? 0), LIMITS.rows as number);
+  // Only the `json` filter and conditions can tell the number 1 from the text "1".
+  const needsTypes = /\|\s*json\b|"(?:if|while|over|set)":/.test(document);
+  const inlined = new Map<string, DataTable>();
+  for (const [name, table] of tables) {
+    const isText = !table.hasGaps && !(table.hasJson && needsTypes);
+    if (!isText || table.rowCount > rowsLeft || table.bytes.length > MAX_INLINED_BYTES) continue;
+    rowsLeft -= table.rowCount;
+    inlined.set(name, unpacked(table));
+  }
+  for (;;) {
+    const packed: Record<string, Uint8Array> = {};
+    // The tables keep the order of the plan, on which the names of clashing columns depend.
+    const entries = files.map(({ table: name }) => {
+      const { fields, rowCount, bytes } = tables.find(([each]) => each === name)![1];
+      const file = `data:${name}`;
+      if (!inlined.has(name)) packed[file] = bytes;
+      return [name, inlined.get(name) ?? { fields, rows: [], file, rowCount }] as const;
+    });
+    const result = withTables(document, Object.fromEntries(entries));
+    const largest = [...inlined.keys()].at(-1);
+    if (largest === undefined || sizeWithFiles(result, Object.keys(packed)) <= LIMITS.textBytes)
+      return { document: result, packed };
+    inlined.delete(largest);
+  }
+}
+
+/** The entries of the files are measured with empty content, to which each needs at most nine more digits. */
+function sizeWithFiles(document: string, names: readonly string[]): number {
+  const empty = Object.fromEntries(names.map((name) => [name, new Uint8Array(0)]));
+  return Buffer.byteLength(withBlobs(document, empty).document) + 9 * names.length;
+}
+
+function readAll(files: readonly TableFile[], document: string, planFile: string): [string, ReadTable][] {
+  const { used, defined } = variableNames(document);
+  const ofJson = files.map(({ format, text }) => (format === "json" ? readJsonTable(text) : null));
+  const alone = files.length === 1 ? [] : files.map(({ text }, i) => ofJson[i] ?? preview(text));
+  return files.map(({ table, path, text }, i) => {
+    const elsewhere = alone.flatMap((other, k) => (k !== i && other.ok ? other.fields : []));
+    const read = ofJson[i] ?? readCsv(text, used.difference(new Set([...defined, ...elsewhere])));
+    if (read.ok) return [table, read];
+    const hint = `The file is used by ${planFile}: data.${table}.`;
+    throw new LoadswarmError("PLAN_INVALID", `${path}:${read.line} ${read.message}`, hint);
+  });
+}
+
+function preview(text: string): ReadTable | CsvError {
+  return readCsv(text.length <= PREVIEW_CHARS ? text : text.slice(0, text.lastIndexOf("\n", PREVIEW_CHARS)), new Set());
+}
