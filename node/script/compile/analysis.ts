@@ -50,8 +50,14 @@ export class Analysis {
 
   constructor({ nodes }: Syntax, refuse: Refuse) {
     this.#refuse = refuse;
-    for (const node of nodes) this.#collectName(node);
-    for (const node of nodes) this.#seed(node);
+    for (const node of nodes) {
+      if (node.type === "Identifier") {
+        if (node.binding && !node.binding.declarations.includes(node)) this.#seed(node);
+        continue;
+      }
+      this.#collectName(node);
+      if (node.type === "MemberExpression" || node.type === "CallExpression") this.#seed(node);
+    }
     this.#propagate();
     if (!this.hasEscaped) return;
     this.#isGuessing = true;
@@ -70,7 +76,6 @@ export class Analysis {
 
   #seed(node: AnyNode): void {
     if (node.type === "MemberExpression" && BLOCKING_METHODS.has(nameOf(node) ?? "")) this.#reach(node);
-    if (node.type === "Identifier" && (!node.binding || node.binding.declarations.includes(node))) return;
     const builtIn = builtInOf(node);
     if (builtIn === undefined || isTarget(node)) return;
     const blocking = BLOCKING_EXPORTS[builtIn.module] ?? [];

@@ -151,6 +151,16 @@ describe("an error at run time", () => {
 });
 
 describe("an instance", () => {
+  it("leaves functions as they are if no blocking function can reach them", async () => {
+    const program = await compile({
+      "main.js": `${scriptOf(`const visit = (n) => http.get(apply(String, n)); [1].forEach(visit);
+        group("g", () => check(visit(2), { ok: () => visit(3) }));`)} export const apply = (f, x) => f(x);`,
+    });
+    const { instance } = makeVu(program);
+    instance.init();
+    assert.equal(String(instance.exports.apply), "(f, x) => f(x)");
+  });
+
   it("stays synchronous while no callback of check or group blocks", async () => {
     const body = `const page = { load: () => http.get(1), ok: () => true };
       return group("g", () => check(1, { a: page.ok, b: () => page.ok() }));`;
