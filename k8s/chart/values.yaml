@@ -57,6 +57,40 @@ secrets: loadswarm-secrets
 # This YAML plan is published once, as soon as its start.minAgents agents have joined.
 plan: ""
 
+# In place of a plan, this k6 script is published once, and needs no signature: --set-file script.source=test.js
+script:
+  source: ""
+  # The name ends in .ts for TypeScript.
+  name: script.js
+  # Set this to more than half of the agents.
+  minAgents: 2
+
+# These text files lie beside the plan or the script, by name: its modules, its data and its bodies.
+files: {}
+
+# With this, agents run the k6 scripts that operators have signed.
+allowScripts: false
+
+# Plans and scripts can read the keys of the Secret with this name. It must not be the one in "secrets".
+runSecrets: ""
+
+# With this, the API is open to those who have a token, behind the Service loadswarm-api.
+api:
+  enabled: false
+  # This Secret must exist and hold the key "tokens", with lines of the form NAME TOKEN or NAME TOKEN read-only.
+  tokenSecret: loadswarm-api-tokens
+  # An ingress or gateway that terminates TLS reaches the API under these names. Without one, put a certificate into the
+  # Secret in "secrets", and set LOADSWARM_API_CERT and LOADSWARM_API_KEY in "options".
+  hosts: []
+  serviceType: ClusterIP
+  ingress:
+    enabled: false
+    # An empty name means the cluster's default class.
+    className: ""
+    # This Secret holds the certificate for the names in "hosts".
+    tlsSecret: loadswarm-api-tls
+    annotations: {}
+
 # This is the domain of the cluster's DNS names.
 clusterDomain: cluster.local
 

@@ -18,6 +18,7 @@ import {
   nameOf,
   podsOf,
   templated,
+  withComponents,
 } from "./manifest.ts";
 import { refusalsOf } from "./restricted.ts";
 import { errorsOf } from "./validate.ts";
@@ -50,6 +51,64 @@ describe("the Helm chart", { skip }, () => {
       assert.deepEqual(byName(actual), byName(expected));
     });
   }
+
+  it("renders what the components for a script, secrets, the API and the ingress render", () => {
+    // Kustomize puts the items that a patch adds first, and the chart puts them last.
+    const sorted = (objects: readonly Manifest[]) =>
+      JSON.parse(JSON.stringify(byName(objects)), (_, value) =>
+        Array.isArray(value) ? value.toSorted((a, b) => String(a.name).localeCompare(String(b.name))) : value,
+      );
+    const actual = templated({
+      "script.source": readFileSync(join(K8S, "components/script/script.js"), "utf8"),
+      runSecrets: "loadswarm-run-secrets",
+      api: { enabled: true, hosts: ["loadswarm.example.com"], ingress: { enabled: true } },
+    });
+    assert.deepEqual(
+      sorted(actual),
+      sorted(withComponents(["script", "secrets", "api", "ingress"]).filter(isInRelease)),
+    );
+  });
+
+  it("puts the values for scripts and the API where they belong", () => {
+    const ingress = { enabled: true, className: "c", tlsSecret: "s", annotations: { a: "b" } };
+    const objects = templated({
+      script: { source: "a", name: "test.ts", minAgents: 7 },
+      files: { "users.csv": "b" },
+      runSecrets: "r",
+      api: { enabled: true, tokenSecret: "t", hosts: ["a.test", "b.test"], serviceType: "NodePort", ingress },
+    });
+    assert.deepEqual(objects.flatMap(errorsOf), []);
+    const { LOADSWARM_PUBLISH, LOADSWARM_MIN_AGENTS, LOADSWARM_API_HOST } = configOf(objects);
+    assert.deepEqual(
+      [LOADSWARM_PUBLISH, LOADSWARM_MIN_AGENTS, LOADSWARM_API_HOST],
+      ["/etc/loadswarm/plan/test.ts", "7", "a.test,b.test"],
+    );
+    assert.deepEqual(find(objects, "ConfigMap/loadswarm-plan")["data"], { "test.ts": "a", "users.csv": "b" });
+    assert.deepEqual(
+      podsOf(objects)[0]!
+        .spec["volumes"].slice(-2)
+        .map(({ secret }: Fields) => secret.secretName),
+      ["r", "t"],
+    );
+    assert.equal(find(objects, "Service/loadswarm-api")["spec"].type, "NodePort");
+    const { metadata, spec } = find(objects, "Ingress/loadswarm-api");
+    assert.deepEqual(
+      [metadata["annotations"].a, spec.ingressClassName, spec.tls, spec.rules.map(({ host }: Fields) => host)],
+      ["b", "c", [{ hosts: ["a.test", "b.test"], secretName: "s" }], ["a.test", "b.test"]],
+    );
+    assert.equal(configOf(templated({ allowScripts: true }))["LOADSWARM_ALLOW_SCRIPTS"], "true");
+  });
+
+  it("refuses values that do not go together", () => {
+    assert.throws(() => templated({ "api.enabled": true }), /tokens need TLS/);
+    assert.throws(() => templated({ "api.ingress.enabled": true }), /needs api.enabled/);
+    assert.throws(
+      () => templated({ api: { enabled: true, hosts: ["a.test"], serviceType: "LoadBalancer" } }),
+      /without TLS/,
+    );
+    assert.throws(() => templated({ plan: "a", "script.source": "b" }), /either plan or script/);
+    assert.throws(() => templated({ runSecrets: "loadswarm-secrets" }), /a Secret of its own/);
+  });
 
   const everything = {
     image: { repository: "registry.example.com/loadswarm", tag: "9", pullPolicy: "Always" },

@@ -1,8 +1,8 @@
 // Renders the folder k8s/ into objects for the tests, with the same tools that users run.
 
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { delimiter, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseAllDocuments } from "yaml";
 
@@ -44,6 +44,31 @@ export function kustomized(folder: string): Manifest[] {
   const kustomize = tool("kustomize");
   return objectsOf(
     kustomize === null ? run(tool("kubectl")!, ["kustomize", folder]) : run(kustomize, ["build", folder]),
+  );
+}
+
+/** Renders an overlay as a user would write it, in a folder from which `pathTo` leads to k8s/. */
+export function ownOverlay(kustomization: (pathTo: (part: string) => string) => string): Manifest[] {
+  // The folder must reach k8s/ by a relative path, and it stays outside k8s/ because other tests may be listing that.
+  mkdirSync(join(K8S, "../node_modules/.cache"), { recursive: true });
+  const folder = mkdtempSync(join(K8S, "../node_modules/.cache/overlay-"));
+  try {
+    writeFileSync(
+      join(folder, "kustomization.yaml"),
+      kustomization((part) => relative(folder, join(K8S, part))),
+    );
+    return kustomized(folder);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+export function withComponents(components: readonly string[]): Manifest[] {
+  return ownOverlay((pathTo) =>
+    JSON.stringify({
+      resources: [pathTo("overlays/daemonset")],
+      components: components.map((name) => pathTo(`components/${name}`)),
+    }),
   );
 }
 

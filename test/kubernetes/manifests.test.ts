@@ -2,20 +2,31 @@
 // or kubectl the tests are skipped, and in CI they fail.
 
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { BlockList, isIPv6 } from "node:net";
-import { join, relative } from "node:path";
-import { after, describe, it } from "node:test";
+import { join } from "node:path";
+import { describe, it } from "node:test";
 import { isDeepStrictEqual } from "node:util";
 import { checkPlanAtStart } from "../../node/agent/publish-at-start.ts";
 import { COMMAND_SPECS } from "../../node/cli/args/command-specs.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
-import { type Fields, find, K8S, kustomized, kustomizeMissing, type Manifest, nameOf, podsOf } from "./manifest.ts";
+import {
+  type Fields,
+  find,
+  K8S,
+  kustomized,
+  kustomizeMissing,
+  type Manifest,
+  nameOf,
+  ownOverlay,
+  podsOf,
+  withComponents,
+} from "./manifest.ts";
 import { refusalsOf } from "./restricted.ts";
 import { errorsOf } from "./validate.ts";
 
 const OVERLAYS = [".", "overlays/daemonset", "overlays/deployment", "overlays/dev"];
-const COMPONENTS = ["plan", "pod-monitor", "priority"];
+const COMPONENTS = ["allow-scripts", "api", "ingress", "plan", "pod-monitor", "priority", "script", "secrets"];
 /** Agents read these variables in addition to their options. */
 const ENVIRONMENT = ["LOADSWARM_CONFIG"];
 
@@ -23,35 +34,11 @@ const ENVIRONMENT = ["LOADSWARM_CONFIG"];
 const USERS_OWN = ["loadswarm-swarm-key"];
 
 const skip = process.env["CI"] === undefined ? (kustomizeMissing ?? false) : false;
-const folders: string[] = [];
-after(() => folders.forEach((folder) => rmSync(folder, { recursive: true })));
 
 const rendered = new Map<string, Manifest[]>();
 function objects(overlay: string): Manifest[] {
   if (!rendered.has(overlay)) rendered.set(overlay, kustomized(join(K8S, overlay)));
   return rendered.get(overlay)!;
-}
-
-/** Renders an overlay as a user would write it, in a folder from which `pathTo` leads to k8s/. */
-function ownOverlay(kustomization: (pathTo: (part: string) => string) => string): Manifest[] {
-  // The folder must reach k8s/ by a relative path, and it stays outside k8s/ because other tests may be listing that.
-  mkdirSync(join(K8S, "../node_modules/.cache"), { recursive: true });
-  const folder = mkdtempSync(join(K8S, "../node_modules/.cache/overlay-"));
-  folders.push(folder);
-  writeFileSync(
-    join(folder, "kustomization.yaml"),
-    kustomization((part) => relative(folder, join(K8S, part))),
-  );
-  return kustomized(folder);
-}
-
-function withComponents(components: readonly string[]): Manifest[] {
-  return ownOverlay((pathTo) =>
-    JSON.stringify({
-      resources: [pathTo("overlays/daemonset")],
-      components: components.map((name) => pathTo(`components/${name}`)),
-    }),
-  );
 }
 
 const homeless = (all: readonly Manifest[]) =>
@@ -299,6 +286,43 @@ describe("components", { skip }, () => {
     const parsed = parsePlan(find(all, "ConfigMap/loadswarm-plan")["data"]["plan.yaml"]);
     assert.ok(parsed.ok);
     checkPlanAtStart(parsed);
+  });
+
+  it("script, secrets, api and ingress: set only options that the agent has, and mount the files that those name", () => {
+    const all = withComponents(["script", "secrets", "api", "ingress"]);
+    const data = find(all, "ConfigMap/loadswarm")["data"];
+    const known = COMMAND_SPECS.agent.options.map(({ name }) => `LOADSWARM_${name.toUpperCase().replaceAll("-", "_")}`);
+    assert.deepEqual(
+      Object.keys(data).filter((name) => !known.includes(name)),
+      [],
+    );
+    for (const { spec } of agentsOf(all)) {
+      const mounts = containerOf(spec)["volumeMounts"];
+      const volumeOf = (path: string) =>
+        mounts.find(({ mountPath }: Fields) => `${path}/`.startsWith(`${mountPath}/`))?.name;
+      const paths = [data.LOADSWARM_PUBLISH, data.LOADSWARM_SECRETS_DIR, data.LOADSWARM_API_TOKEN_FILE];
+      assert.deepEqual(paths.map(volumeOf), ["plan", "run-secrets", "api-tokens"]);
+      assert.deepEqual(refusalsOf(spec), []);
+    }
+    assert.ok("script.js" in find(all, "ConfigMap/loadswarm-plan")["data"]);
+  });
+
+  it("api and ingress: lead from the name that the agents accept to the port on which they listen", () => {
+    const all = withComponents(["api", "ingress"]);
+    const [rule] = find(all, "Ingress/loadswarm-api")["spec"].rules;
+    assert.equal(rule.host, find(all, "ConfigMap/loadswarm")["data"].LOADSWARM_API_HOST);
+    const { name, port } = rule.http.paths[0].backend.service;
+    const { targetPort } = find(all, `Service/${name}`)["spec"].ports.find(
+      (each: Fields) => each["name"] === port.name,
+    );
+    assert.deepEqual(find(all, "NetworkPolicy/loadswarm-api")["spec"].ingress, [{ ports: [{ port: targetPort }] }]);
+    for (const { spec } of agentsOf(all)) {
+      const { ports, env } = containerOf(spec);
+      const { containerPort } = ports.find((each: Fields) => each["name"] === targetPort);
+      const names = env.map((each: Fields) => each["name"]);
+      assert.equal(env[names.indexOf("LOADSWARM_API")].value, `[::]:${containerPort}`);
+      assert.ok(names.indexOf("POD_IP") < names.indexOf("LOADSWARM_LISTEN"), "a variable must precede its use");
+    }
   });
 
   it("pod-monitor: scrapes a port that agents have", () => {

@@ -31,6 +31,7 @@ const KINDS = [
   "io.k8s.api.apps.v1.Deployment",
   "io.k8s.api.policy.v1.PodDisruptionBudget",
   "io.k8s.api.networking.v1.NetworkPolicy",
+  "io.k8s.api.networking.v1.Ingress",
   "io.k8s.api.scheduling.v1.PriorityClass",
 ];
 

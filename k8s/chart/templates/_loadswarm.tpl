@@ -11,6 +11,20 @@
 {{- printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
 {{- end -}}
 
+{{/* Adds what a component's pod.yaml has to a pod, with another name for its Secret. It takes {root, spec, component, secret}. */}}
+{{- define "loadswarm.patch" -}}
+{{- $patch := (.root.Files.Get (printf "files/components/%s/pod.yaml" .component) | fromYaml).spec.template.spec -}}
+{{- $_ := set (index $patch.volumes 0).secret "secretName" .secret -}}
+{{- $_ := set .spec "volumes" (concat .spec.volumes $patch.volumes) -}}
+{{- $agent := index .spec.containers 0 -}}
+{{- $more := index $patch.containers 0 -}}
+{{- $_ := set $agent "volumeMounts" (concat $agent.volumeMounts $more.volumeMounts) -}}
+{{- with $more.ports }}{{ $_ := set $agent "ports" (concat $agent.ports .) }}{{ end -}}
+{{- range $new := $more.env -}}
+{{- range $agent.env }}{{ if eq .name $new.name }}{{ $_ := set . "value" $new.value }}{{ end }}{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Renders a DaemonSet or Deployment of agents. It takes {root, file} and optionally {replicas}. */}}
 {{- define "loadswarm.agents" -}}
 {{- $values := .root.Values -}}
@@ -29,6 +43,12 @@
 {{- end -}}
 {{- $_ := set (index $spec.volumes 0).secret "secretName" $values.swarmKey.secret -}}
 {{- $_ := set (index $spec.volumes 1).secret "secretName" $values.secrets -}}
+{{- if $values.runSecrets -}}
+{{- include "loadswarm.patch" (dict "root" .root "spec" $spec "component" "secrets" "secret" $values.runSecrets) -}}
+{{- end -}}
+{{- if $values.api.enabled -}}
+{{- include "loadswarm.patch" (dict "root" .root "spec" $spec "component" "api" "secret" $values.api.tokenSecret) -}}
+{{- end -}}
 {{- $_ := set $spec "tolerations" $values.agents.tolerations -}}
 {{- with $values.agents.nodeSelector -}}
 {{- $_ := set $spec "nodeSelector" . -}}

@@ -11,5 +11,18 @@
 {{- with .Values.remoteWrite.url }}{{ $_ := set $data "LOADSWARM_REMOTE_WRITE_URL" . }}{{ end }}
 {{- with .Values.target.url }}{{ $_ := set $data "LOADSWARM_TARGET_URL" . }}{{ end }}
 {{- if .Values.plan }}{{ $_ := set $data "LOADSWARM_PUBLISH" "/etc/loadswarm/plan/plan.yaml" }}{{ end }}
+{{- if or .Values.allowScripts .Values.script.source }}{{ $_ := set $data "LOADSWARM_ALLOW_SCRIPTS" "true" }}{{ end }}
+{{- if .Values.script.source }}
+{{- $_ := set $data "LOADSWARM_PUBLISH" (printf "/etc/loadswarm/plan/%s" .Values.script.name) }}
+{{- $_ := set $data "LOADSWARM_MIN_AGENTS" (toString .Values.script.minAgents) }}
+{{- end }}
+{{- if has .Values.runSecrets (list .Values.secrets .Values.swarmKey.secret .Values.api.tokenSecret) }}
+{{- fail "runSecrets needs a Secret of its own, or plans could read the agents' credentials" }}
+{{- end }}
+{{- if .Values.runSecrets }}{{ $_ := set $data "LOADSWARM_SECRETS_DIR" "/etc/loadswarm/run-secrets" }}{{ end }}
+{{- if .Values.api.enabled }}
+{{- $_ := set $data "LOADSWARM_API_TOKEN_FILE" "/etc/loadswarm/api-tokens/tokens" }}
+{{- with .Values.api.hosts }}{{ $_ := set $data "LOADSWARM_API_HOST" (join "," .) }}{{ end }}
+{{- end }}
 {{- $_ := mergeOverwrite $data .Values.options }}
 {{ toYaml $config }}

@@ -1,11 +1,19 @@
-{{- if .Values.plan }}
+{{- if and .Values.plan .Values.script.source }}{{ fail "set either plan or script.source, because agents publish one of them" }}{{ end }}
+{{- if or .Values.plan .Values.script.source }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: loadswarm-plan
   namespace: {{ .Release.Namespace }}
 data:
+  {{- if .Values.plan }}
   plan.yaml: {{ .Values.plan | quote }}
+  {{- else }}
+  {{ .Values.script.name | quote }}: {{ .Values.script.source | quote }}
+  {{- end }}
+  {{- range $name, $text := .Values.files }}
+  {{ $name | quote }}: {{ $text | quote }}
+  {{- end }}
 {{- end }}
 {{- if .Values.podMonitor }}
 ---
