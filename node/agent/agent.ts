@@ -10,6 +10,7 @@ import { factorNow } from "../core/runs/scale-factors.ts";
 import type { Summary } from "../core/summary-type.ts";
 import { PROTOCOL_LEVEL } from "../core/view/levels.ts";
 import { TargetGuard } from "../load/base/guard.ts";
+import { dialledHostsOf } from "../load/base/network.ts";
 import { NO_INPUTS } from "../load/base/resources.ts";
 import { LoadEngine } from "../load/engine.ts";
 import type { Measured } from "../load/recording/report.ts";
@@ -20,6 +21,7 @@ import { Unmet } from "../metrics/unmet-rate.ts";
 import { newFeatures } from "../plan/compatibility.ts";
 import { notRunnable } from "../plan/runnable.ts";
 import { factorFor } from "../plan/schedule/scaling.ts";
+import type { Assignment } from "../plan/schedule/schedule.ts";
 import type { BlobRef, Diagnostic, Plan } from "../plan/types.ts";
 import type { Operators } from "../wire/permit.ts";
 import { MAX_PLAN_BYTES, planHash } from "../wire/plan-hash.ts";
@@ -129,6 +131,7 @@ export class Agent {
       workers: config.workers,
       clockBaseMs: this.#clock.baseMs,
       guard: config.guard,
+      scriptMemoryBytes: config.scriptMemoryBytes ?? undefined,
       inputsOf: (run) => this.#support?.preparations.inputsOf(run) ?? NO_INPUTS,
       onAbort: (run, reason) => this.#shell.input({ kind: "abort", run, reason }),
       onLog: (run, lines) => this.#shell.input({ kind: "log", run, lines }),
@@ -155,7 +158,7 @@ export class Agent {
       clock: this.#clock,
       network,
       log,
-      assign: (assignment) => this.#engine.assign(assignment),
+      assign: (assignment) => this.#assign(assignment),
       lease: (untilMs) => {
         this.#engine.setLease(untilMs);
         quorumWarning.setLease(untilMs);
@@ -180,7 +183,9 @@ export class Agent {
     if (config.listen === null) {
       const solo = new Agent(config, apiUrl, SOLO, `solo-${randomBytes(8).toString("hex")}`, log, operators);
       // A solo agent's only run is published next and starts immediately, so the load threads must be ready.
-      await solo.#engine.prepare();
+      // For a script it needs a sandbox instead, whose failure to start is reported when the run is prepared.
+      if (config.allowScripts) solo.#engine.prepare("script").catch(() => {});
+      else await solo.#engine.prepare();
       await solo.#startPushes(config);
       solo.#shell.start();
       return solo;
@@ -304,14 +309,14 @@ export class Agent {
     const state = runStateAt(record, nowMs);
     const mayGrow = machine.view().members.length > 1 && (state === "scheduled" || state === "running");
     const untilMs = mayGrow ? nowMs - LOG_DELAY_MS : Number.POSITIVE_INFINITY;
-    return pageOfLogs([], after, untilMs, (id) => machine.members.get(id)?.name || id);
+    return pageOfLogs(machine.logs(run), after, untilMs, (id) => machine.members.get(id)?.name || id);
   }
 
   /** Returns the JSON text that a run's setup returned, or null. Throws RUN_UNKNOWN. */
   setupData(run: string): string | null {
     const record = this.#shell.machine.runs.get(run);
     if (record === undefined) throw this.#unknownRun(run);
-    return (record.control as { setup?: { result?: { data: string | null } } }).setup?.result?.data ?? null;
+    return record.control.setup?.result?.data ?? null;
   }
 
   /** Gathers the results of a run from the whole swarm and returns its summary. Throws RUN_UNKNOWN. */
@@ -435,15 +440,27 @@ export class Agent {
     await this.#network.stop();
   }
 
+  #assign(assignment: Assignment): void {
+    const { run, plan } = assignment;
+    this.#engine.assign(assignment);
+    if (plan.observe !== undefined)
+      void this.support().then((support) => this.#isInEngine(run) && support.observe(run, plan));
+  }
+
+  #isInEngine(run: string): boolean {
+    return this.#engine.measure().some(({ assignment }) => assignment.run === run);
+  }
+
   #finished(measured: Measured): void {
     this.#metrics.finished(measured);
     const { run } = measured.assignment;
+    this.#support?.stopObserving(run);
     if (this.#support?.preparations.has(run) !== true) this.#waiting.get(run)?.resolve();
   }
 
   /** A run whose setup failed is released without ever reaching the engine. */
   #released(run: string): void {
-    if (!this.#engine.measure().some(({ assignment }) => assignment.run === run)) this.#waiting.get(run)?.resolve();
+    if (!this.#isInEngine(run)) this.#waiting.get(run)?.resolve();
   }
 
   #createMetrics(config: CheckedConfig): AgentMetrics {
@@ -462,6 +479,7 @@ export class Agent {
       unmetPerSecond: () => this.#unmet.perSecond(this.#clock.nowMs()),
       record: (run) => this.#shell.machine.runs.get(run) ?? null,
       summary: (run) => this.summary(run),
+      sandboxUsage: () => this.#engine.sandboxUsage(),
       openCounts: () => this.#engine.openCounts(),
       dropped: () => this.#shell.machine.dropped,
       framesUnheard: () => this.#shell.machine.untrustedFrames,
@@ -490,8 +508,9 @@ export class Agent {
    * Returns an error for each target address that the guard forbids. Host names are checked later, on every connection.
    */
   #forbidden(plan: Plan): Diagnostic[] {
-    return plan.targets.flatMap((target) => {
-      const refusal = this.#guard.refusalOfHost(new URL(target).hostname);
+    const targets = plan.observe === undefined ? plan.targets : [...plan.targets, plan.observe.url];
+    return [...new Set(dialledHostsOf({ ...plan, targets }))].flatMap((host) => {
+      const refusal = this.#guard.refusalOfHost(host);
       if (refusal === null) return [];
       const message = `${refusal.message}; start the agents with --allow-target to send load to other machines`;
       return [{ path: "target", line: 1, column: 1, message }];

@@ -154,6 +154,9 @@ async function listen(server: FastifyInstance, at: HostPort, what: string, flag:
   try {
     await server.listen({ host: at.host, port: at.port });
   } catch (cause) {
+    // The manifests listen on `::` for both families, also on nodes whose kernel has no IPv6.
+    if (at.host === "::" && (cause as { code?: string }).code === "EAFNOSUPPORT")
+      return listen(server, { ...at, host: "0.0.0.0" }, what, flag);
     const hint = `choose another address with ${flag} HOST:PORT; port 0 picks a free port`;
     throw new LoadswarmError(
       "ADDRESS_IN_USE",

@@ -58,6 +58,8 @@ export interface AgentConfig extends ApiAccessConfig {
   readonly planAtStartBlobs?: ReadonlyMap<string, Uint8Array>;
   /** The agent runs k6 scripts only if this is true. */
   readonly allowScripts?: boolean;
+  /** The process that runs one script may use this much memory. Null means a share of the container's memory. */
+  readonly scriptMemoryBytes?: number | null;
   /** Each file in this directory is one secret, which is named after the file. */
   readonly secretsDir?: string | null;
   /** The files of one run may have this size together. */
@@ -86,7 +88,10 @@ export interface CheckedConfig {
   readonly metricsDetail: Detail | "auto";
   readonly planAtStartBlobs: ReadonlyMap<string, Uint8Array>;
   readonly allowScripts: boolean;
+  readonly scriptMemoryBytes: number | null;
   readonly secretsDir: string | null;
+  /** The files with the agent's own credentials. No run gets them as secrets, even if they lie in `secretsDir`. */
+  readonly ownKeyFiles: readonly string[];
   readonly maxFilesBytes: number;
   readonly apiAccess: ApiAccess;
 }
@@ -136,10 +141,17 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     metricsDetail: checkDetail(config.metricsDetail ?? REMOTE_WRITE_DEFAULTS.detail),
     planAtStartBlobs: config.planAtStartBlobs ?? new Map(),
     allowScripts: config.allowScripts ?? false,
+    scriptMemoryBytes: config.scriptMemoryBytes ?? null,
     secretsDir: checkSecretsDir(config.secretsDir ?? null),
+    ownKeyFiles: ownKeyFilesOf(config),
     maxFilesBytes: checkMaxFiles(config.maxFilesBytes ?? DEFAULT_MAX_FILES_BYTES),
     apiAccess: checkApiAccess(config, api),
   };
+}
+
+function ownKeyFilesOf({ swarmKeyFile, apiTokenFile, apiKey, remoteWrite: push }: AgentConfig): string[] {
+  const files = [swarmKeyFile, apiTokenFile, apiKey, push?.tokenFile, push?.passwordFile, push?.keyFile];
+  return files.filter((file) => typeof file === "string");
 }
 
 function checkSecretsDir(directory: string | null): string | null {

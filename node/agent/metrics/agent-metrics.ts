@@ -6,7 +6,7 @@ import type { RunRecord } from "../../core/records.ts";
 import type { OpenCounts } from "../../load/base/open-count.ts";
 import type { Measured } from "../../load/recording/report.ts";
 import type { NetworkCounters } from "../../mesh/network.ts";
-import { type Meter, RUN_METERS, SWARM_METERS as M } from "../../metrics/catalogue/meters.ts";
+import { HEALTH_METERS, type Meter, RUN_METERS, SWARM_METERS as M } from "../../metrics/catalogue/meters.ts";
 import { ProcessReadings } from "../../metrics/catalogue/process-readings.ts";
 import { labelValue, type Reading } from "../../metrics/catalogue/reading.ts";
 import { type Detail, readingsOfRun } from "../../metrics/catalogue/run-readings.ts";
@@ -39,6 +39,8 @@ export interface MetricsSources {
   network(): NetworkCounters;
   /** Returns the counts of connections to targets and of requests in flight. */
   openCounts(): OpenCounts;
+  /** Returns what the processes that run scripts use, which counts as the agent's own use. */
+  sandboxUsage?(): { readonly cpuSeconds: number; readonly residentBytes: number };
   unmetPerSecond(): number;
   dropped(): Readonly<Dropped>;
   framesUnheard(): number;
@@ -179,9 +181,19 @@ export class AgentMetrics {
         nowMs,
       ),
       ...this.#swarmReadings(all, share),
-      ...this.#process.read(),
+      ...this.#processReadings(),
       ...this.exporterReadings.flatMap((read) => read()),
     ];
+  }
+
+  #processReadings(): Reading[] {
+    const { cpuSeconds = 0, residentBytes = 0 } = this.#sources.sandboxUsage?.() ?? {};
+    return this.#process.read().map((reading) => {
+      const { meter, value } = reading;
+      const more =
+        meter === HEALTH_METERS.cpu ? cpuSeconds : meter === HEALTH_METERS.residentMemory ? residentBytes : 0;
+      return typeof value === "number" ? { ...reading, value: value + more } : reading;
+    });
   }
 
   #runReadings({ assignment, totals, series }: Measured, members: number): Reading[] {

@@ -3,14 +3,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { RunSpec } from "../../core/records.ts";
+import { networkOf } from "../../load/base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../../load/base/resources.ts";
+import type { LoadEngine } from "../../load/engine.ts";
 import { secretNames } from "../../plan/secret-names.ts";
 import type { Diagnostic, Plan } from "../../plan/types.ts";
 import type { BlobStore } from "../files/blob-store.ts";
 import type { SwarmFiles } from "../files/swarm-files.ts";
 import type { Logger } from "../log.ts";
 import type { ScriptPolicy } from "./script-policy.ts";
-import { listSecrets, readSecrets, type Secrets } from "./secrets.ts";
+import type { Secrets, SecretsDirectory } from "./secrets.ts";
 
 /** An agent that is not ready tries again at this interval, since a secret may appear or another run may end. */
 const RETRY_MS = 3000;
@@ -20,8 +22,9 @@ const SLOW_FETCH_MS = 30_000;
 export interface PreparationOptions {
   readonly store: BlobStore;
   readonly files: SwarmFiles;
+  readonly engine: Pick<LoadEngine, "prepareRun" | "release">;
   readonly scripts: ScriptPolicy;
-  readonly secretsDir: string | null;
+  readonly secrets: SecretsDirectory;
   readonly log: Logger;
   /** Reports that the agent is ready for a run, or why it is not. A refusal may be followed by readiness. */
   prepared(run: string, refusal: string | null): void;
@@ -58,7 +61,7 @@ export class Preparations {
     const { plan } = wanted;
     try {
       this.#checkScript(wanted);
-      await readSecrets(this.#options.secretsDir, secretNames(plan));
+      await this.#options.secrets.read(secretNames(plan));
     } catch (error) {
       if (!(error instanceof LoadswarmError)) throw error;
       return [{ path: "", line: 1, column: 1, message: `the agent cannot run this: ${error.message}` }];
@@ -77,11 +80,12 @@ export class Preparations {
     });
   }
 
-  /** Forgets the secrets of a run and drops its files. */
+  /** Forgets the secrets of a run, drops its files and ends its sandbox. */
   release(run: string): void {
     this.#runs.get(run)?.released.abort();
     this.#runs.delete(run);
     this.#options.store.release(run);
+    this.#options.engine.release(run);
   }
 
   close(): void {
@@ -100,6 +104,8 @@ export class Preparations {
     for (;;) {
       try {
         preparation.inputs = await this.#gather(wanted, signal, refuse);
+        signal.throwIfAborted();
+        await this.#options.engine.prepareRun(run, wanted.plan, preparation.inputs);
         break;
       } catch (error) {
         signal.throwIfAborted();
@@ -113,18 +119,21 @@ export class Preparations {
 
   async #gather(wanted: Wanted, signal: AbortSignal, refuse: (why: string) => void): Promise<RunInputs> {
     const { plan } = wanted;
-    const { store, files: swarm, secretsDir } = this.#options;
+    const { store, files: swarm, secrets } = this.#options;
     this.#checkScript(wanted);
     const tooLarge = swarm.sizeRefusalOf(plan);
     if (tooLarge !== null) throw new Error(tooLarge);
-    const named = await readSecrets(secretsDir, secretNames(plan));
+    const named = await secrets.read(secretNames(plan));
     const refs = Object.values(plan.files ?? {});
     const slow = setTimeout(() => refuse("it is still fetching the files of the run"), SLOW_FETCH_MS);
     await swarm.fetch(refs, signal).finally(() => clearTimeout(slow));
     store.settle(refs);
     const entries = Object.entries(plan.files ?? {}).map(([name, { sha256 }]) => [name, store.get(sha256)!] as const);
     const files = Object.fromEntries(entries);
-    return { files, secrets: { ...(await this.#secretsOfScript(plan, files)), ...named }, setupData: null };
+    const inputs = { files, secrets: { ...(await this.#secretsOfScript(plan, files)), ...named }, setupData: null };
+    const flaw = networkOf(plan, inputs)?.flaw ?? null;
+    if (flaw !== null) throw new Error(flaw.reason.replace(/^not sent: /, ""));
+    return inputs;
   }
 
   #checkScript({ plan, planHash }: Wanted): void {
@@ -134,8 +143,8 @@ export class Preparations {
 
   /** A script computes the names of its secrets, so one that imports `k6/secrets` gets them all, and any other none. */
   async #secretsOfScript({ script }: Plan, files: RunInputs["files"]): Promise<Secrets> {
-    const { secretsDir } = this.#options;
+    const { secrets } = this.#options;
     if (script === undefined || !Buffer.from(files[script.bundle]!).includes('"k6/secrets"')) return {};
-    return readSecrets(secretsDir, await listSecrets(secretsDir));
+    return secrets.read(await secrets.list());
   }
 }

@@ -1,6 +1,6 @@
 // Reads secrets from a directory with one file for each, which is how Kubernetes mounts a Secret.
 
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir, readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
 import { fileReason } from "../../common/file-errors.ts";
@@ -11,43 +11,62 @@ const MAX_SECRET_BYTES = 1024 * 1024;
 
 export type Secrets = Readonly<Record<string, string>>;
 
-/** Reads the secrets with these names. Throws CONFIG_INVALID, whose message never holds any part of a secret. */
-export async function readSecrets(directory: string | null, names: readonly string[]): Promise<Secrets> {
-  if (names.length === 0) return {};
-  if (directory === null)
-    throw missing(`it lacks the secret "${names[0]}", because it was started without --secrets-dir`);
-  return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await readSecret(directory, name)])));
-}
+/** The methods throw CONFIG_INVALID, whose message never holds any part of a secret. */
+export class SecretsDirectory {
+  readonly #directory: string | null;
+  readonly #ownKeyFiles: readonly string[];
 
-/**
- * Lists the secrets. Kubernetes keeps the real files in a hidden folder and links each name to it, so links are followed
- * and entries that begin with a dot are left out. Throws CONFIG_INVALID.
- */
-export async function listSecrets(directory: string | null): Promise<string[]> {
-  if (directory === null) return [];
-  const entries = await readdir(directory).catch((cause: unknown) => {
-    throw missing(`its --secrets-dir cannot be read: ${fileReason(cause, "read")}`);
-  });
-  const names: string[] = [];
-  for (const name of entries.filter((entry) => !entry.startsWith("."))) {
-    // A link leads nowhere for a moment while Kubernetes removes its key.
-    const found = await stat(join(directory, name)).catch(() => null);
-    if (found?.isFile() === true) names.push(name);
+  /** The agent's own key files are never secrets, or a plan could send them to its target. */
+  constructor(directory: string | null, ownKeyFiles: readonly string[]) {
+    this.#directory = directory;
+    this.#ownKeyFiles = ownKeyFiles;
   }
-  return names;
-}
 
-async function readSecret(directory: string, name: string): Promise<string> {
-  try {
-    if (/^\.|[/\\]/.test(name)) throw new Error("that is not the name of a secret");
-    const path = join(directory, name);
-    const found = await stat(path);
-    if (!found.isFile()) throw new Error("it is not a file");
-    if (found.size > MAX_SECRET_BYTES) throw new Error("it is larger than 1 MiB");
-    // `echo` and editors end a file with a line break, which no header may contain.
-    return decodeText(await readFile(path)).replace(/\r?\n$/, "");
-  } catch (cause) {
-    throw missing(`it cannot read the secret "${name}" in its --secrets-dir: ${fileReason(cause, "read")}`);
+  async read(names: readonly string[]): Promise<Secrets> {
+    return Object.fromEntries(await Promise.all(names.map(async (name) => [name, await this.#readOne(name)])));
+  }
+
+  /**
+   * Lists the secrets. Kubernetes keeps the real files in a hidden folder and links each name to it, so links are
+   * followed and entries that begin with a dot are left out.
+   */
+  async list(): Promise<string[]> {
+    if (this.#directory === null) return [];
+    const entries = await readdir(this.#directory).catch((cause: unknown) => {
+      throw missing(`its --secrets-dir cannot be read: ${fileReason(cause, "read")}`);
+    });
+    const names: string[] = [];
+    for (const name of entries.filter((entry) => !entry.startsWith("."))) {
+      const path = join(this.#directory, name);
+      // A link leads nowhere for a moment while Kubernetes removes its key.
+      const found = await stat(path).catch(() => null);
+      if (found?.isFile() === true && !(await this.#isOwnKey(path))) names.push(name);
+    }
+    return names;
+  }
+
+  async #readOne(name: string): Promise<string> {
+    if (this.#directory === null)
+      throw missing(`it lacks the secret "${name}", because it was started without --secrets-dir`);
+    try {
+      if (/^\.|[/\\]/.test(name)) throw new Error("that is not the name of a secret");
+      const path = join(this.#directory, name);
+      const found = await stat(path);
+      if (!found.isFile()) throw new Error("it is not a file");
+      if (found.size > MAX_SECRET_BYTES) throw new Error("it is larger than 1 MiB");
+      if (await this.#isOwnKey(path)) throw new Error("it holds the agent's own credentials");
+      // `echo` and editors end a file with a line break, which no header may contain.
+      return decodeText(await readFile(path)).replace(/\r?\n$/, "");
+    } catch (cause) {
+      throw missing(`it cannot read the secret "${name}" in its --secrets-dir: ${fileReason(cause, "read")}`);
+    }
+  }
+
+  async #isOwnKey(path: string): Promise<boolean> {
+    const [real, ...own] = await Promise.all(
+      [path, ...this.#ownKeyFiles].map((file) => realpath(file).catch(() => file)),
+    );
+    return own.includes(real!);
   }
 }
 

@@ -1,18 +1,22 @@
-// Assembles what an agent needs for runs with files, scripts, secrets or phases. A plain run never loads this file.
+// Assembles what an agent needs for runs with files, scripts, secrets, phases or an observer. A plain run never loads this file.
 
 import type { MemberRecord } from "../../core/records.ts";
+import { TargetGuard } from "../../load/base/guard.ts";
+import { networkOf } from "../../load/base/network.ts";
 import type { LoadEngine } from "../../load/engine.ts";
 import type { Network } from "../../mesh/network.ts";
-import type { BlobRef } from "../../plan/types.ts";
+import type { BlobRef, Plan } from "../../plan/types.ts";
 import type { CheckedConfig } from "../config/config.ts";
 import { BlobStore } from "../files/blob-store.ts";
 import { SwarmFiles } from "../files/swarm-files.ts";
 import type { Logger } from "../log.ts";
 import type { AgentMetrics } from "../metrics/agent-metrics.ts";
+import { observe } from "../observe/observer.ts";
 import type { Shell } from "../runtime/shell.ts";
 import { Preparations } from "./preparations.ts";
 import { RunWork } from "./run-work.ts";
 import { ScriptPolicy } from "./script-policy.ts";
+import { SecretsDirectory } from "./secrets.ts";
 
 export interface SupportOptions {
   readonly config: CheckedConfig;
@@ -31,6 +35,8 @@ export class RunSupport {
   readonly work: RunWork;
   readonly #files: SwarmFiles;
   readonly #options: SupportOptions;
+  /** These controllers end the observation of the runs that have one. */
+  readonly #observed = new Map<string, AbortController>();
 
   constructor(options: SupportOptions) {
     const { config, shell, engine, network, metrics, log, nowMs, released } = options;
@@ -40,8 +46,9 @@ export class RunSupport {
     this.preparations = new Preparations({
       store: this.store,
       files: this.#files,
+      engine,
       scripts: new ScriptPolicy(config, () => shell.machine.memberShares().map(({ member }) => member)),
-      secretsDir: config.secretsDir,
+      secrets: new SecretsDirectory(config.secretsDir, config.ownKeyFiles),
       log,
       prepared: (run, refusal) => shell.input({ kind: "prepared", run, refusal }),
     });
@@ -71,7 +78,36 @@ export class RunSupport {
     if (!(await this.#files.spread(file))) this.#options.log.warn(file, "no other agent took a copy of an upload");
   }
 
+  /** Scrapes the target of a run whenever this agent is its observer, until `stopObserving` is called. */
+  observe(run: string, plan: Plan): void {
+    if (plan.observe === undefined || this.#observed.has(run)) return;
+    const { config, shell, log, nowMs } = this.#options;
+    const ended = new AbortController();
+    this.#observed.set(run, ended);
+    let lastError: string | null | undefined;
+    observe(plan.observe, {
+      guard: new TargetGuard(config.guard),
+      network: networkOf(plan, this.preparations.inputsOf(run)),
+      signal: ended.signal,
+      isObserver: () => shell.machine.isObserver(run),
+      nowMs,
+      observed: (observation) => {
+        const { error } = observation;
+        if (lastError === undefined) log.info({ run }, "this agent observes the target");
+        if (error !== null && error !== lastError) log.warn({ run }, `the target could not be observed: ${error}`);
+        lastError = error;
+        shell.input({ kind: "observed", run, ...observation });
+      },
+    }).catch((err: unknown) => log.error({ run, err }, "the target is no longer observed"));
+  }
+
+  stopObserving(run: string): void {
+    this.#observed.get(run)?.abort();
+    this.#observed.delete(run);
+  }
+
   close(): void {
+    for (const run of this.#observed.keys()) this.stopObserving(run);
     this.preparations.close();
     this.#files.close();
   }

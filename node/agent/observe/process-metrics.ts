@@ -1,0 +1,29 @@
+// Reads the standard metrics of a process from Prometheus's text format or from OpenMetrics.
+
+export const CPU_METRIC = "process_cpu_seconds_total";
+export const MEMORY_METRIC = "process_resident_memory_bytes";
+const START_METRIC = "process_start_time_seconds";
+
+/** A label's value may contain braces and escaped quotes. No part can match in two ways, so the time is linear. */
+const SAMPLE = /^[ \t]*(process_\w+)(?:[ \t]*\{(?:[^"}\n]|"(?:[^"\\\n]|\\.)*")*\}[ \t]*|[ \t]+)(\S+)/gm;
+
+/** Each value is the sum over all series of its metric, because a server may list its processes. Null means none. */
+export interface ProcessMetrics {
+  readonly cpuSeconds: number | null;
+  readonly memoryBytes: number | null;
+  /** This changes when the target restarts, or when another process responds. */
+  readonly startSeconds: number | null;
+}
+
+export function processMetricsIn(text: string): ProcessMetrics {
+  const sums = new Map<string, number>();
+  for (const [, name, written] of text.matchAll(SAMPLE)) {
+    const value = Number(written);
+    if (Number.isFinite(value) && value >= 0) sums.set(name!, (sums.get(name!) ?? 0) + value);
+  }
+  return {
+    cpuSeconds: sums.get(CPU_METRIC) ?? null,
+    memoryBytes: sums.get(MEMORY_METRIC) ?? null,
+    startSeconds: sums.get(START_METRIC) ?? null,
+  };
+}
