@@ -12,6 +12,7 @@ import {
 import { trendBucketOf } from "../../metrics/series/trend.ts";
 import { bucketOf } from "../../metrics/sketch.ts";
 import { MAX_FOLDED_SERIES } from "../limits.ts";
+import { type Mask, maskOf } from "./secret-mask.ts";
 import { parseKey, spellKey } from "./series-key.ts";
 import * as layout from "./series-layout.ts";
 import { SeriesView } from "./series-view.ts";
@@ -38,6 +39,8 @@ export class Recorder {
   #reasons = 0;
   readonly #reasonsByStep = new Map<string, number>();
   #folded = 0;
+  #secrets: Readonly<Record<string, string>> | null = null;
+  #mask: Mask = maskOf([]);
 
   constructor(memory: SharedArrayBuffer) {
     this.#memory = memory;
@@ -45,18 +48,35 @@ export class Recorder {
     this.#words = new Uint32Array(memory, 0, 2 * this.#numbers.length);
   }
 
+  /** Masks the secrets that `conceal` was given. Whoever cuts a text short must apply this first. */
+  get mask(): Mask {
+    return this.#mask;
+  }
+
+  /** Masks these secrets in all unreserved tags from now on. Reserved values stand in the plan, which has no secrets. */
+  conceal(secrets: Readonly<Record<string, string>>): void {
+    if (secrets === this.#secrets) return;
+    this.#secrets = secrets;
+    this.#mask = maskOf(Object.values(secrets));
+  }
+
   /**
    * Returns the slot of a series, which takes a few microseconds. Once the thread has too many series, a new key gets
    * the slot of its folded key and is not remembered.
    */
   intern(key: SeriesKey, type: SeriesType): number {
+    const tags = key.tags.map((tag) => (tag.isReserved ? tag : { ...tag, value: this.#mask(tag.value) }));
+    return this.#intern({ metric: key.metric, tags }, type);
+  }
+
+  #intern(key: SeriesKey, type: SeriesType): number {
     this.#adoptRecords();
     const text = spellKey(key, type);
     const known = this.#slots.get(text);
     if (known !== undefined) return known;
-    if (isEvictable(key) && !this.#hasRoom(key, type)) return this.intern(foldedKey(key), type);
+    if (isEvictable(key) && !this.#hasRoom(key, type)) return this.#intern(foldedKey(key), type);
     if (this.#folded >= MAX_FOLDED_SERIES && isFolded(key, type))
-      return this.intern({ metric: key.metric, tags: key.tags.filter(({ isReserved }) => isReserved) }, type);
+      return this.#intern({ metric: key.metric, tags: key.tags.filter(({ isReserved }) => isReserved) }, type);
     const { fields, extremes } = RECORDS[type];
     const keyAt = this.#store(text);
     const slot = this.#allocate(fields);
@@ -211,7 +231,7 @@ export class Recorder {
 
   #hasRoom(key: SeriesKey, type: SeriesType): boolean {
     if (type !== "failures") return this.#others < MAX_SERIES;
-    return this.#reasons < MAX_REASONS && (this.#reasonsByStep.get(keyOf(foldedKey(key))) ?? 0) < MAX_REASONS_PER_STEP;
+    return this.#reasons < MAX_REASONS && (this.#reasonsByStep.get(stepOf(key)) ?? 0) < MAX_REASONS_PER_STEP;
   }
 
   #remember(text: string, key: SeriesKey, type: SeriesType, slot: number): void {
@@ -220,7 +240,7 @@ export class Recorder {
     if (isFolded(key, type)) this.#folded++;
     if (!isEvictable(key)) return;
     if (type === "failures") {
-      const step = keyOf(foldedKey(key));
+      const step = stepOf(key);
       this.#reasonsByStep.set(step, (this.#reasonsByStep.get(step) ?? 0) + 1);
       this.#reasons++;
     } else this.#others++;
@@ -248,6 +268,11 @@ export class Recorder {
     this.#numbers = new Float64Array(this.#memory, 0, byteLength / 8);
     this.#words = new Uint32Array(this.#memory, 0, byteLength / 4);
   }
+}
+
+/** Identifies the failures that differ only in their reason. The name counts even if it is unreserved, as in a script. */
+function stepOf({ metric, tags }: SeriesKey): string {
+  return keyOf({ metric, tags: tags.filter(({ name }) => name !== "reason") });
 }
 
 /** Folded failures are left out, because their tags have fixed names and so the plan bounds their number. */

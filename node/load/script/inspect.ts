@@ -2,7 +2,11 @@
 
 import type { CustomMetricType } from "../../plan/types.ts";
 import type { LogLine } from "../base/resources.ts";
+import { BUILTINS } from "./builtins.ts";
 import type { Bundle } from "./contract.ts";
+import { NO_RESOURCES } from "./load-script.ts";
+import { Script } from "./vu/script.ts";
+import { outcomeOf, Vu } from "./vu/vu.ts";
 
 export interface Inspection {
   /** The exported `options` as JSON data. It is empty if the script exports none. */
@@ -23,10 +27,40 @@ export interface Inspection {
  * Error whose message has the original file and line.
  */
 export async function inspectScript(
-  _bundle: Bundle,
-  _env: Readonly<Record<string, string>>,
-  _open: (path: string) => Uint8Array,
-  _log: (line: LogLine) => void = () => {},
+  bundle: Bundle,
+  env: Readonly<Record<string, string>>,
+  open: (path: string) => Uint8Array,
+  log: (line: LogLine) => void = () => {},
 ): Promise<Inspection> {
-  throw new Error("Scripts cannot run yet.");
+  const files = new Map<string, Uint8Array>();
+  const readFile = (path: string): Uint8Array => {
+    if (!files.has(path)) files.set(path, open(path));
+    return files.get(path)!;
+  };
+  const resources = { ...NO_RESOURCES, log };
+  const script = new Script({ bundle, env, options: {}, isInspected: true, resources, readFile });
+  const vu = new Vu(script, 0, BUILTINS);
+  const outcome = await outcomeOf((listener) => vu.init(listener));
+  if (outcome.kind === "threw") throw new Error(outcome.text);
+  const exports = outcome.kind === "returned" ? vu.exports : {};
+  const metrics = [...script.metrics];
+  return {
+    options: optionsOf(exports.options, script),
+    functions: Object.keys(exports).filter((name) => typeof exports[name] === "function"),
+    metrics: Object.fromEntries(metrics.map(([name, { type }]) => [name, type])),
+    timeMetrics: metrics.filter(([, { isTime }]) => isTime).map(([name]) => name),
+    files: [...files.keys()],
+    abortReason: outcome.kind === "returned" ? null : outcome.text,
+  };
+}
+
+function optionsOf(exported: unknown, script: Script): Inspection["options"] {
+  if (exported === undefined || exported === null) return {};
+  if (typeof exported !== "object" || Array.isArray(exported))
+    throw new Error("The export `options` must be an object.");
+  try {
+    return JSON.parse(JSON.stringify(exported)) as Inspection["options"];
+  } catch (error) {
+    throw new Error(`The export \`options\` must be plain data. ${script.describe(error)}`, { cause: error });
+  }
 }

@@ -1,14 +1,23 @@
-// The table of the modules that a k6 script can import. The compiler refuses every other `k6/` specifier.
+// The names of the modules that a k6 script can import. The compiler refuses every other `k6/` specifier.
 
-export const BUILT_IN_MODULES: readonly string[] = [
+const NAMES = [
   "k6",
   "k6/crypto",
+  "k6/crypto/x509",
   "k6/data",
   "k6/encoding",
   "k6/execution",
+  "k6/experimental/csv",
+  "k6/experimental/fs",
+  "k6/experimental/streams",
+  "k6/experimental/webcrypto",
   "k6/html",
   "k6/http",
   "k6/metrics",
   "k6/secrets",
   "k6/timers",
-];
+] as const;
+
+export type BuiltInModule = (typeof NAMES)[number];
+
+export const BUILT_IN_MODULES: readonly string[] = NAMES;

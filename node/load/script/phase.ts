@@ -1,19 +1,36 @@
 // Runs the functions of a script that are called once for a whole run: `setup`, `teardown` and `handleSummary`.
 
 import type { Plan } from "../../plan/types.ts";
+import { monotonicMs } from "../base/clock.ts";
 import type { Phase, PhaseResult, RunResources } from "../base/resources.ts";
 import type { SessionContext } from "../session/context.ts";
+import { Session } from "../session/session.ts";
+import { BUILTINS } from "./builtins.ts";
+import { scriptOf } from "./load-script.ts";
+import { Scope } from "./vu/scope.ts";
+import type { Script } from "./vu/script.ts";
+import { type Outcome, outcomeOf, Vu } from "./vu/vu.ts";
 
 /**
- * Runs `setup` or `teardown` in a VU of its own, within the script's timeout for it. It never rejects. The series are
- * recorded in `context.arena`, and no iteration is counted.
+ * Runs `setup` or `teardown` in a VU of its own. It never rejects, and the caller enforces the timeout. The series are
+ * recorded in `context.arena`.
  */
 export async function runScriptPhase(
-  _phase: Phase,
-  _plan: Plan,
-  _context: SessionContext,
+  phase: Phase,
+  plan: Plan,
+  context: SessionContext,
 ): Promise<Omit<PhaseResult, "series">> {
-  throw new Error("Scripts cannot run yet.");
+  try {
+    const script = scriptOf(plan, context.resources);
+    const { setupData } = script.source.resources;
+    const data: unknown = phase === "teardown" && setupData !== null ? JSON.parse(setupData) : undefined;
+    const outcome = await callOnce(script, new Scope(script, plan, context, null, phase), phase, data);
+    if (outcome.kind !== "returned")
+      return { outcome: outcome.kind === "aborted" ? "aborted" : "failed", data: null, error: outcome.text };
+    return { outcome: "passed", data: phase === "setup" ? jsonOf(outcome.result, script) : null, error: "" };
+  } catch (error) {
+    return { outcome: "failed", data: null, error: error instanceof Error ? error.message : String(error) };
+  }
 }
 
 /**
@@ -21,10 +38,48 @@ export async function runScriptPhase(
  * function can send requests only if there is a `context`. Its exception is thrown as by `inspectScript`.
  */
 export async function callHandleSummary(
-  _plan: Plan,
-  _resources: RunResources,
-  _data: unknown,
-  _context?: SessionContext,
+  plan: Plan,
+  resources: RunResources,
+  data: unknown,
+  context?: SessionContext,
 ): Promise<Record<string, string | Uint8Array>> {
-  throw new Error("Scripts cannot run yet.");
+  const script = scriptOf(plan, resources);
+  const scope = context === undefined ? null : new Scope(script, plan, context, null, "handleSummary");
+  const outcome = await callOnce(script, scope, "handleSummary", data);
+  if (outcome.kind !== "returned") throw new Error(outcome.text);
+  const { result } = outcome;
+  if (result === undefined || result === null) return {};
+  if (typeof result !== "object") throw new Error("handleSummary() must return an object whose keys are file names.");
+  return Object.fromEntries(Object.entries(result).map(([name, content]) => [name, contentOf(name, content)]));
+}
+
+/** Runs the init code as VU 0, and then the function if the script exports it. */
+async function callOnce(script: Script, scope: Scope | null, name: string, argument: unknown): Promise<Outcome> {
+  const vu = new Vu(script, 0, BUILTINS);
+  const init = await outcomeOf((listener) => vu.init(listener));
+  if (init.kind !== "returned" || typeof vu.exports[name] !== "function") return init;
+  vu.isInit = false;
+  if (scope !== null) vu.activate(scope, new Session(scope.context, 0));
+  // The session needs a start for a refusal. The ledger of a phase is never read.
+  vu.session?.begin(null, monotonicMs());
+  const outcome = await outcomeOf((listener) =>
+    vu.run(name, argument, name === "handleSummary" ? "" : `::${name}`, listener),
+  );
+  vu.session?.abortCalls();
+  return outcome;
+}
+
+function jsonOf(result: unknown, script: Script): string | null {
+  try {
+    return JSON.stringify(result) ?? null;
+  } catch (error) {
+    throw new Error(`The result of setup() must be plain data. ${script.describe(error)}`, { cause: error });
+  }
+}
+
+function contentOf(name: string, content: unknown): string | Uint8Array {
+  if (typeof content === "string") return content;
+  if (content instanceof ArrayBuffer) return new Uint8Array(content);
+  if (content instanceof Uint8Array) return content;
+  throw new Error(`handleSummary() must give a string or an ArrayBuffer for "${name}". Use JSON.stringify() for data.`);
 }

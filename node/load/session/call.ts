@@ -12,10 +12,10 @@ import type { Operation } from "./operation.ts";
 export interface Caller {
   /** Receives the value of the capture at position `index` of the request's evaluation, before `onDone`. */
   onCapture(index: number, value: string | null): void;
-  /** The request has succeeded or failed, and is recorded. */
-  onDone(endMs: number): void;
-  /** The session has ended the iteration and aborted its other calls. */
-  onCutShort(endMs: number, isRefused: boolean): void;
+  /** The request has succeeded or failed, and is recorded. It has no exchange if its origin is not a target. */
+  onDone(endMs: number, exchange?: Exchange): void;
+  /** The session has ended the iteration and aborted its other calls. A refusal comes with the guard's reason. */
+  onCutShort(endMs: number, isRefused: boolean, reason?: string): void;
 }
 
 export interface CallOwner {
@@ -24,7 +24,7 @@ export interface CallOwner {
   /** The target closed an idle connection without reading the request. */
   onUnread(caller: Caller, exchange: Exchange): void;
   /** This agent's allow-list refuses a target of the plan. */
-  onRefused(caller: Caller, origin: string): void;
+  onRefused(caller: Caller, origin: string, reason: string): void;
 }
 
 export class SessionCall implements Sink, Waiter, EvaluationSink {
@@ -37,6 +37,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   #intendedMs = Number.NaN;
   /** This is true while the driver has the request. */
   #isSent = false;
+  #isResent = false;
   #call: Call | null = null;
   /** The exchange is set only while its checks and captures are evaluated. */
   #exchange: Exchange | null = null;
@@ -71,6 +72,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#request = this.#context.observer === null ? request : { ...request, keepBody: true, keepHeaders: true };
     this.#caller = caller;
     this.#intendedMs = intendedMs;
+    this.#isResent = false;
   }
 
   send(nowMs: number): void {
@@ -121,8 +123,12 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#takeBack();
     const { error } = exchange;
     // A redirect that leaves the plan's targets is blocked too, but it has the status of that redirect.
-    if (error === "idle_close" || (error === "blocked" && exchange.status === 0)) return this.#cutShort(exchange);
+    if (error === "blocked" && exchange.status === 0) return this.#cutShort(exchange);
     const operation = this.#operation!;
+    if (error === "idle_close") {
+      if (operation.ifUnread === "interrupt") return this.#cutShort(exchange);
+      if (operation.ifUnread === "resend" && !this.#isResent) return this.#resend(exchange);
+    }
     const isFailed = operation.record(this.#request!, exchange, this.#intendedMs);
     this.#context.observer?.onResponse(operation, exchange, isFailed);
     if (operation.isEvaluated) {
@@ -130,7 +136,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       operation.evaluation.evaluate(exchange, this);
       this.#exchange = null;
     }
-    this.#clear().onDone(exchange.endMs);
+    this.#clear().onDone(exchange.endMs, exchange);
   }
 
   onCheck(index: number, passed: boolean): void {
@@ -150,6 +156,13 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
     this.#caller!.onCapture(index, value);
   }
 
+  #resend(exchange: Exchange): void {
+    this.#operation!.recordUnread(this.#request!, exchange);
+    this.#isResent = true;
+    if (this.mayBegin()) this.send(monotonicMs());
+    else this.#context.gate.wait(this);
+  }
+
   /** A redirect may have led to a refused target. The exchange then has its origin, and the bytes of earlier requests. */
   #cutShort(exchange: Exchange & { readonly origin?: string }): void {
     const operation = this.#operation!;
@@ -161,7 +174,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
       return this.#owner.onUnread(caller, exchange);
     }
     if (exchange.bytesSent > 0) operation.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
-    this.#owner.onRefused(caller, exchange.origin ?? request.origin);
+    this.#owner.onRefused(caller, exchange.origin ?? request.origin, exchange.reason());
   }
 
   #takeBack(): void {

@@ -6,13 +6,13 @@ import type { UniqueRows } from "../data/unique-rows.ts";
 import type { Protocols } from "../protocols/protocols.ts";
 import type { Arena } from "../recording/arena.ts";
 import type { Observer } from "./observer.ts";
-import type { Targets } from "./targets.ts";
+import type { TargetList } from "./targets.ts";
 
 export interface SessionContext {
   readonly run: string;
   /** This is the index of the scenario in the plan. */
   readonly scenario: number;
-  readonly targets: Targets;
+  readonly targets: TargetList;
   readonly arena: Arena;
   readonly protocols: Protocols;
   readonly gate: Gate;
@@ -21,6 +21,8 @@ export interface SessionContext {
   readonly resources?: RunResources;
   /** This is set in a run whose scenario reads a table with `order: unique`. */
   readonly uniqueRows?: UniqueRows | null;
+  /** Only the context of a scheduled run has its start in swarm time, and the clock that tells swarm time. */
+  readonly timing?: { readonly startAtMs: number; readonly clock: { nowMs(): number } };
   /** Returns the index of the time series interval that contains a monotonic instant. */
   intervalOf(monotonicMs: number): number;
 }

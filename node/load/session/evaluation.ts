@@ -39,3 +39,14 @@ export interface Evaluation {
   /** Returns the value that a check found in a complete response. It parses the response again, so it is slow. */
   actualOf(check: number, exchange: Exchange): string;
 }
+
+/** A script judges its responses itself, so its requests have this evaluation. */
+export const NO_EVALUATION: Evaluation = {
+  checks: [],
+  captures: [],
+  needsBody: false,
+  needsHeaders: false,
+  isExpected: () => true,
+  evaluate() {},
+  actualOf: () => NO_VALUE,
+};

@@ -2,7 +2,7 @@
 // of its kind, so a run in which everything fails is about as fast as any other.
 
 import type { ErrorKind } from "../../metrics/results.ts";
-import { FAILURES, MAX_REASONS_PER_STEP, OTHER, type Tag } from "../../metrics/series/series.ts";
+import { FAILURES, type IterationFailure, MAX_REASONS_PER_STEP, OTHER, type Tag } from "../../metrics/series/series.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
 import type { Recorder } from "../recording/recorder.ts";
@@ -10,7 +10,7 @@ import { type Evaluation, NO_VALUE } from "./evaluation.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { bodyTextOf, shown } from "./sample.ts";
 
-type Kind = ErrorKind | "status" | "check" | "missing_capture";
+type Kind = ErrorKind | IterationFailure | "status" | "check" | "missing_capture";
 
 /** This many reasons are remembered as they were before masking. More would cost memory and rarely be seen again. */
 const MAX_REMEMBERED_REASONS = 100;
@@ -34,9 +34,10 @@ export class StepFailures {
   readonly #evaluation: Evaluation;
   readonly #causes: Cause[] = [];
 
-  constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation) {
+  /** A name that does not stand in the plan, such as a script's URL, is not reserved. */
+  constructor(series: Recorder, scenario: string, name: string, evaluation: Evaluation, isReserved = true) {
     this.#series = series;
-    this.#tags = reservedTags({ scenario, name });
+    this.#tags = [...reservedTags({ scenario }), { name: "name", value: name, isReserved }];
     this.#evaluation = evaluation;
   }
 
@@ -47,8 +48,16 @@ export class StepFailures {
     if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
   }
 
-  unsent(kind: ErrorKind, reason: string): void {
-    this.#series.failure(this.#slotOfReason(this.#causeOf(0, kind), reason, null));
+  /** Counts a failure that has no response. */
+  unsent(kind: ErrorKind | IterationFailure, reason: string, sample = ""): void {
+    const slot = this.#slotOfReason(this.#causeOf(0, kind), reason, null);
+    if (this.#series.failure(slot)) this.#sample(slot, sample, null);
+  }
+
+  /** Counts a failed check of a script, whose actual value is unknown, with the response as its sample. */
+  scriptCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
+    const slot = this.#slotOfReason(this.#causeOf(exchange.status, "check"), name, null);
+    if (this.#series.failure(slot)) this.#sample(slot, bodyTextOf(exchange), request);
   }
 
   check(index: number, request: PreparedRequest, exchange: Exchange): void {
@@ -66,8 +75,8 @@ export class StepFailures {
   }
 
   /** An empty body leaves the place free for a later response that says more. */
-  #sample(slot: number, text: string, request: PreparedRequest): void {
-    if (text !== "") this.#series.setSample(slot, shown(text, request));
+  #sample(slot: number, text: string, request: PreparedRequest | null): void {
+    if (text !== "") this.#series.setSample(slot, shown(text, request, this.#series.mask));
   }
 
   #causeOf(status: number, kind: Kind): Cause {
@@ -84,7 +93,7 @@ export class StepFailures {
     if (known !== undefined) return known;
     // A target may put an id into every message. Those that would be folded anyway are not masked first.
     if (masked.size >= MAX_REASONS_PER_STEP) return this.#slotOfName(cause, OTHER, false);
-    const text = shown(reason, request);
+    const text = shown(reason, request, this.#series.mask);
     const slot = masked.get(text) ?? this.#intern(cause, text, false);
     masked.set(text, slot);
     if (slots.size < MAX_REMEMBERED_REASONS) slots.set(reason, slot);

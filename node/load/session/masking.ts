@@ -3,12 +3,11 @@
 import { isCredentialName, MASK, maskText } from "../../plan/syntax/secrets.ts";
 import type { PreparedRequest } from "../base/driver.ts";
 import { startOf } from "../base/request-body.ts";
+import { maskEchoes, MIN_PREFIX_CHARS, spellingsOf } from "../recording/secret-mask.ts";
 import { withCookies } from "./observer.ts";
 
 /** A shorter value would also match ordinary words and numbers. It is still masked where it follows its name. */
 const MIN_SECRET_CHARS = 4;
-/** The start of a secret is masked too if it has this length, because targets and drivers cut long values short. */
-const MIN_PREFIX_CHARS = 12;
 /** Only this much of a request's body is searched for credentials, which bounds the time that masking takes. */
 const MAX_SEARCHED_CHARS = 65_536;
 
@@ -56,17 +55,6 @@ function maskMembers(text: string): string {
   return masked + text.slice(end);
 }
 
-function maskEchoes(text: string, secret: string): string {
-  const prefix = secret.slice(0, MIN_PREFIX_CHARS);
-  let masked = "";
-  let end = 0;
-  for (let at = text.indexOf(prefix); at >= 0; at = text.indexOf(prefix, end)) {
-    masked += text.slice(end, at) + MASK;
-    for (end = at; end - at < secret.length && text[end] === secret[end - at];) end++;
-  }
-  return masked + text.slice(end);
-}
-
 /** Returns the credentials of a request in each spelling that a target may echo, the longest first. */
 function secretsOf(request: PreparedRequest): string[] {
   const { headers, path, message } = withCookies(request);
@@ -78,16 +66,9 @@ function secretsOf(request: PreparedRequest): string[] {
   for (let i = 0; i < headers.length; i += 2)
     if (isCredentialName(headers[i]!)) values.push(...headerSecrets(headers[i]!.toLowerCase(), headers[i + 1]!));
   for (const [, value] of credentialMembers(body)) values.push(unquoted(value));
-  const spellings = values
-    .filter((value) => value.length >= MIN_SECRET_CHARS && value !== "true" && value !== "false")
-    .flatMap((value) => [value, ...escapesOf(value)]);
-  return [...new Set(spellings)].sort((a, b) => b.length - a.length);
-}
-
-function escapesOf(value: string): string[] {
-  const json = JSON.stringify(value).slice(1, -1);
-  const html = value.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;").replaceAll('"', "&quot;");
-  return [json, json.replaceAll("/", "\\/"), html, encodeURIComponent(value.toWellFormed())];
+  return spellingsOf(
+    values.filter((value) => value.length >= MIN_SECRET_CHARS && value !== "true" && value !== "false"),
+  );
 }
 
 function parameterSecrets(text: string): string[] {

@@ -27,9 +27,14 @@ export class Operation implements ObservedStep {
   readonly evaluation: Evaluation;
   /** This is false if there is no check and no capture. */
   readonly isEvaluated: boolean;
-  readonly #context: SessionContext;
-  readonly #failures: StepFailures;
-  readonly #tags: readonly Tag[];
+  /**
+   * If the target closes an idle connection without reading the request, the iteration is interrupted, the request is
+   * sent once more, or it fails like any other.
+   */
+  readonly ifUnread: "interrupt" | "resend" | "fail" = "interrupt";
+  protected readonly context: SessionContext;
+  protected readonly failures: StepFailures;
+  protected readonly tags: readonly Tag[];
   /** These are pairs of an outcome (see `#slotOf`) and its slot. A step sees only a few outcomes. */
   readonly #slots: number[] = [];
   readonly #checkSlots: number[] = [];
@@ -42,25 +47,25 @@ export class Operation implements ObservedStep {
     this.driver = driver;
     this.evaluation = evaluation;
     this.isEvaluated = evaluation.checks.length + evaluation.captures.length > 0;
-    this.#context = context;
-    this.#failures = failures;
-    this.#tags = tags;
+    this.context = context;
+    this.failures = failures;
+    this.tags = tags;
   }
 
   /** These are further series with the tags of this operation. */
   get series(): NamedSeries {
-    return (this.#series ??= new NamedSeries(this.#context.arena.series, this.#tags));
+    return (this.#series ??= new NamedSeries(this.context.arena.series, this.tags));
   }
 
   /** Records a request that has ended, and returns true if it failed. `intendedMs` is NaN if it had no scheduled time. */
   record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
-    const { arena, scenario, intervalOf } = this.#context;
+    const { arena, scenario, intervalOf } = this.context;
     const { status, error, startMs, writtenMs, firstByteMs, endMs, setup } = exchange;
     const isFailed = error !== null || !this.evaluation.isExpected(exchange);
     const slot = this.#slotOf(status, isFailed);
     arena.series.request(slot, exchange.bytesSent, exchange.bytesReceived);
     arena.requestEnded(intervalOf(endMs), isFailed);
-    if (isFailed) this.#failures.request(request, exchange);
+    if (isFailed) this.failures.request(request, exchange);
     // A connection error says nothing about response times, so it is not timed. A timeout does, so it is.
     if (error !== null && error !== "timeout") return true;
     // Phases are recorded only if the driver reports the connection setup, because the sending time is derived from it.
@@ -75,32 +80,32 @@ export class Operation implements ObservedStep {
 
   /** Counts a request that was never sent as failed, along with all of its checks. */
   recordUnsent(kind: ErrorKind, reason: string, nowMs: number): void {
-    const { arena, intervalOf } = this.#context;
+    const { arena, intervalOf } = this.context;
     arena.series.request(this.#slotOf(0, true), 0, 0);
     arena.requestEnded(intervalOf(nowMs), true);
-    this.#failures.unsent(kind, reason);
+    this.failures.unsent(kind, reason);
     for (let i = 0; i < this.evaluation.checks.length; i++) arena.series.hit(this.#checkSlotOf(i), false);
   }
 
   recordUnanswered(bytesSent: number, bytesReceived: number): void {
-    this.#context.arena.series.unanswered(this.#slotOf(0, false), bytesSent, bytesReceived);
+    this.context.arena.series.unanswered(this.#slotOf(0, false), bytesSent, bytesReceived);
   }
 
   /** Records a request that the target never read. It has not failed, but the user should learn why it has no response. */
   recordUnread(request: PreparedRequest, exchange: Exchange): void {
     this.recordUnanswered(exchange.bytesSent, exchange.bytesReceived);
-    this.#failures.request(request, exchange);
+    this.failures.request(request, exchange);
   }
 
   /** A failed check is listed as a failure unless the failure of its request says the same. */
   recordCheck(index: number, passed: boolean, request: PreparedRequest, exchange: Exchange): void {
-    this.#context.arena.series.hit(this.#checkSlotOf(index), passed);
+    this.context.arena.series.hit(this.#checkSlotOf(index), passed);
     if (passed || exchange.error !== null || this.evaluation.checks[index]!.isOfStatus) return;
-    this.#failures.check(index, request, exchange);
+    this.failures.check(index, request, exchange);
   }
 
   recordMissingCapture(index: number, request: PreparedRequest, exchange: Exchange): void {
-    if (exchange.error === null) this.#failures.capture(index, request, exchange);
+    if (exchange.error === null) this.failures.capture(index, request, exchange);
   }
 
   #slotOf(status: number, isFailed: boolean): number {
@@ -108,7 +113,7 @@ export class Operation implements ObservedStep {
     const slots = this.#slots;
     for (let i = 0; i < slots.length; i += 2) if (slots[i] === outcome) return slots[i + 1]!;
     const tags = reservedTags({ status: String(status), expected_response: String(!isFailed) });
-    const slot = this.#context.arena.series.intern(seriesKey(REQUESTS, [...this.#tags, ...tags]), "requests");
+    const slot = this.context.arena.series.intern(seriesKey(REQUESTS, [...this.tags, ...tags]), "requests");
     slots.push(outcome, slot);
     return slot;
   }
@@ -117,7 +122,7 @@ export class Operation implements ObservedStep {
   #checkSlotOf(index: number): number {
     if (index < this.#checkSlots.length) return this.#checkSlots[index]!;
     const tags = reservedTags({ check: this.evaluation.checks[index]!.name });
-    const slot = this.#context.arena.series.intern(seriesKey(CHECKS, [...this.#tags, ...tags]), "rate");
+    const slot = this.context.arena.series.intern(seriesKey(CHECKS, [...this.tags, ...tags]), "rate");
     return (this.#checkSlots[index] = slot);
   }
 }

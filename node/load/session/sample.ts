@@ -2,6 +2,7 @@
 
 import { MAX_SAMPLE_BYTES } from "../../metrics/series/series.ts";
 import type { Exchange, PreparedRequest } from "../base/driver.ts";
+import type { Mask } from "../recording/secret-mask.ts";
 import { decodedText } from "./decoded-text.ts";
 import { maskCredentials } from "./masking.ts";
 
@@ -24,8 +25,10 @@ export function bodyTextOf(exchange: Exchange): string {
 }
 
 /** Masks a text, puts it on one line and cuts it to MAX_SAMPLE_BYTES. Masking comes first, so no secret is cut in two. */
-export function shown(text: string, request: PreparedRequest | null): string {
-  const line = maskCredentials(text.slice(0, MAX_EXAMINED), request).replace(/\s+/g, " ").trim();
+export function shown(text: string, request: PreparedRequest | null, mask: Mask = (plain) => plain): string {
+  const line = maskCredentials(mask(text.slice(0, MAX_EXAMINED)), request)
+    .replace(/\s+/g, " ")
+    .trim();
   const bytes = Buffer.allocUnsafe(MAX_SAMPLE_BYTES);
   // `write` stops before a character that does not fit.
   return bytes.toString("utf8", 0, bytes.write(line));

@@ -29,17 +29,19 @@ export class Session implements CallOwner {
   #calls: SessionCall[] = [];
   #cookies: CookieJar | null = null;
   #startMs = Number.NaN;
+  #excludedMs = 0;
   /** This is the intended start of the iteration. It is NaN in the closed model, which has no schedule. */
   #intendedMs = Number.NaN;
   /**
-   * This is true until the iteration has sent or paused. The executor has just checked the lease for the first request,
-   * and only that request has a scheduled time. Each later one is due when it is sent.
+   * This is true until the iteration has sent or paused. Only the first request has a scheduled time, and each later
+   * one is due when it is sent. The executor has checked the lease for a request at the very start of the iteration.
    */
   #isFirstRequest = false;
 
   constructor(context: SessionContext, vu: number) {
     this.context = context;
     this.vu = vu;
+    if (context.resources !== undefined) context.arena.series.conceal(context.resources.secrets);
   }
 
   /** The jar starts empty in each iteration. A request uses it by naming it in its `cookies`. */
@@ -51,16 +53,29 @@ export class Session implements CallOwner {
   begin(intendedMs: number | null, startMs: number): void {
     const { arena, scenario, intervalOf } = this.context;
     this.#startMs = startMs;
+    this.#excludedMs = 0;
     this.#intendedMs = intendedMs ?? Number.NaN;
     this.#isFirstRequest = true;
     this.#cookies = null;
     arena.started(scenario, intervalOf(startMs), intendedMs === null ? null : startMs - intendedMs);
   }
 
+  /** Leaves the time so far, such as that of a script's init code, out of the iteration's duration. Returns the time. */
+  excludeUntilNow(): number {
+    const nowMs = monotonicMs();
+    this.#excludedMs = nowMs - this.#startMs;
+    return nowMs;
+  }
+
   /** Notes that the VU thinks for a while, so that its next request is not taken for the start of the iteration. */
   think(durationMs: number): void {
     this.#isFirstRequest = false;
     this.context.observer?.onThink(durationMs);
+  }
+
+  /** Notes that the VU has waited for something other than a pause or a response, with the same effect. */
+  noteWait(): void {
+    this.#isFirstRequest = false;
   }
 
   /** Sends a request as soon as the lease allows it. The caller may hear of its end before this method returns. */
@@ -73,7 +88,7 @@ export class Session implements CallOwner {
     this.#isFirstRequest = false;
     const call = this.#idleCall();
     call.assign(operation, request, caller, isFirst ? this.#intendedMs : Number.NaN);
-    if (isFirst || this.context.gate.isOpen(nowMs)) call.send(nowMs);
+    if ((isFirst && nowMs === this.#startMs) || this.context.gate.isOpen(nowMs)) call.send(nowMs);
     else this.context.gate.wait(call);
   }
 
@@ -89,12 +104,12 @@ export class Session implements CallOwner {
 
   /** Counts the iteration as completed. All of its calls must have ended. */
   complete(endMs: number): void {
-    this.context.arena.completed(this.context.scenario, endMs - this.#startMs);
+    this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
   }
 
   /** Ends the iteration immediately. A request in flight counts as unanswered, even if it has no connection yet. */
   interrupt(): void {
-    this.#abortCalls();
+    this.abortCalls();
     this.context.arena.interrupted(this.context.scenario);
   }
 
@@ -103,11 +118,11 @@ export class Session implements CallOwner {
     caller.onCutShort(endMs, false);
   }
 
-  onRefused(caller: Caller, origin: string): void {
+  onRefused(caller: Caller, origin: string, reason: string): void {
     const { arena, scenario, targets, intervalOf } = this.context;
-    this.#abortCalls();
+    this.abortCalls();
     arena.refused(scenario, intervalOf(this.#startMs), targets.indexOf(origin));
-    caller.onCutShort(monotonicMs(), true);
+    caller.onCutShort(monotonicMs(), true, reason);
   }
 
   #idleCall(): SessionCall {
@@ -119,7 +134,7 @@ export class Session implements CallOwner {
   }
 
   /** Aborted calls are not used again, so that nothing that a driver still holds can reach a later request. */
-  #abortCalls(): void {
+  abortCalls(): void {
     const calls = this.#calls;
     this.#calls = [];
     for (const call of calls) call.abort();

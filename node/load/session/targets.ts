@@ -7,7 +7,15 @@ export function httpOriginsOf(targets: readonly string[]): ReadonlySet<string> {
   return new Set(targets.filter(isHttpTarget).map((target) => new URL(target).origin));
 }
 
-export class Targets {
+export interface TargetList {
+  has(origin: string): boolean;
+  indexOf(origin: string): number;
+}
+
+/** A script's plan has no targets, so the agent's allow-list alone decides where it may send. */
+export const ANY_TARGET: TargetList = { has: () => true, indexOf: () => 0 };
+
+export class Targets implements TargetList {
   readonly #targets: readonly string[];
   readonly #origins: ReadonlySet<string>;
   /** Most requests go where the one before them went, and then need no lookup. */

@@ -1,0 +1,44 @@
+// The table that builds each built-in module for a VU. Every VU has its own objects, because scripts patch them.
+
+import { createRequire } from "node:module";
+import { httpModule } from "./http/module.ts";
+import type { BuiltInModule } from "./modules.ts";
+import { dataModule } from "./modules/data.ts";
+import { executionModule } from "./modules/execution.ts";
+import { addGlobals, webCryptoOf } from "./modules/globals.ts";
+import { k6Module } from "./modules/k6.ts";
+import { metricsModule } from "./modules/metrics.ts";
+import { secretsModule } from "./modules/secrets.ts";
+import { timersModule } from "./modules/timers.ts";
+import type { Builtins, Vu } from "./vu/vu.ts";
+
+const require = createRequire(import.meta.url);
+
+/** The modules that few scripts import are loaded on first use. */
+const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
+  k6: k6Module,
+  "k6/crypto": () => ({ ...(require("./crypto/hashes.ts") as typeof import("./crypto/hashes.ts")).CRYPTO_MODULE }),
+  "k6/crypto/x509": () => ({ ...(require("./crypto/x509.ts") as typeof import("./crypto/x509.ts")).X509_MODULE }),
+  "k6/data": dataModule,
+  "k6/encoding": () => ({ ...(require("./encoding.ts") as typeof import("./encoding.ts")).ENCODING_MODULE }),
+  "k6/execution": executionModule,
+  "k6/experimental/csv": (vu) => (require("./modules/csv.ts") as typeof import("./modules/csv.ts")).csvModule(vu),
+  "k6/experimental/fs": (vu) => (require("./modules/fs.ts") as typeof import("./modules/fs.ts")).fsModule(vu),
+  "k6/experimental/streams": (vu) =>
+    (require("./modules/streams.ts") as typeof import("./modules/streams.ts")).streamsModule(vu),
+  "k6/experimental/webcrypto": (vu) => ({ crypto: webCryptoOf(vu) }),
+  "k6/html": () => ({ ...(require("./html/module.ts") as typeof import("./html/module.ts")).HTML_MODULE }),
+  "k6/http": httpModule,
+  "k6/metrics": metricsModule,
+  "k6/secrets": secretsModule,
+  "k6/timers": timersModule,
+};
+
+export const BUILTINS: Builtins = {
+  addGlobals,
+  moduleOf(specifier, vu) {
+    if (!Object.hasOwn(MODULES, specifier)) throw new Error(`The module "${specifier}" is not available.`);
+    const exports = MODULES[specifier as BuiltInModule](vu);
+    return { ...exports, default: exports };
+  },
+};

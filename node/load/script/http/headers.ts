@@ -1,0 +1,81 @@
+// Handles lists of headers in which names and values alternate. Names have k6's spelling, such as `Content-Type`.
+
+import { REFUSED_HEADERS } from "../../../plan/syntax/headers.ts";
+import { bytesAsText } from "./url.ts";
+
+const MAX_CACHED_NAMES = 1000;
+const NOT_ASCII = /[^\0-\x7f]/;
+const NEEDS_CARE = /[^\0-\x7f]|^\s|\s$/;
+
+const spellings = new Map<string, string>();
+
+export function canonicalName(name: string): string {
+  let spelling = spellings.get(name);
+  if (spelling !== undefined) return spelling;
+  spelling = name.toLowerCase().replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase());
+  if (spellings.size >= MAX_CACHED_NAMES) spellings.clear();
+  spellings.set(name, spelling);
+  return spelling;
+}
+
+const RESERVED: ReadonlySet<string> = new Set([...REFUSED_HEADERS].map(canonicalName));
+
+export function headerOf(headers: readonly string[], name: string): string | undefined {
+  for (let i = 0; i < headers.length; i += 2) if (headers[i] === name) return headers[i + 1];
+  return undefined;
+}
+
+export function setHeader(headers: string[], name: string, value: string): string[] {
+  for (let i = 0; i < headers.length; i += 2) {
+    if (headers[i] !== name) continue;
+    headers[i + 1] = value;
+    return headers;
+  }
+  headers.push(name, value);
+  return headers;
+}
+
+export function withoutHeaders(headers: readonly string[], names: readonly string[]): string[] {
+  return headers.filter((_, i) => !names.includes(headers[i - (i % 2)]!));
+}
+
+export function areEqual(a: readonly string[], b: readonly string[]): boolean {
+  if (a === b) return true;
+  if (a.length !== b.length) return false;
+  for (let i = a.length - 1; i >= 0; i--) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+/**
+ * Returns the headers as they are sent. Recorded scripts often have headers that only the client may set, so those are
+ * left out and reported, instead of failing every request.
+ */
+export function sendable(headers: readonly string[], onLeftOut: (name: string) => void): string[] {
+  const sent: string[] = [];
+  for (let i = 0; i < headers.length; i += 2) {
+    const name = headers[i]!;
+    const value = headers[i + 1]!;
+    if (RESERVED.has(name) || (name === "Connection" && !/^(?:close|keep-alive)$/i.test(value))) onLeftOut(name);
+    // As in k6, the length is always that of the body, and an empty user agent or host means the header is not set.
+    else if (name !== "Content-Length" && (value !== "" || (name !== "User-Agent" && name !== "Host")))
+      sent.push(name, NEEDS_CARE.test(value) ? bytesAsText(value.replace(/^[ \t]+|[ \t]+$/g, "")) : value);
+  }
+  return sent;
+}
+
+/** The clients give each byte of a header as one character, and k6 reads those bytes as UTF-8. */
+export function receivedText(value: string): string {
+  return NOT_ASCII.test(value) ? Buffer.from(value, "latin1").toString() : value;
+}
+
+export function responseHeadersOf(received: readonly string[]): Record<string, string> {
+  const headers: Record<string, string> = {};
+  for (let i = 0; i < received.length; i += 2) {
+    const name = canonicalName(received[i]!);
+    const value = receivedText(received[i + 1]!);
+    // k6 has consumed this header by the time that a script sees the response.
+    if (name !== "Transfer-Encoding")
+      headers[name] = Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value;
+  }
+  return headers;
+}

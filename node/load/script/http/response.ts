@@ -1,0 +1,253 @@
+// The response that a script sees. Most scripts read little more than its status, so the rest is built when it is read.
+
+import { createRequire } from "node:module";
+import type { Exchange } from "../../base/driver.ts";
+import { arrayBufferOf } from "../crypto/bytes.ts";
+import type { Selection } from "../html/selection.ts";
+import { pairsOf, responseCookiesOf } from "./cookies.ts";
+import { errorCodeOf, type Failure } from "./errors.ts";
+import { formRequestOf, linkRequestOf, type Navigation } from "./forms.ts";
+import { select } from "./gjson.ts";
+import { headerOf, receivedText, responseHeadersOf, setHeader } from "./headers.ts";
+import { durationOf, protoOf, tlsVersionOf } from "./operation.ts";
+import type { ScriptRequest, Sender } from "./request.ts";
+import type { Transfer } from "./transfer.ts";
+
+const require = createRequire(import.meta.url);
+
+export type Navigate = (sender: Sender, ...request: Navigation) => unknown;
+
+const UNREAD = Symbol("unread");
+
+/** What a request was, as `response.request` shows it. */
+class RequestView {
+  method: string;
+  url: string;
+  readonly #transfer: Transfer;
+  #headers: object | undefined;
+
+  constructor(transfer: Transfer) {
+    this.method = transfer.request.method;
+    this.url = transfer.request.target.url.href;
+    this.#transfer = transfer;
+  }
+
+  get body(): string {
+    return this.#transfer.request.plainBody?.toString() ?? "";
+  }
+
+  get headers(): object {
+    const { request, firstCookie } = this.#transfer;
+    const all = firstCookie === null ? request.headers : setHeader([...request.headers], "Cookie", firstCookie);
+    return (this.#headers ??= Object.fromEntries(
+      all.flatMap((name, i) => (i % 2 === 0 ? [[name, [all[i + 1]]]] : [])),
+    ));
+  }
+
+  get cookies(): object {
+    const { request, firstCookie } = this.#transfer;
+    const pairs = pairsOf(firstCookie ?? headerOf(request.headers, "Cookie"));
+    const cookies = pairs.map(([name, value]) => ({ name, value, replace: false }));
+    return { ...Object.groupBy(cookies, ({ name }) => name) };
+  }
+
+  toJSON(): object {
+    return { method: this.method, url: this.url, headers: this.headers, body: this.body, cookies: this.cookies };
+  }
+}
+
+type Reader = (answer: Exchange | null, transfer: Transfer | null) => unknown;
+
+/** These fields are read seldom. `answer` is null unless a complete response arrived. */
+const FIELDS: Readonly<Record<string, Reader>> = {
+  remote_ip: (_, transfer) => transfer?.exchange?.peer?.address ?? "",
+  remote_port: (_, transfer) => transfer?.exchange?.peer?.port ?? 0,
+  url: (_, transfer) => transfer?.hop.target.url.href ?? "",
+  status_text: (answer) => (answer === null ? "" : statusTextOf(answer)),
+  proto: (answer) => (answer === null ? "" : protoOf(answer)),
+  cookies: (answer) => responseCookiesOf(answer?.values!("set-cookie") ?? []),
+  tls_version: (answer) => (answer === null ? "" : tlsVersionOf(answer)),
+  tls_cipher_suite: (answer) => answer?.peer?.cipherSuite.replace(/(?<=_WITH_CHACHA20_POLY1305)_SHA256$/, "") ?? "",
+  ocsp: (answer) => {
+    // No stapled OCSP response is asked for, and k6 shows a missing one in this way.
+    const status = answer?.peer?.tlsVersion ? "unknown" : "";
+    return { produced_at: 0, this_update: 0, next_update: 0, revoked_at: 0, revocation_reason: "", status };
+  },
+};
+
+const KEYS = [...Object.keys(FIELDS), "status", "headers", "body", "timings", "error", "error_code", "request"];
+
+export class Response {
+  status: number;
+  error: string;
+  error_code: number;
+  /** The transfer is null if the arguments of the request were invalid. */
+  readonly #transfer: Transfer | null;
+  readonly #navigate: Navigate;
+  #body: unknown = UNREAD;
+  #json: unknown = UNREAD;
+  #headers: unknown = UNREAD;
+  #timings: unknown = UNREAD;
+  #request: unknown = UNREAD;
+
+  constructor(transfer: Transfer | null, failure: Failure | null, navigate: Navigate) {
+    this.status = failure === null ? (transfer?.exchange?.status ?? 0) : 0;
+    this.error = failure === null ? "" : failure.message;
+    this.error_code = errorCodeOf(this.status, failure);
+    this.#transfer = transfer;
+    this.#navigate = navigate;
+  }
+
+  static {
+    for (const [name, read] of Object.entries(FIELDS)) {
+      const set = function (this: Response, value: unknown): unknown {
+        Object.defineProperty(this, name, { value, writable: true, enumerable: true, configurable: true });
+        return value;
+      };
+      const get = function (this: Response): unknown {
+        return set.call(this, read(this.#answer(), this.#transfer));
+      };
+      Object.defineProperty(this.prototype, name, { get, set, enumerable: true, configurable: true });
+    }
+    for (const name of ["body", "headers", "timings", "request"])
+      Object.defineProperty(this.prototype, name, { enumerable: true });
+  }
+
+  /** Lists a failed check among the run's failures, unless the failure of its request says the same. */
+  static explainFailedCheck(response: Response, name: string): void {
+    const answer = response.#answer();
+    const transfer = response.#transfer!;
+    if (answer !== null && answer.status < 400)
+      transfer.operation!.explainFailedCheck(name, transfer.prepared!, answer);
+  }
+
+  get body(): unknown {
+    if (this.#body !== UNREAD) return this.#body;
+    const answer = this.#answer();
+    return (this.#body = answer === null ? null : bodyOf(answer, this.#transfer!.decodedBody, this.#transfer!.request));
+  }
+
+  set body(value: unknown) {
+    this.#body = value;
+    this.#json = UNREAD;
+  }
+
+  get headers(): unknown {
+    return this.#headers === UNREAD
+      ? (this.#headers = responseHeadersOf(this.#answer()?.headers!() ?? []))
+      : this.#headers;
+  }
+
+  set headers(value: unknown) {
+    this.#headers = value;
+  }
+
+  get timings(): unknown {
+    return this.#timings === UNREAD ? (this.#timings = timingsOf(this.#transfer?.exchange ?? null)) : this.#timings;
+  }
+
+  set timings(value: unknown) {
+    this.#timings = value;
+  }
+
+  get request(): unknown {
+    if (this.#request === UNREAD) this.#request = this.#transfer === null ? null : new RequestView(this.#transfer);
+    return this.#request;
+  }
+
+  set request(value: unknown) {
+    this.#request = value;
+  }
+
+  /** As in k6, a body that is not JSON throws without a selector, and gives undefined with one. */
+  json(selector?: unknown): unknown {
+    if (this.#json === UNREAD) {
+      const text = this.#text("JSON");
+      try {
+        this.#json = JSON.parse(text);
+      } catch (error) {
+        if (selector !== undefined) return undefined;
+        throw jsonErrorOf(text, error as Error);
+      }
+    }
+    return selector === undefined ? this.#json : select(this.#json, String(selector));
+  }
+
+  html(selector?: unknown): Selection {
+    const { parseHTML } = require("../html/selection.ts") as typeof import("../html/selection.ts");
+    const page = parseHTML(this.#text("HTML"), this.#url());
+    return selector === undefined ? page : page.find(String(selector));
+  }
+
+  submitForm(args?: unknown): unknown {
+    const request = formRequestOf(this.html(), this.#url(), args);
+    return this.#navigate(this.#transfer!.request.sender, ...request);
+  }
+
+  clickLink(args?: unknown): unknown {
+    const request = linkRequestOf(this.html(), this.#url(), args);
+    return this.#navigate(this.#transfer!.request.sender, ...request);
+  }
+
+  toJSON(): object {
+    return { ...Object.fromEntries(KEYS.map((key) => [key, Reflect.get(this, key)])), ...(this as object) };
+  }
+
+  #answer(): Exchange | null {
+    return this.#transfer?.failure === null ? this.#transfer.exchange : null;
+  }
+
+  #url(): string {
+    return String(Reflect.get(this, "url"));
+  }
+
+  #text(format: string): string {
+    const { body } = this;
+    if (typeof body === "string") return body;
+    if (body instanceof ArrayBuffer) return Buffer.from(body).toString();
+    throw new Error(
+      `the body is null so we can't transform it to ${format} - this likely was because of a request error getting the response`,
+    );
+  }
+}
+
+function bodyOf(answer: Exchange, decoded: Buffer | null, { responseType }: ScriptRequest): unknown {
+  if (responseType === "none" || answer.status === 204 || answer.status === 304) return null;
+  const bytes = decoded ?? answer.body;
+  return responseType === "text" ? bytes.toString() : arrayBufferOf(bytes);
+}
+
+/** HTTP/2 has no reason phrase, and k6 then shows the standard one. */
+function statusTextOf(answer: Exchange): string {
+  const line = answer.statusLine!();
+  if (!line.startsWith("HTTP/2")) return receivedText(line.slice(line.indexOf(" ") + 1));
+  return `${answer.status} ${process.getBuiltinModule("node:http").STATUS_CODES[answer.status] ?? ""}`;
+}
+
+function timingsOf(exchange: Exchange | null): object {
+  const { setup, writtenMs = 0, firstByteMs = 0, endMs = 0 } = exchange ?? {};
+  const { blockedMs = 0, connectingMs = 0, tlsMs = 0 } = setup ?? {};
+  const duration = exchange === null ? 0 : durationOf(exchange);
+  const receiving = writtenMs > 0 && firstByteMs > 0 ? endMs - firstByteMs : 0;
+  const waiting = writtenMs > 0 ? Math.max(0, endMs - receiving - writtenMs) : 0;
+  return {
+    duration,
+    // In k6, the time until a request has its connection includes connecting.
+    blocked: blockedMs + connectingMs + tlsMs,
+    looking_up: 0,
+    connecting: connectingMs,
+    tls_handshaking: tlsMs,
+    sending: Math.max(0, duration - waiting - receiving),
+    waiting,
+    receiving,
+  };
+}
+
+/** V8 quotes the body in some messages. That part is left out, because exceptions are counted by their message. */
+function jsonErrorOf(text: string, error: Error): Error {
+  const position = Number(/position (\d+)/.exec(error.message)?.[1] ?? 0);
+  const lines = text.slice(0, position + 1).split("\n");
+  const flaw = error.message.replace(/(?:, (?:\.\.\.)?"| (?:in JSON )?at position).*$/s, "");
+  const place = `line ${lines.length}, character ${lines.at(-1)!.length}`;
+  return new Error(`cannot parse json due to an error at ${place} , error: ${flaw}`);
+}

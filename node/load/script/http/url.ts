@@ -1,0 +1,121 @@
+// Parses the URL of a request as k6 does. Unlike a browser, k6 keeps dot segments and leaves the query as it is written.
+
+import { INVALID_URL, InvalidRequest } from "./errors.ts";
+
+const PARTS = /^(?:([a-z][a-z\d+.-]*):)?(?:\/\/(?:([^/?#]*)@)?([^/?#]*))?([^?#]*)(\?[^#]*)?(#.*)?$/is;
+const CONTROL = /[\0-\x1f\x7f]/;
+const BAD_ESCAPE = /%(?![\da-f]{2}).{0,2}/i;
+const NEEDS_ESCAPE = /[^\w!$&'()*+,;=:@[\]%/.~-]/;
+const NOT_PRINTABLE = /[^\x21-\x7e]/;
+const MAX_CACHED_ORIGINS = 256;
+
+export interface Credentials {
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface ParsedUrl {
+  /** The URL in its escaped form, with any credentials and fragment. */
+  readonly href: string;
+  /** This is `href` with the credentials masked, which is the default `name` tag. */
+  readonly name: string;
+  /** This is `href` without the credentials. */
+  readonly bare: string;
+  readonly origin: string;
+  /** The path includes the query. */
+  readonly path: string;
+  readonly credentials: Credentials | null;
+  /** Says why no request can be sent to this URL, although it is well formed. */
+  readonly flaw: string | null;
+}
+
+/** This is what `http.url` returns: a URL, and the name under which its requests are counted. */
+export class NamedUrl {
+  readonly name: string;
+  readonly url: string;
+  readonly clean_url: string;
+
+  constructor(url: string, name: string) {
+    this.clean_url = parseUrl(url).name;
+    this.name = name === url ? this.clean_url : name;
+    this.url = url;
+  }
+}
+
+const origins = new Map<string, string>();
+
+/** Throws an InvalidRequest if the text is not a URL. */
+export function parseUrl(text: string): ParsedUrl {
+  if (CONTROL.test(text)) throw invalid(text, "net/url: invalid control character in URL");
+  const [, written = "", userInfo, host, rawPath = "", query = "", fragment = ""] = PARTS.exec(text)!;
+  const scheme = written.toLowerCase();
+  if (scheme === "" && host === undefined && /^[^/]*:/.test(rawPath)) throw invalid(text, "missing protocol scheme");
+  const badEscape = BAD_ESCAPE.exec(rawPath)?.[0];
+  if (badEscape !== undefined) throw invalid(text, `invalid URL escape "${badEscape}"`);
+  const path = NEEDS_ESCAPE.test(rawPath) ? escapedPath(rawPath) : rawPath;
+  const start = `${scheme === "" ? "" : `${scheme}:`}${host === undefined ? "" : "//"}`;
+  const isPlain = userInfo === undefined && path === rawPath && scheme === written;
+  const rest = `${host ?? ""}${path}${query}${fragment}`;
+  const bare = isPlain ? text : start + rest;
+  const flaw = flawOf(scheme, host);
+  return {
+    href: userInfo === undefined ? bare : `${start}${userInfo}@${rest}`,
+    name: userInfo === undefined ? bare : `${start}${userInfo.includes(":") ? "****:****" : "****"}@${rest}`,
+    bare,
+    origin: flaw === null ? originOf(start + host, text) : "",
+    path: (path || "/") + (NOT_PRINTABLE.test(query) ? sendableQuery(query) : query),
+    credentials: userInfo === undefined ? null : credentialsOf(userInfo),
+    flaw,
+  };
+}
+
+function flawOf(scheme: string, host: string | undefined): string | null {
+  if (scheme !== "http" && scheme !== "https") return `unsupported protocol scheme "${scheme}"`;
+  return host === undefined || host === "" ? "http: no Host in request URL" : null;
+}
+
+function originOf(start: string, text: string): string {
+  let origin = origins.get(start);
+  if (origin !== undefined) return origin;
+  origin = start.includes("\\") ? undefined : URL.parse(start)?.origin;
+  if (origin === undefined) throw invalid(text, "invalid host or port");
+  if (origins.size >= MAX_CACHED_ORIGINS) origins.clear();
+  origins.set(start, origin);
+  return origin;
+}
+
+function invalid(text: string, why: string): InvalidRequest {
+  return new InvalidRequest(`invalid URL: parse ${JSON.stringify(text)}: ${why}`, INVALID_URL);
+}
+
+/** A path with a character that needs escaping is decoded and escaped as a whole. */
+function escapedPath(path: string): string {
+  return unescape(bytesAsText(path)).replace(/[^\w$&+,/:;=@.~-]/g, percentEncoded);
+}
+
+/** A space would end the request's target, so it is escaped. Other bytes are sent as they are. */
+function sendableQuery(query: string): string {
+  return bytesAsText(query).replaceAll(" ", "%20");
+}
+
+function credentialsOf(userInfo: string): Credentials {
+  const [user = "", ...password] = userInfo.split(":");
+  const decoded = (text: string): string => Buffer.from(unescape(bytesAsText(text)), "latin1").toString();
+  return { user: decoded(user), password: decoded(password.join(":")) };
+}
+
+/** Returns a string with one character for each byte of the text's UTF-8, which is how the clients take bytes. */
+export function bytesAsText(text: string): string {
+  return Buffer.from(text).toString("latin1");
+}
+
+export function percentEncoded(byte: string): string {
+  return `%${byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`;
+}
+
+/** Resolves a reference, such as a `location` header or a link, against the URL of a response. */
+export function resolveUrl(reference: string, base: string): string {
+  const url = URL.parse(reference, base);
+  if (url === null) throw invalid(reference, "it is neither an absolute nor a relative URL");
+  return url.href;
+}

@@ -1,0 +1,120 @@
+// One iteration of a script: it runs the VU's init code if the VU is new, calls the scenario's function, and counts the
+// outcome.
+
+import { monotonicMs } from "../base/clock.ts";
+import type { Iteration, OnEnded } from "../session/runner.ts";
+import type { Session } from "../session/session.ts";
+import { Delay } from "./vu/event-loop.ts";
+import type { Scope } from "./vu/scope.ts";
+import type { Listener, Outcome, Vu } from "./vu/vu.ts";
+
+/** What a runner keeps for each of its VUs. */
+export interface Seat {
+  readonly scope: Scope;
+  readonly session: Session;
+  readonly minDurationMs: number;
+  /** The VU is null until its init code has succeeded. */
+  vu: Vu | null;
+  /** This is the VU's own copy of what setup returned. */
+  data: unknown;
+  createVu(): Vu;
+}
+
+export class ScriptIteration implements Iteration, Listener {
+  bagIndex = -1;
+  onEnded: OnEnded | null = null;
+  isRefused = false;
+  readonly vu: number;
+  readonly #seat: Seat;
+  readonly #k: number;
+  readonly #onEnd: OnEnded;
+  #running: Vu | null = null;
+  #startMs = 0;
+  /** Once the iteration is counted, it may still keep its VU busy for a while. */
+  #state: "running" | "counted" | "ended" = "running";
+  #delay: Delay | null = null;
+
+  constructor(seat: Seat, k: number, onEnd: OnEnded) {
+    this.vu = seat.session.vu;
+    this.#seat = seat;
+    this.#k = k;
+    this.#onEnd = onEnd;
+  }
+
+  begin(intendedMs: number | null, startMs: number): void {
+    const seat = this.#seat;
+    this.#startMs = startMs;
+    seat.session.begin(intendedMs, startMs);
+    seat.scope.script.counts.vusActive++;
+    if (seat.vu !== null) return this.#run(seat.vu);
+    this.#running = seat.createVu();
+    this.#running.init(this);
+  }
+
+  interrupt(): void {
+    if (this.#state === "running") {
+      this.#running?.interrupt();
+      this.#countInterrupted();
+    }
+    this.#delay?.cancel();
+    this.#end(monotonicMs());
+  }
+
+  onOutcome(outcome: Outcome): void {
+    const { scope, session, minDurationMs } = this.#seat;
+    const vu = this.#running!;
+    if (outcome.kind === "returned" && vu.isInit) return this.#activate(vu);
+    const endMs = monotonicMs();
+    this.#state = "counted";
+    if (outcome.kind === "refused") this.isRefused = true;
+    else if (outcome.kind === "aborted") {
+      scope.script.source.resources.abort(outcome.text);
+      this.#countInterrupted();
+    } else {
+      if (outcome.kind === "threw") {
+        session.abortCalls();
+        scope.recordException(outcome.text);
+      }
+      // As in k6, an iteration that threw is a completed one.
+      session.complete(endMs);
+      scope.script.counts.iterationsCompleted++;
+    }
+    const leftMs = this.#startMs + minDurationMs - endMs;
+    if (leftMs > 0) this.#delay = new Delay(leftMs, () => this.#end(monotonicMs()));
+    else if (outcome.kind === "returned") this.#end(endMs);
+    // The script may still be unwinding, so the VU must not start its next iteration yet.
+    else setImmediate(() => this.#end(monotonicMs()));
+  }
+
+  #activate(vu: Vu): void {
+    const seat = this.#seat;
+    const { script } = seat.scope;
+    const { setupData } = script.source.resources;
+    vu.activate(seat.scope, seat.session);
+    seat.vu = vu;
+    seat.data = setupData === null ? undefined : JSON.parse(setupData);
+    script.counts.vusInitialized++;
+    this.#startMs = seat.session.excludeUntilNow();
+    this.#run(vu);
+  }
+
+  #run(vu: Vu): void {
+    const seat = this.#seat;
+    this.#running = vu;
+    vu.iterationInTest = this.#k;
+    vu.globals.__ITER = ++vu.iteration;
+    vu.run(seat.scope.scenario!.exec ?? "default", seat.data, "", this);
+  }
+
+  #countInterrupted(): void {
+    this.#seat.session.interrupt();
+    this.#seat.scope.script.counts.iterationsInterrupted++;
+  }
+
+  #end(endMs: number): void {
+    if (this.#state === "ended") return;
+    this.#state = "ended";
+    this.#seat.scope.script.counts.vusActive--;
+    this.#onEnd(this, endMs);
+  }
+}

@@ -1,0 +1,52 @@
+// Builds the globals that k6 adds to JavaScript. A VU gets only those that its script can reach, which saves memory.
+
+import { createRequire } from "node:module";
+import { arrayBufferOf } from "../crypto/bytes.ts";
+import type { Vu } from "../vu/vu.ts";
+
+const require = createRequire(import.meta.url);
+
+const TIMERS = ["setTimeout", "setInterval", "clearTimeout", "clearInterval"];
+
+export function addGlobals(vu: Vu): void {
+  const { globals, script } = vu;
+  if (script.mayUse("__ENV")) globals.__ENV = { ...script.source.env };
+  if (script.mayUse("open")) globals.open = (path: unknown, mode?: unknown) => open(vu, path, mode);
+  if (script.mayUse("console")) globals.console = consoleOf(vu);
+  if (script.mayUse("crypto")) globals.crypto = webCryptoOf(vu);
+  if (script.mentions("randomSeed")) globals.Math = Math;
+  if (TIMERS.some((name) => script.mayUse(name)))
+    for (const name of TIMERS) globals[name] = vu.require("k6/timers")[name];
+}
+
+export function webCryptoOf(vu: Vu): object {
+  const { createWebCrypto } = require("../crypto/web-crypto.ts") as typeof import("../crypto/web-crypto.ts");
+  return createWebCrypto((promise) => vu.loop.track(promise));
+}
+
+function open(vu: Vu, path: unknown, mode: unknown): string | ArrayBuffer {
+  if (!vu.isInit) throw new Error('the "open" function is only available in the init stage (i.e. the global scope)');
+  if (typeof path !== "string" || path === "") throw new TypeError("open() can't be used with an empty filename");
+  return mode === "b" ? arrayBufferOf(vu.script.source.readFile(path)) : vu.script.textOf(path);
+}
+
+function consoleOf(vu: Vu): object {
+  const logger =
+    (level: Parameters<Vu["log"]>[0]) =>
+    (...values: unknown[]): void =>
+      vu.log(level, values.map(textOf).join(" "));
+  const info = logger("info");
+  return { log: info, info, debug: logger("debug"), warn: logger("warn"), error: logger("error") };
+}
+
+/** Shows a value as k6 does: objects as JSON, and everything else as its string. */
+function textOf(value: unknown): string {
+  if (typeof value === "function") return "[object Function]";
+  if (typeof value !== "object" || value instanceof Error) return String(value);
+  try {
+    return JSON.stringify(value) ?? String(value);
+  } catch {
+    // The object has a cycle or a BigInt.
+    return Object.prototype.toString.call(value);
+  }
+}

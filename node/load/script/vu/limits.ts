@@ -1,0 +1,22 @@
+// The limits of what a script may declare, and of what a load thread remembers for it.
+
+/** A script declares at most this many metrics. Each is listed in the plan and in every summary. */
+export const MAX_CUSTOM_METRICS = 1000;
+
+/**
+ * A scenario remembers this many sets of tags in each thread, at about a kilobyte each. Further values of a tag become
+ * `__other__`. It exceeds MAX_SERIES, because a set whose tags are added one by one also needs the sets in between.
+ */
+export const MAX_TAG_SETS = 20_000;
+
+/** A scenario remembers this many parsed URLs in each thread. With more, it starts afresh. */
+export const MAX_CACHED_URLS = 4096;
+
+/** A thread remembers the original positions of this many exceptions, because a source map is slow to search. */
+export const MAX_CACHED_ERRORS = 256;
+
+/** A VU yields to the event loop at every such `sleep(0)`, so that a loop around it can be interrupted. */
+export const ZERO_SLEEPS_PER_YIELD = 256;
+
+/** Node cannot time a longer delay, which is almost 25 days. */
+export const MAX_DELAY_MS = 2 ** 31 - 1;

@@ -1,0 +1,43 @@
+// Reads those of k6's options that apply inside a VU.
+
+import { readDuration } from "../../../plan/syntax/units.ts";
+
+export interface VuOptions {
+  readonly batch: number;
+  readonly batchPerHost: number;
+  readonly discardResponseBodies: boolean;
+  /** This is null if the script leaves the limit at k6's default. */
+  readonly maxRedirects: number | null;
+  readonly minIterationDurationMs: number;
+  readonly noConnectionReuse: boolean;
+  readonly noCookiesReset: boolean;
+  readonly noVUConnectionReuse: boolean;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly throws: boolean;
+  readonly userAgent: string | null;
+}
+
+/** The publisher has validated the options, so one of the wrong type simply takes its default. */
+export function vuOptionsOf(options: Readonly<Record<string, unknown>>): VuOptions {
+  const { batch, batchPerHost, maxRedirects, minIterationDuration, tags, userAgent } = options;
+  const minDuration = readDuration(minIterationDuration);
+  return {
+    batch: limitOf(batch, 20),
+    batchPerHost: limitOf(batchPerHost, 6),
+    discardResponseBodies: options.discardResponseBodies === true,
+    maxRedirects: typeof maxRedirects === "number" ? maxRedirects : null,
+    minIterationDurationMs: minDuration.ok ? minDuration.value : 0,
+    noConnectionReuse: options.noConnectionReuse === true,
+    noCookiesReset: options.noCookiesReset === true,
+    noVUConnectionReuse: options.noVUConnectionReuse === true,
+    tags: Object.fromEntries(Object.entries(tags ?? {}).map(([name, value]) => [name, String(value)])),
+    throws: options.throw === true,
+    userAgent: typeof userAgent === "string" ? userAgent : null,
+  };
+}
+
+/** As in k6, a limit of 0 means that there is none. */
+function limitOf(value: unknown, fallback: number): number {
+  if (typeof value !== "number") return fallback;
+  return value > 0 ? value : Number.POSITIVE_INFINITY;
+}
