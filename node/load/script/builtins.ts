@@ -5,7 +5,7 @@ import { httpModule } from "./http/module.ts";
 import type { BuiltInModule } from "./modules.ts";
 import { dataModule } from "./modules/data.ts";
 import { executionModule } from "./modules/execution.ts";
-import { addGlobals, webCryptoOf } from "./modules/globals.ts";
+import { addGlobals, openablePath, webCryptoOf } from "./modules/globals.ts";
 import { k6Module } from "./modules/k6.ts";
 import { metricsModule } from "./modules/metrics.ts";
 import { secretsModule } from "./modules/secrets.ts";
@@ -22,10 +22,13 @@ const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
   "k6/data": dataModule,
   "k6/encoding": () => ({ ...(require("./encoding.ts") as typeof import("./encoding.ts")).ENCODING_MODULE }),
   "k6/execution": executionModule,
-  "k6/experimental/csv": (vu) => (require("./modules/csv.ts") as typeof import("./modules/csv.ts")).csvModule(vu),
-  "k6/experimental/fs": (vu) => (require("./modules/fs.ts") as typeof import("./modules/fs.ts")).fsModule(vu),
-  "k6/experimental/streams": (vu) =>
-    (require("./modules/streams.ts") as typeof import("./modules/streams.ts")).streamsModule(vu),
+  "k6/experimental/csv": () => ({
+    ...(require("./experimental/csv.ts") as typeof import("./experimental/csv.ts")).CSV_MODULE,
+  }),
+  "k6/experimental/fs"(vu) {
+    const { createFsModule } = require("./experimental/fs.ts") as typeof import("./experimental/fs.ts");
+    return createFsModule((path) => vu.script.source.readFile(openablePath(vu, path)));
+  },
   "k6/experimental/webcrypto": (vu) => ({ crypto: webCryptoOf(vu) }),
   "k6/html": () => ({ ...(require("./html/module.ts") as typeof import("./html/module.ts")).HTML_MODULE }),
   "k6/http": httpModule,

@@ -21,7 +21,8 @@ function load(plan: Plan, resources: RunResources): Script {
   const readFile = (path: string): Uint8Array => {
     if (Object.hasOwn(resources.files, path)) return new Uint8Array(resources.files[path]!);
     throw new Error(
-      `open() cannot read "${path}", because the init code did not open it when the script was published (__VU == 0)`,
+      `open() cannot read "${path}", because the init code did not open it when the script was published, so it ` +
+        "was not sent to the agents. What a script opens must not depend on __VU.",
     );
   };
   const code = JSON.parse(Buffer.from(readFile(bundle)).toString()) as Bundle;

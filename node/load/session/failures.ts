@@ -10,7 +10,7 @@ import { type Evaluation, NO_VALUE } from "./evaluation.ts";
 import { reservedTags, seriesKey } from "./keys.ts";
 import { bodyTextOf, shown } from "./sample.ts";
 
-type Kind = ErrorKind | IterationFailure | "status" | "check" | "missing_capture";
+type Kind = ErrorKind | IterationFailure | "test_fail" | "status" | "check" | "missing_capture";
 
 /** This many reasons are remembered as they were before masking. More would cost memory and rarely be seen again. */
 const MAX_REMEMBERED_REASONS = 100;
@@ -49,7 +49,7 @@ export class StepFailures {
   }
 
   /** Counts a failure that has no response. */
-  unsent(kind: ErrorKind | IterationFailure, reason: string, sample = ""): void {
+  unsent(kind: ErrorKind | IterationFailure | "test_fail", reason: string, sample = ""): void {
     const slot = this.#slotOfReason(this.#causeOf(0, kind), reason, null);
     if (this.#series.failure(slot)) this.#sample(slot, sample, null);
   }

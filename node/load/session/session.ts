@@ -105,12 +105,14 @@ export class Session implements CallOwner {
   /** Counts the iteration as completed. All of its calls must have ended. */
   complete(endMs: number): void {
     this.context.arena.completed(this.context.scenario, endMs - this.#startMs - this.#excludedMs);
+    this.context.protocols.endIteration(this.context, this.vu);
   }
 
   /** Ends the iteration immediately. A request in flight counts as unanswered, even if it has no connection yet. */
   interrupt(): void {
     this.abortCalls();
     this.context.arena.interrupted(this.context.scenario);
+    this.context.protocols.endIteration(this.context, this.vu);
   }
 
   onUnread(caller: Caller, { endMs }: Exchange): void {
@@ -122,6 +124,7 @@ export class Session implements CallOwner {
     const { arena, scenario, targets, intervalOf } = this.context;
     this.abortCalls();
     arena.refused(scenario, intervalOf(this.#startMs), targets.indexOf(origin));
+    this.context.protocols.endIteration(this.context, this.vu);
     caller.onCutShort(monotonicMs(), true, reason);
   }
 

@@ -166,6 +166,7 @@ export class RunLoad {
     const data = this.#dataOptionsOf(index);
     const { ownership, uniqueRows } = data;
     const context = {
+      timing: { startAtMs, clock },
       run,
       scenario: index,
       targets,

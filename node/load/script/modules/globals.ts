@@ -10,7 +10,9 @@ const TIMERS = ["setTimeout", "setInterval", "clearTimeout", "clearInterval"];
 
 export function addGlobals(vu: Vu): void {
   const { globals, script } = vu;
-  if (script.mayUse("__ENV")) globals.__ENV = { ...script.source.env };
+  const { env, isInspected } = script.source;
+  // The publisher's own object notes which variables the init code reads, so it is not copied.
+  if (script.mayUse("__ENV")) globals.__ENV = isInspected ? env : { ...env };
   if (script.mayUse("open")) globals.open = (path: unknown, mode?: unknown) => open(vu, path, mode);
   if (script.mayUse("console")) globals.console = consoleOf(vu);
   if (script.mayUse("crypto")) globals.crypto = webCryptoOf(vu);
@@ -24,9 +26,15 @@ export function webCryptoOf(vu: Vu): object {
   return createWebCrypto((promise) => vu.loop.track(promise));
 }
 
-function open(vu: Vu, path: unknown, mode: unknown): string | ArrayBuffer {
+/** Returns the path, or throws if the VU may not open a file now. */
+export function openablePath(vu: Vu, path: unknown): string {
   if (!vu.isInit) throw new Error('the "open" function is only available in the init stage (i.e. the global scope)');
   if (typeof path !== "string" || path === "") throw new TypeError("open() can't be used with an empty filename");
+  return path;
+}
+
+function open(vu: Vu, written: unknown, mode: unknown): string | ArrayBuffer {
+  const path = openablePath(vu, written);
   return mode === "b" ? arrayBufferOf(vu.script.source.readFile(path)) : vu.script.textOf(path);
 }
 
