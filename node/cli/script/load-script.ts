@@ -1,19 +1,129 @@
 // Turns a k6 script into a plan: compiles it, runs its init code in a sandbox, and translates its options.
 
+import { basename, dirname, resolve } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
+import type { LogLine } from "../../load/base/resources.ts";
+import { Job } from "../../load/sandbox/job.ts";
+import { parsePlan } from "../../plan/parse.ts";
+import { combineOptions, type Warn } from "../../script/options/combine.ts";
+import { documentOf, inTermsOfOptions, type ScriptParts } from "../../script/options/document.ts";
+import { picked, systemVariables, usesOf, type Variables } from "../../script/options/environment.ts";
+import { OptionError } from "../../script/options/values.ts";
 import type { ScriptFlags } from "../args/script-options.ts";
 import type { Io } from "../io.ts";
-import type { LoadedPlan } from "../plan-loading/plan-file.ts";
+import { type LoadedPlan, warn } from "../plan-loading/plan-file.ts";
+import { printLogLine } from "./console.ts";
+import type { InitInput, InitOutput } from "./init-job.ts";
+import { OpenedFiles } from "./opened-files.ts";
 
 export interface LoadedScript extends LoadedPlan {
-  /** The bytes of the bundle and of the files that the script opens, by their SHA-256. */
-  readonly blobs: ReadonlyMap<string, Uint8Array>;
+  readonly hasHandleSummary: boolean;
+  /** The custom metrics whose values are milliseconds. */
+  readonly timeMetrics: readonly string[];
 }
+
+export interface LoadOptions {
+  /** If true, the script may open only files in its own folder. An agent sets this, because it can read its keys. */
+  readonly isConfined?: boolean;
+  readonly initTimeoutMs?: number;
+}
+
+/** Init code runs again for every VU, so code that takes this long could never serve a run. */
+const INIT_TIMEOUT_MS = 60_000;
+
+const COMPUTED_NAMES =
+  "the script computes names of __ENV, and only the variables that it names or that its init code reads are sent to " +
+  "the agents; pass any others with -e NAME=VALUE";
 
 /**
  * Prints the script's warnings and what its init code logs.
  * @throws LoadswarmError PLAN_INVALID for a refusal, SCRIPT_FAILED for an exception, SCRIPT_ABORTED for an abort
  */
-export async function loadScript(file: string, _flags: ScriptFlags, _io: Io): Promise<LoadedScript> {
-  throw new LoadswarmError("PLAN_INVALID", `${file} is a script, and scripts cannot be loaded yet`, "Give a plan.");
+export async function loadScript(
+  file: string,
+  flags: ScriptFlags,
+  io: Pick<Io, "env" | "stderr">,
+  { isConfined = false, initTimeoutMs = INIT_TIMEOUT_MS }: LoadOptions = {},
+): Promise<LoadedScript> {
+  const given = givenVariables(flags.env ?? []);
+  const system = systemVariables(io.env);
+  const warnOf: Warn = (warning) => warn(`${file}: ${warning}`, io);
+  const opened = new OpenedFiles(dirname(resolve(file)), isConfined);
+  // The sandbox starts while the compiler loads and works.
+  const job = new Job<InitInput, InitOutput, LogLine>(new URL("./init-job.ts", import.meta.url));
+  try {
+    const { bundle, files } = await (await import("../../script/compile/compile.ts")).compileScript(file);
+    const uses = usesOf(bundle.code);
+    const listed = { ...picked(system, uses.names), ...given };
+    const onEvent = (line: LogLine): void => printLogLine(line, io);
+    const init = await job
+      .run({ bundle, listed, system }, { timeoutMs: initTimeoutMs, onEvent, open: (path) => opened.open(path) })
+      .catch((error: Error) => Promise.reject(opened.refusal ?? initFailed(file, error.message)));
+    if (init.abortReason !== null)
+      throw new LoadswarmError(
+        "SCRIPT_ABORTED",
+        `${file} aborted the test: ${init.abortReason}`,
+        "Nothing was started.",
+      );
+    if (uses.isComputed) warnOf(COMPUTED_NAMES);
+    const { functions, metrics, timeMetrics } = init;
+    // As in k6, `-e` sets no options.
+    const options = combineOptions({ exported: init.options, variables: io.env, flags }, warnOf);
+    const env = { ...picked(system, init.read), ...listed };
+    const parts = { name: nameOf(file), bundle: JSON.stringify(bundle), env, options, functions, metrics };
+    return {
+      ...planOf(file, { ...parts, opened: opened.contents }, warnOf),
+      files: [...files, ...opened.paths],
+      hasHandleSummary: functions.includes("handleSummary"),
+      timeMetrics,
+    };
+  } catch (error) {
+    throw error instanceof OptionError ? refused(file, [error.message]) : error;
+  } finally {
+    job.cancel();
+  }
+}
+
+function planOf(file: string, parts: ScriptParts, warnOf: Warn): Omit<LoadedPlan, "files"> {
+  const { document, blobs } = documentOf(parts, warnOf);
+  const parsed = parsePlan(JSON.stringify(document));
+  if (!parsed.ok)
+    throw refused(
+      file,
+      parsed.faults.map((fault) => inTermsOfOptions(fault, parts.options)),
+    );
+  for (const warning of parsed.warnings) warnOf(inTermsOfOptions(warning, parts.options));
+  return { plan: parsed.plan, document: parsed.document, warnings: [], blobs };
+}
+
+/** As in k6, `-e NAME` without a value sets an empty one. */
+function givenVariables(entries: readonly string[]): Variables {
+  return Object.fromEntries(
+    entries.map((entry) => {
+      const [name = "", ...value] = entry.split("=");
+      if (/^[A-Za-z_]\w*$/.test(name)) return [name, value.join("=")];
+      throw new LoadswarmError("USAGE", `--env ${name} is not a valid name`, "Write -e NAME=VALUE.");
+    }),
+  );
+}
+
+function nameOf(file: string): string {
+  const name = basename(file).replace(/\.\w+$/, "");
+  return (
+    name
+      .replace(/[^\w.-]+/g, "-")
+      .replace(/^[^A-Za-z0-9]+/, "")
+      .slice(0, 60) || "script"
+  );
+}
+
+function initFailed(file: string, error: string): LoadswarmError {
+  const [message, ...stack] = error.split("\n").map((line) => line.trimEnd().replace(/^ {4}/, ""));
+  const hint = [...stack, "Nothing was started."].join("\n");
+  return new LoadswarmError("SCRIPT_FAILED", `the init code of ${file} failed: ${message}`, hint);
+}
+
+function refused(file: string, errors: readonly string[]): LoadswarmError {
+  const hint = `Nothing was started. Check again with: loadswarm validate ${file}`;
+  return new LoadswarmError("PLAN_INVALID", `${file}: ${errors.join("; ")}`, hint);
 }

@@ -100,3 +100,16 @@ function spellingsOf(secret: string): string[] {
   const base64 = Buffer.from(secret).toString("base64");
   return [secret, JSON.stringify(secret).slice(1, -1), encodeURIComponent(secret.toWellFormed()), base64];
 }
+
+/** Returns the log of code that runs outside a run. Disposing of it reports the lines that were left out. */
+export function limitedLog(
+  secrets: RunInputs["secrets"],
+  show: (line: LogLine) => void,
+): ((line: LogLine) => void) & Disposable {
+  const clean = cleanerOf(secrets);
+  const limiter = new LogLimiter((lines) => show(leftOutLine(lines)));
+  const log = ({ level, text }: LogLine): void => {
+    if (limiter.admits()) show({ level, text: clean(text) });
+  };
+  return Object.assign(log, { [Symbol.dispose]: () => limiter.flush() });
+}

@@ -105,7 +105,7 @@ export class ThreadEngine {
       },
       onCrash: (index, why) => this.#crashed(index, why),
       onReplaced: (index) => {
-        for (const run of this.#runs.values()) if (!run.parts[index]!.finished) this.#startIn(index, run);
+        for (const run of this.#runs.values()) if (!run.parts[index]!.finished) this.#startIn(index, run, false);
       },
       onError: (error) => options.onError(error),
     });
@@ -215,7 +215,7 @@ export class ThreadEngine {
         hasFixedIterations(executor) ? allocateProgress(executor) : null,
       );
       run.parts.push({ ...report.addArena(), fromMs, progress, finished: false });
-      this.#startIn(index, run);
+      this.#startIn(index, run, !beginning.isResumed);
     }
     this.#scheduleReport(run);
   }
@@ -243,7 +243,7 @@ export class ThreadEngine {
     }
   }
 
-  #startIn(index: number, run: Run): void {
+  #startIn(index: number, run: Run, isFirst: boolean): void {
     const { run: id, plan, startAtMs, endAtMs, graceMs, factors, ignoresLease = false } = run.assignment;
     const { memory, fromMs, progress } = run.parts[index]!;
     const { shape } = run.report;
@@ -255,6 +255,7 @@ export class ThreadEngine {
       progress,
       shape,
       memory,
+      isFirst,
       inputs: run.beginning.inputs,
     });
   }

@@ -1,0 +1,77 @@
+// Gives the summary of a finished run to the script's handleSummary, and writes what that and --summary-export ask for.
+
+import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import type { LogLine } from "../../load/base/resources.ts";
+import { Job } from "../../load/sandbox/job.ts";
+import { summaryData, summaryExport } from "../../script/summary-data.ts";
+import type { ScriptFlags } from "../args/script-options.ts";
+import { type Io, wantsColour } from "../io.ts";
+import { destinationOf, writeAtomically } from "../output/atomic-file.ts";
+import type { LoadedPlan } from "../plan-loading/plan-file.ts";
+import { printLogLine } from "./console.ts";
+import type { LoadedScript } from "./load-script.ts";
+import { filesOf } from "./plan-files.ts";
+import type { SummaryInput, SummaryOutput } from "./summary-job.ts";
+
+/** k6 allows the same time. */
+const HANDLE_SUMMARY_TIMEOUT_MS = 120_000;
+
+/**
+ * Resolves to true if the script has replaced the text summary. As in k6, an exception in handleSummary or a file of
+ * it that cannot be written is reported, and does not change the exit code.
+ * @throws LoadswarmError OUTPUT_FAILED if --summary-export cannot be written
+ */
+export async function afterScriptRun(
+  loaded: LoadedPlan & Partial<LoadedScript>,
+  summary: Summary,
+  flags: ScriptFlags,
+  io: Pick<Io, "env" | "stdout" | "stderr">,
+  setupData: string | null = null,
+): Promise<boolean> {
+  const exportFile = flags["summary-export"] ?? (io.env["K6_SUMMARY_EXPORT"] || null);
+  if (loaded.plan.script === undefined || (exportFile === null && loaded.hasHandleSummary !== true)) return false;
+  const data = summaryData(summary, {
+    options: loaded.plan.script.options,
+    setupData,
+    timeMetrics: loaded.timeMetrics ?? [],
+    isStdOutTTY: io.stdout.isTTY === true,
+    isStdErrTTY: io.stderr.isTTY === true,
+    noColor: !wantsColour(io.stdout, io.env),
+  });
+  const outputs = loaded.hasHandleSummary === true ? await handleSummary(loaded, data, io) : {};
+  for (const [path, content] of Object.entries(outputs)) {
+    try {
+      write(path, content, io);
+    } catch (error) {
+      printLogLine({ level: "error", text: `handleSummary: ${(error as Error).message}` }, io);
+    }
+  }
+  if (exportFile !== null) write(exportFile, summaryExport(data), io);
+  return Object.keys(outputs).length > 0;
+}
+
+async function handleSummary(loaded: LoadedPlan, data: unknown, io: Pick<Io, "stderr">): Promise<SummaryOutput> {
+  const job = new Job<SummaryInput, SummaryOutput, LogLine>(new URL("./summary-job.ts", import.meta.url));
+  const onEvent = (line: LogLine): void => printLogLine(line, io);
+  try {
+    return await job.run(
+      { plan: loaded.plan, data },
+      { files: filesOf(loaded), timeoutMs: HANDLE_SUMMARY_TIMEOUT_MS, onEvent },
+    );
+  } catch (error) {
+    onEvent({ level: "error", text: `handleSummary failed: ${(error as Error).message}` });
+    return {};
+  }
+}
+
+function write(path: string, content: string | Uint8Array, io: Pick<Io, "stdout" | "stderr">): void {
+  if (path === "stdout" || path === "stderr") return void io[path].write(content);
+  try {
+    writeAtomically(destinationOf(path), content as string);
+  } catch (error) {
+    const message = `cannot write ${path}: ${fileReason(error, "write")}`;
+    throw new LoadswarmError("OUTPUT_FAILED", message, "Check that its folder exists and can be written.", error);
+  }
+}

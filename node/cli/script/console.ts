@@ -1,0 +1,9 @@
+// Prints what a script logs while it runs in a sandbox of the command line.
+
+import { printable } from "../../common/printable.ts";
+import type { LogLine } from "../../load/base/resources.ts";
+import type { Io } from "../io.ts";
+
+export function printLogLine({ level, text }: LogLine, io: Pick<Io, "stderr">): void {
+  io.stderr.write(`${level.toUpperCase()} ${text.split("\n").map(printable).join("\n  ")}\n`);
+}
