@@ -34,6 +34,8 @@ export const failuresOf = (memory) => rowsOf(memory, "failures");
 
 /** Responds synchronously according to the request's path. A request for an unknown path stays in flight. */
 export class FakeProtocols {
+  endIteration() {}
+
   requests = [];
   sinks = [];
   forgotten = [];
