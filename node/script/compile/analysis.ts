@@ -13,6 +13,7 @@ import {
   PROMISE_METHODS,
   TIMERS,
 } from "./blocking.ts";
+import { sharedObjectAt } from "./shared-objects.ts";
 import { type Binding, isCallee, isClass, isFunction, isGlobal, isTarget, nameOf, type Of } from "./syntax.ts";
 import { ownerOf, type Syntax } from "./syntax.ts";
 
@@ -150,12 +151,6 @@ export class Analysis {
       return;
     }
     this.hasEscaped = true;
-    if (this.#isGuessing || target.type !== "MemberExpression" || !isShared(target.object)) return;
-    this.#refuse(
-      target,
-      "a function that blocks cannot be added to a standard object, because all VUs of a thread share that object",
-      "Declare it as an ordinary function.",
-    );
   }
 
   #pass(argument: AnyNode, call: Call): void {
@@ -224,7 +219,7 @@ export class Analysis {
       case "MemberExpression": {
         const name = nameOf(node);
         if (name === undefined || isGlobal(node.object, "Reflect")) return true;
-        if (isGlobal(node.object, "console") || (isShared(node.object) && isGlobal(node.object))) {
+        if (isGlobal(node.object, "console") || (isGlobal(node.object) && sharedObjectAt(node.object))) {
           return this.assignedNames.has(name);
         }
         return !PLAIN_METHODS.has(name) && !CALLING_METHODS.has(name) ? true : this.#ownNames.has(name);
@@ -243,12 +238,6 @@ function obstacleIn(owner: AnyNode): string | undefined {
   if (owner.generator) return "a generator";
   const kind = "kind" in owner.parent ? owner.parent.kind : "";
   return kind === "get" ? "a getter" : kind === "set" ? "a setter" : undefined;
-}
-
-/** Tells whether the node is a standard object or its prototype. */
-function isShared(node: AnyNode): boolean {
-  if (node.type === "MemberExpression") return nameOf(node) === "prototype" && isShared(node.object);
-  return node.type === "Identifier" && isGlobal(node) && node.name in STANDARD;
 }
 
 function builtInOf(node: AnyNode, depth = 0): BuiltIn | undefined {

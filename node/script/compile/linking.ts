@@ -6,6 +6,7 @@ import type { AnyNode, Identifier } from "acorn";
 import { STANDARD } from "../../load/script/program/realm.ts";
 import type { Refuse } from "./analysis.ts";
 import type { Edits } from "./edits.ts";
+import { dependsOnVu, isCopied, replacesStandard, sharedObjectAt } from "./shared-objects.ts";
 import { isClass, isGlobal, isTarget, nameOf, type Of, type Syntax } from "./syntax.ts";
 
 export interface LinkingOptions {
@@ -44,11 +45,41 @@ export class LinkingRewriter {
     for (const node of globals) if (isTarget(node)) this.#replacedNames.add(node.name);
     if (edits.code.includes("randomSeed")) this.#replacedNames.add("Math");
     for (const node of nodes) {
+      if (node.type === "CallExpression") this.#defineStandard(node, nodes);
       if (node.type !== "MemberExpression" || !isTarget(node)) continue;
       if (isGlobal(node.object, "globalThis") || isGlobal(node.object, "global")) {
         this.#replacedNames.add(nameOf(node) ?? "");
-      }
+      } else if (sharedObjectAt(node.object)) this.#changeStandard(node, nodes);
     }
+  }
+
+  #changeStandard(target: Of<"MemberExpression">, nodes: readonly AnyNode[]): void {
+    const { object, parent } = target;
+    const text = ({ start, end }: AnyNode): string => this.#edits.code.slice(start, end);
+    if (isCopied(object)) {
+      this.#replacedNames.add(text(object));
+      this.#declarations.add(`${this.#$}.copy(${quote(text(object))});`);
+    } else if (parent.type !== "AssignmentExpression") return;
+    else if (replacesStandard(target)) {
+      // A polyfill usually tests first whether it is needed, so the assignment fails only if it is reached.
+      this.#edits.wrap(parent.right, `(${this.#$}.refuseReplacing(${quote(text(target))}), `, ")");
+    } else this.#checkAddition(parent.right, nodes);
+  }
+
+  #checkAddition(value: AnyNode, nodes: readonly AnyNode[]): void {
+    if (!dependsOnVu(value, nodes)) return;
+    this.#options.refuse(
+      value,
+      "code that uses k6's modules, __VU or __ITER cannot be added to a standard object, because VUs share it",
+      "Declare it as an ordinary function.",
+    );
+  }
+
+  /** Each VU defines the property again, which is possible only if it is configurable. */
+  #defineStandard({ callee, arguments: [owner, , descriptor] }: Of<"CallExpression">, nodes: readonly AnyNode[]): void {
+    if (nameOf(callee) !== "defineProperty" || !owner || !descriptor || !sharedObjectAt(owner)) return;
+    this.#checkAddition(descriptor, nodes);
+    this.#edits.wrap(descriptor, "{ ...", ", configurable: true }");
   }
 
   /** Returns the code that goes before and after the top level. It is known once every node has been rewritten. */

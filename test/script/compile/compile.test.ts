@@ -67,6 +67,24 @@ describe("a script's modules", () => {
     assert.deepEqual(vus[1].effects, ['log [1,1,{"__VU":2},"undefined"]']);
   });
 
+  it("may add to the standard objects, and change Math for their own VU, but replace nothing else", async () => {
+    const program = await compile({
+      "main.js": `Array.prototype.second = function () { return this[1]; }; Math.random = () => __VU;
+        Object.defineProperty(Array.prototype, "third", { get() { return this[2]; } });
+        if (!String.prototype.trim) String.prototype.trim = () => "";
+        export default () => { log([[1, 2].second(), Math.random()]); Date.now = () => 0; };`,
+    });
+    const runs = await Promise.all([1, 2].map((__VU) => run(program, { globals: { __VU } })));
+    delete Array.prototype.second;
+    delete Array.prototype.third;
+    assert.deepEqual(
+      runs.map(({ effects }) => effects[0]),
+      ["log [2,1]", "log [2,2]"],
+    );
+    assert.match(runs[0].error, /Date\.now is built in[^]*main\.js:3:/);
+    assert.ok(Math.random() < 1 && Date.now() > 0);
+  });
+
   it("keep the names of functions and classes that clash", async () => {
     const effects = await effectsOf({
       "main.js": `import * as a from "./a.js"; function step() {} class Page {}

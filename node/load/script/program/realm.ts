@@ -1,6 +1,7 @@
 // Evaluates a bundle so that it reaches the standard objects of JavaScript and nothing else of this process.
 
 import { compileFunction } from "node:vm";
+import { hardenRealm } from "./hardening.ts";
 
 const SHARED_NAMES = `AggregateError Array ArrayBuffer BigInt BigInt64Array BigUint64Array Boolean DataView Date Error
   EvalError Float32Array Float64Array Infinity Int16Array Int32Array Int8Array Iterator JSON Map Math NaN Number Object
@@ -37,15 +38,9 @@ const OUTERMOST_SCOPE = new Proxy(Object.create(null) as object, {
   preventExtensions: () => false,
 });
 
-/** A hook for stack traces is handed the receivers of other code's frames, which can be the real global object. */
-function lockStackTraceHook(): void {
-  const hook: unknown = Reflect.get(Error, "prepareStackTrace");
-  Reflect.defineProperty(Error, "prepareStackTrace", { get: () => hook, set: () => {}, configurable: false });
-}
-
 /** Runs `code` as the body of a strict function, and returns its result. Stack traces call the code `filename`. */
 export function evaluate(code: string, filename: string): unknown {
-  lockStackTraceHook();
+  hardenRealm();
   const body = `"use strict";\n${code}\n`;
   // The body must parse on its own, or it could close the function around it and continue outside of the scope.
   compileFunction(body, [], { filename, lineOffset: -1 });

@@ -58,6 +58,20 @@ export class Support {
     Object.defineProperty(fn, "name", { value: name });
   }
 
+  /** Gives the VU a `Math` or `JSON` of its own, which it may change. */
+  copy(name: string): void {
+    const { globals } = this.#host;
+    const original = globals[name] ?? STANDARD[name];
+    if (original !== STANDARD[name]) return;
+    Object.defineProperty(globals, name, { value: Object.create(original as object), writable: true });
+  }
+
+  refuseReplacing(name: string): never {
+    throw new TypeError(
+      `${name} is built in and cannot be replaced, because all VUs share it. Use a function instead.`,
+    );
+  }
+
   missing(name: string): never {
     throw new ReferenceError(`${name} is not defined`);
   }
