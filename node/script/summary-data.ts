@@ -138,9 +138,7 @@ function trendValues(trend: Readonly<Record<string, number>>, stats: readonly st
 function rootGroup(summary: Summary): K6Group {
   const identified = (name: string, path: string) => ({ name, path, id: hash("md5", path) });
   const root: K6Group = { ...identified("", ""), groups: [], checks: [] };
-  const checks =
-    summary.checksByGroup ?? Object.entries(summary.checks).map(([name, counts]) => ({ group: "", name, ...counts }));
-  for (const { group: path, name: check, passes, fails } of checks) {
+  const groupAt = (path: string): K6Group => {
     let group = root;
     for (const name of path.split(GROUP_SEPARATOR).slice(1)) {
       let inner = group.groups.find((other) => other.name === name);
@@ -150,8 +148,13 @@ function rootGroup(summary: Summary): K6Group {
       }
       group = inner;
     }
-    group.checks.push({ ...identified(check, group.path + GROUP_SEPARATOR + check), passes, fails });
-  }
+    return group;
+  };
+  for (const path of summary.groups ?? []) groupAt(path);
+  const checks =
+    summary.checksByGroup ?? Object.entries(summary.checks).map(([name, counts]) => ({ group: "", name, ...counts }));
+  for (const { group, name, passes, fails } of checks)
+    groupAt(group).checks.push({ ...identified(name, group + GROUP_SEPARATOR + name), passes, fails });
   return root;
 }
 

@@ -15,7 +15,7 @@ const loadswarm: Tool = async (name, flags, env) => {
 
 /** The manual explains each of these differences from k6. */
 const BY_DESIGN = {
-  "lifecycle/setup-timeout.js": { exitCode: 107 },
+  "options/abort-on-fail.js": { exitCode: 108 },
 };
 
 const SECRET = readFileSync(join(SECRETS, "api_key"), "utf8").trim();

@@ -59,8 +59,8 @@ export async function outcomeOf(name: string, tool: Tool) {
       // A script marks the text that must reach the user as <<text>>.
       shown: [...new Set(output.match(/<<[^<>\n]*>>/g))].sort(),
       files: Object.fromEntries(Object.entries(written).map(([file, text]) => [file, parsed(text)])),
-      // The tools differ in whether they write a summary after a script has failed or aborted.
-      ...(exported !== undefined && [0, 99].includes(code) && results(JSON.parse(exported), order === "distinct")),
+      // The tools differ in whether they write a summary after an exception in the init code or in setup.
+      ...(exported !== undefined && [0, 99, 108].includes(code) && results(JSON.parse(exported), order === "distinct")),
     };
     const text = JSON.stringify(outcome)
       .replace(new RegExp(`\\b${server.port}\\b`, "g"), "1080")

@@ -1,0 +1,43 @@
+// Implements `k6/experimental/streams` with Node's web streams.
+
+import * as web from "node:stream/web";
+
+/** What the streams need from a VU's event loop. */
+export interface StreamLoop {
+  /** Calls into the script in a turn of its own, so that the task may block. */
+  callBack(task: () => unknown): Promise<unknown>;
+  /** Keeps the iteration open until the promise has settled. */
+  track<T>(promise: Promise<T>): Promise<T>;
+}
+
+/** A stream waits for the results of these methods. It calls `start` from its constructor, which cannot wait. */
+const AWAITED_METHODS = ["pull", "cancel", "write", "close", "abort"];
+
+export function createStreamsModule(loop: StreamLoop) {
+  function adapted(source: Record<string, unknown> = {}): object {
+    // The stream calls the methods from microtasks, which must still belong to the iteration.
+    void loop.track(Promise.resolve());
+    const methods = [...AWAITED_METHODS, "start"].flatMap((name) => {
+      const method = source[name];
+      if (typeof method !== "function") return [];
+      const call = (...args: unknown[]): unknown => method.apply(source, args);
+      return [[name, name === "start" ? call : (...args: unknown[]) => loop.callBack(() => call(...args))]];
+    });
+    return Object.fromEntries(methods);
+  }
+
+  return {
+    ReadableStream: class ReadableStream extends web.ReadableStream<unknown> {
+      constructor(source?: Record<string, unknown>, strategy?: web.QueuingStrategy) {
+        super(adapted(source), strategy);
+      }
+    },
+    WritableStream: class WritableStream extends web.WritableStream<unknown> {
+      constructor(sink?: Record<string, unknown>, strategy?: web.QueuingStrategy) {
+        super(adapted(sink), strategy);
+      }
+    },
+    CountQueuingStrategy: web.CountQueuingStrategy,
+    ReadableStreamDefaultReader: web.ReadableStreamDefaultReader,
+  };
+}
