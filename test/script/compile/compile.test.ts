@@ -81,7 +81,7 @@ describe("a script's modules", () => {
       runs.map(({ effects }) => effects[0]),
       ["log [2,1]", "log [2,2]"],
     );
-    assert.match(runs[0].error, /Date\.now is built in[^]*main\.js:3:/);
+    assert.match(runs[0].error, /Date\.now is built in[^]*main\.js:4:/);
     assert.ok(Math.random() < 1 && Date.now() > 0);
   });
 

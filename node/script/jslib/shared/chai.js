@@ -47,8 +47,10 @@ Assertion.prototype.assert = function (...args) {
   const [, positive, negative, expected] = args;
   const { negate, anonymize, message, object } = this.__flags;
   const wording = negate ? negative : positive;
-  // The name of a check must also suit an assertion that passes.
-  const neutral = String((typeof wording === "function" ? wording() : wording) ?? "").replace("but ", "");
+  // The name of a check must also suit an assertion that passes, and use the words of Chai 4, as jslib does.
+  const neutral = String((typeof wording === "function" ? wording() : wording) ?? "")
+    .replace("but ", "")
+    .replace("an iterable", "an array");
   const template = (anonymize ? anonymize(neutral) : neutral).replaceAll("#{exp}", () => show(expected));
   const fill = (subject, actual) => template.replaceAll("#{this}", subject).replaceAll("#{act}", actual);
   const actual = util.getActual(this, args);
@@ -68,6 +70,17 @@ Assertion.prototype.assert = function (...args) {
   if (config.exitOnError) reporter.abort(text);
   throw new AssertionError(text, { actual, expected, operator: util.getOperator(this, args) });
 };
+
+// Chai 4 makes one assertion about the types here and later versions make three, which would count as more checks.
+for (const name of ["closeTo", "approximately"]) {
+  Assertion.addMethod(name, function (expected, delta, message) {
+    if (message) util.flag(this, "message", message);
+    const actual = util.flag(this, "object");
+    new Assertion(actual, util.flag(this, "message")).is.a("number");
+    const claim = `to be close to ${expected} +/- ${delta}`;
+    this.assert(Math.abs(actual - expected) <= delta, `expected #{this} ${claim}`, `expected #{this} not ${claim}`);
+  });
+}
 
 Assertion.addMethod("anonymize", function (hide = (text) => text.replaceAll("#{this}", "<anonymized>")) {
   util.flag(this, "anonymize", hide);
