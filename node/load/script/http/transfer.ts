@@ -102,8 +102,9 @@ export class Transfer implements Caller {
     const stored = (request.jar ?? request.sender.vu.cookies)?.headerFor(hop.target.site) ?? null;
     let cookie = cookieHeaderOf(request.cookies, stored);
     let authorization = this.#authorization;
-    if (credentials !== null && this.#authenticator === null && !headerOf(this.headers, "Authorization"))
-      authorization = basicOf(credentials);
+    // As in k6, the credentials of a URL are also sent as basic authentication before a digest challenge.
+    if (credentials !== null && request.auth !== "ntlm" && !headerOf(this.headers, "Authorization"))
+      authorization ??= basicOf(credentials);
     if (cookie === null && authorization === null) return this.headers;
     const headers = this.headers.slice();
     if (authorization !== null) setHeader(headers, "Authorization", authorization);
