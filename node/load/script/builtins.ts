@@ -29,6 +29,8 @@ const MODULES: Readonly<Record<BuiltInModule, (vu: Vu) => object>> = {
     const { createFsModule } = require("./experimental/fs.ts") as typeof import("./experimental/fs.ts");
     return createFsModule((path) => vu.script.source.readFile(openablePath(vu, path)));
   },
+  "k6/experimental/streams": (vu) =>
+    (require("./experimental/streams.ts") as typeof import("./experimental/streams.ts")).createStreamsModule(vu.loop),
   "k6/experimental/webcrypto": (vu) => ({ crypto: webCryptoOf(vu) }),
   "k6/html": () => ({ ...(require("./html/module.ts") as typeof import("./html/module.ts")).HTML_MODULE }),
   "k6/http": httpModule,

@@ -9,6 +9,7 @@ const NAMES = [
   "k6/execution",
   "k6/experimental/csv",
   "k6/experimental/fs",
+  "k6/experimental/streams",
   "k6/experimental/webcrypto",
   "k6/html",
   "k6/http",

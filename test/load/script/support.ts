@@ -36,7 +36,13 @@ export async function loadFile(file: string, settings = {}) {
   const files = Object.fromEntries(opened.map((path) => [path, shared(read(path))]));
   files.bundle = shared(Buffer.from(JSON.stringify(bundle)));
   const [logs, aborts] = [[], []];
-  const resources = { files, secrets, setupData: null, log: ({ text }) => logs.push(text), abort: (why) => aborts.push(why) };
+  const resources = {
+    files,
+    secrets,
+    setupData: null,
+    log: ({ text }) => logs.push(text),
+    abort: (why) => aborts.push(why),
+  };
   const memory = allocateArena(shapeOf(plan));
   const standalone = standaloneContext(plan, { run: "run", guard: new TargetGuard(policy), memory, resources });
   const context = { ...standalone, gate: gate ?? standalone.gate };

@@ -79,6 +79,7 @@ function newCheckSlot(tags: TagSet, name: string, check: unknown): number {
 function record(tags: TagSet, slot: number, name: string, value: unknown, result: unknown): boolean {
   const passed = Boolean(result);
   tags.table.recorder.hit(slot, passed);
+  tags.table.observer?.onCheck(name, passed, null);
   if (!passed && value instanceof Response) Response.explainFailedCheck(value, name);
   return passed;
 }

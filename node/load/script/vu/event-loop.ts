@@ -77,6 +77,20 @@ export class EventLoop {
     this.#enter(() => this.#instance.call(task));
   }
 
+  /** Calls into the script for a library of Node, and resolves to the result. Nothing is called between runs. */
+  callBack(task: () => unknown): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      if (!this.#isRunning) return;
+      this.call(() => {
+        try {
+          return andThen(task(), resolve, reject);
+        } catch (error) {
+          return reject(error);
+        }
+      });
+    });
+  }
+
   /** Drops whatever is pending. No code of the script runs until the next run, not even its `finally` blocks. */
   cancel(): void {
     this.#instance.halt(CANCELLED);

@@ -28,7 +28,7 @@ export class Scope {
   /** `name` is that of the exported function that the VUs call. */
   constructor(script: Script, plan: Plan, context: SessionContext, scenario: Scenario | null, name: string) {
     const { series } = context.arena;
-    const table = new TagTable(series, plan.thresholds, script.source.bundle.code);
+    const table = new TagTable(context, plan.thresholds, script.source.bundle.code);
     const own = scenario === null ? {} : { ...scenario.tags, scenario: scenario.name };
     this.script = script;
     this.plan = plan;

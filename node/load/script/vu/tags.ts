@@ -4,21 +4,25 @@ import { CHECKS, OTHER, type SeriesType, type Tag } from "../../../metrics/serie
 import { maskUrl } from "../../../plan/syntax/secrets.ts";
 import type { Threshold } from "../../../plan/types.ts";
 import type { Recorder } from "../../recording/recorder.ts";
+import type { SessionContext } from "../../session/context.ts";
 import { seriesKey } from "../../session/keys.ts";
+import type { Observer } from "../../session/observer.ts";
 import type { Operation } from "../../session/operation.ts";
 import { MAX_TAG_SETS } from "./limits.ts";
 
 /** Holds the sets of tags of one scenario in one thread. */
 export class TagTable {
   readonly recorder: Recorder;
+  readonly observer: Observer | null;
   readonly #code: string;
   readonly #selected = new Map<string, Set<string>>();
   readonly #sets = new Map<string, TagSet>();
   /** This counts the links between sets too, because many values may be masked into one set. */
   #entries = 0;
 
-  constructor(recorder: Recorder, thresholds: readonly Threshold[], code: string) {
-    this.recorder = recorder;
+  constructor({ arena, observer }: SessionContext, thresholds: readonly Threshold[], code: string) {
+    this.recorder = arena.series;
+    this.observer = observer;
     this.#code = code;
     for (const [name, value] of thresholds.flatMap(({ tags }) => Object.entries(tags)))
       this.#selected.set(name, (this.#selected.get(name) ?? new Set<string>()).add(value));
