@@ -72,7 +72,8 @@ export class LoadEngine {
    * rejects if the sandbox cannot be started.
    */
   async prepareRun(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
-    if (plan.script !== undefined && !this.#closing.signal.aborted) await this.#scriptEngine().prepare(run, inputs);
+    if (plan.script !== undefined && !this.#closing.signal.aborted)
+      await this.#scriptEngine().prepare(run, plan, inputs);
   }
 
   /** Frees what `prepareRun` has started, as soon as the run's load and phases have ended. */

@@ -5,5 +5,5 @@ import type { LogLine } from "../../load/base/resources.ts";
 import type { Io } from "../io.ts";
 
 export function printLogLine({ level, text }: LogLine, io: Pick<Io, "stderr">): void {
-  io.stderr.write(`${level.toUpperCase()} ${text.split("\n").map(printable).join("\n  ")}\n`);
+  io.stderr.write(`${level}: ${text.split("\n").map(printable).join("\n  ")}\n`);
 }

@@ -3,7 +3,7 @@
 import type { SharedClock } from "../base/clock.ts";
 import type { PhaseResult, RunInputs } from "../base/resources.ts";
 import { failedPhase, type PhaseJob } from "../threads/phase.ts";
-import type { EngineSettings, FromEngine, FromSandbox, ToEngine } from "./messages.ts";
+import type { EngineSettings, FromEngine, FromSandbox, ScriptOfRun, ToEngine } from "./messages.ts";
 import { Sandbox } from "./sandbox.ts";
 
 /** A sandbox has this long to send its final report when it is closed. */
@@ -41,9 +41,9 @@ export class EngineSandbox {
     void this.process.sendNow({ kind: "clock", words: BigInt64Array.from(new BigInt64Array(this.#clock.memory)) });
   }
 
-  /** Resolves when the load threads are ready and the files have arrived. */
-  async prepare(files: RunInputs["files"]): Promise<void> {
-    const { error } = await this.#ask({ kind: "prepare", id: this.#nextId++ }, files);
+  /** Resolves when the load threads are ready, and have loaded the script if there is one. */
+  async prepare(script?: ScriptOfRun, files: RunInputs["files"] = {}): Promise<void> {
+    const { error } = await this.#ask({ kind: "prepare", id: this.#nextId++, ...(script && { script }) }, files);
     if (error !== undefined) throw new Error(`the sandbox for the script could not be prepared: ${error}`);
   }
 

@@ -6,7 +6,7 @@ import type { OpenCounts } from "../base/open-count.ts";
 import type { Measured } from "../recording/report.ts";
 import { runPhaseInThread } from "../threads/phase.ts";
 import { ThreadEngine } from "../threads/thread-engine.ts";
-import type { EngineSettings, Tenant, TenantHost, ToEngine, ToJob } from "./messages.ts";
+import type { EngineSettings, ScriptOfRun, Tenant, TenantHost, ToEngine, ToJob } from "./messages.ts";
 import { SeriesSender } from "./series-changes.ts";
 
 export class EngineTenant implements Tenant {
@@ -45,7 +45,7 @@ export class EngineTenant implements Tenant {
       case "clock":
         return this.#setClock(message.words);
       case "prepare":
-        return void this.#engine.prepare().then(
+        return void this.#prepare(message.script).then(
           () => send({ kind: "done", id: message.id }),
           (error: Error) => send({ kind: "done", id: message.id, error: error.message }),
         );
@@ -81,6 +81,11 @@ export class EngineTenant implements Tenant {
     const offsetBefore = this.#clock.swarmOf(0);
     words.forEach((word, i) => Atomics.store(own, i, word));
     if (this.#clock.swarmOf(0) !== offsetBefore) this.#engine.wake();
+  }
+
+  #prepare(script: ScriptOfRun | undefined): Promise<void> {
+    if (script === undefined) return this.#engine.prepare();
+    return this.#engine.preload(script.run, script.plan, { ...script.inputs, files: this.#host.files });
   }
 
   async #runPhase({ id, phase, run, plan, inputs }: Extract<ToEngine, { kind: "phase" }>): Promise<void> {

@@ -19,10 +19,17 @@ export interface EngineSettings {
   readonly guard: GuardPolicy;
 }
 
+export interface ScriptOfRun {
+  readonly run: string;
+  readonly plan: Plan;
+  readonly inputs: InputsWithoutFiles;
+}
+
 export type ToEngine =
   /** The words are a copy of the agent's `SharedClock.memory`. */
   | { readonly kind: "clock"; readonly words: BigInt64Array }
-  | { readonly kind: "prepare"; readonly id: number }
+  /** Starts the load threads. With a script, they also load that. */
+  | { readonly kind: "prepare"; readonly id: number; readonly script?: ScriptOfRun }
   | {
       readonly kind: "assign";
       readonly assignment: Assignment;

@@ -1,6 +1,7 @@
 // The part of the load engine that runs scripts. It gives each run a sandbox, and adds up what the sandboxes use.
 
 import type { Assignment } from "../../plan/schedule/schedule.ts";
+import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { PhaseResult, RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
@@ -32,11 +33,11 @@ export class ScriptEngine {
   }
 
   prepareSpare(): Promise<void> {
-    return (this.#spare ??= this.#start()).prepare({});
+    return (this.#spare ??= this.#start()).prepare();
   }
 
-  prepare(run: string, inputs: RunInputs): Promise<void> {
-    return this.#runOf(run).prepare(inputs);
+  prepare(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
+    return this.#runOf(run).prepare(plan, inputs);
   }
 
   release(run: string): void {

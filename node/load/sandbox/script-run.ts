@@ -3,6 +3,7 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import { endMs } from "../../plan/schedule/duration.ts";
 import { type Assignment, mergeSegments } from "../../plan/schedule/schedule.ts";
+import type { Plan } from "../../plan/types.ts";
 import type { SharedClock } from "../base/clock.ts";
 import type { PhaseResult, RunInputs } from "../base/resources.ts";
 import type { Measured } from "../recording/report.ts";
@@ -51,9 +52,9 @@ export class ScriptRun {
     this.#host = host;
   }
 
-  prepare({ files }: RunInputs): Promise<void> {
+  prepare(plan: Plan, { files, ...inputs }: RunInputs): Promise<void> {
     this.#isHeld = true;
-    return this.#running().prepare(files);
+    return this.#running().prepare({ run: this.#run, plan, inputs }, files);
   }
 
   release(): void {

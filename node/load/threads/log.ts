@@ -1,9 +1,9 @@
 // Limits the rate and the length of a run's log lines, and masks secrets in them.
 
-import { MASK } from "../../plan/syntax/secrets.ts";
 import { monotonicMs } from "../base/clock.ts";
 import type { LogLine, RunInputs } from "../base/resources.ts";
 import { MAX_LOG_BURST_LINES, MAX_LOG_LINE_LENGTH, MAX_LOG_LINES_PER_SECOND } from "../limits.ts";
+import { maskOf } from "../recording/secret-mask.ts";
 
 /** The number of lines that were left out is reported at most once in this time. */
 const LEFT_OUT_INTERVAL_MS = 1000;
@@ -88,17 +88,11 @@ function leftOutLine(lines: number): LogLine {
 
 /** Returns a function that masks the secrets in a text, in their common encodings too, and then cuts it short. */
 export function cleanerOf(secrets: RunInputs["secrets"]): (text: string) => string {
-  const spellings = [...new Set(Object.values(secrets).flatMap(spellingsOf))].sort((a, b) => b.length - a.length);
+  const mask = maskOf(Object.values(secrets));
   return (text) => {
-    const masked = spellings.reduce((rest, secret) => rest.replaceAll(secret, MASK), text);
+    const masked = mask(text);
     return masked.length > MAX_LOG_LINE_LENGTH ? `${masked.slice(0, MAX_LOG_LINE_LENGTH).toWellFormed()}…` : masked;
   };
-}
-
-function spellingsOf(secret: string): string[] {
-  if (secret === "") return [];
-  const base64 = Buffer.from(secret).toString("base64");
-  return [secret, JSON.stringify(secret).slice(1, -1), encodeURIComponent(secret.toWellFormed()), base64];
 }
 
 /** Returns the log of code that runs outside a run. Disposing of it reports the lines that were left out. */

@@ -22,7 +22,7 @@ export interface WorkerSettings {
   readonly index: number;
   /** The shared memory of the alarms that `precision: high` uses (alarm.ts). */
   readonly alarms: SharedArrayBuffer;
-  /** One Int32 that the thread keeps incrementing while its event loop is responsive (watchdog.ts). */
+  /** The thread shows here that its event loop is responsive (watchdog.ts). */
   readonly pulse: SharedArrayBuffer;
   /** The shared counters of the thread's open connections and in-flight requests (open-count.ts). */
   readonly connections: SharedArrayBuffer;
@@ -72,7 +72,15 @@ export interface WakeMessage {
   readonly kind: "wake";
 }
 
-export type ToWorker = StartMessage | RetargetMessage | WakeMessage;
+/** Makes a worker load a script and run its init code ahead of the run, which can take long. */
+export interface PreloadMessage {
+  readonly kind: "preload";
+  readonly run: string;
+  readonly plan: Plan;
+  readonly inputs: RunInputs;
+}
+
+export type ToWorker = PreloadMessage | StartMessage | RetargetMessage | WakeMessage;
 
 /**
  * Reports that the worker has finished a run: nothing is in flight, nothing more will start, and the arena is final.
@@ -93,7 +101,7 @@ export type Notice =
   | { readonly kind: "left-out"; readonly run: string; readonly lines: number }
   | { readonly kind: "abort"; readonly run: string; readonly reason: string };
 
-export type FromWorker = FinishedMessage | ReadyMessage | Notice;
+export type FromWorker = { readonly kind: "preloaded" } | FinishedMessage | ReadyMessage | Notice;
 
 /** The settings of the thread that runs one setup or teardown. */
 export interface PhaseSettings {

@@ -57,21 +57,19 @@ export class RunLoad {
   readonly #parts: readonly Part[];
   /** True if the lease had lapsed in the latest turn. */
   #lapsed = false;
-  #isAborted = false;
 
-  constructor(start: StartMessage, deps: RunDeps) {
+  /** `preloaded` holds the resources with which the thread has already loaded the run's script. */
+  constructor(start: StartMessage, deps: RunDeps, preloaded?: ThreadResources) {
     this.#start = start;
     this.#deps = deps;
     this.#arena = new Arena(start.shape, start.memory);
     this.#widthMs = intervalMs(durationMs(start.plan));
     const { clock, wake } = deps;
-    const { ignoresLease } = start;
-    this.#gate = new Gate((monotonic) => !this.#isAborted && (ignoresLease || clock.isLeased(monotonic)), wake);
-    this.#resources = threadResources(start.run, start.inputs ?? NO_INPUTS, (notice) => {
-      // The thread sends nothing more until the main thread has ended the run in all threads.
-      if (notice.kind === "abort") this.#isAborted = true;
-      deps.notify(notice);
-    });
+    const { ignoresLease, inputs = NO_INPUTS } = start;
+    const resources = (this.#resources = preloaded ?? threadResources(start.run, inputs, deps.notify));
+    resources.setupData = inputs.setupData;
+    // After an abort, the thread sends nothing more until the main thread has ended the run in all threads.
+    this.#gate = new Gate((monotonic) => !resources.isAborted && (ignoresLease || clock.isLeased(monotonic)), wake);
     const runnerOf = (deps.runners ?? flowRunners)(start.plan);
     this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, runnerOf));
   }
@@ -101,10 +99,10 @@ export class RunLoad {
       ownership?.followLease();
       if (meter !== null && nowMs >= Math.min(meter.nextAtMs(), span.endMs)) meter.count(nowMs, lease);
       if (nowMs >= span.hardEndMs && inFlight.size > 0) inFlight.interrupt(() => true);
-      if (this.#isAborted && nowMs < span.endMs) continue;
+      if (this.#resources.isAborted && nowMs < span.endMs) continue;
       if (load.turn(nowMs, limit, lease)) more = true;
     }
-    if (this.#isAborted) return false;
+    if (this.#resources.isAborted) return false;
     if (!this.#lapsed && this.#gate.waiting > 0 && this.#gate.release(MAX_STARTS_PER_TURN)) more = true;
     return more;
   }

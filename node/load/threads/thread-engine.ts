@@ -87,6 +87,8 @@ export class ThreadEngine {
   readonly #precision: Precision;
   readonly #runs = new Map<string, Run>();
   readonly #reportOffsetMs: number;
+  /** The promises of `preload`, by thread. */
+  #preloading: readonly PromiseWithResolvers<void>[] = [];
   #closed = false;
 
   /** No thread starts until a run is assigned, and no load is sent until there is a lease. */
@@ -101,6 +103,7 @@ export class ThreadEngine {
       spawn,
       onMessage: (index, message) => {
         if (message.kind === "finished") this.#partFinished(index, message.run);
+        else if (message.kind === "preloaded") this.#preloading[index]?.resolve();
         else if (message.kind !== "ready") this.#noticed(message);
       },
       onCrash: (index, why) => this.#crashed(index, why),
@@ -115,6 +118,18 @@ export class ThreadEngine {
   /** Starts the threads before the first run. Resolves when all are warmed up, and rejects if one cannot be started. */
   prepare(): Promise<void> {
     return this.#threads.prepare();
+  }
+
+  /** Resolves when all threads have loaded a script and run its init code once. Rejects if one crashes meanwhile. */
+  async preload(run: string, plan: Plan, inputs: RunInputs): Promise<void> {
+    await this.prepare();
+    this.#preloading = Array.from({ length: this.#threads.count }, (_, index) => {
+      const loaded = Promise.withResolvers<void>();
+      if (this.#threads.at(index) === null) loaded.resolve();
+      this.#threads.post(index, { kind: "preload", run, plan, inputs });
+      return loaded;
+    });
+    await Promise.all(this.#preloading.map(({ promise }) => promise));
   }
 
   /** Starts a run, or updates the shares, rate and end of one that is known. A finished run must not be assigned. */
@@ -304,6 +319,7 @@ export class ThreadEngine {
    * arrival that was not handled.
    */
   #crashed(index: number, why: string): void {
+    this.#preloading[index]?.reject(new Error(why));
     const nowMs = this.#now();
     for (const run of this.#runs.values()) {
       const part = run.parts[index]!;

@@ -6,7 +6,7 @@ import { monotonicMs } from "../base/clock.ts";
 import { OpenCount, type OpenCounts } from "../base/open-count.ts";
 import { lowerHelperThreads } from "./helper-threads.ts";
 import type { FromWorker, ToWorker, WorkerSettings } from "./messages.ts";
-import { Watchdog, type Watched } from "./watchdog.ts";
+import { PULSE_BYTES, Watchdog, type Watched } from "./watchdog.ts";
 
 /** A thread is replaced no sooner than this after it was spawned, which prevents a tight crash loop. */
 const RESPAWN_INTERVAL_MS = 1000;
@@ -22,7 +22,7 @@ const MAX_STARTUP_CRASHES = 3;
 const YOUNG_GENERATION_MB = 12;
 
 const FLOW_HUNG = "it hung; check whether the regular expression of a capture backtracks endlessly";
-const SCRIPT_HUNG = "the script ran for 5 s without waiting for anything; look for an endless loop";
+const SCRIPT_HUNG = "the script ran for 5 s or more without waiting for anything; look for an endless loop";
 
 /** Creates a load thread. */
 export type SpawnWorker = (settings: WorkerSettings) => Worker;
@@ -142,7 +142,7 @@ export class ThreadPool {
 
   #populate(slot: Slot): void {
     const { settings, spawn, onMessage } = this.#options;
-    const pulse = new SharedArrayBuffer(4);
+    const pulse = new SharedArrayBuffer(PULSE_BYTES);
     const worker = spawn({ ...settings, index: slot.index, pulse, connections: slot.connections.memory });
     slot.worker = worker;
     slot.spawnedAtMs = monotonicMs();

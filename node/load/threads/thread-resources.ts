@@ -5,6 +5,9 @@ import { cleanerOf, LogLimiter } from "./log.ts";
 import type { Notice } from "./messages.ts";
 
 export interface ThreadResources extends RunResources {
+  /** A script is loaded before its setup has run, so this is set later. */
+  setupData: string | null;
+  isAborted: boolean;
   /** Reports the lines that were left out, before the thread says that it has finished. */
   flush(): void;
 }
@@ -12,17 +15,18 @@ export interface ThreadResources extends RunResources {
 export function threadResources(run: string, inputs: RunInputs, post: (notice: Notice) => void): ThreadResources {
   const clean = cleanerOf(inputs.secrets);
   const limiter = new LogLimiter((lines) => post({ kind: "left-out", run, lines }));
-  let isAborted = false;
-  return {
+  const resources: ThreadResources = {
     ...inputs,
+    isAborted: false,
     // Each line is posted at once, so that it arrives even if the thread then hangs.
     log: ({ level, text }) => {
       if (limiter.admits()) post({ kind: "log", run, line: { level, text: clean(text) } });
     },
     abort: (reason) => {
-      if (!isAborted) post({ kind: "abort", run, reason: clean(reason) });
-      isAborted = true;
+      if (!resources.isAborted) post({ kind: "abort", run, reason: clean(reason) });
+      resources.isAborted = true;
     },
     flush: () => limiter.flush(),
   };
+  return resources;
 }

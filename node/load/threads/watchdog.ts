@@ -9,6 +9,12 @@ const CHECK_INTERVAL_MS = 1000;
  * machine that is merely overloaded. Suspending the whole process is harmless, because the checks stop too.
  */
 const MAX_SILENT_CHECKS = 5;
+/** A thread that loads a script gets this many, because its init code may have large files to parse. */
+const MAX_SILENT_CHECKS_WHILE_LOADING = 60;
+
+/** A thread's pulse memory has two Int32: the counter, and a flag that is 1 while the thread loads a script. */
+export const PULSE_BYTES = 8;
+export const IS_LOADING = 1;
 
 /** A watched thread: its pulse counter, whether it has finished starting, and the callback for when it hangs. */
 export interface Watched {
@@ -36,10 +42,11 @@ export class Watchdog {
 
   #check(): void {
     for (const [thread, seen] of this.#silent) {
-      const count = new Int32Array(thread.pulse)[0]!;
+      const words = new Int32Array(thread.pulse);
+      const count = words[0]!;
       seen.silentChecks = thread.isUp && count === seen.last ? seen.silentChecks + 1 : 0;
       seen.last = count;
-      if (seen.silentChecks < MAX_SILENT_CHECKS) continue;
+      if (seen.silentChecks < (words[IS_LOADING] === 1 ? MAX_SILENT_CHECKS_WHILE_LOADING : MAX_SILENT_CHECKS)) continue;
       this.unwatch(thread);
       thread.hung();
     }

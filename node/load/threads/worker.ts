@@ -4,14 +4,19 @@ import { parentPort, workerData } from "node:worker_threads";
 import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
+import { NO_INPUTS } from "../base/resources.ts";
 import { Protocols } from "../protocols/protocols.ts";
+import { allocateArena } from "../recording/arena.ts";
+import { shapeOf } from "../recording/shape.ts";
 import { Alarm } from "./alarm.ts";
-import type { FromWorker, Notice, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
+import type { FromWorker, Notice, PreloadMessage, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
 import { flowRunners, scriptRunners } from "./runners.ts";
+import { standaloneContext } from "./standalone-context.ts";
+import { type ThreadResources, threadResources } from "./thread-resources.ts";
 import { warmUp } from "./warmup/first-requests.ts";
 import { WARMUP, WarmupRun } from "./warmup/warmup-run.ts";
-import { PULSE_MS } from "./watchdog.ts";
+import { IS_LOADING, PULSE_MS } from "./watchdog.ts";
 
 /** Timers have a resolution of one millisecond. Arrivals that fall due between two ticks start at the next one. */
 const TICK_MS = 1;
@@ -45,6 +50,8 @@ const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notif
 const runs = new Map<string, RunLoad>();
 const warmup = new WarmupRun({ clock, runs, wake });
 const alarm = new Alarm(alarms, index, loop);
+/** A sandbox serves one run, so a thread loads at most one script. */
+let preloaded: ThreadResources | undefined;
 let timer: NodeJS.Timeout | null = null;
 let immediate: NodeJS.Immediate | null = null;
 
@@ -91,13 +98,28 @@ function finish(run: RunLoad): void {
   port.postMessage({ kind: "finished", run: run.run } satisfies FromWorker);
 }
 
+/** Making a runner loads the script. The runners of the run then find it under the same resources. */
+function preload({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
+  pulses[IS_LOADING] = 1;
+  const resources = threadResources(run, inputs, notify);
+  const memory = allocateArena(shapeOf(plan));
+  runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
+  preloaded = resources;
+  pulses[0]!++;
+  pulses[IS_LOADING] = 0;
+  port.postMessage({ kind: "preloaded" } satisfies FromWorker);
+}
+
 function start(message: StartMessage): void {
-  runs.set(message.run, new RunLoad(message, deps));
+  // A thread that replaces another has not loaded the script yet.
+  if (runsScripts && preloaded === undefined) preload({ ...message, inputs: message.inputs ?? NO_INPUTS });
+  runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
   warmup.prepare(message);
 }
 
 port.on("message", (message: ToWorker) => {
   if (message.kind === "start") start(message);
+  else if (message.kind === "preload") preload(message);
   else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());
   loop();
 });

@@ -13,7 +13,11 @@ export interface VisibleUses {
 const USE =
   /__ENV\??\.(?!hasOwnProperty\b)(\w+)|__ENV(?:\?\.)?\[\s*["'`](\w+)["'`]\s*\]|["'](\w+)["']\s+in\s+[\w$.]{0,40}__ENV|\{([^{}]{0,2000})\}\s*=\s*[\w$.]{0,40}__ENV\b(?![.[])|(typeof\s+[\w$.]{0,40})?__ENV\b/g;
 
-export function usesOf(code: string): VisibleUses {
+/** The compiler puts this test for an undefined global in front of each use. */
+const GUARD = /\("__ENV" in [^()]*\("__ENV"\)\)\./g;
+
+export function usesOf(compiled: string): VisibleUses {
+  const code = compiled.replace(GUARD, "");
   const names = new Set<string>();
   let isComputed = false;
   if (!code.includes("__ENV")) return { names, isComputed };

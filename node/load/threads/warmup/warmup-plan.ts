@@ -2,7 +2,8 @@
 // server.
 
 import { curveOf } from "../../../plan/schedule/curve.ts";
-import type { ArrivalRateExecutor, HttpSettings, Plan, RequestStep, Scenario, Step } from "../../../plan/types.ts";
+import { estimateOf, mapRequests, requestsIn } from "../../../plan/steps.ts";
+import type { ArrivalRateExecutor, HttpSettings, Plan, RequestStep, Scenario } from "../../../plan/types.ts";
 import { rowOf, type Stub } from "../../protocols/table.ts";
 
 /**
@@ -32,6 +33,8 @@ const INITIAL_FRACTION = 0.2;
 /** A scenario's initial rate is measured over this period from its start. */
 const BEGINNING_MS = 1000;
 
+const NO_REQUEST = { kind: "think", minMs: 0, maxMs: 0 } as const;
+
 /**
  * Returns true if a worker with this share (0 to 1) of a run should warm up. Closed-model scenarios do not count,
  * because they drop nothing while their code is slow.
@@ -51,7 +54,7 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
   const scenarios = plan.scenarios.flatMap((scenario): Scenario[] => {
     const perSecond = slower * initialIterationRate(scenario);
     if (perSecond === 0) return [];
-    const { name, flow, http } = scenario;
+    const { name, flow, vuSetup, http } = scenario;
     const stages = [{ durationMs: PASS_MS, targetPerSecond: perSecond }];
     const curve = { startPerSecond: INITIAL_FRACTION * perSecond, stages };
     const { connections } = scenario.executor as ArrivalRateExecutor;
@@ -62,27 +65,31 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
       ...(connections === undefined ? {} : { connections }),
     };
     // Think steps are left out, and so are scenarios that have no step that the stub server can handle.
-    if (!flow.some(canWarmUp)) return [];
-    const steps = flow
-      .filter((step) => step.kind === "request")
-      .map((step) => toWarmupStep(step, { origin, targets: plan.targets }));
-    const rest = http === undefined ? {} : { http: toWarmupSettings(http) };
-    return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: steps, ...rest }];
+    if (!requestsIn(flow).some(canWarmUp)) return [];
+    const toStub = (step: RequestStep): RequestStep => toWarmupStep(step, { origin, targets: plan.targets });
+    const rest = {
+      ...(http === undefined ? {} : { http: toWarmupSettings(http) }),
+      ...(vuSetup === undefined ? {} : { vuSetup: mapRequests(vuSetup, toStub) }),
+    };
+    return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: mapRequests(flow, toStub), ...rest }];
   });
-  // A proxy or a mapped host would take the requests of the warm-up away from the stub server.
-  const { proxy: _proxy, hosts: _hosts, tls: _tls, setup: _setup, teardown: _teardown, ...own } = plan;
+  // A proxy or a mapped host would take the requests of the warm-up away from the stub server. Setup stays
+  // because it declares variables, but a load thread never runs it. No scenario lists its tables, so none takes unique rows.
+  const { proxy: _proxy, hosts: _hosts, tls: _tls, ...own } = plan;
   // Messages go to the same port as requests, under the scheme of their own protocol.
   return { ...own, targets: [origin, origin.replace("http:", "tcp:")], scenarios, thresholds: [] };
 }
 
 /** Returns the initial requests per second, summed over all scenarios and the whole swarm. */
 function initialRequestRate({ scenarios }: Plan): number {
-  const requests = (one: Scenario) => initialIterationRate(one) * one.flow.filter(canWarmUp).length;
+  const requests = (one: Scenario) =>
+    initialIterationRate(one) *
+    estimateOf(mapRequests(one.flow, (step) => (canWarmUp(step) ? step : NO_REQUEST))).requests;
   return scenarios.reduce((sum, one) => sum + requests(one), 0);
 }
 
-function canWarmUp(step: Step): boolean {
-  return step.kind === "request" && rowOf(step.protocol).warmUp !== null;
+function canWarmUp(step: RequestStep): boolean {
+  return rowOf(step.protocol).warmUp !== null;
 }
 
 /** A step that the stub server cannot serve becomes a plain GET, so that its captures remain defined for later steps. */

@@ -109,7 +109,7 @@ export class WarmupRun {
       fromMs: plan.scenarios.map(() => startAtMs),
       progress: [],
       ignoresLease: start.ignoresLease,
-      inputs: start.inputs,
+      inputs: start.inputs && { ...start.inputs, secrets: standInsFor(start.inputs.secrets) },
       shape,
       memory: allocateArena(shape),
     };
@@ -126,6 +126,11 @@ export class WarmupRun {
     wake();
     return promise;
   }
+}
+
+/** The stub server needs no real secret. */
+function standInsFor(secrets: Readonly<Record<string, string>>): Record<string, string> {
+  return Object.fromEntries(Object.keys(secrets).map((name) => [name, "warm-up"]));
 }
 
 /** Returns the worker's share of the plan (0 to 1) at the start of the run. */
