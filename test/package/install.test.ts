@@ -1,0 +1,170 @@
+// Installs the package as users do, outside the checkout and with the system's Node, and uses it against a real server.
+
+import assert from "node:assert/strict";
+import { execFile, execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { delimiter, join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { NODE_VERSION } from "../../node/package/runtime.mjs";
+import { ROOT } from "../conventions/repository.ts";
+import { temporaryFolder } from "../support/cli.ts";
+
+const home = temporaryFolder();
+const manifest = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
+/** The user's environment has nothing of this checkout, nor of the npm script that runs the test. */
+const env = {
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(LOADSWARM_|NODE_(TEST|COMPILE)|npm_(?!config_registry))/.test(name))),
+  PATH: process.env.PATH.split(delimiter).filter((folder) => !folder.includes("node_modules")).join(delimiter),
+  XDG_CACHE_HOME: join(home, "cache"),
+  XDG_STATE_HOME: join(home, "state"),
+  npm_config_prefer_offline: "true",
+};
+
+function execute(file, args, options = {}) {
+  return new Promise((resolve) =>
+    execFile(file, args, { cwd: home, env, ...options }, (error, stdout, stderr) => resolve({ code: error?.code ?? 0, stdout, stderr })),
+  );
+}
+
+async function succeed(file, args, options) {
+  const result = await execute(file, args, options);
+  assert.equal(result.code, 0, `${file} ${args.join(" ")}\n${result.stdout}\n${result.stderr}`);
+  return result;
+}
+
+const hits = new Map();
+const server = createServer((request, response) => {
+  hits.set(request.url, (hits.get(request.url) ?? 0) + 1);
+  response.end("ok");
+});
+let target;
+const tarball = join(home, `loadswarm-${manifest.version}.tgz`);
+
+before(async () => {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  target = `http://127.0.0.1:${server.address().port}`;
+  await succeed("npm", ["pack", "--pack-destination", home], { cwd: ROOT });
+});
+after(() => {
+  server.close().closeAllConnections();
+  rmSync(home, { recursive: true, force: true });
+});
+
+const sizeBytes = (folder) =>
+  readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .reduce((sum, entry) => sum + statSync(join(entry.parentPath, entry.name)).size, 0);
+
+it("fetches the Node that the project is developed with, and has no script that npm runs when installing", () => {
+  assert.equal(NODE_VERSION, manifest.devDependencies.node);
+  const scripts = ["preinstall", "install", "postinstall", "prepare", "prepack", "build"];
+  assert.deepEqual(scripts.filter((name) => name in manifest.scripts), []);
+});
+
+for (const [kind, source, flags] of [
+  ["tarball", tarball, ["--ignore-scripts"]],
+  ["git", `git+${pathToFileURL(ROOT).href.replace(/\/$/, "")}#${execFileSync("git", ["rev-parse", "HEAD"], { cwd: ROOT, encoding: "utf8" }).trim()}`, []],
+]) {
+  describe(`a global installation from ${kind}`, () => {
+    const prefix = join(home, kind);
+    const command = join(prefix, "bin/loadswarm");
+    before(() => succeed("npm", ["install", "-g", "--prefix", prefix, ...flags, source]));
+
+    it("takes at most 100 MB, and runs a URL", async () => {
+      assert.ok(sizeBytes(prefix) <= 100e6, `${sizeBytes(prefix)} bytes`);
+      assert.equal((await succeed(command, ["--version"])).stdout, `${manifest.version}\n`);
+      await succeed(command, ["run", `${target}/${kind}/url`, "-n", "7"]);
+      assert.equal(hits.get(`/${kind}/url`), 7);
+    });
+
+    it("runs a plan on three agents", async () => {
+      const load = { executor: "constant-arrival-rate", rate: 30, duration: "1s", flow: [{ get: `/${kind}/plan` }] };
+      writeFileSync(join(home, "swarm.json"), JSON.stringify({ name: "swarm", target, scenarios: { load } }));
+      const { stdout } = await execute(command, ["run", "swarm.json", "--agents", "3", "--json", "-", "--html", "r.html"]);
+      const { agents, requests, iterations } = JSON.parse(stdout);
+      assert.deepEqual([agents.reported, iterations.scheduled, requests.total], [3, 30, hits.get(`/${kind}/plan`)]);
+      assert.ok(requests.total > 0);
+      assert.match(readFileSync(join(home, "r.html"), "utf8"), /<svg/);
+    });
+
+    it("runs a k6 script that needs the compiler and libraries", async () => {
+      writeFileSync(
+        join(home, "script.ts"),
+        `import http from "k6/http";
+        import { parseHTML } from "k6/html";
+        import papa from "https://jslib.k6.io/papaparse/5.1.1/index.js";
+        export default function (): void {
+          http.get(__ENV.BASE + parseHTML("<p>/script</p>").find("p").text() + papa.parse("a,b").data[0][1]);
+        }`,
+      );
+      await succeed(command, ["run", "script.ts", "-i", "4", "-e", `BASE=${target}/${kind}`]);
+      assert.equal(hits.get(`/${kind}/scriptb`), 4);
+    });
+
+    if (kind !== "tarball") return;
+
+    it("writes a plan whose schema an editor finds", async () => {
+      await succeed(command, ["init", "first.yaml"]);
+      const [, schema] = /\$schema=(\S+)/.exec(readFileSync(join(home, "first.yaml"), "utf8"));
+      assert.ok(fileURLToPath(schema).startsWith(prefix) && existsSync(fileURLToPath(schema)), schema);
+    });
+
+    it("stops the load when the command is killed", async () => {
+      const child = spawn(command, ["run", `${target}/killed`, "-d", "30s"], { env, stdio: ["ignore", "pipe", "ignore"] });
+      while (!hits.has("/killed")) await sleep(20);
+      child.kill("SIGKILL");
+      await once(child.stdout.resume(), "end");
+      assert.ok(hits.get("/killed") < 500, `${hits.get("/killed")} of 1500 requests`);
+    });
+
+    it("says in one line what to install if it can get no suitable Node", async (t) => {
+      const node = (await succeed("node", ["-p", "process.execPath + ' ' + process.versions.node"])).stdout.split(" ");
+      if (Number.parseInt(node[1]) >= 26) return t.skip("the system's Node is new enough");
+      const bare = { PATH: home, XDG_CACHE_HOME: join(home, "empty") };
+      const { code, stderr } = await execute(node[0], [command, "--version"], { env: bare });
+      assert.equal(code, 1);
+      assert.match(stderr.trim().split("\n").at(-1), /npm is not in PATH.*install Node 26 or later/);
+    });
+  });
+}
+
+describe("an installation in a project", () => {
+  const cwd = join(home, "project");
+  before(async () => {
+    mkdirSync(cwd);
+    writeFileSync(join(cwd, "package.json"), JSON.stringify({ type: "module" }));
+    await succeed("npm", ["install", "--save-dev", tarball], { cwd });
+  });
+
+  it("works with npx, and leaves the project's Node alone", async () => {
+    await succeed("npx", ["--no-install", "loadswarm", "run", `${target}/npx`, "-n", "2"], { cwd });
+    assert.equal(hits.get("/npx"), 2);
+    assert.ok(!existsSync(join(cwd, "node_modules/.bin/node")));
+  });
+
+  it("gives a typed library that prints nothing and leaves no handle open", async () => {
+    const program = `
+      import { LoadswarmError, exitCode, publish, run, validate, type Summary } from "loadswarm";
+      const load = { executor: "shared-iterations", vus: 1, iterations: 3, flow: [{ get: "/library/{{ env.WORD }}" }] };
+      const plan = { name: "lib", target: "${target}", scenarios: { load }, thresholds: { http_reqs: ["count>3"] } };
+      const summary: Summary = await run(plan, { env: { WORD: "a" } });
+      // @ts-expect-error The summary has no such field.
+      void summary.nothing;
+      const checked = await validate({ name: "lib" });
+      const refused = await publish(plan, { to: "http://127.0.0.1:9", env: { WORD: "a" } }).catch((error) => error);
+      const stop = new AbortController();
+      const stopped = await run("${target}/stopped", { duration: "1m", signal: stop.signal, onMessage: (line) => line.startsWith("run ") && stop.abort() });
+      const code = refused instanceof LoadswarmError && refused.exitCode;
+      console.log(JSON.stringify([summary.requests.total, exitCode(summary), checked.ok, checked.faults[0]?.path, code, stopped.state]));`;
+    writeFileSync(join(cwd, "test.ts"), program);
+    const options = ["--strict", "--module", "nodenext", "--target", "es2022", "--lib", "es2022,dom", "--types", ""];
+    await succeed(process.execPath, [join(ROOT, "node_modules/typescript/bin/tsc"), ...options, "test.ts"], { cwd });
+    const { stdout } = await succeed("node", ["test.js"], { cwd });
+    assert.equal(stdout, `${JSON.stringify([3, 99, false, "scenarios", 112, "stopped"])}\n`);
+    assert.equal(hits.get("/library/a"), 3);
+  });
+});
