@@ -46,8 +46,8 @@ npm run -s loadswarm -- agent --remote-write-url http://127.0.0.1:9090/api/v1/wr
 
 ## OpenTelemetry
 
-\`--otlp-url http://collector:4318\` exports through the official OpenTelemetry exporter. Set headers, certificates and
-compression with \`OTEL_EXPORTER_OTLP_HEADERS\` and the related variables.
+\`--otlp-url http://collector:4318\` exports by OTLP/HTTP with protobuf. \`OTEL_EXPORTER_OTLP_HEADERS\`, \`_COMPRESSION\`,
+\`_CERTIFICATE\`, \`_CLIENT_CERTIFICATE\` and \`_CLIENT_KEY\`, and their \`METRICS\` forms, work as in any exporter.
 
 Counts are cumulative from the start of the run, so the next export makes up for a failed one. If the last export before
 the agent exits fails, that is logged as an error. If the collector accepts only a part of an export, its reason and the

@@ -17,8 +17,14 @@ const home = temporaryFolder();
 const manifest = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"));
 /** The user's environment has nothing of this checkout, nor of the npm script that runs the test. */
 const env = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(LOADSWARM_|NODE_(TEST|COMPILE)|npm_(?!config_registry))/.test(name))),
-  PATH: process.env.PATH.split(delimiter).filter((folder) => !folder.includes("node_modules")).join(delimiter),
+  ...Object.fromEntries(
+    Object.entries(process.env).filter(
+      ([name]) => !/^(LOADSWARM_|NODE_(TEST|COMPILE)|npm_(?!config_registry))/.test(name),
+    ),
+  ),
+  PATH: process.env.PATH.split(delimiter)
+    .filter((folder) => !folder.includes("node_modules"))
+    .join(delimiter),
   XDG_CACHE_HOME: join(home, "cache"),
   XDG_STATE_HOME: join(home, "state"),
   npm_config_prefer_offline: "true",
@@ -26,7 +32,9 @@ const env = {
 
 function execute(file, args, options = {}) {
   return new Promise((resolve) =>
-    execFile(file, args, { cwd: home, env, ...options }, (error, stdout, stderr) => resolve({ code: error?.code ?? 0, stdout, stderr })),
+    execFile(file, args, { cwd: home, env, ...options }, (error, stdout, stderr) =>
+      resolve({ code: error?.code ?? 0, stdout, stderr }),
+    ),
   );
 }
 
@@ -62,12 +70,19 @@ const sizeBytes = (folder) =>
 it("fetches the Node that the project is developed with, and has no script that npm runs when installing", () => {
   assert.equal(NODE_VERSION, manifest.devDependencies.node);
   const scripts = ["preinstall", "install", "postinstall", "prepare", "prepack", "build"];
-  assert.deepEqual(scripts.filter((name) => name in manifest.scripts), []);
+  assert.deepEqual(
+    scripts.filter((name) => name in manifest.scripts),
+    [],
+  );
 });
 
 for (const [kind, source, flags] of [
   ["tarball", tarball, ["--ignore-scripts"]],
-  ["git", `git+${pathToFileURL(ROOT).href.replace(/\/$/, "")}#${execFileSync("git", ["rev-parse", "HEAD"], { cwd: ROOT, encoding: "utf8" }).trim()}`, []],
+  [
+    "git",
+    `git+${pathToFileURL(ROOT).href.replace(/\/$/, "")}#${execFileSync("git", ["rev-parse", "HEAD"], { cwd: ROOT, encoding: "utf8" }).trim()}`,
+    [],
+  ],
 ]) {
   describe(`a global installation from ${kind}`, () => {
     const prefix = join(home, kind);
@@ -84,7 +99,16 @@ for (const [kind, source, flags] of [
     it("runs a plan on three agents", async () => {
       const load = { executor: "constant-arrival-rate", rate: 30, duration: "1s", flow: [{ get: `/${kind}/plan` }] };
       writeFileSync(join(home, "swarm.json"), JSON.stringify({ name: "swarm", target, scenarios: { load } }));
-      const { stdout } = await execute(command, ["run", "swarm.json", "--agents", "3", "--json", "-", "--html", "r.html"]);
+      const { stdout } = await execute(command, [
+        "run",
+        "swarm.json",
+        "--agents",
+        "3",
+        "--json",
+        "-",
+        "--html",
+        "r.html",
+      ]);
       const { agents, requests, iterations } = JSON.parse(stdout);
       assert.deepEqual([agents.reported, iterations.scheduled, requests.total], [3, 30, hits.get(`/${kind}/plan`)]);
       assert.ok(requests.total > 0);
@@ -114,7 +138,10 @@ for (const [kind, source, flags] of [
     });
 
     it("stops the load when the command is killed", async () => {
-      const child = spawn(command, ["run", `${target}/killed`, "-d", "30s"], { env, stdio: ["ignore", "pipe", "ignore"] });
+      const child = spawn(command, ["run", `${target}/killed`, "-d", "30s"], {
+        env,
+        stdio: ["ignore", "pipe", "ignore"],
+      });
       while (!hits.has("/killed")) await sleep(20);
       child.kill("SIGKILL");
       await once(child.stdout.resume(), "end");

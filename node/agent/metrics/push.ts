@@ -123,6 +123,8 @@ function logOtlpStatus(status: OtlpEvent, log: Logger): void {
         status,
         "the OTLP export is failing; counts are cumulative, so the next successful export includes them all",
       );
+    case "ignored":
+      return log.warn(status.reason);
     case "recovered":
       return log.info(status, "the OTLP export has recovered");
     case "partial":

@@ -1,14 +1,12 @@
-// Exports metrics by OTLP over HTTP: it reads the meters every few seconds and passes them to the official exporter.
+// Exports metrics by OTLP over HTTP: it reads the meters every few seconds and posts them to the collector.
 // There is no queue, because counts are cumulative and a failed export loses only time resolution.
 
-import { OTLPMetricExporter } from "@opentelemetry/exporter-metrics-otlp-proto";
-import { resourceFromAttributes } from "@opentelemetry/resources";
 import { Cardinality } from "../catalogue/cardinality.ts";
 import { HEALTH_METERS as M } from "../catalogue/meters.ts";
 import type { Reading } from "../catalogue/reading.ts";
 import { untilPush } from "../push-schedule.ts";
-import { otlpData } from "./otlp-data.ts";
-import { type PartialSuccess, takePartialSuccess } from "./partial-success.ts";
+import { Collector } from "./collector.ts";
+import { type PartialSuccess, encodeRequest, partialSuccessOf } from "./messages.ts";
 
 export interface OtlpOptions {
   /**
@@ -32,13 +30,12 @@ export interface OtlpOptions {
 
 export type OtlpEvent =
   | { readonly kind: "failing"; readonly reason: string }
+  | { readonly kind: "ignored"; readonly reason: string }
   | { readonly kind: "recovered" }
   | ({ readonly kind: "partial" } & PartialSuccess);
 
 /** An agent that is leaving waits at most this long for the collector. */
 const DRAIN_MS = 3000;
-/** This timeout covers one export including all its retries. */
-const TIMEOUT_MS = 10_000;
 /** If this many exports are pending, the next one fails immediately instead of accumulating in memory. */
 const MAX_CONCURRENT_EXPORTS = 2;
 /** A partial success usually repeats with every export, so it is reported at most once in this interval. */
@@ -47,11 +44,12 @@ const REASON_LENGTH = 300;
 
 export class OtlpExport {
   readonly #options: OtlpOptions;
-  readonly #exporter: OTLPMetricExporter;
-  readonly #resource: ReturnType<typeof resourceFromAttributes>;
+  readonly #collector: Collector;
+  readonly #resource: [string, string][];
   readonly #cardinality = new Cardinality();
   readonly #startMs: number;
   readonly #counts = { taken: 0, failed: 0 };
+  #pending = 0;
   #isFailing = false;
   #lastPartial = { atMs: Number.NEGATIVE_INFINITY, hasRejected: false };
   #timer: NodeJS.Timeout | null = null;
@@ -59,13 +57,9 @@ export class OtlpExport {
   constructor(options: OtlpOptions) {
     this.#options = options;
     this.#startMs = options.now();
-    this.#exporter = new OTLPMetricExporter({
-      url: options.url,
-      timeoutMillis: TIMEOUT_MS,
-      concurrencyLimit: MAX_CONCURRENT_EXPORTS,
-    });
-    const named = Object.entries(options.resource).filter(([, value]) => value !== "");
-    this.#resource = resourceFromAttributes(Object.fromEntries(named));
+    this.#collector = new Collector(options.url, `loadswarm/${options.resource["service.version"] ?? 0}`, process.env);
+    for (const reason of this.#collector.warnings) options.onEvent({ kind: "ignored", reason });
+    this.#resource = Object.entries(options.resource).filter(([, value]) => value !== "");
     this.#schedule();
   }
 
@@ -82,27 +76,37 @@ export class OtlpExport {
     const late = new Promise<null>((resolve) => setTimeout(resolve, DRAIN_MS, null).unref());
     const isAccepted = await Promise.race([this.#export(), late]);
     if (isAccepted === null) this.#ended(`the collector did not respond within ${DRAIN_MS} ms`);
-    void this.#exporter.shutdown().catch(() => {});
+    if (isAccepted === null) void this.#collector.close();
     return isAccepted === true;
   }
 
   async #export(): Promise<boolean> {
+    const { collect, now, onError } = this.#options;
+    let message: Uint8Array;
     try {
-      const { collect, now } = this.#options;
-      const readings = this.#cardinality.admit(collect(), () => 1);
-      const metrics = otlpData(readings, now());
-      const scopeMetrics = [{ scope: { name: "loadswarm" }, metrics }];
-      return await new Promise<boolean>((resolve) => {
-        this.#exporter.export({ resource: this.#resource, scopeMetrics }, ({ error, code }) => {
-          // Code 0 means success. The enum is not imported because nothing else in its package is needed.
-          this.#ended(code === 0 ? null : reasonOf(error));
-          this.#reportPartial(takePartialSuccess());
-          resolve(code === 0);
-        });
-      });
+      message = encodeRequest(
+        this.#resource,
+        this.#cardinality.admit(collect(), () => 1),
+        now(),
+      );
     } catch (error) {
-      this.#options.onError(error);
+      onError(error);
       return false;
+    }
+    try {
+      if (++this.#pending > MAX_CONCURRENT_EXPORTS)
+        throw new Error("the collector has not responded to earlier exports yet");
+      const response = await this.#collector.post(message);
+      this.#ended(null);
+      this.#reportPartial(partialSuccessOf(response));
+      return true;
+    } catch (error) {
+      const { message: reason, code } = error as NodeJS.ErrnoException;
+      // `leave` has already counted the export that it gave up.
+      if (code !== "UND_ERR_DESTROYED") this.#ended(reason || String(code));
+      return false;
+    } finally {
+      this.#pending--;
     }
   }
 
@@ -134,16 +138,4 @@ export class OtlpExport {
       this.#schedule();
     }, waitMs).unref();
   }
-}
-
-/**
- * Describes why an export failed. The exporter's concurrency error is reworded because it does not mention the
- * collector.
- */
-function reasonOf(error: Error | undefined): string {
-  if (error === undefined) return "the collector did not accept the export";
-  if (error.message.startsWith("Concurrent export limit"))
-    return "the collector has not responded to earlier exports yet";
-  const status = (error as { readonly code?: unknown }).code;
-  return typeof status === "number" ? `${status} ${error.message}` : error.message;
 }

@@ -1,6 +1,6 @@
 // Classifies a receiver's response to a push as accepted, rejected, to be retried, or unsupported. It does no I/O.
 
-import { retryAfterMs } from "./backoff.ts";
+import { retryAfterMs } from "../backoff.ts";
 
 export type Protocol = "1.0" | "2.0";
 

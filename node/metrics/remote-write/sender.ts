@@ -1,6 +1,6 @@
 // Sends queued pushes in order, one at a time, and retries them until they expire. A failure never blocks the caller.
 
-import { BACKOFF, type BackoffLimits, backoffMs } from "./backoff.ts";
+import { BACKOFF, type BackoffLimits, backoffMs } from "../backoff.ts";
 import { encodeV1 } from "./encode-v1.ts";
 import { encodeV2 } from "./encode-v2.ts";
 import {

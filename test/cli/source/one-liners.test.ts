@@ -31,12 +31,26 @@ async function sent(url, ...flags) {
 describe("run URL", { concurrency: 2 }, () => {
   it("sends the method, headers and body that it is given, over as many connections", async () => {
     const headers = ["-H", "X-A: 1, 2", "-H", "x-a:3", "-H", "Cookie: a=1", "-H", "Cookie: b=2"];
-    const requests = await sent(`${http1}/put?q=1`, "-X", "PUT", ...headers, "--body", '{"n":{{ iteration }}}', "-c", "3", "-n", "20");
+    const requests = await sent(
+      `${http1}/put?q=1`,
+      "-X",
+      "PUT",
+      ...headers,
+      "--body",
+      '{"n":{{ iteration }}}',
+      "-c",
+      "3",
+      "-n",
+      "20",
+    );
     assert.equal(requests.length, 20);
     assert.equal(new Set(requests.map(({ port }) => port)).size, 3);
     assert.equal(new Set(requests.map(({ body }) => JSON.parse(body).n)).size, 20);
     const [{ method, headers: got }] = requests;
-    assert.deepEqual([method, got["x-a"], got.cookie, got["content-type"]], ["PUT", "1, 2, 3", "a=1; b=2", "application/json"]);
+    assert.deepEqual(
+      [method, got["x-a"], got.cookie, got["content-type"]],
+      ["PUT", "1, 2, 3", "a=1; b=2", "application/json"],
+    );
   });
 
   it("posts the bytes of a file over HTTP/2", async () => {
@@ -83,7 +97,10 @@ describe("init", () => {
 });
 
 it("completes commands and options in bash", async () => {
-  const complete = (...words) => `COMP_WORDS=(loadswarm ${words.join(" ")}); COMP_CWORD=${words.length}; _loadswarm; echo "\${COMPREPLY[@]}"`;
-  const { stdout } = await shell(`source <(node/loadswarm.sh completion bash); ${complete("pu")}; ${complete("run", "--sp")}`);
+  const complete = (...words) =>
+    `COMP_WORDS=(loadswarm ${words.join(" ")}); COMP_CWORD=${words.length}; _loadswarm; echo "\${COMPREPLY[@]}"`;
+  const { stdout } = await shell(
+    `source <(node/loadswarm.sh completion bash); ${complete("pu")}; ${complete("run", "--sp")}`,
+  );
   assert.equal(stdout, "publish\n--spawn-rate\n");
 });

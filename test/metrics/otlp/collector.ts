@@ -4,6 +4,7 @@
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingHttpHeaders, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { gunzipSync } from "node:zlib";
 import protobuf from "protobufjs";
 
 protobuf.util.Long = null!;
@@ -83,7 +84,13 @@ export class Collector {
       const chunks: Buffer[] = [];
       request.on("data", (chunk: Buffer) => chunks.push(chunk));
       request.on("end", () => {
-        this.exported.push({ url: request.url!, headers: request.headers, ...read(Buffer.concat(chunks)) });
+        this.exported.push({
+          url: request.url!,
+          headers: request.headers,
+          ...read(
+            request.headers["content-encoding"] === "gzip" ? gunzipSync(Buffer.concat(chunks)) : Buffer.concat(chunks),
+          ),
+        });
         this.respond(response);
       });
     });

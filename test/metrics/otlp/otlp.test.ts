@@ -2,7 +2,6 @@
 // the sketch, and failures of the collector must be reported.
 
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync } from "node:fs";
 import type { ServerResponse } from "node:http";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import type { Reading } from "../../../node/metrics/catalogue/reading.ts";
@@ -178,7 +177,7 @@ describe("a failing export", () => {
     assert.deepEqual(events, [{ kind: "failing", reason: "401 Unauthorized" }]);
   });
 
-  it("is reported as an unresponsive collector, not as the exporter's concurrency limit", async () => {
+  it("is reported as an unresponsive collector if earlier exports are pending", async () => {
     const open: ServerResponse[] = [];
     collector.respond = (response) => open.push(response);
     const one = start(() => [requests(1)]);
@@ -206,20 +205,21 @@ describe("a failing export", () => {
   });
 });
 
-it("an agent without an OTLP export does not load the OpenTelemetry packages", () => {
-  const folders = ["metrics", "agent", "api", "cli"];
-  const importers = folders.flatMap((folder) =>
-    readdirSync(new URL(`../../../node/${folder}/`, import.meta.url), { recursive: true, encoding: "utf8" })
-      .filter((file) => file.endsWith(".ts"))
-      .filter((file) => {
-        const text = readFileSync(new URL(`../../../node/${folder}/${file}`, import.meta.url), "utf8");
-        return /^import (?!type)[^;]*("@opentelemetry|otlp(-data)?\.ts")/m.test(text);
-      })
-      .map((file) => `${folder}/${file}`),
+it("an export follows the OTEL_EXPORTER_OTLP variables, and is repeated after a 503", async (t) => {
+  const variables = {
+    OTEL_EXPORTER_OTLP_HEADERS: "authorization=Basic%20YTpi==, x-team = a,broken",
+    OTEL_EXPORTER_OTLP_METRICS_HEADERS: "X-Team=b",
+    OTEL_EXPORTER_OTLP_COMPRESSION: "gzip",
+  };
+  Object.assign(process.env, variables);
+  t.after(() => Object.keys(variables).forEach((name) => delete process.env[name]));
+  const statuses = [503, 200];
+  collector.respond = (response) => response.writeHead(statuses.shift()).end();
+  assert.equal(await leave([requests(7)]), true);
+  const { headers, metrics } = collector.exported[1];
+  assert.deepEqual(
+    [headers.authorization, headers["x-team"], headers["content-encoding"]],
+    ["Basic YTpi==", "b", "gzip"],
   );
-  assert.deepEqual(importers.sort(), [
-    "metrics/otlp/otlp-data.ts",
-    "metrics/otlp/otlp.ts",
-    "metrics/otlp/partial-success.ts",
-  ]);
+  assert.deepEqual([metrics[0].points[0].asDouble, events.map(({ kind }) => kind)], [7, ["ignored"]]);
 });

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { BACKOFF, backoffMs, retryAfterMs } from "../../../node/metrics/remote-write/backoff.ts";
+import { BACKOFF, backoffMs, retryAfterMs } from "../../../node/metrics/backoff.ts";
 
 describe("backoff", () => {
   it("the upper bound doubles from half a second to half a minute", () => {

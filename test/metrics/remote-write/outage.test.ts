@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import snappy from "snappyjs";
+import { BACKOFF } from "../../../node/metrics/backoff.ts";
 import { MAX_SERIES } from "../../../node/metrics/catalogue/cardinality.ts";
-import { BACKOFF } from "../../../node/metrics/remote-write/backoff.ts";
 import { QUEUE } from "../../../node/metrics/remote-write/send-queue.ts";
 import { RemoteWriteSender } from "../../../node/metrics/remote-write/sender.ts";
 import { SeriesTable } from "../../../node/metrics/remote-write/series-table.ts";
