@@ -3,7 +3,7 @@
 import { API_DEFAULT, ENGINE, JSON_FLAG, logLevel, TARGET, TARGET_URL } from "./common-options.ts";
 import type { OptionSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
-import { ENV, MIN_AGENTS } from "./source-options.ts";
+import { ENV, MAX_FILES_SIZE, MIN_AGENTS } from "./source-options.ts";
 
 /** Agents listen for peers on loopback by default, because any other address requires a swarm key. */
 const LISTEN_DEFAULT = "127.0.0.1:7400";
@@ -90,7 +90,11 @@ export const AGENT = [
     help: "publish this plan or script once per swarm, as soon as its start.minAgents agents have joined",
   },
   { ...MIN_AGENTS, help: "start the run of --publish when the swarm has N agents; a script needs this" },
-  { ...ENV, help: "set env.NAME or __ENV.NAME for --publish; may be repeated" },
+  {
+    ...ENV,
+    flagOnly: false,
+    help: "set env.NAME or __ENV.NAME for --publish; may be repeated, or have one per line in the variable",
+  },
   { ...TARGET, help: "send the load of the --publish plan here instead of to its target" },
   { ...TARGET_URL, help: "target for POST /tests and GET /stats, and for a --publish plan that does not set one" },
   ...ENGINE,
@@ -107,13 +111,7 @@ export const AGENT = [
     default: false,
     help: "run k6 scripts; beyond loopback, only signed ones and that of --publish",
   },
-  {
-    name: "max-files-size",
-    type: "size",
-    default: null,
-    value: "SIZE",
-    help: "limit of the files of one run, such as 1GiB (default: 256MiB)",
-  },
+  MAX_FILES_SIZE,
   ...PUSH,
   logLevel("info"),
   { ...JSON_FLAG, help: "print {member, api, listen} as one line of JSON when the agent is ready" },

@@ -106,6 +106,14 @@ export const ENGINE = [
   },
   ALLOW_TARGET,
   SECRETS_DIR,
+  {
+    name: "script-memory",
+    type: "size",
+    default: null,
+    min: 128 * 1024 * 1024,
+    value: "SIZE",
+    help: "memory that the process of one script may use (default: a share of the available memory)",
+  },
 ] as const satisfies readonly OptionSpec[];
 export const logLevel = <D extends string>(level: D) =>
   ({

@@ -38,7 +38,7 @@ export interface OptionSpec {
   readonly min?: number;
   readonly max?: number;
   /** The option ignores the environment and the config file, where its name belongs to another command's option. */
-  readonly flagOnly?: true;
+  readonly flagOnly?: boolean;
 }
 
 export interface CommandSpec {
@@ -195,7 +195,7 @@ async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map
     const scalar = (each: unknown): boolean => ["string", "number", "boolean"].includes(typeof each);
     if (!scalar(value) && !(Array.isArray(value) && value.every(scalar)))
       throw invalid(`${name}: expected a value or a list`);
-    config.set(name, String(value));
+    config.set(name, name === "env" && Array.isArray(value) ? value.join("\n") : String(value));
   }
   return config;
 }
@@ -225,7 +225,7 @@ function parse(spec: OptionSpec, text: string, source: string, code: "USAGE" | "
     case "list":
       return split(text);
     case "repeated":
-      return [text];
+      return text.split(/\r?\n/).filter((line) => line.trim() !== "");
     case "size": {
       const [, amount, unit = "", binary] = SIZE.exec(text) ?? [];
       if (amount === undefined) throw wrong("a size such as 512, 64kB or 1GiB");

@@ -104,6 +104,14 @@ export const ENV = {
   help: "set env.NAME in a plan or __ENV.NAME in a script; may be repeated",
 } as const satisfies OptionSpec;
 
+export const MAX_FILES_SIZE = {
+  name: "max-files-size",
+  type: "size",
+  default: null,
+  value: "SIZE",
+  help: "limit of the files of one run, such as 1GiB (default: 256MiB)",
+} as const satisfies OptionSpec;
+
 export const INPUTS = [
   TARGET,
   TARGET_URL,
@@ -125,6 +133,7 @@ export const INPUTS = [
     help: "do not verify the certificates of the targets",
   },
   { ...ONLY_FLAG, name: "proxy", type: "string", value: "URL", help: "send all requests through this HTTP proxy" },
+  MAX_FILES_SIZE,
 ] as const satisfies readonly OptionSpec[];
 
 export const MIN_AGENTS = {

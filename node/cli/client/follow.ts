@@ -29,6 +29,8 @@ export interface RunSource {
   summary(): Promise<Summary>;
   /** Returns the lines that the run has logged after a position. */
   logs?(after: number): Promise<LogPage>;
+  /** Returns the JSON text that the run's setup returned. */
+  setupData?(): Promise<string | null>;
   stop(): Promise<void>;
   /** Resolves when the agent in this process has finished its part of the run. A remote source has no such promise. */
   readonly ending?: Promise<void>;
@@ -41,7 +43,9 @@ export interface FollowOptions extends OutputOptions {
   /** The command reads these files, so no output may overwrite them. */
   readonly inputs?: readonly string[];
   /** Runs after the run has ended. It resolves to true if it has printed a summary in place of the text summary. */
-  readonly afterRun?: ((summary: Summary, io: Io) => Promise<boolean>) | undefined;
+  readonly afterRun?:
+    | ((summary: Summary, io: Io, setupData: () => Promise<string | null>) => Promise<boolean>)
+    | undefined;
   /** Tests shorten the polling interval with this option. */
   readonly pollMs?: number;
 }
@@ -88,7 +92,9 @@ export async function follower(options: FollowOptions, io: Io): Promise<Follower
     }
     let isReplaced = false;
     try {
-      isReplaced = (await options.afterRun?.(end, { ...io, stdout: text })) ?? false;
+      isReplaced =
+        (await options.afterRun?.(end, { ...io, stdout: text }, async () => (await source.setupData?.()) ?? null)) ??
+        false;
     } finally {
       await writeOutputs(end, { ...options, hasText: !isReplaced }, io);
     }

@@ -1,14 +1,12 @@
 // Shows the lines that a script logs to the user who follows its run.
 
-import { printable } from "../../common/printable.ts";
-
 export interface LogPage {
   readonly lines: readonly { readonly agent: string; readonly level: string; readonly text: string }[];
   /** The next request asks for the lines after this position. */
   readonly next: number;
 }
 
-/** Returns a function that prints the lines which it has not printed yet. */
+/** Returns a function that prints the lines which it has not printed yet. `note` must escape control characters. */
 export function logPrinter(
   fetchAfter: (after: number) => Promise<LogPage>,
   note: (text: string) => void,
@@ -19,7 +17,8 @@ export function logPrinter(
     after = next;
     for (const { agent, level, text } of lines) {
       const [first, ...rest] = text.split(/\r?\n/);
-      note([`${level} [${agent}]: ${first}`, ...rest.map((line) => `  ${line}`)].map(printable).join("\n"));
+      note(`${level.toUpperCase()} ${agent === "" ? "" : `[${agent}] `}${first}`);
+      for (const line of rest) note(`  ${line}`);
     }
   };
 }

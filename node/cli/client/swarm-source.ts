@@ -45,6 +45,10 @@ export function swarmSource(client: FailoverClient, run: string, plan?: string):
       }
     },
     plan,
+    async setupData() {
+      const { data } = await caller({ method: "GET", path: `${runPath(run)}/setup` });
+      return typeof data === "string" ? data : null;
+    },
     isOutOfReach: () => client.isOutOfReach,
     summary: () => fetchSummary(caller, run),
     stop: async () => void (await client.call({ method: "POST", path: `${runPath(run)}/stop` })),

@@ -4,7 +4,6 @@ import type { AgentConfig } from "../../agent/config/config.ts";
 import { usableCores } from "../../agent/config/cores.ts";
 import { checkPlanAtStart } from "../../agent/publish-at-start.ts";
 import { EXIT } from "../../common/errors.ts";
-import { TARGET_URL_IGNORED } from "../../plan/normalise/target-options.ts";
 import { pushConfig } from "../args/push-options.ts";
 import type { Invocation } from "../invocation.ts";
 import type { Io } from "../io.ts";
@@ -86,6 +85,7 @@ function configOf(values: Invocation<"agent">["values"], plan: LoadedPlan | null
     allowScripts: values["allow-scripts"],
     secretsDir: values["secrets-dir"],
     ...(values["max-files-size"] === null ? {} : { maxFilesBytes: values["max-files-size"] }),
+    scriptMemoryBytes: values["script-memory"],
     apiTokenFile: values["api-token-file"],
     apiCert: values["api-cert"],
     apiKey: values["api-key"],
@@ -103,10 +103,9 @@ async function planAtStart(values: Invocation<"agent">["values"], io: Io): Promi
       warn("--target (LOADSWARM_TARGET) is ignored without --publish; POST /tests uses --target-url", io);
     return null;
   }
-  // An agent uses --target-url for POST /tests, so a plan with a target of its own is no reason for a warning.
   const { target, env, "target-url": defaultTarget, "min-agents": minAgents } = values;
   const own = { target, env, "target-url": defaultTarget, "min-agents": minAgents };
-  const loaded = await loadSource(values.publish, own, io, [TARGET_URL_IGNORED]);
+  const loaded = await loadSource(values.publish, { ...own, "max-files-size": values["max-files-size"] }, io, true);
   checkPlanAtStart(loaded);
   // The run starts as soon as minAgents have joined, and they are usually started with the same options.
   warnAboutVus(loaded.plan, loaded.plan.start.minAgents * (values.workers ?? usableCores()), io);

@@ -10,6 +10,7 @@ import { clientOf, swarmSource, watchingClient } from "../client/swarm-source.ts
 import type { Invocation } from "../invocation.ts";
 import { inputFiles } from "../output/input-files.ts";
 import { warn } from "../plan-loading/plan-file.ts";
+import { scriptOutputs } from "../source/script-outputs.ts";
 import { loadSource } from "../source/source.ts";
 
 /**
@@ -49,7 +50,10 @@ export async function command({ values, positionals, io }: Invocation<"publish">
     return EXIT.pass;
   }
   const inputs = [file, ...plan.files, ...inputFiles(values)];
-  const { note, finish } = await follower({ ...values, onInterrupt: "stop", inputs }, io);
+  const { note, finish } = await follower(
+    { ...values, onInterrupt: "stop", inputs, afterRun: scriptOutputs(plan, values) },
+    io,
+  );
   const client = watchingClient(values, io, note);
   const published = await publishPlan(client, publication, io);
   const { run, startsAt, members } = published.response;

@@ -12,6 +12,7 @@ import { inputFiles } from "../output/input-files.ts";
 import { warnAboutVus } from "../plan-loading/plan-file.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
 import { startingWith } from "../source/overrides.ts";
+import { scriptOutputs } from "../source/script-outputs.ts";
 import { loadSource } from "../source/source.ts";
 
 /** The agents have this long to agree on a view before the plan is published. */
@@ -24,11 +25,17 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
   const { plan, files } = loaded;
   const values = {
     ...invocation.values,
+    ...(plan.script === undefined
+      ? {}
+      : (await import("../script/outputs.ts")).remoteWriteOf(invocation.values.out, io)),
     "allow-target": await allowedTargets(plan, invocation.values["allow-target"], io),
   };
   warnAboutVus(plan, values.agents * (values.workers ?? (values.agents === 1 ? usableCores() : 1)), io);
   const inputs = [source, ...files, ...inputFiles(values)];
-  const { note, finish } = await follower({ ...values, onInterrupt: "stop", inputs }, io);
+  const { note, finish } = await follower(
+    { ...values, onInterrupt: "stop", inputs, afterRun: scriptOutputs(loaded, values) },
+    io,
+  );
   const others = values.agents === 1 ? null : new (await import("../local/spawn-agents.ts")).AgentProcesses();
   let agent: RunningAgent | null = null;
   // Until the run is published there is nothing to stop, so Ctrl-C simply shuts everything down.
@@ -47,6 +54,7 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
       run,
       summary: () => started.summary(run),
       logs: async (after) => started.logs(run, after),
+      setupData: async () => started.setupData(run),
       stop: async () => void (await started.stop(run)),
       ending: started.untilOver(run),
     });
@@ -75,6 +83,8 @@ async function start(
     allowTargets: values["allow-target"],
     allowScripts,
     secretsDir: values["secrets-dir"],
+    scriptMemoryBytes: values["script-memory"],
+    ...(values["max-files-size"] === null ? {} : { maxFilesBytes: values["max-files-size"] }),
     logLevel: values["log-level"],
     ...pushConfig(values),
   };
@@ -82,9 +92,9 @@ async function start(
   // Local agents default to one load thread each, because more would only compete for the same cores.
   const workers = values.workers ?? 1;
   const flags = ["--workers", String(workers), "--log-level", values["log-level"]];
-  if (config.swarmKeyFile !== null) flags.push("--swarm-key", config.swarmKeyFile);
+  for (const name of ["swarm-key", "secrets-dir", "script-memory", "max-files-size"] as const)
+    if (values[name] !== null) flags.push(`--${name}`, String(values[name]));
   if (allowScripts) flags.push("--allow-scripts");
-  if (config.secretsDir !== null) flags.push("--secrets-dir", config.secretsDir);
   if (config.allowTargets.length > 0) flags.push("--allow-target", config.allowTargets.join(","));
   const { untilMembers, withoutSettings } = await import("../local/spawn-agents.ts");
   const env = { ...withoutSettings(io.env), ...pushEnvironment(values) };

@@ -20,6 +20,7 @@ export interface RunningAgent {
   publishAtStart(plan: PlanAtStart, signal: AbortSignal): Promise<unknown>;
   summary(run: string): Promise<Summary>;
   logs(run: string, after: number): LogPage | Promise<LogPage>;
+  setupData(run: string): string | null;
   stop(run: string): Promise<unknown>;
   /** Resolves when this agent's part of the run has ended. */
   untilOver(run: string): Promise<void>;
@@ -48,6 +49,7 @@ export async function startAgent(config: AgentConfig): Promise<RunningAgent> {
     },
     summary: (run) => agent.summary(run),
     logs: (run, after) => agent.logs(run, after),
+    setupData: (run) => agent.setupData(run),
     stop: (run) => agent.stop(run),
     untilOver: (run) => agent.untilOver(run),
     leave,

@@ -1,37 +1,58 @@
 // Loads what a command was given to run, which is a URL, a plan or a k6 script, and applies the command's flags to it.
 
 import { LoadswarmError } from "../../common/errors.ts";
+import { TARGET_URL_IGNORED } from "../../plan/normalise/target-options.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
 import type { OptionSpec } from "../args/options.ts";
 import { SCRIPT_OPTIONS, isScriptFile } from "../args/script-options.ts";
 import { REQUEST, SCRIPT_OUTPUTS, type SourceValues, URL_LOAD } from "../args/source-options.ts";
 import type { Io } from "../io.ts";
-import { type LoadedPlan, loadPlan, parseOrThrow, printWarnings, warn } from "../plan-loading/plan-file.ts";
+import { PlanError } from "../plan-error.ts";
+import {
+  type LoadedPlan,
+  loadPlan,
+  loadPlanText,
+  parseOrThrow,
+  printWarnings,
+  warn,
+} from "../plan-loading/plan-file.ts";
+import { proxyNotice } from "../plan-loading/proxy-notice.ts";
 import { checkTarget } from "../plan-loading/target-flags.ts";
 import { type Document, overrideLoad, overrideSettings, overrideTags } from "./overrides.ts";
 import { planOfUrl } from "./url-plan.ts";
 
 const SCRIPT_ONLY = [...SCRIPT_OPTIONS, ...SCRIPT_OUTPUTS];
 
+/** Maps a key of the plan that a URL becomes to the flag that sets it. */
+const FLAG_OF_KEY = new Map([
+  ["headers", "--header"],
+  ["body", "--body"],
+  ["bodyFile", "--body-file"],
+  ["timeout", "--timeout"],
+  ["tags", "--tag"],
+  ["proxy", "--proxy"],
+  ["vus", "--vus or --connections"],
+  ["iterations", "--requests"],
+  ["rate", "--rate"],
+]);
+
 /**
- * Prints the warnings of the source, except those whose message is `unwanted`.
+ * Prints the warnings of the source. An agent that loads its --publish source sets `isAgent`.
  * @throws PlanError; LoadswarmError for a flag, a file or a script at fault
  */
-export async function loadSource(
-  source: string,
-  values: SourceValues,
-  io: Io,
-  unwanted: readonly string[] = [],
-): Promise<LoadedPlan> {
+export async function loadSource(source: string, values: SourceValues, io: Io, isAgent = false): Promise<LoadedPlan> {
   checkLoadFlags(values);
   const url = /^https?:\/\//.test(source) ? URL.parse(source) : null;
   if (url === null) refuseGiven([...URL_LOAD, ...REQUEST], values, `a URL, and ${maskUrl(source)} is not one`);
   if (!isScriptFile(source)) refuseGiven(SCRIPT_ONLY, values, "a k6 script, whose name ends in .js or .ts");
   const read = url === null ? (isScriptFile(source) ? readScript : readPlan) : readUrl;
-  const { loaded, document } = await read(source, values, io, unwanted);
+  const { loaded, document } = await read(source, values, io, isAgent);
   overrideSettings(document, values);
   const text = JSON.stringify(document);
-  const { plan, document: canonical } = text === loaded.document ? loaded : parseOrThrow(text, maskUrl(source), null);
+  const { plan, document: canonical } =
+    text === loaded.document ? loaded : blamingFlags(() => parseOrThrow(text, maskUrl(source), null));
+  const notice = proxyNotice(plan, io.env);
+  if (notice !== null) warn(notice, io);
   return { ...loaded, plan, document: canonical };
 }
 
@@ -46,22 +67,31 @@ async function readUrl(source: string, values: SourceValues, io: Io): Promise<Re
     const hint = "Give only the URL. --target may also come from LOADSWARM_TARGET or --config.";
     throw new LoadswarmError("USAGE", "--target can only be used with a plan, because a URL is its own target", hint);
   }
+  const maxFilesBytes = values["max-files-size"];
   const written = planOfUrl(new URL(source), values) as Document;
   overrideTags(written, values.tag ?? []);
-  const loaded = parseOrThrow(JSON.stringify(written), maskUrl(source), null);
+  const loaded = blamingFlags(() =>
+    loadPlanText(JSON.stringify(written), {
+      name: maskUrl(source),
+      folder: ".",
+      env: variablesOf(values, io),
+      ...(typeof maxFilesBytes === "number" ? { maxFilesBytes } : {}),
+    }),
+  );
   if (typeof values["target-url"] === "string")
     warn("--target-url (LOADSWARM_TARGET_URL) is ignored, because a URL was given", io);
   for (const { message } of loaded.warnings) warn(`the URL ${message}`, io);
   return { loaded, document: JSON.parse(loaded.document) };
 }
 
-async function readPlan(file: string, values: SourceValues, io: Io, unwanted: readonly string[]): Promise<Read> {
+async function readPlan(file: string, values: SourceValues, io: Io, isAgent: boolean): Promise<Read> {
   const { target = null, "target-url": defaultTarget = null } = values;
   checkTarget(target);
-  const loaded = loadPlan(file, defaultTarget, target);
+  const loaded = loadPlan(file, defaultTarget, target, variablesOf(values, io), values["max-files-size"] ?? undefined);
+  // An agent uses --target-url for POST /tests, whatever the plan's target is.
   printWarnings(
     file,
-    loaded.warnings.filter(({ message }) => !unwanted.includes(message)),
+    loaded.warnings.filter(({ message }) => !(isAgent && message === TARGET_URL_IGNORED)),
     io,
   );
   const document: Document = JSON.parse(loaded.document);
@@ -72,18 +102,36 @@ async function readPlan(file: string, values: SourceValues, io: Io, unwanted: re
 }
 
 /** `--vus` and `--duration` have k6's meaning for a script, unless `--rate` or `--spawn-rate` asks for ours. */
-async function readScript(file: string, values: SourceValues, io: Io): Promise<Read> {
+async function readScript(file: string, values: SourceValues, io: Io, isAgent: boolean): Promise<Read> {
   if (typeof values.target === "string") {
     const hint = "Let the script read its host from __ENV, and set that with -e NAME=VALUE.";
     throw new LoadswarmError("USAGE", "--target cannot be used with a script, which computes its own URLs", hint);
   }
   const { loadScript } = await import("../script/load-script.ts");
   const isOurs = typeof (values.rate ?? values["spawn-rate"]) === "number";
-  const loaded = await loadScript(file, isOurs ? { ...values, vus: null, duration: null } : values, io);
+  const loaded = await loadScript(file, isOurs ? { ...values, vus: null, duration: null } : values, io, {
+    isConfined: isAgent,
+  });
   const document: Document = JSON.parse(loaded.document);
   const warning = isOurs ? overrideLoad(document, loaded.plan, file, values) : null;
   if (warning !== null) warn(warning, io);
   return { loaded, document };
+}
+
+/** Reports an error in a part of the plan that a flag has set by that flag, because the user has no such line. */
+function blamingFlags(load: () => LoadedPlan): LoadedPlan {
+  try {
+    return load();
+  } catch (error) {
+    if (!(error instanceof PlanError)) throw error;
+    const { path, message } = error.faults[0]!;
+    const flag = path
+      .split(/[.[]/)
+      .map((key) => FLAG_OF_KEY.get(key))
+      .find((each) => each !== undefined);
+    if (flag === undefined) throw error;
+    throw new LoadswarmError("USAGE", `${flag}: ${message}`, "Nothing was started.", error);
+  }
 }
 
 function checkLoadFlags({ vus = null, rate = null, "spawn-rate": spawnRate = null, connections }: SourceValues): void {

@@ -1,0 +1,19 @@
+// Connects the end of a followed run to a script's handleSummary and --summary-export.
+
+import type { Summary } from "../../core/summary-type.ts";
+import type { SourceValues } from "../args/source-options.ts";
+import type { Io } from "../io.ts";
+import type { LoadedPlan } from "../plan-loading/plan-file.ts";
+
+/** The result takes the data of setup, and resolves to true if the script has replaced the text summary. */
+export function scriptOutputs(
+  loaded: LoadedPlan,
+  values: SourceValues,
+): ((summary: Summary, io: Io, setupData: () => Promise<string | null>) => Promise<boolean>) | undefined {
+  if (loaded.plan.script === undefined) return undefined;
+  const hasSetup = loaded.plan.script.setupTimeoutMs !== undefined;
+  return async (summary, io, setupData) => {
+    const { afterScriptRun } = await import("../script/after-run.ts");
+    return afterScriptRun(loaded, summary, values, io, hasSetup ? await setupData() : null);
+  };
+}
