@@ -235,11 +235,15 @@ const LATENCY: Row = {
     line(
       {
         title: "Thresholds",
-        description: "1 while a threshold of the plan passes, and 0 while it fails.",
+        description: "1 while a threshold of the plan passes, and 0 while it is crossed, even if it only warns.",
         unit: "short",
         max: 1,
       },
       { expr: `min by(threshold) (${latest(`loadswarm_threshold_ok{${F}}`)})`, legend: "{{threshold}}" },
+      {
+        expr: `1 - max by(threshold) (${latest(`loadswarm_threshold_warning{${F}}`)})`,
+        legend: "{{threshold}} (warn)",
+      },
     ),
   ],
 };

@@ -16,9 +16,10 @@ import { observedRate, observedViews } from "./checks/timeline.ts";
 import { VIEW_POLL_MS, ViewWatch } from "./checks/view-watch.ts";
 import { expand, howMany, type TimedFault } from "./scenarios/expand.ts";
 import { FaultInjector, type Line } from "./scenarios/inject.ts";
+import { PhaseShell } from "./scenarios/phase-shell.ts";
 import type { Mark, Guarantee, Scenario } from "./scenarios/scenario.ts";
 import { constantRate, withVus } from "./world/plan.ts";
-import { World } from "./world/world.ts";
+import { EPOCH_MS, World } from "./world/world.ts";
 
 /** Up to this many agents, every arrival is simulated. In larger swarms only the shares are. */
 const MAX_WITH_ARRIVALS = 60;
@@ -38,6 +39,9 @@ const LEAD_MS = 2000;
 const RETRY_MS = 1000;
 /** All reports have arrived this long after the load has ended. */
 const AFTER_MS = 4000;
+
+/** The swarm gets at most this long to start a load that has phases, and as long to finish its teardown. */
+const PHASES_MS = 60_000;
 
 export interface RunOptions {
   readonly scenario: Scenario;
@@ -76,6 +80,7 @@ class Run {
   readonly #random: Random;
   readonly #meter: Meter;
   readonly #views: ViewWatch;
+  readonly #phases: PhaseShell | undefined;
   readonly #runs: string[] = [];
   readonly #publishMs: number[] = [];
   readonly #loads: Load[] = [];
@@ -100,6 +105,7 @@ class Run {
       users: Math.ceil((scenario.users ?? 0) / agents),
       ...(make === undefined ? {} : { make }),
       fidelity: this.#hasArrivals ? "arrivals" : "shares",
+      phaseEffect: (agent, effect) => this.#phases?.take(agent, effect),
       event: (agent, event) => {
         if (event.type === "joined" && event.member === agent.id)
           for (const then of this.#onAdmission.splice(0)) then();
@@ -107,6 +113,7 @@ class Run {
       },
     });
     this.#world.network.change(scenario.network ?? {});
+    this.#phases = scenario.phases && new PhaseShell(scenario.phases, this.#world, new Random(seed ^ 0xf11e5));
     this.#meter = new Meter(this.#world);
     this.#views = new ViewWatch(this.#world);
   }
@@ -115,9 +122,10 @@ class Run {
     const { scenario, agents, seed, without = new Set<number>() } = this.#options;
     const marks: Mark[] = [{ atMs: this.#start(), kind: "join" }];
     if (scenario.idleS !== undefined) this.#publishLater(1000 * scenario.idleS);
+    if (this.#phases !== undefined) this.#awaitStart(this.#phases);
     const faults = expand(scenario, seed, without);
     const control = {
-      stop: (on: Agent) => this.#stop(on),
+      stop: (on: Agent, byScript: boolean) => this.#stop(on, byScript),
       scale: (on: Agent, factor: number) => this.#scale(on, factor),
       republish: (on: Agent) => this.#publish(on, 0, false),
     };
@@ -167,6 +175,16 @@ class Run {
     });
     this.#fromMs = this.#world.elapsedMs + LEAD_MS;
     return startedMs;
+  }
+
+  /** Advances time until the load of a plan with phases has a start time, or the run has ended without one. */
+  #awaitStart(phases: PhaseShell): void {
+    const untilMs = this.#world.elapsedMs + PHASES_MS;
+    while (phases.startAtMs === null && !phases.isReleased && this.#world.elapsedMs < untilMs)
+      this.#watch(this.#world.elapsedMs + VIEW_POLL_MS);
+    this.#fromMs = phases.startAtMs === null ? this.#world.elapsedMs : phases.startAtMs - EPOCH_MS;
+    const { series, fromMs, untilMs: loadUntilMs } = this.#loads[0]!;
+    this.#loads[0] = { series, fromMs: this.#fromMs, untilMs: this.#fromMs + loadUntilMs - fromMs };
   }
 
   #publishLater(waitMs: number): void {
@@ -221,14 +239,15 @@ class Run {
 
   #plan(name: string, seconds: number): Plan {
     const { executor } = this.#options.scenario;
-    return executor === undefined
-      ? constantRate(name, this.#rate, seconds)
-      : withVus(executor, name, this.#rate, seconds);
+    const plan =
+      executor === undefined ? constantRate(name, this.#rate, seconds) : withVus(executor, name, this.#rate, seconds);
+    return this.#phases?.plan(plan) ?? plan;
   }
 
-  #stop(on: Agent): void {
+  #stop(on: Agent, byScript: boolean): void {
     this.#stopAtMs = this.#world.elapsedMs;
-    this.#world.stop(on.id, this.#runs[0] ?? "all");
+    if (byScript) this.#world.input(on.id, { kind: "abort", run: this.#runs[0]!, reason: "test aborted" });
+    else this.#world.stop(on.id, this.#runs[0] ?? "all");
   }
 
   #scale(on: Agent, factor: number): void {
@@ -260,6 +279,9 @@ class Run {
 
   /** Waits for the final reports after the load has ended, queries the summaries and collects all observations. */
   #conclude(injector: FaultInjector): Observations {
+    const untilMs = this.#world.elapsedMs + PHASES_MS;
+    while (this.#phases?.isReleased === false && this.#world.elapsedMs < untilMs)
+      this.#watch(this.#world.elapsedMs + VIEW_POLL_MS);
     this.#watch(this.#world.elapsedMs + AFTER_MS);
     const replies = querySummaries(this.#world, this.#world.running(), this.#runs[0] ?? "");
     return {
@@ -270,13 +292,14 @@ class Run {
       target: this.#hasArrivals ? this.#world.target : null,
       planned: this.#planned(),
       views: this.#views,
-      marks: injector.marks,
+      marks: [...injector.marks, ...(this.#phases?.marks ?? [])],
       stopAtMs: this.#stopAtMs,
       wasReachable: injector.wasReachable ?? (() => true),
       falseLosses: this.#falselyLost.size,
       replies,
       runs: this.#runs,
       publishMs: this.#publishMs,
+      ...(this.#phases && { phases: this.#phases }),
     };
   }
 

@@ -29,13 +29,20 @@ export function asPartial(summary: Summary): Summary {
 /** Returns the exit code of `run`, `publish` and `watch` for a run that has ended or whose summary is partial. */
 export function exitCode(summary: Summary): number {
   if (summary.partial) return EXIT.unreachable;
-  if (summary.abort?.cause === "setup") return EXIT.scriptFailed;
+  if (summary.abort?.cause === "setup") return hasTimedOut(summary, "setup") ? EXIT.setupTimeout : EXIT.scriptFailed;
   if (summary.abort?.cause === "unready") return EXIT.invalid;
   if (summary.state === "aborted" || summary.teardown?.outcome === "aborted") return EXIT.abortedByThreshold;
   if (summary.state === "stopped") return EXIT.stoppedByPerson;
-  if (summary.teardown?.outcome === "failed") return EXIT.scriptFailed;
+  if (summary.teardown?.outcome === "failed")
+    return hasTimedOut(summary, "teardown") ? EXIT.teardownTimeout : EXIT.scriptFailed;
+  if (summary.markedFailed !== undefined) return EXIT.markedFailed;
   // A refusal can itself fail a threshold, for which the target must not get the blame.
   if (summary.refusals?.length) return EXIT.rateNotMet;
   if (summary.thresholds.some(isFailing)) return EXIT.thresholdsFailed;
   return whyRateNotMet(summary) === null ? EXIT.pass : EXIT.rateNotMet;
+}
+
+/** k6 has exit codes of its own for a script whose phase exceeds its timeout. The load engine words that error. */
+function hasTimedOut(summary: Summary, phase: "setup" | "teardown"): boolean {
+  return summary.script === true && (summary[phase]?.error?.startsWith("timed out after ") ?? false);
 }

@@ -9,6 +9,9 @@ export function causeOf({ kind, status, reason: text }: Failure): string {
   if (kind === "status") return `status ${status === 0 ? "" : `${status} `}${reason}`.trimEnd();
   const answered = status === 0 ? "" : ` (status ${status})`;
   if (kind === "check") return `check failed: ${reason}${answered}`;
+  if (kind === "iteration_failed") return `iteration ended as failed: ${reason}`;
+  if (kind === "data_exhausted") return "the table ran out of rows";
+  if (kind === "test_fail") return `test marked as failed: ${reason}`;
   if (kind === "missing_capture") return `capture found nothing: ${reason}${answered}`;
   return `${kind}${reason === "" || reason === kind ? "" : `: ${reason}`}${answered}`;
 }
@@ -17,6 +20,16 @@ export function causeOf({ kind, status, reason: text }: Failure): string {
 export function sampleOf({ kind, sample }: Failure): string | null {
   if (sample === undefined || sample === "") return null;
   return kind === "check" ? `actual: ${sample}` : `body: ${sample.replace(/[ \t\r\n]+/g, " ").trim()}`;
+}
+
+/** Returns what has ended iterations early, in words that follow "ended by", and how often. */
+export function failedIterationCounts(counts: Summary["failedIterations"]): [why: string, count: number][] {
+  const all: [string, number][] = [
+    ["an exception", counts?.exception ?? 0],
+    ["a failed check or capture", counts?.failed ?? 0],
+    ["a table that ran out", counts?.dataExhausted ?? 0],
+  ];
+  return all.filter(([, count]) => count > 0);
 }
 
 export function timesText(count: number): string {

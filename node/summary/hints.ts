@@ -9,7 +9,7 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
   [
     /^tls$/,
     /ALTNAME|altnames|HOSTNAME_MISMATCH/i,
-    "The certificate is for another host. Use a name that it lists in the URL.",
+    "The certificate is for another host. Use a name that it lists in the URL, or as `tls.serverName` in the plan.",
   ],
   [
     /^tls$/,
@@ -19,15 +19,29 @@ const BY_REASON: readonly (readonly [kinds: RegExp, reason: RegExp, hint: string
   [
     /^tls$/,
     /SELF.SIGNED|UNABLE.TO.(VERIFY|GET)|CERT_UNTRUSTED|INVALID_CA/i,
-    "The certificate is not trusted. Start every agent, or `loadswarm run`, with NODE_EXTRA_CA_CERTS=FILE, where " +
-      "FILE holds the certificate of its issuer.",
+    "The certificate is not trusted. Give its issuer's certificate as `tls: { ca: FILE }` in the plan, or to every " +
+      "agent as NODE_EXTRA_CA_CERTS=FILE. To skip the verification, use `tls: { insecure: true }` or -k.",
   ],
   [
     /^tls$/,
     /WRONG.VERSION.NUMBER|PACKET.LENGTH.TOO.LONG|EPROTO\b/i,
     "The port does not seem to speak TLS. Use http:// instead of https://, or the target's TLS port.",
   ],
-  [/^tls$/, /CERTIFICATE.REQUIRED/i, "The target requires a client certificate, which loadswarm cannot send."],
+  [
+    /^tls$/,
+    /CERTIFICATE.REQUIRED|BAD.CERTIFICATE/i,
+    "The target requires a client certificate that it trusts. Set `tls.cert` and `tls.key` in the plan.",
+  ],
+  [
+    /^refused$/,
+    /^proxy: .*\b407\b/,
+    "The proxy wants credentials. Put them into its URL, as in http://user:password@proxy:3128.",
+  ],
+  [
+    /^refused$/,
+    /^proxy: /,
+    "The proxy did not open a tunnel. Check its address, and that it may connect to the target.",
+  ],
   [
     /^generator$/,
     /\bE[MN]FILE\b/,
@@ -75,6 +89,8 @@ const BY_KIND: Readonly<Record<string, string>> = {
     "The target closed the connection. It may be overloaded or restarting, or the port may speak TLS and need https://.",
   capture: "The request was not sent, because an earlier step did not capture a variable. Fix that step first.",
   unknown: "Agents of an earlier release ran these requests or forwarded their results. Upgrade all agents.",
+  exception: "An exception ends its iteration only. Run one iteration with `loadswarm debug` to see what led to it.",
+  data_exhausted: "A table with `order: unique` gives each row once. Add rows, shorten the run or use another order.",
   missing_capture: "The response lacks the value to capture. Look at the whole response with `loadswarm debug`.",
 };
 
@@ -114,7 +130,13 @@ const BY_STATUS: Readonly<Record<number, string>> = {
 /** Returns what to do about a failure, or null if its cause is not a common one. */
 export function hintFor({ kind, status, reason }: Cause): string | null {
   // A gRPC call that ends with NOT_FOUND has the status 404, but its method exists.
-  if (kind === "check" || (kind === "status" && /^NOT_FOUND\b/.test(reason))) return null;
+  if (
+    kind === "check" ||
+    kind === "iteration_failed" ||
+    kind === "test_fail" ||
+    (kind === "status" && /^NOT_FOUND\b/.test(reason))
+  )
+    return null;
   const match = BY_REASON.find(([kinds, text]) => kind !== "missing_capture" && kinds.test(kind) && text.test(reason));
   if (kind === "status" && match === undefined) return BY_STATUS[status] ?? null;
   if (match !== undefined) return match[2];

@@ -2,7 +2,7 @@
 // fails exactly when the run's exit code is not 0, or when the run has not ended and so has no exit code yet.
 
 import type { Summary } from "../core/summary-type.ts";
-import { hasEnded } from "./exit-code.ts";
+import { hasEnded, isFailing } from "./exit-code.ts";
 import { causeOf, sampleOf, timesText } from "./failures.ts";
 import { adviceFor, explained, hintFor } from "./hints.ts";
 import { lostVuSpans } from "./lost-vus.ts";
@@ -21,7 +21,12 @@ interface Case {
 
 export function junit(summary: Summary): string {
   const warnings = warningsOf(summary);
-  const thresholds = [...thresholdCases(summary), endCase(summary, warnings), rateCase(summary, warnings)];
+  const thresholds = [
+    ...thresholdCases(summary),
+    endCase(summary, warnings),
+    rateCase(summary, warnings),
+    ...scriptCases(summary, warnings),
+  ];
   const checks = [...checkCases(summary), ...captureCases(summary)];
   const failures = failureCases(summary);
   const suites =
@@ -39,8 +44,11 @@ function thresholdCases(summary: Summary): Case[] {
   return summary.thresholds.map((result) => {
     const { metric, expression, ok } = result;
     const actual = `actual value ${measuredText(result, summary)}`;
+    const name = `${metric}: ${expression}${result.level === "warn" ? " (warn)" : ""}`;
+    // JUnit has no warnings, and CI systems show a skipped case with its message without failing the build.
+    if (!ok && !isFailing(result)) return { name, failure: null, skipped: `warning: ${actual}` };
     const skipped = ok && !isFinal ? `${actual} so far, but the final value is unknown` : null;
-    return { name: `${metric}: ${expression}`, failure: ok ? null : actual, skipped };
+    return { name, failure: ok ? null : actual, skipped };
   });
 }
 
@@ -48,7 +56,20 @@ function endCase(summary: Summary, warnings: readonly Warning[]): Case {
   const name = "the run was not ended early";
   if (summary.partial) return { name, failure: textOf(warnings, "partial") };
   if (!hasEnded(summary)) return { name, failure: `it is still ${summary.state}` };
-  return { name, failure: summary.state === "finished" ? null : `it was ${summary.state}` };
+  const why = summary.abort === undefined ? "" : `; ${textOf(warnings, "not started", "setup failed", "aborted")}`;
+  return { name, failure: summary.state === "finished" ? null : `it was ${summary.state}${why}` };
+}
+
+/** Returns the cases of setup, of teardown and of `exec.test.fail()`, for a run that has them. */
+function scriptCases(summary: Summary, warnings: readonly Warning[]): Case[] {
+  const phases = (["setup", "teardown"] as const).flatMap((name): Case[] => {
+    const { outcome, error } = summary[name] ?? {};
+    if (outcome === undefined) return [];
+    if (outcome === "failed" || outcome === "aborted") return [{ name, failure: error ?? outcome }];
+    return [{ name, failure: null, skipped: outcome === "passed" ? null : outcome }];
+  });
+  const marked = { name: "the script did not mark the test as failed", failure: textOf(warnings, "marked as failed") };
+  return summary.markedFailed === undefined ? phases : [...phases, marked];
 }
 
 /** This case passes only if the load was that of the plan. It is skipped if the load differed for an accepted reason. */
@@ -69,7 +90,7 @@ function textOf(warnings: readonly Warning[], ...topics: Warning["topic"][]): st
 }
 
 function checkCases(summary: Summary): Case[] {
-  const checksThresholdFailed = summary.thresholds.some(({ metric, ok }) => !ok && metric.startsWith("checks"));
+  const checksThresholdFailed = summary.thresholds.some((one) => isFailing(one) && one.metric.startsWith("checks"));
   return Object.entries(summary.checks).map(([name, { passes, fails }]) => {
     const failed = fails === 0 ? null : `${fails} of ${passes + fails} failed`;
     if (passes + fails === 0) return { name, failure: null, skipped: "never ran" };

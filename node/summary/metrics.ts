@@ -1,7 +1,7 @@
 // Sorts the metrics of a summary by type and protocol, and formats their values in the right unit.
 
-import type { Metric, Summary, ThresholdResult, Trend } from "../core/summary-type.ts";
-import { METRICS } from "../plan/syntax/thresholds.ts";
+import type { Metric, PhaseSummary, Summary, ThresholdResult, Trend } from "../core/summary-type.ts";
+import { METRICS, OBSERVED_METRICS, SCRIPT_METRICS } from "../plan/syntax/thresholds.ts";
 import { bytes, duration, failureShare, percent, trim } from "./format.ts";
 
 export function isTrend(metric: Metric): metric is Trend & { type?: "trend" } {
@@ -24,7 +24,22 @@ export function baseName(selector: string): string {
 }
 
 export function isCustom(selector: string): boolean {
-  return !Object.hasOwn(METRICS, baseName(selector));
+  const name = baseName(selector);
+  return !Object.hasOwn(METRICS, name) && !SCRIPT_METRICS.has(name) && !OBSERVED_METRICS.has(name);
+}
+
+const GAUGE_UNITS: ReadonlyMap<string, (value: number) => string> = new Map([
+  ["target_cpu", (value) => `${trim(value)}%`],
+  ["target_memory", bytes],
+  ["vus", trim],
+  ["vus_max", trim],
+]);
+
+/** Describes a setup or teardown, as in `passed after 1.2s on agent-3`. */
+export function phaseText({ outcome, agent, attempts, durationSeconds }: PhaseSummary): string {
+  if (attempts === 0) return outcome === "running" ? "about to begin" : outcome;
+  const lasted = `${outcome === "running" ? "for" : "after"} ${duration(durationSeconds * 1000)}`;
+  return `${outcome} ${lasted} on ${agent}${attempts > 1 ? `, attempt ${attempts}` : ""}`;
 }
 
 /** Built-in trends are times, while the unit of a custom trend is known only to its author. */
@@ -39,8 +54,12 @@ export function figuresOf(selector: string, metric: Exclude<Metric, Trend>): str
       const format = baseName(selector).startsWith("data_") && !isCustom(selector) ? bytes : trim;
       return [format(metric.count), `${format(metric.rate)}/s`];
     }
-    case "gauge":
-      return [trim(metric.value), `min=${trim(metric.min)}`, `max=${trim(metric.max)}`];
+    case "gauge": {
+      const format = GAUGE_UNITS.get(baseName(selector)) ?? trim;
+      return metric.noData
+        ? ["no data"]
+        : [format(metric.value), `min=${format(metric.min)}`, `max=${format(metric.max)}`];
+    }
     case "rate":
       return [percent(metric.rate), `${metric.passes} out of ${metric.passes + metric.fails}`];
   }
@@ -63,6 +82,7 @@ export function thresholdValue(
   if (value === null) return "no data";
   const name = baseName(metric);
   const aggregator = aggregatorOf(expression);
+  if (GAUGE_UNITS.has(name)) return GAUGE_UNITS.get(name)!(value);
   if (isCustom(name)) {
     if (aggregator !== "rate") return trim(value);
     return (metricOf(summary, metric) ?? metricOf(summary, name))?.type === "rate"

@@ -26,6 +26,7 @@ export function missingLoad(summary: Summary): string[] {
   if (isFinished && summary.startedAt === null) return ["the run never started: too few agents joined"];
   const reasons = [
     ...refusals(summary),
+    ...exhaustedData(summary),
     ...missedIterations(summary),
     ...lostVuTime(summary),
     ...unsentRequests(summary),
@@ -39,6 +40,12 @@ function refusals({ refusals = [] }: Summary): string[] {
     const agents = `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}`;
     return `${agents} refused the target ${target}: allow it on every agent with --allow-target`;
   });
+}
+
+function exhaustedData({ failedIterations, failures = [] }: Summary): string[] {
+  if (!failedIterations?.dataExhausted) return [];
+  const tables = new Set(failures.filter(({ kind }) => kind === "data_exhausted").map(({ name }) => name));
+  return [`the unique rows of ${[...tables].join(", ")} ran out, so the rest of the load was not sent: add rows`];
 }
 
 function missedIterations({ iterations, generator, state, refusals }: Summary): string[] {

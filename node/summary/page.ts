@@ -1,15 +1,25 @@
 // Renders a summary as a self-contained HTML page. The page needs no scripts and no network, so any CI server can
 // archive and show it.
 
-import { EXIT } from "../common/errors.ts";
 import type { Metric, SeriesPoint, Summary } from "../core/summary-type.ts";
-import { intervalS, lineChart } from "./chart.ts";
-import { exitCode, hasEnded } from "./exit-code.ts";
-import { causeOf, sampleOf } from "./failures.ts";
+import { type Chart, intervalS, lineChart } from "./chart.ts";
+import { hasEnded, isFailing } from "./exit-code.ts";
+import { causeOf, failedIterationCounts, sampleOf } from "./failures.ts";
 import { bytes, duration, failureShare, perSecond, trim } from "./format.ts";
 import { explained, hintFor } from "./hints.ts";
 import { html, type Markup } from "./markup.ts";
-import { figuresOf, isCustom, isTrend, measuredText, protocolOf, protocolsOf, trendOf, trendValue } from "./metrics.ts";
+import {
+  figuresOf,
+  isCustom,
+  isTrend,
+  measuredText,
+  phaseText,
+  protocolOf,
+  protocolsOf,
+  trendOf,
+  trendValue,
+} from "./metrics.ts";
+import { outcomeOf } from "./outcome.ts";
 import { bad, good, pageOf, table } from "./page-parts.ts";
 import {
   leftOutText,
@@ -31,8 +41,8 @@ const MAX_ROWS = 100;
  */
 export function summaryPage(summary: Summary, refreshS: number | null = null, listsAll = false): string {
   const limit = listsAll ? Number.POSITIVE_INFINITY : MAX_ROWS;
-  const { text, className } = outcome(summary);
-  const title = html`${summary.plan} <span class="outcome ${className}">${text}</span>`;
+  const { text, tone } = outcomeOf(summary);
+  const title = html`${summary.plan} <span class="outcome ${tone}">${text}</span>`;
   const sections = [
     head(summary, title),
     thresholds(summary),
@@ -47,38 +57,6 @@ export function summaryPage(summary: Summary, refreshS: number | null = null, li
   return pageOf(`${summary.plan}: ${text}`, hasEnded(summary) || summary.partial ? null : refreshS, sections.flat());
 }
 
-function outcome(summary: Summary): { text: string; className: string } {
-  if (summary.partial) return { text: "partial", className: "bad" };
-  if (!hasEnded(summary)) {
-    return summary.noQuorum
-      ? { text: `${summary.state}, no quorum`, className: "bad" }
-      : { text: summary.state, className: "" };
-  }
-  switch (exitCode(summary)) {
-    case EXIT.pass:
-      return outcomeOfPass(summary);
-    case EXIT.thresholdsFailed:
-      return { text: "failed", className: "bad" };
-    case EXIT.abortedByThreshold:
-      return { text: "aborted by a threshold", className: "bad" };
-    case EXIT.stoppedByPerson:
-      return { text: "stopped", className: "bad" };
-    default:
-      return { text: "rate not met", className: "bad" };
-  }
-}
-
-/** A run that exits with 0 is green only if it has thresholds and nothing to warn about. */
-function outcomeOfPass(summary: Summary): { text: string; className: string } {
-  const text = summary.verdict === "none" ? "finished" : "passed";
-  const topics = warningsOf(summary).map(({ topic }) => topic);
-  if (topics.length === 0) return { text, className: summary.verdict === "none" ? "" : "good" };
-  return {
-    text: `${text} ${topics.includes("load changed") ? "at a changed load" : "with warnings"}`,
-    className: "warn",
-  };
-}
-
 function head(summary: Summary, title: Markup): Markup {
   const { agents, requests, generator, startedAt, durationSeconds } = summary;
   const facts: (readonly [string, string | Markup])[] = [
@@ -89,6 +67,9 @@ function head(summary: Summary, title: Markup): Markup {
     ["p95", duration(trendOf(summary, "http_req_duration")?.["p(95)"] ?? 0)],
     ["agents", agentsText(agents)],
     ["generator", generator.verdict],
+    ...(["setup", "teardown"] as const).flatMap((name) =>
+      summary[name] ? [[name, phaseText(summary[name])] as const] : [],
+    ),
   ];
   const warnings = warningsOf(summary)
     .map(warningText)
@@ -111,7 +92,10 @@ function thresholds(summary: Summary): Markup[] {
   const rows = summary.thresholds.map((result) => {
     const { metric, expression, ok } = result;
     const actual = measuredText(result, summary);
-    return [ok && !isFinal ? `? ${metric}` : ticked(metric, ok), expression, ok ? actual : bad(actual)];
+    const bound = result.level === "warn" ? `${expression} (warn)` : expression;
+    if (!ok && !isFailing(result))
+      return [html`<span class="warn">!</span> ${metric}`, bound, html`<span class="warn">${actual}</span>`];
+    return [ok && !isFinal ? `? ${metric}` : ticked(metric, ok), bound, ok ? actual : bad(actual)];
   });
   return table("Thresholds", ["metric", "must be", "is"], rows);
 }
@@ -168,6 +152,7 @@ function charts(summary: Summary): Markup[] {
       marks,
     }),
   );
+  all.push(...observedCharts(series, { atS, marks }));
   if (series.some(({ lostVUs = 0 }) => lostVUs > 0)) {
     const lost = { name: "planned but not run", className: "failed", values: series.map(({ lostVUs = 0 }) => lostVUs) };
     all.push(lineChart({ title: "Lost VUs", lines: [lost], format: trim, atS, marks }));
@@ -178,6 +163,26 @@ function charts(summary: Summary): Markup[] {
     );
   }
   return all;
+}
+
+/** Draws what was scraped from the target. An interval between two scrapes shows the value of the later one. */
+function observedCharts(series: readonly SeriesPoint[], axis: Pick<Chart, "atS" | "marks">): Markup[] {
+  const observed = [
+    { title: "Target CPU", name: "of one core", field: "targetCpu", format: (value: number) => `${trim(value)}%` },
+    { title: "Target memory", name: "resident", field: "targetMemory", format: bytes },
+  ] as const;
+  return observed.flatMap(({ title, name, field, format }) => {
+    const scraped = series.flatMap((point) => (point[field] === undefined ? [] : [point.t]));
+    if (scraped.length === 0) return [];
+    // A longer gap than two scrapes stays empty, because the target may have been down.
+    const maxGapS = 2 * intervalS(scraped);
+    let next: SeriesPoint | undefined;
+    const values = series.toReversed().map((point) => {
+      if (point[field] !== undefined) next = point;
+      return next !== undefined && next.t - point.t < maxGapS ? next[field]! : null;
+    });
+    return [lineChart({ title, lines: [{ name, className: "started", values: values.reverse() }], format, ...axis })];
+  });
 }
 
 const STATISTICS = ["avg", "min", "med", "max", "p(90)", "p(95)", "p(99)", "p(99.9)"] as const;
@@ -266,7 +271,7 @@ function metrics(summary: Summary, limit: number): Markup[] {
 }
 
 /** Returns the table of the remaining counts: iterations, VU time, status codes, errors and bytes. */
-function ledger({ iterations, vuTime, status, errors, requests }: Summary): Markup[] {
+function ledger({ iterations, failedIterations, vuTime, status, errors, requests }: Summary): Markup[] {
   const { scheduled, started, completed, dropped, lost } = iterations;
   const reasons = Object.entries(dropped).filter(([, count]) => count > 0);
   const rows: (readonly [string, string | number])[] = [
@@ -275,6 +280,7 @@ function ledger({ iterations, vuTime, status, errors, requests }: Summary): Mark
     ["iterations completed", completed],
     ...reasons.map(([reason, count]) => [`iterations dropped: ${reason}`, count] as const),
     ["iterations lost", lost],
+    ...failedIterationCounts(failedIterations).map(([why, count]) => [`iterations ended by ${why}`, count] as const),
     ...(vuTime === undefined
       ? []
       : [

@@ -5,6 +5,7 @@ import { LoadswarmError } from "../common/errors.ts";
 import type { Summary } from "../core/summary-type.ts";
 
 const amount = v.pipe(v.number(), v.minValue(0));
+const flag = v.exactOptional(v.literal(true));
 const counts = v.record(v.string(), v.number());
 const iterations = v.object({
   scheduled: v.number(),
@@ -29,7 +30,7 @@ const trend = v.object({
 const metric = v.variant("type", [
   v.object({ type: v.exactOptional(v.literal("trend")), ...trend.entries }),
   v.object({ type: v.literal("counter"), count: v.number(), rate: v.number() }),
-  v.object({ type: v.literal("gauge"), value: v.number(), min: v.number(), max: v.number() }),
+  v.object({ type: v.literal("gauge"), value: v.number(), min: v.number(), max: v.number(), noData: flag }),
   v.object({ type: v.literal("rate"), rate: amount, passes: amount, fails: amount }),
 ]);
 const failure = v.object({
@@ -41,11 +42,21 @@ const failure = v.object({
   sample: v.exactOptional(v.string()),
 });
 
+const phase = v.object({
+  outcome: v.picklist(["running", "passed", "failed", "aborted", "cancelled"]),
+  agent: v.string(),
+  attempts: amount,
+  durationSeconds: amount,
+  error: v.exactOptional(v.string()),
+});
+
 const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   schema: v.literal("loadswarm.summary/1"),
   run: v.string(),
   plan: v.string(),
   state: v.picklist(["scheduled", "running", "finished", "stopped", "aborted"]),
+  phase: v.exactOptional(v.picklist(["files", "setup", "teardown"])),
+  script: flag,
   verdict: v.picklist(["pass", "fail", "none"]),
   startedAt: v.nullable(v.string()),
   endedAt: v.nullable(v.string()),
@@ -54,9 +65,15 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
   iterations,
   vuTime: v.exactOptional(v.object({ plannedSeconds: amount, lostSeconds: amount })),
   changes: v.exactOptional(v.array(v.object({ atSeconds: v.number(), factor: amount }))),
+  setup: v.exactOptional(phase),
+  teardown: v.exactOptional(phase),
+  abort: v.exactOptional(v.object({ cause: v.picklist(["script", "setup", "unready"]), reason: v.string() })),
+  unready: v.exactOptional(v.array(v.object({ agent: v.string(), reason: v.string() }))),
+  markedFailed: v.exactOptional(v.object({ reason: v.string() })),
+  failedIterations: v.exactOptional(v.object({ exception: amount, failed: amount, dataExhausted: amount })),
   refusals: v.exactOptional(v.array(v.object({ agent: v.string(), target: v.string() }))),
-  noQuorum: v.exactOptional(v.literal(true)),
-  partial: v.exactOptional(v.literal(true)),
+  noQuorum: flag,
+  partial: flag,
   requests: v.object({
     total: v.number(),
     failed: v.number(),
@@ -82,6 +99,11 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
     }),
   ),
   checks: v.record(v.string(), v.object({ passes: v.number(), fails: v.number() })),
+  checksByGroup: v.exactOptional(
+    v.array(v.object({ group: v.string(), name: v.string(), passes: amount, fails: amount })),
+  ),
+  groups: v.exactOptional(v.array(v.string())),
+  observed: v.exactOptional(v.object({ scrapes: amount, failed: amount, error: v.exactOptional(v.string()) })),
   failedCaptures: v.exactOptional(counts),
   status: counts,
   errors: v.array(v.object({ kind: v.string(), count: v.number() })),
@@ -93,7 +115,8 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
       expression: v.string(),
       ok: v.boolean(),
       value: v.nullable(v.number()),
-      noData: v.exactOptional(v.literal(true)),
+      noData: flag,
+      level: v.exactOptional(v.literal("warn")),
     }),
   ),
   generator: v.object({ verdict, unmet: v.exactOptional(v.number()) }),
@@ -109,6 +132,8 @@ const SUMMARY: v.GenericSchema<unknown, Summary> = v.object({
       agents: v.number(),
       generator: v.exactOptional(verdict),
       lostVUs: v.exactOptional(amount),
+      targetCpu: v.exactOptional(amount),
+      targetMemory: v.exactOptional(amount),
     }),
   ),
 });

@@ -20,6 +20,7 @@ const STATISTICS = [
 
 export interface Style {
   good(text: string): string;
+  warn(text: string): string;
   bad(text: string): string;
   strong(text: string): string;
   faint(text: string): string;
@@ -33,6 +34,7 @@ export function styleOf(colour: boolean, listsAll: boolean): Style {
   const ansi = (code: number) => (text: string) => (colour ? `\u001b[${code}m${text}\u001b[0m` : text);
   return {
     good: ansi(32),
+    warn: ansi(33),
     bad: ansi(31),
     strong: ansi(1),
     faint: ansi(2),

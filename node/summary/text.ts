@@ -4,11 +4,13 @@
 import { printable } from "../common/printable.ts";
 import type { Metric, Summary } from "../core/summary-type.ts";
 import { packed, wrapped } from "./columns.ts";
-import { hasEnded } from "./exit-code.ts";
+import { hasEnded, isFailing } from "./exit-code.ts";
+import { failedIterationCounts } from "./failures.ts";
 import { bytes, duration, percent, perSecond, trim } from "./format.ts";
 import { adviceFor } from "./hints.ts";
 import { lostVuSpans } from "./lost-vus.ts";
-import { aggregatorOf, baseName, isCustom, measuredText, protocolsOf } from "./metrics.ts";
+import { aggregatorOf, baseName, isCustom, measuredText, phaseText, protocolsOf } from "./metrics.ts";
+import { stateText } from "./outcome.ts";
 import { select } from "./selection.ts";
 import { captureLines, checkLines, failureLines, stepLines } from "./text-lists.ts";
 import { leftOutLines, line, metricLines, type NamedMetric, type Style, styleOf } from "./text-parts.ts";
@@ -31,6 +33,7 @@ export function summaryText(untrusted: Summary, colour: boolean, listsAll = fals
     stepLines(summary, style),
     execution(summary, style),
     network(summary, style),
+    target(summary, style),
     failureLines(untrusted, style),
     ledger(summary, style),
     errors(summary, style),
@@ -38,7 +41,9 @@ export function summaryText(untrusted: Summary, colour: boolean, listsAll = fals
   ];
   const textOf = (lines: readonly string[]): string => lines.map((each) => `${wrapped(each).join("\n")}\n`).join("");
   const text = sections.filter((lines) => lines.length > 0).map(textOf);
-  const warnings = warningsOf(summary).map((warning) => style.bad(warningText(warning)));
+  const warnings = warningsOf(summary).map((warning) =>
+    style[warning.topic === "warn threshold" ? "warn" : "bad"](warningText(warning)),
+  );
   return `\n${text.join("\n")}\n${textOf(warnings)}`;
 }
 
@@ -63,7 +68,7 @@ function header(summary: Summary, style: Style): string[] {
   const notes = [lost > 0 ? `${lost} lost` : "", coverage < 1 ? `coverage ${percent(coverage)}` : ""].filter(Boolean);
   const fully = notes.length === 0 ? agents : style.bad([agents, ...notes].join(", "));
   const lasted = duration(summary.durationSeconds * 1000);
-  const state = summary.partial ? `${style.bad("partial")}, last seen ${summary.state}` : summary.state;
+  const state = summary.partial ? `${style.bad("partial")}, last seen ${stateText(summary)}` : stateText(summary);
   return packed("  ", [`run ${style.strong(summary.run)}`, `plan ${summary.plan}`, `${state} after ${lasted}`, fully]);
 }
 
@@ -79,7 +84,8 @@ function thresholds(summary: Summary, style: Style): string[] {
     for (const result of results) {
       const { ok, expression } = result;
       const actual = `${aggregatorOf(expression)}=${measuredText(result, summary)}`;
-      lines.push(`    ${ok ? held : style.bad("✗")} '${expression}' ${style.faint(actual)}`);
+      const mark = ok ? held : isFailing(result) ? style.bad("✗") : style.warn("!");
+      lines.push(`    ${mark} '${expression}' ${style.faint(result.level === "warn" ? `${actual} (warn)` : actual)}`);
     }
   }
   return [...lines, ...leftOutLines(selection, "passed threshold", style)];
@@ -139,13 +145,23 @@ function execution(summary: Summary, style: Style): string[] {
   const droppedText = style.bad(`${droppedTotal}   ${perSecond(droppedTotal, summary.durationSeconds)}`);
   const { verdict } = summary.generator;
   const lostVUs = lostVuSpans(summary);
-  const trends = metricsOf(summary, (name) => name === "iteration_duration" || name === "pacing_error");
+  const trends = metricsOf(summary, (name) => ["group_duration", "iteration_duration", "pacing_error"].includes(name));
+  const failed = failedIterationCounts(summary.failedIterations).map(([why, count]) => style.bad(`${count} by ${why}`));
+  const phases = (["setup", "teardown"] as const).flatMap((name) =>
+    summary[name] ? line(name, phaseText(summary[name])) : [],
+  );
   return [
     `    ${style.strong("EXECUTION")}`,
     ...(droppedTotal === 0 ? [] : total(summary, style, "dropped_iterations", droppedText)),
     ...metricLines(trends, style),
     ...total(summary, style, "iterations", String(completed), perSecond(completed, summary.durationSeconds)),
     ...(started > completed ? line("iterations_interrupted", String(started - completed)) : []),
+    ...(failed.length === 0 ? [] : line("iterations_ended_early", ...failed)),
+    ...metricLines(
+      metricsOf(summary, (name) => name === "vus" || name === "vus_max"),
+      style,
+    ),
+    ...phases,
     ...(lostVUs.length === 0 ? [] : line("vus_lost", style.bad(lostVUs.join(", ")))),
     ...line("generator", verdict === "ok" ? style.good(verdict) : style.bad(verdict)),
   ];
@@ -158,6 +174,14 @@ function network(summary: Summary, style: Style): string[] {
     return total(summary, style, name, bytes(sizeBytes), `${bytes(rate)}/s`);
   };
   return [`    ${style.strong("NETWORK")}`, ...lines("data_received", bytesReceived), ...lines("data_sent", bytesSent)];
+}
+
+function target(summary: Summary, style: Style): string[] {
+  const lines = metricLines(
+    metricsOf(summary, (name) => name === "target_cpu" || name === "target_memory"),
+    style,
+  );
+  return lines.length === 0 ? [] : [`    ${style.strong("TARGET")}`, ...lines];
 }
 
 /** Prints scheduled = started + dropped + lost with the drop reasons, so that every due iteration is accounted for. */

@@ -3,8 +3,10 @@
 import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
 import { OTHER } from "../metrics/series/series.ts";
-import { hasEnded } from "./exit-code.ts";
+import { hasEnded, isFailing } from "./exit-code.ts";
+import { failedIterationCounts } from "./failures.ts";
 import { duration, percent } from "./format.ts";
+import { measuredText } from "./metrics.ts";
 import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
 
 export interface Warning {
@@ -19,10 +21,20 @@ const UNSENT_KINDS: ReadonlySet<string> = new Set(["blocked", "capture", "idle_c
 const EXPLAINERS = {
   "load changed": loadChanges,
   "too many series": overflow,
+  "warn threshold": warnThresholds,
+  "not observed": failedScrapes,
+  "not ready": unreadyAgents,
+  "iterations failed": failedIterations,
   "limited by the plan": planLimits,
   "not sent": unsentRequests,
   "no success": noSuccess,
   "rate not met": missingLoad,
+  "marked as failed": ({ markedFailed }) =>
+    markedFailed === undefined ? [] : [markedFailed.reason || "by the script"],
+  "not started": ({ abort }) => (abort?.cause === "unready" ? [abort.reason] : []),
+  "setup failed": ({ abort }) => (abort?.cause === "setup" ? [`${abort.reason}; no load was sent`] : []),
+  aborted,
+  "teardown failed": ({ teardown }) => (teardown?.outcome === "failed" ? [teardown.error ?? "it gave no reason"] : []),
   "no quorum": noQuorum,
   partial,
 } as const satisfies Record<string, (summary: Summary) => string[]>;
@@ -52,6 +64,37 @@ function overflow({ overflow }: Summary): string[] {
     `the tag "${overflow.tag}" has too many values, so some are counted together as ${OTHER}; totals and thresholds ` +
       "are still exact",
   ];
+}
+
+function warnThresholds(summary: Summary): string[] {
+  return summary.thresholds
+    .filter((result) => !result.ok && !isFailing(result))
+    .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
+}
+
+function failedScrapes({ observed }: Summary): string[] {
+  if (observed === undefined || observed.failed === 0) return [];
+  return [`${observed.failed} of ${observed.scrapes} scrapes of the target's metrics failed: ${observed.error}`];
+}
+
+function unreadyAgents({ unready = [] }: Summary): string[] {
+  return [...Map.groupBy(unready, ({ reason }) => reason)].map(([reason, all]) => {
+    return `${all.length === 1 ? "agent" : "agents"} ${all.map(({ agent }) => agent).join(", ")}: ${reason}`;
+  });
+}
+
+/** A table that ran out is missing load, and is explained there. */
+function failedIterations({ failedIterations, iterations: { started } }: Summary): string[] {
+  const counts = failedIterationCounts(failedIterations && { ...failedIterations, dataExhausted: 0 });
+  return counts.map(([why, count]) => `${count} of ${started} were ended by ${why}`);
+}
+
+function aborted({ abort, teardown }: Summary): string[] {
+  const reasons = [
+    abort?.cause === "script" && abort.reason,
+    teardown?.outcome === "aborted" && (teardown.error ?? ""),
+  ];
+  return reasons.filter((reason) => reason !== false).map((reason) => reason || "the script called test.abort()");
 }
 
 function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {

@@ -2,8 +2,10 @@
 
 import type { Target } from "../agent/target.ts";
 import { VU_ITERATION_MS } from "../agent/vus.ts";
+import type { PhaseShell } from "../scenarios/phase-shell.ts";
 import type { Mark, Guarantee, GuaranteeName } from "../scenarios/scenario.ts";
 import type { World } from "../world/world.ts";
+import { phaseViolations } from "./phases.ts";
 import { minAverage, type Meter, SAMPLE_MS, type Series, maxAverage } from "./rate-meter.ts";
 import { differenceFromRecorded } from "./recorded-results.ts";
 import type { SummaryReply } from "./summary-queries.ts";
@@ -66,6 +68,8 @@ export interface Observations {
   readonly runs: readonly string[];
   /** How long each publish request took, or Infinity if it got no reply. */
   readonly publishMs: readonly number[];
+  /** This is present if the plan has files, a setup and a teardown. */
+  readonly phases?: PhaseShell;
 }
 
 type CheckResult = Omit<Finding, "promise">;
@@ -93,6 +97,10 @@ const CHECKS: { readonly [P in GuaranteeName]: Check<P> } = {
     none(views.forks.length, "forks", views.forks[0] && `view ${views.forks[0].number} twice`),
   "no false stops": falseStops,
   "no false losses": (_, { falseLosses }) => none(falseLosses, "live agents were reported lost"),
+  phases: (guarantee, observed) => {
+    const violations = phaseViolations(guarantee, observed.phases!, observed);
+    return none(violations.length, violations.join("; "));
+  },
   "one run": (_, { runs }) => ({
     ...none(new Set(runs).size, `runs: ${runs.join(" ")}`),
     held: new Set(runs).size === 1,
@@ -304,12 +312,17 @@ function runsOrRefuses(
   return { held: worst <= withinMs && missing === 0, worst, bound: withinMs, unit: "ms", detail };
 }
 
-function sameSummary(_: unknown, { replies, world }: Observations): CheckResult {
+function sameSummary(_: unknown, { replies, world, phases }: Observations): CheckResult {
   const texts = new Set(replies.map(({ summary }) => JSON.stringify(summary)));
   const silent = replies.filter(({ summary }) => summary === null).length;
   const differing = Math.max(0, texts.size - 1) + silent;
   const summary = differing === 0 ? replies[0]?.summary : null;
-  const difference = summary ? differenceFromRecorded(summary, world.agents) : null;
+  // An agent that refuses a run or only runs its setup reports on it although its engine records nothing.
+  const withoutLoad = [
+    ...(phases?.refusing ?? []),
+    ...(phases?.attempts ?? []).filter(({ endedMs }) => endedMs !== null).map(({ agent }) => agent),
+  ].filter((agent) => !phases!.assigned.has(agent));
+  const difference = summary ? differenceFromRecorded(summary, world.agents, withoutLoad.length) : null;
   if (difference !== null) return none(1, `the summary differs from the reports: ${difference}`);
   return none(differing, `${texts.size} different summaries of ${replies.length}, ${silent} without a reply`);
 }

@@ -15,8 +15,9 @@ type Comparison = readonly [what: string, found: unknown, expected: unknown];
 /**
  * Returns the first difference between a summary and the reports that it includes, or null if there is none. An agent
  * that is gone may be included with any of its reports. Whether an agent may be missing is left to other checks.
+ * `withoutLoad` agents have reported although their engines have not.
  */
-export function differenceFromRecorded(summary: Summary, agents: readonly Agent[]): string | null {
+export function differenceFromRecorded(summary: Summary, agents: readonly Agent[], withoutLoad = 0): string | null {
   const included: Recorded[] = [];
   for (const { index, engine, isRunning } of agents) {
     const sequence = field(summary, sequenceMetric(index), "count");
@@ -26,7 +27,7 @@ export function differenceFromRecorded(summary: Summary, agents: readonly Agent[
     if (report === undefined) return `it has report ${sequence} of agent ${index}, which made ${reports.length}`;
     included.push(report);
   }
-  const comparisons: Comparison[] = [["agents.reported", summary.agents.reported, included.length]];
+  const comparisons: Comparison[] = [["agents.reported", summary.agents.reported, included.length + withoutLoad]];
   if (included.length > 0)
     comparisons.push(
       ...ofRequests(summary, included),

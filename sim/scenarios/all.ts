@@ -9,6 +9,7 @@ import { MAJORITY_LOSSES } from "./majority-losses.ts";
 import { MIXTURES } from "./mixtures.ts";
 import { NETWORK } from "./network.ts";
 import { PARTITIONS } from "./partitions.ts";
+import { PHASES } from "./phases.ts";
 import { RAMP_INS } from "./ramp-ins.ts";
 import { REJECTS } from "./rejects.ts";
 import { SCALING } from "./scaling.ts";
@@ -26,6 +27,7 @@ export const SCENARIOS: readonly Scenario[] = [
   ...NETWORK,
   ...IDLE,
   ...MAJORITY_LOSSES,
+  ...PHASES,
   ...MIXTURES,
 ];
 

@@ -17,7 +17,7 @@ export interface Line {
 
 /** The operations on the run itself, which the code that published the run provides. */
 export interface Control {
-  stop(on: Agent): void;
+  stop(on: Agent, byScript: boolean): void;
   scale(on: Agent, factor: number): void;
   republish(on: Agent): void;
 }
@@ -78,8 +78,11 @@ export class FaultInjector {
         const on = this.#oneOfMajority(random);
         const isolated = [...this.#isolated.values()];
         this.wasReachable = (agent) => isolated.every((some) => !some.has(agent));
-        this.#control.stop(on);
-        return this.#note("stop", `one agent is asked to stop the run`);
+        this.#control.stop(on, fault.byScript === true);
+        return this.#note(
+          "stop",
+          fault.byScript ? "the script aborts the run on one agent" : "one agent is asked to stop the run",
+        );
       }
       case "scale":
         this.#control.scale(this.#oneOfMajority(random), fault.to);

@@ -50,7 +50,8 @@ export type Fault =
   | { readonly kind: "network"; readonly change: Partial<Conditions>; readonly forS: number }
   /** Limits agents to sending the fraction `to` of their share. */
   | { readonly kind: "saturate"; readonly who: HowMany; readonly to: number; readonly forS: number }
-  | { readonly kind: "stop" }
+  /** Stops the run as a user would, or with `byScript` as `test.abort()` does. */
+  | { readonly kind: "stop"; readonly byScript?: true }
   /** Sets the run's rate to `to` times the planned rate. */
   | { readonly kind: "scale"; readonly to: number }
   /** Publishes the same plan again, to a random agent. */
@@ -114,7 +115,18 @@ export type Guarantee =
   | { readonly name: "no false stops" }
   /** No running agent is reported as lost. */
   | { readonly name: "no false losses" }
-  | { readonly name: "one run" };
+  | { readonly name: "one run" }
+  /**
+   * Setup and teardown begin this many times. Only ready agents get load, all with the result of one setup that has
+   * passed, and the teardown follows all of it. Every summary has this state, counts the series of the phases and names
+   * the agents that were not ready, and every agent has the console lines of the phases.
+   */
+  | {
+      readonly name: "phases";
+      readonly setups: number;
+      readonly teardowns: number;
+      readonly ends: "finished" | "stopped" | "aborted";
+    };
 
 export type GuaranteeName = Guarantee["name"];
 
@@ -137,6 +149,26 @@ export interface Mark {
   /** The time of the event, in milliseconds since the simulation began. */
   readonly atMs: number;
   readonly kind: MarkKind;
+}
+
+/** What happens to the agent that makes the first attempt at a phase, half-way through it. */
+export type PhaseFault = "crash" | "unplug" | "isolate" | "stop";
+
+/** Gives the plan files, a setup and a teardown. */
+export interface Phases {
+  /** The first agents need this many seconds to fetch the files, and agents that start later need `joinerFilesS`. */
+  readonly filesS: Drawn;
+  readonly joinerFilesS?: Drawn;
+  /** This fraction of the first agents refuses the run, and `slow` describes those that need longer for the files. */
+  readonly refusing?: number;
+  readonly slow?: { readonly part: number; readonly filesS: Drawn };
+  /** If true, the agents that start later refuse the run. */
+  readonly joinersRefuse?: true;
+  readonly setupS: number;
+  readonly teardownS: number;
+  readonly setupFails?: true;
+  readonly inSetup?: PhaseFault;
+  readonly inTeardown?: PhaseFault;
 }
 
 export interface Scenario {
@@ -172,6 +204,8 @@ export interface Scenario {
   readonly swarms?: readonly { readonly part: number; readonly loadS: number | null }[];
   /** If true, all swarms receive the same plan under the same idempotency key. */
   readonly sameRun?: boolean;
+  /** The load then begins when the swarm has prepared it, and the times of the faults count from there. */
+  readonly phases?: Phases;
   readonly timeline: readonly Planned[];
   /**
    * Adds a random selection of the faults in `of`, each at most once. `count` bounds their number and `atS` their

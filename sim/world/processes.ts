@@ -16,6 +16,8 @@ const REPORT_EVERY_MS = 1000;
 /** More events than this at one instant mean a livelock, in which an agent keeps requesting an immediate wake-up. */
 const MAX_AT_ONCE = 5_000_000;
 
+export type PhaseEffect = Extract<Effect, { kind: "prepare" | "runPhase" | "cancelPhase" | "release" | "assign" }>;
+
 export interface ProcessesParts {
   readonly queue: EventQueue;
   readonly network: Network;
@@ -23,6 +25,8 @@ export interface ProcessesParts {
   readonly dialer: Dialer;
   readonly directory: Directory;
   event(agent: Agent, event: SwarmEvent): void;
+  /** Receives the effects that concern the phases of a run, and a copy of each assignment. */
+  phaseEffect(agent: Agent, effect: PhaseEffect): void;
 }
 
 export class Processes {
@@ -174,7 +178,13 @@ export class Processes {
       case "lease":
         return agent.engine.lease(effect.untilMs, localMs);
       case "assign":
+        this.#parts.phaseEffect(agent, effect);
         return agent.engine.assign(effect.assignment, localMs);
+      case "prepare":
+      case "runPhase":
+      case "cancelPhase":
+      case "release":
+        return this.#parts.phaseEffect(agent, effect);
       case "reply": {
         const then = this.replyCallbacks.get(effect.token);
         this.replyCallbacks.delete(effect.token);

@@ -18,7 +18,7 @@ import { Dialer } from "../network/dialer.ts";
 import { Directory } from "../network/directory.ts";
 import { Links } from "../network/links.ts";
 import { Partition, type PartitionOptions, Partitions } from "../network/partitions.ts";
-import { Processes } from "./processes.ts";
+import { type PhaseEffect, Processes } from "./processes.ts";
 
 export { EPOCH_MS } from "../agent/clock.ts";
 
@@ -36,6 +36,7 @@ export interface WorldOptions {
   /** Each agent records this many tag values that no other agent has. */
   readonly users: number;
   event(agent: Agent, event: SwarmEvent): void;
+  phaseEffect(agent: Agent, effect: PhaseEffect): void;
 }
 
 const DEFAULTS: WorldOptions = {
@@ -45,6 +46,7 @@ const DEFAULTS: WorldOptions = {
   driftPpm: 0,
   users: 0,
   event: () => {},
+  phaseEffect: () => {},
 };
 
 export class World {
@@ -66,7 +68,7 @@ export class World {
     this.#options = { ...DEFAULTS, ...options };
     this.#random = new Random(seed);
     this.network = new Network(this.#random);
-    const { event } = this.#options;
+    const { event, phaseEffect } = this.#options;
     const input = (agent: Agent, what: In): void => this.#processes.input(agent, what);
     const parts = {
       queue: this.#queue,
@@ -76,7 +78,7 @@ export class World {
     };
     this.#links = new Links(this.#queue, this.network, this.#partitions, { input });
     this.#dialer = new Dialer({ ...parts, links: this.#links, input });
-    this.#processes = new Processes({ ...parts, links: this.#links, dialer: this.#dialer, event });
+    this.#processes = new Processes({ ...parts, links: this.#links, dialer: this.#dialer, event, phaseEffect });
   }
 
   get nowMs(): number {

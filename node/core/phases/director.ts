@@ -161,7 +161,9 @@ export class Director {
       return this.#attempt(run, "setup", poll, nowMs);
     const startAtMs = nowMs + Math.max(this.leadMs, plan.start.delayMs);
     if (startAtMs + durationMs(plan) > spec.notAfterMs) return null;
-    const absent = view.ids.filter((id) => !ready.has(id)).map((member) => ({ member, fromMs: 0, untilMs: NEVER }));
+    // A member that was just removed still has a share under the followed view, for as long as its lease may last.
+    const sharing = new Set([...view.ids, ...(this.#agreement().followed(nowMs)?.ids ?? [])]);
+    const absent = [...sharing].filter((id) => !ready.has(id)).map((member) => ({ member, fromMs: 0, untilMs: NEVER }));
     if (absent.length === 0) this.#settledView = view;
     return { startAtMs, ...withAbsences(control, absent) };
   }

@@ -1,6 +1,6 @@
 // Builds the parts of the summary that tell how a run was prepared, set up, aborted and torn down.
 
-import { MAX_REFUSALS } from "../../metrics/results.ts";
+import { MAX_REFUSALS, type Unready } from "../../metrics/results.ts";
 import type { Members } from "../membership/members.ts";
 import type { MemberId, PhaseRecord, RunRecord } from "../records.ts";
 import { needsPreparation, needsTeardown } from "../runs/phase-record.ts";
@@ -26,7 +26,7 @@ export function phasesOf(
   const isPreparing = startAtMs === null && lineage !== null && isActive(run, nowMs);
   const nameOf = (id: MemberId): string => members.get(id)?.name || id;
   const phase = isTearingDown ? "teardown" : !isPreparing ? undefined : setup === undefined ? "files" : "setup";
-  const unready = unreadyOf(run, merged, nameOf);
+  const unready = unreadyOf(run, members, merged).map(({ member, reason }) => ({ agent: nameOf(member), reason }));
   const setupEndMs = Math.min(nowMs, endAtMs(run));
   const teardownEndMs = Math.min(nowMs, teardownUntilMs(run));
   return {
@@ -63,13 +63,17 @@ function attemptOf(
   };
 }
 
-/** Lists the agents that gave a reason, and then those that were absent from the run without giving one. */
-function unreadyOf(run: RunRecord, merged: Merged, nameOf: (id: MemberId) => string): NonNullable<Summary["unready"]> {
-  const silent = neverReady(run).filter((id) => !merged.unready.some(({ member }) => member === id));
+/** Lists the members that gave a reason, and then those that are alive and were absent without giving one. */
+function unreadyOf(run: RunRecord, members: Members, { unready }: Merged): Unready[] {
+  const isSilent = (id: MemberId): boolean =>
+    members.get(id)?.state === "alive" && !unready.some(({ member }) => member === id);
   const reason = "it did not respond, is too old for the plan or did not accept it";
-  return [...merged.unready, ...silent.map((member) => ({ member, reason }))]
-    .slice(0, MAX_REFUSALS)
-    .map((one) => ({ agent: nameOf(one.member), reason: one.reason }));
+  return [
+    ...unready,
+    ...neverReady(run)
+      .filter(isSilent)
+      .map((member) => ({ member, reason })),
+  ].slice(0, MAX_REFUSALS);
 }
 
 /** Returns the members that have been absent from a run and have not been given a share since. */

@@ -78,12 +78,22 @@ export const RUN_METERS = {
     "Time from the intended start of an iteration to its actual start",
   ),
   errors: counter("errors", [...REQUEST, "kind"], "Requests that did not get a complete response"),
+  iterationsFailed: counter(
+    "iterations_failed",
+    [...SCENARIO, "kind"],
+    "Iterations that ended early; kind is exception, iteration_failed or data_exhausted",
+  ),
   sentBytes: counter("sent_bytes", SCENARIO, "Bytes sent, headers and framing included"),
   receivedBytes: counter("received_bytes", SCENARIO, "Bytes received, headers and framing included"),
   thresholdOk: gauge(
     "threshold_ok",
     [...RUN, "threshold"],
     "1 while a threshold of the plan passes, otherwise 0; one agent reports it for the whole swarm",
+  ),
+  thresholdWarning: gauge(
+    "threshold_warning",
+    [...RUN, "threshold"],
+    "1 while a threshold with the level warn is crossed, otherwise 0; such a threshold is not in threshold_ok",
   ),
   checks: counter("checks", [...SCENARIO, "check", "result"], "Checks evaluated on responses; result is pass or fail"),
   swarmRequests: counter(

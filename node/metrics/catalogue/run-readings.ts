@@ -1,7 +1,7 @@
 // Converts an agent's results for a run into readings: those of the metric catalogue, and the run's custom metrics.
 
 import { DROP_REASONS, ERROR_KINDS, PHASES, type ScenarioTotals } from "../results.ts";
-import { CHECKS, type Series, type Tag } from "../series/series.ts";
+import { CHECKS, INTERNAL_PREFIX, ITERATION_FAILURES, type Series, type Tag } from "../series/series.ts";
 import { EMPTY_SKETCH, type SketchData } from "../sketch.ts";
 import { customMeter, tagLabels } from "./custom.ts";
 import { type Meter, RUN_METERS as M } from "./meters.ts";
@@ -26,6 +26,7 @@ type Add = (meter: Meter, labels: readonly string[], value: number | SketchData,
 const BUILT_IN_TAGS = new Set(["scenario", "name", "protocol", "method", "status", "expected_response", "check"]);
 const SCENARIO_TAG = new Set(["scenario"]);
 const ERRORS: ReadonlySet<string> = new Set(ERROR_KINDS);
+const ENDED_EARLY: ReadonlySet<string> = new Set(ITERATION_FAILURES);
 
 /** Returns the readings of one run. `startMs` is the start of the run in milliseconds since the Unix epoch. */
 export function readingsOfRun(
@@ -93,8 +94,10 @@ function addRequests(add: Add, { tags, value }: Series, isFull: boolean): void {
 }
 
 function addErrors(add: Add, { tags, value }: Series, isFull: boolean): void {
-  if (value.type !== "failures" || !ERRORS.has(valueOf(tags, "kind"))) return;
-  add(M.errors, [valueOf(tags, "scenario"), isFull ? valueOf(tags, "name") : "", valueOf(tags, "kind")], value.count);
+  if (value.type !== "failures") return;
+  const [scenario, kind] = [valueOf(tags, "scenario"), valueOf(tags, "kind")];
+  if (ERRORS.has(kind)) add(M.errors, [scenario, isFull ? valueOf(tags, "name") : "", kind], value.count);
+  else if (ENDED_EARLY.has(kind)) add(M.iterationsFailed, [scenario, kind], value.count);
 }
 
 function addChecks(add: Add, { metric, tags, value }: Series, isFull: boolean): void {
@@ -110,6 +113,7 @@ function addCustom(add: Add, series: readonly Series[], isFull: boolean): void {
   const gauges = new Map<string, { atMs: number; add(): void }>();
   for (const { metric, tags, value } of series) {
     if (value.type === "requests" || value.type === "failures" || metric === CHECKS) continue;
+    if (metric.startsWith(INTERNAL_PREFIX)) continue;
     const meter = customMeter(metric, value.type);
     const scenario = valueOf(tags, "scenario");
     const own = isFull ? tagLabels(tags, SCENARIO_TAG) : [];

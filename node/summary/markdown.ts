@@ -1,0 +1,161 @@
+// Renders a summary as Markdown for the job summary of GitHub Actions or a comment on GitLab. Every text that a plan, a
+// script or a target supplies is a code span, the only construct in which neither site finds links, mentions or markup.
+
+import { printable } from "../common/printable.ts";
+import type { Metric, Summary } from "../core/summary-type.ts";
+import { hasEnded, isFailing } from "./exit-code.ts";
+import { causeOf } from "./failures.ts";
+import { duration, failureShare, perSecond, trim } from "./format.ts";
+import { figuresOf, isCustom, isTrend, measuredText, phaseText, trendOf, trendValue } from "./metrics.ts";
+import { outcomeOf } from "./outcome.ts";
+import { select, selectChecks, selectFailures, type Selection, selectSteps } from "./selection.ts";
+import { warningsOf } from "./warnings.ts";
+
+/** These bounds keep a report below the 1 MiB that GitHub accepts for a step, even if every character is escaped. */
+const MAX_ROWS = 30;
+const MAX_THRESHOLDS = 100;
+const MAX_TEXT_LENGTH = 300;
+
+const SIGNS = { good: "✅ ", warn: "⚠️ ", bad: "❌ ", "": "" } as const;
+
+/** Returns the report, ending with a line feed. It leaves out the samples of failures, because job summaries are widely read. */
+export function markdown(summary: Summary): string {
+  const { text, tone } = outcomeOf(summary);
+  const blocks = [
+    `## ${SIGNS[tone]}${code(summary.plan)}: ${text}`,
+    ...facts(summary),
+    ...warnings(summary),
+    ...thresholds(summary),
+    ...failures(summary),
+    ...requests(summary),
+    ...checks(summary),
+    ...metrics(summary),
+  ];
+  return `${blocks.join("\n\n")}\n`;
+}
+
+/** Returns a text as a code span of CommonMark, whose fence is longer than any run of backticks in the text. */
+function code(untrusted: string): string {
+  const characters = [...printable(untrusted)];
+  const text =
+    characters.length > MAX_TEXT_LENGTH ? `${characters.slice(0, MAX_TEXT_LENGTH).join("")}…` : characters.join("");
+  const fence = "`".repeat(1 + Math.max(0, ...(text.match(/`+/g) ?? []).map((run) => run.length)));
+  // One space on each side is removed when the span is rendered.
+  return /^[ `]|[ `]$|^$/.test(text) ? `${fence} ${text} ${fence}` : `${fence}${text}${fence}`;
+}
+
+/**
+ * A pipe ends a cell even inside a code span, unless a backslash precedes it. Parsers disagree about a pipe after
+ * several backslashes, so those of the text itself are set apart from it by a zero-width space.
+ */
+function row(cells: readonly string[]): string {
+  return `| ${cells.map((cell) => cell.replaceAll("\\|", "\\\u200b|").replaceAll("|", "\\|")).join(" | ")} |`;
+}
+
+/** The first `textColumns` columns are aligned to the left, and the figures in the others to the right. */
+function table(columns: readonly string[], textColumns: number, rows: readonly (readonly string[])[]): string {
+  return [row(columns), row(columns.map((_, i) => (i < textColumns ? ":--" : "--:"))), ...rows.map(row)].join("\n");
+}
+
+function section<T>(
+  title: string,
+  columns: readonly string[],
+  textColumns: number,
+  { shown, leftOut }: Selection<T>,
+  rowOf: (entry: T) => string[],
+): string[] {
+  if (shown.length === 0) return [];
+  const rest = leftOut === 0 ? [] : [`… and ${leftOut} more, which the JSON summary lists.`];
+  return [`### ${title}`, table(columns, textColumns, shown.map(rowOf)), ...rest];
+}
+
+function facts(summary: Summary): string[] {
+  const { agents, requests, iterations, generator, durationSeconds } = summary;
+  const dropped = Object.values(iterations.dropped).reduce((sum, count) => sum + count, 0);
+  const figures = {
+    duration: duration(durationSeconds * 1000),
+    requests: `${requests.total} (${trim(requests.rate)}/s)`,
+    failed: requests.failed === 0 ? "none" : failureShare(requests.failed, requests.total),
+    "p(95)": duration(trendOf(summary, "http_req_duration")?.["p(95)"] ?? 0),
+    agents: `${agents.reported} of ${agents.planned}${agents.lost > 0 ? `, ${agents.lost} lost` : ""}`,
+    generator: generator.verdict,
+  };
+  const ledger = `${iterations.scheduled} iterations scheduled = ${iterations.started} started + ${dropped} dropped + ${iterations.lost} lost`;
+  const phases = (["setup", "teardown"] as const).flatMap((name) =>
+    summary[name] ? [`The ${name}: ${code(phaseText(summary[name]))}.`] : [],
+  );
+  return [
+    table(Object.keys(figures), 0, [Object.values(figures)]),
+    [`Run ${code(summary.run)}: ${ledger}.`, ...phases].join(" "),
+  ];
+}
+
+/** The gravest warnings come last, so those are kept if there are too many. */
+function warnings(summary: Summary): string[] {
+  const lines = warningsOf(summary)
+    .slice(-MAX_ROWS)
+    .map(({ topic, text }) => `- **${topic}**: ${code(text)}`);
+  return lines.length === 0 ? [] : [lines.join("\n")];
+}
+
+function thresholds(summary: Summary): string[] {
+  const held = hasEnded(summary) && !summary.partial ? "✅" : "❔";
+  const selection = select(
+    summary.thresholds,
+    MAX_THRESHOLDS,
+    (result) => Number(!result.ok) + Number(isFailing(result)),
+  );
+  return section("Thresholds", ["", "metric", "must be", "is"], 3, selection, (result) => [
+    result.ok ? held : isFailing(result) ? "❌" : "⚠️",
+    code(result.metric),
+    `${code(result.expression)}${result.level === "warn" ? " (warn)" : ""}`,
+    measuredText(result, summary),
+  ]);
+}
+
+function failures(summary: Summary): string[] {
+  return section("Failures", ["step", "cause", "count"], 2, selectFailures(summary, MAX_ROWS), (failure) => [
+    code(failure.name),
+    code(causeOf(failure)),
+    String(failure.count),
+  ]);
+}
+
+const STATISTICS = ["med", "p(95)", "p(99)", "max"] as const;
+
+function requests(summary: Summary): string[] {
+  const columns = ["name", "count", "rate", "failed", ...STATISTICS];
+  return section("Requests", columns, 1, selectSteps(summary, MAX_ROWS), ([name, step]) => [
+    code(name),
+    String(step.requests),
+    perSecond(step.requests, summary.durationSeconds),
+    step.failed === 0 ? "-" : failureShare(step.failed, step.requests),
+    ...STATISTICS.map((one) => (step.duration.count === 0 ? "-" : duration(step.duration[one]))),
+  ]);
+}
+
+function checks(summary: Summary): string[] {
+  return section(
+    "Checks",
+    ["", "check", "passed", "failed"],
+    2,
+    selectChecks(summary, MAX_ROWS),
+    ([name, { passes, fails }]) => [
+      passes + fails === 0 ? "❔" : fails === 0 ? "✅" : "❌",
+      code(name),
+      String(passes),
+      String(fails),
+    ],
+  );
+}
+
+/** Lists the custom metrics and what was scraped from the target. */
+function metrics(summary: Summary): string[] {
+  const all = Object.entries<Metric>(summary.metrics).filter(([name]) => isCustom(name) || name.startsWith("target_"));
+  const selection = select(all, MAX_ROWS, ([name]) => Number(!name.includes("{")));
+  return section("Metrics", ["metric", "value"], 2, selection, ([name, metric]) => {
+    if (!isTrend(metric)) return [code(name), figuresOf(name, metric).join(", ")];
+    const figures = STATISTICS.map((one) => `${one}=${trendValue(name, metric[one])}`);
+    return [code(name), metric.count === 0 ? "no data" : figures.join(", ")];
+  });
+}

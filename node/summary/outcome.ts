@@ -1,0 +1,59 @@
+// Says in a few words how a run went, for the heading of a report.
+
+import { EXIT } from "../common/errors.ts";
+import type { Summary } from "../core/summary-type.ts";
+import { exitCode, hasEnded } from "./exit-code.ts";
+import { warningsOf } from "./warnings.ts";
+
+export interface Outcome {
+  readonly text: string;
+  /** The tone is also a CSS class of the HTML page. It is empty if the outcome is neither good nor bad. */
+  readonly tone: "good" | "warn" | "bad" | "";
+}
+
+const PHASES = { files: "waiting for its files", setup: "running its setup", teardown: "running its teardown" };
+
+/** Returns the state of a run, or the phase that it is in. */
+export function stateText({ state, phase }: Summary): string {
+  return phase === undefined ? state : PHASES[phase];
+}
+
+export function outcomeOf(summary: Summary): Outcome {
+  if (summary.partial) return { text: "partial", tone: "bad" };
+  if (!hasEnded(summary)) {
+    const text = stateText(summary);
+    return summary.noQuorum ? { text: `${text}, no quorum`, tone: "bad" } : { text, tone: "" };
+  }
+  const code = exitCode(summary);
+  return code === EXIT.pass ? outcomeOfPass(summary) : { text: failureText(code, summary), tone: "bad" };
+}
+
+function failureText(code: number, { abort, teardown }: Summary): string {
+  switch (code) {
+    case EXIT.thresholdsFailed:
+    case EXIT.markedFailed:
+      return "failed";
+    case EXIT.scriptFailed:
+    case EXIT.setupTimeout:
+    case EXIT.teardownTimeout:
+      return abort?.cause === "setup" ? "setup failed" : "teardown failed";
+    case EXIT.invalid:
+      return "not started";
+    case EXIT.abortedByThreshold:
+      return abort !== undefined || teardown?.outcome === "aborted"
+        ? "aborted by the script"
+        : "aborted by a threshold";
+    case EXIT.stoppedByPerson:
+      return "stopped";
+    default:
+      return "rate not met";
+  }
+}
+
+/** A run that exits with 0 is green only if it has thresholds and nothing to warn about. */
+function outcomeOfPass(summary: Summary): Outcome {
+  const text = summary.verdict === "none" ? "finished" : "passed";
+  const topics = warningsOf(summary).map(({ topic }) => topic);
+  if (topics.length === 0) return { text, tone: summary.verdict === "none" ? "" : "good" };
+  return { text: `${text} ${topics.includes("load changed") ? "at a changed load" : "with warnings"}`, tone: "warn" };
+}
