@@ -130,9 +130,12 @@ export class Analysis {
       case "MethodDefinition":
         if (parent.kind === "constructor") this.#reach(parent.parent.parent);
         break;
-      case "Property":
-        if (callbacksOf(parent.parent.parent) === parent.parent) return this.#mayBlock(parent.parent.parent);
+      case "Property": {
+        const call = parent.parent.parent;
+        const isCheck = call.type === "CallExpression" && builtInOf(call.callee) !== undefined;
+        if (isCheck && callbacksOf(call) === parent.parent) return this.#mayBlock(call);
         break;
+      }
       case "ExpressionStatement":
       case "UnaryExpression":
       case "BinaryExpression":

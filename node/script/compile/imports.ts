@@ -42,11 +42,12 @@ export class Imports implements Plugin {
 
   async #resolve(args: OnResolveArgs, build: PluginBuild): Promise<OnResolveResult | undefined> {
     const { path, kind, namespace, resolveDir } = args;
-    if (kind === "entry-point" || args.pluginData === this) return undefined;
+    if (args.pluginData === this) return undefined;
+    // If a plugin gives the path, the bundler ignores the `type` in package.json. So the syntax decides, as in k6.
+    if (kind === "entry-point") return { path };
     // The compiler refuses `import()` later, with its line.
     if (kind === "dynamic-import") return { external: true };
     if (/^k6(\/|$)/.test(path)) return this.#builtIn(path);
-    if (namespace === "file" && (path.startsWith(".") || isAbsolute(path))) return undefined;
     if (namespace === "jslib") {
       this.libraries.set(`shared:${path}`, sharedFile(path));
       return { path: `shared:${path}`, external: true };
@@ -57,7 +58,9 @@ export class Imports implements Plugin {
     if (namespace === "file" && path.startsWith("file://")) return { path: fileURLToPath(path) };
     if (namespace === "file" && !path.startsWith("node:")) {
       const found = await build.resolve(path, { kind, resolveDir, pluginData: this });
-      if (found.errors.length === 0) return { path: found.path };
+      // A package can replace a module by nothing with its `browser` field, which only the bundler can carry out.
+      if (found.errors.length === 0) return found.namespace === "file" ? { path: found.path } : undefined;
+      if (path.startsWith(".") || isAbsolute(path)) return undefined;
     }
     // Libraries require Node's modules in branches that k6 never takes, so such a call fails only if it is made.
     if (kind === "require-call") return { external: true };

@@ -44,7 +44,11 @@ describe("a script's modules", () => {
       function main() { log((0, m.exports.get)(1).body); } })();`,
   })) {
     it(`may be CommonJS with ${form}`, async () => {
-      assert.deepEqual(await effectsOf({ "main.js": text }), ["get 1", "end 1", 'log "1"']);
+      assert.deepEqual(await effectsOf({ "main.js": text, "package.json": `{ "type": "module" }` }), [
+        "get 1",
+        "end 1",
+        'log "1"',
+      ]);
     });
   }
 

@@ -103,6 +103,7 @@ const each = Array.prototype.forEach; each.call([1, 2], f); log(3);
 for (const m of ["forEach", "map"]) log([1, 2][m](f));
 log([1, 2].map(...[f]));
 const own = { map(g) { return g(1) + g(2); } }; log(own.map(f));
+const own = { each(o) { const r = o.m(1); log("after"); return r; } }; log(own.each({ m: f }));
 log(group("a", () => group("b", () => f(1)) + f(2)));
 const g = group; log(g("a", () => f(1)));
 const step = (name, g) => group(name, g); log(step("a", () => f(1)));
