@@ -1,19 +1,17 @@
-// Copies what an agent needs to run into a folder: the sources, the packages, a bill of materials and the compile
-// cache.
+// Installs loadswarm's npm package into a folder, with the dependencies of the lock file, a bill of materials and the
+// compile cache.
 // Run it as `node k8s/image/assemble.ts FOLDER`.
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
-/** The program reads only these parts of the repository. */
-const PARTS = ["LICENSE", "package.json", "node", "proto", "sim", "examples/target"];
-/** Node never reads these files of a package, and they make up half of its size. */
-const UNREAD = /\.(d\.[cm]?ts|map|md|markdown|tsbuildinfo)$|\/\.[^/]+$/;
+/** Node never reads these files of a package, and they make up half of its size. The last is esbuild's second copy. */
+const UNREAD = /\.(d\.[cm]?ts|map|md|markdown|tsbuildinfo)$|\/\.[^/]+$|\/esbuild\/bin$/;
 /** The image expects the compile cache in this folder (NODE_COMPILE_CACHE). */
 const CACHE = ".cache";
 /** The agent that fills the compile cache must be done within this time. */
@@ -21,7 +19,6 @@ const READY_MS = 120_000;
 
 interface Locked {
   readonly dev?: boolean;
-  readonly optional?: boolean;
   readonly devOptional?: boolean;
   readonly peer?: boolean;
 }
@@ -31,8 +28,9 @@ function packages(): string[] {
   const lock = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as {
     packages: Record<string, Locked>;
   };
+  // Of the optional packages, such as esbuild's binaries, npm has installed those for this platform.
   return Object.entries(lock.packages)
-    .filter(([path, { dev, optional, devOptional, peer }]) => path !== "" && !dev && !optional && !devOptional && !peer)
+    .filter(([path, { dev, devOptional, peer }]) => path !== "" && !dev && !devOptional && !peer && existsSync(join(ROOT, path)))
     .map(([path]) => path);
 }
 
@@ -47,7 +45,7 @@ function copyPackage(path: string, to: string): void {
 
 /** Returns the CycloneDX bill of materials that npm generates from the lock file. */
 function billOfMaterials(): string {
-  const omit = ["dev", "optional", "peer"].flatMap((kind) => ["--omit", kind]);
+  const omit = ["dev", "peer"].flatMap((kind) => ["--omit", kind]);
   const args = ["sbom", "--package-lock-only", "--sbom-format", "cyclonedx", ...omit];
   return execFileSync("npm", args, {
     cwd: ROOT,
@@ -85,10 +83,10 @@ async function compile(to: string): Promise<void> {
  * start.
  */
 export async function assemble(to: string): Promise<void> {
-  for (const part of PARTS) {
-    mkdirSync(dirname(join(to, part)), { recursive: true });
-    cpSync(join(ROOT, part), join(to, part), { recursive: true });
-  }
+  mkdirSync(to, { recursive: true });
+  const tarball = execFileSync("npm", ["pack", "--silent", "--pack-destination", to], { cwd: ROOT, encoding: "utf8" }).trim();
+  execFileSync("tar", ["-xzf", tarball, "--strip-components=1"], { cwd: to });
+  rmSync(join(to, tarball));
   for (const path of packages()) copyPackage(path, to);
   writeFileSync(join(to, "sbom.cdx.json"), billOfMaterials());
   await compile(to);
