@@ -7,6 +7,7 @@ import { runGarbage } from "./garbage.ts";
 import { runMemory } from "./memory.ts";
 import { runPeers, type PeersFlags, writeDocs } from "./peers/command.ts";
 import { runReceiver } from "./receiver.ts";
+import { runStart } from "./start.ts";
 import { runSteady } from "./steady.ts";
 
 const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
@@ -23,6 +24,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   garbage     Measure the CPU time that goes into garbage collection.
               --rate 20000  --seconds 10
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
+  start [COMMAND]  Measure the time from \`run URL\` to its first request, for this checkout or an installed command.
   figures     Measure splitting, recording, start-up, an idle agent, summaries and metrics pushes.`;
 
 const { values, positionals } = parseArgs({
@@ -48,6 +50,7 @@ else if (what === "steady") process.exitCode = (await runSteady(values)) ? 0 : 1
 else if (what === "memory") process.exitCode = (await runMemory(values)) ? 0 : 1;
 else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 : 1;
 else if (what === "receiver") await runReceiver();
+else if (what === "start") await runStart(file);
 else if (what === "figures") await printFigures();
 else {
   console.error(USAGE);

@@ -19,6 +19,8 @@ const READY_MS = 120_000;
 
 interface Locked {
   readonly dev?: boolean;
+  readonly optional?: boolean;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
   readonly devOptional?: boolean;
   readonly peer?: boolean;
 }
@@ -28,10 +30,14 @@ function packages(): string[] {
   const lock = JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")) as {
     packages: Record<string, Locked>;
   };
-  // Of the optional packages, such as esbuild's binaries, npm has installed those for this platform.
-  return Object.entries(lock.packages)
-    .filter(([path, { dev, devOptional, peer }]) => path !== "" && !dev && !devOptional && !peer && existsSync(join(ROOT, path)))
-    .map(([path]) => path);
+  const entries = Object.entries(lock.packages).filter(
+    ([path, { dev, devOptional, peer }]) => path !== "" && !dev && !devOptional && !peer,
+  );
+  // npm has installed the optional packages for this platform, but also those of development tools.
+  const wanted = new Set(entries.flatMap(([, { optionalDependencies = {} }]) => Object.keys(optionalDependencies)));
+  const isWanted = (path: string): boolean =>
+    wanted.has(path.split("node_modules/").at(-1)!) && existsSync(join(ROOT, path));
+  return entries.filter(([path, { optional }]) => !optional || isWanted(path)).map(([path]) => path);
 }
 
 /** Copies one package without the packages nested in it, which the lock file lists separately. */
@@ -84,7 +90,10 @@ async function compile(to: string): Promise<void> {
  */
 export async function assemble(to: string): Promise<void> {
   mkdirSync(to, { recursive: true });
-  const tarball = execFileSync("npm", ["pack", "--silent", "--pack-destination", to], { cwd: ROOT, encoding: "utf8" }).trim();
+  const tarball = execFileSync("npm", ["pack", "--silent", "--pack-destination", to], {
+    cwd: ROOT,
+    encoding: "utf8",
+  }).trim();
   execFileSync("tar", ["-xzf", tarball, "--strip-components=1"], { cwd: to });
   rmSync(join(to, tarball));
   for (const path of packages()) copyPackage(path, to);

@@ -1,4 +1,4 @@
-// Writes a run's summary as text, and optionally as JSON, JUnit XML or HTML to files or stdout.
+// Writes a run's summary as text, and optionally as JSON, JUnit XML, HTML or Markdown to files or stdout.
 
 import { LoadswarmError } from "../../common/errors.ts";
 import { printableLines } from "../../common/printable.ts";
@@ -15,6 +15,7 @@ interface OutputFiles {
   readonly json: string | null;
   readonly junit: string | null;
   readonly html: string | null;
+  readonly markdown?: string | null;
 }
 
 /** The options have the names of their flags, so that a command can pass on its parsed values. */
@@ -30,12 +31,13 @@ const FORMATS = {
   junit,
   // The HTML renderer is imported on demand, so that it does not delay the start of a run.
   html: async (summary, listsAll) => (await import("../../summary/page.ts")).summaryPage(summary, null, listsAll),
+  markdown: async (summary) => (await import("../../summary/markdown.ts")).markdown(summary),
 } as const satisfies Record<keyof OutputFiles, (summary: Summary, listsAll: boolean) => string | Promise<string>>;
 
 /** Returns the requested formats, each with its file. */
 function requested(options: OutputOptions): (OutputFile & { format: keyof OutputFiles })[] {
   return (Object.keys(FORMATS) as (keyof OutputFiles)[]).flatMap((format) => {
-    const file = options[format];
+    const file = options[format] ?? null;
     return file === null ? [] : [{ format, flag: `--${format}`, file }];
   });
 }

@@ -8,7 +8,9 @@ import { labelsOf, type Reading } from "../catalogue/reading.ts";
 import { exponentialHistogram } from "../histograms/exponential.ts";
 import type { SketchData } from "../sketch.ts";
 
-const root = protobuf.parse(readFileSync(new URL("../../../proto/otlp.proto", import.meta.url), "utf8")).root.resolveAll();
+const root = protobuf
+  .parse(readFileSync(new URL("../../../proto/otlp.proto", import.meta.url), "utf8"))
+  .root.resolveAll();
 const REQUEST = root.lookupType("Request");
 const RESPONSE = root.lookupType("Response");
 const CUMULATIVE = 2;
