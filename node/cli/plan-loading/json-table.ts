@@ -7,7 +7,8 @@ import { fieldNames } from "./csv-header.ts";
 import type { CsvError } from "./csv-scanner.ts";
 import type { ReadTable } from "./read-table.ts";
 
-const [QUOTE, BACKSLASH, OPENING_BRACE, CLOSING_BRACE] = [0x22, 0x5c, 0x7b, 0x7d];
+const [QUOTE, BACKSLASH] = [0x22, 0x5c];
+const [OPENING_BRACE, CLOSING_BRACE, OPENING_BRACKET, CLOSING_BRACKET] = [0x7b, 0x7d, 0x5b, 0x5d];
 const NOT_BLANK = /[^ \t\r\n]/g;
 /** Matches a number that JavaScript may write differently, such as a long id or 1.50. It may also match in a string. */
 const RESPELLED_NUMBER = /[:,[]\s*(?:-?[\d.]{16}|-?\d+(?:\.\d*0\b|(?:\.\d+)?[eE])|-0\b|-?0\.0{6})/;
@@ -30,6 +31,7 @@ export function readJsonTable(text: string): ReadTable | CsvError {
   try {
     for (const [from, to] of objectSpans(text)) {
       const row = parseObject(text.slice(from, to), from);
+      if (writer.rowCount === 0 && afterBlanks(text, to) === text.length) refuseWrapper(row, from);
       for (const key in row) columns.add(key);
       if (columns.size > LIMITS.fileFields)
         throw new JsonError(from, `brings the table to over ${LIMITS.fileFields} fields`);
@@ -50,6 +52,15 @@ export function readJsonTable(text: string): ReadTable | CsvError {
   const { rowCount } = writer;
   const hasGaps = cells < rowCount * columns.size;
   return { ok: true, fields: fieldNames([...columns]), rowCount, bytes: writer.finish(), hasGaps, hasJson };
+}
+
+/** An export such as `{ "users": [...] }` would otherwise be read as a table of one row. */
+function refuseWrapper(row: Record<string, unknown>, at: number): void {
+  const isTable = (value: unknown): boolean => Array.isArray(value) && typeof value[0] === "object";
+  const key = Object.keys(row).find((each) => isTable(row[each]));
+  if (key === undefined) return;
+  const remedy = "keep only that list, or put the object into [ ] if it is the only row";
+  throw new JsonError(at, `is one object with the list ${JSON.stringify(key.slice(0, 50))}; ${remedy}`);
 }
 
 function* objectSpans(text: string): Generator<readonly [from: number, to: number]> {
@@ -89,9 +100,9 @@ function endOfObject(text: string, from: number): number {
     const code = text.charCodeAt(at);
     if (code === QUOTE) isInString = !isInString;
     else if (isInString) at += code === BACKSLASH ? 1 : 0;
-    else if (code === OPENING_BRACE && ++depth > LIMITS.depth)
+    else if ((code === OPENING_BRACE || code === OPENING_BRACKET) && ++depth > LIMITS.depth)
       throw new JsonError(from, "has an object that is never closed, or is nested too deeply");
-    else if (code === CLOSING_BRACE && --depth === 0) return at + 1;
+    else if ((code === CLOSING_BRACE || code === CLOSING_BRACKET) && --depth === 0) return at + 1;
   }
   throw new JsonError(from, "has an object or a string that is never closed");
 }
@@ -102,7 +113,8 @@ function parseObject(text: string, at: number): Record<string, unknown> {
   } catch (error) {
     // Other messages of the parser quote the text.
     const [, flaw, position] = /^([^"]*) in JSON at position (\d+)/.exec((error as Error).message) ?? [];
-    if (flaw === undefined) throw new JsonError(at, "has an object that is not valid JSON");
+    if (flaw === undefined)
+      throw new JsonError(at, "has a value that JSON does not allow, such as NaN or text without double quotes");
     throw new JsonError(at + Number(position), `is not valid JSON: ${flaw[0]!.toLowerCase()}${flaw.slice(1)}`);
   }
 }
