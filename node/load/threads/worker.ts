@@ -9,6 +9,7 @@ import { Protocols } from "../protocols/protocols.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { shapeOf } from "../recording/shape.ts";
 import { Alarm } from "./alarm.ts";
+import { collectGarbage } from "./garbage.ts";
 import type { FromWorker, Notice, PreloadMessage, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
 import { flowRunners, scriptRunners } from "./runners.ts";
@@ -24,6 +25,9 @@ const TICK_MS = 1;
 const ALARM_GRACE_MS = 2;
 /** A single sleep is capped at this value, so that a start far in the future cannot overflow the timer. */
 const MAX_SLEEP_MS = 60_000;
+
+/** The files of finished runs are freed after the thread has had no run for this long. */
+const COLLECT_AFTER_MS = 500;
 
 const port = parentPort!;
 const {
@@ -54,6 +58,7 @@ const alarm = new Alarm(alarms, index, loop);
 let preloaded: ThreadResources | undefined;
 let timer: NodeJS.Timeout | null = null;
 let immediate: NodeJS.Immediate | null = null;
+let holdsFiles = false;
 
 function loop(): void {
   if (timer !== null) clearTimeout(timer);
@@ -95,6 +100,7 @@ function finish(run: RunLoad): void {
   run.close();
   protocols.end(run.run);
   if (runs.size === 0) protocols.close();
+  if (holdsFiles) setTimeout(freeFiles, COLLECT_AFTER_MS).unref();
   port.postMessage({ kind: "finished", run: run.run } satisfies FromWorker);
 }
 
@@ -110,7 +116,15 @@ function preload({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
   port.postMessage({ kind: "preloaded" } satisfies FromWorker);
 }
 
+function freeFiles(): void {
+  if (runs.size > 0 || !holdsFiles) return;
+  holdsFiles = false;
+  collectGarbage();
+}
+
 function start(message: StartMessage): void {
+  // A script's threads end with their sandbox.
+  holdsFiles ||= !runsScripts && message.plan.files !== undefined;
   // A thread that replaces another has not loaded the script yet.
   if (runsScripts && preloaded === undefined) preload({ ...message, inputs: message.inputs ?? NO_INPUTS });
   runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));

@@ -74,10 +74,18 @@ export function warmupOf(plan: Plan, share: number, origin: string): Plan {
     return [{ name, executor, startTimeMs: 0, gracefulStopMs: 0, flow: mapRequests(flow, toStub), ...rest }];
   });
   // A proxy or a mapped host would take the requests of the warm-up away from the stub server. Setup stays
-  // because it declares variables, but a load thread never runs it. No scenario lists its tables, so none takes unique rows.
+  // because it declares variables, but a load thread never runs it.
   const { proxy: _proxy, hosts: _hosts, tls: _tls, ...own } = plan;
+  const data = Object.fromEntries(
+    Object.entries(plan.data).map(([name, table]) => [name, table.order === "unique" ? repeating(table) : table]),
+  );
   // Messages go to the same port as requests, under the scheme of their own protocol.
-  return { ...own, targets: [origin, origin.replace("http:", "tcp:")], scenarios, thresholds: [] };
+  return { ...own, targets: [origin, origin.replace("http:", "tcp:")], scenarios, data, thresholds: [] };
+}
+
+/** The warm-up must not take the unique rows of the run, or end because there are none left. */
+function repeating({ order: _order, ...table }: Plan["data"][string]): Plan["data"][string] {
+  return table;
 }
 
 /** Returns the initial requests per second, summed over all scenarios and the whole swarm. */
