@@ -64,6 +64,8 @@ script:
   name: script.js
   # Set this to more than half of the agents.
   minAgents: 2
+  # The script finds these values in __ENV.
+  env: {}
 
 # These text files lie beside the plan or the script, by name: its modules, its data and its bodies.
 files: {}

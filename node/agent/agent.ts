@@ -1,6 +1,7 @@
 // Assembles one agent from the core, the network and the load engine. No other file depends on all three.
 
 import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import { LoadswarmError } from "../common/errors.ts";
 import { timeText } from "../common/time-text.ts";
 import type { RunState, SwarmEvent } from "../core/events.ts";
@@ -310,6 +311,17 @@ export class Agent {
     const mayGrow = machine.view().members.length > 1 && (state === "scheduled" || state === "running");
     const untilMs = mayGrow ? nowMs - LOG_DELAY_MS : Number.POSITIVE_INFINITY;
     return pageOfLogs(machine.logs(run), after, untilMs, (id) => machine.members.get(id)?.name || id);
+  }
+
+  /**
+   * Resolves when this agent knows the run, or when it would have heard of it. Behind a load balancer, a request about a
+   * run can arrive before the run does.
+   */
+  async untilKnown(run: string): Promise<void> {
+    const { machine } = this.#shell;
+    if (run === "all" || machine.view().members.length <= 1) return;
+    for (let waitedMs = 0; waitedMs < START_LEAD_MS / 2 && machine.runs.get(run) === undefined; waitedMs += 50)
+      await sleep(50);
   }
 
   /** Returns the JSON text that a run's setup returned, or null. Throws RUN_UNKNOWN. */

@@ -5,6 +5,7 @@ import { LoadswarmError } from "../common/errors.ts";
 import { newFeatures } from "../plan/compatibility.ts";
 import type { Plan } from "../plan/types.ts";
 import type { Agent, Published } from "./agent.ts";
+import { NoCopyError } from "./files/swarm-files.ts";
 import { keyAtStart } from "./permission.ts";
 import { KEY_SPENT, NoQuorumError } from "./refusals.ts";
 
@@ -64,8 +65,9 @@ export async function publishAtStart(
     try {
       published = await agent.publish(document, keyAtStart(document));
     } catch (error) {
-      if (!(error instanceof NoQuorumError)) throw error;
-      if (!hasWarned) agent.log.warn("the plan given with --publish waits until this agent has a quorum");
+      if (!(error instanceof NoQuorumError || error instanceof NoCopyError)) throw error;
+      const until = error instanceof NoQuorumError ? "this agent has a quorum" : "another agent has its files";
+      if (!hasWarned) agent.log.warn(`the plan given with --publish waits until ${until}`);
       hasWarned = true;
       await sleep(POLL_MS, null, { signal });
     }

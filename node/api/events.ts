@@ -25,7 +25,12 @@ export function eventRoutes(server: FastifyInstance, agent: () => Agent): void {
     streams++;
     reply.hijack();
     const stream = reply.raw;
-    stream.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
+    // Without the last header, an nginx in front of the agent would hold the events back.
+    stream.writeHead(200, {
+      "content-type": "text/event-stream",
+      "cache-control": "no-store",
+      "x-accel-buffering": "no",
+    });
     stream.write(": connected\n\n");
     // A client that stops reading is disconnected, so that its buffer cannot grow without bound.
     const write = (text: string) => {

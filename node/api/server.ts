@@ -72,6 +72,10 @@ export async function serveApi(
   });
   const up = () => requireAgent(agent);
   await server.register(async (scope) => {
+    scope.addHook("preHandler", async ({ params }) => {
+      const { run } = params as { run?: string };
+      if (run !== undefined) await up().untilKnown(run);
+    });
     runRoutes(scope, up, targetUrl);
     await scope.register(async (uploads) => blobRoutes(uploads, up));
     targetStatsRoute(scope, targetUrl, guard);

@@ -60,6 +60,7 @@ describe("the Helm chart", { skip }, () => {
       );
     const actual = templated({
       "script.source": readFileSync(join(K8S, "components/script/script.js"), "utf8"),
+      "script.env": { TARGET: "http://loadswarm-target.loadswarm.svc.cluster.local:8080" },
       runSecrets: "loadswarm-run-secrets",
       api: { enabled: true, hosts: ["loadswarm.example.com"], ingress: { enabled: true } },
     });

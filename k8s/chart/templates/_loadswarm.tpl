@@ -20,6 +20,7 @@
 {{- $more := index $patch.containers 0 -}}
 {{- $_ := set $agent "volumeMounts" (concat $agent.volumeMounts $more.volumeMounts) -}}
 {{- with $more.ports }}{{ $_ := set $agent "ports" (concat $agent.ports .) }}{{ end -}}
+{{- with $more.readinessProbe }}{{ $_ := mergeOverwrite $agent.readinessProbe . }}{{ end -}}
 {{- range $new := $more.env -}}
 {{- range $agent.env }}{{ if eq .name $new.name }}{{ $_ := set . "value" $new.value }}{{ end }}{{ end -}}
 {{- end -}}

@@ -14,6 +14,9 @@ spec:
           ports:
             - name: api
               containerPort: 7480
+          # A new pod gets requests only after it has had time to join the swarm.
+          readinessProbe:
+            initialDelaySeconds: 10
           volumeMounts:
             - name: api-tokens
               mountPath: /etc/loadswarm/api-tokens

@@ -1,4 +1,4 @@
-// An example k6 script, which loads the demo target of overlays/dev.
+// An example k6 script, which loads the target that kustomization.yaml names.
 
 import { check } from "k6";
 import http from "k6/http";
@@ -11,6 +11,6 @@ export const options = {
 };
 
 export default function () {
-  const response = http.get("http://loadswarm-target.loadswarm.svc.cluster.local:8080/api/movies?q=matrix");
+  const response = http.get(`${__ENV.TARGET}/api/movies?q=matrix`);
   check(response, { "the status is 200": ({ status }) => status === 200 });
 }

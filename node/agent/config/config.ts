@@ -119,6 +119,7 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
   checkLength(config.name, "--name");
   checkLength(config.zone, "--zone");
   const swarmKey = config.swarmKeyFile === null ? null : readSwarmKey(config.swarmKeyFile);
+  checkOwnScript(config);
   if (listen !== null) checkListen(listen, swarmKey);
   return {
     listen,
@@ -147,6 +148,16 @@ export function checkConfig(config: AgentConfig): CheckedConfig {
     maxFilesBytes: checkMaxFiles(config.maxFilesBytes ?? DEFAULT_MAX_FILES_BYTES),
     apiAccess: checkApiAccess(config, api),
   };
+}
+
+/** Without this check the mistake would show only in the log, once enough agents have joined. */
+function checkOwnScript({ planAtStart, allowScripts }: AgentConfig): void {
+  if (allowScripts === true || !planAtStart?.startsWith("{") || !("script" in JSON.parse(planAtStart))) return;
+  throw new LoadswarmError(
+    "CONFIG_INVALID",
+    "--publish names a script, and this agent runs none",
+    "add --allow-scripts",
+  );
 }
 
 function ownKeyFilesOf({ swarmKeyFile, apiTokenFile, apiKey, remoteWrite: push }: AgentConfig): string[] {

@@ -22,7 +22,7 @@ interface Held {
 /** A file that is being received. Its room in the store is reserved until `finish` or `discard` is called. */
 export interface Draft {
   readonly receivedBytes: number;
-  /** Appends bytes. Throws a RangeError if they exceed the file's size. */
+  /** Appends bytes, which must not exceed the file's size. */
   append(bytes: Uint8Array): void;
   /** Stores the file and returns true if it is complete and has the expected hash. Otherwise it is discarded. */
   finish(): boolean;
@@ -81,6 +81,7 @@ export class BlobStore {
 
   /** Begins to receive a file. Throws PLAN_TOO_LARGE, or UNREACHABLE if the store is full. */
   draft({ sha256, sizeBytes }: BlobRef): Draft {
+    if (this.renew({ sha256, sizeBytes })) return repetitionOf({ sha256, sizeBytes });
     this.#reserve(sizeBytes);
     const bytes = new Uint8Array(new SharedArrayBuffer(sizeBytes));
     const hash = createHash("sha256");
@@ -184,6 +185,21 @@ export class BlobStore {
     this.#held.delete(sha256);
     this.#usedBytes -= counted(held.memory.byteLength);
   }
+}
+
+/** A file that is already stored is only verified, so that uploading it again takes no memory. */
+function repetitionOf({ sha256, sizeBytes }: BlobRef): Draft {
+  const hash = createHash("sha256");
+  const draft = {
+    receivedBytes: 0,
+    append(more: Uint8Array) {
+      hash.update(more);
+      draft.receivedBytes += more.length;
+    },
+    finish: () => draft.receivedBytes === sizeBytes && hash.digest("hex") === sha256,
+    discard() {},
+  };
+  return draft;
 }
 
 function counted(sizeBytes: number): number {

@@ -26,6 +26,18 @@ const ROUNDS_PER_KEEPERS = 10;
 /** A copy for an upload or a publication may take this long, plus a millisecond for each kilobyte. */
 const MIN_COPY_TIMEOUT_MS = 15_000;
 
+/** A plan was refused because its run would not outlive this agent. Publishing it again may succeed. */
+export class NoCopyError extends LoadswarmError {
+  constructor(name: string) {
+    const hint = "try again; the other agents may be unreachable, or their --max-files-size may leave no room";
+    super(
+      "UNREACHABLE",
+      `no other agent took a copy of the file ${JSON.stringify(name)}, so the plan was not published`,
+      hint,
+    );
+  }
+}
+
 export class SwarmFiles implements BlobSource {
   readonly #store: BlobStore;
   readonly #network: BlobNetwork;
@@ -78,11 +90,7 @@ export class SwarmFiles implements BlobSource {
         const message = `no agent has the file ${JSON.stringify(name)} of ${sizeText(file.sizeBytes)}; ${upload}`;
         faults.push({ path: `files.${name}`, line: 1, column: 1, message });
       } else if (!(await this.spread(file))) {
-        throw new LoadswarmError(
-          "UNREACHABLE",
-          `no other agent took a copy of the file ${JSON.stringify(name)}, so the plan was not published`,
-          "try again; the other agents may be unreachable, or their --max-files-size may leave no room",
-        );
+        throw new NoCopyError(name);
       }
     });
     return faults;

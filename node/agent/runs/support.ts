@@ -115,9 +115,11 @@ export class RunSupport {
   /** Returns the other members that can keep a copy of a file. The first release has no store. */
   #keepers(): MemberRecord[] {
     const { machine } = this.#options.shell;
-    return machine
+    const others = machine
       .memberShares()
-      .filter(({ member: { id }, state }) => id !== machine.self && state !== "left" && machine.levelOf(id) > 0)
-      .map(({ member }) => member);
+      .filter(({ member: { id } }) => id !== machine.self && machine.levelOf(id) > 0);
+    // Each member that does not respond costs a timeout for each file.
+    const state = others.some((one) => one.state === "alive") ? "alive" : "unreachable";
+    return others.filter((one) => one.state === state).map(({ member }) => member);
   }
 }

@@ -32,6 +32,17 @@ it("wrong or missing bytes are not stored, and their room is given back", () => 
   }
 });
 
+it("a second upload of a file is verified, and takes no memory", async () => {
+  const store = new BlobStore(SIZE);
+  const file = await store.add(bytesOf(1));
+  for (const fill of [1, 2]) {
+    const draft = store.draft(file);
+    draft.append(bytesOf(fill));
+    assert.deepEqual([store.usedBytes, draft.finish()], [SIZE, fill === 1]);
+  }
+  assert.ok(bytesOf(1).equals(Buffer.from(store.get(file.sha256))));
+});
+
 it("a full store drops its oldest unclaimed file, and refuses when all are claimed", async () => {
   const store = new BlobStore(SIZE);
   const [a, b] = [await store.add(bytesOf(1)), await store.add(bytesOf(2))];

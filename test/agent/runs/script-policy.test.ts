@@ -20,6 +20,10 @@ it("no script runs without --allow-scripts, not even a signed one or the agent's
   assert.match(refusalOf(config), /without --allow-scripts/);
 });
 
+it("an agent does not start with a script of its own that it may not run", () => {
+  assert.throws(() => checkConfig(configOf({ planAtStart: '{"script":{}}' })), /--publish names a script/);
+});
+
 it("any script runs on loopback, whatever the allowed targets are", () => {
   assert.equal(refusalOf({ guard: { allow: ["192.0.2.0/24"] } }), null);
 });
