@@ -15,7 +15,7 @@ export default function () {
   const items = doc.find("#menu li");
   const cake = items.eq(1);
   const selections = {
-    add: cake.add("title"),
+    add: doc.find(".food").add("title"),
     children: doc.find("ul").children(".drink"),
     closest: doc.find("em, li").closest("h1, ul"),
     contents: items.last().contents(),
