@@ -83,7 +83,7 @@ describe("the image", { skip }, () => {
     assert.ok(!components.some(({ name }) => name === "oxlint"));
   });
 
-  it("has no native code in the agent's layer, so that the layer is the same for amd64 and arm64", () => {
+  it("has no native code in the agent's layer but the bundler of scripts", () => {
     const files = execFileSync(
       "find",
       [join(rootfs, "app"), "-type", "f", "-not", "-path", "*/.cache/*", "-print0"],
@@ -93,7 +93,7 @@ describe("the image", { skip }, () => {
     const ELF = Buffer.from("\x7fELF");
     assert.deepEqual(
       files.filter((file) => file !== "" && readFileSync(file).subarray(0, 4).equals(ELF)),
-      [],
+      [join(rootfs, `app/node_modules/@esbuild/linux-${process.arch}/bin/esbuild`)],
     );
   });
 

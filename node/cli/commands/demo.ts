@@ -1,5 +1,6 @@
 // `loadswarm demo` runs three agents, kills one and adds a fourth, while the target counts the requests it receives.
 
+import { isFailing } from "../../summary/exit-code.ts";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_OPTIONS } from "../../../examples/target/options.ts";
 import { type RunningTarget, startTarget } from "../../../examples/target/target.ts";
@@ -174,7 +175,7 @@ function evaluate(
     print(`\ndemo failed: ${problems.join("; ")}`);
     return spans.every((span) => span.held) ? EXIT.internal : EXIT.rateNotMet;
   }
-  const failed = summary.thresholds.some((threshold) => !threshold.ok);
+  const failed = summary.thresholds.some(isFailing);
   const tooBusy = spans.some((span) => span.droppedLate > 0);
   print(
     failed

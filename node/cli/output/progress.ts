@@ -4,6 +4,7 @@ import type { MultiBar, SingleBar } from "cli-progress";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
 import { duration, percent, trim } from "../../summary/format.ts";
+import { stateText } from "../../summary/outcome.ts";
 import { factorText } from "../../summary/warnings.ts";
 import type { Io } from "../io.ts";
 import { unguarded } from "./guarded-stream.ts";
@@ -72,7 +73,7 @@ class BarProgress implements Progress {
       return this.#lines.update(summary);
     const width = Math.max(...names.map((name) => printable(name).length));
     // The conditions come first, because a narrow terminal cuts off the end of the line.
-    const conditions = conditionsOf(summary);
+    const conditions = [...(summary.phase === undefined ? [] : [stateText(summary)]), ...conditionsOf(summary)];
     for (const [name, scenario] of Object.entries(summary.scenarios)) {
       const payload = {
         scenario: printable(name).padEnd(width),
@@ -131,7 +132,7 @@ class LineProgress implements Progress {
     );
     const { total, failed } = summary.requests;
     const failures = failed === 0 ? "" : `; ${percent(failed / total)} of requests failed`;
-    const head = `${summary.state} ${duration(summary.durationSeconds * 1000)}${conditions}`;
+    const head = `${stateText(summary)} ${duration(summary.durationSeconds * 1000)}${conditions}`;
     this.#stream.write(`${printable(`${head}  ${scenarios.join("; ")}${failures}`)}\n`);
   }
 
