@@ -11,38 +11,90 @@ import { CODE_FILES, FILES, type Import, IMPORTS, read } from "./repository.ts";
  * lie directly in the folder and are not named.
  */
 const LAYERS: Record<string, string[]> = {
-  node: ["main.ts", "cli", "api", "agent", "mesh", "summary wire", "core load", "plan metrics", "common"],
-  "node/agent": [".", "metrics runtime", "config", "log.ts version.ts"],
+  node: [
+    "main.ts",
+    "cli package",
+    "api",
+    "agent",
+    "mesh script",
+    "summary wire",
+    "core load",
+    "plan metrics",
+    "common",
+  ],
+  "node/agent": [".", "runs", "files metrics observe runtime", "config", "log.ts version.ts"],
+  "node/api": [".", "access"],
   "node/cli": [
     "cli.ts",
     "commands",
     "invocation.ts",
-    "artillery capacity debug local",
-    "client",
+    "artillery capacity debug local source",
+    "client script",
     "args output plan-loading",
     ".",
   ],
-  "node/core": ["machine.ts", "control", "gossip results", "summary", "membership runs", "agreement", "view", "."],
+  "node/core": [
+    "machine.ts",
+    "control phases",
+    "gossip results",
+    "summary",
+    "membership runs",
+    "agreement",
+    "view",
+    ".",
+  ],
   "node/core/agreement": ["agreement.ts", "lease", "consensus", "failure-detector"],
-  "node/load": ["engine.ts", "threads", "executors", "flow", "session", "protocols recording", "base", "."],
+  "node/load": [
+    "engine.ts",
+    "sandbox",
+    "threads",
+    "executors",
+    "flow script",
+    "session",
+    "data protocols recording",
+    "base",
+    ".",
+  ],
   "node/load/protocols": [".", "grpc socket", "http"],
   "node/load/protocols/http": ["driver.ts", "h1 h2", "."],
-  "node/load/threads": [".", "warmup", "run.ts", "messages.ts"],
+  "node/load/script": [
+    ".",
+    "modules",
+    "http",
+    "vu",
+    "encoding.ts experimental html program",
+    "crypto",
+    "contract.ts modules.ts",
+  ],
+  "node/load/threads": [".", "warmup", "run.ts", "runners.ts thread-resources.ts", "log.ts", "messages.ts"],
   "node/metrics": ["otlp remote-write", "catalogue histograms", ".", "series", "sketch.ts"],
   "node/plan": [
     "compatibility.ts parse.ts runnable.ts",
     "document normalise warnings",
     "protocols",
-    "schema schedule",
+    "requests.ts",
+    "files.ts schema schedule steps.ts",
     "syntax",
     ".",
   ],
+  "node/script": ["compile", "jslib options ."],
+  "node/script/jslib": [".", "shared"],
   sim: [".", "histories", "checks", "scenarios", "world", "network", "agent", "base"],
 };
 
 /** What the code outside `node/` may import from other parts of the repository. Tests may import anything. */
 const MAY_IMPORT: Record<string, string[]> = {
-  bench: ["node/wire/", "node/load/", "node/metrics/", "node/core/", "node/plan/", "node/common/", "node/main.ts"],
+  bench: [
+    "node/wire/",
+    "node/load/",
+    "node/metrics/",
+    "node/core/",
+    "node/plan/",
+    "node/common/",
+    "node/main.ts",
+    "node/package/launcher.mjs",
+    "node/cli/",
+  ],
   dashboards: [],
   examples: [],
   k8s: [],
@@ -54,6 +106,12 @@ const LOADED_BY_COMMANDS = ["examples/target/", "sim/"];
 
 /** These files of the simulator are programs of their own, so they need arguments, threads and files. */
 const SIMULATOR_PROGRAMS = ["sim/soak.ts", "sim/resume-file.ts", "sim/histories/main.ts"];
+
+/** Users start or import these files. The bundler finds the modules in node/script/jslib by their URLs. */
+const ENTRY_POINTS = [
+  "node/main.ts",
+  ...["launcher.mjs", "library.mjs", "library.d.mts"].map((file) => `node/package/${file}`),
+];
 
 const MAX_FILES_PER_FOLDER = 22;
 
@@ -123,9 +181,9 @@ describe("imports", () => {
   });
 
   it("reach every module of node/", () => {
-    const used = new Set(["node/main.ts", ...LOCAL_IMPORTS.map((each) => each.to)]);
+    const used = new Set([...ENTRY_POINTS, ...LOCAL_IMPORTS.map((each) => each.to)]);
     assert.deepEqual(
-      CODE_FILES.filter((file) => file.startsWith("node/") && !used.has(file)),
+      CODE_FILES.filter((file) => /^node\/(?!script\/jslib\/)/.test(file) && !used.has(file)),
       [],
     );
   });

@@ -1,11 +1,11 @@
 // `loadswarm demo` runs three agents, kills one and adds a fourth, while the target counts the requests it receives.
 
-import { isFailing } from "../../summary/exit-code.ts";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_OPTIONS } from "../../../examples/target/options.ts";
 import { type RunningTarget, startTarget } from "../../../examples/target/target.ts";
 import { EXIT, LoadswarmError } from "../../common/errors.ts";
 import type { Summary } from "../../core/summary-type.ts";
+import { isFailing } from "../../summary/exit-code.ts";
 import { hasEnded } from "../../summary/exit-code.ts";
 import { call, fetchSummary } from "../client/client.ts";
 import type { Invocation } from "../invocation.ts";
