@@ -40,7 +40,6 @@ export async function bundle(entry: string, fetchUrl: FetchUrl): Promise<Bundled
     absWorkingDir: folder,
     outfile: join(folder, "bundle.out.js"),
     format: "esm",
-    loader: { "": "js" },
     supported: { ...LOWERED, hashbang: false },
     treeShaking: false,
     ignoreAnnotations: true,

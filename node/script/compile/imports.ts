@@ -1,10 +1,13 @@
 // Decides what each import of a script stands for: a module of k6, a built-in library, a download or a file.
 
+import { readFile } from "node:fs/promises";
 import { isBuiltin } from "node:module";
-import { isAbsolute } from "node:path";
+import { basename, isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { OnLoadResult, OnResolveArgs, OnResolveResult, Plugin, PluginBuild } from "esbuild";
 import { LoadswarmError } from "../../common/errors.ts";
+import { fileReason } from "../../common/file-errors.ts";
+import { decodeText } from "../../common/text-encoding.ts";
 import { BUILT_IN_MODULES } from "../../load/script/modules.ts";
 import { PLANNED_MODULES } from "./blocking.ts";
 import type { Download } from "./download.ts";
@@ -34,6 +37,7 @@ export class Imports implements Plugin {
 
   readonly setup = (build: PluginBuild): void => {
     build.onResolve({ filter: /^/ }, (args) => this.#resolve(args, build));
+    build.onLoad({ filter: /^/, namespace: "file" }, ({ path }) => loadFile(path));
     build.onLoad({ filter: /^/, namespace: "url" }, ({ path }) => this.#download(path));
     build.onLoad({ filter: /^/, namespace: "jslib" }, async ({ path }) => ({
       contents: await readJslib(path),
@@ -89,8 +93,7 @@ export class Imports implements Plugin {
       if (++this.#downloads > MAX_DOWNLOADS) throw new Error(`the script imports more than ${MAX_DOWNLOADS} URLs`);
       const result = await this.#fetchUrl(url);
       const { text, url: base } = typeof result === "string" ? { text: result, url } : result;
-      const extension = /\.(ts|json)$/.exec(new URL(base).pathname)?.[1] as "ts" | "json" | undefined;
-      return { contents: text, loader: extension ?? "js", pluginData: base };
+      return { contents: text, loader: loaderOf(new URL(base).pathname), pluginData: base };
     } catch (error) {
       const text = `${url} cannot be downloaded, because ${error instanceof Error ? error.message : String(error)}`;
       return problem(
@@ -99,6 +102,22 @@ export class Imports implements Plugin {
         "Check the URL, or save the module beside the script and import that file.",
       );
     }
+  }
+}
+
+/** As in k6, a file with any other extension is JavaScript. */
+function loaderOf(path: string): "js" | "ts" | "json" {
+  return /\.[cm]?ts$/i.test(path) ? "ts" : /\.json$/i.test(path) ? "json" : "js";
+}
+
+async function loadFile(path: string): Promise<OnLoadResult> {
+  try {
+    // A character that cannot be decoded usually stands in a comment, and k6 accepts it there.
+    const contents = decodeText(await readFile(path), (text) => !/^(?!\s*(\/[/*]|\*)).*\ufffd/m.test(text));
+    return { contents, loader: loaderOf(path) };
+  } catch (error) {
+    const text = `${basename(path)} cannot be read, because ${fileReason(error, "read")}`;
+    return problem("SCRIPT_FAILED", text, "Check the file.");
   }
 }
 

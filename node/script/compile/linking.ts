@@ -35,6 +35,9 @@ export class LinkingRewriter {
   readonly #usesOpen: boolean;
   #seesGlobalObject = false;
   #folder = ".";
+  /** The file or URL that the current top-level statement comes from. */
+  #file = "";
+  #endOfLastStatement = 0;
 
   constructor(edits: Edits, { nodes }: Syntax, options: LinkingOptions) {
     this.#edits = edits;
@@ -93,7 +96,7 @@ export class LinkingRewriter {
 
   rewrite(node: AnyNode): void {
     const [$, edits] = [this.#$, this.#edits];
-    if (this.#usesOpen && node.parent.type === "Program" && node.type !== "Program") this.#trackFolder(node);
+    if (node.parent.type === "Program" && node.type !== "Program") this.#enterStatement(node);
     if (isClass(node) || node.type === "FunctionDeclaration") this.#restoreName(node);
     switch (node.type) {
       case "Identifier":
@@ -113,7 +116,7 @@ export class LinkingRewriter {
         return edits.wrap(node.declaration, `${$}.exportCommonJs(`, ")");
       case "MetaProperty": {
         if (node.meta.name !== "import") return;
-        const file = edits.originOf(node.start)?.file ?? "";
+        const file = this.#file;
         const url = isLocal(file) ? new URL(file.replace(/[%#?]/g, encodeURIComponent), this.#options.root).href : file;
         this.#declarations.add(`${$}.root = ${quote(this.#options.root)};`);
         return edits.replace(node.start, node.end, `(${$}.meta(${quote(url)}))`);
@@ -166,6 +169,14 @@ export class LinkingRewriter {
     return `(${quote(name)} in ${$}g ? ${$}g : ${$}.missing(${quote(name)})).${name}`;
   }
 
+  /** The bundler names each file in a comment. The source map would lead further, to what that file was built from. */
+  #enterStatement(statement: AnyNode): void {
+    const gap = this.#edits.code.slice(this.#endOfLastStatement, statement.start);
+    this.#file = /^\/\/ (?:url:)?(.+)\n$/m.exec(`${gap}\n`)?.[1] ?? this.#file;
+    this.#endOfLastStatement = statement.end;
+    if (this.#usesOpen) this.#trackFolder(statement);
+  }
+
   /** Keeps `Support.folder` at the folder of the module that a top-level statement comes from. */
   #trackFolder(statement: AnyNode): void {
     const folderOf = (file: string | undefined): string => (file && isLocal(file) ? posix.dirname(file) : ".");
@@ -178,7 +189,7 @@ export class LinkingRewriter {
         return this.#edits.wrap(value, `${this.#$}.within(${quote(folder)}, `, ")");
       }
     }
-    const folder = folderOf(this.#edits.originOf(statement.start)?.file);
+    const folder = folderOf(this.#file);
     if (folder !== this.#folder) this.#edits.insert(statement.start, `${this.#$}.folder = ${quote(folder)};`);
     this.#folder = folder;
   }

@@ -112,6 +112,24 @@ describe("a script's modules", () => {
     assert.deepEqual(effects, ["log true"]);
   });
 
+  it("open files relative to themselves even if their own source map names another folder", async () => {
+    const map = { version: 3, sources: ["../src/main.ts"], mappings: "AAAA;AACA" };
+    const files = {
+      "dist/main.js": `log(open("a.txt"));\nexport default () => null.x;\n//# sourceMappingURL=main.js.map`,
+      "dist/main.js.map": JSON.stringify(map),
+    };
+    const { effects, error } = await run(await compile(files), { globals: { open: (path) => path } });
+    assert.equal(effects[0], 'log "a.txt"');
+    assert.match(error, /\.\.\/src\/main\.ts:2:/);
+  });
+
+  it("may be saved as Windows saves them", async () => {
+    const text = `export default () =>\r\n  log("é");`;
+    for (const bytes of [Buffer.from(`\ufeff${text}`, "utf16le"), Buffer.from(text, "latin1")]) {
+      assert.deepEqual(await effectsOf({ "MAIN.JS": bytes }), ['log "é"']);
+    }
+  });
+
   it("may be imported by a file URL", async () => {
     const url = pathToFileURL(write({ "a.js": "export default () => log(1);" }));
     assert.deepEqual(await effectsOf({ "main.js": `export { default } from "${url}";` }), ["log 1"]);

@@ -6,7 +6,7 @@ import { Random } from "../../support/random.ts";
 import { compile, run, runPlainly, scriptOf } from "./harness.ts";
 import { generateBody } from "./shape-generator.ts";
 
-const SEEDS = Number(process.env.SHAPE_SEEDS ?? 150);
+const SEEDS = Number(process.env.SHAPE_SEEDS ?? 120);
 
 it("gives generated scripts the effects of a synchronous run", async () => {
   let blocked = 0;
