@@ -8,6 +8,7 @@ import { runMemory } from "./memory.ts";
 import { runPeers, type PeersFlags, writeDocs } from "./peers/command.ts";
 import { runReceiver } from "./receiver.ts";
 import { runStart } from "./start.ts";
+import { runScripts } from "./scripts.ts";
 import { runSteady } from "./steady.ts";
 
 const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
@@ -17,6 +18,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
   docs FILE   Write the results that "peers --json FILE" saved into docs/benchmarks.md and its chart.
   baseline DIR  Compare requests per CPU-second with the checkout in DIR, for a bare GET and a three-step flow.
               --rounds 5  --seconds 10
+  scripts     Compare k6 scripts with real k6: requests per CPU-second, the memory of 10,000 VUs, and the start.
+              --only recorded,get,flow,memory,start  --rounds 2  --seconds 12
   steady      Check counts and pacing at a constant rate against nginx's log.
               --rate 20000  --seconds 60  --precision normal|high
   memory      Measure how resident memory grows at a constant rate.
@@ -46,6 +49,7 @@ if (values.help) console.log(USAGE);
 else if (what === "peers") await runPeers(values as PeersFlags);
 else if (what === "docs" && file !== undefined) writeDocs(file);
 else if (what === "baseline" && file !== undefined) await runBaseline(file, values);
+else if (what === "scripts") process.exitCode = (await runScripts(process.argv.slice(2))) ? 0 : 1;
 else if (what === "steady") process.exitCode = (await runSteady(values)) ? 0 : 1;
 else if (what === "memory") process.exitCode = (await runMemory(values)) ? 0 : 1;
 else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 : 1;
