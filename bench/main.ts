@@ -7,8 +7,8 @@ import { runGarbage } from "./garbage.ts";
 import { runMemory } from "./memory.ts";
 import { runPeers, type PeersFlags, writeDocs } from "./peers/command.ts";
 import { runReceiver } from "./receiver.ts";
-import { runStart } from "./start.ts";
 import { runScripts } from "./scripts.ts";
+import { runStart } from "./start.ts";
 import { runSteady } from "./steady.ts";
 
 const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
+import { enableCompileCache } from "node:module";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { FakeIo, runCli } from "../../cli/fake-io.ts";
@@ -13,10 +14,17 @@ const loadswarm: Tool = async (name, flags, env) => {
   return { code, output: out + err };
 };
 
-/** The manual explains each of these differences from k6. */
+/** Each function turns k6's outcome into ours. docs/from-k6.md lists these differences. */
 const BY_DESIGN = {
-  "options/abort-on-fail.js": { exitCode: 108 },
+  "options/abort-on-fail.js": (k6) => ({ ...k6, exitCode: 108 }),
+  "lifecycle/abort.js": (k6) => ({
+    ...k6,
+    metrics: { ...k6.metrics, iterations: { count: 2 }, dropped_iterations: { count: 7 } },
+  }),
 };
+
+// The processes that run scripts have a compile cache only if this one has.
+enableCompileCache();
 
 const SECRET = readFileSync(join(SECRETS, "api_key"), "utf8").trim();
 
@@ -24,8 +32,9 @@ describe("a script does what it does under k6", { concurrency: 6 }, () => {
   for (const name of NAMES) {
     it(name, { timeout: 120_000 }, async (t) => {
       const { outcome, output } = await outcomeOf(name, loadswarm);
+      const k6 = JSON.parse(readFileSync(goldenFile(name), "utf8"));
       try {
-        assert.deepEqual(outcome, { ...JSON.parse(readFileSync(goldenFile(name), "utf8")), ...BY_DESIGN[name] });
+        assert.deepEqual(outcome, BY_DESIGN[name]?.(k6) ?? k6);
         assert.ok(!output.includes(SECRET), "the output shows a secret");
       } catch (error) {
         t.diagnostic(output);

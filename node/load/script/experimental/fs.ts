@@ -32,7 +32,8 @@ export class File {
   }
 
   async seek(offset: number, whence: number): Promise<number> {
-    const position = [0, this.#position, this.#bytes.length][whence]! + offset;
+    // In k6 the end is the last byte, and not the position after it.
+    const position = [0, this.#position, this.#bytes.length - 1][whence]! + offset;
     if (!Number.isInteger(position)) throw new TypeError("seek() takes a whole number and a SeekMode");
     if (position < 0 || position > this.#bytes.length) throw new TypeError("seek() cannot move outside the file");
     return (this.#position = position);
