@@ -4,6 +4,7 @@ import * as v from "valibot";
 import { LIMITS } from "./defaults.ts";
 import { excessSteps } from "./document/flow.ts";
 import { PLAN, SCRIPT_PLAN } from "./document/schema.ts";
+import { type Environment, environmentOf, fillSettings } from "./normalise/environment.ts";
 import { type Normalised, normalise } from "./normalise/normalise.ts";
 import { retarget } from "./normalise/retarget.ts";
 import { chooseTarget, type TargetOptions } from "./normalise/target-options.ts";
@@ -20,6 +21,8 @@ import { bareDurations, leftoverVariables, uniqueTags } from "./warnings/written
 export interface ParseOptions extends TargetOptions {
   /** The name of the plan's file. Diagnostics do not contain it, because `formatDiagnostics` adds it as a prefix. */
   readonly file?: string;
+  /** The values for `{{ env.NAME }}`. Those that the plan uses become part of its canonical document. */
+  readonly env?: Readonly<Record<string, string | undefined>>;
 }
 
 export type ParsedPlan =
@@ -75,14 +78,17 @@ function parseYaml(source: Source, options: ParseOptions): ParsedPlan {
 function parseValue(value: unknown, options: ParseOptions, locate: (problem: Problem) => Position): ParsedPlan {
   const failed = (problems: readonly Problem[]): ParsedPlan => ({ ok: false, faults: toDiagnostics(problems, locate) });
   if (!isMap(value)) return failed([{ path: [], message: "must be a map with name, target and scenarios" }]);
-  const excess = excessSteps(value["scenarios"]);
+  const excess = excessSteps(value);
   if (excess.length > 0) return failed(excess);
   const isScript = isMap(value["script"]);
+  const environment = environmentOf(value, options.env);
+  const unset = isScript ? [] : fillSettings(value, environment);
+  if (unset.length > 0) return failed(unset);
   const chosen = chooseTarget(value, isScript ? {} : options);
-  const written = validate(chosen.values);
+  const written = validate(chosen.values, environment);
   if (chosen.problems.length + written.problems.length > 0) return failed([...chosen.problems, ...written.problems]);
   const moved = isScript ? null : retarget(written, chosen.replacement);
-  const { plan, values, problems } = moved === null ? written : validate(moved.values);
+  const { plan, values, problems } = moved === null ? written : validate(moved.values, environment);
   if (problems.length > 0) return failed(problems);
   const document = JSON.stringify(values);
   const bytes = Buffer.byteLength(document);
@@ -103,13 +109,23 @@ function parseValue(value: unknown, options: ParseOptions, locate: (problem: Pro
   return { ok: true, plan, document, warnings: toDiagnostics(warnings, locate, "warnings"), ...basePath };
 }
 
-function validate(value: Record<string, unknown>): Normalised & { readonly values: Record<string, unknown> } {
+function validate(
+  value: Record<string, unknown>,
+  environment: Environment,
+): Normalised & { readonly values: Record<string, unknown> } {
   const values = canonical(value);
   const found = v.safeParse(isMap(values["script"]) ? SCRIPT_PLAN : PLAN, values).issues?.map(toProblem) ?? [];
   // The `$schema` key is only for editors, so it must not affect the canonical document or the identity of the run.
   delete values["$schema"];
-  const normalised = normalise(values, validPaths(found));
-  return { ...normalised, values, problems: [...found, ...normalised.problems] };
+  const normalised = normalise(values, validPaths(found), environment);
+  // The document keeps exactly the variables that its templates use, so that every agent parses it to the same plan.
+  const { env } = normalised.plan;
+  delete values["env"];
+  return {
+    ...normalised,
+    values: env === undefined ? values : canonical({ ...values, env }),
+    problems: [...found, ...normalised.problems],
+  };
 }
 
 function toProblem(issue: v.BaseIssue<unknown>): Problem {

@@ -1,5 +1,8 @@
 // Finds the parts of a valid plan that still refer to files and therefore cannot be run yet.
 
+import { tlsFiles } from "./files.ts";
+import { allRequestsOf } from "./requests.ts";
+import { type Path, pathText } from "./syntax/diagnostics.ts";
 import type { Diagnostic, Plan } from "./types.ts";
 
 /**
@@ -19,5 +22,20 @@ export function notRunnable(plan: Plan): Diagnostic[] {
       "still refers to .proto files: publish it with `loadswarm publish`, which puts their types into the plan";
     diagnostics.push({ path: "protos", line: 1, column: 1, message });
   }
+  for (const [name, path] of filesOf(plan)) {
+    if (Object.hasOwn(plan.files ?? {}, name)) continue;
+    const message = `refers to the file ${name}, which is not listed under files: publish it with \`loadswarm publish\`, which uploads the file`;
+    diagnostics.push({ path: pathText(path), line: 1, column: 1, message });
+  }
   return diagnostics;
+}
+
+function* filesOf(plan: Plan): Generator<readonly [name: string, path: Path]> {
+  for (const [name, { file }] of Object.entries(plan.data)) if (file !== undefined) yield [file, ["data", name]];
+  for (const { name, path } of tlsFiles(plan.tls)) yield [name, path];
+  for (const { step, path } of allRequestsOf(plan)) {
+    const { payload } = step;
+    for (const each of payload?.kind === "multipart" ? payload.parts.map(({ content }) => content) : [payload])
+      if (typeof each === "object" && each.kind === "file") yield [each.file, path];
+  }
 }

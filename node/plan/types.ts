@@ -29,6 +29,8 @@ export interface Plan {
   readonly phaseHttp?: HttpSettings;
   /** The values of `{{ env.NAME }}`, as the publishing command found them. */
   readonly env?: Readonly<Record<string, string>>;
+  /** The names of the secrets that the steps use. */
+  readonly secrets?: readonly string[];
   /** Names the syntax in the plan's flows and tables that the first release does not know. It is never empty. */
   readonly newSyntax?: readonly string[];
   readonly tls?: TlsSettings;
@@ -98,7 +100,7 @@ export interface Scenario {
   readonly flow: readonly Step[];
   /** A VU runs these steps at the start of its first iteration. Their variables and cookies last as long as the VU. */
   readonly vuSetup?: readonly Step[];
-  /** The names of the tables that the scenario reads. They are listed only if a table of the plan is `unique`. */
+  /** The `unique` tables that the flow reads. The field is absent in a plan without any. */
   readonly tables?: readonly string[];
   /** Only `vuSetup` reads these tables, so they need a row for each VU instead of each iteration. */
   readonly vuTables?: readonly string[];
@@ -338,23 +340,63 @@ export interface ThinkStep {
   readonly maxMs: number;
 }
 
-/** A check on a response. A failed `status` check also fails the request, like k6's expected statuses. */
-export type Check = { readonly name: string } &
+/**
+ * A check on a response. A failed `status` check also fails the request, like k6's expected statuses. `isStrict`
+ * overrides the step's `failOn`.
+ */
+export type Check = { readonly name: string; readonly isStrict?: boolean } &
   /** `grpc` lists the accepted gRPC codes, which is needed because several codes map to the same HTTP status. */
   (
     | { readonly kind: "status"; readonly anyOf: readonly number[]; readonly grpc?: readonly number[] }
-    | { readonly kind: "json"; readonly path: string; readonly equals: string | number | boolean | null }
+    | { readonly kind: "json"; readonly path: string; readonly equals: Scalar | null }
     | { readonly kind: "body"; readonly contains: string }
     | { readonly kind: "header"; readonly header: string; readonly equals: string }
     | { readonly kind: "maxDuration"; readonly maxMs: number }
+    /** `expected` puts the matcher into words. */
+    | { readonly kind: "match"; readonly source: Source; readonly matcher: Matcher; readonly expected: string }
+    /** The condition is evaluated after the step's captures. */
+    | { readonly kind: "condition"; readonly condition: string }
   );
+
+export type Scalar = string | number | boolean;
+
+/** A value matches if it passes all of these tests. Strings are templates, except `regex` and `flags`. */
+export interface Matcher {
+  readonly eq?: Scalar | null;
+  readonly ne?: Scalar | null;
+  readonly gt?: number | string;
+  readonly gte?: number | string;
+  readonly lt?: number | string;
+  readonly lte?: number | string;
+  readonly in?: readonly (Scalar | null)[];
+  readonly prefix?: string;
+  readonly suffix?: string;
+  readonly contains?: Scalar;
+  readonly regex?: string;
+  readonly flags?: string;
+  readonly exists?: boolean;
+  readonly type?: "string" | "number" | "boolean" | "null" | "array" | "object";
+  readonly length?: number | Matcher;
+  readonly not?: Scalar | null | Matcher;
+}
+
+/** Names a part of a response. */
+export type Source =
+  | { readonly kind: "json"; readonly path: string }
+  | { readonly kind: "header"; readonly header: string }
+  | { readonly kind: "regex"; readonly pattern: string; readonly flags?: string; readonly group?: number | string }
+  | { readonly kind: "css"; readonly selector: string; readonly attribute?: string }
+  | { readonly kind: "status" | "body" | "bodySize" };
 
 export interface Capture {
   readonly variable: string;
-  readonly source:
-    | { readonly kind: "json"; readonly path: string }
-    | { readonly kind: "header"; readonly header: string }
-    | { readonly kind: "regex"; readonly pattern: string };
+  readonly source: Source;
+  /** Chooses among several matches, or among the elements of a JSON array. */
+  readonly pick?: "first" | "last" | "random" | "all" | number;
+  /** The variable gets this value if nothing is found, and the capture then has not failed. */
+  readonly fallback?: Scalar;
+  /** This overrides the step's `failOn`. */
+  readonly isStrict?: boolean;
 }
 
 /** A data table. An iteration uses one row, and the field names become template variables. */

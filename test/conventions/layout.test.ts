@@ -55,6 +55,7 @@ const LAYERS: Record<string, string[]> = {
     "base",
     ".",
   ],
+  "node/load/flow": [".", "checks", "values"],
   "node/load/protocols": [".", "grpc socket", "http"],
   "node/load/protocols/http": ["driver.ts", "h1 h2", "."],
   "node/load/script": [
@@ -69,11 +70,13 @@ const LAYERS: Record<string, string[]> = {
   "node/load/threads": [".", "warmup", "run.ts", "runners.ts thread-resources.ts", "log.ts", "messages.ts"],
   "node/metrics": ["otlp remote-write", "catalogue histograms", ".", "series", "sketch.ts"],
   "node/plan": [
-    "compatibility.ts parse.ts runnable.ts",
+    "compatibility.ts files.ts parse.ts runnable.ts secret-names.ts",
     "document normalise warnings",
     "protocols",
     "requests.ts",
     "files.ts schema schedule steps.ts",
+    "schema schedule",
+    "requests.ts steps.ts",
     "syntax",
     ".",
   ],

@@ -2,6 +2,7 @@
 
 import { LIMITS } from "../../node/plan/defaults.ts";
 import { METHODS } from "../../node/plan/protocols/http.ts";
+import { FUNCTIONS } from "../../node/plan/syntax/functions.ts";
 import { BUILTINS } from "../../node/plan/syntax/template.ts";
 import { AGGREGATORS, BY_SCENARIO_ONLY, type MetricName, METRICS } from "../../node/plan/syntax/thresholds.ts";
 import { DURATION_PATTERN, formatDuration, RATE_PATTERN } from "../../node/plan/syntax/units.ts";
@@ -53,20 +54,26 @@ const METRIC_DESCRIPTIONS: Record<MetricName, string> = {
 };
 
 const LIMIT_DESCRIPTIONS: Partial<Record<keyof typeof LIMITS, string>> = {
-  textBytes: "Bytes in a plan, including its CSV rows, protobuf types and expanded aliases",
+  textBytes: "Bytes in a plan, including its protobuf types and expanded aliases",
   depth: "Levels of nesting",
   values: "Values, after YAML aliases are expanded",
   keyLength: "Characters in a key",
   targets: "Targets",
   scenarios: "Scenarios",
-  steps: "Steps in one flow, including pauses",
+  steps: "Steps in one flow, including pauses and nested steps",
   requests: "Requests, calls and messages in all flows together",
   tags: "Tags of one step, including its scenario's",
   tagNameLength: "Characters in the name of a tag",
   tagValueLength: "Characters in the value of a tag",
   stages: "Stages in one scenario",
-  rows: "Rows in all data tables together",
-  fields: "Columns in one data table",
+  branches: "Branches of one `choose`, and steps of one `parallel`",
+  loopRounds: "Rounds of one loop",
+  expressionLength: "Characters in an expression",
+  valueLength: "Characters in the value of a variable that a step captures or sets",
+  rows: "Rows of the tables that are written in the plan",
+  fields: "Columns in such a table",
+  fileFields: "Columns in a table from a file",
+  files: "Files that travel with a plan",
   thresholds: "Keys under `thresholds`, and expressions under each key",
   protos: ".proto files",
   protoFields: "Fields in one protobuf type",
@@ -84,7 +91,9 @@ const code = (value: unknown) => `\`${String(value)}\``;
 const number = (value: number) => value.toLocaleString("en");
 
 function table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [columns, columns.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+  return [columns, columns.map(() => "---"), ...rows]
+    .map((cells) => `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`)
+    .join("\n");
 }
 
 /** Returns the alternative shapes of a value, or the schema itself if it has only one. */
@@ -160,6 +169,13 @@ function stepSections(step: JsonSchema): Record<string, string> {
     ...Object.fromEntries(
       ["think", "grpc", "send", "publish"].map((key) => [key, keyTable(keyRows(shapeWithKey(step, key)))]),
     ),
+    choose: keyTable([
+      ...keyRows(shapeWithKey(step, "choose")),
+      ...keyRows(shapeWithKey(step, "choose").properties!["choose"]!.items!, undefined, "choose[]."),
+    ]),
+    loop: keyTable(keyRows(shapeWithKey(step, "loop").properties!["loop"]!)),
+    part: keyTable(keyRows(shapeWithKey(request.properties!["multipart"]!.additionalProperties!, "file"))),
+    tests: keyTable(keyRows(shapeWithKey(expect!.properties!["body"]!, "eq"))),
     expect: keyTable(keyRows(expect!)),
     capture: keyTable(keyRows(capture!.additionalProperties!)),
   };
@@ -174,9 +190,18 @@ export function render(): string {
     ...stepSections(executors[0]!.properties!["flow"]!.items!),
     variables: table(
       ["Variable", "Value"],
-      Object.entries(BUILTINS).map(([name, description]) => [code(name), description]),
+      Object.entries({
+        ...BUILTINS,
+        timestamp: "The time in milliseconds since 1970, unless a column or a step defines this name.",
+      }).map(([name, description]) => [code(name), description]),
     ),
+    functions: table(
+      ["Function", "Value"],
+      Object.values(FUNCTIONS).map(({ usage, description }) => [code(usage), description]),
+    ),
+    ...Object.fromEntries(["tls", "observe"].map((key) => [key, keyTable(keyRows(ROOT.properties![key]!))])),
     data: shapesOf(data!.additionalProperties!)
+      .filter(({ properties }) => properties!["rowCount"] === undefined)
       .map((shape) => `${shape.description}\n\n${keyTable(keyRows(shape))}`)
       .join("\n\n"),
     threshold: keyTable(keyRows(shapeWithKey(thresholds!.additionalProperties!.items!, "threshold"))),

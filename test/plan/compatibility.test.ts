@@ -31,6 +31,8 @@ const selecting = (tags: string) => plan({}, { thresholds: { [`http_reqs{${tags}
 const jsonBody = (body: string) => flow({ post: "/", headers: { "content-type": "application/json" }, body });
 const CSV = parsePlan(plan({}, { data: { users: { csv: "users.csv" } } })).document;
 
+const EXPRESSION = "env, secret, a filter or another expression in a template";
+
 /** Each case has a plan, its features, and whether the release refuses it. */
 const CASES = [
   [sized(100, 100, 100, 100, 100), [], false],
@@ -44,6 +46,60 @@ const CASES = [
   [withTables(CSV, { users: { fields: ["uuid", "Last_Login"], rows: [["1", "2"]] } }), [], false],
   [flow({ get: "/", expect: { json: { "$.items.length": 1 } } }), [".length in a JSON path"], false],
   [flow({ get: "/", capture: { n: { json: '$["length"]' } } }), [".length in a JSON path"], false],
+  ...[
+    [{ choose: [{ flow: [{ get: "/" }] }] }, "choose"],
+    [{ loop: { count: 2 }, flow: [{ get: "/" }] }, "loop"],
+    [{ if: "vu", flow: [{ get: "/" }] }, "if"],
+    [{ parallel: [{ get: "/" }] }, "parallel"],
+    [{ set: { a: 1 } }, "set"],
+    [{ fail: "no" }, "fail"],
+    [{ get: "/", query: { a: 1 } }, "query"],
+    [{ get: "/", auth: { bearer: "a" } }, "auth"],
+    [{ get: "/", cookies: { a: 1 } }, "cookies"],
+    [{ get: "/", defaults: false }, "defaults"],
+    [{ get: "/", failOn: "none" }, "failOn"],
+    [{ post: "/", multipart: { a: 1 } }, "multipart"],
+    [{ post: "/", bodyFile: "a" }, "bodyFile"],
+    [{ post: "/", body: { hex: "00" } }, "a binary payload"],
+    [{ get: "/{{ vu | base64 }}" }, EXPRESSION],
+    [{ get: "/{{ secret.a }}" }, EXPRESSION],
+    [{ get: "/{{ timestamp }}" }, EXPRESSION],
+    [{ get: "/", expect: { status: { lt: 400 } } }, "a check with a map of tests"],
+    [{ get: "/", expect: { body: { contains: "a", strict: true } } }, "a check with a map of tests"],
+    [{ get: "/", expect: { headers: { a: "{{ vu }}" } } }, "a variable in a check"],
+    [{ get: "/", expect: { bodySize: 1 } }, "expect.bodySize"],
+    [{ get: "/", expect: { that: "vu" } }, "expect.that"],
+    [{ get: "/", capture: { a: { json: "$[*]" } } }, "wildcards, slices or filters in a JSON path"],
+    [{ get: "/", capture: { a: { regex: "a", flags: "i" } } }, "flags in a capture"],
+  ].map(([step, feature]) => [flow(step, { get: "/last" }), [feature], true]),
+  [flow({ group: "a", flow: [{ get: "/" }] }), ["group", "tags"], true],
+  [plan({ vuSetup: [{ get: "/" }], http: { pool: "per-vu" } }), ["vuSetup", "http.pool"], true],
+  [plan({}, { setup: [{ get: "/" }], defaults: { timeout: "1s" } }), ["setup", "defaults"], true],
+  [plan({}, { data: { a: { fields: ["a"], rows: [[1]], order: "sequence" } } }), ["the order of a data table"], true],
+  // The release has no filters and few built-in names, so these are plain text and columns for it, and must stay so.
+  [
+    plan(
+      {
+        flow: [
+          {
+            get: "/{{ env }}/{{ secret }}/{{ timestamp }}/{{ true }}/{{ not }}?a=b | json",
+            name: "{{ env.A }}",
+            expect: { body: { contains: "a" } },
+          },
+        ],
+      },
+      {
+        data: {
+          a: {
+            fields: ["env", "secret", "timestamp", "true", "not"],
+            rows: [["{{ env.A }}", "{{ a | json }}", 3, 4, 5]],
+          },
+        },
+      },
+    ),
+    [],
+    false,
+  ],
   [jsonBody('{"id": {{ vu }}}'), [], false],
   [jsonBody("{{ vu }}"), ["a variable as a whole JSON body"], false],
   [call({ message: { on: "{{ vu }}" }, expect: { json: { "$['userId']": "1" } } }), [], false],
@@ -74,8 +130,11 @@ describe("the parser of the last release", { skip: !hasReleasedCommit() }, () =>
   after(() => rmSync(folder, { recursive: true }));
 
   it("refuses exactly the cases that need series", () => {
-    for (const [text, features, isRefused] of CASES)
-      assert.equal(released.parseCanonical(parsePlan(text).document).ok, !isRefused, features.join());
+    for (const [text, features, isRefused] of CASES) {
+      const { document } = parsePlan(text);
+      assert.equal(released.parseCanonical(document).ok, !isRefused, features.join());
+      if (!isRefused) assert.equal(released.parsePlan(text).document, document);
+    }
   });
 
   it("lacks no key and no metric that newFeatures does not know", () => {
@@ -89,9 +148,11 @@ describe("the parser of the last release", { skip: !hasReleasedCommit() }, () =>
     };
     assert.deepEqual(
       [...keysOf(PLAN).difference(keysOf(released.PLAN))].sort(),
-      "ca cert files hosts idleTimeout insecure interval key level observe pacing proxy resume serverName sha256 sizeBytes tags tls url".split(
-        " ",
-      ),
+      `as attribute auth base64 basic bearer bodyFile bodySize ca cert choose contentType count css default defaults else
+      env eq exists fail failOn file filename files flags from group gt gte hex hosts idleTimeout if in index insecure
+      interval key length level loop lt lte multipart ne not observe order over pacing parallel path per pick pool prefix
+      proxy query resume rowCount serverName set setup sha256 sizeBytes strict suffix tags teardown that tls type until
+      url value vuSetup while`.split(/\s+/),
     );
     assert.deepEqual(METRICS, released.METRICS);
   });

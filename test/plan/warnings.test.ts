@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { peakVus } from "../../node/load/vu-limit.ts";
 import { type ParseOptions, parsePlan } from "../../node/plan/parse.ts";
 import { DURATION_PATTERN } from "../../node/plan/syntax/units.ts";
-import { DURATION_PATHS } from "../../node/plan/warnings/written.ts";
+import { DURATION_PATHS, STEP_DURATION_PATHS } from "../../node/plan/warnings/written.ts";
 import { flow, plan } from "./plan-text.ts";
 
 function warningsOf(text: string, options?: ParseOptions): string[] {
@@ -76,6 +76,9 @@ test("every key of the schema that accepts a bare duration is searched for one",
   const found = new Set<string>();
   const visit = (node: any, path: string[]): void => {
     if (typeof node !== "object") return;
+    // Steps contain steps and tests contain tests, so each is followed only where it is outermost.
+    const lists = path.filter((key) => ["setup", "teardown", "vuSetup", "flow", "else", "parallel"].includes(key));
+    if (lists.length > 1 || path.includes("not") || path.includes("length")) return;
     const options = node.anyOf ?? [];
     if (options[0]?.pattern === DURATION_PATTERN && options[1]?.type === "number") found.add(path.join("."));
     if (node.$ref)
@@ -92,7 +95,9 @@ test("every key of the schema that accepts a bare duration is searched for one",
   };
   visit(schema, []);
   assert.ok(found.has("scenarios.*.flow.*.timeout"));
-  assert.deepEqual([...found.difference(new Set(DURATION_PATHS))], []);
+  const flows = ["setup", "teardown", "scenarios.*.vuSetup", "scenarios.*.flow"];
+  const ofSteps = flows.flatMap((flow) => STEP_DURATION_PATHS.map((path) => `${flow}.*.${path}`));
+  assert.deepEqual([...found.difference(new Set([...DURATION_PATHS, ...ofSteps]))], []);
 });
 
 test("the VUs of scenarios add up only while they overlap", () => {

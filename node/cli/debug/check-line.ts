@@ -1,6 +1,7 @@
 // Words the result of a check for `debug`, with its expected and its actual value.
 
 import { NO_VALUE } from "../../load/session/evaluation.ts";
+import { placeOf } from "../../plan/protocols/checks.ts";
 import { GRPC_CODES } from "../../plan/schema/grpc-codes.ts";
 import type { Check } from "../../plan/types.ts";
 import type { Style } from "./body-lines.ts";
@@ -12,7 +13,14 @@ const MAX_MASKED_CHARS = 4096;
 
 /** `actual` is null if no complete response arrived. */
 export function checkLine(check: Check, passed: boolean, actual: string | null, style: Style): string {
-  const field = check.kind === "json" ? check.path : check.kind === "header" ? check.header : "";
+  const field =
+    check.kind === "match"
+      ? placeOf(check.source)
+      : check.kind === "json" || check.kind === "header"
+        ? placeOf(check)
+        : "";
+  if (check.kind === "condition")
+    return `${passed ? "✓" : "✗"} check ${check.name}${actual === null ? ": no response" : ""}`;
   const shown = (value: string): string => shortened(value, (start) => style.masking.value(field, start), style);
   const found = actual === null ? "no response" : actual === NO_VALUE ? actual : shown(actual);
   return `${passed ? "✓" : "✗"} check ${check.name}: expected ${shown(expectedOf(check))}, actual ${found}`;
@@ -25,7 +33,7 @@ export function shortened(value: string, mask: (text: string) => string, { hasFu
   return masked.length > MAX_VALUE_CHARS ? `${masked.slice(0, MAX_VALUE_CHARS).toWellFormed()}…` : masked;
 }
 
-function expectedOf(check: Check): string {
+function expectedOf(check: Exclude<Check, { kind: "condition" }>): string {
   switch (check.kind) {
     case "status":
       return (check.grpc?.map((code) => GRPC_CODES[code]![0]) ?? check.anyOf).join(" or ");
@@ -37,5 +45,7 @@ function expectedOf(check: Check): string {
       return check.equals;
     case "maxDuration":
       return `at most ${check.maxMs} ms`;
+    case "match":
+      return `a value that ${check.expected}`;
   }
 }

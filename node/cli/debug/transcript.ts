@@ -4,6 +4,7 @@ import { printable } from "../../common/printable.ts";
 import type { Exchange, PreparedRequest } from "../../load/base/driver.ts";
 import type { ObservedStep, Observer } from "../../load/session/observer.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
+import { placeOf } from "../../plan/protocols/checks.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
 import type { RequestStep, Scenario, Step } from "../../plan/types.ts";
 import { hintFor } from "../../summary/hints.ts";
@@ -107,7 +108,7 @@ export class Transcript implements Observer {
     count(this.#tallies.capture, value !== null);
     if (value === null) {
       const { source } = this.#step.captures.find((capture) => capture.variable === variable)!;
-      const place = source.kind === "json" ? source.path : source.kind === "header" ? source.header : source.pattern;
+      const place = placeOf(source);
       const why = this.#isAnswered ? `${source.kind} ${place} found nothing` : "no response";
       this.#pending.push(() => [`  ✗ capture ${variable}: ${why}`]);
       return;

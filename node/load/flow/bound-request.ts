@@ -9,7 +9,7 @@ import { reservedTags } from "../session/keys.ts";
 import { Operation, type OperationBase } from "../session/operation.ts";
 import type { Flow } from "./flow.ts";
 import type { CompiledRequest } from "./request.ts";
-import type { Variables } from "./variables.ts";
+import type { Variables } from "./values/variables.ts";
 
 /** The steps of a flow share this count of the operations that they may still remember. */
 export interface OperationBudget {

@@ -1,138 +1,147 @@
-// An iteration runs the steps of a flow in order, and holds the variables of their templates.
+// An iteration runs a flow once. It holds the variables of the templates, and decides how the iteration has ended.
 
-import type { ThinkStep } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
-import type { Caller } from "../session/call.ts";
+import type { Cookies } from "../base/driver.ts";
+import type { Table } from "../data/tables.ts";
+import { CookieJar } from "../protocols/http/cookies.ts";
 import type { Iteration, OnEnded } from "../session/runner.ts";
 import type { Session } from "../session/session.ts";
-import type { BoundRequest } from "./bound-request.ts";
-import type { Variables } from "./variables.ts";
+import type { BoundFlow, Failure } from "./bound-flow.ts";
+import { type Shared, Strand } from "./strand.ts";
 
-const NO_CAPTURES: (string | null)[] = [];
-
-/** This is a flow whose requests are bound to the drivers and the arena of one thread. */
-export interface BoundFlow {
-  readonly steps: readonly (BoundRequest | ThinkStep)[];
-  readonly captureCount: number;
-  readonly skipsThinking: boolean;
+/** What a VU keeps from one iteration to the next. */
+export interface VuState {
+  readonly session: Session;
+  readonly slots: unknown[];
+  /** This is true once the VU has got through `vuSetup`, or if there is none. */
+  isReady: boolean;
+  /** The jar is here only in a scenario with `vuSetup`. Otherwise each iteration has its own. */
+  cookies: Cookies | null;
 }
 
 /**
- * A failed request does not end an iteration, but a template that needs a failed capture does, because the later steps
- * would fail as well. That request counts as failed with an error of kind "capture", and the iteration as completed.
+ * A failed request does not end an iteration unless its step says so, but a template that needs a failed capture does,
+ * because the later steps would fail as well. An iteration that ends early first waits for its parallel requests, and
+ * then counts as completed, and also as failed if it has a failure.
  */
-export class FlowIteration implements Iteration, Caller, Variables {
+export class FlowIteration implements Iteration, Shared {
   bagIndex = -1;
   onEnded: OnEnded | null = null;
   isRefused = false;
+  isStopping = false;
+  /** This is the first failure. */
+  failure: Failure | null = null;
   readonly k: number;
   readonly row: number;
   readonly vu: number;
-  readonly captures: (string | null)[];
+  readonly slots: unknown[];
+  readonly session: Session;
   readonly #flow: BoundFlow;
-  readonly #session: Session;
+  readonly #state: VuState;
   readonly #onEnd: OnEnded;
-  #next = 0;
-  /** This is the request whose end the iteration waits for. */
-  #awaited: BoundRequest | null = null;
-  /** This is true while `#proceed` is on the stack, which then takes the next step itself. */
-  #isProceeding = false;
-  #timer: NodeJS.Timeout | null = null;
+  readonly #strand: Strand;
   #isEnded = false;
 
-  constructor(flow: BoundFlow, session: Session, k: number, row: number, onEnd: OnEnded) {
-    const { captureCount } = flow;
+  constructor(flow: BoundFlow, state: VuState, k: number, row: number, onEnd: OnEnded) {
     this.k = k;
     this.row = row;
-    this.vu = session.vu;
-    this.captures = captureCount === 0 ? NO_CAPTURES : new Array<string | null>(captureCount).fill(null);
+    this.vu = state.session.vu;
+    this.slots = state.slots;
+    this.session = state.session;
     this.#flow = flow;
-    this.#session = session;
+    this.#state = state;
     this.#onEnd = onEnd;
+    this.#strand = new Strand(this, this, state.isReady ? flow.start : 0, flow.instructions.length);
   }
 
   get run(): string {
-    return this.#session.context.run;
+    return this.session.context.run;
+  }
+
+  get instructions(): BoundFlow["instructions"] {
+    return this.#flow.instructions;
+  }
+
+  get skipsThinking(): boolean {
+    return this.#flow.options.skipsThinking === true;
+  }
+
+  get cookies(): Cookies {
+    return this.#flow.start === 0 ? this.session.cookies : (this.#state.cookies ??= new CookieJar());
   }
 
   begin(intendedMs: number | null, startMs: number): void {
-    this.#session.begin(intendedMs, startMs);
-    this.#proceed(startMs);
+    this.session.begin(intendedMs, startMs);
+    this.#strand.proceed(startMs);
   }
 
   interrupt(): void {
     if (this.#isEnded) return;
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#session.interrupt();
-    this.#end(monotonicMs());
+    this.session.interrupt();
+    this.onCutShort(monotonicMs(), false);
   }
 
-  /** Continues the flow after a think step. */
-  resume(): void {
-    this.#timer = null;
-    this.#proceed(monotonicMs());
+  rowOf(table: Table, name: string): number {
+    const row = table.rowOf(this.session.context, this.row, this.vu);
+    if (row < 0) this.#stop({ kind: "data_exhausted", step: name, reason: "the table has no unused row left" });
+    return row;
   }
 
-  onCapture(index: number, value: string | null): void {
-    this.captures[this.#awaited!.compiled.captureSlots[index]!] = value;
+  /** A failed capture leaves a value of setup or vuSetup as it is, because the VU would lack it from then on. */
+  store(slot: number, value: unknown): void {
+    const { lastingCount, options } = this.#flow;
+    if (value !== null || slot >= lastingCount || !this.#state.isReady || options.phase === "setup")
+      this.slots[slot] = value;
   }
 
-  onDone(endMs: number): void {
-    this.#awaited = null;
-    if (this.#isProceeding) return;
-    if (this.#next === this.#flow.steps.length) this.#complete(endMs);
-    else this.#proceed(monotonicMs());
+  markReady(): void {
+    this.#state.isReady = true;
+  }
+
+  recordGroup(name: string, durationMs: number): void {
+    this.#flow.recordGroup(name, durationMs);
+  }
+
+  fail(step: string, reason: string): void {
+    this.#stop({ kind: "iteration_failed", step, reason });
+  }
+
+  /** Teardown goes on after a failed request, because its later steps may still have something to clean up. */
+  onFailure(step: string, reason: string): void {
+    if (this.#flow.options.phase === "teardown") this.failure ??= { kind: "iteration_failed", step, reason };
+    else this.fail(step, reason);
+  }
+
+  onMissingVariable(): void {
+    if (this.#flow.options.phase === undefined) this.isStopping = true;
+  }
+
+  onJoined(endMs: number): void {
+    if (this.failure !== null) this.#flow.recordFailure(this.failure);
+    this.session.complete(endMs);
+    this.#end(endMs);
   }
 
   onCutShort(endMs: number, isRefused: boolean): void {
     this.isRefused = isRefused;
+    this.isStopping = true;
+    this.#strand.cancel();
     this.#end(endMs);
   }
 
-  /** Runs steps until one has to be waited for. This is a loop, because thousands of steps may end synchronously. */
-  #proceed(nowMs: number): void {
-    for (; this.#next < this.#flow.steps.length; nowMs = monotonicMs()) {
-      const step = this.#flow.steps[this.#next++]!;
-      if (step.kind === "think") return this.#think(step);
-      this.#isProceeding = true;
-      this.#send(step, nowMs);
-      this.#isProceeding = false;
-      if (this.#awaited !== null || this.#isEnded) return;
-    }
-    this.#complete(nowMs);
-  }
-
-  #send(step: BoundRequest, nowMs: number): void {
-    const session = this.#session;
-    const operation = step.operationOf(this);
-    const { compiled } = step;
-    const request = compiled.constant ?? compiled.prepare(this, compiled.usesCookies ? session.cookies : undefined);
-    if ("reason" in request) {
-      session.refuse(operation, request, nowMs);
-      if (request.kind === "capture") this.#complete(nowMs);
-      return;
-    }
-    this.#awaited = step;
-    session.send(operation, request, this, nowMs);
-  }
-
-  #think({ minMs, maxMs }: ThinkStep): void {
-    const durationMs = minMs + Math.random() * (maxMs - minMs);
-    this.#session.think(durationMs);
-    this.#timer = setTimeout(resume, this.#flow.skipsThinking ? 0 : durationMs, this);
-  }
-
-  #complete(endMs: number): void {
-    this.#session.complete(endMs);
-    this.#end(endMs);
+  #stop(failure: Failure): void {
+    this.failure ??= failure;
+    this.isStopping = true;
   }
 
   #end(endMs: number): void {
+    const { slots } = this;
+    const { initialSlots, lastingCount } = this.#flow;
+    const { isReady } = this.#state;
+    // A VU that did not get through vuSetup starts afresh with its next iteration.
+    if (!isReady) this.#state.cookies = null;
+    for (let slot = isReady ? lastingCount : 0; slot < slots.length; slot++) slots[slot] = initialSlots[slot];
     this.#isEnded = true;
     this.#onEnd(this, endMs);
   }
-}
-
-function resume(iteration: FlowIteration): void {
-  iteration.resume();
 }

@@ -3,18 +3,25 @@
 import { LoadswarmError } from "../../common/errors.ts";
 import type { RequestStep } from "../../plan/types.ts";
 import type { Cookies, PreparedRequest } from "../base/driver.ts";
+import type { Network } from "../base/network.ts";
+import type { Body } from "../base/request-body.ts";
+import type { RunInputs } from "../base/resources.ts";
+import { siteUrlOf } from "../protocols/http/virtual-host.ts";
 import { type CompileContext, type CompiledSettings, type ProtocolSettings, rowOf } from "../protocols/table.ts";
 import type { Evaluation } from "../session/evaluation.ts";
 import type { Unsendable } from "../session/session.ts";
-import { compileEvaluation } from "./checks.ts";
-import { inBody, inUrl, verbatim } from "./escape.ts";
-import { compileTemplate, type Template } from "./template.ts";
-import type { Reader, Readers, Scope, Variables } from "./variables.ts";
+import { compileEvaluation } from "./checks/checks.ts";
+import { compilePayload, isUnsendable } from "./payload.ts";
+import { type EscapeContext, escapeCookie, inBody, inQuery, inUrl, verbatim } from "./values/escape.ts";
+import { compileTemplate, type Template } from "./values/template.ts";
+import { NO_VARIABLES, type Scope, type Variables } from "./values/variables.ts";
 
 export interface RequestContext extends CompileContext {
   readonly scope: Scope;
   /** Relative URLs lead to this origin. It is undefined if the plan has no HTTP target. */
   readonly base: string | undefined;
+  readonly files: RunInputs["files"];
+  readonly network: Network | undefined;
 }
 
 interface Destination {
@@ -25,16 +32,17 @@ interface Destination {
 /** Returns a value, or null if a template needs a variable that has no value. */
 type Rendering<T> = (variables: Variables) => T | null;
 
-const NO_VARIABLES: Variables = { k: 0, row: 0, vu: 0, run: "", captures: [] };
+/** Compiles a template that the request cannot be sent without. */
+type Compile = (text: string, escapes: EscapeContext) => Template;
 
 export class CompiledRequest {
   readonly kind = "request";
   readonly step: RequestStep;
   readonly evaluation: Evaluation;
-  /** These are the places of the step's captures in `Variables.captures`. */
-  readonly captureSlots: readonly number[];
   readonly tags: readonly (readonly [name: string, value: Template])[];
   readonly usesCookies: boolean;
+  /** True if the iteration fails when the request cannot be sent. */
+  readonly failsIfUnsent: boolean;
   /** This is the result of `prepare` if it is the same in every iteration, and otherwise null. */
   readonly constant: PreparedRequest | Unsendable | null;
   readonly preload: CompiledSettings["preload"];
@@ -42,28 +50,42 @@ export class CompiledRequest {
   readonly #constantSettings: ProtocolSettings | null;
   readonly #destination: Rendering<Destination>;
   readonly #headers: Rendering<readonly string[] | Unsendable>;
-  readonly #body: Template | null;
+  readonly #body: Rendering<Body | Unsendable> | null;
+  /** These give the step's own cookies in the format of `set-cookie`. */
+  readonly #cookies: Rendering<readonly string[]> | null;
   readonly #settings: Rendering<ProtocolSettings>;
-  /** These are the variables that the request uses, each with the failure that its absence causes. */
-  readonly #needs: (readonly [Reader, Unsendable])[] = [];
+  readonly #network: Network | undefined;
+  /** These are the templates of the request that are not constant. */
+  readonly #needs: Template[] = [];
 
   constructor(step: RequestStep, context: RequestContext) {
-    const { scope, scenario, base } = context;
+    const { scope, scenario, base, files } = context;
     const row = rowOf(step.protocol);
-    const readers: Readers = { reader: (variable) => this.#need(variable, scope.reader(variable)) };
+    const compile: Compile = (text, escapes) => {
+      const template = compileTemplate(text, scope, escapes);
+      if (template.constant === null) this.#needs.push(template);
+      return template;
+    };
     this.step = step;
-    this.evaluation = compileEvaluation(step);
-    this.captureSlots = step.captures.map(({ variable }) => scope.captureIndex(variable));
+    this.evaluation = compileEvaluation(step, scope);
     this.tags = Object.entries(step.tags ?? {}).map(([name, text]) => [name, compileTemplate(text, scope, verbatim)]);
     this.usesCookies = row.usesCookies && scenario.http?.cookies === true;
+    this.failsIfUnsent = step.failOn !== undefined;
+    this.#network = context.network;
     const settings = row.compile(step, context);
     this.preload = settings.preload;
-    this.#settings = compileSettings(settings, readers);
+    this.#settings = compileSettings(settings, compile);
     this.#constantSettings = this.#needs.length === 0 ? this.#settings(NO_VARIABLES) : null;
-    this.#destination = row.hasHttpUrl ? compileUrl(step.url, readers, base) : always({ origin: step.url, path: "" });
-    this.#headers = compileHeaders(step.headers, readers);
-    const { body, bodyFormat = "text" } = step;
-    this.#body = body === null ? null : compileTemplate(body, readers, inBody(bodyFormat, body));
+    this.#destination = row.hasHttpUrl ? compileUrl(step, compile, base) : always({ origin: step.url, path: "" });
+    const { body, bodyFormat = "text", headers } = step;
+    const payload = step.payload === undefined ? null : compilePayload(step.payload, { files, template: compile });
+    const contentType = payload?.contentType;
+    this.#headers = compileHeaders(
+      contentType === undefined ? headers : { ...headers, "content-type": contentType },
+      compile,
+    );
+    this.#body = body === null ? (payload?.render ?? null) : compile(body, inBody(bodyFormat, body)).render;
+    this.#cookies = step.cookies === undefined ? null : compileCookies(step.cookies, compile);
     this.constant = this.#needs.length === 0 && !this.usesCookies ? this.prepare(NO_VARIABLES) : null;
   }
 
@@ -71,11 +93,17 @@ export class CompiledRequest {
   prepare(variables: Variables, cookies?: Cookies): PreparedRequest | Unsendable {
     const destination = this.#destination(variables);
     const headers = this.#headers(variables);
-    const body = this.#body === null ? null : this.#body.render(variables);
+    const body = this.#body === null ? null : this.#body(variables);
     const settings = this.#constantSettings ?? this.#settings(variables);
     if (destination === null || headers === null || settings === null || (body === null && this.#body !== null))
       return this.#missing(variables);
     if ("reason" in headers) return headers;
+    if (isUnsendable(body)) return body;
+    if (this.#cookies !== null) {
+      const values = this.#cookies(variables);
+      if (values === null) return this.#missing(variables);
+      if (destination.origin !== NOWHERE.origin) cookies?.store(siteUrlOf({ ...destination, headers }), values);
+    }
     // All requests have the same fields in the same order, so that the drivers see objects of one shape.
     return {
       method: this.step.method,
@@ -89,20 +117,20 @@ export class CompiledRequest {
       step: this,
       http: settings.http,
       cookies,
+      network: this.#network,
       rpc: settings.rpc,
       expectedCodes: settings.expectedCodes,
       message: settings.message,
     } as PreparedRequest;
   }
 
-  #need(variable: string, reader: Reader | null): Reader | null {
-    if (reader !== null)
-      this.#needs.push([reader, { kind: "capture", reason: `not sent: {{ ${variable} }} has no value` }]);
-    return reader;
-  }
-
+  /** An expression with a random part may have a value when it is evaluated again. */
   #missing(variables: Variables): Unsendable {
-    return this.#needs.find(([read]) => read(variables) === null)![1];
+    const source = this.#needs.map((template) => template.missing(variables)).find((each) => each !== null);
+    return {
+      kind: "capture",
+      reason: `not sent: ${source === undefined ? "an expression" : `{{ ${source} }}`} has no value`,
+    };
   }
 }
 
@@ -112,11 +140,9 @@ function always<T>(constant: T): Rendering<T> {
 
 function compileSettings(
   { templates = {}, settingsOf }: CompiledSettings,
-  readers: Readers,
+  compile: Compile,
 ): Rendering<ProtocolSettings> {
-  const compiled = Object.entries(templates).map(
-    ([key, text]) => [key, compileTemplate(text, readers, verbatim)] as const,
-  );
+  const compiled = Object.entries(templates).map(([key, text]) => [key, compile(text, verbatim)] as const);
   return (variables) => {
     const rendered: Record<string, string> = {};
     for (const [key, template] of compiled) {
@@ -128,15 +154,30 @@ function compileSettings(
   };
 }
 
+function compileCookies(cookies: NonNullable<RequestStep["cookies"]>, compile: Compile): Rendering<readonly string[]> {
+  const compiled = cookies.map((cookie) => ({ ...cookie, value: compile(cookie.value, verbatim) }));
+  return (variables) => {
+    const rendered = compiled.map(({ name, value, path }) => {
+      const text = value.render(variables);
+      return text === null ? null : `${name}=${escapeCookie(text)}; Path=${path}`;
+    });
+    return rendered.every((each) => each !== null) ? rendered : null;
+  };
+}
+
 /** Matches a path that can be sent unchanged, because it has no fragment, space or backslash for URL to interpret. */
 const PLAIN_PATH = /^\/[!-"$-[\]-~]*$/;
 
 /** An invalid URL gets the origin that `URL` gives to all that are not web URLs, which is never a target. */
 const NOWHERE: Destination = { origin: "null", path: "" };
 
-function compileUrl(source: string, readers: Readers, base: string | undefined): Rendering<Destination> {
+function compileUrl(
+  { url: source, query }: RequestStep,
+  compile: Compile,
+  base: string | undefined,
+): Rendering<Destination> {
   if (base === undefined) throw new LoadswarmError("PLAN_INVALID", "plan has no target", "Add `target`.");
-  const url = compileTemplate(source, readers, inUrl);
+  const url = compile(source, inUrl);
   // A URL written as a path stays a path. It is appended to the base rather than resolved, so a value that turns it
   // into `//host` cannot change the origin.
   const isPath = /^\/(?![/\\])/.test(source);
@@ -145,11 +186,20 @@ function compileUrl(source: string, readers: Readers, base: string | undefined):
     const parsed = isPath ? URL.parse(base + text) : URL.parse(text, base);
     return parsed === null ? NOWHERE : { origin: parsed.origin, path: parsed.pathname + parsed.search };
   };
-  if (url.constant !== null) return always(locate(url.constant));
-  return (variables) => {
+  const parameters = query === undefined ? null : compile(query, inQuery);
+  const render: Rendering<Destination> = (variables) => {
     const text = url.render(variables);
-    return text === null ? null : locate(text);
+    if (text === null || parameters === null) return text === null ? null : locate(text);
+    const added = parameters.render(variables);
+    return added === null ? null : locate(withQuery(text, added));
   };
+  return url.constant !== null && parameters?.constant !== null ? always(render(NO_VARIABLES)!) : render;
+}
+
+/** The URL may come from a variable, so only its rendered text shows whether it has a query or a fragment. */
+function withQuery(url: string, query: string): string {
+  const [start] = url.split("#", 1) as [string];
+  return start + (!start.includes("?") ? "?" : /[?&]$/.test(start) ? "" : "&") + query;
 }
 
 /**
@@ -159,10 +209,10 @@ function compileUrl(source: string, readers: Readers, base: string | undefined):
 const FORBIDDEN = /[^\t\x20-\x7e\x80-\xff]/;
 
 /** The rendered headers are alternating names and values. */
-function compileHeaders(headers: RequestStep["headers"], readers: Readers): Rendering<readonly string[] | Unsendable> {
+function compileHeaders(headers: RequestStep["headers"], compile: Compile): Rendering<readonly string[] | Unsendable> {
   const templates = Object.entries(headers).map(([name, text]) => ({
     name,
-    template: compileTemplate(text, readers, verbatim),
+    template: compile(text, verbatim),
     failure: { kind: "other", reason: `not sent: header ${name} has a character that HTTP forbids` } as const,
   }));
   const render: Rendering<readonly string[] | Unsendable> = (variables) => {

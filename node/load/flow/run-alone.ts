@@ -4,6 +4,7 @@ import type { Plan } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import { Gate } from "../base/gate.ts";
 import type { TargetGuard } from "../base/guard.ts";
+import type { RunInputs } from "../base/resources.ts";
 import { Protocols } from "../protocols/protocols.ts";
 import { allocateArena, Arena, type ArenaMemory } from "../recording/arena.ts";
 import { shapeOf } from "../recording/shape.ts";
@@ -17,6 +18,8 @@ export interface AloneOptions {
   readonly observer?: Observer;
   /** This is the value of `{{ run }}`. */
   readonly run?: string;
+  /** These are the files, the secrets and the result of setup. The default is none. */
+  readonly inputs?: RunInputs;
   /** The default is one iteration. */
   readonly iterations?: number;
   /** If true, think steps take no time. The observer still hears how long each would have taken. */
@@ -37,7 +40,7 @@ export async function runAlone(plan: Plan, scenario: number, options: AloneOptio
   const targets = new Targets(plan.targets);
   const context = { run, scenario, targets, arena, protocols, gate, observer, intervalOf: () => 0 };
   try {
-    const runner = new FlowRunner(compileFlows(plan)[scenario]!, context, skipsThinking);
+    const runner = new FlowRunner(compileFlows(plan, options.inputs)[scenario]!, context, skipsThinking);
     for (let k = 0; k < iterations; k++)
       await new Promise((ended) => runner.iterationOf(k, 0, k, ended).begin(null, monotonicMs()));
   } finally {

@@ -1,44 +1,40 @@
-// Runs the iterations of a scenario that is a flow. All that a VU keeps between them is its session.
+// Runs the iterations of a scenario that is a flow. It holds what each VU keeps between them.
 
-import { MAX_SERIES, type SeriesKey, VUS_MOVED } from "../../metrics/series/series.ts";
+import { type SeriesKey, VUS_MOVED } from "../../metrics/series/series.ts";
 import { type SessionContext, scenarioKeyOf } from "../session/context.ts";
 import type { Iteration, OnEnded, Runner } from "../session/runner.ts";
 import { Session } from "../session/session.ts";
-import { BoundRequest } from "./bound-request.ts";
+import { BoundFlow } from "./bound-flow.ts";
 import type { Flow } from "./flow.ts";
-import { type BoundFlow, FlowIteration } from "./iteration.ts";
+import { FlowIteration, type VuState } from "./iteration.ts";
 
 /** VUs with a lower number are kept in an array, because a lookup in a Map is measurable for each iteration. */
 const INDEXED_VUS = 16_384;
+
+const NO_SLOTS: unknown[] = [];
 
 export class FlowRunner implements Runner {
   readonly #flow: BoundFlow;
   readonly #context: SessionContext;
   readonly #movedKey: SeriesKey;
-  readonly #sessions = new Map<number, Session>();
-  readonly #indexed: (Session | null)[] = [];
+  readonly #states = new Map<number, VuState>();
+  readonly #indexed: (VuState | null)[] = [];
 
-  /** This loads the flow's drivers, so that the first arrival does not have to wait for them. */
   constructor(flow: Flow, context: SessionContext, skipsThinking = false) {
-    // Values beyond this many are folded in the arena, so remembering them would only let memory grow.
-    const budget = { left: MAX_SERIES };
-    const steps = flow.steps.map((step) =>
-      step.kind === "think" ? step : new BoundRequest(step, flow, context, budget),
-    );
-    this.#flow = { steps, captureCount: flow.captureCount, skipsThinking };
+    this.#flow = new BoundFlow(flow, context, { skipsThinking });
     this.#context = context;
     this.#movedKey = { metric: VUS_MOVED, tags: [{ name: "scenario", value: flow.scenario.name, isReserved: true }] };
   }
 
   iterationOf(k: number, vu: number, row: number, onEnd: OnEnded): Iteration {
-    return new FlowIteration(this.#flow, this.#sessionOf(vu) ?? this.#open(vu), k, row, onEnd);
+    return new FlowIteration(this.#flow, this.#stateOf(vu) ?? this.#open(vu), k, row, onEnd);
   }
 
   release(vus: readonly number[], haveMoved: boolean): void {
-    const open = vus.filter((vu) => this.#sessionOf(vu) !== null);
+    const open = vus.filter((vu) => this.#stateOf(vu) !== null);
     for (const vu of open) {
       if (vu < this.#indexed.length) this.#indexed[vu] = null;
-      else this.#sessions.delete(vu);
+      else this.#states.delete(vu);
     }
     if (haveMoved && open.length > 0) {
       const { series } = this.#context.arena;
@@ -47,17 +43,24 @@ export class FlowRunner implements Runner {
     this.#context.protocols.forget(scenarioKeyOf(this.#context), vus);
   }
 
-  #sessionOf(vu: number): Session | null {
-    return (vu < this.#indexed.length ? this.#indexed[vu] : this.#sessions.get(vu)) ?? null;
+  #stateOf(vu: number): VuState | null {
+    return (vu < this.#indexed.length ? this.#indexed[vu] : this.#states.get(vu)) ?? null;
   }
 
-  #open(vu: number): Session {
+  #open(vu: number): VuState {
+    const { initialSlots, start } = this.#flow;
     const session = new Session(this.#context, vu);
-    if (vu >= INDEXED_VUS) this.#sessions.set(vu, session);
+    const state = {
+      session,
+      slots: initialSlots.length === 0 ? NO_SLOTS : [...initialSlots],
+      isReady: start === 0,
+      cookies: null,
+    };
+    if (vu >= INDEXED_VUS) this.#states.set(vu, state);
     else {
       while (this.#indexed.length < vu) this.#indexed.push(null);
-      this.#indexed[vu] = session;
+      this.#indexed[vu] = state;
     }
-    return session;
+    return state;
   }
 }

@@ -30,6 +30,8 @@ export interface Evaluation {
   readonly needsBody: boolean;
   /** True if a check or capture reads response headers, or reads the body, which needs `content-encoding`. */
   readonly needsHeaders: boolean;
+  /** If true, `evaluate` is called even if there is no check and no capture. */
+  readonly watchesOutcome?: boolean;
   /**
    * Returns true if a complete response counts as a success. The step's status checks decide; without any, the status
    * must be below 400.

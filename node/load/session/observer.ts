@@ -25,6 +25,8 @@ export interface Observer {
   /** The value is null if the capture found nothing. */
   onCapture(variable: string, value: string | null): void;
   onThink(durationMs: number): void;
+  /** An iteration of a flow has ended as failed at this step. */
+  onFailed?(step: string, reason: string): void;
 }
 
 /** Returns the request with the `cookie` header that the driver will add from its jar. */

@@ -46,7 +46,7 @@ export class Operation implements ObservedStep {
     this.protocol = protocol;
     this.driver = driver;
     this.evaluation = evaluation;
-    this.isEvaluated = evaluation.checks.length + evaluation.captures.length > 0;
+    this.isEvaluated = evaluation.checks.length + evaluation.captures.length > 0 || evaluation.watchesOutcome === true;
     this.context = context;
     this.failures = failures;
     this.tags = tags;

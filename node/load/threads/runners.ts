@@ -2,7 +2,7 @@
 
 import type { Plan } from "../../plan/types.ts";
 import type { Phase } from "../base/resources.ts";
-import { compileFlows } from "../flow/flow.ts";
+import { compileFlows, type Flow } from "../flow/flow.ts";
 import { FlowRunner } from "../flow/runner.ts";
 import type { SessionContext } from "../session/context.ts";
 import type { Runner } from "../session/runner.ts";
@@ -14,8 +14,9 @@ export type Runners = (plan: Plan) => RunnerFactory;
 export type PhaseRunner = (phase: Phase, plan: Plan, context: SessionContext) => Promise<PhaseEnd>;
 
 export function flowRunners(plan: Plan): RunnerFactory {
-  const flows = compileFlows(plan);
-  return (context) => new FlowRunner(flows[context.scenario]!, context);
+  let flows: Flow[] | undefined;
+  // All scenarios of a run have the same resources.
+  return (context) => new FlowRunner((flows ??= compileFlows(plan, context.resources))[context.scenario]!, context);
 }
 
 export async function scriptRunners(): Promise<Runners> {
@@ -25,5 +26,5 @@ export async function scriptRunners(): Promise<Runners> {
 
 export async function phaseRunnerOf(plan: Plan): Promise<PhaseRunner> {
   if (plan.script !== undefined) return (await import("../script/phase.ts")).runScriptPhase;
-  return async (phase) => ({ outcome: "failed", data: null, error: `this agent cannot run ${phase} yet` });
+  return (await import("../flow/phase.ts")).runFlowPhase;
 }

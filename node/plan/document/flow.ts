@@ -1,61 +1,67 @@
-// Defines the schema of a flow, which is the list of steps in one iteration.
+// Defines the schema of a flow, which is a list of steps, and of the defaults for its steps.
 
 import { LIMITS } from "../defaults.ts";
 import { DEFINITIONS, PROTOCOLS, definitionOf } from "../protocols/protocols.ts";
+import { HTTP } from "../schema/http.ts";
+import { AUTH, QUERY } from "../schema/parameters.ts";
+import { COMMON_KEYS, headers } from "../schema/step.ts";
 import type { Problem } from "../syntax/diagnostics.ts";
-import { type Read, bad } from "../syntax/read-result.ts";
-import { type Schema, choice, isMap, leaf, list, struct } from "../syntax/schema-kit.ts";
-import { DURATION_PATTERN, readDuration, readPositiveDuration } from "../syntax/units.ts";
+import { type Schema, choice, isMap, list, optional, recursive, struct } from "../syntax/schema-kit.ts";
+import { controlKeyOf, flowsOfDocument, writtenStepsIn } from "../syntax/step-tree.ts";
+import { nearest } from "../syntax/suggest.ts";
+import { controlSteps } from "./control.ts";
 
-/**
- * Defines a think time, which must have a unit. A bare number would be ambiguous: it means milliseconds in k6's options
- * and elsewhere in a plan, but seconds in the pauses of k6 and Artillery.
- */
-function pause(description: string, read: (input: unknown) => Read<unknown>): Schema {
-  const check = (input: unknown): Read<unknown> =>
-    typeof input === "number" ? bad(`must have a unit: ${input}s or ${input}ms`) : read(input);
-  return leaf(check, { type: "string", pattern: DURATION_PATTERN }, description);
+const DESCRIPTION = "An HTTP request, a gRPC call, a message, a pause, or a step that controls others.";
+const CONTROL = controlSteps(recursive(DESCRIPTION, () => STEP));
+
+function schemaOf(step: Record<string, unknown>): Schema {
+  const key = controlKeyOf(step);
+  if (key !== null) return CONTROL[key]!;
+  const definition = definitionOf(step);
+  if (definition !== null) return definition.schema;
+  // A misspelt `loop` should be compared with the keys of a loop, and not with those of a request.
+  const meant = Object.keys(step).map((each) => nearest(each, [...Object.keys(CONTROL), ...PROTOCOLS.http.keys]));
+  const control = meant.find((each) => each !== null && each in CONTROL && each !== "set");
+  return CONTROL[control ?? (Object.hasOwn(step, "else") ? "if" : "")] ?? PROTOCOLS.http.schema;
 }
 
-const thinkTime = pause("A fixed pause, such as 2s.", readPositiveDuration);
-const thinkRange = struct("A pause that is drawn uniformly from min to max.", {
-  min: pause("The shortest pause.", readDuration),
-  max: pause("The longest pause.", readPositiveDuration),
-});
-const THINK = struct("A pause between two steps.", {
-  think: choice(
-    "How long the VU pauses: a duration with a unit, or `{ min, max }` for a uniformly random pause.",
-    [thinkTime, thinkRange],
-    (input) => (isMap(input) ? thinkRange : thinkTime),
-  ),
-});
-
-const STEP = choice(
-  "An HTTP request, a gRPC call, a message or a pause.",
-  [...DEFINITIONS.map(({ schema }) => schema), THINK],
-  (input) => {
-    if (isMap(input) && Object.hasOwn(input, "think")) return THINK;
-    return ((isMap(input) ? definitionOf(input) : null) ?? PROTOCOLS.http).schema;
-  },
+const STEP: Schema = choice(
+  DESCRIPTION,
+  [...DEFINITIONS.map(({ schema }) => schema), ...Object.values(CONTROL)],
+  (input) => (isMap(input) ? schemaOf(input) : PROTOCOLS.http.schema),
 );
 
-export const FLOW = list(
-  "The steps of one iteration, in order. At least one step must send something.",
-  STEP,
-  1,
-  LIMITS.steps,
-);
+export function steps(description: string): Schema {
+  return list(description, STEP, 1, LIMITS.steps);
+}
+
+export const FLOW = steps("The steps of one iteration, in order. At least one step must send something.");
+
+const DEFAULT_KEYS = {
+  headers: optional(headers("Headers for every HTTP request that does not set them itself.")),
+  query: optional(QUERY),
+  auth: optional(AUTH),
+  timeout: COMMON_KEYS.timeout,
+  failOn: COMMON_KEYS.failOn,
+};
+
+export const SCENARIO_DEFAULTS = struct("Defaults for the scenario's steps. They win over the plan's.", DEFAULT_KEYS);
+export const PLAN_DEFAULTS = struct("Keys that every step gets unless it has its own.", {
+  ...DEFAULT_KEYS,
+  http: optional(HTTP),
+});
 
 /** Counts the steps before any of them is validated, so that a plan with too many is refused at once. */
-export function excessSteps(scenarios: unknown): Problem[] {
+export function excessSteps(document: Record<string, unknown>): Problem[] {
   let requests = 0;
-  for (const [name, scenario] of Object.entries(isMap(scenarios) ? scenarios : {})) {
-    const flow: unknown[] = isMap(scenario) && Array.isArray(scenario["flow"]) ? scenario["flow"] : [];
-    if (flow.length > LIMITS.steps) {
-      const message = `must have at most ${LIMITS.steps} steps, but has ${flow.length}; split the plan`;
-      return [{ path: ["scenarios", name, "flow"], message, atKey: true }];
+  for (const flow of flowsOfDocument(document)) {
+    const all = [...writtenStepsIn(flow)];
+    const count = Math.max(all.length, flow[1].length);
+    if (count > LIMITS.steps) {
+      const message = `must have at most ${LIMITS.steps} steps, but has ${count}; split the plan`;
+      return [{ path: flow[0], message, atKey: true }];
     }
-    requests += flow.filter((step) => isMap(step) && !Object.hasOwn(step, "think")).length;
+    requests += all.filter(([, step]) => controlKeyOf(step) === null).length;
   }
   if (requests <= LIMITS.requests) return [];
   const message = `must have at most ${LIMITS.requests} requests in total, but have ${requests}; split the plan`;

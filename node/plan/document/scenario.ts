@@ -10,7 +10,7 @@ import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { type Schema, choice, integer, isMap, leaf, list, optional, struct } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { RATE_PATTERN, readRate } from "../syntax/units.ts";
-import { FLOW } from "./flow.ts";
+import { FLOW, SCENARIO_DEFAULTS, steps } from "./flow.ts";
 
 type Entries = Readonly<Record<string, Schema>>;
 
@@ -54,6 +54,10 @@ const WITH_FLOW = {
   tags: optional(tags("Tags for the results of all steps. The values are templates, and a step's own tag wins.")),
   weight: optional(
     leaf(readWeight, { const: 1 }, "Only 1 is accepted. Scenarios are not weighted, because each has its own rate."),
+  ),
+  defaults: optional(SCENARIO_DEFAULTS),
+  vuSetup: optional(
+    steps("Steps that each VU runs once, before its first flow. Their variables and cookies last as long as the VU."),
   ),
   flow: FLOW,
 };

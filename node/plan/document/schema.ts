@@ -7,6 +7,7 @@ import { HOSTS, PROXY, TLS } from "../schema/connection.ts";
 import { readDescriptor } from "../schema/descriptor.ts";
 import { duration, positiveDuration } from "../schema/expect.ts";
 import { FILES } from "../schema/files.ts";
+import { scalarJson } from "../schema/matcher.ts";
 import { SCRIPT } from "../schema/script.ts";
 import {
   type Schema,
@@ -19,10 +20,12 @@ import {
   list,
   optional,
   readMatch,
+  readScalar,
   readText,
   struct,
 } from "../syntax/schema-kit.ts";
 import { TABLE } from "./data.ts";
+import { PLAN_DEFAULTS, steps } from "./flow.ts";
 import { SCENARIO, SCENARIO_OF_SCRIPT } from "./scenario.ts";
 
 const NAME = /^[A-Za-z0-9._-]{1,64}$/;
@@ -137,6 +140,17 @@ const KEYS = {
       min: 1,
       max: LIMITS.scenarios,
     },
+  ),
+  setup: optional(steps("Steps that one agent runs before the load starts. Their variables are visible everywhere.")),
+  teardown: optional(steps("Steps that one agent runs after the load has ended, also after a stop or an abort.")),
+  defaults: optional(PLAN_DEFAULTS),
+  env: optional(
+    dictionary(
+      "Maps a name to the value that `{{ env.NAME }}` has if neither `-e` nor the environment sets it.",
+      readMatch(/^[A-Za-z_]\w*$/, "letters, digits and _, not starting with a digit"),
+      leaf(readScalar, scalarJson, "The value. It is never a template."),
+      { max: LIMITS.variables },
+    ),
   ),
   data: optional(
     dictionary(

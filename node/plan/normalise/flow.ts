@@ -1,133 +1,160 @@
-// Converts a scenario's flow into steps. It gives each step a unique name, validates URLs, and checks that every
-// variable is defined before it is used.
+// Converts the written steps of a scenario or a phase into steps, and checks that every variable is defined before it
+// is used. An invalid step is left out, but the steps inside it are still checked and its variables count as defined.
 
-import { DEFAULTS, LIMITS } from "../defaults.ts";
-import type { ProtocolDefinition, StepContext, Written } from "../protocols/protocol.ts";
-import { definitionOf } from "../protocols/protocols.ts";
+import { LIMITS } from "../defaults.ts";
+import type { Written } from "../protocols/protocol.ts";
+import { PROTOCOLS, definitionOf } from "../protocols/protocols.ts";
 import type { Tags } from "../requests.ts";
-import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { requestsIn } from "../steps.ts";
+import type { Path } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/schema-kit.ts";
-import { didYouMean } from "../syntax/suggest.ts";
-import { BUILTINS, parseTemplate } from "../syntax/template.ts";
+import { controlKeyOf, definedBy, definedIn } from "../syntax/step-tree.ts";
+import { stringsIn } from "../syntax/template.ts";
 import { ms } from "../syntax/units.ts";
-import type { RequestStep, Step, ThinkStep } from "../types.ts";
-import type { StepNames } from "./step-names.ts";
+import type { LoopStep, Step } from "../types.ts";
+import { type FlowContext, requestOf } from "./request.ts";
 
-/** The plan-wide state against which steps are validated. */
-export interface FlowContext extends StepContext {
-  /** The column names of all data tables. Null if some are not known yet, in which case any variable is accepted. */
-  readonly fields: readonly string[] | null;
-  readonly names: StepNames;
-  /** The tags of the scenario that the flow belongs to. */
-  readonly tags: Tags;
-  /** Returns false if schema validation found an error at or below the path. */
-  isValid(path: Path): boolean;
+/** `flow` may be any value, because it need not be valid. */
+export function normaliseFlow(flow: unknown, path: Path, context: FlowContext): Step[] {
+  return (Array.isArray(flow) ? flow : []).flatMap((written, i) => stepOf(written, [...path, i], context) ?? []);
 }
 
-/** Returns the steps of a flow. Invalid steps are left out, but the variables they capture still count as defined. */
-export function normaliseFlow(flow: readonly unknown[], path: Path, context: FlowContext): Step[] {
-  const steps: Step[] = [];
-  const known = new Set([...Object.keys(BUILTINS), ...(context.fields ?? [])]);
-  // A scenario's tag is checked at the first step that has it, because later steps only know more variables.
-  const unchecked = new Map(Object.entries(context.tags));
-  const mqttTexts = Object.entries(context.scenario["mqtt"] ?? {}).map(([key, text]): [Path, string] => [
-    [...path.slice(0, -1), "mqtt", key],
-    text,
-  ]);
-  checkVariables(mqttTexts, known, context);
-  for (const [i, written] of flow.entries()) {
-    if (!isMap(written)) continue;
-    const at = [...path, i];
-    const definition = context.isValid(at) ? definitionOf(written) : null;
-    if (definition !== null) {
-      const templates = definition.templates(written).map(([keys, text]): [Path, string] => [[...at, ...keys], text]);
-      checkVariables([...templates, ...tagTemplates(written, at, unchecked)], known, context);
-      steps.push(request(written, definition, at, context));
-    } else if (context.isValid(at)) {
-      steps.push(think(written["think"], at, context.problems));
-    }
-    const capture = isMap(written["capture"]) ? written["capture"] : {};
-    for (const variable of Object.keys(capture)) {
-      checkCapture(variable, [...at, "capture", variable], context);
-      known.add(variable);
-    }
-  }
-  if (context.isValid(path) && !steps.some((step) => step.kind === "request")) {
-    context.problems.push({ path, message: "must have at least one request: pauses alone generate no load" });
-  }
-  return steps;
+function stepOf(written: unknown, path: Path, context: FlowContext): Step | null {
+  if (!isMap(written)) return null;
+  const key = controlKeyOf(written);
+  const step = key === null ? request(written, path, context) : CONTROL[key](written, path, context);
+  return context.isValid(path) ? step : null;
 }
 
-function request(step: Written, definition: ProtocolDefinition, path: Path, context: FlowContext): RequestStep {
-  const name = (step["name"] as string | undefined) ?? context.names.generate(...definition.defaultName(step, context));
-  const timeoutMs = ms(step["timeout"], DEFAULTS.timeoutMs);
-  return definition.normalise(
-    step,
-    { kind: "request", name, timeoutMs, ...tagsOf(step, path, context) },
-    path,
-    context,
+function request(written: Written, path: Path, context: FlowContext): Step | null {
+  const { variables } = context;
+  const definition = context.isValid(path) ? definitionOf(written) : null;
+  const step = definition === null ? null : requestOf(written, definition, path, context);
+  for (const [name, at] of definedBy(written)) variables.define(name, [...path, ...at]);
+  // The key of a control step may be misspelt. Its variables must not give rise to further errors.
+  if (step === null) for (const name of definedIn([written])) variables.define(name, path);
+  const that = isMap(written["expect"]) ? written["expect"]["that"] : undefined;
+  if (!Array.isArray(that)) variables.checkExpression(that, [...path, "expect", "that"]);
+  else that.forEach((condition, i) => variables.checkExpression(condition, [...path, "expect", "that", i]));
+  return step;
+}
+
+/** The result of a reader counts only if the step is valid. */
+type Reader = (written: Written, path: Path, context: FlowContext) => Step | null;
+
+const CONTROL: Readonly<Record<NonNullable<ReturnType<typeof controlKeyOf>>, Reader>> = {
+  think,
+  choose,
+  loop,
+  group,
+  parallel,
+  if(written, path, context) {
+    context.variables.checkExpression(written["if"], [...path, "if"]);
+    const [flow, otherwise] = context.variables.inBranches(["flow", "else"], (key) =>
+      normaliseFlow(written[key], [...path, key], context),
+    );
+    return { kind: "if", condition: written["if"] as string, flow: flow!, otherwise: otherwise! };
+  },
+  set(written, path, { variables }) {
+    const values = Object.entries(isMap(written["set"]) ? written["set"] : {});
+    for (const [name, value] of values) {
+      const at = [...path, "set", name];
+      variables.checkTemplates(
+        stringsIn(value).map((text) => [at, text]),
+        false,
+      );
+      variables.define(name, at);
+    }
+    return { kind: "set", values };
+  },
+  fail: (written) => ({ kind: "fail", reason: written["fail"] as string }),
+};
+
+function think({ think: written }: Written, path: Path, { problems, isValid }: FlowContext): Step | null {
+  if (!isValid(path)) return null;
+  const [minMs, maxMs] = (isMap(written) ? [written["min"], written["max"]] : [written, written]).map((each) =>
+    ms(each, 0),
   );
+  if (minMs! > maxMs!)
+    problems.push({
+      path: [...path, "think", "min"],
+      message: `must be at most max (${String((written as Written)["max"])})`,
+    });
+  return { kind: "think", minMs: minMs!, maxMs: maxMs! };
 }
 
-function think(written: unknown, path: Path, problems: Problem[]): ThinkStep {
-  if (!isMap(written)) {
-    const pauseMs = ms(written, 0);
-    return { kind: "think", minMs: pauseMs, maxMs: pauseMs };
+function choose(written: Written, path: Path, context: FlowContext): Step {
+  const options = (Array.isArray(written["choose"]) ? written["choose"] : []).map((each) => (isMap(each) ? each : {}));
+  const branches = context.variables.inBranches(options, ({ weight = 1, flow }, i) => ({
+    weight: weight as number,
+    flow: normaliseFlow(flow, [...path, "choose", i, "flow"], context),
+  }));
+  if (context.isValid(path) && branches.every(({ weight }) => weight === 0))
+    context.problems.push({ path: [...path, "choose"], message: "must have a branch with a weight above 0" });
+  const per = written["per"] === "vu" ? "vu" : "visit";
+  const { executor, connections } = context.scenario;
+  if (per === "vu" && String(executor).endsWith("arrival-rate") && connections === undefined) {
+    const message =
+      "divides the VUs by the weights, but an arrival rate uses as few VUs as it can, so its iterations are not " +
+      "divided like that; leave per out";
+    context.warnings.push({ path: [...path, "per"], message });
   }
-  const minMs = ms(written["min"], 0);
-  const maxMs = ms(written["max"], 0);
-  if (minMs > maxMs)
-    problems.push({ path: [...path, "think", "min"], message: `must be at most max (${String(written["max"])})` });
-  return { kind: "think", minMs, maxMs };
+  return { kind: "choose", per, branches };
 }
 
-/** Returns the tags as they are written under a valid `tags` key, with numbers and booleans as text. */
-export function readTags(written: unknown): Tags {
-  return Object.fromEntries(Object.entries(written ?? {}).map(([name, value]) => [name, String(value)]));
+function loop(written: Written, path: Path, context: FlowContext): Step {
+  const { variables } = context;
+  const options = isMap(written["loop"]) ? written["loop"] : {};
+  const { count, over, max = LIMITS.loopRounds } = options;
+  const check = (key: string): void => variables.checkExpression(options[key], [...path, "loop", key]);
+  ["count", "over"].forEach(check);
+  if (Array.isArray(over))
+    variables.checkTemplates(
+      stringsIn(over).map((text) => [[...path, "loop", "over"], text]),
+      false,
+    );
+  const own = definedBy({ loop: options });
+  for (const [name, at] of own) variables.checkName(name, [...path, ...at]);
+  const flow = variables.inLoop(
+    own.map(([name]) => name),
+    definedIn(written["flow"]),
+    () => {
+      ["while", "until"].forEach(check);
+      return normaliseFlow(written["flow"], [...path, "flow"], context);
+    },
+  );
+  const random = isMap(count) ? { count: `randomInt(${String(count["min"])}, ${String(count["max"])})` } : {};
+  return { ...options, ...random, kind: "loop", max, flow } as LoopStep;
 }
 
-function tagsOf(step: Written, path: Path, context: FlowContext): { readonly tags?: Tags } {
-  const tags = step["tags"] === undefined ? context.tags : { ...context.tags, ...readTags(step["tags"]) };
-  const count = Object.keys(tags).length;
-  if (count > LIMITS.tags) {
-    const message = `must have at most ${LIMITS.tags} entries together with the scenario's tags, but has ${count}`;
-    context.problems.push({ path: [...path, "tags"], message });
+function group(written: Written, path: Path, context: FlowContext): Step {
+  const own = String(written["group"]);
+  const name = context.group === null ? own : `${context.group}::${own}`;
+  if (name.length > LIMITS.tagValueLength && context.isValid([...path, "group"])) {
+    const message = `must have at most ${LIMITS.tagValueLength} characters together with the groups around it`;
+    context.problems.push({ path: [...path, "group"], message });
   }
-  return count === 0 ? {} : { tags };
+  const tags: Tags = { ...context.tags, group: name };
+  return {
+    kind: "group",
+    name,
+    flow: normaliseFlow(written["flow"], [...path, "flow"], { ...context, tags, group: name }),
+  };
 }
 
-/** Yields the step's own tags, and those of its scenario's `unchecked` tags that it inherits, which it removes. */
-function* tagTemplates(step: Written, path: Path, unchecked: Map<string, string>): Generator<[Path, string]> {
-  const own = readTags(step["tags"]);
-  for (const [name, text] of Object.entries(own)) yield [[...path, "tags", name], text];
-  for (const [name, text] of unchecked) {
-    if (!Object.hasOwn(own, name) && unchecked.delete(name)) yield [[...path.slice(0, -2), "tags", name], text];
+function parallel(written: Written, path: Path, context: FlowContext): Step {
+  const at = [...path, "parallel"];
+  const all: unknown[] = Array.isArray(written["parallel"]) ? written["parallel"] : [];
+  const steps = context.variables.inBranches(all, (each, i) => stepOf(each, [...at, i], context) ?? []).flat();
+  const targets = steps.flatMap((step) => [
+    ...new Set(
+      requestsIn([step]).flatMap(({ protocol, url }) => (PROTOCOLS[protocol].destination === "to" ? url : [])),
+    ),
+  ]);
+  if (new Set(targets).size < targets.length) {
+    const message =
+      "must not send messages to one target in several of its steps, because a VU has one connection to it";
+    context.problems.push({ path: at, message });
   }
-}
-
-function checkVariables(texts: Iterable<[Path, string]>, known: ReadonlySet<string>, context: FlowContext): void {
-  if (context.fields === null) return;
-  for (const [at, text] of texts) {
-    const parts = parseTemplate(text);
-    if (!parts.ok) continue;
-    const names = new Set(parts.value.flatMap((part) => (typeof part === "string" ? [] : [part.variable])));
-    for (const name of names) {
-      if (known.has(name)) continue;
-      // The search for a hint reads every variable, so it is skipped for the errors that are only counted.
-      const hint = context.problems.length < LIMITS.diagnostics ? didYouMean(name, known) : "";
-      const list = [...known.values().take(20)].join(", ");
-      context.problems.push({
-        path: at,
-        message: `uses {{ ${name} }}, which no earlier step captures and no data table defines${hint}; the known variables are ${list}`,
-      });
-    }
-  }
-}
-
-function checkCapture(variable: string, path: Path, context: FlowContext): void {
-  if (Object.hasOwn(BUILTINS, variable)) {
-    context.problems.push({ path, atKey: true, message: `is the name of a built-in variable; choose another` });
-  } else if (context.fields?.includes(variable)) {
-    context.problems.push({ path, atKey: true, message: `is the name of a data field; choose another` });
-  }
+  return { kind: "parallel", steps };
 }

@@ -6,15 +6,20 @@ import { readTarget, usesKey } from "../protocols/protocols.ts";
 import { executorDurationMs } from "../schedule/duration.ts";
 import { type TableDocument, UNREAD, checkTables, readTable } from "../schema/data.ts";
 import { Protos } from "../schema/protos.ts";
+import { requestsIn } from "../steps.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
+import { writtenSteps } from "../syntax/step-tree.ts";
 import type { Selector } from "../syntax/thresholds.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
-import type { DataTable, Descriptor, HttpSettings, OnMinority, Plan, Scenario, Step } from "../types.ts";
+import type { DataTable, Descriptor, OnMinority, Plan, Scenario } from "../types.ts";
+import type { Environment } from "./environment.ts";
 import { type ScenarioOptions, normaliseExecutor } from "./executor.ts";
-import { type FlowContext, normaliseFlow, readTags } from "./flow.ts";
+import { type PlanContext, type ScenarioSteps, normaliseFlows } from "./flows.ts";
+import { newSyntaxOf } from "./new-syntax.ts";
+import { readTags } from "./request.ts";
 import { declaredMetrics, readSettings } from "./settings.ts";
 import { StepNames } from "./step-names.ts";
 import { readThresholds } from "./thresholds.ts";
@@ -40,7 +45,7 @@ export interface Normalised {
  * Returns the plan and any problems beyond those that the schema found. The plan is complete only if there are no
  * problems of either kind. `isValid(path)` returns false if the schema found an error at or below the path.
  */
-export function normalise(document: Values, isValid: (path: Path) => boolean): Normalised {
+export function normalise(document: Values, isValid: (path: Path) => boolean, environment: Environment): Normalised {
   const problems: Problem[] = [];
   const data = readTables(document["data"], problems, isValid);
   const isScript = isMap(document["script"]);
@@ -51,23 +56,28 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
   // The schema reads a list as a map of its indexes, which would give a plan without any load.
   if (Array.isArray(document["scenarios"]) && document["scenarios"].length > 0)
     problems.push({ path: ["scenarios"], message: "must be a map from names to scenarios, but is a list" });
-  const context: FlowContext = {
+  const context: PlanContext = {
     targets,
     fields: knownFields(data, isValid),
-    names: new StepNames(explicitNames(scenarioMap, problems)),
+    names: new StepNames(explicitNames(document, problems)),
     protos,
-    scenario: {},
-    tags: {},
+    data,
+    environment,
+    usage: { env: new Map(), secrets: new Set(), hasExpressions: false },
     problems,
     warnings: [],
     isValid,
   };
-  const flows = new Map(Object.entries(scenarioMap).map(([name, options]) => [name, flowOf(name, options, context)]));
+  const { scenarios: flows, phases } = normaliseFlows(isScript ? withoutSteps(scenarioMap) : document, context);
   const scenarios = [...flows].flatMap(([name, flow]) => scenarioOf(name, scenarioMap[name], flow, context));
-  const isComplete = isValid(["scenarios"]) && flows.size > 0 && scenarios.length === flows.size;
+  const isComplete =
+    ["setup", "scenarios", "teardown"].every((key) => isValid([key])) &&
+    flows.size > 0 &&
+    scenarios.length === flows.size;
   const known = {
     scenarioNames: [...flows.keys()],
     scenarios: isComplete ? scenarios : null,
+    phases,
     data,
     names: context.names,
     declared: declaredMetrics(document),
@@ -91,8 +101,34 @@ export function normalise(document: Values, isValid: (path: Path) => boolean): N
       : { protos: isMap(document["protos"]) ? (document["protos"] as unknown as Descriptor) : { nested: {} } }),
     thresholds,
     ...settings,
+    ...phases,
+    ...(isScript || !isComplete || !isValid([]) ? {} : usageOf(document, context)),
   };
+  checkUniqueRows(plan, problems);
   return { plan, names: context.names, selectors, problems, warnings: context.warnings };
+}
+
+/** The schema of a script has no steps, so it has not validated any that the document may have. */
+function withoutSteps(scenarios: Values): Values {
+  const kept = Object.entries(scenarios).map(([name, each]) => [name, isMap(each) ? { http: each["http"] } : each]);
+  return { scenarios: Object.fromEntries(kept) };
+}
+
+function usageOf(document: Values, { usage }: PlanContext): Pick<Plan, "env" | "secrets" | "newSyntax"> {
+  const newSyntax = new Set(newSyntaxOf(document));
+  if (usage.hasExpressions) newSyntax.add("env, secret, a filter or another expression in a template");
+  return {
+    ...(usage.env.size === 0 ? {} : { env: Object.fromEntries(usage.env) }),
+    ...(usage.secrets.size === 0 ? {} : { secrets: [...usage.secrets] }),
+    ...(newSyntax.size === 0 ? {} : { newSyntax: [...newSyntax] }),
+  };
+}
+
+function checkUniqueRows({ onMinority, data }: Plan, problems: Problem[]): void {
+  for (const [name, { order }] of Object.entries(onMinority === "hold" ? data : {})) {
+    const message = "cannot be unique with onMinority: hold, because both sides of a partition would use the same rows";
+    if (order === "unique") problems.push({ path: ["data", name, "order"], message });
+  }
 }
 
 function readTargets(target: unknown, problems: Problem[], isValid: (path: Path) => boolean): string[] | null {
@@ -146,43 +182,33 @@ function knownFields(data: Readonly<Record<string, DataTable>>, isValid: (path: 
 }
 
 /** Collects the explicit step names of the whole plan, so that generated names can avoid them. */
-function explicitNames(scenarios: Values, problems: Problem[]): Set<string> {
+function explicitNames(document: Values, problems: Problem[]): Set<string> {
   const names = new Set<string>();
-  for (const [scenario, options] of Object.entries(scenarios)) {
-    const flow = isMap(options) && Array.isArray(options["flow"]) ? options["flow"] : [];
-    for (const [i, step] of flow.entries()) {
-      const name: unknown = isMap(step) ? step["name"] : undefined;
-      if (typeof name !== "string") continue;
-      if (names.has(name)) {
-        const message =
-          "is already the name of another step; names must be unique in the plan, because results are listed by name";
-        problems.push({ path: ["scenarios", scenario, "flow", i, "name"], message });
-      }
-      names.add(name);
+  for (const [path, { name }] of writtenSteps(document)) {
+    if (typeof name !== "string") continue;
+    if (names.has(name)) {
+      const message =
+        "is already the name of another step; names must be unique in the plan, because results are listed by name";
+      problems.push({ path: [...path, "name"], message });
     }
+    names.add(name);
   }
   return names;
 }
 
-function flowOf(name: string, written: unknown, context: FlowContext): Step[] {
-  if (!isMap(written) || !Array.isArray(written["flow"])) return [];
-  const path = ["scenarios", name];
-  const scenario = Object.fromEntries(Object.entries(written).filter(([key]) => context.isValid([...path, key])));
-  return normaliseFlow(written["flow"], [...path, "flow"], { ...context, scenario, tags: readTags(scenario["tags"]) });
-}
-
-function scenarioOf(name: string, written: unknown, flow: readonly Step[], context: FlowContext): Scenario[] {
+function scenarioOf(name: string, written: unknown, steps: ScenarioSteps, context: PlanContext): Scenario[] {
   if (!isMap(written)) return [];
   const path = ["scenarios", name];
   // Errors in the flow must not hide errors in the scenario's other options.
-  if (!Object.keys(written).every((key) => key === "flow" || context.isValid([...path, key]))) return [];
+  if (!Object.keys(written).every((key) => key === "flow" || key === "vuSetup" || context.isValid([...path, key])))
+    return [];
   if (lacksRequiredOption(path, written, context)) return [];
   const options = written as unknown as ScenarioOptions;
   const executor = normaliseExecutor(options, path, context.problems);
   if (executor === null) return [];
   for (const [key, message] of ONLY_FOR_SOME_STEPS) {
-    if (written[key] === undefined || !context.isValid([...path, "flow"])) continue;
-    if (!flow.some((step) => step.kind === "request" && usesKey(step, key)))
+    if (written[key] === undefined || !context.isValid(path)) continue;
+    if (!requestsIn([...(steps.vuSetup ?? []), ...steps.flow]).some((step) => usesKey(step, key)))
       context.problems.push({ path: [...path, key], message });
   }
   const startTimeMs = ms(options.startTime, 0);
@@ -191,15 +217,14 @@ function scenarioOf(name: string, written: unknown, flow: readonly Step[], conte
     context.problems.push({ path, message });
   }
   const gracefulStopMs = ms(options.gracefulStop, DEFAULTS.gracefulStopMs);
-  const http = isMap(written["http"]) ? { http: written["http"] as HttpSettings } : {};
   const tags = isMap(written["tags"]) ? { tags: readTags(written["tags"]) } : {};
   const pacing = written["pacing"] === undefined ? {} : { pacingMs: ms(written["pacing"], 0) };
   const exec = typeof written["exec"] === "string" ? { exec: written["exec"], env: readTags(written["env"]) } : {};
-  return [{ name, executor, startTimeMs, gracefulStopMs, flow, ...http, ...tags, ...pacing, ...exec }];
+  return [{ name, executor, startTimeMs, gracefulStopMs, ...steps, ...tags, ...pacing, ...exec }];
 }
 
 /** Returns true if the schema reported that a required executor option is missing. */
-function lacksRequiredOption(path: Path, written: Values, context: FlowContext): boolean {
+function lacksRequiredOption(path: Path, written: Values, context: PlanContext): boolean {
   const options = ["rate", "duration", "stages", "vus", "iterations", "executor"];
   return options.some((key) => !Object.hasOwn(written, key) && !context.isValid([...path, key]));
 }

@@ -2,14 +2,15 @@
 // so a selector that can never match is an error.
 
 import { PROTOCOLS, definitionsFor } from "../protocols/protocols.ts";
-import { type PlannedRequest, type Tags, builtInTags, requestsOf, scenarioTags } from "../requests.ts";
+import { type PlannedRequest, type Tags, allRequestsOf, builtInTags, scenarioTags } from "../requests.ts";
 import { GRPC_CODES } from "../schema/grpc-codes.ts";
 import { BUILT_IN_TAGS } from "../schema/tags.ts";
+import { stepsIn } from "../steps.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
 import { maskUrl } from "../syntax/secrets.ts";
 import { didYouMean } from "../syntax/suggest.ts";
 import { BY_SCENARIO_ONLY, type Selector } from "../syntax/thresholds.ts";
-import type { DataTable, RequestStep, Scenario } from "../types.ts";
+import type { DataTable, Plan, RequestStep, Scenario } from "../types.ts";
 import type { StepNames } from "./step-names.ts";
 import { TagValues } from "./tag-values.ts";
 
@@ -17,6 +18,7 @@ export interface KnownSteps {
   readonly scenarioNames: readonly string[];
   /** The scenarios are null if any of them is invalid, because a selector may then mean a step that is missing. */
   readonly scenarios: readonly Scenario[] | null;
+  readonly phases: Pick<Plan, "setup" | "teardown">;
   readonly data: Readonly<Record<string, DataTable>>;
   readonly names: StepNames;
 }
@@ -48,7 +50,7 @@ export class Selectable {
 
   constructor(known: KnownSteps) {
     this.#known = known;
-    this.#requests = requestsOf({ scenarios: known.scenarios ?? [] });
+    this.#requests = allRequestsOf({ scenarios: known.scenarios ?? [], ...known.phases });
     this.#values = new TagValues(known.data);
     const add = (tag: string, value: string): unknown =>
       this.#written.set(tag, (this.#written.get(tag) ?? new Set<string>()).add(value));
@@ -68,13 +70,15 @@ export class Selectable {
 
   /** Returns the selector's tags with the names of a step and a check as results list them, or why nothing matches. */
   resolve({ metric, tags }: Selector): Read<Tags> {
-    const { scenarioNames, scenarios, names } = this.#known;
+    const { scenarioNames, scenarios, phases, names } = this.#known;
     const { scenario, name, check } = tags;
-    if (scenario !== undefined && !scenarioNames.includes(scenario))
+    const isPhase = (scenario === "setup" || scenario === "teardown") && phases[scenario] !== undefined;
+    if (scenario !== undefined && !scenarioNames.includes(scenario) && (!isPhase || BY_SCENARIO_ONLY.includes(metric)))
       return bad(`names the scenario ${scenario}, which the plan does not have${didYouMean(scenario, scenarioNames)}`);
     const misplaced = Object.keys(tags).flatMap((tag) => notKeptBy(metric, tag) ?? []);
     if (misplaced.length > 0) return bad(misplaced[0]!);
     if (scenarios === null) return good(tags);
+    if (metric === "group_duration") return selectGroups(tags, scenarios);
     const unknown = Object.keys(tags).find((tag) => !this.#written.has(tag));
     if (unknown !== undefined) return bad(this.#unknownTag(unknown));
     if (BY_SCENARIO_ONLY.includes(metric)) return this.#selectScenarios(metric, tags, scenarios);
@@ -105,8 +109,8 @@ export class Selectable {
       return bad(`${counted}, and no scenario has these tags with constant values${hint}`);
     }
     // The phases of a scenario's requests are summed, so they cannot follow a step that has other tags.
-    const differs = ({ scenario, step }: PlannedRequest): boolean =>
-      has({ ...step.tags, scenario: scenario.name }) !== selected.has(scenario);
+    const differs = ({ scenario, scenarioIndex, step }: PlannedRequest): boolean =>
+      scenarioIndex >= 0 && has({ ...step.tags, scenario: scenario.name }) !== selected.has(scenario);
     const other = metric.startsWith("http_req_") ? this.#requests.find(differs) : undefined;
     if (other === undefined) return good(tags);
     return bad(`${counted}, but the step ${other.step.name} differs from its scenario in these tags; use {scenario:…}`);
@@ -153,6 +157,16 @@ export class Selectable {
     if (request !== undefined) return good(request);
     return bad(`names the step ${masked}, which ${where} does not have${among}${didYouMean(masked, steps)}`);
   }
+}
+
+function selectGroups(tags: Tags, scenarios: readonly Scenario[]): Read<Tags> {
+  const { scenario, group, ...others } = tags;
+  if (Object.keys(others).length > 0) return bad("group_duration has only the tags scenario and group");
+  const selected = scenarios.filter(({ name }) => name === (scenario ?? name));
+  const steps = selected.flatMap(({ vuSetup = [], flow }) => stepsIn([...vuSetup, ...flow]));
+  const groups = new Set(steps.flatMap((step) => (step.kind === "group" ? step.name : [])));
+  if (group === undefined ? groups.size > 0 : groups.has(group)) return good(tags);
+  return bad(`selects no group of the plan${hintFor(group ?? "", groups)}`);
 }
 
 /** A tag that is absent has the empty value. */

@@ -3,6 +3,7 @@
 import { DEFAULTS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/schema-kit.ts";
+import { writtenSteps } from "../syntax/step-tree.ts";
 import { type DeclaredMetrics, METRICS, OBSERVED_METRICS, SCRIPT_METRICS } from "../syntax/thresholds.ts";
 import { ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
@@ -30,8 +31,15 @@ export function readSettings(
 }
 
 /** Returns the metrics that thresholds of this document may name beside those of every plan. */
-export function declaredMetrics({ script, observe }: Values): DeclaredMetrics {
-  if (!isMap(script)) return observe === undefined ? new Map() : OBSERVED_METRICS;
+export function declaredMetrics(document: Values): DeclaredMetrics {
+  const { script, observe } = document;
+  if (!isMap(script)) {
+    const hasGroups = writtenSteps(document).some(([, step]) => step["group"] !== undefined);
+    return new Map([
+      ...(observe === undefined ? [] : OBSERVED_METRICS),
+      ...(hasGroups ? [["group_duration", "trend"] as const] : []),
+    ]);
+  }
   const own = (isMap(script["metrics"]) ? script["metrics"] : {}) as ScriptSettings["metrics"];
   return new Map([...Object.entries(own), ...SCRIPT_METRICS]);
 }

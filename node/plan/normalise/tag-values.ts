@@ -46,10 +46,11 @@ export class TagValues {
   }
 
   #columnOf(part: TemplatePart): ReadonlySet<string> | null {
-    if (typeof part === "string") return null;
+    if (typeof part === "string" || !("variable" in part)) return null;
     const { variable } = part;
     if (!this.#columns.has(variable)) {
-      const table = this.#tables.find(({ fields }) => fields.includes(variable));
+      // The values of a table in a file are not known here.
+      const table = this.#tables.find(({ fields, file }) => file === undefined && fields.includes(variable));
       const column = table?.fields.indexOf(variable) ?? -1;
       this.#columns.set(variable, table === undefined ? null : new Set(table.rows.map((row) => row[column]!)));
     }

@@ -1,73 +1,206 @@
 // Converts the `expect` and `capture` keys of a step into its checks and captures.
 
 import { parseJsonPath } from "../syntax/json-path.ts";
+import { isMap } from "../syntax/schema-kit.ts";
 import { MASK, isCredentialName, maskText, maskValue } from "../syntax/secrets.ts";
 import { formatDuration, ms } from "../syntax/units.ts";
-import type { Capture, Check } from "../types.ts";
+import type { Capture, Check, Matcher, Scalar, Source } from "../types.ts";
 
-type Scalar = string | number | boolean;
+type Tests = Matcher & { readonly strict?: boolean };
+type Expected = Scalar | null | Tests;
 
 /** The `expect` key as the user wrote it, after schema validation. */
 export interface ExpectOptions {
-  readonly status?: number | readonly number[];
-  readonly json?: Readonly<Record<string, Scalar | null>>;
-  readonly body?: string | { readonly contains: string };
-  readonly headers?: Readonly<Record<string, Scalar>>;
+  readonly status?: number | readonly number[] | StatusTests;
+  readonly json?: Readonly<Record<string, Expected>>;
+  readonly body?: string | Tests;
+  readonly bodySize?: number | Tests;
+  readonly headers?: Readonly<Record<string, Expected>>;
+  readonly contentType?: string;
+  readonly css?: Readonly<Record<string, Expected>>;
   readonly maxDuration?: unknown;
+  readonly that?: string | readonly string[];
 }
 
-/** The `capture` key as the user wrote it, after schema validation. Each entry has exactly one source. */
-type CaptureOptions = Readonly<
-  Record<string, { readonly json?: string; readonly header?: string; readonly regex?: string }>
->;
+type StatusTests = Readonly<Partial<Record<"gt" | "gte" | "lt" | "lte", number>>> & {
+  readonly not?: number | readonly number[];
+};
+
+/** One entry of the `capture` key as the user wrote it, after schema validation. It has exactly one source. */
+interface CaptureOptions {
+  readonly json?: string;
+  readonly header?: string;
+  readonly regex?: string;
+  readonly css?: string;
+  readonly from?: "status" | "body";
+  readonly flags?: string;
+  readonly group?: number | string;
+  readonly attribute?: string;
+  readonly pick?: NonNullable<Capture["pick"]>;
+  readonly default?: Scalar;
+  readonly strict?: boolean;
+}
+
+/** Matches the JSON media types of the WHATWG MIME Sniffing standard, and newline-delimited JSON. */
+export const JSON_TYPE = /^(?:(?:application|text)\/json|application\/x-ndjson|[^/]+\/[^/]+\+json)$/;
 
 /** Returns the checks of a step, named after the step. Their order does not depend on the order in the plan. */
 export function checksOf(step: string, expect: ExpectOptions): Check[] {
-  const checks: Check[] = [];
-  if (expect.status !== undefined) {
-    const anyOf = typeof expect.status === "number" ? [expect.status] : [...new Set(expect.status)];
-    checks.push({ name: `${step}: status is ${anyOf.join(" or ")}`, kind: "status", anyOf });
+  const { status, json = {}, body, bodySize, headers = {}, contentType, css = {}, maxDuration, that = [] } = expect;
+  const checks: Check[] = [
+    ...(status === undefined ? [] : [statusCheck(status)]),
+    ...Object.entries(json).map(([path, expected]) => jsonCheck(path, expected)),
+    ...(body === undefined ? [] : [bodyCheck(body)]),
+    ...(bodySize === undefined ? [] : [match("body size", { kind: "bodySize" }, bodySize)]),
+    ...Object.entries(headers).map(([name, expected]) => headerCheck(name, expected)),
+    ...(contentType === undefined ? [] : [contentTypeCheck(contentType)]),
+    ...Object.entries(css).map(([selector, expected]) => match(`css ${selector}`, { kind: "css", selector }, expected)),
+  ];
+  if (maxDuration !== undefined) {
+    const maxMs = ms(maxDuration, 0);
+    checks.push({ name: `duration < ${formatDuration(maxMs)}`, kind: "maxDuration", maxMs });
   }
-  for (const [path, equals] of Object.entries(expect.json ?? {})) {
-    checks.push({ name: `${step}: json ${path} is ${clipped(maskedAt(path, equals))}`, kind: "json", path, equals });
-  }
-  if (expect.body !== undefined) {
-    const contains = typeof expect.body === "string" ? expect.body : expect.body.contains;
-    checks.push({ name: `${step}: body contains ${clipped(maskText(contains))}`, kind: "body", contains });
-  }
-  for (const [name, value] of Object.entries(expect.headers ?? {})) {
-    const equals = String(value);
-    const header = name.toLowerCase();
-    checks.push({
-      name: `${step}: header ${header} is ${clipped(maskValue(name, equals))}`,
-      kind: "header",
-      header,
-      equals,
-    });
-  }
-  if (expect.maxDuration !== undefined) {
-    const maxMs = ms(expect.maxDuration, 0);
-    checks.push({ name: `${step}: duration < ${formatDuration(maxMs)}`, kind: "maxDuration", maxMs });
-  }
-  return checks;
+  for (const condition of [that].flat())
+    checks.push({ name: shortened(maskText(condition), MAX_WORDING), kind: "condition", condition });
+  return checks.map((check) => ({ ...check, name: `${step}: ${check.name}` }));
 }
 
-/** Masks an expected JSON value if the last member name in its path is that of a credential. */
-function maskedAt(path: string, value: Scalar | null): Scalar | null {
-  const member = parseJsonPath(path)?.findLast((segment) => typeof segment === "string") ?? "";
-  if (typeof value === "string") return maskValue(member, value);
-  return typeof value === "number" && isCredentialName(member) ? MASK : value;
+function statusCheck(status: NonNullable<ExpectOptions["status"]>): Check {
+  if (!isMap(status)) {
+    const anyOf = [...new Set([status as number | number[]].flat())];
+    return { name: `status is ${anyOf.join(" or ")}`, kind: "status", anyOf };
+  }
+  const { not = [], ...bounds } = status as StatusTests;
+  const { gt = 0, gte = 0, lt = 600, lte = 600 } = bounds;
+  const excluded = [not].flat();
+  const codes = Array.from({ length: 500 }, (_, i) => 100 + i);
+  const anyOf = codes.filter(
+    (code) => code > gt && code >= gte && code < lt && code <= lte && !excluded.includes(code),
+  );
+  const words = [wording(bounds, ""), excluded.length === 0 ? "" : `is not ${excluded.join(" or ")}`];
+  return { name: `status ${words.filter((each) => each !== "").join(" and ")}`, kind: "status", anyOf };
+}
+
+function isLiteral(expected: unknown): expected is Scalar | null {
+  return !isMap(expected) && !(typeof expected === "string" && expected.includes("{{"));
+}
+
+function jsonCheck(path: string, expected: Expected): Check {
+  const segments = parseJsonPath(path);
+  const member = segments?.findLast((segment) => typeof segment === "string") ?? /\w+$/.exec(path)?.[0] ?? "";
+  if (segments === null || !isLiteral(expected)) return match(`json ${path}`, { kind: "json", path }, expected, member);
+  return { name: `json ${path} is ${clipped(maskedAt(member, expected))}`, kind: "json", path, equals: expected };
+}
+
+function bodyCheck(expected: string | Tests): Check {
+  const tests = typeof expected === "string" ? { contains: expected } : expected;
+  const { contains, ...others } = tests;
+  if (typeof contains !== "string" || !isLiteral(contains) || Object.keys(others).length > 0)
+    return match("body", { kind: "body" }, tests);
+  return { name: `body contains ${clipped(maskText(contains))}`, kind: "body", contains };
+}
+
+function headerCheck(name: string, expected: Expected): Check {
+  const header = name.toLowerCase();
+  if (!isLiteral(expected)) return match(`header ${header}`, { kind: "header", header }, expected, name);
+  const equals = String(expected);
+  return { name: `header ${header} is ${clipped(maskValue(name, equals))}`, kind: "header", header, equals };
+}
+
+function contentTypeCheck(type: string): Check {
+  const pattern = type === "json" ? JSON_TYPE.source.slice(1, -1) : type.replace(/[.+]/g, "\\$&");
+  const matcher = { regex: `^${pattern}\\s*(?:;|$)`, flags: "i" };
+  const source = { kind: "header", header: "content-type" } as const;
+  return { name: `content type is ${type}`, kind: "match", source, matcher, expected: `is ${type}` };
+}
+
+/** `field` is the header or JSON member that is checked, which tells whether the expected value is a credential. */
+function match(subject: string, source: Source, written: Expected, field = ""): Check {
+  const { strict, ...matcher }: Tests = isMap(written) ? written : { eq: written as Scalar | null };
+  const expected = shortened(wording(matcher, field), MAX_WORDING);
+  const isStrict = strict === undefined ? {} : { isStrict: strict };
+  return {
+    name: `${shortened(subject, MAX_WORDING)} ${expected}`,
+    kind: "match",
+    source,
+    matcher,
+    expected,
+    ...isStrict,
+  };
+}
+
+/** The name of a check is a tag of its series, so its parts are cut to this length. */
+const MAX_WORDING = 120;
+
+/** The words for the tests that compare with one value. The name of a check lists its tests in this order. */
+const WORDS = {
+  eq: "is",
+  ne: "is not",
+  gt: ">",
+  gte: ">=",
+  lt: "<",
+  lte: "<=",
+  prefix: "begins with",
+  suffix: "ends with",
+  contains: "contains",
+} as const;
+
+function wording(matcher: Matcher, field: string): string {
+  const { exists, type, regex, flags = "", length, not } = matcher;
+  const value = (each: Scalar | null): string => clipped(maskedAt(field, each));
+  const words = Object.entries(WORDS).flatMap(([key, word]) => {
+    const operand = matcher[key as keyof typeof WORDS];
+    return operand === undefined ? [] : `${word} ${value(operand)}`;
+  });
+  if (exists !== undefined) words.unshift(exists ? "exists" : "does not exist");
+  if (type !== undefined) words.push(`is of type ${type}`);
+  if (matcher.in !== undefined) words.push(`is ${matcher.in.map(value).join(" or ")}`);
+  if (regex !== undefined) words.push(`matches /${maskText(regex)}/${flags}`);
+  if (length !== undefined) words.push(`length ${wording(typeof length === "number" ? { eq: length } : length, "")}`);
+  if (not !== undefined) words.push(isMap(not) ? `not (${wording(not, field)})` : `is not ${value(not as Scalar)}`);
+  return words.join(" and ");
+}
+
+/** Masks an expected value if the header or JSON member that has it is named like a credential. */
+function maskedAt(field: string, value: Scalar | null): Scalar | null {
+  if (typeof value === "string") return maskValue(field, value);
+  return typeof value === "number" && isCredentialName(field) ? MASK : value;
 }
 
 function clipped(value: Scalar | null): string {
-  const text = JSON.stringify(value);
-  return text.length > 64 ? `${text.slice(0, 61)}...` : text;
+  return shortened(JSON.stringify(value), 64);
+}
+
+function shortened(text: string, length: number): string {
+  return text.length > length ? `${text.slice(0, length - 3)}...` : text;
 }
 
 export function capturesOf(capture: unknown): Capture[] {
-  return Object.entries((capture ?? {}) as CaptureOptions).map(([variable, { json, header, regex }]) => {
-    if (json !== undefined) return { variable, source: { kind: "json", path: json } };
-    if (header !== undefined) return { variable, source: { kind: "header", header: header.toLowerCase() } };
-    return { variable, source: { kind: "regex", pattern: regex! } };
-  });
+  return Object.entries((capture ?? {}) as Record<string, CaptureOptions>).map(([variable, options]) => ({
+    variable,
+    source: sourceOf(options),
+    ...(options.pick === undefined ? {} : { pick: options.pick }),
+    ...(options.default === undefined ? {} : { fallback: options.default }),
+    ...(options.strict === undefined ? {} : { isStrict: options.strict }),
+  }));
+}
+
+function sourceOf({ json, header, regex, flags, group, css, attribute, from }: CaptureOptions): Source {
+  if (json !== undefined) return { kind: "json", path: json };
+  if (header !== undefined) return { kind: "header", header: header.toLowerCase() };
+  if (css !== undefined) return { kind: "css", selector: css, ...(attribute === undefined ? {} : { attribute }) };
+  if (from !== undefined) return { kind: from };
+  return {
+    kind: "regex",
+    pattern: regex!,
+    ...(flags === undefined ? {} : { flags }),
+    ...(group === undefined ? {} : { group }),
+  };
+}
+
+/** Returns what a source looks for, as it stands in the plan. It is empty for the status and the whole body. */
+export function placeOf(source: Source): string {
+  if (source.kind === "json") return source.path;
+  if (source.kind === "header") return source.header;
+  return source.kind === "regex" ? source.pattern : source.kind === "css" ? source.selector : "";
 }

@@ -1,7 +1,10 @@
 // Defines the gRPC step: its schema, and how it becomes an HTTP/2 POST whose response ends with a gRPC status code.
 
-import { CAPTURE, CHECKS } from "../schema/expect.ts";
+import { captures } from "../schema/capture.ts";
+import { CHECKS } from "../schema/expect.ts";
 import { GRPC_CODES, type GrpcCode, numberOfCode, statusOfCode } from "../schema/grpc-codes.ts";
+import { AUTH, USES_DEFAULTS } from "../schema/parameters.ts";
+import { BODY_FILE, BYTES } from "../schema/payload.ts";
 import type { MessageType } from "../schema/proto-json.ts";
 import type { Selection } from "../schema/proto-path.ts";
 import { CALLED, methodCalled } from "../schema/protos.ts";
@@ -9,12 +12,14 @@ import { COMMON_KEYS, headers, nameOfStep, readHeaderName, readTemplatesWithin }
 import type { Path } from "../syntax/diagnostics.ts";
 import { jsonPathText, parseJsonPath } from "../syntax/json-path.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { type Schema, choice, leaf, list, optional, readMatch, struct } from "../syntax/schema-kit.ts";
+import { type Schema, atMostOne, choice, leaf, list, optional, readMatch, struct } from "../syntax/schema-kit.ts";
 import { didYouMean } from "../syntax/suggest.ts";
+import { jsonTemplate } from "../syntax/template.ts";
 import { HTTP_SCHEMES } from "../syntax/url.ts";
-import type { Capture, Check, GrpcStep } from "../types.ts";
+import type { Capture, Check, GrpcStep, Matcher, Scalar } from "../types.ts";
 import { type ExpectOptions, capturesOf, checksOf } from "./checks.ts";
 import { headersOf, urlOf } from "./http.ts";
+import { payloadOf } from "./payload.ts";
 import {
   type CommonFields,
   type ProtocolDefinition,
@@ -45,43 +50,53 @@ const status: Schema = choice(
   (input) => (Array.isArray(input) ? codes : code),
 );
 
-const CALL = struct("A unary gRPC call. It always uses HTTP/2 and the built-in client.", {
-  grpc: leaf(
-    readMatch(CALLED, "package.Service/Method, optionally preceded by the origin of a target"),
-    { type: "string", pattern: CALLED.source },
-    "The method to call: `package.Service/Method` on the first target, or " +
-      "`http://host:port/package.Service/Method` on another one.",
-  ),
-  name: optional(nameOfStep("the method")),
-  message: optional(
-    leaf(
-      readTemplatesWithin,
-      { type: "object" },
-      "The request message in ProtoJSON. Its strings are templates. If a variable makes the message invalid, the " +
-        "call " +
-        "is not sent and fails with an error of kind `other`. Default: an empty message.",
+const CALL = struct(
+  "A unary gRPC call. It always uses HTTP/2 and the built-in client.",
+  {
+    grpc: leaf(
+      readMatch(CALLED, "package.Service/Method, optionally preceded by the origin of a target"),
+      { type: "string", pattern: CALLED.source },
+      "The method to call: `package.Service/Method` on the first target, or " +
+        "`http://host:port/package.Service/Method` on another one.",
     ),
-  ),
-  metadata: optional(headers("The metadata of the call. The values are templates.", readMetadataName)),
-  expect: optional(
-    struct("Checks on the response. Each entry is counted as a separate check.", {
-      status: optional(status),
-      json: CHECKS.json,
-      headers: CHECKS.headers,
-      maxDuration: CHECKS.maxDuration,
-    }),
-  ),
-  capture: optional(CAPTURE),
-  ...COMMON_KEYS,
-});
+    name: optional(nameOfStep("the method")),
+    message: optional(
+      leaf(
+        readTemplatesWithin,
+        { type: "object" },
+        "The request message in ProtoJSON. Its strings are templates. If a variable makes the message invalid, the " +
+          "call " +
+          "is not sent and fails with an error of kind `other`. Default: an empty message.",
+      ),
+    ),
+    body: optional(choice("The message in the binary format of protobuf, instead of `message`.", [BYTES], () => BYTES)),
+    bodyFile: optional(BODY_FILE),
+    auth: optional(AUTH),
+    defaults: optional(USES_DEFAULTS),
+    metadata: optional(headers("The metadata of the call. The values are templates.", readMetadataName)),
+    expect: optional(
+      struct("Checks on the response. Each entry is counted as a separate check.", {
+        status: optional(status),
+        json: CHECKS.json,
+        headers: CHECKS.headers,
+        maxDuration: CHECKS.maxDuration,
+        that: CHECKS.that,
+      }),
+    ),
+    capture: optional(captures(["json", "header", "regex"])),
+    ...COMMON_KEYS,
+  },
+  atMostOne(["message", "body", "bodyFile"]),
+);
 
-interface CallOptions {
+type CallOptions = {
+  readonly auth?: unknown;
   readonly grpc: string;
   readonly message?: unknown;
   readonly metadata?: Readonly<Record<string, string | number | boolean>>;
   readonly expect?: Omit<ExpectOptions, "status" | "body"> & { readonly status?: GrpcCode | readonly GrpcCode[] };
   readonly capture?: unknown;
-}
+};
 
 /** The value of a `grpc-timeout` header may have at most eight digits. */
 const MAX_TIMEOUT = 99_999_999;
@@ -96,7 +111,7 @@ export const GRPC: ProtocolDefinition<GrpcStep> = {
   hasStatus: true,
   schema: CALL,
   defaultName: (step) => [methodCalled(step["grpc"] as string)],
-  templates: (step) => [...templatesAt(step, ["message"]), ...templatesOfEntries(step, "metadata")],
+  templates: (step) => [...templatesAt(step, ["message", "body", "auth"]), ...templatesOfEntries(step, "metadata")],
   normalise: (step, common, path, context) => call(step as unknown as CallOptions, common, path, context),
 };
 
@@ -106,11 +121,13 @@ function call(step: CallOptions, common: CommonFields, path: Path, context: Step
   const message = step.message ?? {};
   const { request: type, response } = typesOf(method, path, context) ?? {};
   const select: Select = (jsonPath, at) => {
-    const selection = response?.select(parseJsonPath(jsonPath)!);
+    const segments = parseJsonPath(jsonPath);
+    const selection = segments === null ? undefined : response?.select(segments);
     if (selection?.ok === false)
       context.warnings.push({ path: [...path, ...at], atKey: true, message: selection.message });
     return selection?.ok === true ? selection.value : null;
   };
+  const bytes = payloadOf(step, "body");
   const error = type?.errorOf(message) ?? null;
   if (error !== null)
     problems.push({ path: [...path, "message"], message: `is not a valid message for ${method}: ${error}` });
@@ -123,9 +140,10 @@ function call(step: CallOptions, common: CommonFields, path: Path, context: Step
       "content-type": "application/grpc",
       te: "trailers",
       "grpc-timeout": timeoutText(common.timeoutMs),
-      ...headersOf({ headers: step.metadata ?? {} }, path, problems, "metadata"),
+      ...headersOf({ headers: step.metadata ?? {}, auth: step.auth }, path, problems, "metadata"),
     },
-    body: type?.templateOf(message) ?? JSON.stringify(message),
+    body: bytes.payload === undefined ? (type?.templateOf(message) ?? jsonTemplate(message)) : null,
+    ...bytes,
     bodyFormat: "json",
     grpc: method,
     checks: callChecksOf(common.name, step.expect ?? {}).map((check) => decodedCheck(check, select)),
@@ -138,6 +156,15 @@ type Select = (jsonPath: string, at: Path) => Selection | null;
 
 /** Returns the check with its path and value spelt as in a decoded response, which may differ from the .proto file. */
 function decodedCheck(check: Check, select: Select): Check {
+  if (check.kind === "match" && check.source.kind === "json") {
+    const found = select(check.source.path, ["expect", "json", check.source.path]);
+    if (found === null) return check;
+    return {
+      ...check,
+      source: { kind: "json", path: jsonPathText(found.path) },
+      matcher: decodedMatcher(check.matcher, found),
+    };
+  }
   if (check.kind !== "json") return check;
   const selection = select(check.path, ["expect", "json", check.path]);
   return selection === null
@@ -145,10 +172,25 @@ function decodedCheck(check: Check, select: Select): Check {
     : { ...check, path: jsonPathText(selection.path), equals: selection.decoded(check.equals) };
 }
 
+function decodedMatcher(matcher: Matcher, selection: Selection): Matcher {
+  const decoded = (value: Scalar | null): Scalar | null =>
+    typeof value === "string" && value.includes("{{") ? value : selection.decoded(value);
+  const { eq, ne, not, in: anyOf } = matcher;
+  return {
+    ...matcher,
+    ...(eq === undefined ? {} : { eq: decoded(eq) }),
+    ...(ne === undefined ? {} : { ne: decoded(ne) }),
+    ...(anyOf === undefined ? {} : { in: anyOf.map(decoded) }),
+    ...(not === undefined
+      ? {}
+      : { not: typeof not === "object" && not !== null ? decodedMatcher(not, selection) : decoded(not) }),
+  };
+}
+
 function decodedCapture(capture: Capture, select: Select): Capture {
   const { variable, source } = capture;
   const selection = source.kind === "json" ? select(source.path, ["capture", variable]) : null;
-  return selection === null ? capture : { variable, source: { kind: "json", path: jsonPathText(selection.path) } };
+  return selection === null ? capture : { ...capture, source: { kind: "json", path: jsonPathText(selection.path) } };
 }
 
 /** Returns the message types of a gRPC method, or null if they are unknown. */

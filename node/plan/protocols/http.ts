@@ -1,7 +1,11 @@
 // Defines the HTTP request step: its schema, and how its URL, headers and body are built.
 
 import { LIMITS } from "../defaults.ts";
-import { CAPTURE, EXPECT, scalarJson } from "../schema/expect.ts";
+import { CAPTURE } from "../schema/capture.ts";
+import { EXPECT } from "../schema/expect.ts";
+import { scalarJson } from "../schema/matcher.ts";
+import { AUTH, COOKIES, QUERY, USES_DEFAULTS } from "../schema/parameters.ts";
+import { BODY_FILE, MULTIPART, textOrBytes } from "../schema/payload.ts";
 import {
   COMMON_KEYS,
   headers,
@@ -16,25 +20,25 @@ import { valid } from "../syntax/read-result.ts";
 import { dictionary, exactlyOne, leaf, optional, present, struct } from "../syntax/schema-kit.ts";
 import { maskUrl } from "../syntax/secrets.ts";
 import { nearest } from "../syntax/suggest.ts";
-import { mapLiterals, parseTemplate } from "../syntax/template.ts";
+import { jsonTemplate, parseTemplate } from "../syntax/template.ts";
 import { HTTP_SCHEMES, readStepUrl } from "../syntax/url.ts";
-import type { BodyFormat, HttpStep } from "../types.ts";
-import { capturesOf, checksOf } from "./checks.ts";
+import type { BodyFormat, HttpStep, Scalar } from "../types.ts";
+import { JSON_TYPE, capturesOf, checksOf } from "./checks.ts";
+import { authorizationOf, cookiesOf, encodedPairs, queryOf } from "./parameters.ts";
+import { payloadOf } from "./payload.ts";
 import { type ProtocolDefinition, type Written, templatesAt, templatesOfEntries } from "./protocol.ts";
 
 export const METHODS = ["get", "post", "put", "patch", "delete", "head", "options"] as const;
-const BODIES = ["json", "body", "form"];
+const BODIES = ["json", "body", "form", "multipart", "bodyFile"];
 
-/** Matches the JSON media types of the WHATWG MIME Sniffing standard, and newline-delimited JSON. */
-const JSON_TYPE = /^(?:(?:application|text)\/json|application\/x-ndjson|[^/]+\/[^/]+\+json)$/;
 const FORM_TYPE = "application/x-www-form-urlencoded";
-
-type Scalar = string | number | boolean;
 
 interface RequestOptions {
   readonly headers?: Readonly<Record<string, Scalar>>;
   readonly json?: unknown;
-  readonly body?: string;
+  readonly body?: unknown;
+  readonly auth?: unknown;
+  readonly multipart?: unknown;
   readonly form?: Readonly<Record<string, Scalar>>;
 }
 
@@ -53,6 +57,10 @@ const REQUEST_ENTRIES = {
   ...METHOD_ENTRIES,
   name: optional(nameOfStep("the method and the URL, with credentials masked")),
   headers: optional(headers("The request headers. The values are templates.")),
+  query: optional(QUERY),
+  auth: optional(AUTH),
+  cookies: optional(COOKIES),
+  defaults: optional(USES_DEFAULTS),
   json: optional(
     leaf(
       readTemplatesWithin,
@@ -62,10 +70,9 @@ const REQUEST_ENTRIES = {
     ),
   ),
   body: optional(
-    template(
+    textOrBytes(
       "The request body as a text template. Variable values are JSON-escaped inside the strings of a JSON body, " +
         "percent-encoded in an `application/x-www-form-urlencoded` body, and inserted unchanged elsewhere.",
-      LIMITS.textBytes,
     ),
   ),
   form: optional(
@@ -76,6 +83,8 @@ const REQUEST_ENTRIES = {
       { min: 1, max: 100 },
     ),
   ),
+  multipart: optional(MULTIPART),
+  bodyFile: optional(BODY_FILE),
   expect: optional(EXPECT),
   capture: optional(CAPTURE),
   ...COMMON_KEYS,
@@ -91,7 +100,7 @@ const REQUEST = struct(`An HTTP request. It has exactly one of ${METHODS.join(",
   const bodies = present(input, BODIES);
   return [
     ...(misspelt && present(input, METHODS).length === 0 ? [] : errors),
-    ...(bodies.length > 1 ? [`must have at most one of json, body, form, but has ${bodies.join(" and ")}`] : []),
+    ...(bodies.length > 1 ? [`must have at most one of ${BODIES.join(", ")}, but has ${bodies.join(" and ")}`] : []),
   ];
 });
 
@@ -110,7 +119,8 @@ export const HTTP: ProtocolDefinition<HttpStep> = {
     return [`${method.toUpperCase()} ${shortened(url)}`, `${method.toUpperCase()} ${shortened(maskUrl(url))}`];
   },
   templates: (step) => [
-    ...templatesAt(step, [methodOf(step), "body", "json"]),
+    ...templatesAt(step, [methodOf(step), "body", "json", "auth"]),
+    ...["query", "cookies", "multipart"].flatMap((key) => templatesOfEntries(step, key)),
     ...templatesOfEntries(step, "headers"),
     ...templatesOfEntries(step, "form"),
   ],
@@ -125,6 +135,9 @@ export const HTTP: ProtocolDefinition<HttpStep> = {
       url: urlOf(step[method] as string, targets, [...path, method], problems),
       headers,
       body: bodyOf(step),
+      ...payloadOf(step, "body"),
+      ...queryOf(step),
+      ...cookiesOf(step),
       ...(bodyFormat === "text" ? {} : { bodyFormat }),
       checks: checksOf(common.name, step["expect"] ?? {}),
       captures: capturesOf(step["capture"]),
@@ -172,6 +185,19 @@ export function headersOf(
     seen.add(lower);
     headers[name] = String(value);
   }
+  const authorization = authorizationOf(step.auth);
+  if (authorization !== null && seen.has("authorization"))
+    problems.push({
+      path: [...path, "auth"],
+      atKey: true,
+      message: "sets the header authorization, which the step has already; remove one",
+    });
+  if (authorization !== null) headers["authorization"] = authorization;
+  if (step.multipart !== undefined && seen.has("content-type"))
+    problems.push({
+      path: [...path, key],
+      message: "must not set content-type, because multipart sets it with its boundary",
+    });
   if (seen.has("content-type")) return headers;
   if (step.json !== undefined) headers["content-type"] = "application/json";
   if (step.form !== undefined) headers["content-type"] = FORM_TYPE;
@@ -185,7 +211,7 @@ export function headersOf(
 function bodyFormatOf(step: RequestOptions, headers: Readonly<Record<string, string>>): BodyFormat {
   if (step.json !== undefined) return "json";
   if (step.form !== undefined) return "form";
-  if (step.body === undefined) return "text";
+  if (typeof step.body !== "string") return "text";
   const [, contentType = ""] = Object.entries(headers).find(([name]) => name.toLowerCase() === "content-type") ?? [];
   const mediaType = contentType.split(";", 1)[0]!.trim().toLowerCase();
   return JSON_TYPE.test(mediaType) ? "json" : mediaType === FORM_TYPE ? "form" : "text";
@@ -193,11 +219,7 @@ function bodyFormatOf(step: RequestOptions, headers: Readonly<Record<string, str
 
 /** Returns the template of the request body, or null if the request has no body. */
 function bodyOf(step: RequestOptions): string | null {
-  if (step.json !== undefined) return JSON.stringify(step.json);
-  if (step.form === undefined) return step.body ?? null;
-  const encode = (text: string): string => encodeURIComponent(text.toWellFormed());
-  const encoded = (template: string): string => mapLiterals(valid(parseTemplate(template)), encode);
-  return Object.entries(step.form)
-    .map(([name, value]) => `${encoded(name)}=${encoded(String(value))}`)
-    .join("&");
+  if (step.json !== undefined) return jsonTemplate(step.json);
+  if (step.form !== undefined) return encodedPairs(step.form);
+  return typeof step.body === "string" ? step.body : null;
 }

@@ -1,16 +1,17 @@
 // Defines the `publish` step, which sends a message to an MQTT broker and is counted like a request, and the MQTT login
 // of a scenario.
 
-import { LIMITS } from "../defaults.ts";
 import { CHECKS } from "../schema/expect.ts";
+import { BODY_FILE, textOrBytes } from "../schema/payload.ts";
 import { COMMON_KEYS, nameOfStep, template } from "../schema/step.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
-import { leaf, optional, present, readText, struct } from "../syntax/schema-kit.ts";
+import { atMostOne, leaf, optional, present, readText, struct } from "../syntax/schema-kit.ts";
 import { parseTemplate } from "../syntax/template.ts";
 import type { Schemes } from "../syntax/url.ts";
 import type { MqttSettings, MqttStep } from "../types.ts";
 import { checksOf } from "./checks.ts";
 import { checkedTargetOf, toKey } from "./destination.ts";
+import { payloadOf } from "./payload.ts";
 import { type ProtocolDefinition, templatesAt } from "./protocol.ts";
 
 const SCHEMES: Schemes = new Map([
@@ -36,29 +37,36 @@ function readFlag(input: unknown): Read<unknown> {
   return typeof input === "boolean" ? good(input) : bad(`must be true or false, but is ${shown(input)}`);
 }
 
-const PUBLISH = struct("A message published to an MQTT 3.1.1 broker over a persistent connection.", {
-  publish: leaf(readTopic, { type: "string", minLength: 1 }, "The topic, as a template. Wildcards are not allowed."),
-  message: optional(template("The payload, as a template. Default: an empty payload.", LIMITS.textBytes)),
-  qos: optional(
-    leaf(
-      readQos,
-      { enum: [0, 1, 2] },
-      "The quality of service. With 0 the step ends when the message is sent. With 1 (at least once) or 2 " +
-        "(exactly once) it waits for the broker's acknowledgement. Default: `0`.",
+const PUBLISH = struct(
+  "A message published to an MQTT 3.1.1 broker over a persistent connection.",
+  {
+    publish: leaf(readTopic, { type: "string", minLength: 1 }, "The topic, as a template. Wildcards are not allowed."),
+    message: optional(textOrBytes("The payload, as a template.")),
+    bodyFile: optional(BODY_FILE),
+    qos: optional(
+      leaf(
+        readQos,
+        { enum: [0, 1, 2] },
+        "The quality of service. With 0 the step ends when the message is sent. With 1 (at least once) or 2 " +
+          "(exactly once) it waits for the broker's acknowledgement. Default: `0`.",
+      ),
     ),
-  ),
-  retain: optional(
-    leaf(
-      readFlag,
-      { type: "boolean" },
-      "If true, the broker keeps the message for later subscribers. Default: `false`.",
+    retain: optional(
+      leaf(
+        readFlag,
+        { type: "boolean" },
+        "If true, the broker keeps the message for later subscribers. Default: `false`.",
+      ),
     ),
-  ),
-  to: optional(toKey(SCHEMES)),
-  name: optional(nameOfStep("`PUBLISH` and the topic")),
-  expect: optional(struct("Checks on the step. Only `maxDuration` is available.", { maxDuration: CHECKS.maxDuration })),
-  ...COMMON_KEYS,
-});
+    to: optional(toKey(SCHEMES)),
+    name: optional(nameOfStep("`PUBLISH` and the topic")),
+    expect: optional(
+      struct("Checks on the step. Only `maxDuration` is available.", { maxDuration: CHECKS.maxDuration }),
+    ),
+    ...COMMON_KEYS,
+  },
+  atMostOne(["message", "bodyFile"]),
+);
 
 function readClientId(input: unknown): Read<unknown> {
   const text = readText(MAX_TEXT)(input);
@@ -83,7 +91,7 @@ export const MQTT_LOGIN = struct(
     username: optional(template("The user name, as a template.", MAX_TEXT)),
     password: optional(
       template(
-        "The password, as a template. It requires `username`. Use envsubst to keep it out of the file.",
+        "The password, as a template. It requires `username`. Use `{{ secret.NAME }}` to keep it out of the plan.",
         MAX_TEXT,
       ),
     ),
@@ -95,7 +103,7 @@ type Login = Pick<MqttSettings, "clientId" | "username" | "password">;
 
 interface PublishOptions {
   readonly publish: string;
-  readonly message?: string;
+  readonly message?: unknown;
   readonly qos?: 0 | 1 | 2;
   readonly retain?: boolean;
 }
@@ -112,14 +120,16 @@ export const MQTT: ProtocolDefinition<MqttStep> = {
   defaultName: (step) => [`PUBLISH ${step["publish"] as string}`],
   templates: (step) => templatesAt(step, ["publish", "message"]),
   normalise(step, common, path, context) {
-    const { publish: topic, qos = 0, retain = false, message: body = "" } = step as unknown as PublishOptions;
+    const { publish: topic, qos = 0, retain = false, message = "" } = step as unknown as PublishOptions;
+    const bytes = payloadOf(step, "message");
     return {
       ...common,
       protocol: "mqtt",
       method: "PUBLISH",
       url: checkedTargetOf(step, SCHEMES, path, context),
       headers: {},
-      body,
+      body: bytes.payload === undefined ? (message as string) : null,
+      ...bytes,
       checks: checksOf(common.name, step["expect"] ?? {}),
       captures: [],
       message: {

@@ -3,6 +3,7 @@
 import type { Protos } from "../schema/protos.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import type { Schema } from "../syntax/schema-kit.ts";
+import { stringsIn } from "../syntax/template.ts";
 import type { MetricName } from "../syntax/thresholds.ts";
 import type { Schemes } from "../syntax/url.ts";
 import type { RequestStep } from "../types.ts";
@@ -25,7 +26,7 @@ export interface StepContext {
 }
 
 /** These fields are read in the same way for every protocol. */
-export type CommonFields = Pick<RequestStep, "kind" | "name" | "timeoutMs" | "tags">;
+export type CommonFields = Pick<RequestStep, "kind" | "name" | "timeoutMs" | "tags" | "failOn">;
 
 export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
   /** A step belongs to this protocol if it has one of these keys. */
@@ -44,20 +45,19 @@ export interface ProtocolDefinition<Step extends RequestStep = RequestStep> {
   readonly schema: Schema;
   /** Returns the name of a step that has none, and then its masked form if it can hold credentials. */
   defaultName(step: Written, context: StepContext): readonly [unmasked: string, masked?: string];
-  /** Returns the step's templates except its tags, so that their variables can be checked. */
+  /** Returns the step's templates except its tags and checks, so that their variables can be checked. */
   templates(step: Written): PlacedTemplate[];
   normalise(step: Written, common: CommonFields, path: Path, context: StepContext): Step;
 }
 
-/** Returns the templates under those of `keys` that the step has. A value of any shape counts as its JSON text. */
+/** Returns the templates under those of `keys` that the step has. Every string in a value of any shape is one. */
 export function templatesAt(step: Written, keys: readonly string[]): PlacedTemplate[] {
-  return keys.flatMap((key): PlacedTemplate[] => {
-    const value = step[key];
-    return value === undefined ? [] : [[[key], typeof value === "string" ? value : JSON.stringify(value)]];
-  });
+  return keys.flatMap((key) => stringsIn(step[key]).map((text): PlacedTemplate => [[key], text]));
 }
 
-/** Returns a template for each entry of the map under `key`, because both its name and its value may have variables. */
+/** Returns the templates of each entry of the map under `key`. Both its name and its value may have variables. */
 export function templatesOfEntries(step: Written, key: string): PlacedTemplate[] {
-  return Object.entries(step[key] ?? {}).map(([name, value]) => [[key, name], `${name}=${String(value)}`]);
+  return Object.entries(step[key] ?? {}).flatMap(([name, value]) =>
+    [name, ...stringsIn(value)].map((text): PlacedTemplate => [[key, name], text]),
+  );
 }

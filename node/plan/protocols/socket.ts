@@ -1,13 +1,15 @@
 // Defines the `send` step, which sends a message over TCP, TLS or UDP and is counted like a request.
 
-import { LIMITS } from "../defaults.ts";
-import { CHECKS, captures } from "../schema/expect.ts";
-import { COMMON_KEYS, nameOfStep, template } from "../schema/step.ts";
+import { captures } from "../schema/capture.ts";
+import { CHECKS } from "../schema/expect.ts";
+import { textOrBytes } from "../schema/payload.ts";
+import { COMMON_KEYS, nameOfStep } from "../schema/step.ts";
 import { optional, struct } from "../syntax/schema-kit.ts";
 import type { Schemes } from "../syntax/url.ts";
 import type { SocketStep } from "../types.ts";
 import { capturesOf, checksOf } from "./checks.ts";
 import { checkedTargetOf, targetOf, toKey } from "./destination.ts";
+import { payloadOf } from "./payload.ts";
 import { type ProtocolDefinition, templatesAt } from "./protocol.ts";
 
 const SCHEMES: Schemes = new Map([
@@ -17,11 +19,10 @@ const SCHEMES: Schemes = new Map([
 ]);
 
 const SEND = struct("A message sent over a persistent TCP or TLS connection, or as a UDP datagram.", {
-  send: template(
+  send: textOrBytes(
     "The message, as a template. Nothing is appended, so a line must end with `\\n`. Without `expect` or " +
       "`capture`, the step ends when the " +
       "operating system accepts the data, which does not prove that it arrived.",
-    LIMITS.textBytes,
   ),
   to: optional(toKey(SCHEMES)),
   name: optional(nameOfStep("`SEND` and the target")),
@@ -33,7 +34,9 @@ const SEND = struct("A message sent over a persistent TCP or TLS connection, or 
       {
         json: CHECKS.json,
         body: CHECKS.body,
+        bodySize: CHECKS.bodySize,
         maxDuration: CHECKS.maxDuration,
+        that: CHECKS.that,
       },
     ),
   ),
@@ -58,7 +61,8 @@ export const SOCKET: ProtocolDefinition<SocketStep> = {
     method: "SEND",
     url: checkedTargetOf(step, SCHEMES, path, context),
     headers: {},
-    body: step["send"] as string,
+    body: typeof step["send"] === "string" ? step["send"] : null,
+    ...payloadOf(step, "send"),
     checks: checksOf(common.name, step["expect"] ?? {}),
     captures: capturesOf(step["capture"]),
     message: { awaitsReply: step["expect"] !== undefined || step["capture"] !== undefined },

@@ -3,9 +3,11 @@
 
 import { LIMITS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { parseExpression, referencesOf } from "../syntax/expression.ts";
+import { valid } from "../syntax/read-result.ts";
 import { isMap, readScalar } from "../syntax/schema-kit.ts";
-import { definedBy, writtenSteps } from "../syntax/step-tree.ts";
-import { BUILTINS, takeName, variableName } from "../syntax/template.ts";
+import { definedBy, expressionsOf, writtenSteps } from "../syntax/step-tree.ts";
+import { BUILTINS, parseTemplate, referencesIn, stringsIn, takeName, variableName } from "../syntax/template.ts";
 import type { DataTable } from "../types.ts";
 
 /** One entry under the plan's `data` key, as the user wrote it. */
@@ -85,21 +87,31 @@ export function csvReferences(document: string): CsvReference[] {
 
 /** The variables that a canonical document mentions. */
 export interface VariableNames {
-  /** The templates use these names. */
+  /** The templates and conditions use these names. */
   readonly used: ReadonlySet<string>;
   /** These names have a value without any CSV file: built-in variables, captures and the fields of inline tables. */
   readonly defined: ReadonlySet<string>;
 }
 
+/** Returns the variables that the templates and conditions of a valid document read. */
+export function usedVariables(plan: Readonly<Record<string, unknown>>): Set<string> {
+  const templates = stringsIn([plan["scenarios"], plan["setup"], plan["teardown"], plan["defaults"]]);
+  const references = [
+    ...templates.flatMap((text) => {
+      const parts = text.includes("{{") ? parseTemplate(text) : null;
+      return parts?.ok === true ? referencesIn(parts.value) : [];
+    }),
+    ...writtenSteps(plan).flatMap(([, step]) =>
+      expressionsOf(step).flatMap((text) => referencesOf(valid(parseExpression(text)))),
+    ),
+  ];
+  return new Set(references.flatMap(({ kind, name }) => (kind === "variable" ? name : [])));
+}
+
 export function variableNames(document: string): VariableNames {
   const plan = JSON.parse(document) as Record<string, unknown>;
-  const used = new Set<string>();
+  const used = usedVariables(plan);
   const defined = new Set(Object.keys(BUILTINS));
-  const visit = (value: unknown): void => {
-    if (typeof value === "string") for (const [, name] of value.matchAll(/\{\{\s*(\w+)/g)) used.add(name!);
-    else if (typeof value === "object" && value !== null) Object.entries(value).flat().forEach(visit);
-  };
-  visit([plan["scenarios"], plan["setup"], plan["teardown"], plan["defaults"]]);
   for (const [, step] of writtenSteps(plan)) for (const [name] of definedBy(step)) defined.add(name);
   for (const table of Object.values(tablesOf(plan)) as TableDocument[])
     for (const name of table.fields ?? []) defined.add(name);

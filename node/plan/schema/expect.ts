@@ -1,13 +1,9 @@
-// Defines the schema of checks (`expect`) and captures, and the value types that the steps of all protocols share.
+// Defines the schema of checks (`expect`), and the value types that the steps of all protocols share.
 
-import { LIMITS } from "../defaults.ts";
-import { JSON_PATH_HELP, parseJsonPath } from "../syntax/json-path.ts";
-import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import {
   type Schema,
   choice,
   dictionary,
-  exactlyOne,
   isMap,
   leaf,
   list,
@@ -19,6 +15,16 @@ import {
   struct,
 } from "../syntax/schema-kit.ts";
 import { DURATION_PATTERN, readDuration, readPositiveDuration } from "../syntax/units.ts";
+import {
+  MATCHER,
+  STATUS_MATCHER,
+  expression,
+  operand,
+  readExpected,
+  readJsonPath,
+  readSelector,
+  scalarJson,
+} from "./matcher.ts";
 
 export const TOKEN = /^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}$/;
 const IDENTIFIER = /^[A-Za-z_][A-Za-z0-9_]{0,63}$/;
@@ -41,116 +47,104 @@ export function positiveDuration(description: string): Schema {
 }
 
 export const anyHeaderName = readMatch(TOKEN, "a header name");
-export const scalarJson = { type: ["string", "number", "boolean"] };
 
-/** Defines the expected value of a check. Variables are not expanded in expected values, so a template is rejected. */
-function literal(read: (input: unknown) => Read<unknown>, json: object, description: string): Schema {
-  const check = (input: unknown): Read<unknown> => {
-    const outcome = read(input);
-    if (!outcome.ok || typeof input !== "string" || !input.includes("{{")) return outcome;
-    return bad(`must be literal, because variables are not expanded in checks, but is ${shown(input)}`);
-  };
-  return leaf(check, json, description);
+/** Defines a check that is written either as one expected value or as a map of tests. */
+function valueOrTests(description: string, value: Schema): Schema {
+  return choice(description, [value, MATCHER], (input) => (isMap(input) ? MATCHER : value));
 }
 
-function readJsonPath(input: unknown): Read<unknown> {
-  const path = typeof input === "string" ? parseJsonPath(input) : null;
-  return path === null ? bad(`must be ${JSON_PATH_HELP}, but is ${shown(input)}`) : good(path);
-}
-
-function readRegex(input: unknown): Read<unknown> {
-  const text = readText(LIMITS.regexLength)(input);
-  if (!text.ok) return text;
-  try {
-    return good(new RegExp(text.value));
-  } catch (error) {
-    return bad(`must be a regular expression: ${error instanceof Error ? error.message : String(error)}`);
-  }
-}
-
-const readExpected = (input: unknown): Read<unknown> => (input === null ? good(input) : readScalar(input));
-const readStatus = readInteger(100, 599);
 const statusJson = { type: "integer", minimum: 100, maximum: 599 };
-const statusCode = leaf(readStatus, statusJson, "An HTTP status code.");
+const statusCode = leaf(readInteger(100, 599), statusJson, "An HTTP status code.");
 const statusCodes = list("A list of accepted HTTP status codes.", statusCode, 1, 100);
-const contains = literal(
-  readText(10_000),
-  { type: "string", minLength: 1 },
-  "Text that the response body must contain.",
+const EXPECTED = valueOrTests(
+  "The expected value, or a map of tests.",
+  operand(readExpected, { type: ["string", "number", "boolean", "null"] }, "Text, a number, true, false or null."),
 );
-const containsMap = struct("The long form of the body check.", { contains });
+const EXPECTED_TEXT = valueOrTests(
+  "The expected text, or a map of tests.",
+  operand(readScalar, scalarJson, "The text."),
+);
+const CONDITION = expression("A condition.");
+const CONDITIONS = list("A list of conditions.", CONDITION, 1, 100);
+const SOME = { min: 1, max: 100 };
 
 /** The checks that several protocols have in common. */
 export const CHECKS = {
   body: optional(
-    choice("Text that the response body must contain.", [contains, containsMap], (input) =>
-      isMap(input) ? containsMap : contains,
+    valueOrTests(
+      "Text that the response body must contain, or a map of tests.",
+      operand(readText(10_000), { type: "string", minLength: 1 }, "Text that the response body must contain."),
+    ),
+  ),
+  bodySize: optional(
+    valueOrTests(
+      "The number of bytes in the body after decompression, or a map of tests.",
+      leaf(
+        readInteger(0, Number.MAX_SAFE_INTEGER),
+        { type: "integer", minimum: 0, maximum: Number.MAX_SAFE_INTEGER },
+        "The number of bytes.",
+      ),
     ),
   ),
   json: optional(
     dictionary(
-      "Maps a JSON path to the value that the response body must have at that path.",
+      "Maps a JSON path to the value that the body must have there, or to a map of tests.",
       readJsonPath,
-      literal(
-        readExpected,
-        { type: ["string", "number", "boolean", "null"] },
-        "The expected value: text, a number, true, false or null.",
-      ),
-      { min: 1, max: 100 },
+      EXPECTED,
+      SOME,
     ),
   ),
   headers: optional(
     dictionary(
-      "Maps a response header name to the exact value that the header must have.",
+      "Maps a response header name to its exact value, or to a map of tests.",
       anyHeaderName,
-      literal(readScalar, scalarJson, "The expected value of the header."),
-      {
-        min: 1,
-        max: 100,
-      },
+      EXPECTED_TEXT,
+      SOME,
     ),
   ),
   maxDuration: optional(
     positiveDuration("The maximum time from the start of the request to the last byte of the response."),
+  ),
+  that: optional(
+    choice(
+      "A condition that must hold after the step's captures, or a list of them.",
+      [CONDITION, CONDITIONS],
+      (input) => (Array.isArray(input) ? CONDITIONS : CONDITION),
+    ),
   ),
 };
 
 export const EXPECT = struct("Checks on the response. Each entry is counted as a separate check.", {
   status: optional(
     choice(
-      "The expected status code, or a list of accepted codes. Any other status also fails the request.",
-      [statusCode, statusCodes],
-      (input) => (Array.isArray(input) ? statusCodes : statusCode),
+      "The expected status code, a list of accepted codes, or a map such as `{ lt: 400 }` or `{ not: 500 }`. Any " +
+        "other status also fails the request.",
+      [statusCode, statusCodes, STATUS_MATCHER],
+      (input) => (Array.isArray(input) ? statusCodes : isMap(input) ? STATUS_MATCHER : statusCode),
     ),
   ),
   json: CHECKS.json,
   body: CHECKS.body,
+  bodySize: CHECKS.bodySize,
   headers: CHECKS.headers,
-  maxDuration: CHECKS.maxDuration,
-});
-
-const SOURCES = {
-  json: optional(leaf(readJsonPath, { type: "string" }, `The value in the JSON body at ${JSON_PATH_HELP}.`)),
-  header: optional(leaf(anyHeaderName, { type: "string" }, "The name of a response header.")),
-  regex: optional(
+  contentType: optional(
     leaf(
-      readRegex,
-      { type: "string", maxLength: LIMITS.regexLength },
-      "A regular expression that searches the body. The value is its first group, or the whole match if it has no " +
-        "group.",
+      readMatch(
+        /^(?:json|[\w.+-]{1,100}\/[\w.+-]{1,100})$/,
+        "json, or a media type without parameters such as text/html",
+      ),
+      { type: "string" },
+      "The media type of the response, whatever its parameters. `json` stands for every JSON type.",
     ),
   ),
-};
-
-/** Defines the `capture` key for a protocol whose responses offer the given `sources`. */
-export function captures(sources: readonly (keyof typeof SOURCES)[]): Schema {
-  const entries = Object.fromEntries(sources.map((source) => [source, SOURCES[source]]));
-  return dictionary(
-    "Maps a variable name to the part of the response that sets it. Later steps use it as `{{ name }}`.",
-    readIdentifier,
-    struct(`The source of the value: exactly one of ${sources.join(", ")}.`, entries, exactlyOne(sources)),
-    { min: 1, max: 100 },
-  );
-}
-
-export const CAPTURE = captures(["json", "header", "regex"]);
+  css: optional(
+    dictionary(
+      "Maps a CSS selector to the text of the first element that it finds, or to a map of tests.",
+      readSelector,
+      EXPECTED_TEXT,
+      SOME,
+    ),
+  ),
+  maxDuration: CHECKS.maxDuration,
+  that: CHECKS.that,
+});

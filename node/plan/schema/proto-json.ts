@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import type { Field, Type } from "protobufjs";
 import type { Read } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
+import { Unquoted, jsonTemplate, lastFilterOf, lonePlaceholder } from "../syntax/template.ts";
 import { type Selection, select } from "./proto-path.ts";
 
 const require = createRequire(import.meta.url);
@@ -18,8 +19,6 @@ const protojson = (): typeof import("protobufjs/ext/protojson.js") => require("p
 const MAX_VALUES = 100_000;
 /** A 32-bit float always has 6 significant digits, and 9 digits always distinguish it from its neighbours. */
 const FLOAT_DIGITS = { min: 6, max: 9 } as const;
-/** Matches a variable that `unquoted` has marked, along with the quotes that are removed from the template. */
-const UNQUOTED = /"\\u0000(\{\{[^{}]*\}\})\\u0000"/g;
 /** Matches the message types that ProtoJSON accepts as a string. */
 const WRITTEN_AS_STRING =
   /^\.google\.protobuf\.(?:Timestamp|Duration|FieldMask|(?:U?Int\d+|Float|Double|String|Bytes)?Value)$/;
@@ -59,7 +58,7 @@ export function messageType(type: Type): MessageType {
       const whole = withDefaults(type, toJson(type, type.decode(bytes)), values);
       return values.left < 0 ? null : JSON.stringify(whole);
     },
-    templateOf: (message) => JSON.stringify(mapStrings(type, message, unquoted)).replace(UNQUOTED, "$1"),
+    templateOf: (message) => jsonTemplate(mapStrings(type, message, unquoted)),
     hasVariableMessage(message) {
       let isFound = false;
       mapStrings(type, message, (field, text) => (isFound ||= field.type !== "bool" && unquoted(field, text) !== text));
@@ -98,6 +97,9 @@ function mapStrings(type: Type, message: unknown, change: (field: Field, text: s
       if (typeof value === "string") return change(field, value);
       return isMessage(field.resolvedType) ? mapStrings(field.resolvedType, value, change) : value;
     };
+    // A value with `| json` may stand for a whole list or map, and null is valid in place of either.
+    if (change === sampleOf && typeof written === "string" && lastFilterOf(lonePlaceholder(written)) === "json")
+      return null;
     if (Array.isArray(written)) return written.map(changeOne);
     return field.map && isMap(written) ? mapValues(written, changeOne) : changeOne(written);
   });
@@ -115,11 +117,11 @@ function sampleOf({ type, resolvedType }: Field, text: string): unknown {
 /** Marks a variable for unquoting where ProtoJSON accepts no string: in place of a boolean or a nested message. */
 function unquoted({ type, resolvedType }: Field, text: string): unknown {
   const takesString = isMessage(resolvedType) ? WRITTEN_AS_STRING.test(resolvedType.fullName) : type !== "bool";
-  return !takesString && isVariable(text) ? `\u0000${text}\u0000` : text;
+  return !takesString && isVariable(text) ? new Unquoted(text) : text;
 }
 
 function isVariable(text: string): boolean {
-  return /^\{\{[^{}]*\}\}$/.test(text);
+  return lonePlaceholder(text) !== null;
 }
 
 /** Adds the fields that have their default value. They are not transmitted, but a check expects to find them. */

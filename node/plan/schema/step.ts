@@ -2,10 +2,22 @@
 
 import { LIMITS } from "../defaults.ts";
 import { HEADER_VALUE_PATTERN, REFUSED_HEADERS } from "../syntax/headers.ts";
-import { type Read, bad, shown } from "../syntax/read-result.ts";
-import { type Schema, dictionary, leaf, optional, readMatch, readScalar, readText } from "../syntax/schema-kit.ts";
-import { type TemplatePart, parseTemplate } from "../syntax/template.ts";
-import { TOKEN, positiveDuration, scalarJson } from "./expect.ts";
+import { type Read, bad, good, shown } from "../syntax/read-result.ts";
+import {
+  type Schema,
+  choice,
+  dictionary,
+  leaf,
+  list,
+  oneOf,
+  optional,
+  readMatch,
+  readScalar,
+  readText,
+} from "../syntax/schema-kit.ts";
+import { type TemplatePart, parseTemplate, stringsIn } from "../syntax/template.ts";
+import { TOKEN, positiveDuration } from "./expect.ts";
+import { scalarJson } from "./matcher.ts";
 import { tags } from "./tags.ts";
 
 /**
@@ -33,7 +45,7 @@ export function readScalarTemplate(input: unknown): Read<TemplatePart[]> {
 }
 
 /** Validates the literal text of a header value. The values of variables are checked when the request is sent. */
-function readHeaderValue(input: unknown): Read<unknown> {
+export function readHeaderValue(input: unknown): Read<unknown> {
   const read = readScalarTemplate(input);
   if (!read.ok) return read;
   const literal = read.value.filter((part) => typeof part === "string").join("");
@@ -45,8 +57,12 @@ function readHeaderValue(input: unknown): Read<unknown> {
 }
 
 export function readTemplatesWithin(input: unknown): Read<unknown> {
-  const read = parseTemplate(JSON.stringify(input));
-  return read.ok ? read : bad(read.message.replaceAll('\\"', '"'));
+  return (
+    stringsIn(input)
+      .values()
+      .map(parseTemplate)
+      .find(({ ok }) => !ok) ?? good(input)
+  );
 }
 
 export function readHeaderName(input: unknown): Read<unknown> {
@@ -70,9 +86,23 @@ const TIMEOUT = positiveDuration(
   "The time after which the step fails with a timeout, counted from its start to the last byte. Default: `30s`.",
 );
 
+const FAILURE = oneOf(["error", "status", "check", "capture"], "One kind of failure.");
+const FAILURES = list("A list of kinds of failure.", FAILURE, 1, 4);
+const ONE_FAILURE = oneOf(
+  ["any", "none", "error", "status", "check", "capture"],
+  "One kind of failure, or all or none.",
+);
+const FAIL_ON = choice(
+  "The failures that end the iteration as failed: `error`, `status`, `check`, `capture`, a list of these, `any` or " +
+    "`none`. Default: `none`, but `any` in `setup`, `vuSetup` and `teardown`.",
+  [ONE_FAILURE, FAILURES],
+  (input) => (Array.isArray(input) ? FAILURES : ONE_FAILURE),
+);
+
 /** The steps of every protocol end with these keys. */
 export const COMMON_KEYS = {
   timeout: optional(TIMEOUT),
+  failOn: optional(FAIL_ON),
   tags: optional(tags("Tags for the results of the step. The values are templates.")),
 };
 

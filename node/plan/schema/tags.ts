@@ -4,7 +4,7 @@ import { LIMITS } from "../defaults.ts";
 import { type Read, bad, good, shown } from "../syntax/read-result.ts";
 import { type Schema, dictionary, leaf, readScalar, readText } from "../syntax/schema-kit.ts";
 import { parseTemplate } from "../syntax/template.ts";
-import { scalarJson } from "./expect.ts";
+import { scalarJson } from "./matcher.ts";
 
 /** Results get these tags without the plan's help. Each maps to the hint for a plan that sets it. */
 export const BUILT_IN_TAGS: ReadonlyMap<string, string> = new Map([
@@ -33,7 +33,7 @@ function readName(input: unknown): Read<unknown> {
   return bad(`must be letters, digits and _, and not begin with a digit or __, as a Prometheus label; write ${valid}`);
 }
 
-function readValue(input: unknown): Read<unknown> {
+export function readTagValue(input: unknown): Read<unknown> {
   const scalar = readScalar(input);
   const text = scalar.ok ? readText(LIMITS.tagValueLength)(String(scalar.value)) : scalar;
   if (!text.ok) return text;
@@ -45,6 +45,6 @@ function readValue(input: unknown): Read<unknown> {
 }
 
 export function tags(description: string): Schema {
-  const value = leaf(readValue, scalarJson, "The value of the tag, as a template.");
+  const value = leaf(readTagValue, scalarJson, "The value of the tag, as a template.");
   return dictionary(description, readName, value, { min: 1, max: LIMITS.tags });
 }

@@ -2,31 +2,43 @@
 // canonical document identifies the plan.
 
 import { isMap } from "./schema-kit.ts";
+import { NESTED_FLOWS } from "./step-tree.ts";
 
 /**
  * Maps under these keys keep the user's order. That order determines the order of results, the bytes that are sent, or
  * the default value of a protobuf enum.
  */
 const ORDERED = ["scenarios", "thresholds", "protos"];
-const ORDERED_IN_STEP = ["json", "form", "headers", "capture"];
+const ORDERED_IN_STEP = ["json", "form", "headers", "capture", "query", "multipart", "cookies", "set"];
 
 /** Returns a copy of a plan's values in which every map whose order does not matter is sorted by key. */
 export function canonical(plan: Record<string, unknown>): Record<string, unknown> {
   return sorted(plan, (key, value) => {
     if (key === "scenarios" && isMap(value)) return mapValues(value, scenario);
+    if (key === "setup" || key === "teardown") return steps(value);
+    if (key === "defaults") return step(value);
     return ORDERED.includes(key) ? value : deep(value);
   });
 }
 
 function scenario(value: unknown): unknown {
   if (!isMap(value)) return value;
-  return sorted(value, (key, part) => (key === "flow" && Array.isArray(part) ? part.map(step) : deep(part)));
+  return sorted(value, (key, part) =>
+    key === "flow" || key === "vuSetup" ? steps(part) : key === "defaults" ? step(part) : deep(part),
+  );
+}
+
+function steps(value: unknown): unknown {
+  return Array.isArray(value) ? value.map(step) : deep(value);
 }
 
 function step(value: unknown): unknown {
   if (!isMap(value)) return value;
   return sorted(value, (key, part) => {
     if (key === "expect" && isMap(part)) return sorted(part, (_, check) => check);
+    // A branch of `choose` has a flow like a step.
+    if (key === "choose" || NESTED_FLOWS.includes(key)) return steps(part);
+    if (key === "loop" && isMap(part)) return sorted(part, (_, option) => option);
     return ORDERED_IN_STEP.includes(key) ? part : deep(part);
   });
 }

@@ -1,11 +1,18 @@
-// Parses the subset of JSONPath (RFC 9535) that selects a single value: `$`, `.name`, `["name"]` and `[0]`.
+// Parses JSONPath (RFC 9535). The simple paths of `$`, `.name`, `["name"]` and `[0]` are read here, so that only a
+// plan with other paths loads the library.
+
+import { createRequire } from "node:module";
+import type { JSONPathQuery } from "json-p3";
+import { type Read, bad, good, shown } from "./read-result.ts";
+
+const require = createRequire(import.meta.url);
 
 const SEGMENT = /\.([A-Za-z_][A-Za-z0-9_-]*)|\[(0|[1-9]\d{0,8})\]|\["((?:[^"\\]|\\.)*)"\]|\['([^'\\]*)'\]/y;
 const MAX_PATH = 500;
 
-export const JSON_PATH_HELP = 'a path such as $.id, $[0].id or $["first name"]';
+export const JSON_PATH_HELP = 'a path such as $.id, $[0].id, $["first name"] or $.items[*].id';
 
-/** Returns the member names and indices that lead to the value, or null if the path is not in the supported subset. */
+/** Returns the member names and indices that lead to the value, or null if the path is not a simple one. */
 export function parseJsonPath(path: string): (string | number)[] | null {
   if (!path.startsWith("$") || path.length > MAX_PATH) return null;
   const segments: (string | number)[] = [];
@@ -21,6 +28,17 @@ export function parseJsonPath(path: string): (string | number)[] | null {
     segments.push(index === undefined ? name! : Number(index));
   }
   return segments;
+}
+
+/** Compiles a path for which `parseJsonPath` returns null. */
+export function compileJsonPath(path: unknown): Read<JSONPathQuery> {
+  const help = `must be ${JSON_PATH_HELP}, but is ${shown(path)}`;
+  if (typeof path !== "string" || !path.startsWith("$") || path.length > MAX_PATH) return bad(help);
+  try {
+    return good((require("json-p3") as typeof import("json-p3")).jsonpath.compile(path));
+  } catch (error) {
+    return bad(`${help}: ${error instanceof Error ? error.message : String(error)}`);
+  }
 }
 
 /** Returns the path that `parseJsonPath` reads as these segments. */

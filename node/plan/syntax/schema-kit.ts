@@ -157,3 +157,16 @@ export function oneOf(words: readonly string[], description: string): Schema {
 export function integer(description: string, min: number, max: number): Schema {
   return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);
 }
+
+/** Returns a check that reports an error if the map has more than one of `keys`. */
+export function atMostOne(keys: readonly string[]): (input: Record<string, unknown>) => string[] {
+  return (input) => {
+    const given = present(input, keys);
+    return given.length > 1 ? [`must have at most one of ${keys.join(", ")}, but has ${given.join(" and ")}`] : [];
+  };
+}
+
+/** Refers to a schema that contains the one being defined, and so does not exist yet. */
+export function recursive(description: string, schemaOf: () => Schema): Schema {
+  return v.pipe(v.lazy(schemaOf), v.description(description)) as Schema;
+}

@@ -25,7 +25,7 @@ export function isCredentialName(name: string): boolean {
 }
 
 /** Matches a value that gives nothing away: it is empty, a flag, or made of variables. */
-const NO_SECRET = /^(?:true|false|(?:\{\{\s*\w+\s*\}\})*)$/;
+const NO_SECRET = /^(?:true|false|(?:\{\{\s*\w[\w.-]*\s*\}\})*)$/;
 
 /** Returns the mask in place of the value of a credential, and any other value with the credentials in it masked. */
 export function maskValue(name: string, value: string): string {
@@ -43,7 +43,7 @@ export function maskUrl(url: string): string {
 
 /** Masks the credentials in URLs, `name=value` pairs and JSON members that are part of a longer text. */
 export function maskText(text: string): string {
-  return maskParameters(text, /(?:\{\{\s*\w+\s*\}\}|[^&\s"])*/y).replace(JSON_MEMBER, (whole, start, name) =>
+  return maskParameters(text, /(?:\{\{\s*\w[\w.-]*\s*\}\}|[^&\s"])*/y).replace(JSON_MEMBER, (whole, start, name) =>
     isCredentialName(name) ? start + MASK : whole,
   );
 }

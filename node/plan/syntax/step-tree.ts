@@ -14,6 +14,13 @@ export const SCENARIO_FLOWS = ["vuSetup", "flow"] as const;
 /** These keys of a step or of a branch of `choose` hold steps. */
 export const NESTED_FLOWS: readonly string[] = ["flow", "else", "parallel"];
 
+/** Each of these keys makes a step one that sends nothing itself. */
+export const CONTROL_KEYS = ["think", "choose", "loop", "if", "group", "parallel", "set", "fail"] as const;
+
+export function controlKeyOf(step: Readonly<Values>): (typeof CONTROL_KEYS)[number] | null {
+  return CONTROL_KEYS.find((key) => Object.hasOwn(step, key)) ?? null;
+}
+
 function listsAt(map: unknown, keys: readonly string[], path: Path): PlacedFlow[] {
   if (!isMap(map)) return [];
   return keys.flatMap((key): PlacedFlow[] => (Array.isArray(map[key]) ? [[[...path, key], map[key]]] : []));
@@ -55,6 +62,19 @@ export function definedBy(step: Readonly<Values>): (readonly [name: string, path
     ),
     ...["as", "index"].flatMap((key) => (typeof loop[key] === "string" ? [[loop[key], ["loop", key]] as const] : [])),
   ];
+}
+
+/** Returns the variables that the steps of a flow capture or set. `flow` may be any value. */
+export function definedIn(flow: unknown): string[] {
+  const steps = writtenStepsIn([[], Array.isArray(flow) ? flow : []]);
+  return [...steps].flatMap(([, { capture, set }]) => definedBy({ capture, set }).map(([name]) => name));
+}
+
+/** Returns the conditions and other expressions of a step that stand without braces. */
+export function expressionsOf({ if: condition, loop, expect }: Readonly<Values>): string[] {
+  const ofLoop = isMap(loop) ? [loop["count"], loop["over"], loop["while"], loop["until"]] : [];
+  const ofChecks = isMap(expect) ? [expect["that"]].flat() : [];
+  return [condition, ...ofLoop, ...ofChecks].filter((each) => typeof each === "string");
 }
 
 /** Returns the value at a path that exists in the document. */

@@ -1,6 +1,7 @@
-// Parses templates, which are strings in which `{{ name }}` stands for a variable.
+// Parses templates, which are strings in which `{{ name }}` stands for a variable or another expression.
 
-import { type Read, bad, good } from "./read-result.ts";
+import { type Expression, type Reference, parseUpTo, referencesOf } from "./expression.ts";
+import { type Read, bad, good, valid } from "./read-result.ts";
 
 /** The variables that are available in every template, with their descriptions for docs/plans.md. */
 export const BUILTINS = {
@@ -15,12 +16,18 @@ export const BUILTINS = {
 
 export type Builtin = keyof typeof BUILTINS;
 
-/** A part of a template is either literal text or a reference to a variable. */
-export type TemplatePart = string | { readonly variable: string };
+/** This built-in variable came after the first release, so a column or a capture of the same name takes its place. */
+export const TIMESTAMP = "timestamp";
+
+/** A lone name is always a variable, even one such as `true` or `env`. `text` is the expression as it is written. */
+export type Placeholder = { readonly variable: string } | { readonly expression: Expression; readonly text: string };
+
+export type TemplatePart = string | Placeholder;
 
 const REFERENCE = /^\s*([A-Za-z_][A-Za-z0-9_]*)\s*$/;
 /** Text of this form between braces is more likely the name of a column than an expression. */
 const COLUMN_NAME = /^[\p{L}\p{N}\s_-]{1,64}$/u;
+const HYPHENATED = /^\s*\w+(?:-\w+)+\s*$/;
 const MAX_NAME_LENGTH = 64;
 
 /**
@@ -52,19 +59,83 @@ export function parseTemplate(text: string): Read<TemplatePart[]> {
     if (close < 0) return bad(`has "{{" without "}}" after it`);
     const inside = text.slice(open + 2, close);
     const variable = REFERENCE.exec(inside)?.[1];
-    if (variable === undefined) {
-      const message = `has {{${inside.slice(0, 40)}}}, but the braces may only contain one variable name, such as {{ id }}`;
+    if (variable !== undefined) {
+      parts.push({ variable });
+      at = close + 2;
+      continue;
+    }
+    const read = HYPHENATED.test(inside) ? bad("a subtraction needs blanks") : parseUpTo(text, open + 2, "}}");
+    if (!read.ok) {
+      const message = `has {{${inside.slice(0, 40)}}}, which is neither a variable such as {{ id }} nor an expression: ${read.message}`;
       const name = COLUMN_NAME.test(inside) ? variableName(inside) : "";
       return bad(name === "" ? message : `${message}; a CSV column of that name is {{ ${name} }}`);
     }
-    parts.push({ variable });
-    at = close + 2;
+    const { expression, end } = read.value;
+    parts.push({ expression, text: text.slice(open + 2, end).trim() });
+    at = end + 2;
   }
   if (at < text.length) parts.push(text.slice(at));
   return good(parts);
 }
 
+export function expressionOf(part: Placeholder): Expression {
+  return "variable" in part ? { kind: "variable", name: part.variable } : part.expression;
+}
+
+/** Returns what stands between the braces. */
+export function textOf(part: Placeholder): string {
+  return "variable" in part ? part.variable : part.text;
+}
+
+export function referencesIn(parts: readonly TemplatePart[]): Reference[] {
+  return parts.flatMap((part) => (typeof part === "string" ? [] : referencesOf(expressionOf(part))));
+}
+
 /** Returns the template with `change` applied to its literal text and its variables left as they are. */
 export function mapLiterals(parts: readonly TemplatePart[], change: (text: string) => string): string {
-  return parts.map((part) => (typeof part === "string" ? change(part) : `{{ ${part.variable} }}`)).join("");
+  return parts.map((part) => (typeof part === "string" ? change(part) : `{{ ${textOf(part)} }}`)).join("");
+}
+
+/** Returns the only placeholder of a template that has no other text, or else null. */
+export function lonePlaceholder(template: string): Placeholder | null {
+  const parts = template.startsWith("{{") ? parseTemplate(template) : null;
+  const [part, other] = parts?.ok === true ? parts.value : [];
+  return typeof part === "object" && other === undefined ? part : null;
+}
+
+/** Returns the filter or function that a placeholder applies last, or null. */
+export function lastFilterOf(part: Placeholder | null): string | null {
+  return part !== null && "expression" in part && part.expression.kind === "call" ? part.expression.name : null;
+}
+
+/** Marks a template in a JSON value that gives JSON itself, so that `jsonTemplate` puts no quotes around it. */
+export class Unquoted {
+  readonly template: string;
+
+  constructor(template: string) {
+    this.template = template;
+  }
+}
+
+/** Returns the template of the JSON text of a value whose strings and member names are valid templates. */
+export function jsonTemplate(value: unknown): string {
+  if (value instanceof Unquoted) return value.template;
+  if (typeof value === "string") return lastFilterOf(lonePlaceholder(value)) === "json" ? value : quoted(value);
+  if (Array.isArray(value)) return `[${value.map(jsonTemplate).join(",")}]`;
+  if (typeof value !== "object" || value === null) return JSON.stringify(value);
+  const members = Object.entries(value).map(([name, member]) => `${quoted(name)}:${jsonTemplate(member)}`);
+  return `{${members.join(",")}}`;
+}
+
+/** Only the literal text is escaped, because an expression may contain quotes of its own. */
+function quoted(template: string): string {
+  if (!template.includes("{{")) return JSON.stringify(template);
+  return `"${mapLiterals(valid(parseTemplate(template)), (text) => JSON.stringify(text).slice(1, -1))}"`;
+}
+
+/** Returns the strings and the member names of a JSON value. */
+export function stringsIn(value: unknown): string[] {
+  if (typeof value === "string") return [value];
+  if (typeof value !== "object" || value === null) return [];
+  return (Array.isArray(value) ? value : Object.entries(value)).flatMap(stringsIn);
 }

@@ -20,13 +20,14 @@ function* ofStep(step: RequestStep, path: Path): Generator<Problem> {
       message: `can never pass, because ${reason}`,
     });
     if ((check.kind === "json" || check.kind === "body") && noBody !== null) yield never(check.kind, noBody);
-    if (check.kind === "status" && check.anyOf.every((status) => status < 200))
+    if (check.kind === "status" && check.anyOf.length === 0) yield never("status", "no status fits its bounds");
+    else if (check.kind === "status" && check.anyOf.every((status) => status < 200))
       yield never("status", "a status below 200 is never the final one");
     if (check.kind === "header" && (/^[ \t]|[ \t]$/.test(check.equals) || !HEADER_VALUE_PATTERN.test(check.equals)))
       yield never("headers", `the value of ${check.header} has surrounding blanks or a character that no header has`);
   }
   for (const { variable, source } of step.captures) {
-    if (source.kind === "header" || noBody === null) continue;
+    if (source.kind === "header" || source.kind === "status" || noBody === null) continue;
     yield { path: [...path, "capture", variable], message: `can never find a value, because ${noBody}` };
   }
 }

@@ -1,11 +1,13 @@
 // Warns about keys that are valid but change nothing about the run or its verdict.
 
 import { readTarget, usesKey } from "../protocols/protocols.ts";
-import { type PlannedRequest, requestsOf } from "../requests.ts";
+import { type PlannedRequest, allRequestsOf } from "../requests.ts";
 import { durationMs } from "../schedule/duration.ts";
+import { usedVariables } from "../schema/data.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
 import { isMap } from "../syntax/schema-kit.ts";
+import { valueAt } from "../syntax/step-tree.ts";
 import { METRICS, type MetricName } from "../syntax/thresholds.ts";
 import { isHttpTarget } from "../syntax/url.ts";
 import type { Plan, Scenario, Threshold } from "../types.ts";
@@ -16,11 +18,14 @@ type Values = Readonly<Record<string, unknown>>;
 const NOT_FOR_CALLS = ["client", "pipelining", "redirects", "cookies"];
 
 export function* withoutEffect(document: Values, plan: Plan): Generator<Problem> {
-  const requests = requestsOf(plan);
+  const requests = allRequestsOf(plan);
   yield* unusedTargets(document["target"], plan, requests);
-  yield* unusedTables(document["scenarios"], plan);
-  for (const [scenario, own] of Map.groupBy(requests, (request) => request.scenario))
-    yield* unusedSettings(scenario, own);
+  yield* unusedTables(document, plan);
+  for (const [scenario, own] of Map.groupBy(
+    requests.filter(({ scenarioIndex }) => scenarioIndex >= 0),
+    (request) => request.scenario,
+  ))
+    yield* unusedSettings(document, scenario, own);
   if (plan.protos !== undefined && requests.every(({ step }) => step.protocol !== "grpc"))
     yield noEffect(["protos"], "the plan has no gRPC call");
   // The plan lists the thresholds in the order of the document.
@@ -43,16 +48,12 @@ function noEffect(path: Path, reason: string): Problem {
   return { path, atKey: true, message: `has no effect, because ${reason}` };
 }
 
-function* unusedTargets(
-  written: unknown,
-  { targets, scenarios }: Plan,
-  requests: readonly PlannedRequest[],
-): Generator<Problem> {
+function* unusedTargets(written: unknown, { targets }: Plan, requests: readonly PlannedRequest[]): Generator<Problem> {
   if (!Array.isArray(written)) return;
   const urls = requests.map(({ step }) => step.url);
   // A redirect, or a variable in the origin of a URL, can lead to any HTTP target.
   const isOpen =
-    scenarios.some(({ http }) => (http?.redirects ?? 0) > 0) ||
+    requests.some(({ scenario }) => (scenario.http?.redirects ?? 0) > 0) ||
     urls.some((url) => /^(?:\w+:\/\/)?[^/?]*\{\{/.test(url));
   const originOf = (url: string): string | undefined =>
     url.startsWith("/") ? targets.find(isHttpTarget) : /^https?:/i.test(url) ? URL.parse(url)?.origin : url;
@@ -65,25 +66,25 @@ function* unusedTargets(
   }
 }
 
-function* unusedTables(scenarios: unknown, { data }: Plan): Generator<Problem> {
+function* unusedTables(document: Values, { data }: Plan): Generator<Problem> {
   // A table that still refers to its CSV file has no fields yet.
   const tables = Object.entries(data).filter(([, { fields }]) => fields.length > 0);
   if (tables.length === 0) return;
-  const references = JSON.stringify(scenarios).matchAll(/\{\{(?:\s|\\[nrt])*(\w+)/g);
-  const used = new Set(Array.from(references, ([, name]) => name));
+  const used = usedVariables(document);
   for (const [name, { fields }] of tables) {
     if (fields.some((field) => used.has(field))) continue;
     yield noEffect(["data", name], `no step uses any of its columns, such as {{ ${fields[0]} }}`);
   }
 }
 
-function* unusedSettings(scenario: Scenario, own: readonly PlannedRequest[]): Generator<Problem> {
-  if (scenario.http === undefined) return;
+function* unusedSettings(document: Values, scenario: Scenario, own: readonly PlannedRequest[]): Generator<Problem> {
   const path = ["scenarios", scenario.name, "http"];
+  const http = valueAt(document, path);
+  if (!isMap(http)) return;
   const requests = own.map(({ step }) => step).filter((step) => usesKey(step, "http"));
   if (requests.length === 0) return yield noEffect(path, "the flow has no HTTP request");
   if (requests.some((step) => step.protocol !== "grpc")) return;
-  for (const [key, value] of Object.entries(scenario.http)) {
+  for (const [key, value] of Object.entries(http)) {
     if (NOT_FOR_CALLS.includes(key) || (key === "version" && value === 1.1))
       yield noEffect([...path, key], "it does not apply to gRPC calls, and the flow has no other requests");
   }

@@ -3,6 +3,7 @@
 
 import { METHODS } from "../protocols/http.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { NESTED_FLOWS, PHASES, SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
 
 /** The places of a plan that hold a duration and accept a bare number. `*` stands for any key or index. */
 export const DURATION_PATHS: readonly string[] = [
@@ -15,33 +16,42 @@ export const DURATION_PATHS: readonly string[] = [
   "scenarios.*.maxDuration",
   "scenarios.*.stages.*.duration",
   "scenarios.*.http.idleTimeout",
-  "scenarios.*.flow.*.timeout",
-  "scenarios.*.flow.*.expect.maxDuration",
+  "scenarios.*.pacing",
+  "scenarios.*.defaults.timeout",
+  "defaults.timeout",
+  "observe.interval",
   "thresholds.*.*.delayAbortEval",
 ];
 
-export function* bareDurations(document: unknown): Generator<Problem> {
-  for (const pattern of DURATION_PATHS) {
-    for (const [path, value] of valuesAt(document, pattern.split("."), [])) {
-      if (typeof value !== "number" || value === 0) continue;
-      yield { path, message: `has no unit, so it means ${value} ms; write ${value}s for seconds, or ${value}ms` };
-    }
+/** These places are in every step, wherever it is nested. */
+export const STEP_DURATION_PATHS: readonly string[] = ["timeout", "expect.maxDuration"];
+
+type Values = Readonly<Record<string, unknown>>;
+
+function* matching(document: Values, ofPlan: readonly string[], ofStep: readonly string[]): Generator<[Path, unknown]> {
+  for (const pattern of ofPlan) yield* valuesAt(document, pattern.split("."), []);
+  for (const [path, step] of writtenSteps(document))
+    for (const pattern of ofStep) yield* valuesAt(step, pattern.split("."), path);
+}
+
+export function* bareDurations(document: Values): Generator<Problem> {
+  for (const [path, value] of matching(document, DURATION_PATHS, STEP_DURATION_PATHS)) {
+    if (typeof value !== "number" || value === 0) continue;
+    yield { path, message: `has no unit, so it means ${value} ms; write ${value}s for seconds, or ${value}ms` };
   }
 }
 
 /** Matches the built-in variables that have a new value in every iteration. */
-const UNIQUE = /\{\{\s*(uuid|randomInt|iterationInTest)\s*\}\}/;
+const UNIQUE = /\{\{\s*(uuid|randomInt|iterationInTest|(?:uuid|random|timestamp)\(\))\s*\}\}/;
 
-export function* uniqueTags(document: unknown): Generator<Problem> {
-  for (const pattern of ["scenarios.*.tags.*", "scenarios.*.flow.*.tags.*"]) {
-    for (const [path, value] of valuesAt(document, pattern.split("."), [])) {
-      const variable = UNIQUE.exec(String(value))?.[1];
-      if (variable === undefined) continue;
-      yield {
-        path,
-        message: `uses {{ ${variable} }}, which never repeats, so most of its values will be summed as __other__`,
-      };
-    }
+export function* uniqueTags(document: Values): Generator<Problem> {
+  for (const [path, value] of matching(document, ["scenarios.*.tags.*"], ["tags.*"])) {
+    const variable = UNIQUE.exec(String(value))?.[1];
+    if (variable === undefined) continue;
+    yield {
+      path,
+      message: `uses {{ ${variable} }}, which never repeats, so most of its values will be summed as __other__`,
+    };
   }
 }
 
@@ -61,19 +71,23 @@ function childrenOf(value: unknown): Iterable<[string | number, unknown]> {
 const BRACED = /\$\{([A-Za-z_][\w.]{0,99})(?::?[-=?+][^{}]{0,200})?\}/;
 /** Matches `$NAME`. Bodies are not searched for it, because GraphQL and query languages have such words of their own. */
 const BARE = /(?<![\w$])\$[A-Z][A-Z0-9_]{2,99}(?![\w$])/;
-const BARE_UNDER: readonly unknown[] = ["headers", "metadata", "mqtt"];
+const BARE_UNDER: readonly unknown[] = ["headers", "metadata", "mqtt", "auth", "basic"];
+const STEP_LISTS: readonly unknown[] = [...PHASES, ...SCENARIO_FLOWS, ...NESTED_FLOWS];
 
-export function leftoverVariables(document: unknown): Problem[] {
+export function leftoverVariables({ env: _values, ...document }: Values): Problem[] {
   const warnings: Problem[] = [];
   // The path is a stack that is copied only for a warning, because a plan can hold a million values.
   const path: (string | number)[] = [];
   const search = (text: string, atKey: boolean): void => {
     if (!text.includes("$")) return;
-    const isBareMeant = BARE_UNDER.includes(path.at(-2)) || (path.length === 5 && METHODS.includes(path[4] as "get"));
+    const isBareMeant =
+      BARE_UNDER.includes(path.at(-2)) ||
+      (typeof path.at(-2) === "number" && STEP_LISTS.includes(path.at(-3)) && METHODS.includes(path.at(-1) as "get"));
     const name = BRACED.exec(text)?.[1];
     const found = name === undefined ? (isBareMeant ? BARE.exec(text)?.[0] : undefined) : `\${${name}}`;
     if (found === undefined) return;
-    const message = `has ${found}, which is used as written, because plans do not read environment variables; substitute it first, for example with envsubst`;
+    const variable = /(\w+)\}?$/.exec(found)?.[1] ?? "NAME";
+    const message = `has ${found}, which is used as written; write {{ env.${variable} }} for an environment variable, or substitute it first with envsubst`;
     warnings.push({ path: [...path], atKey, message });
   };
   const visit = (value: unknown): void => {

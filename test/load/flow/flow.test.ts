@@ -12,7 +12,7 @@ const TARGETS = [BASE, "http://127.0.0.1:9090", "tcp://127.0.0.1:7000"];
 /** Renders a step with `{{ run }}` set to a value. */
 function prepare(source, run) {
   const [flow] = compileFlows({ ...planOf(BASE, scenario(rate(1, 1, 1_000), [source])), targets: TARGETS });
-  return flow.steps[0].prepare({ k: 0, row: 0, vu: 0, run, captures: [] });
+  return flow.instructions[0].prepare({ k: 0, row: 0, vu: 0, run, slots: [] });
 }
 
 function destinationOf(url, run) {

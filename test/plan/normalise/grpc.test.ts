@@ -121,7 +121,7 @@ describe("a gRPC call", () => {
       { metadata: { "grpc-timeout": "1S" } },
       /\.metadata\.grpc-timeout: is set by the generator/,
     ],
-    ["the step has a body", { body: "x" }, /\.body: is not a known key/],
+    ["the step has a body of text", { body: "x" }, /\.body: must be a map/],
   ];
   for (const [name, step, error, more] of invalid) {
     it(`is rejected if ${name}`, () => {

@@ -26,9 +26,9 @@ for (const text of [
   "{{}}",
   "{{ a b }}",
   "{{ 1a }}",
-  "{{ a.b }}",
+  "{{ a-b }}",
   "{{ {{ a }} }}",
-  "{{ a | json }}",
+  "{{ a | jsn }}",
   "{{ é }}",
 ]) {
   test(`${text} is rejected`, () => assert.equal(parseTemplate(text).ok, false));

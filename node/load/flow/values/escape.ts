@@ -1,7 +1,7 @@
 // Chooses how to escape a variable's value from its position in the request. The choice is made once per run.
 
-import { parseTemplate } from "../../plan/syntax/template.ts";
-import type { BodyFormat } from "../../plan/types.ts";
+import { parseTemplate } from "../../../plan/syntax/template.ts";
+import type { BodyFormat } from "../../../plan/types.ts";
 
 export type Escape = (value: string) => string;
 
@@ -80,3 +80,10 @@ function* jsonEscapes(template: string): Generator<Escape | null, undefined> {
  * Inserts values unchanged. Headers use this, because they have no escape for the characters that they cannot carry.
  */
 export const verbatim: EscapeContext = () => null;
+
+export const inQuery: EscapeContext = () => escapeComponent;
+
+/** Percent-encodes only what would end the value of a cookie or could not stand in a header. */
+export function escapeCookie(value: string): string {
+  return value.replace(/[^\x20-\x3a\x3c-\x7e]+/g, escapeComponent);
+}

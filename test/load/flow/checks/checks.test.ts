@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Exchange } from "../../../node/load/base/driver.ts";
-import { compileEvaluation } from "../../../node/load/flow/checks.ts";
-import type { Capture, Check } from "../../../node/plan/types.ts";
-import { step } from "../support.ts";
+import type { Exchange } from "../../../../node/load/base/driver.ts";
+import { compileEvaluation } from "../../../../node/load/flow/checks/checks.ts";
+import { Scope } from "../../../../node/load/flow/values/variables.ts";
+import type { Capture, Check } from "../../../../node/plan/types.ts";
+import { step } from "../../support.ts";
 
 interface FakeResponse extends Partial<Omit<Exchange, "body">> {
   readonly text?: string;
@@ -30,7 +31,7 @@ function exchangeOf({ text = "", headers = {}, ...more }: FakeResponse): Exchang
 
 function evaluate(response: FakeResponse, checks: readonly Check[], captures: readonly Capture[] = []) {
   const source = step("/", { checks, captures });
-  const evaluation = compileEvaluation(source);
+  const evaluation = compileEvaluation(source, new Scope({ data: {} }, { flow: [source] }));
   const passed: boolean[] = [];
   const captured: (string | null)[] = [];
   evaluation.evaluate(exchangeOf(response), {

@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LoadswarmError } from "../../../node/common/errors.ts";
-import { verbatim, type EscapeContext } from "../../../node/load/flow/escape.ts";
-import { compileTemplate } from "../../../node/load/flow/template.ts";
-import { Scope, type Variables } from "../../../node/load/flow/variables.ts";
-import type { Plan } from "../../../node/plan/types.ts";
-import { planOf, rate, scenario, step } from "../support.ts";
+import { LoadswarmError } from "../../../../node/common/errors.ts";
+import { verbatim, type EscapeContext } from "../../../../node/load/flow/values/escape.ts";
+import { compileTemplate } from "../../../../node/load/flow/values/template.ts";
+import { Scope, type Variables } from "../../../../node/load/flow/values/variables.ts";
+import type { Plan } from "../../../../node/plan/types.ts";
+import { planOf, rate, scenario, step } from "../../support.ts";
 
 const capture = (variable: string) => ({ variable, source: { kind: "header" as const, header: "x" } });
 
@@ -35,7 +35,7 @@ function render(text: string, more: Partial<Variables> = {}): string | null {
     row: 7,
     vu: 3,
     run: "r1",
-    captures: ["abc", null],
+    slots: ["abc", null],
     ...more,
   });
 }
@@ -49,10 +49,10 @@ const ROWS: readonly (readonly [string, Partial<Variables>, string | null])[] = 
   ["{{ title }}", { row: 7 }, "Brazil"],
   ["{{ title }}", { row: 3_000_002 }, "Cube"],
   ["Bearer {{ token }}", {}, "Bearer abc"],
-  ["{{ token }}", { captures: ["", null] }, ""],
+  ["{{ token }}", { slots: ["", null] }, ""],
   // A capture shadows the data field of the same name, even while the capture has no value.
   ["/x/{{ id }}", {}, null],
-  ["/x/{{ id }}", { captures: [null, "9"] }, "/x/9"],
+  ["/x/{{ id }}", { slots: [null, "9"] }, "/x/9"],
 ];
 
 for (const [text, variables, expected] of ROWS) {
@@ -91,9 +91,9 @@ test("each variable's escape is chosen once from the text before it, and literal
     return before === "" ? null : (value) => `<${value}>`;
   };
   const template = compileTemplate("{{ token }}a{{ token }}{{ id }}", scope, context);
-  const variables = { k: 0, row: 0, vu: 0, run: "r", captures: ["x", "y"] };
+  const variables = { k: 0, row: 0, vu: 0, run: "r", slots: ["x", "y"] };
   assert.equal(template.render(variables), "xa<x><y>");
   assert.equal(template.render(variables), "xa<x><y>");
-  assert.equal(template.render({ ...variables, captures: ["x", null] }), null);
+  assert.equal(template.render({ ...variables, slots: ["x", null] }), null);
   assert.deepEqual(prefixes, ["", "{{}}a", "{{}}a{{}}"]);
 });

@@ -4,13 +4,20 @@ import assert from "node:assert/strict";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { TargetGuard } from "../../../node/load/base/guard.ts";
-import { type Escape, escapeComponent, escapeJson, escapePath, inBody, inUrl } from "../../../node/load/flow/escape.ts";
-import { runAlone } from "../../../node/load/flow/run-alone.ts";
-import { parsePlan } from "../../../node/plan/parse.ts";
-import { forSeeds } from "../../support/random.ts";
-import { failuresOf } from "../session/support.ts";
-import { startTarget } from "../support.ts";
+import { TargetGuard } from "../../../../node/load/base/guard.ts";
+import { runAlone } from "../../../../node/load/flow/run-alone.ts";
+import {
+  type Escape,
+  escapeComponent,
+  escapeJson,
+  escapePath,
+  inBody,
+  inUrl,
+} from "../../../../node/load/flow/values/escape.ts";
+import { parsePlan } from "../../../../node/plan/parse.ts";
+import { forSeeds } from "../../../support/random.ts";
+import { failuresOf } from "../../session/support.ts";
+import { startTarget } from "../../support.ts";
 
 /** Each row holds a value and its escaped forms for a path, for a query or form, and for JSON. */
 const VALUES: readonly (readonly [string, string, string, string])[] = [

@@ -1,0 +1,33 @@
+// The instructions that a flow is compiled to. They form one flat list, so that an iteration needs only a position.
+
+import type { ThinkStep } from "../../plan/types.ts";
+import type { Variables } from "./values/variables.ts";
+
+/** What a control instruction can do with the iteration that runs it. */
+export interface Controlled extends Variables {
+  /** Ends the iteration as failed. `step` is the name under which the summary lists the reason. */
+  fail(step: string, reason: string): void;
+  /** Notes that the VU has got through `vuSetup`. */
+  markReady(): void;
+  recordGroup(name: string, durationMs: number): void;
+}
+
+/** `run` returns the position of the next instruction. */
+export interface Control {
+  readonly kind: "control";
+  run(iteration: Controlled): number;
+}
+
+/** This ends a round of a loop, and is the only instruction that jumps backwards. */
+export interface Repeat {
+  readonly kind: "repeat";
+  readonly to: number;
+}
+
+/** The instructions between each two neighbouring bounds run at the same time. The flow continues at the last bound. */
+export interface Fork {
+  readonly kind: "fork";
+  readonly bounds: readonly number[];
+}
+
+export type Instruction<Request> = Request | ThinkStep | Control | Repeat | Fork;

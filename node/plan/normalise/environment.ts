@@ -1,0 +1,80 @@
+// Fills in `{{ env.NAME }}` where a plan has a setting such as a target or a rate. In templates the reference stays, and
+// its value is kept under the document's `env`, so that the value is escaped like any other and never read as a template.
+
+import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { isMap } from "../syntax/schema-kit.ts";
+import { SCENARIO_FLOWS, writtenSteps } from "../syntax/step-tree.ts";
+
+type Values = Record<string, unknown>;
+
+/** Returns the value of a variable, or undefined if it is not set. */
+export type Environment = (name: string) => string | undefined;
+
+/** The variables that are `given` win over those under the document's own `env`. */
+export function environmentOf(document: Values, given: Readonly<Record<string, string | undefined>> = {}): Environment {
+  const own = isMap(document["env"]) ? document["env"] : {};
+  return (name) =>
+    (Object.hasOwn(given, name) ? given[name] : undefined) ??
+    (Object.hasOwn(own, name) ? String(own[name]) : undefined);
+}
+
+export function missingVariable(name: string): string {
+  return `uses env.${name}, which is not set; pass -e ${name}=VALUE, export it, or give it a default under env`;
+}
+
+const REFERENCE = /\{\{\s*env\.([A-Za-z_]\w*)\s*\}\}/g;
+const OF_PLAN = ["target", "start", "onMinority", "precision", "tls", "proxy", "hosts", "observe", "thresholds"];
+const OF_STEP = ["timeout", "think", "to", "qos", "bodyFile"];
+/** The other keys of a scenario are settings. */
+const NOT_OF_SCENARIO: readonly string[] = [...SCENARIO_FLOWS, "tags", "mqtt", "defaults"];
+
+/** Yields the maps of a document that hold settings, each with its path and the keys of those settings. */
+function* settingsOf(document: Values): Generator<readonly [unknown, Path, readonly string[]]> {
+  const entries = (key: string): [string, unknown][] => Object.entries(isMap(document[key]) ? document[key] : {});
+  yield [document, [], OF_PLAN];
+  yield [document["defaults"], ["defaults"], ["timeout", "http"]];
+  for (const [name, table] of entries("data")) yield [table, ["data", name], ["csv", "json", "order"]];
+  for (const [name, scenario] of entries("scenarios")) {
+    if (!isMap(scenario)) continue;
+    yield [scenario, ["scenarios", name], Object.keys(scenario).filter((key) => !NOT_OF_SCENARIO.includes(key))];
+    yield [scenario["defaults"], ["scenarios", name, "defaults"], ["timeout"]];
+  }
+  for (const [path, step] of writtenSteps(document)) {
+    const { expect, loop, choose } = step;
+    yield [step, path, OF_STEP];
+    if (expect !== undefined) yield [expect, [...path, "expect"], ["status", "maxDuration"]];
+    if (isMap(loop)) yield [loop, [...path, "loop"], isMap(loop["count"]) ? ["max", "count"] : ["max"]];
+    if (Array.isArray(choose))
+      for (const [i, branch] of choose.entries()) yield [branch, [...path, "choose", i], ["weight"]];
+  }
+}
+
+/** Changes the document in place, and returns the problems. */
+export function fillSettings(document: Values, environment: Environment): Problem[] {
+  const problems: Problem[] = [];
+  const filled = (value: unknown, path: Path): unknown => {
+    if (Array.isArray(value)) return value.map((each, i) => filled(each, [...path, i]));
+    if (isMap(value))
+      return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, filled(each, [...path, key])]));
+    if (typeof value !== "string") return value;
+    const text = value.replace(REFERENCE, (reference, name: string) => {
+      const found = environment(name);
+      // `tls` and `proxy` may name secrets, so a brace could turn the value into such a reference.
+      if (found !== undefined && !/[{}]/.test(found)) return found;
+      const message =
+        found === undefined ? missingVariable(name) : `uses env.${name}, whose value must not contain { or } here`;
+      problems.push({ path, message });
+      return reference;
+    });
+    return text !== value && /^(?:-?\d{1,15}(?:\.\d+)?|true|false)$/.test(text) ? typed(text) : text;
+  };
+  for (const [map, path, keys] of settingsOf(document)) {
+    if (isMap(map)) for (const key of keys) if (Object.hasOwn(map, key)) map[key] = filled(map[key], [...path, key]);
+  }
+  return problems;
+}
+
+/** A number or a flag gets the type that it would have if it were written in the plan. */
+function typed(text: string): number | boolean {
+  return text === "true" || text === "false" ? text === "true" : Number(text);
+}

@@ -1,0 +1,159 @@
+// Converts all flows of a document in the order in which they run: setup, the scenarios, and teardown.
+
+import type { PlacedTemplate, StepContext, Written } from "../protocols/protocol.ts";
+import { requestsIn } from "../steps.ts";
+import type { Path } from "../syntax/diagnostics.ts";
+import { isMap } from "../syntax/schema-kit.ts";
+import { definedIn } from "../syntax/step-tree.ts";
+import type { HttpSettings, Plan, Scenario, Step } from "../types.ts";
+import { normaliseFlow } from "./flow.ts";
+import { type FlowContext, readTags } from "./request.ts";
+import { StepDefaults } from "./step-defaults.ts";
+import type { StepNames } from "./step-names.ts";
+import { KnownVariables, type VariableContext } from "./variables.ts";
+
+/** The plan-wide state against which steps are validated. */
+export interface PlanContext extends Omit<StepContext, "scenario">, VariableContext {
+  readonly names: StepNames;
+  readonly data: Plan["data"];
+  isValid(path: Path): boolean;
+}
+
+export type ScenarioSteps = Pick<Scenario, "flow" | "vuSetup" | "http" | "tables" | "vuTables">;
+
+export interface Flows {
+  readonly phases: Pick<Plan, "setup" | "teardown" | "phaseHttp">;
+  readonly scenarios: ReadonlyMap<string, ScenarioSteps>;
+}
+
+/** What every flow of the plan starts from. */
+interface Shared {
+  readonly plan: PlanContext;
+  readonly defaults: StepDefaults;
+  readonly http: HttpSettings | undefined;
+  /** These are the variables of setup. */
+  readonly inherited: readonly string[];
+}
+
+export function normaliseFlows(document: Written, plan: PlanContext): Flows {
+  const written = plan.isValid(["defaults"]) && isMap(document["defaults"]) ? document["defaults"] : {};
+  const defaults = new StepDefaults(written, ["defaults"], null);
+  const http = written["http"] as HttpSettings | undefined;
+  const setup = phaseOf("setup", document, { plan, defaults, http, inherited: [] });
+  const shared = { plan, defaults, http, inherited: setup.defined };
+  const scenarios = new Map(
+    Object.entries(isMap(document["scenarios"]) ? document["scenarios"] : {}).map(([name, scenario]) => [
+      name,
+      isMap(scenario) ? scenarioOf(scenario, ["scenarios", name], shared) : { flow: [] },
+    ]),
+  );
+  const phases = { ...setup.steps, ...phaseOf("teardown", document, shared).steps };
+  if (["setup", "scenarios", "teardown"].every((key) => plan.isValid([key]))) defaults.checkUnused(plan.problems);
+  // A login in setup or teardown should hold for the steps after it, as it does in vuSetup.
+  return {
+    scenarios,
+    phases: Object.keys(phases).length === 0 ? {} : { ...phases, phaseHttp: { cookies: true, ...http } },
+  };
+}
+
+function contextOf({ plan, defaults, inherited }: Shared, flows: readonly unknown[]): FlowContext {
+  const variables = new KnownVariables(plan, inherited, flows.flatMap(definedIn));
+  return {
+    ...plan,
+    variables,
+    defaults,
+    scenario: {},
+    tags: {},
+    group: null,
+    uncheckedTags: new Map(),
+    isStrict: true,
+  };
+}
+
+function phaseOf(
+  phase: "setup" | "teardown",
+  document: Written,
+  shared: Shared,
+): { steps: Flows["phases"]; defined: readonly string[] } {
+  if (document[phase] === undefined) return { steps: {}, defined: [] };
+  const context = contextOf(shared, [document[phase]]);
+  const steps = normaliseFlow(document[phase], [phase], context);
+  const { read, defined } = context.variables;
+  for (const [name, { order, fields }] of Object.entries(shared.plan.data)) {
+    const field = order === "unique" ? fields.find((each) => read.has(each)) : undefined;
+    if (field === undefined) continue;
+    const message = `uses {{ ${field} }}, but the rows of the unique table ${name} are only for the scenarios`;
+    context.problems.push({ path: read.get(field)!, message });
+  }
+  checkCookies(steps, shared.http, ["defaults"], context);
+  return { steps: { [phase]: steps }, defined };
+}
+
+function scenarioOf(written: Written, path: Path, shared: Shared): ScenarioSteps {
+  const { isValid, problems, data } = shared.plan;
+  const scenario = Object.fromEntries(Object.entries(written).filter(([key]) => isValid([...path, key])));
+  const placed = (key: string): [string, PlacedTemplate][] =>
+    Object.entries(readTags(scenario[key])).map(([name, text]) => [name, [[...path, key, name], text]]);
+  const context: FlowContext = {
+    ...contextOf(shared, [written["vuSetup"], written["flow"]]),
+    scenario,
+    defaults: new StepDefaults(scenario["defaults"], [...path, "defaults"], shared.defaults),
+    tags: readTags(scenario["tags"]),
+  };
+  const vuSetup = normaliseFlow(written["vuSetup"], [...path, "vuSetup"], context);
+  const readByVu = takeUniqueTables(data, context.variables);
+  // The MQTT login may use what vuSetup defines. Every publish step renders it, so it counts as read by the flow.
+  context.variables.checkTemplates(new Map(placed("mqtt")).values(), true);
+  const flow = normaliseFlow(written["flow"], [...path, "flow"], {
+    ...context,
+    isStrict: false,
+    uncheckedTags: new Map(placed("tags")),
+  });
+  if (isValid(path)) context.defaults.checkUnused(problems);
+  if (Array.isArray(scenario["flow"]) && requestsIn(flow).length === 0)
+    problems.push({
+      path: [...path, "flow"],
+      message: "must have at least one request: pauses alone generate no load",
+    });
+  const own = (scenario["http"] as HttpSettings | undefined) ?? shared.http;
+  const setsCookies = checkCookies(
+    [...vuSetup, ...flow],
+    own,
+    scenario["http"] === undefined ? ["defaults"] : path,
+    context,
+  );
+  const http = setsCookies || requestsIn(vuSetup).length > 0 ? { cookies: true, ...own } : own;
+  const tables = takeUniqueTables(data, context.variables);
+  const vuTables = readByVu.filter((name) => !tables.includes(name));
+  return {
+    flow,
+    ...(written["vuSetup"] === undefined ? {} : { vuSetup }),
+    ...(http === undefined ? {} : { http }),
+    ...(Object.values(data).some(({ order }) => order === "unique") ? { tables, vuTables } : {}),
+  };
+}
+
+/** Returns the unique tables that have been read since the previous call. */
+function takeUniqueTables(data: Plan["data"], variables: KnownVariables): string[] {
+  const { read } = variables;
+  const tables = Object.entries(data).filter(
+    ([, { order, fields }]) => order === "unique" && fields.some((field) => read.has(field)),
+  );
+  variables.read = new Map();
+  return tables.map(([name]) => name);
+}
+
+/** Returns true if a step sets cookies, and adds a problem if the settings at `path` forbid that. */
+function checkCookies(
+  steps: readonly Step[],
+  http: HttpSettings | undefined,
+  path: Path,
+  { problems }: FlowContext,
+): boolean {
+  const step = requestsIn(steps).find(({ cookies }) => cookies !== undefined);
+  if (step !== undefined && http?.cookies === false) {
+    const message = `is false, but the step ${step.name} has cookies; remove one of them, or send a cookie header instead`;
+    problems.push({ path: [...path, "http", "cookies"], message });
+  }
+  return step !== undefined;
+}

@@ -1,0 +1,93 @@
+// Converts a step that sends something. It gives the step its defaults, its tags and a unique name.
+
+import { DEFAULTS, LIMITS } from "../defaults.ts";
+import type { PlacedTemplate, ProtocolDefinition, StepContext, Written } from "../protocols/protocol.ts";
+import type { Tags } from "../requests.ts";
+import type { Path } from "../syntax/diagnostics.ts";
+import { isMap } from "../syntax/schema-kit.ts";
+import { ms } from "../syntax/units.ts";
+import type { Failure, RequestStep } from "../types.ts";
+import type { StepDefaults } from "./step-defaults.ts";
+import type { StepNames } from "./step-names.ts";
+import type { KnownVariables } from "./variables.ts";
+
+/** The state against which the steps of one scenario or phase are validated. */
+export interface FlowContext extends StepContext {
+  readonly names: StepNames;
+  readonly variables: KnownVariables;
+  readonly defaults: StepDefaults;
+  /** The tags of the scenario and of the group that the flow belongs to. */
+  readonly tags: Tags;
+  readonly group: string | null;
+  /** A scenario's tag is checked at the first step that has it, because later steps only know more variables. */
+  readonly uncheckedTags: Map<string, PlacedTemplate>;
+  /** In setup, vuSetup and teardown, any failure counts unless the step itself says otherwise. */
+  readonly isStrict: boolean;
+  /** Returns false if schema validation found an error at or below the path. */
+  isValid(path: Path): boolean;
+}
+
+const FAILURES: readonly Failure[] = ["error", "status", "check", "capture"];
+const FROM_DEFAULTS = { url: ["auth", "headers", "query"], method: ["auth"], to: [] } as const;
+
+export function requestOf(
+  written: Written,
+  definition: ProtocolDefinition,
+  path: Path,
+  context: FlowContext,
+): RequestStep {
+  const { variables, defaults } = context;
+  const placed = (templates: readonly PlacedTemplate[]): PlacedTemplate[] =>
+    templates.map(([keys, text]) => [[...path, ...keys], text]);
+  variables.checkTemplates(placed(definition.templates(written)), true);
+  variables.checkTemplates(
+    [...tagTemplates(written, path, context), ...operands(written["expect"], [...path, "expect"])],
+    false,
+  );
+  const step = defaults.apply(written, FROM_DEFAULTS[definition.destination], variables);
+  const name = (step["name"] as string | undefined) ?? context.names.generate(...definition.defaultName(step, context));
+  const timeoutMs = ms(step["timeout"] ?? defaults.settingOf("timeout"), DEFAULTS.timeoutMs);
+  const failures = step["failOn"] ?? (context.isStrict ? "any" : defaults.settingOf("failOn")) ?? "none";
+  const failOn =
+    failures === "none" ? {} : { failOn: failures === "any" ? FAILURES : ([failures].flat() as Failure[]) };
+  const common = { kind: "request", name, timeoutMs, ...tagsOf(step, path, context), ...failOn } as const;
+  return definition.normalise(step, common, path, context);
+}
+
+/** Yields the values that the checks compare with. */
+function* operands(expect: unknown, path: Path): Generator<PlacedTemplate> {
+  if (!isMap(expect)) return;
+  for (const key of ["body", "bodySize"]) yield* operandsOf(expect[key], [...path, key]);
+  for (const key of ["json", "headers", "css"])
+    for (const [name, expected] of Object.entries(expect[key] ?? {})) yield* operandsOf(expected, [...path, key, name]);
+}
+
+function* operandsOf(expected: unknown, path: Path): Generator<PlacedTemplate> {
+  if (typeof expected === "string") yield [path, expected];
+  if (typeof expected !== "object" || expected === null) return;
+  for (const [key, operand] of Object.entries(expected)) if (key !== "regex") yield* operandsOf(operand, path);
+}
+
+/** Returns the tags as they are written under a valid `tags` key, with numbers and booleans as text. */
+export function readTags(written: unknown): Tags {
+  return Object.fromEntries(Object.entries(written ?? {}).map(([name, value]) => [name, String(value)]));
+}
+
+function tagsOf(step: Written, path: Path, context: FlowContext): { readonly tags?: Tags } {
+  const tags = step["tags"] === undefined ? context.tags : { ...context.tags, ...readTags(step["tags"]) };
+  const count = Object.keys(tags).length;
+  if (count > LIMITS.tags) {
+    const message = `must have at most ${LIMITS.tags} entries together with the scenario's tags, but has ${count}`;
+    context.problems.push({ path: [...path, "tags"], message });
+  }
+  return count === 0 ? {} : { tags };
+}
+
+/** Yields the step's own tags, and those of its scenario's unchecked tags that it inherits, which it removes. */
+function* tagTemplates(step: Written, path: Path, { uncheckedTags, tags }: FlowContext): Generator<PlacedTemplate> {
+  const own = readTags(step["tags"]);
+  for (const [name, text] of Object.entries(own)) yield [[...path, "tags", name], text];
+  for (const [name, placed] of uncheckedTags) {
+    if (!Object.hasOwn(own, name) && tags[name] === placed[1] && uncheckedTags.delete(name)) yield placed;
+  }
+}

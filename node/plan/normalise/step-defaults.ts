@@ -1,0 +1,102 @@
+// Gives a step the keys of `defaults` that it lacks.
+
+import { METHODS } from "../protocols/http.ts";
+import type { Written } from "../protocols/protocol.ts";
+import type { Path, Problem } from "../syntax/diagnostics.ts";
+import { isMap, present } from "../syntax/schema-kit.ts";
+import { stringsIn } from "../syntax/template.ts";
+import type { KnownVariables } from "./variables.ts";
+
+/** This is one header, one query parameter, or `auth`, whose name is then that of its header. */
+interface Entry {
+  readonly key: "headers" | "query" | "auth";
+  readonly name: string;
+  readonly value: unknown;
+  readonly path: Path;
+  readonly templates: readonly string[];
+  /** These are the reads of the latest flow in which a step got the entry. It is checked once for each flow. */
+  usedIn: KnownVariables["read"] | null;
+  /** These are the variables of a flow in which a step could not have the entry. */
+  skippedIn: KnownVariables | null;
+}
+
+/** The `defaults` of the plan or of one scenario. */
+export class StepDefaults {
+  readonly #written: Written;
+  readonly #outer: StepDefaults | null;
+  readonly #entries: Entry[] = [];
+
+  /** `written` must be valid. The `outer` defaults apply where these say nothing. */
+  constructor(written: unknown, path: Path, outer: StepDefaults | null) {
+    this.#written = isMap(written) ? written : {};
+    this.#outer = outer;
+    const add = (key: Entry["key"], name: string, value: unknown, at: Path): unknown =>
+      this.#entries.push({
+        key,
+        name,
+        value,
+        path: at,
+        templates: stringsIn([name, value]),
+        usedIn: null,
+        skippedIn: null,
+      });
+    if (this.#written["auth"] !== undefined) add("auth", "authorization", this.#written["auth"], [...path, "auth"]);
+    for (const key of ["headers", "query"] as const)
+      for (const [name, value] of Object.entries(this.#written[key] ?? {})) add(key, name, value, [...path, key, name]);
+  }
+
+  settingOf(key: "timeout" | "failOn"): unknown {
+    return this.#written[key] ?? this.#outer?.settingOf(key);
+  }
+
+  /**
+   * Returns the step with the entries under `keys` added. An entry whose variable no earlier step defines is left out,
+   * so that the request that fetches a token does not need that token.
+   */
+  apply(step: Written, keys: readonly Entry["key"][], variables: KnownVariables): Written {
+    if (step["defaults"] === false) return step;
+    let result = step;
+    for (const entry of this.#entries) {
+      const { key, name, value, templates } = entry;
+      if (!keys.includes(key) || hasOwn(result, entry)) continue;
+      if (!templates.every((text) => variables.canRender(text))) {
+        entry.skippedIn = variables;
+        continue;
+      }
+      if (entry.usedIn !== variables.read) check(entry, variables);
+      entry.usedIn = variables.read;
+      result = { ...result, [key]: key === "auth" ? value : { ...(result[key] as object), [name]: value } };
+    }
+    return this.#outer?.apply(result, keys, variables) ?? result;
+  }
+
+  /** Adds a problem for each entry that no step could have. Its variable is probably misspelt. */
+  checkUnused(problems: Problem[]): void {
+    for (const entry of this.#entries) {
+      if (entry.usedIn !== null || entry.skippedIn === null) continue;
+      const before = problems.length;
+      check(entry, entry.skippedIn);
+      const message = "applies to no step, because none comes after the step that defines its variable";
+      if (problems.length === before) problems.push({ path: entry.path, message });
+    }
+  }
+}
+
+function check({ templates, path }: Entry, variables: KnownVariables): void {
+  variables.checkTemplates(
+    templates.map((text) => [path, text]),
+    true,
+  );
+}
+
+function hasOwn(step: Written, { key, name }: Entry): boolean {
+  if (key === "query") {
+    const url = step[present(step, METHODS)[0]!] as string;
+    return new URLSearchParams(url.split("?")[1]).has(name) || Object.hasOwn(step["query"] ?? {}, name);
+  }
+  const lower = name.toLowerCase();
+  if (lower === "authorization" && step["auth"] !== undefined) return true;
+  // A form sent under the content type of the plan's other requests would be unreadable.
+  if (lower === "content-type" && present(step, ["form", "multipart"]).length > 0) return true;
+  return Object.keys(step["headers"] ?? step["metadata"] ?? {}).some((each) => each.toLowerCase() === lower);
+}
