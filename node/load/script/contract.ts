@@ -45,7 +45,7 @@ export const suspension = {
 
 /** Carries a result through a promise, which would otherwise wait for a result that is itself a promise. */
 export class Box {
-  value: unknown;
+  declare value: unknown;
 
   constructor(value?: unknown) {
     this.value = value;
@@ -84,7 +84,7 @@ export function claim(): Promise<unknown> {
 /** Wraps a function that blocks in k6. If it returns a promise, the script waits for that promise. */
 export function blocking<F extends (...args: never[]) => unknown>(fn: F): F {
   return function (this: unknown, ...args: never[]): unknown {
-    const result = fn.apply(this, args);
+    const result = Reflect.apply(fn, this, args) as unknown;
     return result instanceof Promise && !isSuspended(result) ? suspend(result) : result;
   } as F;
 }

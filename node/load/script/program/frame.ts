@@ -5,14 +5,17 @@ import { Box, claim, suspend, suspension, unbox } from "../contract.ts";
 import type { Turns } from "./turns.ts";
 
 export class Frame extends Box {
-  protected readonly turns: Turns;
+  // The constructor sets these fields, because V8 runs initialisers of fields in a separate call.
+  declare protected readonly turns: Turns;
   /** The line at which the body last waited, or 0 if it has not. */
-  protected line = 0;
-  #hasFailed = false;
+  declare protected line: number;
+  declare private hasFailed: boolean;
 
   constructor(turns: Turns) {
     super();
     this.turns = turns;
+    this.line = 0;
+    this.hasFailed = false;
   }
 
   /** The body awaits the result of this method after a call that blocked. */
@@ -43,28 +46,28 @@ export class Frame extends Box {
   fail(thrown: unknown): void {
     const error = this.turns.findUnawaited() ?? thrown;
     if (this.line !== 0) throw error;
-    this.#hasFailed = true;
+    this.hasFailed = true;
     this.value = error;
   }
 
   /** Gives the result of the outer function. Under `new`, `getSelf` returns the new object. */
   end(body: Promise<unknown>, getSelf?: () => unknown): unknown {
-    if (this.line !== 0) return getSelf === undefined ? suspend(body, this.line) : this.#suspendNew(body, getSelf);
-    if (this.#hasFailed) throw this.value;
+    if (this.line !== 0) return getSelf === undefined ? suspend(body, this.line) : suspendNew(body, this.line, getSelf);
+    if (this.hasFailed) throw this.value;
     return this.value;
   }
+}
 
-  /** The new object is the token, since a subclass takes the result of the constructor as its `this`. */
-  #suspendNew(body: Promise<unknown>, getSelf: () => unknown): unknown {
-    let self: unknown;
-    try {
-      self = getSelf();
-    } catch {
-      // The constructor of a subclass blocked before it called `super()`, so the promise stands in for its object.
-    }
-    const result = body.then(() => new Box(Object(this.value) === this.value ? this.value : getSelf()));
-    return suspend(result, this.line, self ?? result);
+/** The new object is the token, since a subclass takes the result of the constructor as its `this`. */
+function suspendNew(body: Promise<unknown>, line: number, getSelf: () => unknown): unknown {
+  let self: unknown;
+  try {
+    self = getSelf();
+  } catch {
+    // The constructor of a subclass blocked before it called `super()`, so the promise stands in for its object.
   }
+  const result = body.then((box) => (Object(unbox(box)) === unbox(box) ? box : new Box(getSelf())));
+  return suspend(result, line, self ?? result);
 }
 
 /**
