@@ -97,7 +97,7 @@ export class CsvScanner {
     span.hasEscapes = false;
     span.isQuoted = bytes[at] === QUOTE;
     if (span.isQuoted) return this.#readQuoted(span, at + 1);
-    while (!this.#isCellEnd(at)) at++;
+    at = this.#endOfPlainText(at);
     span.valueFrom = from;
     span.valueTo = span.to = this.#at = at;
     if (at > from && (mayBeBlank(bytes[from]!) || mayBeBlank(bytes[at - 1]!))) this.#trim(span);
@@ -120,6 +120,18 @@ export class CsvScanner {
     span.valueTo = at;
     span.to = this.#at = this.#afterPadding(at + 1);
     return this.#isCellEnd(this.#at) || this.#fail(TEXT_AFTER_QUOTE);
+  }
+
+  /** Most bytes of a file pass through this loop, so it rules them out with two comparisons. */
+  #endOfPlainText(from: number): number {
+    const { bytes } = this;
+    const separatorStart = this.#separator[0];
+    let at = from;
+    for (const { length } = bytes; at < length; at++) {
+      const byte = bytes[at]!;
+      if ((byte === separatorStart || byte <= CARRIAGE_RETURN) && this.#isCellEnd(at)) break;
+    }
+    return at;
   }
 
   #trim(span: Span): void {

@@ -24,7 +24,10 @@ export class TableWriter {
     this.#addTag(FIRST_TEXT_TAG + 2 * (to - from), to - from);
     const bytes = this.#bytes;
     if (to - from > SHORT_TEXT_BYTES) this.#size += source.copy(bytes, this.#size, from, to);
-    else for (let at = from; at < to; at++) bytes[this.#size++] = source[at]!;
+    else {
+      for (let at = from, size = this.#size; at < to;) bytes[size++] = source[at++]!;
+      this.#size += to - from;
+    }
   }
 
   /** With `isJson`, the text is a JSON value other than a string. */
