@@ -69,7 +69,7 @@ export class TableWriter {
   }
 }
 
-/** The bytes come from whoever published the plan. If they are damaged, cells have no value, and nothing throws. */
+/** The bytes come from the publisher of the plan. If they are damaged, cells have no value, and nothing throws. */
 export class PackedTable {
   readonly rowCount: number;
   readonly #bytes: Buffer;
