@@ -6,7 +6,8 @@ import { availableParallelism } from "node:os";
 
 /** These tests start swarms, wait on real timers or try many seeds. Only `npm test` runs them. */
 const SLOW = [
-  "test/{chaos,examples,hostile,integration,kubernetes}/**",
+  "test/{chaos,examples,hostile,integration,kubernetes,package,script}/**",
+  "test/cli/{script/**,source/one-liners.test.ts}",
   "test/**/*{fuzz,hostile}*.test.ts",
   "test/agent/read-plan.test.ts",
   "test/api/{hits,operators,start}.test.ts",
