@@ -29,6 +29,8 @@ export interface RunSource {
   summary(): Promise<Summary>;
   /** Returns the lines that the run has logged after a position. */
   logs?(after: number): Promise<LogPage>;
+  /** As in k6, the lines of `console.debug` are shown only on request. */
+  readonly showsDebug?: boolean;
   /** Returns the JSON text that the run's setup returned. */
   setupData?(): Promise<string | null>;
   stop(): Promise<void>;
@@ -138,7 +140,10 @@ async function untilEnded(
   });
   let isStopping = false;
   let isStopped = false;
-  const printLogs = source.logs === undefined ? null : logPrinter(source.logs, (text) => progress.note(text));
+  const printLogs =
+    source.logs === undefined
+      ? null
+      : logPrinter(source.logs, (text) => progress.note(text), source.showsDebug ?? false);
   while (!interrupts.shouldExit) {
     const summary = await interrupts.unlessExiting(source.summary());
     if (summary === null) break;

@@ -10,12 +10,14 @@ export interface LogPage {
 export function logPrinter(
   fetchAfter: (after: number) => Promise<LogPage>,
   note: (text: string) => void,
+  showsDebug: boolean,
 ): () => Promise<void> {
   let after = 0;
   return async () => {
     const { lines, next } = await fetchAfter(after);
     after = next;
     for (const { agent, level, text } of lines) {
+      if (level === "debug" && !showsDebug) continue;
       const [first, ...rest] = text.split(/\r?\n/);
       note(`${level.toUpperCase()} ${agent === "" ? "" : `[${agent}] `}${first}`);
       for (const line of rest) note(`  ${line}`);

@@ -54,6 +54,7 @@ export async function command(invocation: Invocation<"run">): Promise<number> {
       run,
       summary: () => started.summary(run),
       logs: async (after) => started.logs(run, after),
+      showsDebug: ["debug", "trace"].includes(values["log-level"]),
       setupData: async () => started.setupData(run),
       stop: async () => void (await started.stop(run)),
       ending: started.untilOver(run),
