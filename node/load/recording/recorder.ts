@@ -48,7 +48,7 @@ export class Recorder {
     this.#words = new Uint32Array(memory, 0, 2 * this.#numbers.length);
   }
 
-  /** Masks the secrets that `conceal` was given. Whoever cuts a text short must apply this first. */
+  /** Masks the secrets that `conceal` was given. Callers apply it before they cut a text short. */
   get mask(): Mask {
     return this.#mask;
   }

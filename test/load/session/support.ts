@@ -34,8 +34,6 @@ export const failuresOf = (memory) => rowsOf(memory, "failures");
 
 /** Responds synchronously according to the request's path. A request for an unknown path stays in flight. */
 export class FakeProtocols {
-  endIteration() {}
-
   requests = [];
   sinks = [];
   forgotten = [];
@@ -59,6 +57,8 @@ export class FakeProtocols {
     if (response !== undefined) sink.onSettled(exchange);
     return { abort: () => exchange };
   }
+
+  endIteration() {}
 
   forget(scenarioKey, vus) {
     this.forgotten.push([scenarioKey, vus]);

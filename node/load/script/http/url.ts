@@ -77,7 +77,7 @@ function flawOf(scheme: string, host: string | undefined): string | null {
 function originOf(start: string, text: string): string {
   let origin = origins.get(start);
   if (origin !== undefined) return origin;
-  origin = start.includes("\\") ? undefined : URL.parse(start)?.origin;
+  origin = /[\\ ]/.test(start) ? undefined : URL.parse(start)?.origin;
   if (origin === undefined) throw invalid(text, "invalid host or port");
   if (origins.size >= MAX_CACHED_ORIGINS) origins.clear();
   origins.set(start, origin);
