@@ -103,7 +103,7 @@ async function restrictAccess(server: FastifyInstance, { apiAccess }: ApiConfig,
     if (authentication !== null && !(await authentication.admits(request, reply))) return reply;
     if (isAllowedRequest(request.method, request.headers, isOwnName)) return undefined;
     return reply.code(403).send({
-      error: "requests from web pages of other origins are not allowed",
+      error: `requests from web pages of other origins${hosts.length === 0 ? "" : ", and for other host names,"} are not allowed`,
       hint: `use the command line or curl, and address the agent as localhost or ${others}`,
     });
   });

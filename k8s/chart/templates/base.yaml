@@ -15,9 +15,9 @@
 {{- if .Values.script.source }}
 {{- $_ := set $data "LOADSWARM_PUBLISH" (printf "/etc/loadswarm/plan/%s" .Values.script.name) }}
 {{- $_ := set $data "LOADSWARM_MIN_AGENTS" (toString .Values.script.minAgents) }}
-{{- range $name, $value := .Values.script.env }}
-{{- $_ := set $data "LOADSWARM_ENV" (printf "%s%s=%s\n" (get $data "LOADSWARM_ENV") $name $value) }}
-{{- end }}
+{{- $lines := list }}
+{{- range $name, $value := .Values.script.env }}{{ $lines = append $lines (printf "%s=%s" $name $value) }}{{ end }}
+{{- with $lines }}{{ $_ := set $data "LOADSWARM_ENV" (join "\n" .) }}{{ end }}
 {{- end }}
 {{- if has .Values.runSecrets (list .Values.secrets .Values.swarmKey.secret .Values.api.tokenSecret) }}
 {{- fail "runSecrets needs a Secret of its own, or plans could read the agents' credentials" }}

@@ -21,5 +21,5 @@ patches:
         # Set this to more than half of the agents, so that two sides of a partition cannot both start the script.
         LOADSWARM_MIN_AGENTS: "2"
         # The script finds these values in __ENV.
-        LOADSWARM_ENV: |
+        LOADSWARM_ENV: |-
           TARGET=http://loadswarm-target.loadswarm.svc.cluster.local:8080

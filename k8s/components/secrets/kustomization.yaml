@@ -1,5 +1,5 @@
 # This gives the keys of the Secret loadswarm-run-secrets to plans, as {{ secret.NAME }}, and to scripts, as k6/secrets.
-# Whoever may publish can send them to an allowed target, so keep the agents' own credentials out of that Secret.
+# Any plan can send them to an allowed target, so keep the agents' own credentials out of that Secret.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

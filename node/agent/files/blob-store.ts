@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { LoadswarmError } from "../../common/errors.ts";
+import { collectGarbage } from "../../load/threads/garbage.ts";
 import type { BlobRef } from "../../plan/types.ts";
 import { sizeText, SLICE_BYTES } from "./limits.ts";
 
@@ -12,6 +13,11 @@ const RUNS_OF_ROOM = 2;
 const UNCLAIMED_MS = 10 * 60_000;
 /** Each file counts as at least this large, which bounds the number of files as well. */
 const MIN_COUNTED_BYTES = 4096;
+
+/** Garbage is collected when this much has been dropped. A lower value would pause the main thread more often. */
+const COLLECT_ABOVE_BYTES = 8 * 1024 * 1024;
+/** The collection waits this long, so that the run's last users have let go of its files. */
+const COLLECT_AFTER_MS = 1000;
 
 interface Held {
   readonly memory: SharedArrayBuffer;
@@ -37,6 +43,8 @@ export class BlobStore {
   /** Maps each owner, which is usually a run, to the hashes that it needs. They may not have arrived yet. */
   readonly #claims = new Map<string, ReadonlySet<string>>();
   #usedBytes = 0;
+  #droppedBytes = 0;
+  #collection: NodeJS.Timeout | null = null;
 
   constructor(maxFilesBytes: number, unclaimedMs = UNCLAIMED_MS) {
     this.maxFilesBytes = maxFilesBytes;
@@ -101,7 +109,7 @@ export class BlobStore {
         return isRight;
       },
       discard: () => {
-        if (isOpen) this.#usedBytes -= counted(sizeBytes);
+        if (isOpen) this.#free(sizeBytes);
         isOpen = false;
       },
     };
@@ -159,7 +167,7 @@ export class BlobStore {
   /** Stores a file whose room is reserved. The same file may have arrived in another way meanwhile. */
   #insert(sha256: string, memory: SharedArrayBuffer): void {
     const known = this.get(sha256);
-    if (known !== undefined) this.#usedBytes -= counted(memory.byteLength);
+    if (known !== undefined) this.#free(memory.byteLength);
     this.#keep(sha256, known ?? memory);
   }
 
@@ -183,7 +191,18 @@ export class BlobStore {
     if (held === undefined || this.#isClaimed(sha256)) return;
     clearTimeout(held.expiry ?? undefined);
     this.#held.delete(sha256);
-    this.#usedBytes -= counted(held.memory.byteLength);
+    this.#free(held.memory.byteLength);
+  }
+
+  #free(sizeBytes: number): void {
+    this.#usedBytes -= counted(sizeBytes);
+    this.#droppedBytes += sizeBytes;
+    if (this.#droppedBytes < COLLECT_ABOVE_BYTES || this.#collection !== null) return;
+    this.#collection = setTimeout(() => {
+      this.#collection = null;
+      this.#droppedBytes = 0;
+      collectGarbage();
+    }, COLLECT_AFTER_MS).unref();
   }
 }
 

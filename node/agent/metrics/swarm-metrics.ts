@@ -87,8 +87,11 @@ export class SwarmMetrics {
 }
 
 function thresholdReadings(run: string, { thresholds }: SwarmResults, startMs: number): Reading[] {
-  return thresholds.map(({ metric, expression, ok }) => {
-    return { meter: M.thresholdOk, labels: [run, labelValue(`${metric}: ${expression}`)], value: ok ? 1 : 0, startMs };
+  return thresholds.map(({ metric, expression, ok, level }) => {
+    const labels = [run, labelValue(`${metric}: ${expression}`)];
+    // A warning has a metric of its own, so that it does not set off the alerts on failed thresholds.
+    if (level === "warn") return { meter: M.thresholdWarning, labels, value: ok ? 0 : 1, startMs };
+    return { meter: M.thresholdOk, labels, value: ok ? 1 : 0, startMs };
   });
 }
 

@@ -55,8 +55,10 @@ export class SecretsDirectory {
       if (!found.isFile()) throw new Error("it is not a file");
       if (found.size > MAX_SECRET_BYTES) throw new Error("it is larger than 1 MiB");
       if (await this.#isOwnKey(path)) throw new Error("it holds the agent's own credentials");
-      // `echo` and editors end a file with a line break, which no header may contain.
-      return decodeText(await readFile(path)).replace(/\r?\n$/, "");
+      // `echo` and editors end a file with a line break, which no header may contain. A space may belong to a password.
+      const text = decodeText(await readFile(path));
+      const content = text.trimEnd();
+      return content + text.slice(content.length).split(/[\r\n]/, 1)[0];
     } catch (cause) {
       throw missing(`it cannot read the secret "${name}" in its --secrets-dir: ${fileReason(cause, "read")}`);
     }

@@ -98,7 +98,7 @@ export class TokenFile {
 
   /**
    * Reads the file for every request, because a watcher misses the links that Kubernetes swaps. A file that has become
-   * unreadable admits nobody, since whoever removed it may have meant to revoke its tokens.
+   * unreadable admits nobody, since the operator may have removed it to revoke its tokens.
    */
   async #refresh(): Promise<void> {
     try {

@@ -9,7 +9,7 @@ import { temporaryFolder } from "../../support/cli.ts";
 
 const folder = temporaryFolder();
 after(() => rmSync(folder, { recursive: true }));
-const FILES = { token: "abc\n", windows: "\uFEFFabc\r\n", "key.pem": "a\nb\n", spaces: " a ", "swarm.key": "k" };
+const FILES = { token: "abc\n", windows: "\uFEFFabc\r\n \r\n", "key.pem": "a\nb\n", spaces: " a ", "swarm.key": "k" };
 mkdirSync(join(folder, "..2026_01_01"));
 mkdirSync(join(folder, "folder"));
 symlinkSync("..2026_01_01", join(folder, "..data"));
@@ -20,7 +20,7 @@ for (const [name, text] of Object.entries(FILES)) {
 }
 const secrets = new SecretsDirectory(folder, [join(folder, "..data/swarm.key")]);
 
-it("each linked file is a secret, without its last line break", async () => {
+it("each linked file is a secret, without the line breaks at its end", async () => {
   assert.deepEqual(await secrets.read(await secrets.list()), {
     token: "abc",
     windows: "abc",

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { request as httpRequest } from "node:http";
 import { request as httpsRequest } from "node:https";
@@ -11,6 +11,7 @@ import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { checkConfig } from "../../../node/agent/config/config.ts";
+import { keepRenewing, readCertificate } from "../../../node/api/access/certificate.ts";
 import { startAgent } from "../../../node/api/start.ts";
 import { configOf } from "../../agent/support.ts";
 import { CERTIFICATE, KEY } from "../../load/certificate.ts";
@@ -153,6 +154,20 @@ describe("an agent with a certificate", () => {
     assert.equal((await send(`${served.apiUrl}/`, "GET", { ...bearer(FULL), host: "any.test" })).status, 200);
     assert.equal((await send(`${served.apiUrl}/`, "GET")).status, 401);
     assert.equal((await send(`${served.healthUrl}/readyz`, "GET")).status, 200);
+  });
+
+  it("takes a renewed certificate, and keeps the old one while the files are unusable", async () => {
+    const { apiCert: certFile, apiKey: keyFile } = tls();
+    const [taken, warnings] = [[], []];
+    const server = Object.assign(new EventEmitter(), { setSecureContext: ({ cert }) => taken.push(cert) });
+    const log = { info() {}, warn: (line) => warnings.push(line) };
+    keepRenewing(server, { certFile, keyFile }, await readCertificate({ certFile, keyFile }), log, 10);
+    fileOf("cert.pem", "half written");
+    await until("the files are read", () => warnings.length > 0);
+    fileOf("cert.pem", `${CERTIFICATE}\n${CERTIFICATE}`);
+    await until("the certificate is taken", () => taken.length > 0);
+    server.emit("close");
+    assert.deepEqual(taken, [`${CERTIFICATE}\n${CERTIFICATE}`]);
   });
 
   it("does not start with files that are no certificate and key", async () => {
