@@ -39,6 +39,7 @@ export const COLUMNS: readonly GuaranteeName[] = [
   "answers",
   "stops",
   "one run",
+  "phases",
   "vu time",
   "runs or refuses",
 ];

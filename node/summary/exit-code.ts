@@ -44,5 +44,5 @@ export function exitCode(summary: Summary): number {
 
 /** k6 has exit codes of its own for a script whose phase exceeds its timeout. The load engine words that error. */
 function hasTimedOut(summary: Summary, phase: "setup" | "teardown"): boolean {
-  return summary.script === true && (summary[phase]?.error?.startsWith("timed out after ") ?? false);
+  return summary.script === true && /^(\w+ )?timed out after /.test(summary[phase]?.error ?? "");
 }

@@ -5,15 +5,25 @@ import { OTHER } from "../metrics/series/series.ts";
 
 /** Returns the cause in a few words, such as `status 503 Service Unavailable` or `refused: ECONNREFUSED`. */
 export function causeOf({ kind, status, reason: text }: Failure): string {
-  const reason = text === OTHER ? "(other reasons)" : text;
+  const reason = text === OTHER ? "(other reasons)" : kind === "exception" ? onOneLine(text) : text;
   if (kind === "status") return `status ${status === 0 ? "" : `${status} `}${reason}`.trimEnd();
   const answered = status === 0 ? "" : ` (status ${status})`;
   if (kind === "check") return `check failed: ${reason}${answered}`;
   if (kind === "iteration_failed") return `iteration ended as failed: ${reason}`;
   if (kind === "data_exhausted") return "the table ran out of rows";
-  if (kind === "test_fail") return `test marked as failed: ${reason}`;
+  if (kind === "test_fail") return `test.fail(): ${withoutPrefix(reason)}`;
   if (kind === "missing_capture") return `capture found nothing: ${reason}${answered}`;
   return `${kind}${reason === "" || reason === kind ? "" : `: ${reason}`}${answered}`;
+}
+
+/** Joins the lines of a script's error and its stack, which would otherwise be shown with escapes. */
+export function onOneLine(error: string): string {
+  return error.replace(/\s*\n\s*/g, " ");
+}
+
+/** Removes the words with which k6 begins the reason of `test.abort()` and `test.fail()`. */
+export function withoutPrefix(reason: string): string {
+  return onOneLine(reason).replace(/^test (aborted|marked as failed)(: |$)/, "");
 }
 
 /** Returns the labelled sample, or null if there is none. A body is put on one line, while a value stays exact. */

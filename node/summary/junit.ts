@@ -3,7 +3,7 @@
 
 import type { Summary } from "../core/summary-type.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
-import { causeOf, sampleOf, timesText } from "./failures.ts";
+import { causeOf, onOneLine, sampleOf, timesText } from "./failures.ts";
 import { adviceFor, explained, hintFor } from "./hints.ts";
 import { lostVuSpans } from "./lost-vus.ts";
 import { escaped } from "./markup.ts";
@@ -65,7 +65,7 @@ function scriptCases(summary: Summary, warnings: readonly Warning[]): Case[] {
   const phases = (["setup", "teardown"] as const).flatMap((name): Case[] => {
     const { outcome, error } = summary[name] ?? {};
     if (outcome === undefined) return [];
-    if (outcome === "failed" || outcome === "aborted") return [{ name, failure: error ?? outcome }];
+    if (outcome === "failed" || outcome === "aborted") return [{ name, failure: onOneLine(error ?? outcome) }];
     return [{ name, failure: null, skipped: outcome === "passed" ? null : outcome }];
   });
   const marked = { name: "the script did not mark the test as failed", failure: textOf(warnings, "marked as failed") };

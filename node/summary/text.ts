@@ -41,8 +41,8 @@ export function summaryText(untrusted: Summary, colour: boolean, listsAll = fals
   ];
   const textOf = (lines: readonly string[]): string => lines.map((each) => `${wrapped(each).join("\n")}\n`).join("");
   const text = sections.filter((lines) => lines.length > 0).map(textOf);
-  const warnings = warningsOf(summary).map((warning) =>
-    style[warning.topic === "warn threshold" ? "warn" : "bad"](warningText(warning)),
+  const warnings = warningsOf(untrusted).map((warning) =>
+    style[warning.topic === "warn threshold" ? "warn" : "bad"](printable(warningText(warning))),
   );
   return `\n${text.join("\n")}\n${textOf(warnings)}`;
 }

@@ -4,7 +4,7 @@ import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
 import { OTHER } from "../metrics/series/series.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
-import { failedIterationCounts } from "./failures.ts";
+import { failedIterationCounts, onOneLine, withoutPrefix } from "./failures.ts";
 import { duration, percent } from "./format.ts";
 import { measuredText } from "./metrics.ts";
 import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
@@ -30,11 +30,12 @@ const EXPLAINERS = {
   "no success": noSuccess,
   "rate not met": missingLoad,
   "marked as failed": ({ markedFailed }) =>
-    markedFailed === undefined ? [] : [markedFailed.reason || "by the script"],
+    markedFailed === undefined ? [] : [withoutPrefix(markedFailed.reason) || "by the script"],
   "not started": ({ abort }) => (abort?.cause === "unready" ? [abort.reason] : []),
-  "setup failed": ({ abort }) => (abort?.cause === "setup" ? [`${abort.reason}; no load was sent`] : []),
+  "setup failed": ({ abort }) => (abort?.cause === "setup" ? [`${onOneLine(abort.reason)}; no load was sent`] : []),
   aborted,
-  "teardown failed": ({ teardown }) => (teardown?.outcome === "failed" ? [teardown.error ?? "it gave no reason"] : []),
+  "teardown failed": ({ teardown }) =>
+    teardown?.outcome === "failed" ? [onOneLine(teardown.error ?? "it gave no reason")] : [],
   "no quorum": noQuorum,
   partial,
 } as const satisfies Record<string, (summary: Summary) => string[]>;
@@ -94,7 +95,9 @@ function aborted({ abort, teardown }: Summary): string[] {
     abort?.cause === "script" && abort.reason,
     teardown?.outcome === "aborted" && (teardown.error ?? ""),
   ];
-  return reasons.filter((reason) => reason !== false).map((reason) => reason || "the script called test.abort()");
+  return reasons
+    .filter((reason) => reason !== false)
+    .map((reason) => withoutPrefix(reason) || "the script called test.abort()");
 }
 
 function planLimits({ iterations: { dropped, scheduled } }: Summary): string[] {

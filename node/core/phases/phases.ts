@@ -70,7 +70,7 @@ export class Phases {
         director.hurry(nowMs);
         return this.#deps.reassign();
       case "phaseEnded": {
-        // The lines and the results go out first, so that whoever sees the phase end can also have them.
+        // The lines and the results go out first, so that an agent that sees the phase end can also have them.
         logs.flush(nowMs);
         report.addSeries(input.result.series);
         const change = participant?.ended(input.phase, input.result, nowMs) ?? null;

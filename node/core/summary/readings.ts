@@ -29,6 +29,8 @@ export type Reading = Counter | Gauge | Rate | Trend;
 /** This is a series of requests in one flat object, because thresholds may walk 15,000 of them a hundred times. */
 export interface RequestRow extends SeriesKey, Omit<Requests, "type"> {
   readonly failed: number;
+  /** A script can turn its response callback off. As in k6, such requests are no samples of `http_req_failed`. */
+  readonly judged: number;
 }
 
 export type RequestSeries = readonly RequestRow[];
@@ -36,11 +38,12 @@ export type RequestSeries = readonly RequestRow[];
 function rowOf(series: SeriesOf<Requests>): RequestRow {
   const { metric, tags } = series;
   const { count, unanswered, bytesSent, bytesReceived, duration, latency, waiting } = series.value;
-  const failed = tagOf(series, "expected_response") === "false" ? count : 0;
-  return { metric, tags, count, failed, unanswered, bytesSent, bytesReceived, duration, latency, waiting };
+  const expected = tagOf(series, "expected_response");
+  const [failed, judged] = [expected === "false" ? count : 0, expected === "" ? 0 : count];
+  return { metric, tags, count, failed, judged, unanswered, bytesSent, bytesReceived, duration, latency, waiting };
 }
 
-type Count = "count" | "failed" | "unanswered" | "bytesSent" | "bytesReceived";
+type Count = "count" | "failed" | "judged" | "unanswered" | "bytesSent" | "bytesReceived";
 
 export function countOf(series: RequestSeries, field: Count): number {
   let total = 0;
@@ -67,7 +70,7 @@ const REQUEST_METRICS = new Map<string, (all: RequestSeries) => Reading>([
   ["http_req_duration", (all) => trend(sketchOf(all, "duration"))],
   ["http_req_latency", (all) => trend(sketchOf(all, "latency"))],
   ["http_req_waiting", (all) => trend(sketchOf(all, "waiting"))],
-  ["http_req_failed", (all) => ({ type: "rate", hits: countOf(all, "failed"), total: countOf(all, "count") })],
+  ["http_req_failed", (all) => ({ type: "rate", hits: countOf(all, "failed"), total: countOf(all, "judged") })],
   ["data_sent", (all) => counter(countOf(all, "bytesSent"))],
   ["data_received", (all) => counter(countOf(all, "bytesReceived"))],
   ["grpc_req_duration", (all) => trend(sketchOf(all, "duration"))],

@@ -1,0 +1,59 @@
+// Tests how the members that are ready divide a run among themselves.
+
+import assert from "node:assert/strict";
+import { describe, it } from "node:test";
+import { RETURN_LEAD_MS, windowOf } from "../../../node/core/limits.ts";
+import { segmentsWithout } from "../../../node/core/phases/shares.ts";
+import { AgreedView } from "../../../node/core/view/view.ts";
+import { stripeAt } from "../../../node/plan/schedule/schedule.ts";
+import { CIRCLE } from "../../../node/plan/schedule/stripe.ts";
+import { NOW } from "../support.ts";
+
+function view(number, fromMs, ids) {
+  const members = [...ids].map((id) => ({ id, incarnation: 0, weight: 100, fromWindow: 0 }));
+  return AgreedView.of({ number, fromWindow: windowOf(fromMs), members });
+}
+
+/** Returns a member's part of the rate at each time. It follows each view from `followsMs` after the view's start. */
+function parts(self, views, absences, times, { followsMs = 0, readyFromMs = -Infinity } = {}) {
+  const steps = views.map((one) => ({ fromMs: one.fromWindow * 500 + followsMs, view: one }));
+  const agreement = {
+    segments: () => steps.map((step) => ({ fromMs: step.fromMs, stripe: step.view.stripeOf(self) })),
+    followed: (atMs) => steps.findLast(({ fromMs }) => fromMs <= atMs).view,
+    chain: { all: () => views },
+  };
+  const segments = segmentsWithout(absences, self, readyFromMs, agreement, NOW);
+  return times.map((atMs) => Math.round((100 * stripeAt(segments, NOW + atMs).width) / CIRCLE));
+}
+
+const absent = (member, untilMs = Infinity) => ({ member, fromMs: 0, untilMs });
+const OLD = NOW - 60_000;
+
+describe("the shares of a run", () => {
+  it("leave out an absent member until the instant at which all of them take it back", () => {
+    const of = (self) => parts(self, [view(1, OLD, "abc")], [absent("b", NOW + 5000)], [4999, 5000]);
+    assert.deepEqual([..."abc"].map(of), [
+      [50, 33],
+      [0, 33],
+      [50, 33],
+    ]);
+  });
+
+  it("give a member nothing from before it was ready", () => {
+    assert.deepEqual(parts("a", [view(1, OLD, "ab")], [], [-60_000, -1, 0], { readyFromMs: NOW }), [0, 0, 50]);
+  });
+
+  it("grow at once when the agreement has waited for the lost member's lease", () => {
+    assert.deepEqual(parts("a", [view(1, OLD, "abc"), view(2, NOW, "ac")], [absent("c")], [-1, 0]), [50, 100]);
+  });
+
+  it("wait for a whole lease if an absent member replaces a lost one, which leaves the plain shares as they were", () => {
+    const views = [view(1, OLD, "ab"), view(2, NOW, "ac")];
+    assert.deepEqual(parts("a", views, [absent("c")], [0, RETURN_LEAD_MS - 1, RETURN_LEAD_MS]), [50, 50, 100]);
+  });
+
+  it("shrink at once if a ready member replaces absent ones, although the plain share is yet to grow", () => {
+    const views = [view(1, OLD, "acd"), view(2, NOW, "ab")];
+    assert.deepEqual(parts("a", views, [absent("c"), absent("d")], [-1, 0], { followsMs: 4000 }), [100, 50]);
+  });
+});
