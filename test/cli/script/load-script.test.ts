@@ -1,0 +1,72 @@
+// Tests the way from a script file to a plan, and what happens to the summary afterwards.
+
+import assert from "node:assert/strict";
+import { readFileSync, statSync } from "node:fs";
+import { dirname } from "node:path";
+import { describe, it } from "node:test";
+import { loadScript } from "../../../node/cli/script/load-script.ts";
+import { remoteWriteOf } from "../../../node/cli/script/outputs.ts";
+import { filesOf } from "../../../node/cli/script/plan-files.ts";
+import { scriptFile } from "../../load/sandbox/support.ts";
+
+const MAIN = "export default function () {}";
+const SYSTEM = { A: "a", B: "b", C: "c", D_1: "d", SECRET: "s", LOADSWARM_TOKEN: "t" };
+
+function ioOf(env = SYSTEM) {
+  const io = { env, text: "", stderr: { write: (text) => (io.text += text) } };
+  return io;
+}
+
+describe("loading a script", { concurrency: 3 }, () => {
+  it("carries its files and the variables that it names, and gives the same plan from any folder", async () => {
+    const source = `import { c } from "./lib/c.ts"; const { B = "" } = __ENV; const SECRET = open("data/x.bin", "b");
+      console.log("size", SECRET.byteLength); export default () => [__ENV.A, B, c(), __ENV.LOADSWARM_TOKEN];`;
+    const others = { "lib/c.ts": `export const c = (): string => __ENV["C"];`, "data/x.bin": Buffer.alloc(3e6, 7) };
+    const io = ioOf();
+    const load = (using) => loadScript(scriptFile(source, others), { env: ["A=1=2", "E"] }, using);
+    const [one, two] = await Promise.all([load(io), load(ioOf({ ...SYSTEM, HOSTNAME: "other" }))]);
+    assert.deepEqual(one.plan.script.env, { A: "1=2", B: "b", C: "c", E: "" });
+    assert.ok(others["data/x.bin"].equals(filesOf(one)["data/x.bin"]));
+    assert.equal(io.text, "info: size 3000000\n");
+    assert.equal(one.document, two.document);
+  });
+
+  it("warns of computed names, and carries those that its init code reads", async () => {
+    const io = ioOf();
+    const source = `const all = { ...__ENV }; const a = __ENV["a".toUpperCase()]; const get = (name) => __ENV[name];
+      export default () => get("D_1");`;
+    assert.deepEqual((await loadScript(scriptFile(source), {}, io)).plan.script.env, { A: "a", D_1: "d" });
+    assert.match(io.text, /computes names of __ENV.*-e NAME=VALUE/);
+  });
+
+  for (const [what, source, exitCode, text, options] of [
+    ["an exception", `${MAIN}\nnull.x;`, 107, /TypeError.*test\.js:2/s],
+    ["a missing file", `${MAIN} open("no.csv");`, 107, /no\.csv cannot be opened/],
+    ["an endless loop", `${MAIN} for (;;);`, 107, /within 0.3 s/, { initTimeoutMs: 300 }],
+    ["an abort", `import exec from "k6/execution"; ${MAIN} exec.test.abort("not today");`, 108, /not today/],
+    ["no default function", "export const options = {};", 104, /default is not an exported function/],
+    ["a file outside its folder", `${MAIN} open(${JSON.stringify(scriptFile(""))});`, 104, /may not open/, { isConfined: true }],
+  ])
+    it(`exits ${exitCode} for ${what}`, async () => {
+      const error = await loadScript(scriptFile(source), {}, ioOf(), options).catch((thrown) => thrown);
+      assert.match(`${error.message}\n${error.hint}`, text);
+      assert.equal(error.exitCode, exitCode);
+    });
+});
+
+describe("k6's remote write output", () => {
+  const OUT = ["experimental-prometheus-rw"];
+  const prefixed = (env) => ioOf(Object.fromEntries(Object.entries(env).map(([k, v]) => [`K6_PROMETHEUS_RW_${k}`, v])));
+
+  it("becomes our options, with the password in a private file", () => {
+    const url = "http://127.0.0.1:1/write";
+    const io = prefixed({ SERVER_URL: url, PUSH_INTERVAL: "2s", PASSWORD: "pw", HEADERS_X: "1", TREND_STATS: "max" });
+    const { "remote-write-password-file": file, ...rest } = remoteWriteOf(OUT, io);
+    assert.deepEqual(rest, { "remote-write-url": url, "remote-write-interval": 2000, "remote-write-header": ["X=1"] });
+    assert.deepEqual([readFileSync(file, "utf8"), statSync(dirname(file)).mode & 0o77], ["pw", 0]);
+    assert.match(io.text, /TREND_STATS has no effect/);
+    assert.deepEqual(remoteWriteOf([], io), {});
+  });
+
+  it("is the only output", () => assert.throws(() => remoteWriteOf(["json=a.json"], ioOf()), /output json is not/));
+});
