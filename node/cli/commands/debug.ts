@@ -1,32 +1,52 @@
-// `loadswarm debug` runs one iteration of each scenario in this process, and prints everything that it sends and receives.
+// `loadswarm debug` runs setup, one iteration of each scenario and teardown, and prints all that they send and receive.
 
 import { checkConfig } from "../../agent/config/config.ts";
-import { EXIT, LoadswarmError } from "../../common/errors.ts";
-import { TargetGuard } from "../../load/base/guard.ts";
-import { runAlone } from "../../load/flow/run-alone.ts";
+import { SecretsDirectory } from "../../agent/runs/secrets.ts";
+import { LoadswarmError } from "../../common/errors.ts";
+import type { GuardPolicy } from "../../load/base/guard.ts";
+import { Job } from "../../load/sandbox/job.ts";
+import { secretNames } from "../../plan/secret-names.ts";
 import { nearest } from "../../plan/syntax/suggest.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
-import { NO_MASKING, Secrets } from "../debug/secrets.ts";
-import { Transcript } from "../debug/transcript.ts";
+import { type DebugInput, job } from "../debug/job.ts";
 import type { Invocation } from "../invocation.ts";
+import { filesOf } from "../script/plan-files.ts";
+import { allowedTargets } from "../source/allowed-targets.ts";
 import { loadSource } from "../source/source.ts";
+
+/** Pauses are skipped, so only an endless loop makes a script take this long. */
+const SCRIPT_TIMEOUT_MS = 600_000;
 
 export async function command({ values, positionals, io }: Invocation<"debug">): Promise<number> {
   const [source] = positionals as [string];
-  const { plan } = await loadSource(source, values, io);
-  const scenarios = chosenScenarios(plan, values.scenario);
-  const guard = guardOf(values["allow-target"]);
-  const transcript = new Transcript((text) => io.stdout.write(text), {
-    masking: values["show-secrets"] ? NO_MASKING : new Secrets(plan),
+  const loaded = await loadSource(source, values, io);
+  const { plan } = loaded;
+  const files = filesOf(loaded);
+  const directory = new SecretsDirectory(values["secrets-dir"], []);
+  const input: DebugInput = {
+    plan,
+    scenarios: chosenScenarios(plan, values.scenario).map((scenario) => plan.scenarios.indexOf(scenario)),
+    guard: guardOf(await allowedTargets(plan, values["allow-target"], io)),
+    secrets: await directory.read([...secretNames(plan), ...(plan.script === undefined ? [] : await directory.list())]),
+    showsSecrets: values["show-secrets"],
     hasFullBodies: values["full-bodies"],
-  });
-  for (const scenario of scenarios) {
-    transcript.beginScenario(scenario);
-    await runAlone(plan, plan.scenarios.indexOf(scenario), { guard, observer: transcript, skipsThinking: true });
-    transcript.endScenario();
+  };
+  const write = (text: string): void => void io.stdout.write(text);
+  if (plan.script === undefined) {
+    const shared = Object.entries(files).map(([name, bytes]) => [name, inSharedMemory(bytes)]);
+    return job(input, { files: Object.fromEntries(shared), emit: write });
   }
-  transcript.end();
-  return transcript.hasFailures ? EXIT.thresholdsFailed : EXIT.pass;
+  return new Job<DebugInput, number, string>(new URL("../debug/job.ts", import.meta.url), { hasNetwork: true })
+    .run(input, { files, timeoutMs: SCRIPT_TIMEOUT_MS, onEvent: write })
+    .catch(({ message }: Error) => {
+      throw new LoadswarmError("SCRIPT_FAILED", `${source} failed: ${message}`, "The output shows how far it came.");
+    });
+}
+
+function inSharedMemory(bytes: Uint8Array): SharedArrayBuffer {
+  const memory = new SharedArrayBuffer(bytes.byteLength);
+  new Uint8Array(memory).set(bytes);
+  return memory;
 }
 
 function chosenScenarios({ scenarios }: Plan, chosen: readonly string[]): readonly Scenario[] {
@@ -39,8 +59,8 @@ function chosenScenarios({ scenarios }: Plan, chosen: readonly string[]): readon
 }
 
 /** Returns the guard that a solo agent would have, so that `debug` allows exactly what `run` does. */
-function guardOf(allowTargets: readonly string[]): TargetGuard {
+function guardOf(allowTargets: readonly string[]): GuardPolicy {
   const addresses = { listen: null, api: null, health: null, join: [], joinDns: [] };
   const rest = { name: "", zone: "", node: "", workers: 1, swarmKeyFile: null, logLevel: "silent" };
-  return new TargetGuard(checkConfig({ ...addresses, ...rest, allowTargets }).guard);
+  return checkConfig({ ...addresses, ...rest, allowTargets }).guard;
 }

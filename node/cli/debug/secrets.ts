@@ -1,7 +1,9 @@
 // Masks credentials in the output of `debug`. A value that was a credential in one place is masked wherever it recurs.
 
 import type { PreparedRequest } from "../../load/base/driver.ts";
+import { type Mask, maskOf } from "../../load/recording/secret-mask.ts";
 import { maskCredentials } from "../../load/session/masking.ts";
+import { allRequestsOf } from "../../plan/requests.ts";
 import { isCredentialName, MASK } from "../../plan/syntax/secrets.ts";
 import type { Capture, Plan } from "../../plan/types.ts";
 
@@ -47,9 +49,12 @@ export class Secrets implements Masking {
   readonly #variables: ReadonlySet<string>;
   /** Maps each credential that has been seen to the name of a header that would carry it. */
   readonly #seen = new Map<string, string>();
+  readonly #maskValues: Mask;
   #request = NO_REQUEST;
 
-  constructor(plan: Plan) {
+  /** `values` are the agent's secrets, which are masked whatever they look like. */
+  constructor(plan: Plan, values: readonly string[] = []) {
+    this.#maskValues = maskOf(values);
     this.#variables = new Set(secretVariablesOf(plan));
   }
 
@@ -72,7 +77,7 @@ export class Secrets implements Masking {
 
   text(text: string): string {
     const headers = [...this.#seen].flatMap(([value, name]) => [name, value]);
-    return maskCredentials(text, { ...this.#request, headers });
+    return maskCredentials(this.#maskValues(text), { ...this.#request, headers });
   }
 
   /** The names of cookies and the scheme of `authorization` stay, because they are often what is wrong. */
@@ -96,9 +101,8 @@ export class Secrets implements Masking {
 }
 
 /** A variable holds a credential if its name or its source says so, or if any step sends it as one. */
-function* secretVariablesOf({ scenarios }: Plan): Generator<string> {
-  for (const step of scenarios.flatMap(({ flow }) => flow)) {
-    if (step.kind !== "request") continue;
+function* secretVariablesOf(plan: Plan): Generator<string> {
+  for (const { step } of allRequestsOf(plan)) {
     for (const capture of step.captures) if (isSecret(capture)) yield capture.variable;
     for (const [name, template] of Object.entries(step.headers)) {
       if (isCredentialName(name)) for (const [, variable] of template.matchAll(VARIABLE)) yield variable!;

@@ -2,11 +2,13 @@
 
 import { printable } from "../../common/printable.ts";
 import type { Exchange, PreparedRequest } from "../../load/base/driver.ts";
+import type { LogLine } from "../../load/base/resources.ts";
 import type { ObservedStep, Observer } from "../../load/session/observer.ts";
 import type { ErrorKind } from "../../metrics/results.ts";
 import { placeOf } from "../../plan/protocols/checks.ts";
+import { allRequestsOf } from "../../plan/requests.ts";
 import { formatDuration } from "../../plan/syntax/units.ts";
-import type { RequestStep, Scenario, Step } from "../../plan/types.ts";
+import type { Check, Plan, RequestStep, Step } from "../../plan/types.ts";
 import { hintFor } from "../../summary/hints.ts";
 import type { Style } from "./body-lines.ts";
 import { checkLine, shortened } from "./check-line.ts";
@@ -17,39 +19,74 @@ interface Tally {
   failed: number;
 }
 
+/** A step that has begun. */
+interface Begun {
+  readonly step: ObservedStep;
+  readonly title: string;
+  request: PreparedRequest | null;
+  /** The latest response of a chain of redirects. Only the next event shows whether it was the last. */
+  hop: Exchange | null;
+  /** Those of its checks that have been reported. */
+  readonly checks: Check[];
+  isAnswered: boolean;
+}
+
 export class Transcript implements Observer {
   readonly #write: (text: string) => void;
   readonly #style: Style;
   readonly #tallies = { request: newTally(), check: newTally(), capture: newTally() };
-  #flow: readonly Step[] = [];
-  /** This counts the steps of the flow that have begun, and `#checks` counts the checks of the latest. */
+  /** The request steps of the plan by their names. A script has none. */
+  readonly #planned: ReadonlyMap<string, RequestStep>;
+  /** The steps of the current section, or null unless they run once each, in the order of the plan. */
+  #flow: readonly Step[] | null = null;
+  /** This counts the steps of the section that have begun. */
   #steps = 0;
-  #checks = 0;
-  #request: PreparedRequest | null = null;
-  /** This is the latest response of a chain of redirects. Only the next event shows whether it was the last. */
-  #hop: Exchange | null = null;
-  #isAnswered = false;
+  /** These requests wait for their responses. There are several in `parallel` and in `http.batch`. */
+  #open: Begun[] = [];
+  /** The latest lines belong to this step. */
+  #current: Begun | null = null;
+  /** These sections have failed as a whole. */
+  readonly #failed = new Set<string>();
+  #title = "";
   /** A response is printed only after its captures, because they tell which of its values are credentials. */
   #pending: (() => readonly string[])[] = [];
 
-  constructor(write: (text: string) => void, style: Style) {
+  constructor(write: (text: string) => void, style: Style, plan: Plan) {
     this.#write = write;
     this.#style = style;
+    this.#planned = new Map(allRequestsOf(plan).map(({ step }) => [step.name, step]));
   }
 
   get hasFailures(): boolean {
-    return Object.values(this.#tallies).some(({ failed }) => failed > 0);
+    return this.#failed.size > 0 || Object.values(this.#tallies).some(({ failed }) => failed > 0);
   }
 
-  beginScenario({ name, flow }: Scenario): void {
-    this.#flow = flow;
+  /** A section is a scenario, setup or teardown. The flow of a script is empty. */
+  beginSection(title: string, flow: readonly Step[]): void {
+    const isFlat = flow.length > 0 && flow.every(({ kind }) => kind === "request" || kind === "think");
+    this.#flow = isFlat ? flow : null;
+    this.#title = title;
     this.#steps = 0;
-    this.#print([`Scenario ${name}`]);
+    this.#open = [];
+    this.#print([title]);
   }
 
-  endScenario(): void {
-    const left = this.#flow.slice(this.#steps).filter(({ kind }) => kind === "request").length;
+  endSection(): void {
+    const left = (this.#flow ?? []).slice(this.#steps).filter(({ kind }) => kind === "request").length;
     this.#print(left === 0 ? [""] : ["", `The iteration ended here, with ${counted(left, "request")} left.`, ""]);
+  }
+
+  /** Prints a line of a script's console. */
+  log({ level, text }: LogLine): void {
+    const [first, ...rest] = this.#style.masking.text(text).split("\n");
+    this.#print([`  ${level}: ${first}`, ...rest.map((line) => `  ${line}`)]);
+  }
+
+  /** Prints why the section has failed. */
+  fail(why: string): void {
+    this.#failed.add(this.#title);
+    const [first, ...rest] = this.#style.masking.text(why).split("\n");
+    this.#print(["", `✗ ${first}`, ...rest]);
   }
 
   end(): void {
@@ -58,48 +95,62 @@ export class Transcript implements Observer {
       .map(([noun, { total, failed }]) =>
         failed > 0 ? `${failed} of ${counted(total, noun)} failed` : `${counted(total, noun)} passed`,
       );
+    parts.push(...[...this.#failed].map((title) => `${title[0]!.toLowerCase()}${title.slice(1)} failed`));
     this.#print([`${this.hasFailures ? "✗" : "✓"} ${parts.join(", ") || "nothing was sent"}`]);
   }
 
-  onRequest({ name }: ObservedStep, request: PreparedRequest): void {
-    this.#beginStep(name);
-    this.#printRequest(request);
+  onRequest(step: ObservedStep, request: PreparedRequest): void {
+    const begun = this.#begin(step);
+    this.#open.push(begun);
+    this.#printRequest(begun, request);
   }
 
   onHop(request: PreparedRequest, exchange: Exchange): void {
-    const redirect = this.#hop;
-    this.#hop = exchange;
+    const begun = this.#senderOf(request);
+    if (begun === undefined) return;
+    const redirect = begun.hop;
+    begun.hop = exchange;
     if (redirect === null) return;
+    this.#resume(begun);
     this.#style.masking.learnHeaders(redirect.headers?.() ?? []);
-    this.#print([...this.#responseLines(redirect), `  time ${timingsOf(redirect)}`, "  redirected:"]);
-    this.#printRequest(request);
+    this.#print([...this.#responseLines(begun, redirect), `  time ${timingsOf(redirect)}`, "  redirected:"]);
+    this.#printRequest(begun, request);
   }
 
-  onUnsent({ name }: ObservedStep, kind: ErrorKind, reason: string): void {
-    this.#beginStep(name);
+  onUnsent(step: ObservedStep, kind: ErrorKind, reason: string): void {
     count(this.#tallies.request, false);
-    this.#print(this.#failureLines(kind, 0, reason));
+    this.#print(this.#failureLines(this.#begin(step), kind, 0, reason));
   }
 
-  onResponse(_: ObservedStep, exchange: Exchange, isFailed: boolean): void {
+  onResponse(step: ObservedStep, exchange: Exchange, isFailed: boolean): void {
     const { error, status } = exchange;
+    const begun =
+      this.#open.find(({ hop }) => hop === exchange) ??
+      this.#open.find((one) => one.step.name === step.name) ??
+      this.#begin(step);
+    this.#open = this.#open.filter((one) => one !== begun);
+    this.#resume(begun);
     count(this.#tallies.request, !isFailed);
-    this.#isAnswered = error === null;
+    begun.isAnswered = error === null;
     this.#style.masking.learnHeaders(exchange.headers?.() ?? []);
     this.#pending.push(() => [
-      ...this.#responseLines(exchange),
-      ...this.#noteLines(exchange),
+      ...this.#responseLines(begun, exchange),
+      ...noteLines(begun.request, exchange),
       `  time ${timingsOf(exchange)}`,
-      ...(isFailed ? this.#failureLines(error ?? "status", status, exchange.reason()) : []),
+      ...(isFailed ? this.#failureLines(begun, error ?? "status", status, exchange.reason()) : []),
     ]);
   }
 
-  onCheck(_: string, passed: boolean, actual: string | null): void {
+  onCheck(given: string, passed: boolean, actual: string | null): void {
+    count(this.#tallies.check, passed);
     const step = this.#step;
-    const check = step.checks[this.#checks++]!;
+    // The check of a script belongs to no step, and has nothing to show but its name.
+    if (step === undefined) return this.#print([`  ${passed ? "✓" : "✗"} check ${this.#style.masking.text(given)}`]);
+    const reported = this.#current!.checks;
+    const check = step.checks.find((one) => one.name === given && !reported.includes(one))!;
+    reported.push(check);
     // The default name of a check repeats the name of its step.
     const name = check.name.startsWith(`${step.name}: `) ? check.name.slice(step.name.length + 2) : check.name;
-    count(this.#tallies.check, passed);
     this.#pending.push(() => [`  ${checkLine({ ...check, name }, passed, actual, this.#style)}`]);
   }
 
@@ -107,9 +158,9 @@ export class Transcript implements Observer {
     const { masking } = this.#style;
     count(this.#tallies.capture, value !== null);
     if (value === null) {
-      const { source } = this.#step.captures.find((capture) => capture.variable === variable)!;
+      const { source } = this.#step!.captures.find((capture) => capture.variable === variable)!;
       const place = placeOf(source);
-      const why = this.#isAnswered ? `${source.kind} ${place} found nothing` : "no response";
+      const why = this.#current!.isAnswered ? `${source.kind} ${place} found nothing` : "no response";
       this.#pending.push(() => [`  ✗ capture ${variable}: ${why}`]);
       return;
     }
@@ -119,45 +170,61 @@ export class Transcript implements Observer {
   }
 
   onThink(durationMs: number): void {
-    this.#beginStep(`think ${formatDuration(Math.round(durationMs))} (skipped)`);
+    this.#begin({ name: `think ${formatDuration(Math.round(durationMs))} (skipped)`, protocol: "http" });
   }
 
-  get #step(): RequestStep {
-    return this.#flow[this.#steps - 1] as RequestStep;
+  onFailed(step: string, reason: string): void {
+    this.fail(`The iteration failed at ${step}: ${reason}`);
   }
 
-  #beginStep(name: string): void {
-    this.#print(["", `[${this.#steps + 1}/${this.#flow.length}] ${name}`]);
-    this.#steps++;
-    this.#checks = 0;
-    this.#hop = null;
-    this.#isAnswered = false;
+  get #step(): RequestStep | undefined {
+    return this.#current === null ? undefined : this.#planned.get(this.#current.step.name);
   }
 
-  #printRequest(request: PreparedRequest): void {
-    this.#request = request;
+  #begin(step: ObservedStep): Begun {
+    const total = this.#flow === null ? "" : `/${this.#flow.length}`;
+    const title = `[${++this.#steps}${total}] ${step.name}`;
+    const begun = { step, title, request: null, hop: null, checks: [], isAnswered: false };
+    this.#print(["", this.#titleOf(begun)]);
+    return (this.#current = begun);
+  }
+
+  #resume(begun: Begun): void {
+    if (begun !== this.#current) this.#print(["", `${this.#titleOf(begun)} (continued)`]);
+    this.#current = begun;
+  }
+
+  /** A script names its requests by their URLs, which may hold credentials. */
+  #titleOf({ step, title }: Begun): string {
+    return this.#planned.has(step.name) ? title : this.#style.masking.text(title);
+  }
+
+  /** Finds the step for which the driver has made a request, which is either its own or the target of a redirect. */
+  #senderOf({ origin, path }: PreparedRequest): Begun | undefined {
+    if (this.#open.length === 1) return this.#open[0];
+    return this.#open.find(({ request, hop }) => {
+      if (hop === null) return request!.origin === origin && request!.path === path;
+      const headers = hop.headers?.() ?? [];
+      const location = headers[headers.findIndex((name, i) => i % 2 === 0 && name.toLowerCase() === "location") + 1];
+      const url = URL.parse(location ?? "", request!.origin + request!.path);
+      return url !== null && url.pathname + url.search === path;
+    });
+  }
+
+  #printRequest(begun: Begun, request: PreparedRequest): void {
+    begun.request = request;
     this.#style.masking.learnRequest(request);
-    this.#print(requestLines(this.#step.protocol, request, this.#style).map((line) => `  > ${line}`));
+    this.#print(requestLines(begun.step.protocol, request, this.#style).map((line) => `  > ${line}`));
   }
 
-  #responseLines(exchange: Exchange): string[] {
-    return responseLines(this.#step.protocol, exchange, this.#style).map((line) => `  < ${line}`);
+  #responseLines({ step }: Begun, exchange: Exchange): string[] {
+    return responseLines(step.protocol, exchange, this.#style).map((line) => `  < ${line}`);
   }
 
-  /** Explains what the response does not show by itself. */
-  #noteLines({ error }: Exchange): string[] {
-    const { message } = this.#request!;
-    if (error === "too_large")
-      return ["  debug keeps every body, whereas a run keeps only those that it checks or captures"];
-    if (message === undefined || error !== null) return [];
-    if (!message.awaitsReply) return ["  sent; the step awaits no reply"];
-    return message.mqtt === undefined ? [] : ["  acknowledged by the broker"];
-  }
-
-  #failureLines(kind: string, status: number, reason: string): string[] {
+  #failureLines({ step }: Begun, kind: string, status: number, reason: string): string[] {
     const hint = hintFor({ kind, status, reason });
     // The reason of a gRPC call begins with its code, which says more than the HTTP status that it counts as.
-    const unexpected = this.#step.protocol === "grpc" ? "unexpected code" : `unexpected status ${status}`;
+    const unexpected = step.protocol === "grpc" ? "unexpected code" : `unexpected status ${status}`;
     const what = kind === "status" ? unexpected : `error ${kind}`;
     return [`  ✗ ${what}: ${this.#style.masking.text(reason)}`, ...(hint === null ? [] : [`    ${hint}`])];
   }
@@ -167,6 +234,16 @@ export class Transcript implements Observer {
     const all = [...this.#pending.splice(0).flatMap((render) => render()), ...lines];
     this.#write(all.map((line) => `${printable(line).trimEnd()}\n`).join(""));
   }
+}
+
+/** Explains what the response does not show by itself. */
+function noteLines(request: PreparedRequest | null, { error }: Exchange): string[] {
+  const message = request?.message;
+  if (error === "too_large")
+    return ["  debug keeps every body, whereas a run keeps only those that it checks or captures"];
+  if (message === undefined || error !== null) return [];
+  if (!message.awaitsReply) return ["  sent; the step awaits no reply"];
+  return message.mqtt === undefined ? [] : ["  acknowledged by the broker"];
 }
 
 function newTally(): Tally {

@@ -23,13 +23,20 @@ export interface LoadedScript extends LoadedPlan {
 }
 
 export interface LoadOptions {
-  /** If true, the script may open only files in its own folder. An agent sets this, because it can read its keys. */
+  /**
+   * An agent that publishes its own script sets this. The script may then open only files in its own folder, because
+   * the agent can read its keys, and its options must be the same every time, because other agents publish it too.
+   */
   readonly isConfined?: boolean;
   readonly initTimeoutMs?: number;
 }
 
 /** Init code runs again for every VU, so code that takes this long could never serve a run. */
 const INIT_TIMEOUT_MS = 60_000;
+
+const UNSTEADY =
+  "depends on the time or on random bytes, so every agent would publish a run of its own and multiply the load; " +
+  "take the value from __ENV instead";
 
 const COMPUTED_NAMES =
   "the script computes names of __ENV, and only the variables that it names or that its init code reads are sent to " +
@@ -57,7 +64,10 @@ export async function loadScript(
     const listed = { ...picked(system, uses.names), ...given };
     const onEvent = (line: LogLine): void => printLogLine(line, io);
     const init = await job
-      .run({ bundle, listed, system }, { timeoutMs: initTimeoutMs, onEvent, open: (path) => opened.open(path) })
+      .run(
+        { bundle, listed, system, mustRepeat: isConfined },
+        { timeoutMs: initTimeoutMs, onEvent, open: (path) => opened.open(path) },
+      )
       .catch((error: Error) => Promise.reject(opened.refusal ?? initFailed(file, error.message)));
     if (init.abortReason !== null)
       throw new LoadswarmError(
@@ -65,6 +75,7 @@ export async function loadScript(
         `${file} aborted the test: ${init.abortReason}`,
         "Nothing was started.",
       );
+    if (init.unsteady.length > 0) throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
     if (uses.isComputed) warnOf(COMPUTED_NAMES);
     const { functions, metrics, timeMetrics } = init;
     // As in k6, `-e` sets no options.

@@ -1,6 +1,6 @@
 // Says how a sandbox process is started: what Node's permission model lets it do, and what it inherits.
 
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
 import { getCompileCacheDir } from "node:module";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -48,7 +48,15 @@ function compileCache(): string[] {
   const own = getCompileCacheDir();
   const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
   const canDropRights = major > 26 || (major === 26 && minor >= 10);
-  return own === undefined || !canDropRights ? [] : [join(dirname(own), "sandbox")];
+  if (own === undefined || !canDropRights) return [];
+  const folder = join(dirname(own), "sandbox");
+  try {
+    // The permission model grants the content of a folder only if the folder exists when the process starts.
+    mkdirSync(folder, { recursive: true });
+    return [folder];
+  } catch {
+    return [];
+  }
 }
 
 /** Returns the folders in which Node looks for packages, and those that the packages are linked from. */

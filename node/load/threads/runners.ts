@@ -11,7 +11,12 @@ import type { PhaseEnd } from "./messages.ts";
 /** Returns the runner of the context's scenario. */
 export type RunnerFactory = (context: SessionContext) => Runner;
 export type Runners = (plan: Plan) => RunnerFactory;
-export type PhaseRunner = (phase: Phase, plan: Plan, context: SessionContext) => Promise<PhaseEnd>;
+export type PhaseRunner = (
+  phase: Phase,
+  plan: Plan,
+  context: SessionContext,
+  skipsThinking?: boolean,
+) => Promise<PhaseEnd>;
 
 export function flowRunners(plan: Plan): RunnerFactory {
   let flows: Flow[] | undefined;

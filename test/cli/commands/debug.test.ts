@@ -182,11 +182,11 @@ describe("debug with HTTP", () => {
 
   it("sends nothing to a target that is not allowed, or if an option is wrong", async () => {
     const refused = await debug(shop(), "--allow-target", "shop.test");
-    assertLines(refused.out, "✗ error blocked: the address is not allowed by --allow-target");
+    assert.match(refused.err, /load may not be sent to 127\.0\.0\.1\n.*--allow-target shop\.test,127\.0\.0\.1/);
     const misspelt = await debug(shop(), "--scenario", "brows");
     assert.match(misspelt.err, /no scenario brows\n.*--scenario browse/);
     const invalid = await debug(shop(), "--allow-target", target.origin);
-    assert.deepEqual([refused.code, misspelt.code, invalid.code, received.length], [99, 104, 104, 0]);
+    assert.deepEqual([refused.code, misspelt.code, invalid.code, received.length], [104, 104, 104, 0]);
   });
 
   it("prints the plan's warnings", async () => {

@@ -39,13 +39,32 @@ describe("loading a script", { concurrency: 3 }, () => {
     assert.match(io.text, /computes names of __ENV.*-e NAME=VALUE/);
   });
 
+  it("gives every agent the same plan for a script with a random tag", async () => {
+    const file = scriptFile(`${MAIN} export const options = { tags: { id: Math.random() } };`);
+    const [one, two] = await Promise.all([1, 2].map(() => loadScript(file, {}, ioOf(), { isConfined: true })));
+    assert.equal(one.document, two.document);
+  });
+
   for (const [what, source, exitCode, text, options] of [
     ["an exception", `${MAIN}\nnull.x;`, 107, /TypeError.*test\.js:2/s],
     ["a missing file", `${MAIN} open("no.csv");`, 107, /no\.csv cannot be opened/],
     ["an endless loop", `${MAIN} for (;;);`, 107, /within 0.3 s/, { initTimeoutMs: 300 }],
     ["an abort", `import exec from "k6/execution"; ${MAIN} exec.test.abort("not today");`, 108, /not today/],
+    [
+      "an agent's options that depend on the day",
+      `${MAIN} export const options = { tags: { day: Math.floor(Date.now() / 864e5) } };`,
+      104,
+      /options.tags depends on the time/,
+      { isConfined: true },
+    ],
     ["no default function", "export const options = {};", 104, /default is not an exported function/],
-    ["a file outside its folder", `${MAIN} open(${JSON.stringify(scriptFile(""))});`, 104, /may not open/, { isConfined: true }],
+    [
+      "a file outside its folder",
+      `${MAIN} open(${JSON.stringify(scriptFile(""))});`,
+      104,
+      /may not open/,
+      { isConfined: true },
+    ],
   ])
     it(`exits ${exitCode} for ${what}`, async () => {
       const error = await loadScript(scriptFile(source), {}, ioOf(), options).catch((thrown) => thrown);

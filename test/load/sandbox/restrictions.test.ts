@@ -52,7 +52,8 @@ describe("a sandbox", { concurrency: true }, () => {
   }
 
   it("ends a job that fills ArrayBuffers beyond its limit", async () => {
-    const code = "export function job() { for (const kept = []; kept.length < 100; ) kept.push(new Uint8Array(1e7).fill(1)); for (;;); }";
+    const code =
+      "export function job() { for (const kept = []; kept.length < 100; ) kept.push(new Uint8Array(1e7).fill(1)); for (;;); }";
     await assert.rejects(jobOf(code, { memoryBytes: 200 * 2 ** 20 }).run(null, QUIET), /more than the 200 MiB/);
   });
 

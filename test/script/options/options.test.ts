@@ -34,12 +34,22 @@ describe("the load of a script", () => {
   for (const [exported, variables, flags, expected] of [
     [{}, {}, {}, { executor: "per-vu-iterations", vus: 1, iterations: 1 }],
     [{ VUs: "3", duration: "1500" }, {}, {}, { executor: "constant-vus", vus: 3, duration: "1.5s" }],
-    [{ iterations: 5, duration: ".5m" }, {}, {}, { executor: "shared-iterations", vus: 1, iterations: 5, maxDuration: "30s" }],
+    [
+      { iterations: 5, duration: ".5m" },
+      {},
+      {},
+      { executor: "shared-iterations", vus: 1, iterations: 5, maxDuration: "30s" },
+    ],
     [{ vus: 4, stages: STAGES, duration: null }, {}, {}, { executor: "ramping-vus", startVUs: 4, stages: STAGES }],
     [{ vus: 4, stages: STAGES }, { K6_DURATION: "2s" }, {}, { executor: "constant-vus", vus: 4, duration: "2s" }],
     [{ vus: 4, duration: "1s" }, { K6_VUS: "5" }, { vus: 6 }, { executor: "constant-vus", vus: 6, duration: "1s" }],
     [{}, { K6_STAGES: "1s:2" }, {}, { executor: "ramping-vus", startVUs: 1, stages: STAGES }],
-    [{ scenarios: ONE }, { K6_ITERATIONS: "9" }, { stage: ["1s:2"] }, { executor: "ramping-vus", startVUs: 1, stages: STAGES }],
+    [
+      { scenarios: ONE },
+      { K6_ITERATIONS: "9" },
+      { stage: ["1s:2"] },
+      { executor: "ramping-vus", startVUs: 1, stages: STAGES },
+    ],
   ])
     it(`follows k6 for ${JSON.stringify([exported, variables, flags])}`, () =>
       assert.deepEqual(translate(exported, variables, flags).scenarios, { default: { ...expected, exec: "default" } }));
@@ -55,7 +65,10 @@ describe("the other options", () => {
     const options = { thresholds: { checks: ["rate>0"] }, teardownTimeout: "5s" };
     const [on, off] = [translate(options), translate(options, { K6_NO_SETUP: "true" }, { "no-thresholds": true })];
     assert.deepEqual([on.thresholds, on.script.setupTimeout], [options.thresholds, "1m"]);
-    assert.deepEqual([off.thresholds, off.script.setupTimeout, off.script.teardownTimeout], [undefined, undefined, "5s"]);
+    assert.deepEqual(
+      [off.thresholds, off.script.setupTimeout, off.script.teardownTimeout],
+      [undefined, undefined, "5s"],
+    );
   });
 
   it("keep a client's key out of the plan's text", () => {
@@ -81,7 +94,10 @@ describe("an error names its option", () => {
     [/^stages and duration cannot be used together/, { stages: STAGES, duration: "1s" }],
     [/^iterations must be at least/, { vus: 5, iterations: 2 }],
     [/^options.scenarios.a.exec is buys.*did you mean buy/, { scenarios: { a: { ...ONE.a, exec: "buys" } } }],
-    [/^options.scenarios.a.options.browser/, { scenarios: { a: { ...ONE.a, options: { browser: { type: "chromium" } } } } }],
+    [
+      /^options.scenarios.a.options.browser/,
+      { scenarios: { a: { ...ONE.a, options: { browser: { type: "chromium" } } } } },
+    ],
     [/^options.scenarios.a.executor must be one of/, { scenarios: { a: { executor: "fast" } } }],
     [/^options.thresholds.nothing/, { thresholds: { nothing: ["count<1"] } }],
     [/^options.hosts\["a.test"\] must be an IP address/, { hosts: { "a.test": "b.test" } }],
@@ -95,7 +111,9 @@ describe("an error names its option", () => {
       const valueOf = (depth) => {
         if (depth > 0 && (depth > 3 || random.next() < 0.4)) return random.pick(leaves);
         const items = Array.from({ length: random.integer(1, 2) }, () => valueOf(depth + 1));
-        return depth > 0 && random.next() < 0.3 ? items : Object.fromEntries(items.map((one) => [random.pick(keys), one]));
+        return depth > 0 && random.next() < 0.3
+          ? items
+          : Object.fromEntries(items.map((one) => [random.pick(keys), one]));
       };
       const { error, scenarios } = translate(valueOf(0));
       assert.ok(scenarios !== undefined || /^(options\.|[a-z])/.test(error), error);

@@ -1,0 +1,139 @@
+// Does the work of `debug`: in the command's own process for a plan, and in a sandbox for a script.
+
+import { EXIT } from "../../common/errors.ts";
+import { monotonicMs } from "../../load/base/clock.ts";
+import { type GuardPolicy, TargetGuard } from "../../load/base/guard.ts";
+import type { Phase, RunInputs, RunResources } from "../../load/base/resources.ts";
+import { compileFlows } from "../../load/flow/flow.ts";
+import { FlowRunner } from "../../load/flow/runner.ts";
+import { allocateArena, type ArenaMemory } from "../../load/recording/arena.ts";
+import { maskOf } from "../../load/recording/secret-mask.ts";
+import { SeriesReader } from "../../load/recording/series-reader.ts";
+import { shapeOf } from "../../load/recording/shape.ts";
+import type { JobHost } from "../../load/sandbox/job.ts";
+import type { SessionContext } from "../../load/session/context.ts";
+import type { Runner } from "../../load/session/runner.ts";
+import { limitedLog } from "../../load/threads/log.ts";
+import { phaseRunnerOf } from "../../load/threads/runners.ts";
+import { standaloneContext } from "../../load/threads/standalone-context.ts";
+import { FAILURES } from "../../metrics/series/series.ts";
+import type { Plan } from "../../plan/types.ts";
+import { NO_MASKING, Secrets } from "./secrets.ts";
+import { Transcript } from "./transcript.ts";
+
+export interface DebugInput {
+  readonly plan: Plan;
+  /** The indexes of the scenarios to run. */
+  readonly scenarios: readonly number[];
+  readonly guard: GuardPolicy;
+  readonly secrets: RunInputs["secrets"];
+  readonly showsSecrets: boolean;
+  readonly hasFullBodies: boolean;
+}
+
+type Host = Pick<JobHost<string>, "files" | "emit">;
+
+/** Emits the text of the transcript, and resolves to the exit code. */
+export function job(input: DebugInput, host: Host): Promise<number> {
+  return new DebugRun(input, host).run();
+}
+
+class DebugRun {
+  readonly #input: DebugInput;
+  readonly #files: Host["files"];
+  readonly #transcript: Transcript;
+  #setupData: string | null = null;
+  /** This is set by an abort and by a phase that fails. No further scenario runs then. */
+  #exitCode: number | null = null;
+
+  constructor(input: DebugInput, { files, emit }: Host) {
+    const { plan, showsSecrets, hasFullBodies } = input;
+    const hidden = showsSecrets ? [] : Object.values(input.secrets);
+    const mask = maskOf(hidden);
+    const masking = showsSecrets ? NO_MASKING : new Secrets(plan, hidden);
+    this.#input = input;
+    this.#files = files;
+    this.#transcript = new Transcript((text) => emit(mask(text)), { masking, hasFullBodies }, plan);
+  }
+
+  async run(): Promise<number> {
+    await this.#phase("setup", "Setup");
+    if (this.#exitCode === null) {
+      for (const index of this.#input.scenarios) if (this.#exitCode === null) await this.#iteration(index);
+      await this.#phase("teardown", "Teardown");
+    }
+    this.#transcript.end();
+    return this.#exitCode ?? (this.#transcript.hasFailures ? EXIT.thresholdsFailed : EXIT.pass);
+  }
+
+  async #phase(phase: Phase, title: string): Promise<void> {
+    const { plan } = this.#input;
+    if (plan[phase] === undefined && plan.script?.[`${phase}TimeoutMs`] === undefined) return;
+    this.#transcript.beginSection(title, plan[phase] ?? []);
+    await this.#inContext(0, async (context) => {
+      const { outcome, data, error } = await (await phaseRunnerOf(plan))(phase, plan, context, true);
+      if (phase === "setup") this.#setupData = data;
+      if (outcome === "aborted") this.#abort(error);
+      if (outcome !== "failed") return;
+      this.#transcript.fail(`${title} failed: ${error}`);
+      this.#exitCode ??= EXIT.scriptFailed;
+    });
+  }
+
+  async #iteration(index: number): Promise<void> {
+    const { name, vuSetup = [], flow } = this.#input.plan.scenarios[index]!;
+    this.#transcript.beginSection(`Scenario ${name}`, [...vuSetup, ...flow]);
+    await this.#inContext(index, async (context, memory, aborted) => {
+      const runner = await this.#runnerOf(context);
+      const ended = new Promise((resolve) => runner.iterationOf(0, 0, 0, resolve).begin(null, monotonicMs()));
+      await Promise.race([ended, aborted]);
+      if (hasException(memory)) this.#transcript.fail("The iteration ended with an exception.");
+    });
+  }
+
+  async #runnerOf(context: SessionContext): Promise<Runner> {
+    const { plan } = this.#input;
+    if (plan.script !== undefined)
+      return new (await import("../../load/script/runner.ts")).ScriptRunner(plan, context, true);
+    return new FlowRunner(compileFlows(plan, context.resources)[context.scenario]!, context, true);
+  }
+
+  /** Runs the body of a section with connections of its own, and ends the section. */
+  async #inContext(
+    scenario: number,
+    body: (context: SessionContext, memory: ArenaMemory, aborted: Promise<void>) => Promise<void>,
+  ): Promise<void> {
+    const { plan, secrets } = this.#input;
+    const observer = this.#transcript;
+    const aborted = Promise.withResolvers<void>();
+    const log = limitedLog({}, (line) => observer.log(line));
+    const abort = (reason: string): void => aborted.resolve(this.#abort(reason));
+    const resources: RunResources = { files: this.#files, secrets, setupData: this.#setupData, log, abort };
+    const memory = allocateArena(shapeOf(plan));
+    const guard = new TargetGuard(this.#input.guard);
+    const context = standaloneContext(plan, { run: "debug", guard, memory, resources, scenario, observer });
+    try {
+      await body(context, memory, aborted.promise);
+    } finally {
+      context.protocols.close();
+      log[Symbol.dispose]();
+    }
+    observer.endSection();
+  }
+
+  #abort(reason: string): void {
+    if (this.#exitCode === null) this.#transcript.fail(`The script aborted the test: ${reason}`);
+    this.#exitCode ??= EXIT.abortedByThreshold;
+  }
+}
+
+function hasException(memory: ArenaMemory): boolean {
+  const reader = new SeriesReader();
+  reader.add(memory.series);
+  return reader
+    .all()
+    .some(
+      ({ metric, tags }) =>
+        metric === FAILURES && tags.some(({ name, value }) => name === "kind" && value === "exception"),
+    );
+}
