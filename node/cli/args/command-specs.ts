@@ -3,12 +3,14 @@
 
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { AGENT } from "./agent-options.ts";
+import { ARTILLERY_OPTIONS } from "./artillery-options.ts";
 import { ALLOW_TARGET, CLIENT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, SECRETS_DIR } from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
 import { SCRIPT_OPTIONS } from "./script-options.ts";
-import { INPUTS, LOAD, MIN_AGENTS, REQUEST, SOURCE } from "./source-options.ts";
+import { ENV, INPUTS, LOAD, MIN_AGENTS, REQUEST, SOURCE } from "./source-options.ts";
 
+const [ENVIRONMENT, ...ARTILLERY_INPUTS] = ARTILLERY_OPTIONS;
 const SOURCE_ARGUMENT = { name: "PLAN|SCRIPT|URL", required: true } as const;
 
 export const COMMAND_SPECS = {
@@ -18,7 +20,7 @@ export const COMMAND_SPECS = {
     options: AGENT,
   },
   run: {
-    summary: "run a plan or a k6 script, or load one URL, on this machine",
+    summary: "run a plan, a k6 script or an Artillery file, or load one URL, on this machine",
     positionals: [SOURCE_ARGUMENT],
     examples: [
       ["loadswarm run http://localhost:8080/ --rate 200 -d 30s", "Send 200 requests per second for 30 seconds."],
@@ -48,7 +50,7 @@ export const COMMAND_SPECS = {
     ],
   },
   publish: {
-    summary: "publish a plan, a k6 script or one URL to a swarm and follow the run",
+    summary: "publish a plan, a k6 script, an Artillery file or one URL to a swarm and follow the run",
     positionals: [SOURCE_ARGUMENT],
     examples: [
       ["loadswarm publish plan.yaml --junit results.xml", "Run a plan on the swarm of the agent on this machine."],
@@ -156,7 +158,7 @@ export const COMMAND_SPECS = {
     ],
   },
   validate: {
-    summary: "check a plan or a k6 script and describe the load it will generate",
+    summary: "check a plan, a k6 script or an Artillery file and describe the load it will generate",
     positionals: [{ name: "PLAN|SCRIPT", required: true }],
     flagsOnly: LOAD,
     options: [...LOAD, ...INPUTS, ...SCRIPT_OPTIONS, JSON_FLAG],
@@ -197,21 +199,38 @@ export const COMMAND_SPECS = {
     ],
   },
   convert: {
-    summary: "convert an Artillery script to a plan and print it",
+    summary: "convert an Artillery file, a HAR file or a curl command to a plan and print it",
     positionals: [{ name: "FILE", required: true }],
+    examples: [
+      ["loadswarm convert test.yml --environment staging > plan.yaml", "Convert an Artillery file."],
+      ["loadswarm convert visit.har > plan.yaml", "Convert what a browser has recorded."],
+      ["loadswarm convert curl http://localhost:8080/orders -d item=7", "Convert a curl command."],
+    ],
     options: [
+      // Released versions also read the environment from LOADSWARM_ENVIRONMENT and the config file.
+      { ...ENVIRONMENT, flagOnly: false },
+      ...ARTILLERY_INPUTS,
+      ENV,
       {
-        name: "environment",
-        type: "string",
-        default: null,
-        value: "NAME",
-        help: "apply this entry of the script's config.environments",
+        name: "host",
+        type: "list",
+        default: [],
+        value: "HOST,…",
+        help: "keep a HAR file's requests to these hosts (default: the site of its first page)",
+        flagOnly: true,
+      },
+      {
+        name: "static",
+        type: "boolean",
+        default: false,
+        help: "also keep a HAR file's images, fonts, styles and scripts",
+        flagOnly: true,
       },
     ],
   },
   "plan-capacity": {
     summary: "estimate how many agents a plan needs and which limit it reaches first",
-    positionals: [{ name: "PLAN", required: true }],
+    positionals: [{ name: "PLAN|SCRIPT", required: true }],
     options: [
       { name: "node-cores", type: "integer", default: 16, min: 1, max: 1024, value: "N", help: "CPU cores per node" },
       {

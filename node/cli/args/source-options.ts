@@ -1,5 +1,6 @@
 // Defines the options that shape what a command runs: the load, the request of a URL, and the inputs of a plan or script.
 
+import { ARTILLERY_OPTIONS } from "./artillery-options.ts";
 import { TARGET, TARGET_URL } from "./common-options.ts";
 import type { OptionSpec, Values } from "./options.ts";
 import { SCRIPT_OPTIONS } from "./script-options.ts";
@@ -134,6 +135,7 @@ export const INPUTS = [
   },
   { ...ONLY_FLAG, name: "proxy", type: "string", value: "URL", help: "send all requests through this HTTP proxy" },
   MAX_FILES_SIZE,
+  ...ARTILLERY_OPTIONS,
 ] as const satisfies readonly OptionSpec[];
 
 export const MIN_AGENTS = {

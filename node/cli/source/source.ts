@@ -1,19 +1,25 @@
-// Loads what a command was given to run, which is a URL, a plan or a k6 script, and applies the command's flags to it.
+// Loads what a command was given to run, which is a URL, a plan, an Artillery file or a k6 script, and applies the
+// command's flags to it.
 
+import { dirname } from "node:path";
 import { LoadswarmError } from "../../common/errors.ts";
+import { LIMITS } from "../../plan/defaults.ts";
 import { TARGET_URL_IGNORED } from "../../plan/normalise/target-options.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
+import { isOnlyInYamlComments } from "../../plan/syntax/source.ts";
+import { ARTILLERY_OPTIONS } from "../args/artillery-options.ts";
 import type { OptionSpec } from "../args/options.ts";
 import { SCRIPT_OPTIONS, isScriptFile } from "../args/script-options.ts";
 import { REQUEST, SCRIPT_OUTPUTS, type SourceValues, URL_LOAD } from "../args/source-options.ts";
+import { isArtilleryText } from "../artillery/detect.ts";
 import type { Io } from "../io.ts";
 import { PlanError } from "../plan-error.ts";
 import {
   type LoadedPlan,
-  loadPlan,
   loadPlanText,
   parseOrThrow,
   printWarnings,
+  readText,
   warn,
 } from "../plan-loading/plan-file.ts";
 import { proxyNotice } from "../plan-loading/proxy-notice.ts";
@@ -45,6 +51,7 @@ export async function loadSource(source: string, values: SourceValues, io: Io, i
   const url = /^https?:\/\//.test(source) ? URL.parse(source) : null;
   if (url === null) refuseGiven([...URL_LOAD, ...REQUEST], values, `a URL, and ${maskUrl(source)} is not one`);
   if (!isScriptFile(source)) refuseGiven(SCRIPT_ONLY, values, "a k6 script, whose name ends in .js or .ts");
+  if (url !== null || isScriptFile(source)) refuseGiven(ARTILLERY_OPTIONS, values, "an Artillery file");
   const read = url === null ? (isScriptFile(source) ? readScript : readPlan) : readUrl;
   const { loaded, document } = await read(source, values, io, isAgent);
   overrideSettings(document, values);
@@ -85,20 +92,37 @@ async function readUrl(source: string, values: SourceValues, io: Io): Promise<Re
 }
 
 async function readPlan(file: string, values: SourceValues, io: Io, isAgent: boolean): Promise<Read> {
-  const { target = null, "target-url": defaultTarget = null } = values;
-  checkTarget(target);
-  const loaded = loadPlan(file, defaultTarget, target, variablesOf(values, io), values["max-files-size"] ?? undefined);
+  checkTarget(values.target ?? null);
+  const hint = "Give the path of a plan file in YAML or JSON, or - for stdin.";
+  const text = readText(file, LIMITS.textBytes, hint, `plan ${maskUrl(file)}`, isOnlyInYamlComments);
+  const read = isArtilleryText(text)
+    ? (await import("../artillery/load.ts")).loadArtillery(file, text, values, variablesOf(values, io), io)
+    : loadOwnPlan(file, text, values, io, isAgent);
+  const loaded = file === "-" ? read : { ...read, files: [file, ...read.files] };
+  const document: Document = JSON.parse(loaded.document);
+  overrideTags(document, values.tag ?? []);
+  const warning = overrideLoad(document, loaded.plan, file, values);
+  if (warning !== null) warn(warning, io);
+  return { loaded, document };
+}
+
+function loadOwnPlan(file: string, text: string, values: SourceValues, io: Io, isAgent: boolean): LoadedPlan {
+  const loaded = loadPlanText(text, {
+    name: file,
+    folder: dirname(file),
+    defaultTarget: values["target-url"] ?? null,
+    target: values.target ?? null,
+    env: variablesOf(values, io),
+    maxFilesBytes: values["max-files-size"] ?? undefined,
+  });
+  refuseGiven(ARTILLERY_OPTIONS, values, "an Artillery file");
   // An agent uses --target-url for POST /tests, whatever the plan's target is.
   printWarnings(
     file,
     loaded.warnings.filter(({ message }) => !(isAgent && message === TARGET_URL_IGNORED)),
     io,
   );
-  const document: Document = JSON.parse(loaded.document);
-  overrideTags(document, values.tag ?? []);
-  const warning = overrideLoad(document, loaded.plan, file, values);
-  if (warning !== null) warn(warning, io);
-  return { loaded, document };
+  return loaded;
 }
 
 /** `--vus` and `--duration` have k6's meaning for a script, unless `--rate` or `--spawn-rate` asks for ours. */
@@ -162,7 +186,8 @@ export function variablesOf({ env = [] }: SourceValues, io: Pick<Io, "env">): Io
   const given = env.map((entry) => {
     const [name = "", ...value] = entry.split("=");
     if (/^[A-Za-z_]\w*$/.test(name)) return [name, value.join("=")];
-    throw new LoadswarmError("USAGE", `--env ${name} is not a valid name`, "Write -e NAME=VALUE.");
+    const hint = "Write -e NAME=VALUE. An environment of an Artillery file is chosen with --environment NAME.";
+    throw new LoadswarmError("USAGE", `--env ${name} is not a valid name`, hint);
   });
   return { ...io.env, ...Object.fromEntries(given) };
 }
