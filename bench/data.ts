@@ -80,7 +80,7 @@ function table(folder: string, format: "csv" | "json", rows: number): Load {
   });
   writeFileSync(file, `${format === "csv" ? "id,mail,password\n" : ""}${lines.join("\n")}\n`);
   const step = { post: "/{{ id }}", json: { mail: "{{ mail }}", password: "{{ password }}" } };
-  return { file, data: { users: { [format]: file, order: "random" } }, step, rate: 200 };
+  return { file, data: { users: { [format]: file, order: "random" } }, step, rate: 50 };
 }
 
 function body(folder: string, sizeBytes: number): Load {
@@ -91,7 +91,7 @@ function body(folder: string, sizeBytes: number): Load {
 }
 
 function writePlan({ file, data, step, rate }: Load, target: string): string {
-  const scenarios = { load: { executor: "constant-arrival-rate", rate, duration: "3s", flow: [step] } };
+  const scenarios = { load: { executor: "constant-arrival-rate", rate, duration: "5s", flow: [step] } };
   writeFileSync(`${file}.plan`, JSON.stringify({ name: "data", target, data, scenarios }));
   return `${file}.plan`;
 }
@@ -115,8 +115,8 @@ async function measure(load: Load, threads: number): Promise<Cost> {
     }
     for (const { apiUrl } of agents) await untilMembers(apiUrl, AGENTS, 60_000);
     const fromMs = performance.now();
-    const errors = await command("publish", plan, "--to", agents[0]!.apiUrl);
-    if (firstMs === Number.POSITIVE_INFINITY) throw new Error(`no request arrived: ${errors}`);
+    const output = await command("publish", plan, "--to", agents[0]!.apiUrl);
+    if (firstMs === Number.POSITIVE_INFINITY) throw new Error(`no request arrived: ${output}`);
     return { firstRequestMs: firstMs - fromMs, peakBytes: agents.map(({ name }) => peakBytesOf(name)) };
   } finally {
     await processes.end();
@@ -126,15 +126,15 @@ async function measure(load: Load, threads: number): Promise<Cost> {
 
 async function refusalMs(load: Load): Promise<number> {
   const fromMs = performance.now();
-  const errors = await command("validate", writePlan(load, "http://127.0.0.1:1"));
-  if (!errors.includes("limited to")) throw new Error(`the file was not refused: ${errors}`);
+  const output = await command("validate", writePlan(load, "http://127.0.0.1:1"));
+  if (!output.includes("limited to")) throw new Error(`the file was not refused: ${output}`);
   return performance.now() - fromMs;
 }
 
-/** Runs loadswarm, and returns what it wrote to stderr. */
+/** Runs loadswarm, and returns its output. */
 async function command(...args: string[]): Promise<string> {
-  const child = spawn(process.execPath, [MAIN, ...args], { stdio: ["ignore", "ignore", "pipe"], env: ENVIRONMENT });
-  return Buffer.concat(await child.stderr.toArray()).toString();
+  const child = spawn(process.execPath, [MAIN, ...args], { stdio: ["ignore", "pipe", "pipe"], env: ENVIRONMENT });
+  return Buffer.concat((await Promise.all([child.stderr.toArray(), child.stdout.toArray()])).flat()).toString();
 }
 
 function peakBytesOf(agent: string): number {

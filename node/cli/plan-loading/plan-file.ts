@@ -22,7 +22,6 @@ import { readBounded } from "./bounded-file.ts";
 import { descriptorOf } from "./proto-descriptor.ts";
 import { isOnlyInProtoComments, readProtos } from "./proto-files.ts";
 import type { FileSource } from "./referenced-files.ts";
-import { type TargetValues, checkTarget } from "./target-flags.ts";
 
 const require = createRequire(import.meta.url);
 
@@ -43,19 +42,6 @@ export interface LoadedPlan {
   readonly warnings: readonly Diagnostic[];
   /** The base path of the target, if it has one. It is already part of the plan's URLs. */
   readonly basePath?: string;
-}
-
-/** Loads a plan like `loadPlan` with the target options of a command, and prints its warnings. */
-export function loadPlanFor(
-  file: string,
-  values: TargetValues,
-  io: Pick<Io, "stderr">,
-  env: Environment = {},
-): LoadedPlan {
-  checkTarget(values.target);
-  const loaded = loadPlan(file, values["target-url"], values.target, env);
-  printWarnings(file, loaded.warnings, io);
-  return loaded;
 }
 
 export function printWarnings(file: string, warnings: readonly Diagnostic[], io: Pick<Io, "stderr">): void {
