@@ -7,5 +7,5 @@ import type { Io } from "../io.ts";
 export function printLogLine({ level, text }: LogLine, io: Pick<Io, "stderr">): void {
   // As in k6, console.debug is hidden. `loadswarm debug` shows it.
   if (level === "debug") return;
-  io.stderr.write(`${level}: ${text.split("\n").map(printable).join("\n  ")}\n`);
+  io.stderr.write(`${level.toUpperCase()} ${text.split("\n").map(printable).join("\n  ")}\n`);
 }

@@ -16,6 +16,12 @@ export interface DataOptions {
   readonly scriptNumbers: ScriptNumbers | null;
 }
 
+/** A thread calls this before a script starts, so that loading does not delay the first iterations. */
+export function loadScriptNumbers(): void {
+  require("../../plan/schedule/ownership.ts");
+  require("./script-numbers.ts");
+}
+
 /** Most scenarios need none of this, so the modules are loaded only for those that do. */
 export function dataOptionsOf(plan: Plan, index: number, owned: OwnershipOptions, nowMs: () => number): DataOptions {
   const { exec, executor } = plan.scenarios[index]!;

@@ -1,5 +1,6 @@
 // The thread that runs one setup or teardown and records its requests in an arena (phase.ts).
 
+import { flushCompileCache } from "node:module";
 import { parentPort, workerData } from "node:worker_threads";
 import { TargetGuard } from "../base/guard.ts";
 import type { FromPhase, PhaseSettings } from "./messages.ts";
@@ -17,5 +18,6 @@ const runPhase = await phaseRunnerOf(plan);
 post({ kind: "ready" });
 void runPhase(phase, plan, context).then(({ outcome, data, error }) => {
   resources.flush();
+  flushCompileCache();
   post({ kind: "ended", end: { outcome, data, error } });
 });

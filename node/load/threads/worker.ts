@@ -1,10 +1,12 @@
 // A load thread sleeps until iterations are due, starts them, and records their results in the run's arena.
 
+import { flushCompileCache } from "node:module";
 import { parentPort, workerData } from "node:worker_threads";
 import { SharedClock } from "../base/clock.ts";
 import { TargetGuard } from "../base/guard.ts";
 import { OpenCount } from "../base/open-count.ts";
 import { NO_INPUTS } from "../base/resources.ts";
+import { loadScriptNumbers } from "../executors/data-options.ts";
 import { Protocols } from "../protocols/protocols.ts";
 import { allocateArena } from "../recording/arena.ts";
 import { shapeOf } from "../recording/shape.ts";
@@ -110,6 +112,9 @@ function preload({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
   const resources = threadResources(run, inputs, notify);
   const memory = allocateArena(shapeOf(plan));
   runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
+  loadScriptNumbers();
+  // The sandbox is killed at the end, so what was loaded for the script would otherwise never be cached.
+  flushCompileCache();
   preloaded = resources;
   pulses[0]!++;
   pulses[IS_LOADING] = 0;

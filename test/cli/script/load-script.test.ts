@@ -27,7 +27,7 @@ describe("loading a script", { concurrency: 3 }, () => {
     const [one, two] = await Promise.all([load(io), load(ioOf({ ...SYSTEM, HOSTNAME: "other" }))]);
     assert.deepEqual(one.plan.script.env, { A: "1=2", B: "b", C: "c", E: "" });
     assert.ok(others["data/x.bin"].equals(filesOf(one)["data/x.bin"]));
-    assert.equal(io.text, "info: size 3000000\n");
+    assert.equal(io.text, "INFO size 3000000\n");
     assert.equal(one.document, two.document);
   });
 
