@@ -11,7 +11,7 @@ import { write } from "./peers/scripts.ts";
 import { NEEDLE, Target } from "./peers/target.ts";
 import { CONNECTIONS } from "./peers/tools.ts";
 
-const ROOT = fileURLToPath(new URL("..", import.meta.url));
+export const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const GRACE_MS = 30_000;
 
 const FLOWS: Readonly<Record<string, readonly object[]>> = {
@@ -50,7 +50,7 @@ export async function runBaseline(folder: string, flags: { rounds: string; secon
   }
 }
 
-async function perCpuSecond(
+export async function perCpuSecond(
   root: string,
   flow: readonly object[],
   seconds: number,

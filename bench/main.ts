@@ -4,6 +4,7 @@ import { parseArgs } from "node:util";
 import { runBaseline } from "./baseline.ts";
 import { printFigures } from "./figures.ts";
 import { runGarbage } from "./garbage.ts";
+import { runJourneys } from "./journeys.ts";
 import { runMemory } from "./memory.ts";
 import { runPeers, type PeersFlags, writeDocs } from "./peers/command.ts";
 import { runReceiver } from "./receiver.ts";
@@ -20,6 +21,8 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --rounds 5  --seconds 10
   scripts     Compare k6 scripts with real k6: requests per CPU-second, the memory of 10,000 VUs, and the start.
               --only recorded,get,flow,memory,start  --rounds 2  --seconds 12
+  journeys    Compare a flow that has a choice, a loop and a condition with the same requests written flat.
+              --rounds 5  --seconds 10
   steady      Check counts and pacing at a constant rate against nginx's log.
               --rate 20000  --seconds 60  --precision normal|high
   memory      Measure how resident memory grows at a constant rate.
@@ -50,6 +53,7 @@ else if (what === "peers") await runPeers(values as PeersFlags);
 else if (what === "docs" && file !== undefined) writeDocs(file);
 else if (what === "baseline" && file !== undefined) await runBaseline(file, values);
 else if (what === "scripts") process.exitCode = (await runScripts(process.argv.slice(2))) ? 0 : 1;
+else if (what === "journeys") process.exitCode = (await runJourneys(values)) ? 0 : 1;
 else if (what === "steady") process.exitCode = (await runSteady(values)) ? 0 : 1;
 else if (what === "memory") process.exitCode = (await runMemory(values)) ? 0 : 1;
 else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 : 1;

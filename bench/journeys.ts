@@ -1,0 +1,56 @@
+// Implements `npm run bench -- journeys`, which measures what control steps cost. A flow with a choice, a loop and a
+// condition takes turns with a flat flow that sends the same requests, so that a slow minute affects both.
+
+import { perCpuSecond, ROOT } from "./baseline.ts";
+import { positive } from "./peers/command.ts";
+import { cores, pinSelfToTargetCore } from "./peers/pin.ts";
+import { median } from "./peers/results.ts";
+import { Target } from "./peers/target.ts";
+
+/** The nested flow must keep this fraction of the flat flow's requests per CPU-second. */
+const GOAL = 0.85;
+
+const SEARCH = { get: "/search", expect: { status: 200 }, capture: { id: { json: "$.id" } } };
+const MOVIE = { get: "/movies/{{ id }}", expect: { status: 200 } };
+const RATING = { post: "/ratings", json: { id: "{{ id }}", stars: 5 }, expect: { status: 200 } };
+const HOME = { get: "/" };
+
+const FLAT = [HOME, SEARCH, MOVIE, RATING, MOVIE];
+/** Both branches request the same page, so that the two flows differ in nothing but their control steps. */
+const NESTED = [
+  {
+    choose: [
+      { weight: 3, flow: [HOME] },
+      { weight: 1, flow: [HOME] },
+    ],
+  },
+  SEARCH,
+  { loop: { count: 3, index: "i" }, flow: [{ if: "i != 1 and id != null", flow: [MOVIE], else: [RATING] }] },
+];
+
+/** Returns true if the goal is met. */
+export async function runJourneys(flags: { rounds: string; seconds?: string }): Promise<boolean> {
+  const rounds = positive(flags.rounds, "--rounds");
+  const seconds = positive(flags.seconds ?? "10", "--seconds");
+  const pins = cores();
+  pinSelfToTargetCore(pins);
+  const target = await Target.start(pins.target);
+  try {
+    const run = (flow: readonly object[], runSeconds = seconds) =>
+      perCpuSecond(ROOT, flow, runSeconds, target, pins.generator);
+    // The first start fills the compile cache.
+    await run(NESTED, 1);
+    const ratios: number[] = [];
+    for (let round = 0; round < rounds; round++) {
+      const before = round % 2 === 0 ? await run(FLAT) : null;
+      const nested = await run(NESTED);
+      const flat = before ?? (await run(FLAT));
+      console.log(`flat ${flat.toFixed(0)}, nested ${nested.toFixed(0)} requests per CPU-second`);
+      ratios.push(nested / flat);
+    }
+    console.log(`The nested flow keeps ${median(ratios).toFixed(2)} of the flat flow's figure. The goal is ${GOAL}.`);
+    return median(ratios) >= GOAL;
+  } finally {
+    await target.stop();
+  }
+}
