@@ -66,6 +66,8 @@ export const LIMITS = {
   fields: 100,
   /** The maximum number of columns of a table that travels as a file. */
   fileFields: 1_000,
+  /** Every step gets its own copy of the default headers and parameters, so this bounds what they add up to. */
+  defaultsChars: 16_777_216,
   /** No loop has more rounds, whatever a response says. */
   loopRounds: 1_000_000_000,
   /** The maximum number of branches of one `choose`, and of steps that run in `parallel`. */

@@ -67,6 +67,7 @@ const LIMIT_DESCRIPTIONS: Partial<Record<keyof typeof LIMITS, string>> = {
   tagValueLength: "Characters in the value of a tag",
   stages: "Stages in one scenario",
   branches: "Branches of one `choose`, and steps of one `parallel`",
+  defaultsChars: "Characters that `defaults` adds to all steps together",
   loopRounds: "Rounds of one loop",
   expressionLength: "Characters in an expression",
   valueLength: "Characters in the value of a variable that a step captures or sets",

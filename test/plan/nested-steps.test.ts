@@ -90,6 +90,10 @@ for (const [text, message] of [
   [flow({ get: "/", capture: { a: { css: "a[" } } }), /must be a CSS selector/],
   [plan({}, { defaults: { headers: { a: "{{ tokn }}" } } }), /^defaults.headers.a: uses \{\{ tokn \}\}/],
   [plan({ flow: [captures] }, { defaults: { query: { a: "{{ x }}" } } }), /^defaults.query.a: applies to no step/],
+  [
+    plan({ flow: Array(200).fill(GET) }, { defaults: { headers: { a: "a".repeat(1e5) } } }),
+    /^defaults: must add at most/,
+  ],
   [plan({ http: { cookies: false }, flow: [{ get: "/", cookies: { a: 1 } }] }), /http.cookies: is false/],
   [plan({ flow: [{ parallel: [{ send: "a" }, { send: "b" }] }] }, { target: "tcp://127.0.0.1:1" }), /one connection/],
   [plan({}, { setup: [uses], data: { t: { fields: ["x"], rows: [[1]], order: "unique" } } }), /only for the scenarios/],

@@ -48,7 +48,7 @@ export function normaliseFlows(document: Written, plan: PlanContext): Flows {
     ]),
   );
   const phases = { ...setup.steps, ...phaseOf("teardown", document, shared).steps };
-  if (["setup", "scenarios", "teardown"].every((key) => plan.isValid([key]))) defaults.checkUnused(plan.problems);
+  if (["setup", "scenarios", "teardown"].every((key) => plan.isValid([key]))) defaults.check(plan.problems);
   // A login in setup or teardown should hold for the steps after it, as it does in vuSetup.
   return {
     scenarios,
@@ -109,7 +109,7 @@ function scenarioOf(written: Written, path: Path, shared: Shared): ScenarioSteps
     isStrict: false,
     uncheckedTags: new Map(placed("tags")),
   });
-  if (isValid(path)) context.defaults.checkUnused(problems);
+  if (isValid(path)) context.defaults.check(problems);
   if (Array.isArray(scenario["flow"]) && requestsIn(flow).length === 0)
     problems.push({
       path: [...path, "flow"],

@@ -1,5 +1,6 @@
 // Gives a step the keys of `defaults` that it lacks.
 
+import { LIMITS } from "../defaults.ts";
 import { METHODS } from "../protocols/http.ts";
 import type { Written } from "../protocols/protocol.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
@@ -20,16 +21,22 @@ interface Entry {
   skippedIn: KnownVariables | null;
 }
 
+/** An entry costs each step about this much besides its text. */
+const ENTRY_CHARS = 50;
+
 /** The `defaults` of the plan or of one scenario. */
 export class StepDefaults {
   readonly #written: Written;
   readonly #outer: StepDefaults | null;
   readonly #entries: Entry[] = [];
+  /** This counts the characters that the plan's defaults and those of all scenarios have added to steps. */
+  readonly #added: { chars: number };
 
   /** `written` must be valid. The `outer` defaults apply where these say nothing. */
   constructor(written: unknown, path: Path, outer: StepDefaults | null) {
     this.#written = isMap(written) ? written : {};
     this.#outer = outer;
+    this.#added = outer === null ? { chars: 0 } : outer.#added;
     const add = (key: Entry["key"], name: string, value: unknown, at: Path): unknown =>
       this.#entries.push({
         key,
@@ -54,11 +61,13 @@ export class StepDefaults {
    * so that the request that fetches a token does not need that token.
    */
   apply(step: Written, keys: readonly Entry["key"][], variables: KnownVariables): Written {
-    if (step["defaults"] === false) return step;
+    if (step["defaults"] === false || this.#added.chars > LIMITS.defaultsChars) return step;
     let result = step;
     for (const entry of this.#entries) {
       const { key, name, value, templates } = entry;
-      if (!keys.includes(key) || hasOwn(result, entry)) continue;
+      if (!keys.includes(key)) continue;
+      this.#added.chars += templates.reduce((sum, text) => sum + text.length, ENTRY_CHARS);
+      if (hasOwn(result, entry)) continue;
       if (!templates.every((text) => variables.canRender(text))) {
         entry.skippedIn = variables;
         continue;
@@ -70,8 +79,13 @@ export class StepDefaults {
     return this.#outer?.apply(result, keys, variables) ?? result;
   }
 
-  /** Adds a problem for each entry that no step could have. Its variable is probably misspelt. */
-  checkUnused(problems: Problem[]): void {
+  /** Reports defaults that are too large, and each entry that no step could have, whose variable is probably misspelt. */
+  check(problems: Problem[]): void {
+    if (this.#added.chars > LIMITS.defaultsChars) {
+      const message = `must add at most ${LIMITS.defaultsChars} characters to all steps together; split the plan`;
+      if (this.#outer === null) problems.push({ path: ["defaults"], message });
+      return;
+    }
     for (const entry of this.#entries) {
       if (entry.usedIn !== null || entry.skippedIn === null) continue;
       const before = problems.length;

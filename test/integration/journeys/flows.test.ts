@@ -118,7 +118,7 @@ describe("a journey on three agents", () => {
   it("uploads the file from every agent, counts what the target counts, and shows no secret", () => {
     const uploads = sentTo("/upload").filter(({ body }) => body.includes(PHOTO));
     assert.deepEqual([uploads.length, new Set(uploads.map(({ headers }) => headers["x-agent"])).size], [50, 3]);
-    assert.equal(JSON.parse(result.stdout).requests.count, target.requests.length);
+    assert.equal(JSON.parse(result.stdout).requests.total, target.requests.length);
     assert.doesNotMatch(result.stdout + result.stderr, /secret-of/);
   });
 });

@@ -2,10 +2,12 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { createServer as createHttp2Server } from "node:http2";
 import { createServer } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { runAlone } from "../../../node/load/flow/run-alone.ts";
+import { descriptorIn } from "../../support/protos.ts";
 import { guard, inputsOf, journey, parsed, SCENARIO } from "./support.ts";
 
 const BYTES = Buffer.from(Array.from({ length: 256 }, (_, i) => i));
@@ -138,6 +140,33 @@ test("bytes are sent over TCP", async () => {
   const plan = parsed({ target: `tcp://127.0.0.1:${server.address().port}`, scenarios: { a: { ...SCENARIO, flow } } });
   await runAlone(plan, 0, { guard, inputs: inputsOf({ files: { "a.bin": BYTES } }) });
   assert.deepEqual(await received, Buffer.concat([Buffer.from([1, 0x83, 0xff]), BYTES]));
+});
+
+test("a gRPC message takes typed values or encoded bytes, and its response takes tests", async () => {
+  const received = [];
+  await using server = createHttp2Server(async (request, response) => {
+    const frame = await buffer(request);
+    received.push(frame.subarray(5).toString("hex"));
+    response.writeHead(200, { "content-type": "application/grpc" }).addTrailers({ "grpc-status": "0" });
+    response.end(frame);
+  }).listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const proto =
+    'syntax = "proto3"; service S { rpc M (E) returns (E); } message E { int64 user_id = 1; repeated int32 ids = 2; }';
+  const expect = { json: { "$.user_id": { in: [7], gt: 6 }, "$.ids[*]": { lt: 3 } } };
+  const flow = [
+    { set: { user: { id: 7, ids: [1, 2] } } },
+    { grpc: "S/M", message: { userId: '{{ user["id"] }}', ids: "{{ user.ids | json }}" }, expect, failOn: "any" },
+    { grpc: "S/M", body: { hex: "0809" } },
+  ];
+  const target = `http://127.0.0.1:${server.address().port}`;
+  const plan = parsed({
+    target,
+    protos: descriptorIn({ "s.proto": proto }, "S/M"),
+    scenarios: { a: { ...SCENARIO, flow } },
+  });
+  await runAlone(plan, 0, { guard });
+  assert.deepEqual(received, ["080712020102", "0809"]);
 });
 
 test("another implementation reads a multipart body as the plan wrote it", async () => {

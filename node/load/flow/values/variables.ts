@@ -121,13 +121,6 @@ export class Scope {
   #fieldReader(name: string, { rows, order, file }: DataTable, column: number): Reader {
     // In sequence, rows are selected by iteration number, so the swarm as a whole reads the table in order.
     if (order === undefined && file === undefined) return ({ row }) => rows[row % rows.length]![column];
-    // A plan is also compiled without its files, only to see whether it can be.
-    if (
-      Object.values(this.#plan.data).some(
-        (each) => each.file !== undefined && !Object.hasOwn(this.#inputs.files, each.file),
-      )
-    )
-      return () => undefined;
     const { openTables } = require("../../data/tables.ts") as typeof import("../../data/tables.ts");
     const table = (this.#tables ??= openTables(this.#plan, this.#inputs.files))[name]!;
     if (!this.#rows.has(name)) this.#rows.set(name, this.newSlot());
