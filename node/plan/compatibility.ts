@@ -4,6 +4,7 @@ import { type PlannedRequest, requestsOf } from "./requests.ts";
 import { Protos } from "./schema/protos.ts";
 import { parseJsonPath } from "./syntax/json-path.ts";
 import { valueAt } from "./syntax/step-tree.ts";
+import { ITERATION_FAILED } from "./syntax/thresholds.ts";
 import type { GrpcStep, Plan, RequestStep, Threshold } from "./types.ts";
 
 /** The first release has these limits and knows these names. They never change. */
@@ -44,6 +45,7 @@ function* refused(plan: Plan, requests: readonly PlannedRequest[]): Generator<st
   if (plan.script !== undefined) return yield "a k6 script";
   for (const key of ["files", "setup", "teardown", "tls", "proxy", "hosts", "observe"] as const)
     if (plan[key] !== undefined) yield key;
+  if (thresholds.some(({ metric }) => metric === ITERATION_FAILED)) yield `a threshold on ${ITERATION_FAILED}`;
   yield* plan.newSyntax ?? [];
   if (thresholds.some(({ level }) => level !== undefined)) yield "a threshold with a level";
   if (new Set(thresholds.map(({ metric, tags }) => metric + JSON.stringify(tags))).size > RELEASED.thresholds)

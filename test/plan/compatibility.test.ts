@@ -72,6 +72,7 @@ const CASES = [
     [{ get: "/", capture: { a: { json: "$[*]" } } }, "wildcards, slices or filters in a JSON path"],
     [{ get: "/", capture: { a: { regex: "a", flags: "i" } } }, "flags in a capture"],
   ].map(([step, feature]) => [flow(step, { get: "/last" }), [feature], true]),
+  [plan({}, { thresholds: { iteration_failed: ["rate<1"] } }), ["a threshold on iteration_failed"], true],
   [flow({ group: "a", flow: [{ get: "/" }] }), ["group", "tags"], true],
   [plan({ vuSetup: [{ get: "/" }], http: { pool: "per-vu" } }), ["vuSetup", "http.pool"], true],
   [plan({}, { setup: [{ get: "/" }], defaults: { timeout: "1s" } }), ["setup", "defaults"], true],

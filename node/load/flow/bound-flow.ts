@@ -1,6 +1,7 @@
 // Binds a compiled flow to the drivers and the arena of one thread, and records what belongs to no single request.
 
 import { GROUP_DURATION, type IterationFailure, MAX_SERIES } from "../../metrics/series/series.ts";
+import { ITERATION_FAILED } from "../../plan/syntax/thresholds.ts";
 import type { Phase } from "../base/resources.ts";
 import type { SessionContext } from "../session/context.ts";
 import type { Evaluation } from "../session/evaluation.ts";
@@ -45,6 +46,8 @@ export class BoundFlow {
   readonly #context: SessionContext;
   readonly #failures = new Map<string, StepFailures>();
   readonly #groupSlots = new Map<string, number>();
+  /** This is the slot of the metric `iteration_failed`, or -1 if it is not recorded. */
+  readonly #rateSlot: number;
 
   /** This loads the flow's drivers, so that the first arrival does not have to wait for them. */
   constructor(flow: Flow, context: SessionContext, options: FlowOptions) {
@@ -59,6 +62,13 @@ export class BoundFlow {
     this.options = options;
     this.#scenario = flow.scenario.name;
     this.#context = context;
+    const key = seriesKey(ITERATION_FAILED, reservedTags({ scenario: this.#scenario }));
+    this.#rateSlot =
+      flow.ratesIterations && options.phase === undefined ? context.arena.series.intern(key, "rate") : -1;
+  }
+
+  recordEnd(hasEndedEarly: boolean): void {
+    if (this.#rateSlot >= 0) this.#context.arena.series.hit(this.#rateSlot, hasEndedEarly);
   }
 
   /** A phase is no iteration of the run, and it reports its failure in its result. */

@@ -3,6 +3,7 @@
 import { reservedValues } from "../../plan/requests.ts";
 import { Protos } from "../../plan/schema/protos.ts";
 import { valid } from "../../plan/syntax/read-result.ts";
+import { ITERATION_FAILED } from "../../plan/syntax/thresholds.ts";
 import type { Plan, Scenario } from "../../plan/types.ts";
 import { networkOf } from "../base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../base/resources.ts";
@@ -24,6 +25,8 @@ export interface Flow {
   readonly lastingCount: number;
   /** Maps each variable that a step captures or sets to its slot. */
   readonly named: ReadonlyMap<string, number>;
+  /** True if a threshold needs the fraction of iterations that fail. */
+  readonly ratesIterations: boolean;
   /** Overflow must keep these values of each tag. */
   readonly reserved: ReadonlyMap<string, ReadonlySet<string>>;
 }
@@ -38,6 +41,7 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
   const [base] = origins;
   const reserved = reservedValues(plan);
   const shared = { base, protos, files: inputs.files, network: networkOf(plan, inputs) };
+  const ratesIterations = plan.thresholds.some(({ metric }) => metric === ITERATION_FAILED);
   const ofSetup = readSetupData(plan, inputs);
   return scenarios.map((scenario) => {
     const scope = new Scope(plan, scenario, inputs);
@@ -53,7 +57,16 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
     const { named, lastingCount, slotCount } = scope;
     const initialSlots = new Array<unknown>(slotCount).fill(null);
     for (const [name, value] of ofSetup) if (named.has(name)) initialSlots[named.get(name)!] = value;
-    return { scenario, instructions: compiler.instructions, start, initialSlots, lastingCount, named, reserved };
+    return {
+      scenario,
+      instructions: compiler.instructions,
+      start,
+      initialSlots,
+      lastingCount,
+      named,
+      ratesIterations,
+      reserved,
+    };
   });
 }
 

@@ -118,6 +118,7 @@ export class FlowIteration implements Iteration, Shared {
 
   onJoined(endMs: number): void {
     if (this.failure !== null) this.#flow.recordFailure(this.failure);
+    this.#flow.recordEnd(this.isStopping);
     this.session.complete(endMs);
     this.#end(endMs);
   }

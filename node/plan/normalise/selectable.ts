@@ -9,7 +9,7 @@ import { stepsIn } from "../steps.ts";
 import { type Read, bad, good } from "../syntax/read-result.ts";
 import { maskUrl } from "../syntax/secrets.ts";
 import { didYouMean } from "../syntax/suggest.ts";
-import { BY_SCENARIO_ONLY, type Selector } from "../syntax/thresholds.ts";
+import { BY_SCENARIO_ONLY, ITERATION_FAILED, type Selector } from "../syntax/thresholds.ts";
 import type { DataTable, Plan, RequestStep, Scenario } from "../types.ts";
 import type { StepNames } from "./step-names.ts";
 import { TagValues } from "./tag-values.ts";
@@ -78,6 +78,10 @@ export class Selectable {
     const misplaced = Object.keys(tags).flatMap((tag) => notKeptBy(metric, tag) ?? []);
     if (misplaced.length > 0) return bad(misplaced[0]!);
     if (scenarios === null) return good(tags);
+    if (metric === ITERATION_FAILED) {
+      const isKept = Object.keys(tags).every((tag) => tag === "scenario" && scenarioNames.includes(scenario!));
+      return isKept ? good(tags) : bad(`${metric} is counted only by scenario: use {scenario:…}`);
+    }
     if (metric === "group_duration") return selectGroups(tags, scenarios);
     const unknown = Object.keys(tags).find((tag) => !this.#written.has(tag));
     if (unknown !== undefined) return bad(this.#unknownTag(unknown));

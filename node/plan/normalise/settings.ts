@@ -4,7 +4,13 @@ import { DEFAULTS } from "../defaults.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { isMap } from "../syntax/schema-kit.ts";
 import { writtenSteps } from "../syntax/step-tree.ts";
-import { type DeclaredMetrics, METRICS, OBSERVED_METRICS, SCRIPT_METRICS } from "../syntax/thresholds.ts";
+import {
+  type DeclaredMetrics,
+  ITERATION_FAILED,
+  METRICS,
+  OBSERVED_METRICS,
+  SCRIPT_METRICS,
+} from "../syntax/thresholds.ts";
 import { ms } from "../syntax/units.ts";
 import { isHttpTarget } from "../syntax/url.ts";
 import type { Plan, ScriptSettings } from "../types.ts";
@@ -36,6 +42,7 @@ export function declaredMetrics(document: Values): DeclaredMetrics {
   if (!isMap(script)) {
     const hasGroups = writtenSteps(document).some(([, step]) => step["group"] !== undefined);
     return new Map([
+      [ITERATION_FAILED, "rate"],
       ...(observe === undefined ? [] : OBSERVED_METRICS),
       ...(hasGroups ? [["group_duration", "trend"] as const] : []),
     ]);

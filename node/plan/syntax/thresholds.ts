@@ -67,6 +67,9 @@ export const OBSERVED_METRICS: DeclaredMetrics = new Map([
   ["target_memory", "gauge"],
 ]);
 
+/** The fraction of a flow's iterations that ended early. It is recorded only for a plan with a threshold on it. */
+export const ITERATION_FAILED = "iteration_failed";
+
 /** A custom metric's name follows k6's rule. */
 export const METRIC_NAME = /^[A-Za-z_]\w{0,127}$/;
 

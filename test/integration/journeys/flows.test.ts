@@ -35,6 +35,11 @@ scenarios:
     flow:
       - per: vu
         choose: [{ weight: 4, flow: [{ get: "/normal?{{ vu }}" }] }, { weight: 1, flow: [{ get: "/burst?{{ vu }}" }] }]
+  failing:
+    executor: shared-iterations
+    vus: 6
+    iterations: 20
+    flow: [{ get: /try }, { choose: [{ weight: 3, flow: [] }, { flow: [{ fail: sold out }] }] }, { get: /buy }]
   conditional:
     executor: per-vu-iterations
     vus: 12
@@ -42,6 +47,8 @@ scenarios:
     flow:
       - loop: { while: "true", max: 101 }
         flow: [{ choose: [{ weight: 7, flow: [{ get: /often }] }, { weight: 3, flow: [{ get: /seldom }] }] }]
+thresholds:
+  iteration_failed{scenario:failing}: ["rate==0.25"]
 `;
 
 describe("a journey on three agents", () => {
@@ -106,6 +113,12 @@ describe("a journey on three agents", () => {
   it("meets the weights within 1 % where each agent counts for itself", () => {
     const [often, seldom] = [sentTo("/often").length, sentTo("/seldom").length];
     assert.ok(often + seldom >= 1000 && Math.abs(seldom / (often + seldom) - 0.3) < 0.01, `${often} to ${seldom}`);
+  });
+
+  it("ends failed iterations early, and judges them by a threshold", () => {
+    const { failedIterations, metrics } = JSON.parse(result.stdout);
+    assert.deepEqual([sentTo("/try").length, sentTo("/buy").length, failedIterations.failed], [20, 15, 5]);
+    assert.equal(metrics["iteration_failed{scenario:failing}"].rate, 0.25);
   });
 
   it("gives each VU one class and one session", () => {
