@@ -55,8 +55,11 @@ export const SPEED_SCRIPTS = [
   { key: "flow", title: "three steps", source: THREE_STEPS, goal: 6 },
 ] as const;
 
+export const MANY_VUS = 10_000;
+
 /** The VUs are spread over two targets, because one has too few connections for all of them. */
 export const IDLE_VUS = `${IMPORTS}
+export const options = { scenarios: { load: { executor: "per-vu-iterations", vus: ${MANY_VUS}, iterations: 3 } } };
 export default function () {
   const res = http.get(__VU % 2 === 0 ? __ENV.BASE : __ENV.OTHER);
   check(res, { "status is 200": (r) => r.status === 200 });

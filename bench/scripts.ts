@@ -7,18 +7,16 @@ import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { positive } from "./peers/command.ts";
-import { type Cost, measure } from "./peers/measure.ts";
+import { measure } from "./peers/measure.ts";
 import { cores, type Pin, pinSelfToTargetCore } from "./peers/pin.ts";
 import { median } from "./peers/results.ts";
 import { write } from "./peers/scripts.ts";
 import { Target } from "./peers/target.ts";
 import { CONNECTIONS } from "./peers/tools.ts";
-import { IDLE_VUS, ONE_REQUEST, SPEED_SCRIPTS } from "./scripts-sources.ts";
+import { IDLE_VUS, MANY_VUS, ONE_REQUEST, SPEED_SCRIPTS } from "./scripts-sources.ts";
 
 const LAUNCHER = fileURLToPath(new URL("../node/loadswarm.sh", import.meta.url));
 const TIMEOUT_MS = 180_000;
-const MANY_VUS = 10_000;
-const MEMORY_SECONDS = 8;
 const MAX_MEMORY_SHARE = 0.25;
 const MAX_FIRST_REQUEST_MS = 1000;
 const STARTS = 5;
@@ -83,10 +81,13 @@ async function run(bench: Bench, tool: Tool, source: string, flags: string[], ba
   );
   const before = await target.counted();
   const startedAtMs = Date.now();
-  const cost: Cost = await measure({ argv, cwd: target.folder }, TIMEOUT_MS);
+  // The processes are summed at each instant, because the one that compiles a script has exited before the load starts.
+  let residentMB = 0;
+  const onMemory = (nowMB: number): void => void (residentMB = Math.max(residentMB, nowMB));
+  const cost = await measure({ argv, cwd: target.folder }, TIMEOUT_MS, { onMemory });
   const requests = (await target.counted()) - before - 1;
   if (cost.exitCode !== 0 || requests === 0) throw new Error(`${tool} exited with ${cost.exitCode}: ${cost.output}`);
-  return { ...cost, requests, startedAtMs };
+  return { ...cost, residentMB, requests, startedAtMs };
 }
 
 /** Measures each tool in each round, and lets the tool that went second go first in the next one. */
@@ -125,11 +126,11 @@ async function compareSpeed(bench: Bench, script: (typeof SPEED_SCRIPTS)[number]
 async function compareMemory(bench: Bench): Promise<boolean> {
   const other = await Target.start(bench.targetPin);
   try {
-    const flags = ["-e", `OTHER=${other.urls.plain}`, "--vus", String(MANY_VUS), "--duration", `${MEMORY_SECONDS}s`];
+    const flags = ["-e", `OTHER=${other.urls.plain}`];
     const figures = await inTurns(1, async (tool) => {
-      const { peakMB, requests } = await run(bench, tool, IDLE_VUS, flags);
-      if (requests < MANY_VUS / 2) throw new Error(`${tool} sent only ${requests} requests to the first target.`);
-      return peakMB;
+      const { residentMB, requests } = await run(bench, tool, IDLE_VUS, flags);
+      if (requests < MANY_VUS) throw new Error(`${tool} sent only ${requests} requests to the first target.`);
+      return residentMB;
     });
     const share = figures.loadswarm[0]! / figures.k6[0]!;
     const verdict = `${share.toFixed(2)} x, goal at most ${MAX_MEMORY_SHARE} x`;

@@ -28,6 +28,7 @@ export interface CallOwner {
 }
 
 export class SessionCall implements Sink, Waiter, EvaluationSink {
+  readonly scenarioKey: string;
   readonly #owner: CallOwner;
   readonly #context: SessionContext;
   #operation: Operation | null = null;
@@ -43,6 +44,7 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
   #exchange: Exchange | null = null;
 
   constructor(owner: CallOwner) {
+    this.scenarioKey = scenarioKeyOf(owner.context);
     this.#owner = owner;
     this.#context = owner.context;
   }
@@ -57,10 +59,6 @@ export class SessionCall implements Sink, Waiter, EvaluationSink {
 
   get vu(): number {
     return this.#owner.vu;
-  }
-
-  get scenarioKey(): string {
-    return scenarioKeyOf(this.#context);
   }
 
   get series(): DriverSeries {

@@ -27,7 +27,11 @@ export interface SessionContext {
   intervalOf(monotonicMs: number): number;
 }
 
+const keys = new WeakMap<SessionContext, string>();
+
 /** Returns the key of a run and scenario. Drivers identify a VU by this key and the VU's number. */
-export function scenarioKeyOf({ run, scenario }: SessionContext): string {
-  return `${run}/${scenario}`;
+export function scenarioKeyOf(context: SessionContext): string {
+  // All sessions get the same string, which a map finds without comparing its characters.
+  if (!keys.has(context)) keys.set(context, `${context.run}/${context.scenario}`);
+  return keys.get(context)!;
 }
