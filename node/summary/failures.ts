@@ -27,8 +27,9 @@ export function withoutPrefix(reason: string): string {
 }
 
 /** Returns the labelled sample, or null if there is none. A body is put on one line, while a value stays exact. */
-export function sampleOf({ kind, sample }: Failure): string | null {
+export function sampleOf({ kind, reason, sample }: Failure): string | null {
   if (sample === undefined || sample === "") return null;
+  if (kind === "exception") return onOneLine(sample) === onOneLine(reason) ? null : `stack: ${onOneLine(sample)}`;
   return kind === "check" ? `actual: ${sample}` : `body: ${sample.replace(/[ \t\r\n]+/g, " ").trim()}`;
 }
 

@@ -11,7 +11,7 @@ export interface Outcome {
   readonly tone: "good" | "warn" | "bad" | "";
 }
 
-const PHASES = { files: "waiting for its files", setup: "running its setup", teardown: "running its teardown" };
+const PHASES = { files: "preparing", setup: "running its setup", teardown: "running its teardown" };
 
 /** Returns the state of a run, or the phase that it is in. */
 export function stateText({ state, phase }: Summary): string {

@@ -3,10 +3,11 @@
 import type { Summary } from "../core/summary-type.ts";
 import { isTooMuch } from "../metrics/self-diagnosis.ts";
 import { OTHER } from "../metrics/series/series.ts";
+import { BY_SCENARIO_ONLY } from "../plan/syntax/thresholds.ts";
 import { hasEnded, isFailing } from "./exit-code.ts";
 import { failedIterationCounts, onOneLine, withoutPrefix } from "./failures.ts";
 import { duration, percent } from "./format.ts";
-import { measuredText } from "./metrics.ts";
+import { baseName, measuredText } from "./metrics.ts";
 import { MAX_MISSED_FRACTION, missingLoad, PLAN_LIMIT_REASONS } from "./missing-load.ts";
 
 export interface Warning {
@@ -22,6 +23,7 @@ const EXPLAINERS = {
   "load changed": loadChanges,
   "too many series": overflow,
   "warn threshold": warnThresholds,
+  "not measured": unmeasuredSelectors,
   "not observed": failedScrapes,
   "not ready": unreadyAgents,
   "iterations failed": failedIterations,
@@ -71,6 +73,17 @@ function warnThresholds(summary: Summary): string[] {
   return summary.thresholds
     .filter((result) => !result.ok && !isFailing(result))
     .map((result) => `${result.metric} '${result.expression}' is not met: ${measuredText(result, summary)}`);
+}
+
+/** A script's selectors cannot be checked before it runs, and k6 keeps these metrics by more tags than loadswarm does. */
+function unmeasuredSelectors(summary: Summary): string[] {
+  if (!summary.script || !hasEnded(summary) || summary.iterations.completed === 0) return [];
+  const selectors = summary.thresholds
+    .filter(({ metric, noData }) => noData && metric.includes("{") && BY_SCENARIO_ONLY.includes(baseName(metric)))
+    .map(({ metric }) => metric);
+  return [...new Set(selectors)].map((selector) => {
+    return `${selector} matched nothing; ${baseName(selector)} does not have all the tags that it has in k6`;
+  });
 }
 
 function failedScrapes({ observed }: Summary): string[] {

@@ -64,6 +64,15 @@ const CASES = [
     108,
     /aborted\W+sold out/i,
   ],
+  [
+    "a selector that a script's results lack",
+    {
+      script: true,
+      thresholds: [{ metric: "iterations{a:b}", expression: "count<1", ok: true, value: 0, noData: true }],
+    },
+    0,
+    /matched nothing/,
+  ],
   ["test.fail()", { markedFailed: { reason: "too slow" } }, 110, /marked as failed\W+too slow/i],
 ];
 

@@ -63,7 +63,7 @@ export function merge(plan: Plan, snapshots: readonly Snapshot[], rest = NOTHING
   const readings = new Readings(
     [
       ...(plan.script === undefined ? [] : vuSeries(plan, intervals)),
-      ...scenarios.flatMap((one) => scenarioSeries(one.scenario, one.totals)),
+      ...scenarios.flatMap((one) => scenarioSeries(plan, one.scenario, one.totals)),
       ...released.series,
       ...(totals.series ?? []),
     ],

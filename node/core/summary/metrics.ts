@@ -74,9 +74,10 @@ export function metricsOf({ readings }: Merged, { thresholds, script }: Plan, se
   return Object.fromEntries(
     selectors.flatMap((selector): [string, Metric][] => {
       const type = readings.typeOf(selector.metric);
-      const reading = readings.read(selector.metric, selector.tags) ?? (type && EMPTY[type]);
+      const source = readings.sourceOf(selector.metric, selector.tags);
+      const reading = readings.read(source, selector.tags) ?? (type && EMPTY[type]);
       if (reading === undefined && type === "gauge") return [[selectorOf(selector), UNSET_GAUGE]];
-      return reading === undefined ? [] : [[selectorOf(selector), metricOf(selector.metric, reading, seconds, stats)]];
+      return reading === undefined ? [] : [[selectorOf(selector), metricOf(source, reading, seconds, stats)]];
     }),
   );
 }

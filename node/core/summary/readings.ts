@@ -19,7 +19,7 @@ import { EMPTY_SKETCH, quantile, type SketchData } from "../../metrics/sketch.ts
 import { PROTOCOLS } from "../../plan/protocols/protocols.ts";
 import { scenarioTags, type Tags } from "../../plan/requests.ts";
 import { type DeclaredMetrics, type MetricName, METRICS } from "../../plan/syntax/thresholds.ts";
-import type { Scenario } from "../../plan/types.ts";
+import type { Plan, Scenario } from "../../plan/types.ts";
 import { reservedTags, type SeriesOf, SeriesTable, tagOf } from "./series-table.ts";
 import { mergeAll, sum } from "./sums.ts";
 
@@ -78,8 +78,9 @@ const REQUEST_METRICS = new Map<string, (all: RequestSeries) => Reading>([
 ]);
 
 /** Returns the metrics that are kept by scenario as series, so that selectors treat them like all others. */
-export function scenarioSeries(scenario: Scenario, totals: ScenarioTotals): Series[] {
-  const tags = reservedTags(scenarioTags(scenario));
+export function scenarioSeries({ script }: Plan, scenario: Scenario, totals: ScenarioTotals): Series[] {
+  const ofScript = Object.entries(script?.options["tags"] ?? {}).map(([name, value]) => [name, String(value)]);
+  const tags = reservedTags({ ...Object.fromEntries(ofScript), ...scenarioTags(scenario) });
   const values: [string, Reading][] = [
     ["iterations", counter(totals.completed)],
     ["dropped_iterations", counter(sum(totals.dropped))],
@@ -136,6 +137,15 @@ export class Readings {
   /** Returns the requests that have the tags and, if the metric is that of a protocol, that protocol. */
   requestsOf(metric: string, tags: Tags): RequestSeries {
     return ofProtocols(metric, this.requests.select(tags));
+  }
+
+  /**
+   * Returns the metric to read for a selector. A script records a request phase by all tags, under an internal name, if
+   * a threshold selects by tags that its scenarios do not have.
+   */
+  sourceOf(metric: string, tags: Tags): string {
+    const isInternal = this.read(metric, tags) === null && this.read(INTERNAL_PREFIX + metric, tags) !== null;
+    return isInternal ? INTERNAL_PREFIX + metric : metric;
   }
 
   /** Returns the sum of a metric's series that have the tags, or null if they hold no data. */

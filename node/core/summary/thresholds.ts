@@ -25,11 +25,16 @@ export function evaluateThreshold(threshold: Threshold, input: ThresholdInput): 
   const { metric, tags, expression, aggregator, level } = threshold;
   const { readings } = input.merged;
   // An observed gauge has a trend of all its values, which gives it the aggregators of a trend too.
-  const history = aggregator === "value" ? null : readings.read(INTERNAL_PREFIX + metric, tags);
-  const reading = history ?? readings.read(metric, tags);
+  const isHistory = OBSERVED_METRICS.has(metric) && aggregator !== "value";
+  const source = isHistory ? INTERNAL_PREFIX + metric : readings.sourceOf(metric, tags);
+  const reading = readings.read(source, tags);
   // A custom metric that was never recorded has no known type, but a count of it is 0 in any case.
   const isCounter = (readings.typeOf(metric) ?? (aggregator === "count" ? "counter" : null)) === "counter";
-  const value = valueOf(reading ?? (isCounter ? { type: "counter", sum: 0 } : null), threshold, input.seconds);
+  const value = valueOf(
+    reading ?? (isCounter ? { type: "counter", sum: 0 } : null),
+    { metric: source, aggregator },
+    input.seconds,
+  );
   // A threshold with an aggregator that the metric's type lacks can never be checked, so it must not pass.
   const isMistyped = reading !== null && value === null && valueOf(reading, threshold, 1) === null;
   const ok = !isMistyped && holds(threshold, value, isCounter, input);
@@ -103,7 +108,11 @@ function hasNoResponses(series: RequestSeries): boolean {
 }
 
 /** Returns the value that a threshold compares, or null if there is no data or the type lacks the aggregator. */
-function valueOf(reading: Reading | null, { metric, aggregator }: Threshold, seconds: number): number | null {
+function valueOf(
+  reading: Reading | null,
+  { metric, aggregator }: Pick<Threshold, "metric" | "aggregator">,
+  seconds: number,
+): number | null {
   switch (reading?.type) {
     case undefined:
       return null;

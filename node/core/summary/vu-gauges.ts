@@ -8,13 +8,17 @@ import type { Executor, Plan } from "../../plan/types.ts";
 import { sum } from "./sums.ts";
 
 /** As in k6, `vus` has no samples in a run that ends within a second. */
-export function vuSeries({ scenarios }: Plan, intervals: readonly Interval[]): Series[] {
-  const samples = intervals.flatMap(({ vus }) => vus ?? []);
+export function vuSeries({ scenarios, script }: Plan, intervals: readonly Interval[]): Series[] {
+  const busy = intervals.flatMap(({ vus }) => vus ?? []);
+  const samples = busy.length === 0 && intervals.length > 1 ? [0] : busy;
+  const written = (script?.options["scenarios"] ?? {}) as Readonly<
+    Record<string, { preAllocatedVUs?: unknown } | null>
+  >;
   const plannedAt = (atMs: number): number =>
     sum(
       scenarios
         .filter((one) => one.startTimeMs <= atMs && atMs < one.startTimeMs + executorDurationMs(one.executor))
-        .map(({ executor }) => plannedVus(executor)),
+        .map(({ name, executor }) => plannedVus(executor, written[name]?.preAllocatedVUs)),
     );
   const most = Math.max(...samples, ...scenarios.map(({ startTimeMs }) => plannedAt(startTimeMs)));
   return [...gauge("vus", samples), ...gauge("vus_max", [most])];
@@ -26,8 +30,9 @@ function gauge(metric: string, values: readonly number[]): Series[] {
   return [{ metric, tags: [], value: { type: "gauge", value, atMs: 0, min, max } }];
 }
 
-/** An arrival-rate executor creates VUs as it needs them, so it plans none. */
-function plannedVus(executor: Executor): number {
+/** An arrival-rate executor creates VUs as it needs them, but k6 counts those that the script asks for in advance. */
+function plannedVus(executor: Executor, preAllocated: unknown): number {
   if ("vus" in executor) return executor.vus;
-  return "stages" in executor ? Math.max(executor.startVUs, ...executor.stages.map(({ target }) => target)) : 0;
+  if ("stages" in executor) return Math.max(executor.startVUs, ...executor.stages.map(({ target }) => target));
+  return typeof preAllocated === "number" ? preAllocated : 0;
 }

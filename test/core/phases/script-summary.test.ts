@@ -66,6 +66,25 @@ describe("the summary of a script", () => {
     assert.deepEqual([summary.failures, exitCode(summary)], [[], 0]);
   });
 
+  it("selects iterations by the script's own tags, and request phases by those of their requests", () => {
+    const thresholds = [
+      threshold("count==2", "iterations", { tags: { env: "ci" } }),
+      threshold("med<5", "http_req_connecting", { tags: { cdn: "yes" } }),
+    ];
+    const recorded = [7, 9, 11].map((ms) =>
+      series("loadswarm.http_req_connecting", { cdn: "yes", name: `${ms}` }, trend(ms)),
+    );
+    const summary = summaryOf(recorded, { options: { tags: { env: "ci" } } }, thresholds);
+    assert.deepEqual(
+      summary.thresholds.map(({ value, ok }) => [Math.round(value), ok]),
+      [
+        [2, true],
+        [9, false],
+      ],
+    );
+    assert.equal(Math.round(summary.metrics["http_req_connecting{cdn:yes}"].med), 9);
+  });
+
   it("names the agent and the host that the allow-list refused", () => {
     const summary = summaryOf([series("loadswarm.refused_hosts", { host: "shop.test" }, { type: "counter", sum: 2 })]);
     assert.deepEqual([summary.refusals, exitCode(summary)], [[{ agent: "a", target: "shop.test" }], 111]);
