@@ -64,6 +64,9 @@ export class ScriptIteration implements Iteration, Listener {
     const { scope, session, minDurationMs } = this.#seat;
     const vu = this.#running!;
     if (outcome.kind === "returned" && vu.isInit) return this.#activate(vu);
+    // As in k6, the run cannot go on without one of its VUs.
+    if (outcome.kind === "threw" && vu.isInit)
+      return this.onOutcome({ kind: "aborted", text: `the init code of VU ${vu.id} threw ${outcome.text}` });
     const endMs = monotonicMs();
     this.#state = "counted";
     if (outcome.kind === "refused") this.isRefused = true;

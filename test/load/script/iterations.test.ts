@@ -94,6 +94,13 @@ test("test.abort() cannot be caught, and a blocking call that cannot be awaited 
   assert.deepEqual(missed.rows("checks"), []);
 });
 
+test("an exception in the init code of one VU stops the run", async () => {
+  using script = await load(`const name = ["nobody", "ada"][__VU].toUpperCase(); export default () => {};`);
+  for (const vu of [0, 1]) await script.iterate(vu);
+  assert.match(script.aborts.join(), /^the init code of VU 2 threw TypeError.*main\.js:1/s);
+  assert.deepEqual(script.ledger(), { started: 2, completed: 1, interrupted: 1, dropped: 0 });
+});
+
 test("no request leaves while the lease has lapsed, not even that of a redirect", async () => {
   let isOpen = true;
   await using target = await startTarget((request, response) => {

@@ -6,7 +6,7 @@ import { createServer as createTlsServer } from "node:https";
 import { connect, createServer } from "node:net";
 import { test } from "node:test";
 import { MAX_TAG_SETS } from "../../../node/load/script/vu/limits.ts";
-import { MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
+import { INTERNAL_PREFIX, MAX_SERIES, OTHER } from "../../../node/metrics/series/series.ts";
 import { CERTIFICATE, KEY } from "../certificate.ts";
 import { startTarget } from "../support.ts";
 import { load } from "./support.ts";
@@ -79,13 +79,16 @@ test("the duration leaves out the handshake, and the latency does not", async (t
   await Promise.all([once(server, "listening"), once(slow, "listening")]);
   t.after(() => [server, slow].map((each) => each.close()));
   const source = `export default () => console.log(http.get("https://127.0.0.1:${slow.address().port}").timings);`;
-  using script = await load(source, { planned: { tls: { insecure: true } } });
+  using script = await load(source, {
+    planned: { tls: { insecure: true }, thresholds: [{ metric: "http_req_blocked", tags: { method: "GET" } }] },
+  });
   await script.iterate();
   const [{ status, duration, latency }] = script.rows("http_reqs");
   const timings = JSON.parse(script.logs[0]);
   assert.equal(status, "200");
   assert.ok(latency.max - duration.max >= handshakeMs - 1, `${latency.max} and ${duration.max}`);
   assert.ok(timings.blocked >= handshakeMs - 1);
+  assert.equal(script.rows(`${INTERNAL_PREFIX}http_req_blocked`)[0].sketch.max, timings.blocked);
   assert.equal(timings.duration, duration.max);
   assert.ok(Math.abs(timings.sending + timings.waiting + timings.receiving - timings.duration) < 1e-6);
 });

@@ -4,11 +4,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { monotonicMs } from "../../../node/load/base/clock.ts";
 import { TargetGuard } from "../../../node/load/base/guard.ts";
+import { NO_INPUTS } from "../../../node/load/base/resources.ts";
 import { BoundRequest } from "../../../node/load/flow/bound-request.ts";
 import { compileFlows } from "../../../node/load/flow/flow.ts";
 import { runAlone } from "../../../node/load/flow/run-alone.ts";
 import { FlowRunner } from "../../../node/load/flow/runner.ts";
 import { Protocols } from "../../../node/load/protocols/protocols.ts";
+import { NO_EVALUATION } from "../../../node/load/session/evaluation.ts";
+import { StepFailures } from "../../../node/load/session/failures.ts";
+import { Operation } from "../../../node/load/session/operation.ts";
 import { Session } from "../../../node/load/session/session.ts";
 import { gateOf, planOf, rate, scenario, startTarget, step } from "../support.ts";
 import { contextOf, exchangeOf, failuresOf, FakeProtocols, rowsOf } from "./support.ts";
@@ -148,4 +152,34 @@ test("an observer sees each request with its cookies, and each response, check, 
   ];
   assert.deepEqual(events, [...iteration, ...iteration]);
   assert.deepEqual(cookies, [undefined, "sid=abc", undefined, "sid=abc"]);
+});
+
+test("an operation can have an unread request sent once more, or fail it, and its iteration then goes on", async () => {
+  for (const [ifUnread, sent] of [
+    ["resend", 2],
+    ["fail", 1],
+  ]) {
+    const protocols = new FakeProtocols({ "/": { error: "idle_close" } });
+    const plan = planWith(ORIGIN, [step("/")]);
+    const context = contextOf(plan, protocols);
+    const failures = new StepFailures(context.arena.series, "s", "n", NO_EVALUATION);
+    const base = { name: "n", protocol: "http", driver: protocols, evaluation: NO_EVALUATION, context, failures };
+    const session = new Session(context, 0);
+    session.begin(null, monotonicMs());
+    const request = { method: "GET", origin: ORIGIN, path: "/", headers: [], body: null };
+    const operation = Object.assign(new Operation(base, []), { ifUnread });
+    await new Promise((onDone) => session.send(operation, request, { onDone }, monotonicMs()));
+    const rows = rowsOf(context.memory, "http_reqs");
+    const total = (field) => rows.reduce((sum, row) => sum + row[field], 0);
+    assert.deepEqual([protocols.requests.length, total("count"), total("unanswered")], [sent, 1, sent - 1]);
+    assert.equal(context.arena.totals().scenarios[0].interrupted, 0);
+  }
+});
+
+test("a flow's failures show none of the agent's secrets", () => {
+  const protocols = new FakeProtocols({ "/": { status: 500, text: "the word is sesame-42" } });
+  const plan = planWith(ORIGIN, [step("/")]);
+  const context = { ...contextOf(plan, protocols), resources: { ...NO_INPUTS, secrets: { word: "sesame-42" } } };
+  new FlowRunner(compileFlows(plan)[0], context).iterationOf(0, 0, 0, () => {}).begin(null, monotonicMs());
+  assert.equal(failuresOf(context.memory)[0].sample, "the word is ***");
 });

@@ -1,7 +1,8 @@
 // Records the requests of a script that share their tags, with the meaning that k6 gives to its metrics.
 
-import { REQUESTS } from "../../../metrics/series/series.ts";
-import type { Driver, Exchange, PreparedRequest } from "../../base/driver.ts";
+import { PHASES } from "../../../metrics/results.ts";
+import { INTERNAL_PREFIX, REQUESTS } from "../../../metrics/series/series.ts";
+import type { Driver, Exchange, PreparedRequest, Setup } from "../../base/driver.ts";
 import { NO_EVALUATION } from "../../session/evaluation.ts";
 import { StepFailures } from "../../session/failures.ts";
 import { reservedTags, seriesKey } from "../../session/keys.ts";
@@ -50,6 +51,8 @@ export class ScriptOperation extends Operation {
   decodedBody: Buffer | null = null;
   readonly #table: TagTable;
   readonly #outcomeTags: readonly string[];
+  /** The arena keeps phases by scenario, so those that a threshold selects by tags are recorded with these tags too. */
+  readonly #selectedPhases: readonly (typeof PHASES)[number][];
   /** These are pairs of a status and its slot. */
   readonly #slots: number[] = [];
   /** With outcome tags, each status has a set of tags instead of a slot. */
@@ -72,12 +75,14 @@ export class ScriptOperation extends Operation {
     this.method = method;
     this.expected = expected;
     this.#table = table;
+    const selected = scope.plan.thresholds.filter(({ tags }) => Object.keys(tags).length > 0);
+    this.#selectedPhases = PHASES.filter((phase) => selected.some(({ metric }) => metric === `http_req_${phase}`));
     this.#outcomeTags = Object.keys(OUTCOME_TAGS).filter((tag) => table.isSelectedBy(tag));
   }
 
   /** As in k6, a request with an error has the status 0, and its duration counts even if it is 0. */
   override record(request: PreparedRequest, exchange: Exchange, intendedMs: number): boolean {
-    const { arena, scenario, intervalOf } = this.context;
+    const { arena, intervalOf } = this.context;
     const { startMs, writtenMs, firstByteMs, endMs, setup } = exchange;
     const failure = (this.failure = exchange.error === null ? this.#decode(request, exchange) : failureOf(exchange));
     const status = failure === null ? exchange.status : 0;
@@ -90,7 +95,7 @@ export class ScriptOperation extends Operation {
     const durationMs = durationOf(exchange);
     const waitingMs = writtenMs === 0 ? 0 : (firstByteMs > 0 ? firstByteMs : endMs) - writtenMs;
     if (writtenMs > 0 && setup !== undefined)
-      arena.phases(scenario, setup, durationMs - (endMs - writtenMs), firstByteMs > 0 ? endMs - firstByteMs : -1);
+      this.#recordPhases(setup, durationMs - (endMs - writtenMs), firstByteMs > 0 ? endMs - firstByteMs : -1);
     arena.series.timings(slot, durationMs, endMs - (Number.isNaN(intendedMs) ? startMs : intendedMs), waitingMs);
     return isFailed;
   }
@@ -110,6 +115,18 @@ export class ScriptOperation extends Operation {
   /** Lists a failed check among the failures, with this response as its sample. */
   explainFailedCheck(name: string, request: PreparedRequest, exchange: Exchange): void {
     this.failures.scriptCheck(name, request, exchange);
+  }
+
+  /** In k6, the time that a request is blocked includes connecting. `receiving` is negative without a response. */
+  #recordPhases(setup: Setup | null, sending: number, receiving: number): void {
+    const connecting = setup?.connectingMs ?? 0;
+    const tlsMs = setup?.tlsMs ?? 0;
+    const blocked = setup === null ? 0 : setup.blockedMs + connecting + tlsMs;
+    this.context.arena.phases(this.context.scenario, setup && { ...setup, blockedMs: blocked }, sending, receiving);
+    if (this.#selectedPhases.length === 0) return;
+    const all = { blocked, connecting, tls_handshaking: tlsMs, sending, receiving };
+    for (const phase of this.#selectedPhases)
+      this.series.observe(`${INTERNAL_PREFIX}http_req_${phase}`, Math.max(0, all[phase]));
   }
 
   #decode({ keepBody }: PreparedRequest, exchange: Exchange): Failure | null {
