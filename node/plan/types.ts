@@ -260,6 +260,8 @@ export type Protocol = RequestStep["protocol"];
 
 export interface HttpStep extends Request {
   readonly protocol: "http";
+  /** This replaces the scenario's `http.redirects`. */
+  readonly redirects?: number;
 }
 
 /** The request and response bodies of a gRPC call are ProtoJSON. */

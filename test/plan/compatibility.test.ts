@@ -56,6 +56,7 @@ const CASES = [
     [{ get: "/", query: { a: 1 } }, "query"],
     [{ get: "/", auth: { bearer: "a" } }, "auth"],
     [{ get: "/", cookies: { a: 1 } }, "cookies"],
+    [{ get: "/", redirects: 0 }, "redirects"],
     [{ get: "/", defaults: false }, "defaults"],
     [{ get: "/", failOn: "none" }, "failOn"],
     [{ post: "/", multipart: { a: 1 } }, "multipart"],

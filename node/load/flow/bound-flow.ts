@@ -4,12 +4,12 @@ import { GROUP_DURATION, type IterationFailure, MAX_SERIES } from "../../metrics
 import { ITERATION_FAILED } from "../../plan/syntax/thresholds.ts";
 import type { Phase } from "../base/resources.ts";
 import type { SessionContext } from "../session/context.ts";
-import type { Evaluation } from "../session/evaluation.ts";
 import { StepFailures } from "../session/failures.ts";
 import { reservedTags, seriesKey } from "../session/keys.ts";
 import { BoundRequest } from "./bound-request.ts";
 import type { Flow } from "./flow.ts";
 import type { Instruction } from "./instructions.ts";
+import { NO_EVALUATION } from "./request.ts";
 
 export interface FlowOptions {
   /** If true, think steps take no time. */
@@ -24,17 +24,6 @@ export interface Failure {
   readonly step: string;
   readonly reason: string;
 }
-
-/** The failure of an iteration has no check or capture of its own to name. */
-const NO_EVALUATION: Evaluation = {
-  checks: [],
-  captures: [],
-  needsBody: false,
-  needsHeaders: false,
-  isExpected: () => true,
-  evaluate() {},
-  actualOf: () => "",
-};
 
 export class BoundFlow {
   readonly instructions: readonly Instruction<BoundRequest>[];

@@ -6,7 +6,7 @@ import { fixedRounds, stepsIn } from "../../plan/steps.ts";
 import type { ChooseStep, GroupStep, IfStep, LoopStep, ParallelStep, SetStep, Step } from "../../plan/types.ts";
 import { monotonicMs } from "../base/clock.ts";
 import { Dealer } from "./dealer.ts";
-import type { Controlled, Instruction } from "./instructions.ts";
+import type { Controlled, Instruction, Program } from "./instructions.ts";
 import { CompiledRequest, type RequestContext } from "./request.ts";
 import { compileText } from "./values/expression.ts";
 import { compileValue } from "./values/template.ts";
@@ -16,7 +16,7 @@ import type { Scope, Variables } from "./values/variables.ts";
 type Numbering = (variables: Variables) => number;
 
 /** Numbers, without gaps and across the whole swarm, the visits to a place in the flow and the VUs that get there. */
-export interface Place {
+interface Place {
   /** The numbering is null if it depends on responses. Each thread then counts its own visits. */
   readonly visit: Numbering | null;
   readonly vu: Numbering;
@@ -25,7 +25,22 @@ export interface Place {
 /** The rounds of a longer loop are counted by each thread, so that the numbers of visits stay exact in a double. */
 const MAX_NUMBERED_ROUNDS = 100;
 
-export class Compiler {
+export function compileProgram(context: RequestContext): Program<CompiledRequest> {
+  const { vuSetup, flow, executor } = context.scenario;
+  const compiler = new Compiler(context);
+  const vuOf: Numbering = ({ vu }) => vu;
+  if (vuSetup !== undefined) {
+    compiler.add(vuSetup, { visit: vuOf, vu: vuOf });
+    compiler.addAction((iteration) => iteration.markReady());
+  }
+  const start = compiler.end;
+  // The numbers of iterations have gaps if VUs repeat the flow for a duration.
+  const hasGaps = executor.kind === "constant-vus" || executor.kind === "ramping-vus";
+  compiler.add(flow, { visit: hasGaps ? null : ({ k }) => k, vu: vuOf });
+  return { instructions: compiler.instructions, start };
+}
+
+class Compiler {
   readonly instructions: Instruction<CompiledRequest>[] = [];
   readonly #context: RequestContext;
   readonly #scope: Scope;

@@ -1,5 +1,6 @@
 // Compiles the flows of a plan once per run. Each load thread does this for itself.
 
+import { createRequire } from "node:module";
 import { reservedValues } from "../../plan/requests.ts";
 import { Protos } from "../../plan/schema/protos.ts";
 import { valid } from "../../plan/syntax/read-result.ts";
@@ -9,17 +10,15 @@ import { networkOf } from "../base/network.ts";
 import { NO_INPUTS, type RunInputs } from "../base/resources.ts";
 import { httpOptionsOf } from "../protocols/http-options.ts";
 import { httpOriginsOf } from "../session/targets.ts";
-import { Compiler } from "./compiler.ts";
-import type { Instruction } from "./instructions.ts";
-import type { CompiledRequest } from "./request.ts";
-import { readSetupData } from "./setup-data.ts";
-import { Scope, type Variables } from "./values/variables.ts";
+import type { Program } from "./instructions.ts";
+import { CompiledRequest, type RequestContext } from "./request.ts";
+import { Scope } from "./values/variables.ts";
 
-export interface Flow {
+// Control steps and setup are loaded by the first plan that has them, so that a flat flow starts sooner.
+const require = createRequire(import.meta.url);
+
+export interface Flow extends Program<CompiledRequest> {
   readonly scenario: Scenario;
-  /** The instructions of `vuSetup` come first, and those of the flow begin at `start`. */
-  readonly instructions: readonly Instruction<CompiledRequest>[];
-  readonly start: number;
   /** A new VU has these values in its slots. The first `lastingCount` are kept from one iteration to the next. */
   readonly initialSlots: readonly unknown[];
   readonly lastingCount: number;
@@ -40,26 +39,26 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
   const origins = httpOriginsOf(plan.targets);
   const [base] = origins;
   const reserved = reservedValues(plan);
-  const shared = { base, protos, files: inputs.files, network: networkOf(plan, inputs) };
+  const shared = { base, origins, protos, files: inputs.files, network: networkOf(plan, inputs) };
   const ratesIterations = plan.thresholds.some(({ metric }) => metric === ITERATION_FAILED);
-  const ofSetup = readSetupData(plan, inputs);
+  const ofSetup =
+    plan.setup === undefined
+      ? []
+      : (require("./setup-data.ts") as typeof import("./setup-data.ts")).readSetupData(plan, inputs);
   return scenarios.map((scenario) => {
     const scope = new Scope(plan, scenario, inputs);
-    const compiler = new Compiler({ ...shared, scenario, scope, http: httpOptionsOf(scenario.http, origins) });
-    if (scenario.vuSetup !== undefined) {
-      compiler.add(scenario.vuSetup, { visit: vuOf, vu: vuOf });
-      compiler.addAction((iteration) => iteration.markReady());
-    }
-    const start = compiler.end;
-    // The numbers of iterations have gaps if VUs repeat the flow for a duration.
-    const hasGaps = scenario.executor.kind === "constant-vus" || scenario.executor.kind === "ramping-vus";
-    compiler.add(scenario.flow, { visit: hasGaps ? null : ({ k }) => k, vu: vuOf });
+    const { instructions, start } = programOf({
+      ...shared,
+      scenario,
+      scope,
+      http: httpOptionsOf(scenario.http, origins),
+    });
     const { named, lastingCount, slotCount } = scope;
     const initialSlots = new Array<unknown>(slotCount).fill(null);
     for (const [name, value] of ofSetup) if (named.has(name)) initialSlots[named.get(name)!] = value;
     return {
       scenario,
-      instructions: compiler.instructions,
+      instructions,
       start,
       initialSlots,
       lastingCount,
@@ -70,6 +69,12 @@ export function compileFlows(plan: Plan, inputs: RunInputs = NO_INPUTS, scenario
   });
 }
 
-function vuOf({ vu }: Variables): number {
-  return vu;
+function programOf(context: RequestContext): Program<CompiledRequest> {
+  const { flow, vuSetup } = context.scenario;
+  if (vuSetup !== undefined || !flow.every((step) => step.kind === "request" || step.kind === "think"))
+    return (require("./compiler.ts") as typeof import("./compiler.ts")).compileProgram(context);
+  return {
+    instructions: flow.map((step) => (step.kind === "think" ? step : new CompiledRequest(step, context))),
+    start: 0,
+  };
 }

@@ -31,3 +31,9 @@ export interface Fork {
 }
 
 export type Instruction<Request> = Request | ThinkStep | Control | Repeat | Fork;
+
+/** The instructions of `vuSetup` come first, and those of the flow begin at `start`. */
+export interface Program<Request> {
+  readonly instructions: readonly Instruction<Request>[];
+  readonly start: number;
+}

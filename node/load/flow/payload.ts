@@ -24,10 +24,6 @@ export interface PayloadContext {
   template(text: string, escapes: EscapeContext): Template;
 }
 
-export function isUnsendable(value: unknown): value is Unsendable {
-  return typeof value === "object" && value !== null && "reason" in value;
-}
-
 export function compilePayload(payload: Payload, context: PayloadContext): CompiledPayload {
   return payload.kind === "multipart"
     ? compileMultipart(payload.parts, context)

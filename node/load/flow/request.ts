@@ -1,25 +1,41 @@
 // Compiles the templates of a request step once per run, and renders them for each request.
 
+import { createRequire } from "node:module";
 import { LoadswarmError } from "../../common/errors.ts";
 import type { RequestStep } from "../../plan/types.ts";
 import type { Cookies, PreparedRequest } from "../base/driver.ts";
 import type { Network } from "../base/network.ts";
 import type { Body } from "../base/request-body.ts";
 import type { RunInputs } from "../base/resources.ts";
+import { httpOptionsOf } from "../protocols/http-options.ts";
 import { siteUrlOf } from "../protocols/http/virtual-host.ts";
 import { type CompileContext, type CompiledSettings, type ProtocolSettings, rowOf } from "../protocols/table.ts";
 import type { Evaluation } from "../session/evaluation.ts";
 import type { Unsendable } from "../session/session.ts";
-import { compileEvaluation } from "./checks/checks.ts";
-import { compilePayload, isUnsendable } from "./payload.ts";
+import type { CompiledPayload, PayloadContext } from "./payload.ts";
 import { type EscapeContext, escapeCookie, inBody, inQuery, inUrl, verbatim } from "./values/escape.ts";
 import { compileTemplate, type Template } from "./values/template.ts";
 import { NO_VARIABLES, type Scope, type Variables } from "./values/variables.ts";
+
+// Checks and payloads are loaded by the first step that has them, so that a plain request starts sooner.
+const require = createRequire(import.meta.url);
+
+/** This evaluates a step that has neither checks nor captures. */
+export const NO_EVALUATION: Evaluation = {
+  checks: [],
+  captures: [],
+  needsBody: false,
+  needsHeaders: false,
+  isExpected: ({ status }) => status < 400,
+  evaluate() {},
+  actualOf: () => "",
+};
 
 export interface RequestContext extends CompileContext {
   readonly scope: Scope;
   /** Relative URLs lead to this origin. It is undefined if the plan has no HTTP target. */
   readonly base: string | undefined;
+  readonly origins: ReadonlySet<string>;
   readonly files: RunInputs["files"];
   readonly network: Network | undefined;
 }
@@ -67,18 +83,18 @@ export class CompiledRequest {
       return template;
     };
     this.step = step;
-    this.evaluation = compileEvaluation(step, scope);
+    this.evaluation = evaluationOf(step, scope);
     this.tags = Object.entries(step.tags ?? {}).map(([name, text]) => [name, compileTemplate(text, scope, verbatim)]);
     this.usesCookies = row.usesCookies && scenario.http?.cookies === true;
     this.failsIfUnsent = step.failOn !== undefined;
     this.#network = context.network;
-    const settings = row.compile(step, context);
+    const settings = row.compile(step, withOwnRedirects(step, context));
     this.preload = settings.preload;
     this.#settings = compileSettings(settings, compile);
     this.#constantSettings = this.#needs.length === 0 ? this.#settings(NO_VARIABLES) : null;
     this.#destination = row.hasHttpUrl ? compileUrl(step, compile, base) : always({ origin: step.url, path: "" });
     const { body, bodyFormat = "text", headers } = step;
-    const payload = step.payload === undefined ? null : compilePayload(step.payload, { files, template: compile });
+    const payload = payloadOf(step, { files, template: compile });
     const contentType = payload?.contentType;
     this.#headers = compileHeaders(
       contentType === undefined ? headers : { ...headers, "content-type": contentType },
@@ -98,7 +114,7 @@ export class CompiledRequest {
     if (destination === null || headers === null || settings === null || (body === null && this.#body !== null))
       return this.#missing(variables);
     if ("reason" in headers) return headers;
-    if (isUnsendable(body)) return body;
+    if (typeof body === "object" && body !== null && "reason" in body) return body;
     if (this.#cookies !== null) {
       const values = this.#cookies(variables);
       if (values === null) return this.#missing(variables);
@@ -132,6 +148,21 @@ export class CompiledRequest {
       reason: `not sent: ${source === undefined ? "an expression" : `{{ ${source} }}`} has no value`,
     };
   }
+}
+
+function evaluationOf(step: RequestStep, scope: Scope): Evaluation {
+  if (step.checks.length + step.captures.length === 0 && step.failOn === undefined) return NO_EVALUATION;
+  return (require("./checks/checks.ts") as typeof import("./checks/checks.ts")).compileEvaluation(step, scope);
+}
+
+function payloadOf({ payload }: RequestStep, context: PayloadContext): CompiledPayload | null {
+  if (payload === undefined) return null;
+  return (require("./payload.ts") as typeof import("./payload.ts")).compilePayload(payload, context);
+}
+
+function withOwnRedirects(step: RequestStep, context: RequestContext): CompileContext {
+  if (step.protocol !== "http" || step.redirects === undefined) return context;
+  return { ...context, http: httpOptionsOf({ ...context.scenario.http, redirects: step.redirects }, context.origins) };
 }
 
 function always<T>(constant: T): Rendering<T> {

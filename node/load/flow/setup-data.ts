@@ -31,7 +31,7 @@ export function writeSetupData(values: ReadonlyMap<string, unknown>, plan: Plan,
 }
 
 export function readSetupData(plan: Plan, inputs: RunInputs): Map<string, unknown> {
-  const values = Object.entries((plan.setup === undefined ? null : parseJson(inputs.setupData ?? "")) ?? {});
+  const values = Object.entries(parseJson(inputs.setupData ?? "") ?? {});
   const secrets = secretsOf(plan, inputs);
   const show = (text: string): string => text.replace(REFERENCE, (whole, name: string) => secrets.get(name) ?? whole);
   return new Map(values.map(([name, value]) => [name, secrets.size === 0 ? value : mapStrings(value, show)]));

@@ -1,5 +1,6 @@
 // Defines the schema of a flow, which is a list of steps, and of the defaults for its steps.
 
+import { createRequire } from "node:module";
 import { LIMITS } from "../defaults.ts";
 import { DEFINITIONS, PROTOCOLS, definitionOf } from "../protocols/protocols.ts";
 import { HTTP } from "../schema/http.ts";
@@ -7,27 +8,34 @@ import { AUTH, QUERY } from "../schema/parameters.ts";
 import { COMMON_KEYS, headers } from "../schema/step.ts";
 import type { Problem } from "../syntax/diagnostics.ts";
 import { type Schema, choice, isMap, list, optional, recursive, struct } from "../syntax/schema-kit.ts";
-import { controlKeyOf, flowsOfDocument, writtenStepsIn } from "../syntax/step-tree.ts";
+import { CONTROL_KEYS, controlKeyOf, flowsOfDocument, writtenStepsIn } from "../syntax/step-tree.ts";
 import { nearest } from "../syntax/suggest.ts";
-import { controlSteps } from "./control.ts";
+
+const require = createRequire(import.meta.url);
 
 const DESCRIPTION = "An HTTP request, a gRPC call, a message, a pause, or a step that controls others.";
-const CONTROL = controlSteps(recursive(DESCRIPTION, () => STEP));
+let control: Readonly<Record<string, Schema>> | undefined;
+
+/** Only a plan that has a control step loads their schemas. */
+function controlSchemas(): Readonly<Record<string, Schema>> {
+  const { controlSteps } = require("./control.ts") as typeof import("./control.ts");
+  return (control ??= controlSteps(recursive(DESCRIPTION, () => STEP)));
+}
 
 function schemaOf(step: Record<string, unknown>): Schema {
   const key = controlKeyOf(step);
-  if (key !== null) return CONTROL[key]!;
+  if (key !== null) return controlSchemas()[key]!;
   const definition = definitionOf(step);
   if (definition !== null) return definition.schema;
   // A misspelt `loop` should be compared with the keys of a loop, and not with those of a request.
-  const meant = Object.keys(step).map((each) => nearest(each, [...Object.keys(CONTROL), ...PROTOCOLS.http.keys]));
-  const control = meant.find((each) => each !== null && each in CONTROL && each !== "set");
-  return CONTROL[control ?? (Object.hasOwn(step, "else") ? "if" : "")] ?? PROTOCOLS.http.schema;
+  const meant = Object.keys(step).map((each) => nearest(each, [...CONTROL_KEYS, ...PROTOCOLS.http.keys]));
+  const near = CONTROL_KEYS.find((each) => each !== "set" && meant.includes(each));
+  return controlSchemas()[near ?? (Object.hasOwn(step, "else") ? "if" : "")] ?? PROTOCOLS.http.schema;
 }
 
 const STEP: Schema = choice(
   DESCRIPTION,
-  [...DEFINITIONS.map(({ schema }) => schema), ...Object.values(CONTROL)],
+  () => [...DEFINITIONS.map(({ schema }) => schema), ...Object.values(controlSchemas())],
   (input) => (isMap(input) ? schemaOf(input) : PROTOCOLS.http.schema),
 );
 

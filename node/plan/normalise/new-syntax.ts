@@ -10,6 +10,7 @@ const OF_STEP = [
   "query",
   "auth",
   "cookies",
+  "redirects",
   "defaults",
   "multipart",
   "bodyFile",

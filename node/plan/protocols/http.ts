@@ -3,6 +3,7 @@
 import { LIMITS } from "../defaults.ts";
 import { CAPTURE } from "../schema/capture.ts";
 import { EXPECT } from "../schema/expect.ts";
+import { MAX_REDIRECTS } from "../schema/http.ts";
 import { scalarJson } from "../schema/matcher.ts";
 import { AUTH, COOKIES, QUERY, USES_DEFAULTS } from "../schema/parameters.ts";
 import { BODY_FILE, MULTIPART, textOrBytes } from "../schema/payload.ts";
@@ -17,7 +18,7 @@ import {
 } from "../schema/step.ts";
 import type { Path, Problem } from "../syntax/diagnostics.ts";
 import { valid } from "../syntax/read-result.ts";
-import { dictionary, exactlyOne, leaf, optional, present, struct } from "../syntax/schema-kit.ts";
+import { dictionary, exactlyOne, integer, leaf, optional, present, struct } from "../syntax/schema-kit.ts";
 import { maskUrl } from "../syntax/secrets.ts";
 import { nearest } from "../syntax/suggest.ts";
 import { jsonTemplate, parseTemplate } from "../syntax/template.ts";
@@ -60,6 +61,13 @@ const REQUEST_ENTRIES = {
   query: optional(QUERY),
   auth: optional(AUTH),
   cookies: optional(COOKIES),
+  redirects: optional(
+    integer(
+      "The most redirects that this request follows. Default: the scenario's `http.redirects`.",
+      0,
+      MAX_REDIRECTS,
+    ),
+  ),
   defaults: optional(USES_DEFAULTS),
   json: optional(
     leaf(
@@ -137,6 +145,7 @@ export const HTTP: ProtocolDefinition<HttpStep> = {
       body: bodyOf(step),
       ...payloadOf(step, "body"),
       ...queryOf(step),
+      ...(step["redirects"] === undefined ? {} : { redirects: step["redirects"] as number }),
       ...cookiesOf(step),
       ...(bodyFormat === "text" ? {} : { bodyFormat }),
       checks: checksOf(common.name, step["expect"] ?? {}),

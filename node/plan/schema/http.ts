@@ -11,7 +11,7 @@ const MAX_PIPELINING = 100;
  */
 const MAX_STREAMS = 1_000;
 /** Browsers follow at most this many redirects. */
-const MAX_REDIRECTS = 20;
+export const MAX_REDIRECTS = 20;
 
 function integer(min: number, max: number, description: string): Schema {
   return leaf(readInteger(min, max), { type: "integer", minimum: min, maximum: max }, description);

@@ -87,9 +87,15 @@ export function list(description: string, item: Schema, min: number, max: number
  * Defines a value with several possible shapes. `pick` selects the shape from the input, so that errors refer to the
  * shape that the user meant.
  */
-export function choice(description: string, options: readonly Schema[], pick: (input: unknown) => Schema): Schema {
+export function choice(
+  description: string,
+  options: readonly Schema[] | (() => readonly Schema[]),
+  pick: (input: unknown) => Schema,
+): Schema {
   // The JSON Schema generator calls the getter with undefined, which never occurs in a document.
-  const schema = v.lazy((input) => (input === undefined ? v.union([...options]) : pick(input)));
+  const schema = v.lazy((input) =>
+    input === undefined ? v.union([...(typeof options === "function" ? options() : options)]) : pick(input),
+  );
   return v.pipe(schema, v.description(description)) as Schema;
 }
 

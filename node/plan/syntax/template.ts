@@ -78,7 +78,7 @@ export function parseTemplate(text: string): Read<TemplatePart[]> {
   return good(parts);
 }
 
-export function expressionOf(part: Placeholder): Expression {
+function expressionOf(part: Placeholder): Expression {
   return "variable" in part ? { kind: "variable", name: part.variable } : part.expression;
 }
 

@@ -53,8 +53,9 @@ function* unusedTargets(written: unknown, { targets }: Plan, requests: readonly 
   const urls = requests.map(({ step }) => step.url);
   // A redirect, or a variable in the origin of a URL, can lead to any HTTP target.
   const isOpen =
-    requests.some(({ scenario }) => (scenario.http?.redirects ?? 0) > 0) ||
-    urls.some((url) => /^(?:\w+:\/\/)?[^/?]*\{\{/.test(url));
+    requests.some(
+      ({ scenario, step }) => ((step.protocol === "http" ? step.redirects : 0) ?? scenario.http?.redirects ?? 0) > 0,
+    ) || urls.some((url) => /^(?:\w+:\/\/)?[^/?]*\{\{/.test(url));
   const originOf = (url: string): string | undefined =>
     url.startsWith("/") ? targets.find(isHttpTarget) : /^https?:/i.test(url) ? URL.parse(url)?.origin : url;
   const used = new Set(urls.map(originOf));

@@ -105,6 +105,14 @@ test("a step's cookies go into the jar, where the target can replace them", asyn
   );
 });
 
+test("a step's own redirects replace those of its scenario", async () => {
+  const routes = { "/old": (response) => (response.writeHead(302, { location: "/new" }), "") };
+  const flow = (redirects) => [{ get: "/old", redirects }, { get: "/old" }];
+  assert.deepEqual((await journey(flow(1), { routes })).urls, ["/old", "/new", "/old"]);
+  const scenario = { http: { redirects: 5 } };
+  assert.deepEqual((await journey(flow(0), { routes, scenario })).urls, ["/old", "/old", "/new"]);
+});
+
 test("with pool: per-iteration, each iteration has a connection of its own", async () => {
   const { requests } = await journey([{ get: "/" }, { get: "/" }], {
     iterations: 2,

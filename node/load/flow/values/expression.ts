@@ -1,6 +1,5 @@
 // Compiles expressions into functions once per run.
 
-import { LoadswarmError } from "../../../common/errors.ts";
 import { type Expression, type Operator, parseExpression, referencesOf } from "../../../plan/syntax/expression.ts";
 import { valid } from "../../../plan/syntax/read-result.ts";
 import { GENERATORS, IMPLEMENTATIONS, finite } from "./functions.ts";
@@ -34,7 +33,7 @@ export function compileText(text: string, scope: Scope): Reader {
 
 /** Throws PLAN_INVALID for a variable that is not defined. */
 export function compileExpression(expression: Expression, scope: Scope): Reader {
-  if (expression.kind === "variable") return scope.reader(expression.name) ?? undefinedVariable(expression.name);
+  if (expression.kind === "variable") return scope.reader(expression.name);
   if (!("args" in expression)) {
     const value = expression.kind === "literal" ? expression.value : scope.constant(expression);
     return () => value;
@@ -78,9 +77,4 @@ export function isConstant(expression: Expression): boolean {
 function generates(expression: Expression): boolean {
   if (expression.kind === "call" && GENERATORS.has(expression.name)) return true;
   return "args" in expression && expression.args.some(generates);
-}
-
-function undefinedVariable(name: string): never {
-  const hint = "Capture the variable in an earlier step, or add it as a column of a data table.";
-  throw new LoadswarmError("PLAN_INVALID", `template uses {{ ${name} }}, which is not defined`, hint);
 }

@@ -1,18 +1,22 @@
 // Templates are compiled once per run and rendered once per request.
 
+import { createRequire } from "node:module";
 import { LoadswarmError } from "../../../common/errors.ts";
 import {
   type Placeholder,
-  expressionOf,
   lastFilterOf,
   lonePlaceholder,
   parseTemplate,
   textOf as sourceOf,
 } from "../../../plan/syntax/template.ts";
 import { type EscapeContext, SLOT, verbatim } from "./escape.ts";
-import { compileExpression, isConstant } from "./expression.ts";
 import { parseJson, textOf } from "./values.ts";
 import { NO_VARIABLES, type Reader, type Scope, type Variables } from "./variables.ts";
+
+const require = createRequire(import.meta.url);
+
+/** Only a plan that has more than plain variables loads the code for expressions. */
+const expressions = (): typeof import("./expression.ts") => require("./expression.ts");
 
 export interface Template {
   /** The whole text if it is the same throughout the run, and otherwise null. */
@@ -64,8 +68,7 @@ function render(parts: readonly (string | Rendering)[], variables: Variables): s
 
 /** Returns the text itself if it is known before the run, as that of an environment variable or a secret is. */
 function compilePlaceholder(part: Placeholder, scope: Scope, escape: ReturnType<EscapeContext>): string | Rendering {
-  const expression = expressionOf(part);
-  const read = compileExpression(expression, scope);
+  const read = readerOf(part, scope);
   const filter = lastFilterOf(part);
   const rendering: Rendering =
     escape === null || filter === "raw" || filter === "urlencode"
@@ -74,7 +77,13 @@ function compilePlaceholder(part: Placeholder, scope: Scope, escape: ReturnType<
           const value = textOf(read(variables));
           return value === null ? null : escape(value);
         };
-  return (isConstant(expression) ? rendering(NO_VARIABLES) : null) ?? rendering;
+  return (
+    ("expression" in part && expressions().isConstant(part.expression) ? rendering(NO_VARIABLES) : null) ?? rendering
+  );
+}
+
+function readerOf(part: Placeholder, scope: Scope): Reader {
+  return "variable" in part ? scope.reader(part.variable) : expressions().compileExpression(part.expression, scope);
 }
 
 /**
@@ -95,7 +104,7 @@ export function compileValue(value: unknown, scope: Scope): Reader {
       Object.fromEntries(members.map(([name, read]) => [name.render(variables) ?? "", read(variables) ?? null]));
   }
   const lone = lonePlaceholder(value);
-  if (lone !== null && lastFilterOf(lone) !== "json") return compileExpression(expressionOf(lone), scope);
+  if (lone !== null && lastFilterOf(lone) !== "json") return readerOf(lone, scope);
   const template = compileTemplate(value, scope, verbatim);
   // `| json` keeps the type here as it does in a JSON body.
   return lone === null

@@ -2,6 +2,7 @@
 
 import { randomInt, randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
+import { LoadswarmError } from "../../../common/errors.ts";
 import { stepsIn } from "../../../plan/steps.ts";
 import type { Reference } from "../../../plan/syntax/expression.ts";
 import type { Builtin, TIMESTAMP } from "../../../plan/syntax/template.ts";
@@ -98,8 +99,8 @@ export class Scope {
     return Object.hasOwn(values, name) ? values[name] : undefined;
   }
 
-  /** Returns the function that reads a variable, or null if no such variable exists. */
-  reader(variable: string): Reader | null {
+  /** Returns the function that reads a variable. Throws PLAN_INVALID if no such variable exists. */
+  reader(variable: string): Reader {
     const slot = this.#named.get(variable);
     if (slot !== undefined) return ({ slots }) => slots[slot] ?? undefined;
     for (const [name, table] of Object.entries(this.#plan.data)) {
@@ -107,7 +108,9 @@ export class Scope {
       if (column >= 0 && (table.rows.length > 0 || table.file !== undefined))
         return this.#fieldReader(name, table, column);
     }
-    return Object.hasOwn(READERS, variable) ? READERS[variable as Builtin] : null;
+    if (Object.hasOwn(READERS, variable)) return READERS[variable as Builtin];
+    const hint = "Capture the variable in an earlier step, or add it as a column of a data table.";
+    throw new LoadswarmError("PLAN_INVALID", `template uses {{ ${variable} }}, which is not defined`, hint);
   }
 
   #declare(flow: readonly Step[]): void {
