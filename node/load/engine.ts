@@ -8,6 +8,7 @@ import { SharedClock } from "./base/clock.ts";
 import type { GuardPolicy } from "./base/guard.ts";
 import type { OpenCounts } from "./base/open-count.ts";
 import { NO_INPUTS, type Phase, type PhaseResult, type RunInputs } from "./base/resources.ts";
+import { compileFlows } from "./flow/flow.ts";
 import { PROTOS_LEAD_MS } from "./limits.ts";
 import type { Measured } from "./recording/report.ts";
 import type { ScriptEngine, Usage } from "./sandbox/script-engine.ts";
@@ -59,7 +60,10 @@ export class LoadEngine {
         options.onSnapshot(snapshot);
       },
     };
-    this.#flows = new ThreadEngine({ ...this.#options, clock: this.#clock, runsScripts: false }, spawn);
+    this.#flows = new ThreadEngine(
+      { ...this.#options, clock: this.#clock, runsScripts: false, compile: compileFlows },
+      spawn,
+    );
   }
 
   /** Starts the threads before the first run. Resolves when all are warmed up, and rejects if one cannot be started. */

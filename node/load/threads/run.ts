@@ -20,7 +20,7 @@ import type { Protocols } from "../protocols/protocols.ts";
 import { Arena } from "../recording/arena.ts";
 import { Targets } from "../session/targets.ts";
 import type { Notice, RetargetMessage, StartMessage } from "./messages.ts";
-import { flowRunners, type RunnerFactory, type Runners } from "./runners.ts";
+import type { RunnerFactory, Runners } from "./runners.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
 
 /** After a scenario's end, the thread checks at this interval whether its last iterations have finished. */
@@ -34,8 +34,7 @@ export interface RunDeps {
   /** Schedules a turn as soon as possible. */
   wake(): void;
   notify(notice: Notice): void;
-  /** The default runs flows. */
-  readonly runners?: Runners;
+  readonly runners: Runners;
 }
 
 interface Part {
@@ -70,7 +69,7 @@ export class RunLoad {
     resources.setupData = inputs.setupData;
     // After an abort, the thread sends nothing more until the main thread has ended the run in all threads.
     this.#gate = new Gate((monotonic) => !resources.isAborted && (ignoresLease || clock.isLeased(monotonic)), wake);
-    const runnerOf = (deps.runners ?? flowRunners)(start.plan);
+    const runnerOf = deps.runners(start.plan);
     this.#parts = start.plan.scenarios.map((_, scenario) => this.#part(scenario, runnerOf));
   }
 

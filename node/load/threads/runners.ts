@@ -2,8 +2,7 @@
 
 import type { Plan } from "../../plan/types.ts";
 import type { Phase } from "../base/resources.ts";
-import { compileFlows, type Flow } from "../flow/flow.ts";
-import { FlowRunner } from "../flow/runner.ts";
+import type { Flow } from "../flow/flow.ts";
 import type { SessionContext } from "../session/context.ts";
 import type { Runner } from "../session/runner.ts";
 import type { PhaseEnd } from "./messages.ts";
@@ -18,15 +17,22 @@ export type PhaseRunner = (
   skipsThinking?: boolean,
 ) => Promise<PhaseEnd>;
 
-export function flowRunners(plan: Plan): RunnerFactory {
-  let flows: Flow[] | undefined;
-  // All scenarios of a run have the same resources.
-  return (context) => new FlowRunner((flows ??= compileFlows(plan, context.resources))[context.scenario]!, context);
-}
-
-export async function scriptRunners(): Promise<Runners> {
+export async function loadRunners(runsScripts: boolean): Promise<Runners> {
+  if (!runsScripts) return loadFlowRunners();
   const { ScriptRunner } = await import("../script/runner.ts");
   return (plan) => (context) => new ScriptRunner(plan, context);
+}
+
+async function loadFlowRunners(): Promise<Runners> {
+  const [{ compileFlows }, { FlowRunner }] = await Promise.all([
+    import("../flow/flow.ts"),
+    import("../flow/runner.ts"),
+  ]);
+  return (plan) => {
+    let flows: Flow[] | undefined;
+    // All scenarios of a run have the same resources.
+    return (context) => new FlowRunner((flows ??= compileFlows(plan, context.resources))[context.scenario]!, context);
+  };
 }
 
 export async function phaseRunnerOf(plan: Plan): Promise<PhaseRunner> {

@@ -9,7 +9,6 @@ import type { GuardPolicy } from "../base/guard.ts";
 import type { OpenCounts } from "../base/open-count.ts";
 import type { RunInputs } from "../base/resources.ts";
 import { allocateProgress } from "../executors/fixed-iterations.ts";
-import { compileFlows } from "../flow/flow.ts";
 import type { Arena, ArenaMemory } from "../recording/arena.ts";
 import { type Measured, RunReport } from "../recording/report.ts";
 import { countCrash } from "./crash-report.ts";
@@ -27,6 +26,8 @@ export interface ThreadEngineOptions extends EngineListener {
   readonly guard: GuardPolicy;
   /** If true, the threads run scripts instead of flows. Only a sandbox sets this. */
   readonly runsScripts: boolean;
+  /** Throws if the threads could not execute the plan. */
+  compile?(plan: Plan): unknown;
 }
 
 /** How an engine begins a run. */
@@ -250,7 +251,7 @@ export class ThreadEngine {
   /** Compiles the plan on the main thread first, because a compile error would crash every load thread that gets it. */
   #isExecutable(plan: Plan): boolean {
     try {
-      if (plan.script === undefined) compileFlows(plan);
+      this.#options.compile?.(plan);
       return true;
     } catch (error) {
       this.#options.onError(error instanceof Error ? error : new Error(String(error)));

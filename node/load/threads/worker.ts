@@ -14,11 +14,9 @@ import { Alarm } from "./alarm.ts";
 import { collectGarbage } from "./garbage.ts";
 import type { FromWorker, Notice, PreloadMessage, StartMessage, ToWorker, WorkerSettings } from "./messages.ts";
 import { RunLoad } from "./run.ts";
-import { flowRunners, scriptRunners } from "./runners.ts";
+import { loadRunners } from "./runners.ts";
 import { standaloneContext } from "./standalone-context.ts";
 import { type ThreadResources, threadResources } from "./thread-resources.ts";
-import { warmUp } from "./warmup/first-requests.ts";
-import { WARMUP, WarmupRun } from "./warmup/warmup-run.ts";
 import { IS_LOADING, PULSE_MS } from "./watchdog.ts";
 
 /** Timers have a resolution of one millisecond. Arrivals that fall due between two ticks start at the next one. */
@@ -46,7 +44,12 @@ const clock = new SharedClock(clockBaseMs, memory);
 const now = () => clock.nowMs();
 
 const protocols = new Protocols(new TargetGuard(guard), new OpenCount(connections));
-const [runners] = await Promise.all([runsScripts ? scriptRunners() : flowRunners, warmUp()]);
+// A script is never run for a warm-up, so its threads save the time to load that code.
+const [runners, warmups] = await Promise.all([
+  loadRunners(runsScripts === true),
+  runsScripts ? null : import("./warmup/warmup-run.ts"),
+  runsScripts ? null : warmUpClient(),
+]);
 
 const pulses = new Int32Array(pulse);
 setInterval(() => pulses[0]!++, PULSE_MS).unref();
@@ -54,7 +57,7 @@ setInterval(() => pulses[0]!++, PULSE_MS).unref();
 const notify = (notice: Notice): void => port.postMessage(notice);
 const deps = { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify, runners };
 const runs = new Map<string, RunLoad>();
-const warmup = new WarmupRun({ clock, runs, wake });
+const warmup = warmups && new warmups.WarmupRun({ clock, runs, runners, wake });
 const alarm = new Alarm(alarms, index, loop);
 /** A sandbox serves one run, so a thread loads at most one script. */
 let preloaded: ThreadResources | undefined;
@@ -67,7 +70,7 @@ function loop(): void {
   if (immediate !== null) clearImmediate(immediate);
   timer = null;
   immediate = null;
-  warmup.checkDeadline(now());
+  warmup?.checkDeadline(now());
   let more = false;
   let nextMs = Number.POSITIVE_INFINITY;
   let preciseMs = Number.POSITIVE_INFINITY;
@@ -97,7 +100,7 @@ function sleepMs(untilDueMs: number): number {
 }
 
 function finish(run: RunLoad): void {
-  if (run.run === WARMUP) return warmup.endPass();
+  if (run.run === warmups?.WARMUP) return warmup!.endPass();
   runs.delete(run.run);
   run.close();
   protocols.end(run.run);
@@ -113,12 +116,22 @@ function preload({ run, plan, inputs }: Omit<PreloadMessage, "kind">): void {
   const memory = allocateArena(shapeOf(plan));
   runners(plan)(standaloneContext(plan, { run, guard: protocols.guard, memory, resources }));
   loadScriptNumbers();
-  // The sandbox is killed at the end, so what was loaded for the script would otherwise never be cached.
-  flushCompileCache();
   preloaded = resources;
   pulses[0]!++;
   pulses[IS_LOADING] = 0;
+}
+
+/** A slow first request would make arrivals late, whereas VUs simply wait for it. */
+async function prepareScript(message: PreloadMessage): Promise<void> {
+  preload(message);
+  if (message.plan.scenarios.some(({ executor }) => "curve" in executor)) await warmUpClient();
+  // The sandbox is killed at the end, so what was loaded for the script would otherwise never be cached.
+  flushCompileCache();
   port.postMessage({ kind: "preloaded" } satisfies FromWorker);
+}
+
+async function warmUpClient(): Promise<void> {
+  await (await import("./warmup/first-requests.ts")).warmUp();
 }
 
 function freeFiles(): void {
@@ -133,12 +146,12 @@ function start(message: StartMessage): void {
   // A thread that replaces another has not loaded the script yet.
   if (runsScripts && preloaded === undefined) preload({ ...message, inputs: message.inputs ?? NO_INPUTS });
   runs.set(message.run, new RunLoad(message, deps, preloaded?.isAborted ? undefined : preloaded));
-  warmup.prepare(message);
+  warmup?.prepare(message);
 }
 
 port.on("message", (message: ToWorker) => {
   if (message.kind === "start") start(message);
-  else if (message.kind === "preload") preload(message);
+  else if (message.kind === "preload") void prepareScript(message);
   else if (message.kind === "retarget") runs.get(message.run)?.retarget(message, now());
   loop();
 });

@@ -10,6 +10,7 @@ import { allocateArena } from "../../recording/arena.ts";
 import { shapeOf } from "../../recording/shape.ts";
 import type { StartMessage } from "../messages.ts";
 import { RunLoad } from "../run.ts";
+import type { Runners } from "../runners.ts";
 import { type StubServer, startStubServer } from "./stub-server.ts";
 import { PASSES, needsWarmup, WARMUP_LEAD_MS, warmupOf, SETTLE_MS } from "./warmup-plan.ts";
 
@@ -23,6 +24,7 @@ export interface WarmupHost {
   readonly clock: SharedClock;
   /** The worker's runs, started or not. A warm-up pass is added while it lasts and gets turns like any other run. */
   readonly runs: Map<string, RunLoad>;
+  readonly runners: Runners;
   wake(): void;
 }
 
@@ -94,7 +96,7 @@ export class WarmupRun {
 
   /** Runs one pass, and resolves when the pass has ended and its connections are closed. */
   #runPass(start: StartMessage, target: StubServer): Promise<void> {
-    const { clock, runs, wake } = this.#host;
+    const { clock, runs, runners, wake } = this.#host;
     const plan = warmupOf(start.plan, shareOf(start), target.origin);
     const shape = shapeOf(plan);
     const startAtMs = clock.nowMs();
@@ -114,7 +116,14 @@ export class WarmupRun {
       memory: allocateArena(shape),
     };
     const protocols = new Protocols(new TargetGuard({ loopbackOnly: true }));
-    const load = new RunLoad(own, { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake, notify: () => {} });
+    const load = new RunLoad(own, {
+      protocols,
+      worker: { inFlight: 0, starts: 0 },
+      clock,
+      wake,
+      notify: () => {},
+      runners,
+    });
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#endPass = () => {
       runs.delete(WARMUP);

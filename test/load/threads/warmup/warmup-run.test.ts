@@ -12,10 +12,13 @@ import { allocateArena } from "../../../../node/load/recording/arena.ts";
 import { shapeOf } from "../../../../node/load/recording/shape.ts";
 import type { StartMessage } from "../../../../node/load/threads/messages.ts";
 import { RunLoad } from "../../../../node/load/threads/run.ts";
+import { loadRunners } from "../../../../node/load/threads/runners.ts";
 import { PASSES, WARMUP_LEAD_MS, SETTLE_MS } from "../../../../node/load/threads/warmup/warmup-plan.ts";
 import { WARMUP, WarmupRun } from "../../../../node/load/threads/warmup/warmup-run.ts";
 import type { Plan } from "../../../../node/plan/types.ts";
 import { ALL, assignmentOf, CLOCK_BASE_MS, planOf, rate, run, scenario, startTarget, step } from "../../support.ts";
+
+const runners = await loadRunners(false);
 
 const TARGET = "http://127.0.0.1:1";
 const FAST = planOf(TARGET, scenario(rate(10_000, 10_000, 60_000), [step("/{{ iterationInTest }}")]));
@@ -47,7 +50,7 @@ function worker() {
     if (pass.isFinished(clock.nowMs())) warmup.endPass();
     else setTimeout(loop, 1);
   };
-  const warmup = new WarmupRun({ clock, runs, wake: () => void setImmediate(loop) });
+  const warmup = new WarmupRun({ runners, clock, runs, wake: () => void setImmediate(loop) });
   const protocols = new Protocols(new TargetGuard({ loopbackOnly: true }));
   // A real worker has loaded the driver before it receives a run.
   protocols.driverOf("http");
@@ -68,7 +71,7 @@ function worker() {
       ignoresLease: false,
     };
     const start: StartMessage = { kind: "start", ...common, shape, memory: allocateArena(shape) };
-    runs.set(id, new RunLoad(start, { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake: () => {} }));
+    runs.set(id, new RunLoad(start, { protocols, worker: { inFlight: 0, starts: 0 }, clock, wake: () => {}, runners }));
     warmup.prepare(start);
     return start;
   };
