@@ -25,6 +25,7 @@ const LOADERS: { readonly [N in CommandName]: Loader<N> } = {
   },
   run: () => import("./commands/run.ts"),
   publish: () => import("./commands/publish.ts"),
+  breakpoint: () => import("./commands/breakpoint.ts"),
   watch: () => import("./commands/watch.ts"),
   report: () => import("./commands/report.ts"),
   compare: () => import("./commands/compare.ts"),

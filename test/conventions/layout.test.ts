@@ -28,6 +28,7 @@ const LAYERS: Record<string, string[]> = {
     "cli.ts",
     "commands",
     "invocation.ts",
+    "breakpoint",
     "capacity convert debug local source",
     "artillery",
     "client script",

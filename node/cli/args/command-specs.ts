@@ -4,7 +4,18 @@
 import { MAX_FACTOR } from "../../plan/schedule/scaling.ts";
 import { AGENT } from "./agent-options.ts";
 import { ARTILLERY_OPTIONS } from "./artillery-options.ts";
-import { ALLOW_TARGET, CLIENT, ENGINE, JSON_FLAG, logLevel, OUTPUTS, SECRETS_DIR } from "./common-options.ts";
+import { BREAKPOINT } from "./breakpoint-options.ts";
+import {
+  AGENTS,
+  ALLOW_TARGET,
+  OPERATOR_KEY,
+  CLIENT,
+  ENGINE,
+  JSON_FLAG,
+  logLevel,
+  OUTPUTS,
+  SECRETS_DIR,
+} from "./common-options.ts";
 import type { CommandSpec } from "./options.ts";
 import { PUSH } from "./push-options.ts";
 import { SCRIPT_OPTIONS } from "./script-options.ts";
@@ -32,22 +43,7 @@ export const COMMAND_SPECS = {
         "Run a k6 script against another machine.",
       ],
     ],
-    options: [
-      ...SOURCE,
-      {
-        name: "agents",
-        type: "integer",
-        default: 1,
-        min: 1,
-        max: 32,
-        value: "N",
-        help: "number of agents to start, each in its own process",
-      },
-      ...ENGINE,
-      ...PUSH,
-      logLevel("warn"),
-      ...OUTPUTS,
-    ],
+    options: [...SOURCE, AGENTS, ...ENGINE, ...PUSH, logLevel("warn"), ...OUTPUTS],
   },
   publish: {
     summary: "publish a plan, a k6 script, an Artillery file or one URL to a swarm and follow the run",
@@ -75,17 +71,26 @@ export const COMMAND_SPECS = {
         value: "KEY",
         help: "idempotency key; publishing again with the same key returns the same run",
       },
-      {
-        name: "operator-key",
-        type: "string",
-        default: null,
-        value: "FILE",
-        help: "sign the plan with this key from keygen --operator, for agents that use --operators",
-      },
+      OPERATOR_KEY,
       MIN_AGENTS,
       ...SOURCE,
       ...OUTPUTS,
     ],
+  },
+  breakpoint: {
+    summary: "find the highest rate that a target sustains",
+    positionals: [SOURCE_ARGUMENT],
+    examples: [
+      [
+        "loadswarm breakpoint http://localhost:8080/ --max-rate 5000",
+        "Find the rate from which 1 % of the requests fail.",
+      ],
+      [
+        "loadswarm breakpoint plan.yaml --rate 1000 --to http://127.0.0.1:7480",
+        "Search with a swarm, by the plan's thresholds.",
+      ],
+    ],
+    options: BREAKPOINT,
   },
   watch: {
     summary: "follow a run (default: the latest) until it ends",

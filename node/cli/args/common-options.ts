@@ -5,23 +5,37 @@ import type { OptionSpec } from "./options.ts";
 /** By default, agents serve their HTTP API at this address and clients connect to it. */
 export const API_DEFAULT = "127.0.0.1:7480";
 
-const TO = {
+export const TO = {
   name: "to",
   type: "urls",
   default: `http://${API_DEFAULT}`,
   value: "URL",
   help: "API URL of any agent; several comma-separated URLs are tried in order",
 } as const satisfies OptionSpec;
-export const CLIENT = [
-  TO,
-  {
-    name: "token-file",
-    type: "string",
-    default: null,
-    value: "FILE",
-    help: "file with the token for an agent that uses --api-token-file (default: the value of LOADSWARM_TOKEN)",
-  },
-] as const satisfies readonly OptionSpec[];
+export const TOKEN_FILE = {
+  name: "token-file",
+  type: "string",
+  default: null,
+  value: "FILE",
+  help: "file with the token for an agent that uses --api-token-file (default: the value of LOADSWARM_TOKEN)",
+} as const satisfies OptionSpec;
+export const OPERATOR_KEY = {
+  name: "operator-key",
+  type: "string",
+  default: null,
+  value: "FILE",
+  help: "sign the plan with this key from keygen --operator, for agents that use --operators",
+} as const satisfies OptionSpec;
+export const AGENTS = {
+  name: "agents",
+  type: "integer",
+  default: 1,
+  min: 1,
+  max: 32,
+  value: "N",
+  help: "number of agents to start, each in its own process",
+} as const satisfies OptionSpec;
+export const CLIENT = [TO, TOKEN_FILE] as const satisfies readonly OptionSpec[];
 export const SECRETS_DIR = {
   name: "secrets-dir",
   type: "string",

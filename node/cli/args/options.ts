@@ -35,6 +35,8 @@ export interface OptionSpec {
   /** The help shows this placeholder for the option's value. Boolean options have none. */
   readonly value?: string;
   readonly short?: string;
+  /** The option has this value if its flag is last or is followed by another flag. */
+  readonly bare?: string;
   readonly min?: number;
   readonly max?: number;
   /** The option ignores the environment and the config file, where its name belongs to another command's option. */
@@ -43,7 +45,8 @@ export interface OptionSpec {
 
 export interface CommandSpec {
   readonly summary: string;
-  readonly positionals: readonly { readonly name: string; readonly required: boolean }[];
+  /** If the first argument is the word `restAfter`, it and everything after it are arguments, whatever they look like. */
+  readonly positionals: readonly { readonly name: string; readonly required: boolean; readonly restAfter?: string }[];
   readonly options: readonly OptionSpec[];
   /** The help begins with these command lines, each with what it does. */
   readonly examples?: readonly (readonly [line: string, purpose: string])[];
@@ -74,6 +77,8 @@ const ELSEWHERE = new Map([
   ["-r", "spawn-rate"],
   ["--host", "target"],
   ["--threads", "workers"],
+  ["--output", "json"],
+  ["-v", "variables"],
 ]);
 
 const SIZE = /^(\d+(?:\.\d+)?) ?(?:([KMG])(i?)B?|B)?$/i;
@@ -94,9 +99,12 @@ export async function resolveOptions<T extends CommandSpec>(
   env: Readonly<Record<string, string | undefined>>,
 ): Promise<{ values: Values<T>; positionals: string[]; help: boolean }> {
   const specs: readonly OptionSpec[] = [...commandSpec.options, ...common];
-  const { flags, positionals } = readFlags(command, specs, argv);
+  const restAt = argv.findIndex((word) => word === commandSpec.positionals[0]?.restAfter);
+  const own = restAt < 0 ? argv : argv.slice(0, restAt + 1);
+  const { flags, positionals } = readFlags(command, specs, own);
   if (flags.has("help")) return { values: {} as Values<T>, positionals, help: true };
   checkPositionals(command, commandSpec, positionals);
+  positionals.push(...argv.slice(own.length));
   const configFile = flags.get("config")?.at(-1) ?? env["LOADSWARM_CONFIG"];
   const config = configFile ? await readConfig(configFile, known) : new Map<string, string>();
   // Commands need the name of the config file, so that no output overwrites it.
@@ -136,7 +144,11 @@ function readFlags(command: string, specs: readonly OptionSpec[], argv: readonly
     ]),
   ) as Record<string, { type: "boolean" | "string"; short?: string }>;
   // Strict mode is off so that the errors below can suggest the closest option name.
-  const { tokens, positionals } = parseArgs({ args: [...argv], options, strict: false, tokens: true });
+  const args = argv.map((word, i) => {
+    const bare = word.startsWith("--") ? byName.get(word.slice(2))?.bare : undefined;
+    return bare !== undefined && /^-./.test(argv[i + 1] ?? "--") ? `${word}=${bare}` : word;
+  });
+  const { tokens, positionals } = parseArgs({ args, options, strict: false, tokens: true });
   const flags = new Map<string, string[]>();
   for (const token of tokens) {
     if (token.kind !== "option") continue;
@@ -186,6 +198,12 @@ async function readConfig(file: string, known: ReadonlySet<string>): Promise<Map
     throw invalid(fileReason(error, "read"), error);
   }
   if (typeof document !== "object" || Array.isArray(document)) throw invalid("not a map of option names to values");
+  if (Object.hasOwn(document as object, "config"))
+    throw new LoadswarmError(
+      "CONFIG_INVALID",
+      `${file}: unknown option config`,
+      "For an Artillery config file, use --artillery-config.",
+    );
   const config = new Map<string, string>();
   for (const [name, value] of Object.entries(document as object)) {
     if (!known.has(name)) {

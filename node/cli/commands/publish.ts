@@ -63,7 +63,10 @@ export async function command({ values, positionals, io }: Invocation<"publish">
     return finish(followed, "detach");
   }
   const agents = members === 1 ? "1 agent" : `${members} agents`;
-  const start = startsAt ?? `when enough agents have joined (minAgents: ${plan.plan.start.minAgents})`;
+  const { minAgents } = plan.plan.start;
+  const start =
+    startsAt ??
+    (minAgents > members ? `when enough agents have joined (minAgents: ${minAgents})` : "when the agents are ready");
   note(printable(`run ${run}: ${agents}, starts ${start}`));
   return finish(followed);
 }

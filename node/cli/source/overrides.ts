@@ -9,10 +9,10 @@ import type { SourceValues } from "../args/source-options.ts";
 type Written = Record<string, unknown>;
 export type Document = Written & { scenarios: Record<string, Written> };
 
-/** These keys of a scenario belong to its executor, and go when --vus replaces it. */
+/** These keys of a scenario belong to its executor, and go when it is replaced. */
 const EXECUTOR_KEYS = [
   ["executor", "duration", "stages", "maxDuration", "iterations"],
-  ["rate", "startRate", "timeUnit", "preAllocatedVUs", "maxVUs", "connections"],
+  ["rate", "startRate", "timeUnit", "preAllocatedVUs", "maxVUs"],
   ["vus", "startVUs", "gracefulRampDown"],
 ].flat();
 
@@ -100,11 +100,12 @@ function stretchAll(document: Document, { scenarios }: Plan, lengthMs: number): 
 /** The scenarios then run side by side, like Locust's user classes, and share the users as they shared the load. */
 function replaceByUsers(
   document: Document,
-  { scenarios }: Plan,
+  plan: Plan,
   vus: number,
   spawnRate: number | null,
   durationMs: number | null,
 ): void {
+  const { scenarios } = plan;
   if (vus < scenarios.length) {
     const message = `--vus ${vus} is fewer than the ${scenarios.length} scenarios of the plan`;
     throw new LoadswarmError("USAGE", message, "Every scenario needs at least one user.");
@@ -112,18 +113,26 @@ function replaceByUsers(
   if (durationMs === null && scenarios.some(({ executor }) => "iterations" in executor))
     throw new LoadswarmError("USAGE", "--vus needs --duration here", "The plan counts iterations and has no length.");
   const lengthMs = durationMs ?? Math.max(...scenarios.map(endMsOf));
-  // Rates and users cannot be compared, so a plan that has both shares the users equally.
+  replaceExecutors(document, plan, (weights, i) => {
+    const share = divide(vus, weights)[i]!;
+    return usersOf(share, spawnRate === null ? null : (spawnRate * share) / vus, lengthMs);
+  });
+}
+
+/** Gives each scenario a new executor that starts at once. `weights` says how the scenarios shared the load. */
+export function replaceExecutors(
+  document: Document,
+  { scenarios }: Plan,
+  executorOf: (weights: readonly number[], index: number) => Written,
+): void {
+  // Rates and users cannot be compared, so a plan that has both shares its load equally.
   const isMixed = new Set(scenarios.map(({ executor }) => "curve" in executor)).size > 1;
-  const shares = divide(
-    vus,
-    scenarios.map(({ executor }) => (isMixed ? 1 : peakOf(executor))),
-  );
+  const weights = scenarios.map(({ executor }) => (isMixed ? 1 : peakOf(executor)));
   for (const [i, { name }] of scenarios.entries()) {
-    const kept = Object.entries(document.scenarios[name]!).filter(
-      ([key]) => ![...EXECUTOR_KEYS, "startTime"].includes(key),
-    );
-    const ownRate = spawnRate === null ? null : (spawnRate * shares[i]!) / vus;
-    document.scenarios[name] = { ...usersOf(shares[i]!, ownRate, lengthMs), ...Object.fromEntries(kept) };
+    const executor = executorOf(weights, i);
+    const dropped = [...EXECUTOR_KEYS, "startTime", ...("rate" in executor ? ["pacing"] : ["connections"])];
+    const kept = Object.entries(document.scenarios[name]!).filter(([key]) => !dropped.includes(key));
+    document.scenarios[name] = { ...executor, ...Object.fromEntries(kept) };
   }
 }
 

@@ -1,0 +1,53 @@
+// Defines the options of `loadswarm breakpoint`.
+
+import { AGENTS, ENGINE, OPERATOR_KEY, TO, TOKEN_FILE, logLevel } from "./common-options.ts";
+import type { OptionSpec } from "./options.ts";
+import { PUSH } from "./push-options.ts";
+import { INPUTS, REQUEST } from "./source-options.ts";
+
+export const BREAKPOINT = [
+  {
+    name: "rate",
+    type: "number",
+    default: 50,
+    min: 0.001,
+    value: "START",
+    help: "iterations per second in the first step",
+    flagOnly: true,
+  },
+  { name: "max-rate", type: "number", default: 50_000, min: 0.001, value: "R", help: "never go above this rate" },
+  { name: "step-duration", type: "duration", default: 10_000, min: 1000, value: "TIME", help: "length of each step" },
+  {
+    name: "recovery",
+    type: "duration",
+    default: null,
+    value: "TIME",
+    help: "pause after a step that failed (default: half a step)",
+  },
+  { ...TO, default: null, help: "API URL of an agent whose swarm sends the load (default: this machine)" },
+  TOKEN_FILE,
+  OPERATOR_KEY,
+  AGENTS,
+  {
+    name: "json",
+    type: "string",
+    default: null,
+    bare: "-",
+    value: "[FILE]",
+    help: "write the result as JSON, to stdout without a file",
+    flagOnly: true,
+  },
+  {
+    name: "html",
+    type: "string",
+    default: null,
+    value: "FILE",
+    help: "write the result as a page with charts",
+    flagOnly: true,
+  },
+  ...REQUEST,
+  ...INPUTS,
+  ...ENGINE,
+  ...PUSH,
+  logLevel("warn"),
+] as const satisfies readonly OptionSpec[];

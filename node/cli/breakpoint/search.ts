@@ -1,0 +1,49 @@
+// Chooses the rate of each step in the search for the highest rate that a target sustains.
+
+/** The search ends when the highest rate that passed is within this fraction of the lowest that failed. */
+const PRECISION = 0.04;
+/** The rate reaches the maximum within this many raises, which leaves five of twelve steps for narrowing it down. */
+const MAX_RAISES = 6;
+/** A target that fails below this fraction of the first rate is taken to be down. */
+const MIN_FRACTION_OF_START = 1 / 64;
+
+export interface Tried {
+  readonly rate: number;
+  readonly passed: boolean;
+  /** The iterations per second that succeeded. A target that sheds load serves about as many as it can sustain. */
+  readonly servedRate: number;
+}
+
+export interface Bounds {
+  /** The rate is 0 if no step has passed. */
+  readonly sustainedRate: number;
+  readonly firstFailingRate: number | null;
+}
+
+export function boundsOf(steps: readonly Tried[]): Bounds {
+  const failing = steps.filter(({ passed }) => !passed).map(({ rate }) => rate);
+  return {
+    sustainedRate: Math.max(0, ...steps.filter(({ passed }) => passed).map(({ rate }) => rate)),
+    firstFailingRate: failing.length === 0 ? null : Math.min(...failing),
+  };
+}
+
+/** Returns the rate of the next step, or null if the search is over. */
+export function nextRate(steps: readonly Tried[], startRate: number, maxRate: number): number | null {
+  if (steps.length === 0) return startRate;
+  const { sustainedRate: low, firstFailingRate: high } = boundsOf(steps);
+  if (high === null) {
+    const raised = rounded(low * Math.max(2, (maxRate / startRate) ** (1 / MAX_RAISES)));
+    return low >= maxRate ? null : raised > maxRate * (1 - PRECISION) ? maxRate : raised;
+  }
+  if (high - low <= PRECISION * high || high <= startRate * MIN_FRACTION_OF_START) return null;
+  // The two rates around what the first failing step served end the search if that was the limit.
+  const { servedRate } = steps.find(({ passed }) => !passed)!;
+  const guesses = [0.98, 1.02].map((factor) => rounded(servedRate * factor));
+  const guess = guesses.find((rate) => rate > low * (1 + PRECISION / 4) && rate < high * (1 - PRECISION));
+  return guess ?? rounded(low === 0 ? high / 4 : Math.sqrt(low * high));
+}
+
+function rounded(rate: number): number {
+  return Number(rate.toPrecision(3));
+}

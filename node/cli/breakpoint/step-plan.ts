@@ -1,0 +1,50 @@
+// Derives the plan of one step from the user's plan: the same flows at one constant rate, with the thresholds that can
+// judge any rate.
+
+import { formatDuration } from "../../plan/syntax/units.ts";
+import type { Plan, Threshold } from "../../plan/types.ts";
+import { type Document, replaceExecutors } from "../source/overrides.ts";
+
+/** A count or a throughput would fail every step below the plan's own rate. */
+function dependsOnRate(
+  { metric, aggregator, comparison }: Threshold,
+  isFraction: (metric: string) => boolean,
+): boolean {
+  return comparison.startsWith(">") && (aggregator === "count" || (aggregator === "rate" && !isFraction(metric)));
+}
+
+export class StepPlan {
+  /** These thresholds of the plan are left out, as `metric expression`. */
+  readonly leftOut: readonly string[];
+  readonly #plan: Plan;
+  readonly #document: Document;
+
+  constructor(plan: Plan, document: string, isFraction: (metric: string) => boolean) {
+    this.#plan = plan;
+    const { thresholds = {}, start: _start, ...rest } = JSON.parse(document) as Document;
+    const leftOut: string[] = [];
+    // The plan lists its thresholds in the order of the document.
+    let next = 0;
+    const kept = Object.entries(thresholds as Record<string, unknown[]>).map(([selector, list]) => {
+      const usable = list.filter(() => {
+        const threshold = plan.thresholds[next++]!;
+        if (dependsOnRate(threshold, isFraction)) leftOut.push(`${selector} ${threshold.expression}`);
+        return !dependsOnRate(threshold, isFraction);
+      });
+      return [selector, usable] as const;
+    });
+    this.#document = { ...rest, thresholds: Object.fromEntries(kept.filter(([, list]) => list.length > 0)) };
+    this.leftOut = leftOut;
+  }
+
+  /** Returns the document in which the scenarios together start `rate` iterations per second. */
+  at(rate: number, durationMs: number): string {
+    const document = structuredClone(this.#document);
+    replaceExecutors(document, this.#plan, (weights, i) => ({
+      executor: "constant-arrival-rate",
+      rate: (rate * weights[i]!) / weights.reduce((a, b) => a + b, 0),
+      duration: formatDuration(durationMs),
+    }));
+    return JSON.stringify(document);
+  }
+}

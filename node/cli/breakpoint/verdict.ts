@@ -1,0 +1,107 @@
+// Judges one step by its summary, and sums up the steps of a search as `loadswarm.breakpoint/1`.
+
+import type { Summary } from "../../core/summary-type.ts";
+import { isFailing, whyRateNotMet } from "../../summary/exit-code.ts";
+import { causeOf } from "../../summary/failures.ts";
+import { failureShare, trim } from "../../summary/format.ts";
+import { trendOf } from "../../summary/metrics.ts";
+import { type Bounds, type Tried, boundsOf } from "./search.ts";
+
+/** Without thresholds, a step fails from this fraction of failed requests on. */
+const MAX_FAILED_FRACTION = 0.01;
+/** The agents that are asked for should be this busy at most, because a saturated generator inflates latencies. */
+const MAX_UTILISATION = 0.8;
+
+export interface Step extends Tried {
+  readonly run: string;
+  /** The iterations per second that were started. */
+  readonly achievedRate: number;
+  readonly requests: number;
+  /** Requests without a response count as failed. */
+  readonly failedFraction: number;
+  readonly p50: number;
+  readonly p95: number;
+  readonly p99: number;
+  readonly agents: number;
+  /** Both are present if the step failed. */
+  readonly limitedBy?: "target" | "generator";
+  readonly reason?: string;
+}
+
+export interface Breakpoint extends Bounds {
+  readonly schema: "loadswarm.breakpoint/1";
+  readonly plan: string;
+  /** The limit is null if the search was interrupted before a step failed. */
+  readonly limitedBy: "target" | "generator" | "max-rate" | null;
+  readonly maxRate: number;
+  /** If the generator was the limit, about this many agents like the present ones can send `maxRate`. */
+  readonly agentsNeeded?: number;
+  readonly partial?: true;
+  readonly steps: readonly Step[];
+}
+
+export function stepOf(summary: Summary, rate: number, durationMs: number): Step {
+  const { total, failed, unanswered } = summary.requests;
+  const requests = total + unanswered;
+  const failedFraction = requests === 0 ? 0 : (failed + unanswered) / requests;
+  const seconds = Math.min(summary.durationSeconds, durationMs / 1000);
+  const achievedRate = seconds > 0 ? summary.iterations.started / seconds : 0;
+  const durations = trendOf(summary, "http_req_duration");
+  const failure = failureOf(summary, failedFraction);
+  return {
+    rate,
+    passed: failure === null,
+    ...failure,
+    achievedRate,
+    servedRate: achievedRate * (1 - failedFraction),
+    requests,
+    failedFraction,
+    p50: durations?.med ?? 0,
+    p95: durations?.["p(95)"] ?? 0,
+    p99: durations?.["p(99)"] ?? 0,
+    agents: summary.agents.planned,
+    run: summary.run,
+  };
+}
+
+function failureOf(summary: Summary, failedFraction: number): Required<Pick<Step, "limitedBy" | "reason">> | null {
+  const missing = whyRateNotMet(summary);
+  // A saturated generator delays its own measurements, so the thresholds then say nothing about the target.
+  const isOverloaded =
+    summary.generator.verdict === "bottleneck" || summary.errors.some(({ kind }) => kind === "generator");
+  if (missing !== null && isOverloaded) return { limitedBy: "generator", reason: missing };
+  const reason = targetReason(summary, failedFraction);
+  if (reason !== null) return { limitedBy: "target", reason };
+  return missing === null ? null : { limitedBy: "generator", reason: missing };
+}
+
+function targetReason({ thresholds, failures = [], requests }: Summary, failedFraction: number): string | null {
+  const top = failures[0] === undefined ? "" : `; mostly ${causeOf(failures[0])}`;
+  const crossed = thresholds.find(isFailing);
+  if (crossed !== undefined)
+    return `${crossed.metric} ${crossed.expression} ${crossed.value === null ? "has no value" : `is ${trim(crossed.value)}`}${top}`;
+  // Thresholds cannot see a request that never ended.
+  const hasThresholds = thresholds.some(({ level }) => level !== "warn");
+  const fraction = hasThresholds ? requests.unanswered / (requests.total + requests.unanswered) : failedFraction;
+  if (!(fraction >= MAX_FAILED_FRACTION)) return null;
+  return `${failureShare(fraction, 1)} of the requests ${hasThresholds ? "got no response" : `failed${top}`}`;
+}
+
+export function breakpointOf(plan: string, steps: readonly Step[], maxRate: number, isPartial: boolean): Breakpoint {
+  const bounds = boundsOf(steps);
+  const failing = steps.find(({ rate, passed }) => !passed && rate === bounds.firstFailingRate);
+  const limitedBy = failing?.limitedBy ?? (isPartial ? null : "max-rate");
+  const capacity = bounds.sustainedRate || (failing?.achievedRate ?? 0);
+  const needed =
+    limitedBy === "generator" && capacity > 0 ? (failing!.agents * maxRate) / (capacity * MAX_UTILISATION) : null;
+  return {
+    schema: "loadswarm.breakpoint/1",
+    plan,
+    ...bounds,
+    limitedBy,
+    maxRate,
+    ...(needed === null ? {} : { agentsNeeded: Math.ceil(needed) }),
+    ...(isPartial ? { partial: true } : {}),
+    steps,
+  };
+}

@@ -1,0 +1,145 @@
+// `loadswarm breakpoint` finds the highest rate that a target sustains. Each step is a run of its own, on this machine
+// or on a swarm.
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { EXIT, LoadswarmError } from "../../common/errors.ts";
+import { printableLines } from "../../common/printable.ts";
+import type { Summary } from "../../core/summary-type.ts";
+import { maskUrl } from "../../plan/syntax/secrets.ts";
+import { METRICS, type MetricName } from "../../plan/syntax/thresholds.ts";
+import { exitCode, hasEnded } from "../../summary/exit-code.ts";
+import { summaryText } from "../../summary/text.ts";
+import { breakpointPage, breakpointText, stepLine } from "../breakpoint/report.ts";
+import { nextRate } from "../breakpoint/search.ts";
+import { StepPlan } from "../breakpoint/step-plan.ts";
+import { type Step, breakpointOf, stepOf } from "../breakpoint/verdict.ts";
+import type { RunSource } from "../client/follow.ts";
+import { readKeyFile } from "../client/permit.ts";
+import { publishPlan } from "../client/publish-plan.ts";
+import { swarmSource, watchingClient } from "../client/swarm-source.ts";
+import type { Invocation } from "../invocation.ts";
+import { withLocalSwarm } from "../local/local-swarm.ts";
+import { inputFiles } from "../output/input-files.ts";
+import { checkFiles, standardStream, writeFiles } from "../output/output-files.ts";
+import { type LoadedPlan, parseOrThrow, warn } from "../plan-loading/plan-file.ts";
+import { allowedTargets } from "../source/allowed-targets.ts";
+import { loadSource } from "../source/source.ts";
+
+const POLL_MS = 500;
+/** After a step that passed, the target has no backlog to work off, so this pause is enough. */
+const MAX_PAUSE_AFTER_PASS_MS = 1000;
+/** A step with one of these exit codes says something about the rate. Any other ends the search. */
+const JUDGED: readonly number[] = [EXIT.pass, EXIT.thresholdsFailed, EXIT.rateNotMet];
+
+type Start = (document: string) => Promise<RunSource>;
+
+export async function command(invocation: Invocation<"breakpoint">): Promise<number> {
+  const { values, io } = invocation;
+  const [source] = invocation.positionals as [string];
+  if (values["max-rate"] < values.rate)
+    throw new LoadswarmError("USAGE", "--max-rate is below --rate", "The search starts at --rate and goes up.");
+  const loaded = await loadSource(source, { ...values, rate: null }, io);
+  const files = (["json", "html"] as const).flatMap((name) =>
+    values[name] === null ? [] : [{ flag: `--${name}`, file: values[name] }],
+  );
+  checkFiles(files, [source, ...loaded.files, ...inputFiles(values)], io);
+  const onStdout = files.filter(({ file }) => standardStream(file, io) === io.stdout).length;
+  if (onStdout > 1) throw new LoadswarmError("USAGE", "only one output can go to stdout", "Give --html a file.");
+  const text = onStdout === 0 ? io.stdout : io.stderr;
+  const steps: Step[] = [];
+  let code: number = EXIT.interrupted;
+  try {
+    code = await withGenerator(invocation, loaded, (start) => search(invocation, loaded, start, steps, text));
+    return code;
+  } finally {
+    // The steps so far have taken minutes, so they are reported even if the swarm is lost.
+    const result = breakpointOf(loaded.plan.name, steps, values["max-rate"], code !== EXIT.pass);
+    const render = (flag: string): string =>
+      flag === "--html" ? breakpointPage(result) : printableLines(`${JSON.stringify(result, null, 2)}\n`);
+    if (steps.length > 0)
+      await writeFiles(
+        files.map((file) => ({ ...file, render: () => render(file.flag) })),
+        () => text.write(breakpointText(result)),
+        io,
+      );
+  }
+}
+
+async function withGenerator(
+  { values, positionals, io }: Invocation<"breakpoint">,
+  loaded: LoadedPlan,
+  use: (start: Start) => Promise<number>,
+): Promise<number> {
+  const file = maskUrl(positionals[0]!);
+  if (values.to === null) {
+    const local = { ...values, "allow-target": await allowedTargets(loaded.plan, values["allow-target"], io) };
+    return withLocalSwarm(local, loaded.plan, io, (swarm) =>
+      use((document) => swarm.start(document, file, loaded.blobs)),
+    );
+  }
+  const client = watchingClient({ ...values, to: values.to }, io, (note) => warn(note, io));
+  const operator = values["operator-key"] === null ? null : readKeyFile(values["operator-key"]);
+  return use(async (document) => {
+    const plan = { ...parseOrThrow(document, file, null), blobs: loaded.blobs };
+    const { response } = await publishPlan(client, { file, plan, key: null, operator }, io);
+    return swarmSource(client, response.run);
+  });
+}
+
+/** Adds each step to `steps` as it ends, and resolves to the exit code. */
+async function search(
+  { values, io }: Invocation<"breakpoint">,
+  { plan, document }: LoadedPlan,
+  start: Start,
+  steps: Step[],
+  text: NodeJS.WritableStream,
+): Promise<number> {
+  const { "step-duration": durationMs } = values;
+  const recoveryMs = values.recovery ?? durationMs / 2;
+  const isFraction = (metric: string): boolean =>
+    (plan.script?.metrics[metric] ?? METRICS[metric as MetricName]) === "rate";
+  const stepPlan = new StepPlan(plan, document, isFraction);
+  for (const threshold of stepPlan.leftOut)
+    warn(`the threshold ${threshold} is left out, because it asks for a certain amount of load`, io);
+  const stopping = new AbortController();
+  const undo = io.onInterrupt(() => (stopping.signal.aborted ? process.exit(EXIT.interrupted) : stopping.abort()));
+  try {
+    let isRepeat = false;
+    for (
+      let rate: number | null = values.rate;
+      rate !== null;
+      rate = nextRate(steps, values.rate, values["max-rate"])
+    ) {
+      const pauseMs = steps.at(-1)?.passed === false ? recoveryMs : Math.min(recoveryMs, MAX_PAUSE_AFTER_PASS_MS);
+      if (steps.length > 0 || isRepeat) await sleep(pauseMs, null, { signal: stopping.signal }).catch(() => {});
+      if (stopping.signal.aborted) return EXIT.stoppedByPerson;
+      const summary = await untilEnded(await start(stepPlan.at(rate, durationMs)), stopping.signal);
+      const isAbortedByThreshold = summary.state === "aborted" && summary.abort === undefined;
+      if (
+        !(JUDGED.includes(exitCode(summary)) || isAbortedByThreshold) ||
+        summary.refusals?.length ||
+        summary.failedIterations?.dataExhausted
+      ) {
+        if (summary.state !== "stopped") text.write(summaryText(summary, false));
+        return exitCode(summary);
+      }
+      const step = stepOf(summary, rate, durationMs);
+      // One stall of an agent's machine can spoil a step, so the generator gets the blame only if it fails twice.
+      isRepeat =
+        step.limitedBy === "generator" && !isRepeat && !steps.some(({ limitedBy }) => limitedBy === "generator");
+      if (isRepeat) warn(`repeating the step at ${rate}/s: ${step.reason}`, io);
+      else text.write(`${stepLine(step, steps.push(step))}\n`);
+    }
+    return EXIT.pass;
+  } finally {
+    undo();
+  }
+}
+
+async function untilEnded(run: RunSource, stopping: AbortSignal): Promise<Summary> {
+  for (let isStopped = false; ; await sleep(POLL_MS)) {
+    if (stopping.aborted && !isStopped) isStopped = await run.stop().then(() => true);
+    const summary = await run.summary();
+    if (hasEnded(summary)) return summary;
+  }
+}

@@ -1,0 +1,105 @@
+// Runs the agents of a command on this machine: one in this process, and with --agents the others as children.
+
+import { EXIT } from "../../common/errors.ts";
+import type { Plan } from "../../plan/types.ts";
+import type { AGENTS, ENGINE } from "../args/common-options.ts";
+import type { Values } from "../args/options.ts";
+import { type PUSH, pushConfig, pushEnvironment } from "../args/push-options.ts";
+import type { MAX_FILES_SIZE } from "../args/source-options.ts";
+import type { RunSource } from "../client/follow.ts";
+import type { Io } from "../io.ts";
+import type { AgentProcesses } from "./spawn-agents.ts";
+import { type RunningAgent, startAgent } from "./start-agent.ts";
+
+/** The agents have this long to agree on a view before a plan is published. */
+const JOIN_TIMEOUT_MS = 20_000;
+
+type Options = readonly [...typeof ENGINE, ...typeof PUSH, typeof AGENTS, typeof MAX_FILES_SIZE];
+type LocalValues = Values<{ summary: ""; positionals: []; options: Options }> & { readonly "log-level": string };
+
+export interface LocalSwarm {
+  /** Publishes a plan. @throws PlanError, which names `file` */
+  start(document: string, file: string, blobs: ReadonlyMap<string, Uint8Array>): Promise<RunSource>;
+}
+
+/** Starts agents that can run `plan`, and ends them when `use` has resolved to the exit code. */
+export async function withLocalSwarm(
+  values: LocalValues,
+  plan: Plan,
+  io: Io,
+  use: (swarm: LocalSwarm) => Promise<number>,
+): Promise<number> {
+  const others = values.agents === 1 ? null : new (await import("./spawn-agents.ts")).AgentProcesses();
+  let agent: RunningAgent | null = null;
+  // Until a run is published there is nothing to stop, so Ctrl-C simply shuts everything down.
+  const interrupted = Promise.withResolvers<null>();
+  const undo = io.onInterrupt(() => interrupted.resolve(null));
+  try {
+    const starting = startAgents(values, io, others, plan.script !== undefined).then((started) => (agent = started));
+    const started = await Promise.race([starting, interrupted.promise]);
+    if (started === null) return EXIT.interrupted;
+    return await use({
+      async start(document, file, blobs) {
+        const run = await started.publish(document, file, blobs);
+        undo();
+        return {
+          run,
+          summary: () => started.summary(run),
+          logs: async (after) => started.logs(run, after),
+          showsDebug: ["debug", "trace"].includes(values["log-level"]),
+          setupData: async () => started.setupData(run),
+          stop: async () => void (await started.stop(run)),
+          ending: started.untilOver(run),
+        };
+      },
+    });
+  } finally {
+    undo();
+    await Promise.all([(agent as RunningAgent | null)?.leave(), others?.end()]);
+  }
+}
+
+async function startAgents(
+  values: LocalValues,
+  io: Io,
+  others: AgentProcesses | null,
+  allowScripts: boolean,
+): Promise<RunningAgent> {
+  const config = {
+    listen: null,
+    api: null,
+    join: [],
+    joinDns: [],
+    name: "",
+    zone: "",
+    workers: values.workers,
+    swarmKeyFile: values["swarm-key"],
+    health: null,
+    node: "",
+    allowTargets: values["allow-target"],
+    allowScripts,
+    secretsDir: values["secrets-dir"],
+    scriptMemoryBytes: values["script-memory"],
+    ...(values["max-files-size"] === null ? {} : { maxFilesBytes: values["max-files-size"] }),
+    logLevel: values["log-level"],
+    ...pushConfig(values),
+  };
+  if (others === null) return startAgent(config);
+  // Local agents default to one load thread each, because more would only compete for the same cores.
+  const workers = values.workers ?? 1;
+  const flags = ["--workers", String(workers), "--log-level", values["log-level"]];
+  for (const name of ["swarm-key", "secrets-dir", "script-memory", "max-files-size"] as const)
+    if (values[name] !== null) flags.push(`--${name}`, String(values[name]));
+  if (allowScripts) flags.push("--allow-scripts");
+  if (config.allowTargets.length > 0) flags.push("--allow-target", config.allowTargets.join(","));
+  const { untilMembers, withoutSettings } = await import("./spawn-agents.ts");
+  const env = { ...withoutSettings(io.env), ...pushEnvironment(values) };
+  const first = await others.start({ env, name: "agent-2", join: [], flags });
+  const rest = Array.from({ length: values.agents - 2 }, (_, i) =>
+    others.start({ env, name: `agent-${i + 3}`, join: [first.listen], flags }),
+  );
+  const own = startAgent({ ...config, name: "agent-1", listen: "127.0.0.1:0", join: [first.listen], workers });
+  await Promise.all([...rest, own]);
+  await untilMembers(first.apiUrl, values.agents, JOIN_TIMEOUT_MS);
+  return own;
+}
