@@ -5,34 +5,40 @@ import { test } from "node:test";
 import { monotonicMs } from "../../../node/load/base/clock.ts";
 import { TargetGuard } from "../../../node/load/base/guard.ts";
 import { NO_INPUTS } from "../../../node/load/base/resources.ts";
-import { BoundRequest } from "../../../node/load/flow/bound-request.ts";
 import { compileFlows } from "../../../node/load/flow/flow.ts";
 import { runAlone } from "../../../node/load/flow/run-alone.ts";
 import { FlowRunner } from "../../../node/load/flow/runner.ts";
 import { Protocols } from "../../../node/load/protocols/protocols.ts";
 import { NO_EVALUATION } from "../../../node/load/session/evaluation.ts";
 import { StepFailures } from "../../../node/load/session/failures.ts";
+import { reservedTags } from "../../../node/load/session/keys.ts";
 import { Operation } from "../../../node/load/session/operation.ts";
 import { Session } from "../../../node/load/session/session.ts";
 import { gateOf, planOf, rate, scenario, startTarget, step } from "../support.ts";
 import { contextOf, exchangeOf, failuresOf, FakeProtocols, rowsOf } from "./support.ts";
 
 const ORIGIN = "http://127.0.0.1:1";
+const GET = { method: "GET", origin: ORIGIN, path: "/", headers: [], body: null, timeoutMs: 5000, keepBody: false };
 const guard = new TargetGuard({ loopbackOnly: true });
 const planWith = (origin, flow, more) => planOf(origin, scenario(rate(1, 1, 1000), flow, more));
+
+function operationOf(context, driver) {
+  const failures = new StepFailures(context.arena.series, "s", "/", NO_EVALUATION);
+  const base = { name: "/", protocol: "http", driver, evaluation: NO_EVALUATION, context, failures };
+  return new Operation(base, reservedTags({ name: "/" }));
+}
 
 /** Begins an iteration in a session, and returns a function that sends a request without any flow. */
 function begin(origin, protocols, gate) {
   const plan = planWith(origin, [step("/")]);
   const context = contextOf(plan, protocols, gate);
-  const [flow] = compileFlows(plan);
-  const operation = new BoundRequest(flow.steps[0], flow, context, { left: 0 }).operationOf();
+  const operation = operationOf(context, protocols.load("http", plan.scenarios[0]));
   const session = new Session(context, 0);
   session.begin(null, monotonicMs());
   const send = (changes) =>
     new Promise((resolve) => {
       const caller = { onDone: () => resolve("done"), onCutShort: () => resolve("cut short") };
-      session.send(operation, { ...flow.steps[0].constant, ...changes }, caller, monotonicMs());
+      session.send(operation, { ...GET, origin, ...changes }, caller, monotonicMs());
     });
   return { session, send, context };
 }
@@ -162,13 +168,10 @@ test("an operation can have an unread request sent once more, or fail it, and it
     const protocols = new FakeProtocols({ "/": { error: "idle_close" } });
     const plan = planWith(ORIGIN, [step("/")]);
     const context = contextOf(plan, protocols);
-    const failures = new StepFailures(context.arena.series, "s", "n", NO_EVALUATION);
-    const base = { name: "n", protocol: "http", driver: protocols, evaluation: NO_EVALUATION, context, failures };
     const session = new Session(context, 0);
     session.begin(null, monotonicMs());
-    const request = { method: "GET", origin: ORIGIN, path: "/", headers: [], body: null };
-    const operation = Object.assign(new Operation(base, []), { ifUnread });
-    await new Promise((onDone) => session.send(operation, request, { onDone }, monotonicMs()));
+    const operation = Object.assign(operationOf(context, protocols), { ifUnread });
+    await new Promise((onDone) => session.send(operation, GET, { onDone }, monotonicMs()));
     const rows = rowsOf(context.memory, "http_reqs");
     const total = (field) => rows.reduce((sum, row) => sum + row[field], 0);
     assert.deepEqual([protocols.requests.length, total("count"), total("unanswered")], [sent, 1, sent - 1]);
