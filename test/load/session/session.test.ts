@@ -25,7 +25,7 @@ const planWith = (origin, flow, more) => planOf(origin, scenario(rate(1, 1, 1000
 function operationOf(context, driver) {
   const failures = new StepFailures(context.arena.series, "s", "/", NO_EVALUATION);
   const base = { name: "/", protocol: "http", driver, evaluation: NO_EVALUATION, context, failures };
-  return new Operation(base, reservedTags({ name: "/" }));
+  return new Operation(base, reservedTags({ scenario: "test", name: "/", protocol: "http", method: "GET" }));
 }
 
 /** Begins an iteration in a session, and returns a function that sends a request without any flow. */
