@@ -67,7 +67,7 @@ export function summaryData(summary: Summary, context: SummaryContext = {}): K6S
       isStdErrTTY: context.isStdErrTTY ?? false,
       testRunDurationMs: summary.durationSeconds * 1000,
     },
-    metrics: metricsOf(summary, summaryTrendStats, context.timeMetrics ?? []),
+    metrics: metricsOf(summary, summaryTrendStats, context),
     ...(typeof context.setupData === "string" && { setup_data: JSON.parse(context.setupData) }),
   };
 }
@@ -110,7 +110,15 @@ function hasSamples(name: string, metric: Metric): boolean {
   return metric.count > 0 || !["dropped_iterations", "http_reqs", "iterations"].includes(name);
 }
 
-function metricsOf(summary: Summary, stats: readonly string[], timeMetrics: readonly string[]): K6Summary["metrics"] {
+/** The summary writes a selector without blanks and quotes, while a script looks it up as it wrote it. */
+function spellingsOf(thresholds: unknown): Map<string, string> {
+  const plain = (selector: string) => selector.replace(/["']?\s*([{},:])\s*["']?/g, "$1");
+  return new Map(Object.keys(thresholds ?? {}).map((selector) => [plain(selector), selector]));
+}
+
+function metricsOf(summary: Summary, stats: readonly string[], context: SummaryContext): K6Summary["metrics"] {
+  const { timeMetrics = [], options } = context;
+  const spellings = spellingsOf(options?.["thresholds"]);
   const entries = Object.entries({ ...totalsOf(summary), ...summary.metrics }).flatMap(([name, metric]) => {
     const results = summary.thresholds.filter((threshold) => threshold.metric === name);
     if (results.length === 0 && !hasSamples(name, metric)) return [];
@@ -125,7 +133,7 @@ function metricsOf(summary: Summary, stats: readonly string[], timeMetrics: read
     };
     if (results.length > 0)
       converted.thresholds = Object.fromEntries(results.map(({ expression, ok }) => [expression, { ok }]));
-    return [[name, converted] as const];
+    return [[spellings.get(name) ?? name, converted] as const];
   });
   return Object.fromEntries(entries);
 }

@@ -16,7 +16,7 @@ export const options = {
     "http_reqs{status:404}": ["count==2"],
     "http_reqs{error_code:1404}": ["count==2"],
     "http_reqs{proto:HTTP/1.1}": ["count==8"],
-    "http_reqs{method:POST,area:pay}": ["count==2"],
+    "http_reqs{method: POST, area:'pay'}": ["count==2"],
     "http_reqs{site:eu}": ["count==8"],
     "http_reqs{scenario:default}": ["count==8"],
     "http_req_duration{name:never}": ["max<1"],

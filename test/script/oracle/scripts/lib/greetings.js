@@ -1,0 +1,3 @@
+export const greeting = open("./greeting.txt");
+
+export const read = (path) => open(path);
