@@ -547,6 +547,11 @@ export const STRAGGLER_MS = 5000;
  */
 export const MIN_DIRECTOR_POLL_MS = 100;
 export const MAX_DIRECTOR_POLL_MS = 3000;
+/**
+ * The load of a prepared run starts at least this long after the decision, which a gather precedes in the same turn.
+ * With less, a lone agent on a busy machine misses its first arrival.
+ */
+export const MIN_PREPARED_LEAD_MS = 50;
 /** The others take over the share of a member that is not ready this long after the decision, when all know of it. */
 export const ABSENCE_LEAD_MS = 1000;
 /**

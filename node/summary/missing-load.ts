@@ -66,11 +66,14 @@ function missedIterations({ iterations, generator, state, refusals }: Summary): 
   return [`${reason}; lost iterations belonged to ${LOST_CAUSES}: see the agents' logs`];
 }
 
-function lostVuTime({ vuTime, refusals }: Summary): string[] {
+function lostVuTime({ vuTime, refusals, failedIterations }: Summary): string[] {
   if (vuTime === undefined) return [];
   const { lostSeconds, plannedSeconds } = vuTime;
   if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
-  const reason = `${trim(lostSeconds)} of ${trim(plannedSeconds)} VU-seconds (${percent(lostSeconds / plannedSeconds)}) were lost by the generator`;
+  const share = `${trim(lostSeconds)} of ${trim(plannedSeconds)} VU-seconds (${percent(lostSeconds / plannedSeconds)})`;
+  // A VU that finds no row waits, so the table is the likely cause and the agents are not.
+  if (failedIterations?.dataExhausted) return [`${share} were not run`];
+  const reason = `${share} were lost by the generator`;
   return [refusals?.length ? reason : `${reason}; lost VU time belonged to ${LOST_CAUSES}: see the agents' logs`];
 }
 

@@ -77,6 +77,7 @@ export const PHASES: readonly Scenario[] = [
     {},
     {
       minAgents: 1,
+      seconds: 18,
       timeline: [{ atS: [2, 4], fault: { kind: "stop" } }],
       guarantees: [ran(1, 1, "stopped"), STOPS, SAME_SUMMARY],
     },
@@ -87,6 +88,7 @@ export const PHASES: readonly Scenario[] = [
     {},
     {
       minAgents: 1,
+      seconds: 18,
       timeline: [{ atS: [2, 4], fault: { kind: "stop", byScript: true } }],
       guarantees: [ran(1, 1, "aborted"), STOPS, SAME_SUMMARY],
     },

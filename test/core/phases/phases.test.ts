@@ -20,8 +20,8 @@ describe("a run with phases", () => {
     solo.ended("setup", { data: '{"token":1}', series: counted(1) });
     const { assignment } = solo.of("assign")[0];
     assert.equal(assignment.setupData, '{"token":1}');
-    assert.ok(assignment.startAtMs < NOW + 21);
-    solo.wait(25);
+    assert.ok(assignment.startAtMs < NOW + 51);
+    solo.wait(55);
     solo.report({ series: counted(10) });
     assert.equal(solo.of("runPhase")[1].setupData, '{"token":1}');
     const { state, phase, endedAt } = solo.summary();
@@ -31,7 +31,7 @@ describe("a run with phases", () => {
     const summary = solo.summary();
     assert.deepEqual([summary.state, summary.metrics.logins.count, exitCode(summary)], ["finished", 111, 0]);
     assert.deepEqual([statesOf(solo).at(-1), solo.of("release").length], ["finished", 1]);
-    assert.ok(solo.nowMs < NOW + 26);
+    assert.ok(solo.nowMs < NOW + 56);
     assert.ok(!JSON.stringify(summary).includes("token"), "the summary shows the result of setup");
   });
 

@@ -61,7 +61,7 @@ export class Solo {
   start(data = null) {
     this.input({ kind: "prepared", refusal: null });
     if (this.of("runPhase").length > 0) this.ended("setup", { data });
-    this.wait(25);
+    this.wait(55);
     return this;
   }
 
