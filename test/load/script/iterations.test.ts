@@ -152,6 +152,14 @@ test("each VU has its own variables, modules and seed, and one that has moved st
   assert.equal(script.rows("vus_moved")[0].sum, 1);
 });
 
+test("a script reaches k6's globals by computed names too", async () => {
+  using script = await load(
+    `export default () => globalThis["CONSOLE".toLowerCase()].log(typeof globalThis["OPEN".toLowerCase()]);`,
+  );
+  await script.iterate();
+  assert.deepEqual(script.logs, ["function"]);
+});
+
 test("a sleep never ends early, and minIterationDuration holds the VU without counting as its duration", async () => {
   using script = await load(`export const options = { minIterationDuration: "150ms" };
     export default function () { if (__ITER === 0) sleep(0.0205); }`);

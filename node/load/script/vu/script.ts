@@ -52,9 +52,12 @@ export class Script {
     this.options = vuOptionsOf(source.options);
   }
 
-  /** Returns false if the script cannot reach a global by this name, so that no VU needs to hold one. */
+  /**
+   * Returns false if the script cannot reach a global by this name, so that no VU needs to hold one. The compiled code
+   * calls `globals(true)` if the script can see the global object, and with it every name.
+   */
   mayUse(name: string): boolean {
-    return this.mentions(name) || this.mentions("global");
+    return this.mentions(name) || this.mentions("globals(true)");
   }
 
   mentions(word: string): boolean {
