@@ -38,7 +38,7 @@ export function readCsv(text: string, wanted: ReadonlySet<string>): ReadTable | 
     }
     writer.endRow();
   }
-  return { ok: true, fields, rowCount: writer.rowCount, bytes: writer.finish(), hasGaps: false, hasJson: false };
+  return { ok: true, fields, rowCount: writer.rowCount, bytes: writer.finish(), isText: true };
 }
 
 /** Finds the number of columns, and the rows that have another number of cells. */

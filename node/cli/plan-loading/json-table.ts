@@ -27,7 +27,7 @@ class JsonError extends Error {
 export function readJsonTable(text: string): ReadTable | CsvError {
   const writer = new TableWriter();
   const columns = new Set<string>();
-  let [cells, hasJson] = [0, false];
+  let textCells = 0;
   try {
     for (const [from, to] of objectSpans(text)) {
       const row = parseObject(text.slice(from, to), from);
@@ -39,8 +39,8 @@ export function readJsonTable(text: string): ReadTable | CsvError {
         const value = Object.hasOwn(row, key) ? row[key] : undefined;
         if (value === undefined) writer.addNoValue();
         else if (typeof value === "string") writer.addText(value);
-        else writer.addText(JSON.stringify(value), (hasJson = true));
-        if (value !== undefined) cells++;
+        else writer.addText(JSON.stringify(value), true);
+        if (typeof value === "string") textCells++;
       }
       writer.endRow();
     }
@@ -50,8 +50,8 @@ export function readJsonTable(text: string): ReadTable | CsvError {
     return { ok: false, line: text.slice(0, error.at).split(/\r\n?|\n/).length, message: error.message };
   }
   const { rowCount } = writer;
-  const hasGaps = cells < rowCount * columns.size;
-  return { ok: true, fields: fieldNames([...columns]), rowCount, bytes: writer.finish(), hasGaps, hasJson };
+  const isText = textCells === rowCount * columns.size;
+  return { ok: true, fields: fieldNames([...columns]), rowCount, bytes: writer.finish(), isText };
 }
 
 /** An export such as `{ "users": [...] }` would otherwise be read as a table of one row. */

@@ -9,10 +9,8 @@ export interface ReadTable {
   readonly rowCount: number;
   /** The rows are in the form that load/data/packed-table.ts describes, and fill their whole buffer. */
   readonly bytes: Uint8Array;
-  /** True if a row lacks a field. */
-  readonly hasGaps: boolean;
-  /** True if a cell is a JSON value other than a string. */
-  readonly hasJson: boolean;
+  /** True if every cell is text. A JSON file may have other values, and rows that lack a field. */
+  readonly isText: boolean;
 }
 
 /** Returns the table in the form in which it stands in a plan, where every cell is text. */

@@ -36,12 +36,9 @@ export function withTableFiles(
   const tables = readAll(files, document, planFile).sort(([, a], [, b]) => a.bytes.length - b.bytes.length);
   const { data } = JSON.parse(document) as { data: Record<string, { rows?: unknown[] }> };
   let rowsLeft = Object.values(data).reduce((left, { rows }) => left - (rows?.length ?? 0), LIMITS.rows as number);
-  // Only the `json` filter and conditions can tell the number 1 from the text "1".
-  const needsTypes = /\|\s*json\b|"(?:if|while|over|set)":/.test(document);
   const inlined = new Map<string, DataTable>();
   for (const [name, table] of tables) {
-    const isText = !table.hasGaps && !(table.hasJson && needsTypes);
-    if (!isText || table.rowCount > rowsLeft || table.bytes.length > MAX_INLINED_BYTES) continue;
+    if (!table.isText || table.rowCount > rowsLeft || table.bytes.length > MAX_INLINED_BYTES) continue;
     rowsLeft -= table.rowCount;
     inlined.set(name, unpacked(table));
   }

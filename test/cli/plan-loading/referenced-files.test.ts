@@ -40,7 +40,7 @@ test("only a table that does not fit into the plan becomes a file, which is not 
   const files = {
     "many.csv": many,
     "wide.csv": `w\n${linesOf(20, () => "x".repeat(60_000))}`,
-    "few.json": '[{"n":1}]',
+    "few.json": '[{"n":"1"}]',
   };
   const data = { many: { csv: "many.csv", order: "random" }, wide: { csv: "wide.csv" }, few: { json: "few.json" } };
   const { plan, tables, files: paths } = load(files, { data }, { get: "/{{ id }}/{{ w }}/{{ n }}" });

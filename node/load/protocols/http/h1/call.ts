@@ -15,6 +15,15 @@ const LINE_END = /\r?\n/;
 /** Matches the break in a folded header value, which stands for a space (RFC 9112, 5.2). */
 const FOLD = /\r?\n[\t ]+/g;
 
+let lastHead = "";
+let lastLowerCased = "";
+
+/** Remembers the last result, because most responses have the same head as the one before. */
+function lowerCased(head: string): string {
+  if (head !== lastHead) lastLowerCased = (lastHead = head).toLowerCase();
+  return lastLowerCased;
+}
+
 /** The connection that carries a request. It is notified when the request times out or is aborted. */
 export interface Carrier {
   /** The error of a request that times out before it is written. */
@@ -44,12 +53,14 @@ export class Http1Call extends HttpCall implements ResponseSink {
 
   override values(name: string): string[] {
     // Every check of a body looks for `content-encoding`, which is usually absent. That is far cheaper to see without splitting the head.
-    if (!this.#head.toLowerCase().includes(name)) return [];
+    if (!lowerCased(this.#head).includes(name)) return [];
     return this.fields().flatMap(([field, value]) => (field.toLowerCase() === name ? [value] : []));
   }
 
   headers(): string[] {
-    return this.fields().flat();
+    const headers: string[] = [];
+    for (const [name, value] of this.fields()) headers.push(name, value);
+    return headers;
   }
 
   statusLine(): string {

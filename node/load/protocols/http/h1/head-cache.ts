@@ -48,6 +48,14 @@ export class HeadCache implements HeadFacts {
   #source: Buffer | null = null;
   #sourceWords: Int32Array = new Int32Array(0);
   #misses = 0;
+  #text: string | null = null;
+  /** This changes with every hit, so that a caller can tell whether a head was the cached one. */
+  hitParity = 0;
+
+  /** The cached head as Latin-1. */
+  get text(): string {
+    return (this.#text ??= this.#bytes.toString("latin1", 0, this.#length));
+  }
 
   /**
    * If the input starts with the cached head, this fills `facts` and returns the head's length. Otherwise it returns 0.
@@ -61,6 +69,7 @@ export class HeadCache implements HeadFacts {
     for (let i = 0; i < words; i++) if (this.#sourceWords[i] !== this.#words[i]) return 0;
     for (let i = words << 2; i < length; i++) if (bytes[i] !== this.#bytes[i]) return 0;
     this.#misses = 0;
+    this.hitParity ^= 1;
     copyFacts(this, facts);
     return length;
   }
@@ -70,6 +79,7 @@ export class HeadCache implements HeadFacts {
     this.#misses++;
     if (to - from > MAX_CACHED_BYTES || !this.#isWorthwhile()) return;
     this.#length = bytes.copy(this.#bytes, 0, from, to);
+    this.#text = null;
     copyFacts(facts, this);
   }
 

@@ -35,6 +35,7 @@ export class ResponseParser {
   /** The raw status line and headers, if they are kept. The value is only valid during `onHead`. */
   head = "";
   readonly #head: HeadParser;
+  readonly #cache: HeadCache;
   readonly #chunks = new ChunkParser();
   readonly #onData = (bytes: Buffer, from: number, to: number): boolean => this.#emitBody(bytes, from, to);
   #sink: ResponseSink | null = null;
@@ -45,6 +46,7 @@ export class ResponseParser {
 
   constructor(headCache: HeadCache) {
     this.#head = new HeadParser(headCache);
+    this.#cache = headCache;
   }
 
   get status(): number {
@@ -127,10 +129,12 @@ export class ResponseParser {
   }
 
   #readHead(bytes: Buffer, from: number, to: number): number {
+    const cache = this.#cache;
+    const { hitParity } = cache;
     const end = this.#head.parse(bytes, from, to);
     // The sample of an error needs `content-encoding`. Earlier reads can only have held a part of the status line.
     const isKept = this.#keepsHead || this.#head.status >= FIRST_SAMPLED_STATUS;
-    if (isKept) this.head += bytes.toString("latin1", from, end);
+    if (isKept) this.head += cache.hitParity === hitParity ? bytes.toString("latin1", from, end) : cache.text;
     if (this.#head.parseError !== null) this.#fail(this.#head.parseError);
     else if (this.#head.isDone) this.#frame();
     return end;
