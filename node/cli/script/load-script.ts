@@ -78,8 +78,8 @@ export async function loadScript(
     if (init.unsteady.length > 0) throw new OptionError(["options", init.unsteady[0]!], UNSTEADY);
     if (uses.isComputed) warnOf(COMPUTED_NAMES);
     const { functions, metrics, timeMetrics } = init;
-    // As in k6, `-e` sets no options.
-    const options = combineOptions({ exported: init.options, variables: io.env, flags }, warnOf);
+    // As in k6, a K6_ variable sets its option also if it is given with `-e`.
+    const options = combineOptions({ exported: init.options, variables: { ...io.env, ...given }, flags }, warnOf);
     const env = { ...picked(system, init.read), ...listed };
     const parts = { name: nameOf(file), bundle: JSON.stringify(bundle), env, options, functions, metrics };
     return {

@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, readFileSync, realpathSync } from "node:fs";
 import { getCompileCacheDir } from "node:module";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { cpuQuota } from "../../metrics/catalogue/cgroup.ts";
 
@@ -22,7 +22,7 @@ const SOURCES = dirname(dirname(import.meta.dirname));
 export function restrictionsOf(hasNetwork: boolean): Restrictions {
   const cache = compileCache();
   const readable = [SOURCES, join(dirname(SOURCES), "package.json"), ...packageFolders(), ...quotaFiles(), ...cache];
-  const inherited = INHERITED.flatMap((name) => (name in process.env ? [[name, process.env[name]!]] : []));
+  const inherited = INHERITED.flatMap((name) => (name in process.env ? [[name, inheritedValue(name)]] : []));
   return {
     execArgv: [
       "--permission",
@@ -37,6 +37,12 @@ export function restrictionsOf(hasNetwork: boolean): Restrictions {
     // Node lets every thread read the working directory, whatever the flags say.
     cwd: import.meta.dirname,
   };
+}
+
+/** A relative path would start at the sandbox's own working directory. */
+function inheritedValue(name: string): string {
+  const value = process.env[name]!;
+  return value !== "" && /^(NODE_EXTRA_CA_CERTS|SSL_CERT_FILE)$/.test(name) ? resolve(value) : value;
 }
 
 /**

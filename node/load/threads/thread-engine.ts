@@ -51,6 +51,12 @@ const REPORT_SPREAD_MS = 900;
  */
 const MIN_DIAGNOSED_MS = 500;
 
+/**
+ * A run that begins here at most this long after its start still has all its arrivals, which are sent or dropped as
+ * late. With less, a busy machine loses the first ones. With seconds, the segments would no longer reach back far enough.
+ */
+const FRESH_START_MS = 250;
+
 const NO_STRIPE: Stripe = { low: 0, width: 0 };
 
 /** The state of one run in one load thread. */
@@ -225,7 +231,9 @@ export class ThreadEngine {
     }
     this.#threads.start();
     if (plan.precision === "high") this.#precision.want(id);
-    const fromMs = plan.scenarios.map(() => this.#now());
+    const nowMs = this.#now();
+    const isFresh = !beginning.isResumed && nowMs < startAtMs + FRESH_START_MS;
+    const fromMs = plan.scenarios.map(() => (isFresh ? Math.min(nowMs, startAtMs) : nowMs));
     for (let index = 0; index < this.#threads.count; index++) {
       const progress = plan.scenarios.map(({ executor }) =>
         hasFixedIterations(executor) ? allocateProgress(executor) : null,

@@ -23,9 +23,10 @@ describe("loading a script", { concurrency: 3 }, () => {
       console.log("size", SECRET.byteLength); export default () => [__ENV.A, B, c(), __ENV.LOADSWARM_TOKEN];`;
     const others = { "lib/c.ts": `export const c = (): string => __ENV["C"];`, "data/x.bin": Buffer.alloc(3e6, 7) };
     const io = ioOf();
-    const load = (using) => loadScript(scriptFile(source, others), { env: ["A=1=2", "E"] }, using);
+    const load = (using) => loadScript(scriptFile(source, others), { env: ["A=1=2", "E", "K6_ITERATIONS=3"] }, using);
     const [one, two] = await Promise.all([load(io), load(ioOf({ ...SYSTEM, HOSTNAME: "other" }))]);
-    assert.deepEqual(one.plan.script.env, { A: "1=2", B: "b", C: "c", E: "" });
+    assert.deepEqual(one.plan.script.env, { A: "1=2", B: "b", C: "c", E: "", K6_ITERATIONS: "3" });
+    assert.equal(one.plan.scenarios[0].executor.iterations, 3);
     assert.ok(others["data/x.bin"].equals(filesOf(one)["data/x.bin"]));
     assert.equal(io.text, "INFO size 3000000\n");
     assert.equal(one.document, two.document);
