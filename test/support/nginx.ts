@@ -11,6 +11,9 @@ const BINARY = ["/usr/sbin/nginx", "/usr/local/sbin/nginx", "/usr/bin/nginx"].fi
 /** This is the reason why nginx cannot be used, or null if it can. Tests then skip, and in CI they fail. */
 export const nginxMissing = BINARY === undefined ? "nginx is not installed (apt-get install nginx)" : null;
 
+/** The path /limited serves this many requests per second, and refuses the rest with 503. */
+export const LIMITED_PER_SECOND = 370;
+
 export interface LogLine {
   /** The response was complete at this time, in seconds since the epoch. */
   readonly at: number;
@@ -112,9 +115,12 @@ function configuration(folder: string, port: number, more: string): string {
       scgi_temp_path ${folder}/scgi;
       keepalive_requests 10000000;
       keepalive_timeout 600s;
+      limit_req_zone $server_port zone=limited:1m rate=${LIMITED_PER_SECOND}r/s;
+      limit_req_log_level info;
       server {
         listen 127.0.0.1:${port} backlog=4096;
         location / { return 200 "ok"; }
+        location /limited { limit_req zone=limited burst=20 nodelay; empty_gif; }
       }
       ${more}
     }`;

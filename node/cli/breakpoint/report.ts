@@ -18,7 +18,9 @@ const byRate = (steps: readonly Step[]): Step[] => steps.toSorted((a, b) => a.ra
 
 export function stepLine(step: Step, number: number): string {
   const figures = `${perSecond(step.rate)}, p95 ${duration(step.p95)}, ${failedText(step)} failed`;
-  return printable(`step ${number}: ${step.passed ? "✓" : "✗"} ${figures}${step.passed ? "" : ` (${step.reason})`}`);
+  // The reason of a step without thresholds begins with the same share.
+  const reason = step.reason?.replace(/^\S+ of the requests failed; /, "");
+  return printable(`step ${number}: ${step.passed ? "✓" : "✗"} ${figures}${step.passed ? "" : ` (${reason})`}`);
 }
 
 function conclusion({

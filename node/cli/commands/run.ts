@@ -2,37 +2,45 @@
 
 import { usableCores } from "../../agent/config/cores.ts";
 import { maskUrl } from "../../plan/syntax/secrets.ts";
-import { follower } from "../client/follow.ts";
+import { isScriptFile } from "../args/script-options.ts";
+import { type Follower, follower } from "../client/follow.ts";
 import type { Invocation } from "../invocation.ts";
+import type { Io } from "../io.ts";
 import { withLocalSwarm } from "../local/local-swarm.ts";
 import { inputFiles } from "../output/input-files.ts";
-import { warnAboutVus } from "../plan-loading/plan-file.ts";
+import { type LoadedPlan, warnAboutVus } from "../plan-loading/plan-file.ts";
 import { allowedTargets } from "../source/allowed-targets.ts";
 import { startingWith } from "../source/overrides.ts";
 import { scriptOutputs } from "../source/script-outputs.ts";
 import { loadSource } from "../source/source.ts";
 
-export async function command(invocation: Invocation<"run">): Promise<number> {
-  const { io } = invocation;
-  const [source] = invocation.positionals as [string];
-  const loaded = await loadSource(source, invocation.values, io);
-  const { plan, files } = loaded;
-  const values = {
-    ...invocation.values,
-    ...(plan.script === undefined
-      ? {}
-      : (await import("../script/outputs.ts")).remoteWriteOf(invocation.values.out, io)),
-    "allow-target": await allowedTargets(plan, invocation.values["allow-target"], io),
-  };
-  warnAboutVus(plan, values.agents * (values.workers ?? (values.agents === 1 ? usableCores() : 1)), io);
-  const inputs = [source, ...files, ...inputFiles(values)];
-  const { note, finish } = await follower(
-    { ...values, onInterrupt: "stop", inputs, afterRun: scriptOutputs(loaded, values) },
-    io,
-  );
-  return withLocalSwarm(values, plan, io, async (swarm) => {
+export async function command({ values: given, positionals, io }: Invocation<"run">): Promise<number> {
+  const [source] = positionals as [string];
+  const isScript = isScriptFile(source);
+  const pushes = isScript ? (await import("../script/outputs.ts")).remoteWriteOf(given.out, io) : {};
+  const preparing = prepare(source, given, io);
+  // The plan of a script names no hosts, so its agent can start while it is compiled. An error is thrown below.
+  preparing.catch(() => {});
+  const hosts =
+    isScript && given.proxy === null && given.agents === 1 ? { targets: [] } : (await preparing).loaded.plan;
+  const values = { ...given, ...pushes, "allow-target": await allowedTargets(hosts, given["allow-target"], io) };
+  return withLocalSwarm(values, isScript, io, async (swarm) => {
+    const { loaded, note, finish } = await preparing;
     const started = await swarm.start(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     note(`run ${started.run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);
     return finish(started);
   });
+}
+
+/** Loads the source and checks the outputs, so that a mistake in either is reported before any load is sent. */
+async function prepare(
+  source: string,
+  values: Invocation<"run">["values"],
+  io: Io,
+): Promise<Follower & { loaded: LoadedPlan }> {
+  const loaded = await loadSource(source, values, io);
+  warnAboutVus(loaded.plan, values.agents * (values.workers ?? (values.agents === 1 ? usableCores() : 1)), io);
+  const inputs = [source, ...loaded.files, ...inputFiles(values)];
+  const afterRun = scriptOutputs(loaded, values);
+  return { loaded, ...(await follower({ ...values, onInterrupt: "stop", inputs, afterRun }, io)) };
 }

@@ -1,7 +1,6 @@
 // Runs the agents of a command on this machine: one in this process, and with --agents the others as children.
 
 import { EXIT } from "../../common/errors.ts";
-import type { Plan } from "../../plan/types.ts";
 import type { AGENTS, ENGINE } from "../args/common-options.ts";
 import type { Values } from "../args/options.ts";
 import { type PUSH, pushConfig, pushEnvironment } from "../args/push-options.ts";
@@ -22,10 +21,10 @@ export interface LocalSwarm {
   start(document: string, file: string, blobs: ReadonlyMap<string, Uint8Array>): Promise<RunSource>;
 }
 
-/** Starts agents that can run `plan`, and ends them when `use` has resolved to the exit code. */
+/** Starts the agents, and ends them when `use` has resolved to the exit code. */
 export async function withLocalSwarm(
   values: LocalValues,
-  plan: Plan,
+  allowScripts: boolean,
   io: Io,
   use: (swarm: LocalSwarm) => Promise<number>,
 ): Promise<number> {
@@ -35,10 +34,10 @@ export async function withLocalSwarm(
   const interrupted = Promise.withResolvers<null>();
   const undo = io.onInterrupt(() => interrupted.resolve(null));
   try {
-    const starting = startAgents(values, io, others, plan.script !== undefined).then((started) => (agent = started));
+    const starting = startAgents(values, io, others, allowScripts).then((started) => (agent = started));
     const started = await Promise.race([starting, interrupted.promise]);
     if (started === null) return EXIT.interrupted;
-    return await use({
+    const using = use({
       async start(document, file, blobs) {
         const run = await started.publish(document, file, blobs);
         undo();
@@ -53,6 +52,7 @@ export async function withLocalSwarm(
         };
       },
     });
+    return await Promise.race([using, interrupted.promise.then(() => EXIT.interrupted)]);
   } finally {
     undo();
     await Promise.all([(agent as RunningAgent | null)?.leave(), others?.end()]);

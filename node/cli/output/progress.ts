@@ -1,16 +1,22 @@
-// Shows a run's progress: one bar per scenario on a terminal, and otherwise a line every few seconds.
+// Shows a run's progress: on a terminal one bar per scenario above the live figures, and otherwise a line every few seconds.
 
 import type { MultiBar, SingleBar } from "cli-progress";
 import { printable } from "../../common/printable.ts";
 import type { Summary } from "../../core/summary-type.ts";
-import { duration, percent, trim } from "../../summary/format.ts";
+import { duration, trim } from "../../summary/format.ts";
 import { stateText } from "../../summary/outcome.ts";
 import { factorText } from "../../summary/warnings.ts";
-import type { Io } from "../io.ts";
+import { type Io, wantsColour } from "../io.ts";
 import { unguarded } from "./guarded-stream.ts";
+import { type Figure, liveFigures } from "./live-figures.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A shorter one would flood CI logs. */
 const LINE_EVERY_MS = 5000;
+
+/** The live figures take this many rows below the bars. */
+const FIGURE_ROWS = 3;
+const COLOURS: Readonly<Record<Figure["tone"], string>> = { plain: "", warn: "\x1b[33m", bad: "\x1b[31m" };
+const DEFAULT_COLOUR = "\x1b[39m";
 
 const CLEAR_BELOW = "\x1b[J";
 const WRAP = "\x1b[?7h";
@@ -48,7 +54,7 @@ export async function startProgress(stream: Io["stdout"], io: Io): Promise<Progr
     forceRedraw: true,
     fps: 5,
   });
-  return new BarProgress(bars, stream, lines);
+  return new BarProgress(bars, stream, lines, wantsColour(stream, io.env));
 }
 
 class BarProgress implements Progress {
@@ -60,8 +66,11 @@ class BarProgress implements Progress {
    */
   readonly #lines: LineProgress;
   readonly #byScenario = new Map<string, SingleBar>();
+  readonly #figures: SingleBar[] = [];
+  readonly #hasColour: boolean;
 
-  constructor(bars: MultiBar, stream: Io["stdout"], lines: LineProgress) {
+  constructor(bars: MultiBar, stream: Io["stdout"], lines: LineProgress, hasColour: boolean) {
+    this.#hasColour = hasColour;
     this.#bars = bars;
     this.#stream = stream;
     this.#lines = lines;
@@ -69,7 +78,7 @@ class BarProgress implements Progress {
 
   update(summary: Summary): void {
     const names = Object.keys(summary.scenarios);
-    if (this.#byScenario.size === 0 && names.length > (this.#stream.rows ?? names.length))
+    if (this.#byScenario.size === 0 && names.length + FIGURE_ROWS > (this.#stream.rows || Infinity))
       return this.#lines.update(summary);
     const width = Math.max(...names.map((name) => printable(name).length));
     // The conditions come first, because a narrow terminal cuts off the end of the line.
@@ -84,6 +93,21 @@ class BarProgress implements Progress {
       if (bar === undefined) this.#byScenario.set(name, this.#bars.create(100, value, payload));
       else bar.update(value, payload);
     }
+    const rows = liveFigures(summary).filter((row) => row.length > 0);
+    for (let i = 0; i < Math.max(rows.length, this.#figures.length); i++) {
+      // A function as the format keeps cli-progress from reading braces in a name as its own placeholders.
+      const bar = (this.#figures[i] ??= this.#bars.create(
+        1,
+        0,
+        { text: "" },
+        { format: (_options, _params, { text }) => text },
+      ));
+      bar.update(0, { text: `  ${(rows[i] ?? []).map((figure) => this.#painted(figure)).join(", ")}` });
+    }
+  }
+
+  #painted({ text, tone }: Figure): string {
+    return this.#hasColour && tone !== "plain" ? COLOURS[tone] + printable(text) + DEFAULT_COLOUR : printable(text);
   }
 
   untilNextMs(): number {
@@ -130,10 +154,11 @@ class LineProgress implements Progress {
     const scenarios = Object.entries(summary.scenarios).map(
       ([name, { progress }]) => `${name} ${Math.floor(progress * 100)}%, ${detailOf(summary, name)}`,
     );
-    const { total, failed } = summary.requests;
-    const failures = failed === 0 ? "" : `; ${percent(failed / total)} of requests failed`;
+    const figures = liveFigures(summary).flatMap((row) =>
+      row.length === 0 ? [] : row.map(({ text }) => text).join(", "),
+    );
     const head = `${stateText(summary)} ${duration(summary.durationSeconds * 1000)}${conditions}`;
-    this.#stream.write(`${printable(`${head}  ${scenarios.join("; ")}${failures}`)}\n`);
+    this.#stream.write(`${printable(`${head}  ${[...scenarios, ...figures].join("; ")}`)}\n`);
   }
 
   untilNextMs(): number {

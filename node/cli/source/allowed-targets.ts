@@ -13,6 +13,8 @@ import type { Plan } from "../../plan/types.ts";
 import type { Io } from "../io.ts";
 import { warn } from "../plan-loading/plan-file.ts";
 
+type Hosts = Pick<Plan, "targets" | "proxy" | "observe" | "hosts">;
+
 /** An allow-list replaces the default, so loopback is listed beside the hosts that the user did not give as a flag. */
 const LOOPBACK = ["127.0.0.0/8", "::1"];
 
@@ -20,7 +22,7 @@ const LOOPBACK = ["127.0.0.0/8", "::1"];
  * Returns the entries for the allow-list of a run on this machine. A list that the user gave is final.
  * @throws LoadswarmError TARGET_REFUSED with the flag to add, if a target is not allowed and nobody confirms it
  */
-export async function allowedTargets(plan: Plan, given: readonly string[], io: Io): Promise<readonly string[]> {
+export async function allowedTargets(plan: Hosts, given: readonly string[], io: Io): Promise<readonly string[]> {
   const file = rememberedFile(io.env);
   const remembered = given.length > 0 ? [] : readRemembered(file);
   const allowed = remembered.length > 0 ? [...LOOPBACK, ...remembered] : given;
@@ -40,7 +42,7 @@ export async function allowedTargets(plan: Plan, given: readonly string[], io: I
 }
 
 /** Returns the hosts that agents connect to. One that `hosts` may map to another address is left to the agents. */
-function hostsOf({ targets, proxy, observe, hosts }: Plan): string[] {
+function hostsOf({ targets, proxy, observe, hosts }: Hosts): string[] {
   const urls = [...(hosts === undefined ? targets : []), proxy?.replace(/\/\/.*@/, "//"), observe?.url];
   const names = urls.flatMap((url) => (url === undefined ? [] : [new URL(url).hostname.replace(/^\[|\]$/g, "")]));
   return [...new Set(names)];

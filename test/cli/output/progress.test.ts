@@ -32,7 +32,7 @@ function seen(text: string): string[] {
 }
 
 async function terminal(rows: number) {
-  const io = new FakeIo();
+  const io = new FakeIo({ NO_COLOR: "1" });
   const stream = Object.assign(io.stdout, { isTTY: true, columns: COLUMNS, rows });
   return { io, progress: await startProgress(stream, io) };
 }
@@ -60,7 +60,7 @@ it("a message longer than a line is shown in full above the bars", async () => {
   );
   assert.deepEqual(
     lines.slice(3).map((line) => line.trim().split(" ")[0]),
-    ["first", "second", "third"],
+    ["first", "second", "third", "2/s", "0.013%", "1"],
   );
 });
 
@@ -104,5 +104,38 @@ it("bars, lines and notes show names as text", async () => {
     const all = io.stdout.text + io.stderr.text;
     assert.ok(all.split(SHOWN).length > 2);
     assert.doesNotMatch(all, /\x1b\[31m|\x07|\nFORGED|\x9b|\u202e/);
+  }
+});
+
+it("the live view shows trouble, in colour only on a terminal without NO_COLOR", async () => {
+  const point = { t: 0, target: 50, started: 31, failed: 31, p50: 1, p95: 12, p99: 20, agents: 3 };
+  const troubled = fullSummary({
+    state: "running",
+    series: [point, { ...point, t: 1, started: 2 }],
+    agents: { planned: 3, reported: 2, lost: 1, coverage: 1 },
+    requests: { ...summary.requests, total: 40, failed: 40 },
+    failures: [{ name: "pay {bar}", status: 422, kind: "status", reason: "Unprocessable Content", count: 40 }],
+    thresholds: [{ metric: "http_req_failed", expression: "rate<0.01", ok: false, value: 1 }],
+  });
+  for (const [isTTY, env] of [
+    [true, {}],
+    [true, { NO_COLOR: "1" }],
+    [false, {}],
+  ]) {
+    const io = Object.assign(new FakeIo(), { env });
+    const progress = await startProgress(Object.assign(io.stdout, { isTTY, columns: 200, rows: 20 }), io);
+    progress.update(troubled);
+    progress.stop();
+    const text = io.stdout.text;
+    assert.equal(text.includes("\x1b[31m31/s of 50/s"), isTTY && env.NO_COLOR === undefined);
+    for (const figure of [
+      "31/s of 50/s",
+      "p95 12ms",
+      "3 agents (1 lost)",
+      "100% of requests failed",
+      "422 Unprocessable Content (pay {bar})",
+      "crossed: http_req_failed rate<0.01 is 1",
+    ])
+      assert.ok(text.includes(figure), `${figure} in ${text}`);
   }
 });

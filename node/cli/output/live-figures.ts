@@ -1,0 +1,60 @@
+// Picks the figures of a running test that show trouble early: rate, latency, failures, users, agents and thresholds.
+
+import type { Summary } from "../../core/summary-type.ts";
+import { isFailing } from "../../summary/exit-code.ts";
+import { causeOf } from "../../summary/failures.ts";
+import { duration, failureShare, trim } from "../../summary/format.ts";
+
+/** A rate counts as behind its plan below this fraction. One second of a low rate varies by a whole iteration too. */
+const MIN_RATE_FRACTION = 0.95;
+
+export interface Figure {
+  readonly text: string;
+  readonly tone: "plain" | "warn" | "bad";
+}
+
+/** Returns the figures in rows that each fit a terminal. There are none before the run has started. */
+export function liveFigures(summary: Summary): Figure[][] {
+  if (summary.state === "scheduled") return [];
+  return [[...loadOf(summary), agentsOf(summary), ...generatorOf(summary)], failuresOf(summary), thresholdsOf(summary)];
+}
+
+function loadOf({ series }: Summary): Figure[] {
+  // The newest interval is incomplete until every agent has reported it.
+  const point = series.at(-2);
+  if (point === undefined) return [];
+  const isBehind = point.started + 1 < point.target * MIN_RATE_FRACTION;
+  const plan = point.target > 0 ? ` of ${trim(point.target)}/s` : "";
+  return [
+    { text: `${trim(point.started)}/s${plan}`, tone: isBehind ? "bad" : "plain" },
+    { text: `p95 ${duration(point.p95)}`, tone: "plain" },
+  ];
+}
+
+function agentsOf({ agents: { planned, lost } }: Summary): Figure {
+  const text = planned === 1 ? "1 agent" : `${planned} agents`;
+  return lost > 0 ? { text: `${text} (${lost} lost)`, tone: "warn" } : { text, tone: "plain" };
+}
+
+function generatorOf({ series }: Summary): Figure[] {
+  const verdict = series.at(-2)?.generator ?? "ok";
+  return verdict === "ok" ? [] : [{ text: `generator ${verdict}`, tone: verdict === "strained" ? "warn" : "bad" }];
+}
+
+/** The first failure is the most frequent. It may be a check or an exception while every request succeeds. */
+function failuresOf({ requests: { total, failed }, failures: [top] = [] }: Summary): Figure[] {
+  if (failed === 0 && top === undefined) return total === 0 ? [] : [{ text: "no failures", tone: "plain" }];
+  const share = failed === 0 ? "no request failed" : `${failureShare(failed, total)} of requests failed`;
+  const reason = top === undefined ? "" : `, most often ${causeOf(top)} (${top.name})`;
+  return [{ text: share + reason, tone: "bad" }];
+}
+
+function thresholdsOf({ thresholds }: Summary): Figure[] {
+  if (thresholds.length === 0) return [];
+  const crossed = thresholds.filter(({ ok }) => !ok);
+  const worst = crossed.find(isFailing) ?? crossed[0];
+  if (worst === undefined) return [{ text: "thresholds hold", tone: "plain" }];
+  const value = worst.value === null ? "" : ` is ${trim(worst.value)}`;
+  const text = `${crossed.length} of ${thresholds.length} thresholds crossed: ${worst.metric} ${worst.expression}${value}`;
+  return [{ text, tone: isFailing(worst) ? "bad" : "warn" }];
+}

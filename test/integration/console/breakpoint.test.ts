@@ -1,0 +1,76 @@
+// Searches for the limit of a real nginx, and checks the result against nginx's own log.
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { AgentProcesses, withoutSettings } from "../../../node/cli/local/spawn-agents.ts";
+import { loadswarm, temporaryFolder } from "../../support/cli.ts";
+import { LIMITED_PER_SECOND, Nginx, nginxMissing } from "../../support/nginx.ts";
+
+describe("breakpoint", { skip: !process.env.CI && (nginxMissing ?? false) }, () => {
+  const folder = temporaryFolder();
+  let nginx;
+  before(async () => (nginx = await Nginx.start()));
+  after(() => nginx.stop());
+
+  it("finds nginx's limit_req within 5 % in at most 12 steps", async () => {
+    const flags = [
+      "--rate",
+      "200",
+      "--max-rate",
+      "1000",
+      "--step-duration",
+      "3s",
+      "--recovery",
+      "200ms",
+      "--workers",
+      "1",
+    ];
+    const html = join(folder, "report.html");
+    const { code, stdout, stderr } = await loadswarm(
+      "breakpoint",
+      `${nginx.url}/limited`,
+      ...flags,
+      "--html",
+      html,
+      "--json",
+    );
+    assert.equal(code, 0, stderr);
+    const { schema, sustainedRate, firstFailingRate, limitedBy, steps } = JSON.parse(stdout);
+    assert.deepEqual([schema, limitedBy], ["loadswarm.breakpoint/1", "target"], stderr);
+    assert.ok(Math.abs(sustainedRate / LIMITED_PER_SECOND - 1) <= 0.05 && steps.length <= 12, stderr);
+    assert.ok(firstFailingRate > LIMITED_PER_SECOND, stderr);
+    const refused = nginx.log().filter(({ status }) => status === 503).length;
+    // A step that the generator spoilt is repeated and not listed.
+    if (!stderr.includes("repeating"))
+      assert.equal(Math.round(steps.reduce((sum, step) => sum + step.requests * step.failedFraction, 0)), refused);
+    assert.match(stderr, /RATE +P95 +FAILED[^]*mostly status 503[^]*The target was the limit/);
+    assert.equal(readFileSync(html, "utf8").match(/against the rate/g).length, 2);
+  });
+
+  it("judges the steps of a plan on a swarm by its thresholds, and keeps the proportions of its scenarios", async (t) => {
+    const agents = new AgentProcesses();
+    t.after(() => agents.end());
+    const { apiUrl } = await agents.start({
+      env: withoutSettings(process.env),
+      name: "one",
+      join: [],
+      flags: ["--workers", "1"],
+    });
+    const users = (vus, get) => ({ executor: "constant-vus", vus, duration: "1h", flow: [{ get }] });
+    const thresholds = { http_reqs: ["rate>1000"], http_req_failed: ["rate==0"] };
+    const plan = join(folder, "plan.json");
+    writeFileSync(
+      plan,
+      JSON.stringify({ name: "p", target: nginx.url, scenarios: { a: users(3, "/a"), b: users(1, "/b") }, thresholds }),
+    );
+    const flags = ["--rate", "20", "--max-rate", "40", "--step-duration", "1s", "--to", apiUrl, "--json", "-"];
+    const { code, stdout, stderr } = await loadswarm("breakpoint", plan, ...flags);
+    const { sustainedRate, firstFailingRate, limitedBy } = JSON.parse(stdout);
+    assert.deepEqual([code, sustainedRate, firstFailingRate, limitedBy], [0, 40, null, "max-rate"], stderr);
+    assert.match(stderr, /http_reqs rate>1000 is left out/);
+    const count = (path) => nginx.log().filter(({ uri }) => uri === path).length;
+    if (!stderr.includes("repeating")) assert.deepEqual([count("/a"), count("/b")], [45, 15]);
+  });
+});
