@@ -89,12 +89,27 @@ export function documentOf(node: Node): Node {
 const includes = (text: string, part: string | null | undefined): boolean =>
   text.toLowerCase().includes((part ?? "").replace(/^(["'])(.*)\1$/s, "$2").toLowerCase());
 
-/** k6 compares the text of these pseudo-classes without regard to case. */
+const ownText = (element: Element): string =>
+  element.children.map((child) => (isText(child) ? child.data : "")).join("");
+
+const patternOf = (hex: string | null | undefined): RegExp => new RegExp(Buffer.from(hex ?? "", "hex").toString());
+
+/** k6 has these pseudo-classes beyond CSS. The first two compare text without regard to case. */
 const PSEUDOS = {
   contains: (element: Element, part?: string | null) => includes(textOf(element), part),
-  containsown: (element: Element, part?: string | null) =>
-    includes(element.children.map((child) => (isText(child) ? child.data : "")).join(""), part),
+  containsown: (element: Element, part?: string | null) => includes(ownText(element), part),
+  pattern: (element: Element, hex?: string | null) => patternOf(hex).test(textOf(element)),
+  patternown: (element: Element, hex?: string | null) => patternOf(hex).test(ownText(element)),
 };
+
+/** `:matches()` holds a regular expression, which the parser of selectors passes on unchanged only as hexadecimal. */
+function inStandardSyntax(selector: string): string {
+  return selector
+    .replace(/:haschild\(/gi, ":has(> ")
+    .replace(/:matches(own)?\(((?:[^()]|\([^()]*\))*)\)/gi, (_, own = "", source: string) => {
+      return `:pattern${own}(${Buffer.from(new RegExp(source).source).toString("hex")})`;
+    });
+}
 
 const compiled = new Map<string, NodeTest>();
 
@@ -103,7 +118,7 @@ export function matching(selector: string): NodeTest {
   let test = compiled.get(selector);
   if (test !== undefined) return test;
   try {
-    const query = compile<Node, Element>(selector, { pseudos: PSEUDOS, relativeSelector: false });
+    const query = compile<Node, Element>(inStandardSyntax(selector), { pseudos: PSEUDOS, relativeSelector: false });
     test = (node) => isTag(node) && query(node);
   } catch {
     test = () => false;

@@ -58,6 +58,9 @@ export default function () {
     "svg circle",
     "td:last-child",
     "[name=user]",
+    "li:matches(^C(a|o)\\w+e$)",
+    "h1:matchesOwn(day)",
+    "body :haschild(br)",
     "li[",
     "",
   ];

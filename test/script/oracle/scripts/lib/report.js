@@ -3,6 +3,8 @@
 import http from "k6/http";
 
 export const BASE = `http://127.0.0.1:${__ENV.PORT}`;
+/** The server holds its port on 127.0.0.1 only, so a connection to this address is refused. */
+export const CLOSED = `http://127.0.0.2:${__ENV.PORT}`;
 export const TLS_BASE = `https://127.0.0.1:${__ENV.TLS_PORT}`;
 
 export function report(values) {
