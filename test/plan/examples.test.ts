@@ -5,9 +5,9 @@ import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { parse } from "yaml";
+import { fileReferences } from "../../node/plan/files.ts";
 import { parsePlan } from "../../node/plan/parse.ts";
 import { notRunnable } from "../../node/plan/runnable.ts";
-import { csvReferences } from "../../node/plan/schema/data.ts";
 import { protoPaths } from "../../node/plan/schema/protos.ts";
 import { formatDiagnostics } from "../../node/plan/syntax/diagnostics.ts";
 import { render as planJsonSchema } from "../docs/plan-schema-page.ts";
@@ -27,7 +27,9 @@ for (const file of FILES) {
   test(`${file} is valid and the files it refers to exist`, () => {
     const result = parsePlan(text);
     assert.ok(result.ok, result.ok ? "" : formatDiagnostics(file, result.faults));
-    const references = csvReferences(result.document);
+    const references = fileReferences(result.document).flatMap(({ format, table, name }) =>
+      format === "csv" ? { table, csv: name } : [],
+    );
     for (const { csv } of references) assert.ok(existsSync(new URL(csv, EXAMPLES)), csv);
     const protos = protoPaths(result.document);
     for (const path of protos) assert.ok(existsSync(new URL(path, EXAMPLES)), path);

@@ -21,12 +21,6 @@ export interface TableDocument {
   readonly file?: string;
 }
 
-/** A reference to a CSV file. `table` is the table's name in the plan, and `csv` is the path as written. */
-export interface CsvReference {
-  readonly table: string;
-  readonly csv: string;
-}
-
 /** The placeholder for a table whose CSV file has not been read yet. */
 export const UNREAD: DataTable = { fields: [], rows: [] };
 
@@ -76,13 +70,6 @@ export function checkTables(tables: Readonly<Record<string, DataTable>>, problem
         });
     }
   }
-}
-
-/** Returns the CSV files that a canonical document from `parsePlan` refers to. */
-export function csvReferences(document: string): CsvReference[] {
-  return Object.entries(tablesOf(JSON.parse(document))).flatMap(([table, content]) =>
-    isMap(content) && typeof content["csv"] === "string" ? [{ table, csv: content["csv"] }] : [],
-  );
 }
 
 /** The variables that a canonical document mentions. */

@@ -3,9 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LIMITS } from "../../../node/plan/defaults.ts";
+import { fileReferences } from "../../../node/plan/files.ts";
 import { parsePlan } from "../../../node/plan/parse.ts";
 import { notRunnable } from "../../../node/plan/runnable.ts";
-import { csvReferences, withTables } from "../../../node/plan/schema/data.ts";
+import { withTables } from "../../../node/plan/schema/data.ts";
 
 const TEXT = `{name: x, target: "http://x", data: {t: {csv: a.csv}, u: {fields: [n], rows: [[1]]}},
   scenarios: {a: {executor: constant-vus, vus: 1, duration: 1s, flow: [{get: "/{{ title }}/{{ n }}"}]}}}`;
@@ -13,7 +14,9 @@ const TEXT = `{name: x, target: "http://x", data: {t: {csv: a.csv}, u: {fields: 
 test("a plan that refers to a CSV file may use any variable, but cannot run yet", () => {
   const result = parsePlan(TEXT);
   assert.ok(result.ok);
-  assert.deepEqual(csvReferences(result.document), [{ table: "t", csv: "a.csv" }]);
+  assert.deepEqual(fileReferences(result.document), [
+    { kind: "table", name: "a.csv", path: ["data", "t", "csv"], table: "t", format: "csv" },
+  ]);
   assert.deepEqual(result.plan.data["t"], { fields: [], rows: [] });
   assert.deepEqual(
     notRunnable(result.plan).map(({ path }) => path),
@@ -26,7 +29,7 @@ test("after the rows replace the CSV reference, the plan can run and unknown var
   assert.ok(result.ok);
   const inlined = parsePlan(withTables(result.document, { t: { fields: ["title"], rows: [["Ä"], ["b"]] } }));
   assert.ok(inlined.ok);
-  assert.deepEqual(csvReferences(inlined.document), []);
+  assert.deepEqual(fileReferences(inlined.document), []);
   assert.deepEqual(inlined.plan.data["t"], { fields: ["title"], rows: [["Ä"], ["b"]] });
   assert.deepEqual(notRunnable(inlined.plan), []);
   const other = parsePlan(withTables(result.document, { t: { fields: ["titel"], rows: [["a"]] } }));
