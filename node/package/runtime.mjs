@@ -10,7 +10,8 @@ import { createOnce } from "./cache.mjs";
 
 /** A test keeps this equal to the version that the project is developed with. */
 export const NODE_VERSION = "26.10.0";
-const MIN_MAJOR = 26;
+/** The sandbox of scripts needs `process.permission.drop`, which is known to work from this version on. */
+const MIN_VERSION = "26.10";
 const FETCH_TIMEOUT_MS = 600_000;
 
 /**
@@ -41,7 +42,7 @@ const BINARIES = {
 };
 
 const EXECUTABLE = process.platform === "win32" ? "node.exe" : "node";
-const ADVICE = `install Node ${MIN_MAJOR} or later from https://nodejs.org, or set LOADSWARM_RUNTIME to its path`;
+const ADVICE = `install Node ${MIN_VERSION} or later from https://nodejs.org, or set LOADSWARM_RUNTIME to its path`;
 
 /**
  * @param {string} root The folder of the package.
@@ -52,7 +53,7 @@ export async function suitableNode(root, cache, note) {
   const chosen = process.env["LOADSWARM_RUNTIME"];
   if (chosen && !existsSync(chosen)) throw new Error(`LOADSWARM_RUNTIME names ${chosen}, which does not exist`);
   if (chosen) return chosen;
-  if (Number.parseInt(process.versions.node) >= MIN_MAJOR) return process.execPath;
+  if (rankOf(process.versions.node) >= rankOf(MIN_VERSION)) return process.execPath;
   const ofCheckout = join(root, "node_modules", "node", "bin", EXECUTABLE);
   if (existsSync(ofCheckout)) return ofCheckout;
   const platform = `${process.platform}-${process.arch}`;
@@ -71,6 +72,12 @@ export async function suitableNode(root, cache, note) {
     });
   }
   return node;
+}
+
+/** @param {string} version */
+function rankOf(version) {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return 1000 * major + minor;
 }
 
 /**

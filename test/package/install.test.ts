@@ -154,7 +154,7 @@ for (const [kind, source, flags] of [
       const bare = { PATH: home, XDG_CACHE_HOME: join(home, "empty") };
       const { code, stderr } = await execute(node[0], [command, "--version"], { env: bare });
       assert.equal(code, 1);
-      assert.match(stderr.trim().split("\n").at(-1), /npm is not in PATH.*install Node 26 or later/);
+      assert.match(stderr.trim().split("\n").at(-1), /npm is not in PATH.*install Node 26\.10 or later/);
     });
   });
 }
