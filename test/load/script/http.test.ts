@@ -186,6 +186,7 @@ test("any text is refused as a URL, or gives a path that can be sent and the ori
     }
     if (url.flaw !== null) return;
     parsed++;
+    assert.deepEqual(parseUrl(text), url, "the shortcut for a repeated origin gives the same");
     assert.match(url.path, IS_PATH);
     assert.equal(url.origin, new URL(url.bare).origin);
     assert.ok(url.credentials === null || url.name.includes("****"));

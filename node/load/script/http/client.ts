@@ -13,6 +13,8 @@ import { type ParsedUrl, parseUrl } from "./url.ts";
 
 /** A set of tags remembers this many operations, which only made-up methods or statuses exceed. */
 const MAX_OPERATIONS_PER_SET = 16;
+/** A full cache of URLs starts afresh after this many misses. With fewer, URLs that never repeat cost more garbage. */
+const MISSES_PER_REFILL = 16 * MAX_CACHED_URLS;
 /** The encoded request is kept for each URL only if its body is at most this long. */
 const MAX_CACHED_BODY_LENGTH = 4096;
 
@@ -57,6 +59,7 @@ export class HttpClient {
   readonly #http: HttpOptions;
   readonly #network: Network | undefined;
   readonly #targets = new Map<string, Target>();
+  #misses = 0;
   readonly #firstUse = new Step();
   readonly #onLeftOut = (name: string): void =>
     this.#scope.script.logOnce(
@@ -85,8 +88,9 @@ export class HttpClient {
   targetOf(url: string): Target {
     let target = this.#targets.get(url);
     if (target !== undefined) return target;
-    if (this.#targets.size >= MAX_CACHED_URLS) this.#targets.clear();
-    this.#targets.set(url, (target = new Target(parseUrl(url))));
+    target = new Target(parseUrl(url));
+    if (this.#targets.size < MAX_CACHED_URLS) this.#targets.set(url, target);
+    else if (++this.#misses % MISSES_PER_REFILL === 0) this.#targets.clear();
     return target;
   }
 

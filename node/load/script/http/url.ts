@@ -7,6 +7,8 @@ const CONTROL = /[\0-\x1f\x7f]/;
 const BAD_ESCAPE = /%(?![\da-f]{2}).{0,2}/i;
 const NEEDS_ESCAPE = /[^\w!$&'()*+,;=:@[\]%/.~-]/;
 const NOT_PRINTABLE = /[^\x21-\x7e]/;
+/** Matches a path and a query that are sent just as they are written, up to the end of the URL. */
+const PLAIN_REST = /\/[\w!$&'()*+,;=:@[\]/.~-]*(?:\?[!"$-~]*)?$/y;
 const MAX_CACHED_ORIGINS = 256;
 
 export interface Credentials {
@@ -43,9 +45,18 @@ export class NamedUrl {
 }
 
 const origins = new Map<string, string>();
+/** Most URLs begin with the same scheme and host as the one before them. */
+let latest = { start: "", origin: "" };
 
 /** Throws an InvalidRequest if the text is not a URL. */
 export function parseUrl(text: string): ParsedUrl {
+  const { start, origin } = latest;
+  PLAIN_REST.lastIndex = start.length;
+  if (origin === "" || !text.startsWith(start) || !PLAIN_REST.test(text)) return parseWhole(text);
+  return { href: text, name: text, bare: text, origin, path: text.slice(start.length), credentials: null, flaw: null };
+}
+
+function parseWhole(text: string): ParsedUrl {
   if (CONTROL.test(text)) throw invalid(text, "net/url: invalid control character in URL");
   const [, written = "", userInfo, host, rawPath = "", query = "", fragment = ""] = PARTS.exec(text)!;
   const scheme = written.toLowerCase();
@@ -58,11 +69,12 @@ export function parseUrl(text: string): ParsedUrl {
   const rest = `${host ?? ""}${path}${query}${fragment}`;
   const bare = isPlain ? text : start + rest;
   const flaw = flawOf(scheme, host);
+  if (flaw === null) latest = { start: start + host, origin: originOf(start + host, text) };
   return {
     href: userInfo === undefined ? bare : `${start}${userInfo}@${rest}`,
     name: userInfo === undefined ? bare : `${start}${userInfo.includes(":") ? "****:****" : "****"}@${rest}`,
     bare,
-    origin: flaw === null ? originOf(start + host, text) : "",
+    origin: flaw === null ? latest.origin : "",
     path: (path || "/") + (NOT_PRINTABLE.test(query) ? sendableQuery(query) : query),
     credentials: userInfo === undefined ? null : credentialsOf(userInfo),
     flaw,
