@@ -41,7 +41,7 @@ it("three agents number their VUs and iterations once, and report what the targe
   assert.deepEqual(new Set(numbers.map(([, iteration]) => iteration)), new Set(range(0, 60)));
   assert.deepEqual(JSON.parse(stdout.trimEnd().split("\n").at(-1)), [62, 60, { token: "ok" }]);
   assert.equal(JSON.parse(readFileSync(`${file}.json`, "utf8")).metrics.iterations.count, 60);
-  const lines = [...stderr.matchAll(/\[(agent-\d)\]: hello from (\d+)/g)];
+  const lines = [...stderr.matchAll(/\[(agent-\d)\] hello from (\d+)/g)];
   assert.deepEqual(
     lines.map(([, , vu]) => Number(vu)).sort((a, b) => a - b),
     range(1, 12),
