@@ -17,6 +17,7 @@ const ENVIRONMENT = {
   NODE_COMPILE_CACHE: fileURLToPath(new URL("../node_modules/.cache/node", import.meta.url)),
 };
 const AGENTS = 3;
+const VUS = 24;
 const ROWS = 1_000_000;
 const BODY_BYTES = 50_000_000;
 const GOALS = { firstRequestMs: 10_000, memoryPerFileSize: 2, timeForTenfoldRows: 12, refusalMs: 1_000 };
@@ -26,7 +27,8 @@ interface Load {
   readonly file: string;
   readonly data?: object;
   readonly step: object;
-  readonly rate: number;
+  /** Each VU runs this many iterations. Unlike arrivals, they are not dropped if a thread starts late. */
+  readonly iterations: number;
 }
 
 interface Cost {
@@ -80,18 +82,18 @@ function table(folder: string, format: "csv" | "json", rows: number): Load {
   });
   writeFileSync(file, `${format === "csv" ? "id,mail,password\n" : ""}${lines.join("\n")}\n`);
   const step = { post: "/{{ id }}", json: { mail: "{{ mail }}", password: "{{ password }}" } };
-  return { file, data: { users: { [format]: file, order: "random" } }, step, rate: 50 };
+  return { file, data: { users: { [format]: file, order: "random" } }, step, iterations: 50 };
 }
 
 function body(folder: string, sizeBytes: number): Load {
   const file = join(folder, `${sizeBytes}.bin`);
   writeFileSync(file, "");
   truncateSync(file, sizeBytes);
-  return { file, step: { put: "/", bodyFile: file }, rate: 4 };
+  return { file, step: { put: "/", bodyFile: file }, iterations: 2 };
 }
 
-function writePlan({ file, data, step, rate }: Load, target: string): string {
-  const scenarios = { load: { executor: "constant-arrival-rate", rate, duration: "5s", flow: [step] } };
+function writePlan({ file, data, step, iterations }: Load, target: string): string {
+  const scenarios = { load: { executor: "per-vu-iterations", vus: VUS, iterations, flow: [step] } };
   writeFileSync(`${file}.plan`, JSON.stringify({ name: "data", target, data, scenarios }));
   return `${file}.plan`;
 }
