@@ -31,6 +31,8 @@ export function exitCode(summary: Summary): number {
   if (summary.partial) return EXIT.unreachable;
   if (summary.abort?.cause === "setup") return hasTimedOut(summary, "setup") ? EXIT.setupTimeout : EXIT.scriptFailed;
   if (summary.abort?.cause === "unready") return EXIT.invalid;
+  // The script runtime aborts the run with this reason, and k6 counts it as an exception of the script.
+  if (summary.abort?.reason.startsWith("the init code of VU ")) return EXIT.scriptFailed;
   if (summary.state === "aborted" || summary.teardown?.outcome === "aborted") return EXIT.abortedByThreshold;
   if (summary.state === "stopped") return EXIT.stoppedByPerson;
   if (summary.teardown?.outcome === "failed")

@@ -66,7 +66,7 @@ function missedIterations({ iterations, generator, state, refusals }: Summary): 
   return [`${reason}; lost iterations belonged to ${LOST_CAUSES}: see the agents' logs`];
 }
 
-function lostVuTime({ vuTime, refusals, failedIterations }: Summary): string[] {
+function lostVuTime({ vuTime, refusals, failedIterations, script }: Summary): string[] {
   if (vuTime === undefined) return [];
   const { lostSeconds, plannedSeconds } = vuTime;
   if (!isTooMuch(lostSeconds, plannedSeconds, MAX_MISSED_FRACTION)) return [];
@@ -74,7 +74,8 @@ function lostVuTime({ vuTime, refusals, failedIterations }: Summary): string[] {
   // A VU that finds no row waits, so the table is the likely cause and the agents are not.
   if (failedIterations?.dataExhausted) return [`${share} were not run`];
   const reason = `${share} were lost by the generator`;
-  return [refusals?.length ? reason : `${reason}; lost VU time belonged to ${LOST_CAUSES}: see the agents' logs`];
+  const causes = script ? `${LOST_CAUSES}, or to load threads that the script blocked` : LOST_CAUSES;
+  return [refusals?.length ? reason : `${reason}; lost VU time belonged to ${causes}: see the agents' logs`];
 }
 
 /** Finds iterations that started, and so look complete in the ledger, but whose requests never left the agent. */

@@ -36,7 +36,7 @@ function failureText(code: number, { abort, teardown }: Summary): string {
     case EXIT.scriptFailed:
     case EXIT.setupTimeout:
     case EXIT.teardownTimeout:
-      return abort?.cause === "setup" ? "setup failed" : "teardown failed";
+      return abort === undefined ? "teardown failed" : abort.cause === "setup" ? "setup failed" : "script failed";
     case EXIT.invalid:
       return "not started";
     case EXIT.abortedByThreshold:

@@ -73,6 +73,12 @@ const CASES = [
     0,
     /matched nothing/,
   ],
+  [
+    "an exception in a VU's init code",
+    { state: "aborted", abort: { cause: "script", reason: "the init code of VU 7 threw x" } },
+    107,
+    /VU 7 threw x/,
+  ],
   ["test.fail()", { markedFailed: { reason: "too slow" } }, 110, /marked as failed\W+too slow/i],
 ];
 
