@@ -182,7 +182,7 @@ describe("an installation in a project", () => {
       // @ts-expect-error The summary has no such field.
       void summary.nothing;
       const checked = await validate({ name: "lib" });
-      const refused = await publish(plan, { to: "http://127.0.0.1:9", env: { WORD: "a" } }).catch((error) => error);
+      const refused = await publish(plan, { to: "${target}", env: { WORD: "a" } }).catch((error) => error);
       const stop = new AbortController();
       const stopped = await run("${target}/stopped", { duration: "1m", signal: stop.signal, onMessage: (line) => line.startsWith("run ") && stop.abort() });
       const code = refused instanceof LoadswarmError && refused.exitCode;

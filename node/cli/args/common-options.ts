@@ -95,6 +95,14 @@ export const OUTPUTS = [
     help: "write the summary as Markdown, for the summary of a CI job; - means stdout",
   },
   {
+    name: "progress-interval",
+    type: "duration",
+    default: 5000,
+    min: 1000,
+    value: "TIME",
+    help: "time between two progress lines where there is no terminal",
+  },
+  {
     name: "no-samples",
     type: "boolean",
     default: false,

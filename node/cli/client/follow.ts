@@ -48,6 +48,7 @@ export interface FollowOptions extends OutputOptions {
   readonly afterRun?:
     | ((summary: Summary, io: Io, setupData: () => Promise<string | null>) => Promise<boolean>)
     | undefined;
+  readonly "progress-interval"?: number;
   /** Tests shorten the polling interval with this option. */
   readonly pollMs?: number;
 }
@@ -68,7 +69,7 @@ export interface Follower {
  */
 export async function follower(options: FollowOptions, io: Io): Promise<Follower> {
   const text = checkOutputs(options, options.inputs ?? [], io);
-  const progress = await startProgress(text, io);
+  const progress = await startProgress(text, io, options["progress-interval"]);
   const finish = async (source: RunSource, onInterrupt = options.onInterrupt): Promise<number> => {
     let known = source.plan === undefined ? null : emptySummary(source.run, source.plan);
     const onSummary = (summary: Summary): void => void (known = betterOf(known, summary));

@@ -12,6 +12,8 @@ import { type Figure, liveFigures } from "./live-figures.ts";
 
 /** Without a terminal, a progress line is printed at this interval. A shorter one would flood CI logs. */
 const LINE_EVERY_MS = 5000;
+/** A poll may come this much too early for a line, which would otherwise wait for the next poll. */
+const EARLY_MS = 50;
 
 /** The live figures take this many rows below the bars. */
 const FIGURE_ROWS = 3;
@@ -36,8 +38,8 @@ export interface Progress {
  * Starts the progress display on `stream`, which is stderr if stdout carries data. Without a terminal, notes go to
  * stderr.
  */
-export async function startProgress(stream: Io["stdout"], io: Io): Promise<Progress> {
-  const lines = new LineProgress(stream, io);
+export async function startProgress(stream: Io["stdout"], io: Io, lineEveryMs = LINE_EVERY_MS): Promise<Progress> {
+  const lines = new LineProgress(stream, io, lineEveryMs);
   if (stream.isTTY !== true) return lines;
   const { default: cliProgress } = await import("cli-progress");
   const bars = new cliProgress.MultiBar({
@@ -132,12 +134,14 @@ class BarProgress implements Progress {
 class LineProgress implements Progress {
   readonly #stream: Io["stdout"];
   readonly #io: Io;
+  readonly #everyMs: number;
   #lastMs = Number.NEGATIVE_INFINITY;
   /** A change of the state or the conditions is printed at once. */
   #lastStatus: string | null = null;
   #isRunning = false;
 
-  constructor(stream: Io["stdout"], io: Io) {
+  constructor(stream: Io["stdout"], io: Io, everyMs: number) {
+    this.#everyMs = everyMs;
     this.#stream = stream;
     this.#io = io;
   }
@@ -147,7 +151,7 @@ class LineProgress implements Progress {
     const conditions = conditionsOf(summary)
       .map((condition) => `, ${condition}`)
       .join("");
-    if (summary.state + conditions === this.#lastStatus && nowMs - this.#lastMs < LINE_EVERY_MS) return;
+    if (summary.state + conditions === this.#lastStatus && nowMs - this.#lastMs < this.#everyMs - EARLY_MS) return;
     this.#lastMs = nowMs;
     this.#lastStatus = summary.state + conditions;
     this.#isRunning = summary.state === "running";
@@ -162,7 +166,7 @@ class LineProgress implements Progress {
   }
 
   untilNextMs(): number {
-    return this.#isRunning ? this.#lastMs + LINE_EVERY_MS - performance.now() : 0;
+    return this.#isRunning ? this.#lastMs + this.#everyMs - performance.now() : 0;
   }
 
   note(text: string): void {

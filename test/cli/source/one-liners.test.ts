@@ -66,8 +66,8 @@ describe("run URL", { concurrency: 2 }, () => {
   });
 
   it("goes through --proxy", async () => {
-    await sent("http://127.0.0.1:9/proxied", "--proxy", http1, "-n", "2");
-    assert.equal(seen.filter(({ url }) => url === "http://127.0.0.1:9/proxied").length, 2);
+    await sent(`${http2}/proxied`, "--proxy", http1, "-n", "2");
+    assert.equal(seen.filter(({ url }) => url === `${http2}/proxied`).length, 2);
   });
 
   for (const [flags, error] of [
