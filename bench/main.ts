@@ -2,6 +2,7 @@
 
 import { parseArgs } from "node:util";
 import { runBaseline } from "./baseline.ts";
+import { runData } from "./data.ts";
 import { printFigures } from "./figures.ts";
 import { runGarbage } from "./garbage.ts";
 import { runJourneys } from "./journeys.ts";
@@ -31,6 +32,7 @@ const USAGE = `npm run bench [-- BENCHMARK] [OPTIONS]
               --rate 20000  --seconds 10
   receiver    Measure what 200 agents cost one Prometheus, over 50 s.
   start [COMMAND]  Measure the time from \`run URL\` to its first request, for this checkout or an installed command.
+  data        Measure what a million rows and a 50 MB body cost three agents, in time and memory.
   figures     Measure splitting, recording, start-up, an idle agent, summaries and metrics pushes.`;
 
 const { values, positionals } = parseArgs({
@@ -59,6 +61,7 @@ else if (what === "memory") process.exitCode = (await runMemory(values)) ? 0 : 1
 else if (what === "garbage") process.exitCode = (await runGarbage(values)) ? 0 : 1;
 else if (what === "receiver") await runReceiver();
 else if (what === "start") await runStart(file);
+else if (what === "data") process.exitCode = (await runData()) ? 0 : 1;
 else if (what === "figures") await printFigures();
 else {
   console.error(USAGE);

@@ -43,7 +43,21 @@ export const COMMAND_SPECS = {
         "Run a k6 script against another machine.",
       ],
     ],
-    options: [...SOURCE, AGENTS, ...ENGINE, ...PUSH, logLevel("warn"), ...OUTPUTS],
+    options: [
+      ...SOURCE,
+      AGENTS,
+      {
+        name: "ui",
+        type: "boolean",
+        default: false,
+        help: "serve the console on a free port while the run lasts, and print its address",
+        flagOnly: true,
+      },
+      ...ENGINE,
+      ...PUSH,
+      logLevel("warn"),
+      ...OUTPUTS,
+    ],
   },
   publish: {
     summary: "publish a plan, a k6 script, an Artillery file or one URL to a swarm and follow the run",

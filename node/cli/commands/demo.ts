@@ -64,6 +64,8 @@ async function runDemo(
   const others = await Promise.all(Array.from({ length: demo.AGENTS - 1 }, (_, i) => start(i + 2, [first.listen])));
   const survivor = others[0]!;
   for (const agent of [first, ...others]) print(`${agent.name}  ${agent.apiUrl}`);
+  // The first agent is the one that gets killed.
+  print(`console  ${others[0]!.apiUrl}/`);
   await Promise.all([first, ...others].map((agent) => untilMembers(agent.apiUrl, demo.AGENTS, JOIN_TIMEOUT_MS)));
   const { run, startsAt } = await call(first.apiUrl, {
     method: "POST",

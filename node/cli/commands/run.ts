@@ -28,6 +28,7 @@ export async function command({ values: given, positionals, io }: Invocation<"ru
     const { loaded, note, finish } = await preparing;
     const started = await swarm.start(startingWith(values.agents, loaded), maskUrl(source), loaded.blobs);
     note(`run ${started.run}: ${values.agents === 1 ? "1 agent" : `${values.agents} agents`}`);
+    if (swarm.consoleUrl !== null) note(`console: ${swarm.consoleUrl}/`);
     return finish(started);
   });
 }

@@ -14,9 +14,14 @@ import { type RunningAgent, startAgent } from "./start-agent.ts";
 const JOIN_TIMEOUT_MS = 20_000;
 
 type Options = readonly [...typeof ENGINE, ...typeof PUSH, typeof AGENTS, typeof MAX_FILES_SIZE];
-type LocalValues = Values<{ summary: ""; positionals: []; options: Options }> & { readonly "log-level": string };
+type LocalValues = Values<{ summary: ""; positionals: []; options: Options }> & {
+  readonly "log-level": string;
+  readonly ui?: boolean;
+};
 
 export interface LocalSwarm {
+  /** The address of the console, or null without --ui. */
+  readonly consoleUrl: string | null;
   /** Publishes a plan. @throws PlanError, which names `file` */
   start(document: string, file: string, blobs: ReadonlyMap<string, Uint8Array>): Promise<RunSource>;
 }
@@ -38,6 +43,7 @@ export async function withLocalSwarm(
     const started = await Promise.race([starting, interrupted.promise]);
     if (started === null) return EXIT.interrupted;
     const using = use({
+      consoleUrl: started.apiUrl,
       async start(document, file, blobs) {
         const run = await started.publish(document, file, blobs);
         undo();
@@ -67,7 +73,7 @@ async function startAgents(
 ): Promise<RunningAgent> {
   const config = {
     listen: null,
-    api: null,
+    api: values.ui ? "127.0.0.1:0" : null,
     join: [],
     joinDns: [],
     name: "",
